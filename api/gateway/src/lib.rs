@@ -14,6 +14,7 @@ mod crypto;
 mod dispatch;
 mod gateway;
 mod http;
+mod inspection;
 mod json;
 mod lifecycle;
 mod mask;

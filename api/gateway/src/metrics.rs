@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use only1mcp_domain::activity::CallOutcome;
 use only1mcp_domain::decide::Reason;
+use only1mcp_domain::inspection::Finding;
 
 pub(crate) use by_name::Names;
 pub use by_name::{CallsByName, TenantCalls, ToolCalls, UpstreamCalls};
@@ -74,6 +75,12 @@ impl Metrics {
     pub(crate) fn not_admitted(&self, tenant: &str, reason: Reason) {
         self.refused();
         self.by_name().refused(tenant, reason);
+    }
+
+    pub(crate) fn found(&self, tenant: &str, findings: &[Finding]) {
+        if !findings.is_empty() {
+            self.by_name().found(tenant, findings);
+        }
     }
 
     pub(crate) fn ended(&self, names: Names<'_>, outcome: CallOutcome, took: Duration) {

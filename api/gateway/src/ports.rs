@@ -29,6 +29,7 @@ pub use self::cluster::ClusterView;
 pub use self::policy::CallPolicy;
 pub use self::sessions::{SessionControl, SessionPermit};
 pub use self::upstreams::{ProcessLimits, UpstreamAccess, UpstreamDirectory};
+pub use crate::inspection::CallInspection;
 pub use crate::waiting::{ApprovalError, ApprovalRequest, Approvals, PendingApproval, Verdict};
 
 /// All ports to the local node. Each component of the gateway holds only those that it uses.
@@ -106,6 +107,8 @@ pub struct CallRequest {
     pub arguments: ByteString,
     /// The tool's annotations, if a condition asks for them and the upstream has listed its tools.
     pub hints: Option<Hints>,
+    /// `None` for a call without inspection rules. If they changed the arguments, this request has the changed ones.
+    pub inspection: Option<Arc<CallInspection>>,
     /// The time until which the caller waits at most.
     pub deadline: tokio::time::Instant,
 }
@@ -145,6 +148,9 @@ pub trait AdmittedCall: Send + Sync {
 
     /// The masks that the answer must pass.
     fn masks(&self) -> &[Arc<Mask>];
+
+    /// The inspection of its [`CallRequest`]. Its findings in the answer belong in the record of `complete`.
+    fn inspection(&self) -> Option<&CallInspection>;
 
     /// Records how the call ended. Only the first call counts. In `completion` mode the future resolves when that
     /// record is committed, otherwise immediately.

@@ -10,6 +10,7 @@ use tokio::time::Instant;
 use crate::call::{Attempt, GatewayCall};
 use crate::config::ms;
 use crate::dispatch::Dispatcher;
+use crate::inspection::{inspect_arguments, invalid_arguments};
 use crate::json::{Line, RpcError, code};
 use crate::ports::{Admission, AdmittedCall, CallRequest, Refused, Route};
 use crate::protocol::Method;
@@ -52,10 +53,11 @@ async fn admit<A: Admission>(
 ) -> Result<Admitted, Attempt> {
     let refuse = |refused: &Refused| {
         dispatcher.metrics.not_admitted(call.caller.tenant.as_str(), refused.reason);
-        Attempt::Over((
-            RpcError::refused(refused).to_response(Some(&call.id.raw)).into(),
-            Err(refused.reason),
-        ))
+        let answer = match refused.reason {
+            Reason::InvalidArguments => invalid_arguments(call, refused),
+            _ => RpcError::refused(refused).to_response(Some(&call.id.raw)).into(),
+        };
+        Attempt::Over((answer, Err(refused.reason)))
     };
     let target = &call.target;
     let route = target.upstream.as_ref().and_then(|id| admission.route(&call.caller, id, &target.item));
@@ -80,6 +82,19 @@ async fn admit<A: Admission>(
         Method::CallTool => None,
         _ => Some(Hints::READING),
     };
+    let rules = admission.inspection_rules(&compiled, &call.caller);
+    let inspection = if rules.is_empty() {
+        None
+    } else {
+        tokio::select! {
+            biased;
+            inspection = Box::pin(inspect_arguments(dispatcher, call, &upstream, rules)) => inspection,
+            ended = wait_until_abandoned(call) => {
+                return Err(Attempt::Over((refuse_abandoned(dispatcher, call, &ended).await, Err(Reason::Withdrawn))));
+            }
+        }
+    };
+    let (arguments, argument_digest) = target.arguments_after(inspection.as_deref());
     // Read before the decision, so that this admission counts as outdated if the policy changes meanwhile.
     let policy_version = call.session.as_ref().map_or(0, |session| session.policy_version());
     let until = Instant::now() + ms(upstream.call_timeout_ms);
@@ -89,11 +104,12 @@ async fn admit<A: Admission>(
         item: target.item.clone(),
         own_name: target.own_name.clone(),
         upstream: upstream.id.clone(),
-        argument_digest: target.argument_digest,
+        argument_digest,
         tags: target.tags.clone(),
-        input_bytes: target.argument_bytes,
-        arguments: target.arguments.clone(),
+        input_bytes: arguments.len() as u64,
+        arguments: arguments.clone(),
         hints,
+        inspection: inspection.clone(),
         deadline: until,
     };
     // A call that is given up leaves the queue in which it waits.
@@ -107,7 +123,7 @@ async fn admit<A: Admission>(
         Ok(admitted) => Ok(Admitted { admitted, upstream, policy_version, until }),
         Err(refused) if matches!(refused.reason, Reason::ApprovalRequired | Reason::ApprovalRefused) => {
             dispatcher.metrics.not_admitted(call.caller.tenant.as_str(), refused.reason);
-            Err(Attempt::NeedsApproval(Box::new(refused), hints))
+            Err(Attempt::NeedsApproval(Box::new(refused), hints, inspection))
         }
         Err(refused) => Err(refuse(&refused)),
     }

@@ -16,6 +16,7 @@ use crate::call::usage;
 use crate::config::ms;
 use crate::crypto::digest_of;
 use crate::dispatch::Dispatcher;
+use crate::inspection::{guards_answers, inspect_answer};
 use crate::json::{CANCELLED, Line, Message, RawObject, RpcError, code, notification, number, raw, string};
 use crate::mask::{Masked, hides_data, mask_answer};
 use crate::pool::{expose_error, expose_result};
@@ -59,6 +60,10 @@ impl GatewayCall {
                     && hides_data(admitted.masks())
                 {
                     "its text is withheld because a mask applies".clone_into(message);
+                } else if let UpstreamError::Refused { message, .. } = &mut error
+                    && guards_answers(admitted)
+                {
+                    "its text is withheld because an inspection rule applies".clone_into(message);
                 }
                 let outcome = match error {
                     UpstreamError::TimedOut => CallOutcome::TimedOut,
@@ -161,6 +166,17 @@ impl GatewayCall {
             };
             ending.masked = taken_out;
             match answer {
+                Ok(Some(mut masked)) => (result, message.object) = (masked.take_object("result"), masked),
+                Ok(None) => {}
+                Err(error) => {
+                    ending.outcome = CallOutcome::Withheld;
+                    return self.conclude_failure(dispatcher, admitted, ending, &error).await;
+                }
+            }
+        }
+        if let Some(inspection) = admitted.inspection() {
+            let passed = Box::pin(inspect_answer(inspection, &message.object, outcome, task.is_some())).await;
+            match passed {
                 Ok(Some(mut masked)) => (result, message.object) = (masked.take_object("result"), masked),
                 Ok(None) => {}
                 Err(error) => {

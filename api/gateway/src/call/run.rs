@@ -4,9 +4,11 @@
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
+use bytestring::ByteString;
 use only1mcp_domain::activity::CallOutcome;
 use only1mcp_domain::decide::{Hints, Reason};
 use only1mcp_domain::model::{Handling, SessionMode, Upstream};
+use serde_json::value::RawValue;
 use tokio::time::{Instant, timeout, timeout_at};
 
 use crate::call::IdleTimeout;
@@ -14,11 +16,12 @@ use crate::call::admit::Admitted;
 use crate::call::target::Target;
 use crate::config::ms;
 use crate::dispatch::Dispatcher;
+use crate::inspection::{guards_answers, inspect_interim};
 use crate::json::{Kind, Line, Message, RawObject, RequestId, RpcError, code, request_line};
 use crate::mask::{hides_data, without_data};
 use crate::metrics::Names;
 use crate::pool::{ActiveCall, Outgoing, Slot, notification_out, reject_server_request, request_out};
-use crate::ports::{AdmittedCall, CallerInfo, Receipt, Refused};
+use crate::ports::{AdmittedCall, CallInspection, CallerInfo, Receipt, Refused};
 use crate::protocol::Method;
 use crate::session::{EndReason, EventLog, Flight, Session};
 use crate::upstream::{Connection, Inbound, UpstreamError};
@@ -37,14 +40,21 @@ pub(crate) struct GatewayCall {
     pub(crate) client: Client,
 }
 
+impl GatewayCall {
+    /// Returns the arguments as the upstream gets them, which is after inspection rules have masked them.
+    pub(crate) fn sent_arguments<'a>(&'a self, admitted: &'a dyn AdmittedCall) -> &'a ByteString {
+        self.target.arguments_after(admitted.inspection()).0
+    }
+}
+
 /// The answer, and the outcome or the reason of a refusal.
 pub(crate) type Answered = (Line, Result<CallOutcome, Reason>);
 
 /// How one attempt to have a call admitted and answered ended.
 pub(crate) enum Attempt {
     Over(Answered),
-    /// With the annotations that were decided on.
-    NeedsApproval(Box<Refused>, Option<Hints>),
+    /// With the annotations and the inspection that were decided on.
+    NeedsApproval(Box<Refused>, Option<Hints>, Option<Arc<CallInspection>>),
     /// Its approval was gone when its admission was applied, so it was not sent.
     Overtaken,
 }
@@ -203,7 +213,13 @@ async fn exchange(
             why: "this tool's answers are masked, so it does not run as a task: call it without one",
         };
     }
-    let needs_result = is_metered || !admitted.masks().is_empty() || call.client.is_task();
+    let is_guarded = guards_answers(&**admitted);
+    if is_guarded && asks_for_task && !call.is_sessionless && !connection.is_modern() {
+        return End::NotOffered {
+            why: "this tool's answers are inspected, so it does not run as a task: call it without one",
+        };
+    }
+    let needs_result = is_metered || is_guarded || !admitted.masks().is_empty() || call.client.is_task();
     let Handling { stateful, silence_timeout_ms, .. } = connection.upstream.handling;
     if let Some(session) = session.filter(|_| stateful) {
         match session.stateful.bind(&connection) {
@@ -236,6 +252,12 @@ async fn exchange(
         call.sink.push(question);
     }
     let mut params = call.target.params_for_upstream(id, silence_timeout_ms > 0);
+    if admitted.inspection().is_some_and(|inspection| inspection.changed.is_some()) {
+        let Ok(arguments) = RawValue::from_string(call.sent_arguments(&**admitted).to_string()) else {
+            return End::NotOffered { why: "the arguments are not JSON after they were masked" };
+        };
+        params.set(if call.target.method == Method::Complete { "argument" } else { "arguments" }, arguments);
+    }
     if needs_result && call.target.method == Method::CallTool && connection.is_modern() {
         params.set("task", RawObject::default().to_raw());
     }
@@ -298,6 +320,7 @@ async fn forward_interim(
     let Some(message) = without_data(hides_data(admitted.masks()), connection, message).await else {
         return Ok(());
     };
+    let Some(message) = inspect_interim(&**admitted, connection, message).await else { return Ok(()) };
     let progress = call.target.progress.as_deref();
     let outgoing = match &message.kind {
         Kind::Request { .. } => request_out(session, connection, message, Some(call.sink.stream)).await,

@@ -9,6 +9,7 @@ use serde_json::value::RawValue;
 
 use crate::crypto::digest_of;
 use crate::json::{RawObject, RpcError, code, number, string};
+use crate::ports::CallInspection;
 use crate::protocol::{Method, expose_name, split_name, split_uri};
 
 /// The member of `_meta` that holds tags for the cost record, as an object of strings.
@@ -30,7 +31,6 @@ pub(crate) struct Target {
     pub(crate) upstream: Option<UpstreamId>,
     pub(crate) arguments: ByteString,
     pub(crate) argument_digest: Digest,
-    pub(crate) argument_bytes: u64,
     /// The valid tags among those that the client sent. The tenant decides which of them count.
     pub(crate) tags: Tags,
     /// The client's progress token, if it wants progress notifications.
@@ -100,7 +100,7 @@ impl Target {
             Method::Complete => params.shared("argument"),
         };
         let arguments = arguments.unwrap_or_default();
-        let (argument_digest, argument_bytes) = (digest_of(arguments.as_bytes()), arguments.len() as u64);
+        let argument_digest = digest_of(arguments.as_bytes());
         let meta = params.object("_meta");
         let progress = meta.as_ref().and_then(|meta| meta.get("progressToken").map(ToOwned::to_owned));
         let tags =
@@ -119,12 +119,22 @@ impl Target {
             upstream,
             arguments,
             argument_digest,
-            argument_bytes,
             tags,
             progress,
             params,
             is_wrapped,
         })
+    }
+
+    /// Returns the arguments that are decided on and sent, and their digest.
+    pub(crate) fn arguments_after<'a>(
+        &'a self,
+        inspection: Option<&'a CallInspection>,
+    ) -> (&'a ByteString, Digest) {
+        match inspection.and_then(|inspection| inspection.changed.as_ref()) {
+            Some((arguments, digest)) => (arguments, *digest),
+            None => (&self.arguments, self.argument_digest),
+        }
     }
 
     /// Returns the parameters for the upstream, with its own name for the item and the gateway's progress token.

@@ -170,7 +170,7 @@ impl Catalogue {
                     {
                         raw = Cow::Owned(RawObject::of(&raw)?.with("name", string(&alias)).to_raw());
                     }
-                    let raw = as_masked(&evidence.masks, raw);
+                    let raw = as_masked(&evidence, raw);
                     Some(Shown {
                         upstream: &upstream.id,
                         ordinal,

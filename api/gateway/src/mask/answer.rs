@@ -3,12 +3,12 @@
 use std::sync::Arc;
 
 use only1mcp_domain::model::{Mask, Upstream};
+use only1mcp_inspection::{Schema, Verdict};
 use serde_json::json;
 use tokio::sync::Semaphore;
 
 use super::parts::AnswerParts;
 use super::plan::Plan;
-use super::schema::{self, Verdict};
 use super::tree::Json;
 use crate::call::GatewayCall;
 use crate::catalogue::as_approved;
@@ -144,10 +144,12 @@ fn check_schema(schema: &str, result: &str) -> Option<Masked> {
         return Some(broken("the tool declares an output schema, and has sent no structured content"));
     };
     drop(result);
-    match schema::check(schema, &structured) {
-        Verdict::Validity => None,
-        Verdict::Breaks { at } => Some(broken(&format!("it does not meet {at} of the tool's output schema"))),
-        Verdict::Unknown { why } => Some(Masked::not_checked(why)),
+    match Schema::new(schema).check(&structured) {
+        Verdict::Valid => None,
+        Verdict::Breaks(broken_at) => {
+            Some(broken(&format!("it does not meet {} of the tool's output schema", broken_at.at)))
+        }
+        Verdict::Unknown(why) => Some(Masked::not_checked(&why.describe("output"))),
     }
 }
 

@@ -4,7 +4,6 @@ mod answer;
 mod parts;
 mod plan;
 mod roots;
-mod schema;
 mod side_channels;
 mod tree;
 mod walk;

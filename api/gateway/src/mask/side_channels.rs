@@ -1,10 +1,9 @@
 //! What goes with a masked answer: the tool's entry in lists, what its upstream sends meanwhile, and older tasks.
 
 use std::borrow::Cow;
-use std::sync::Arc;
 
-use only1mcp_domain::decide::Decision;
-use only1mcp_domain::model::Mask;
+use only1mcp_domain::decide::{Decision, Evidence};
+use only1mcp_domain::model::{InspectionAction, InspectionRule, Place};
 use serde_json::value::RawValue;
 
 use super::answer::Masked;
@@ -16,11 +15,16 @@ use crate::protocol::ListKind;
 use crate::protocol::modern::ALL_QUESTIONS;
 use crate::upstream::Connection;
 
-/// Returns a tool as it is listed for a caller with these masks. Clients refuse answers that do not meet the output
+/// Returns a tool as it is listed for a caller with this evidence. Clients refuse answers that do not meet the output
 /// schema, and masked ones need not.
-pub(crate) fn as_masked<'t>(masks: &[Arc<Mask>], listed: Cow<'t, RawValue>) -> Cow<'t, RawValue> {
-    let Some(mut tool) = masks.first().and_then(|_| RawObject::of(&listed)) else { return listed };
-    if hides_data(masks) {
+pub(crate) fn as_masked<'t>(evidence: &Evidence, listed: Cow<'t, RawValue>) -> Cow<'t, RawValue> {
+    let Some(mut tool) = guards_answers(evidence).then(|| RawObject::of(&listed)).flatten() else {
+        return listed;
+    };
+    let masks_results =
+        |rule: &InspectionRule| rule.action == InspectionAction::Mask && rule.inspects(Place::Results);
+    if hides_data(&evidence.masks) || evidence.inspection_rules.iter().any(|rule| masks_results(&rule.record))
+    {
         tool.remove("outputSchema");
     }
     if tool.object("execution").is_some_and(|execution| execution.sorted("taskSupport") == "optional") {
@@ -29,10 +33,14 @@ pub(crate) fn as_masked<'t>(masks: &[Arc<Mask>], listed: Cow<'t, RawValue>) -> C
     Cow::Owned(tool.to_raw())
 }
 
+fn guards_answers(evidence: &Evidence) -> bool {
+    !evidence.masks.is_empty() || evidence.inspection_rules.iter().any(|rule| rule.record.guards_answers())
+}
+
 /// Errors: the task began before its tool was masked for the caller, who would get its result past the masks.
 pub(crate) fn check_task(dispatcher: &Dispatcher, caller: &CallerInfo, item: &str) -> Result<(), RpcError> {
     match dispatcher.policy.may_view(caller, item, None) {
-        Decision::Allow(evidence) if evidence.masks.is_empty() => Ok(()),
+        Decision::Allow(evidence) if !guards_answers(&evidence) => Ok(()),
         Decision::Allow(_) | Decision::Deny(_) => Masked::of_task().answer.map(drop),
     }
 }

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use only1mcp_domain::activity::CallOutcome;
 use only1mcp_domain::decide::Reason;
+use only1mcp_domain::inspection::Finding;
 
 use super::{LATENCY_BUCKETS_MS, OUTCOMES};
 
@@ -33,6 +34,8 @@ pub struct TenantCalls {
     pub denied: u64,
     /// Refused because the cluster could not serve them.
     pub unavailable: u64,
+    /// Findings of inspection rules, by action and place.
+    pub findings: BTreeMap<(&'static str, &'static str), u64>,
     pub upstreams: BTreeMap<String, UpstreamCalls>,
     tools: usize,
 }
@@ -105,6 +108,14 @@ impl CallsByName {
             | Reason::TenantKeyLocked
             | Reason::DiskLow => tenant.unavailable += 1,
             _ => tenant.denied += 1,
+        }
+    }
+
+    pub(super) fn found(&mut self, tenant: &str, findings: &[Finding]) {
+        let has_room = self.tenants.len() < TENANTS_MAX;
+        let Some((tenant, _)) = slot(&mut self.tenants, tenant, || has_room) else { return };
+        for finding in findings {
+            *tenant.findings.entry((finding.action.name(), finding.place.name())).or_default() += 1;
         }
     }
 

@@ -10,6 +10,7 @@ use tokio::sync::mpsc;
 use tokio::time::timeout;
 
 use crate::config::ms;
+use crate::inspection::inspect_interim;
 use crate::json::{Kind, Message, RawObject, notification, string};
 use crate::mask::{hides_data, without_data};
 use crate::pool::relay::{Outgoing, notification_out, reject_server_request, request_out};
@@ -95,6 +96,7 @@ async fn handle_message(
         // INVARIANT: P2
         if all_sealed(pool, std::slice::from_ref(&call)).await
             && let Some(message) = without_data(hides_data(call.admitted.masks()), connection, message).await
+            && let Some(message) = inspect_interim(&*call.admitted, connection, message).await
             && let Some(message) =
                 notification_out(pool, session, connection, message, call.progress.as_deref())
         {
@@ -102,7 +104,14 @@ async fn handle_message(
         }
         return;
     }
-    let Some(message) = without_data(slot.may_be_masked(&message), connection, message).await else { return };
+    let Some(mut message) = without_data(slot.may_be_masked(&message), connection, message).await else {
+        return;
+    };
+    // It may belong to any call in flight. What a shared upstream sends reaches no client.
+    for call in session.map(|_| slot.active()).unwrap_or_default() {
+        let Some(passed) = inspect_interim(&*call.admitted, connection, message).await else { return };
+        message = passed;
+    }
     let asks_for_roots = message.method() == "roots/list";
     let outgoing = match &message.kind {
         Kind::Request { method, .. } if slot.is_listing && method != "ping" => {

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use only1mcp_domain::decide::ActiveRule;
 use only1mcp_domain::ids::UpstreamId;
 use only1mcp_domain::model::Upstream;
 
@@ -21,6 +22,9 @@ pub trait Admission: Send + Sync + 'static {
 
     /// Looks up all that a call of `item` needs. `None` where [`super::UpstreamDirectory::upstream`] finds none.
     fn route(&self, caller: &CallerInfo, upstream: &UpstreamId, item: &str) -> Option<Route<Self::Compiled>>;
+
+    /// Returns the inspection rules for the caller's call on this route, in the order in which they run.
+    fn inspection_rules(&self, compiled: &Self::Compiled, caller: &CallerInfo) -> Vec<Arc<ActiveRule>>;
 
     /// Waits until the node's state is fresh and decides. Then journals the admission and starts its commit, or records
     /// the refusal.

@@ -7,6 +7,7 @@ use std::sync::{Arc, OnceLock};
 use only1mcp_domain::decide::Hints;
 use only1mcp_domain::ids::UpstreamId;
 use only1mcp_domain::model::ObservedTool;
+use only1mcp_inspection::Schema;
 use serde_json::value::RawValue;
 
 use crate::config::Config;
@@ -110,6 +111,7 @@ pub(crate) struct Item {
     pub(crate) seen: OnceLock<ObservedTool>,
     hints: OnceLock<Hints>,
     app_role: OnceLock<AppRole>,
+    input_schema: OnceLock<Option<Arc<Schema>>>,
 }
 
 /// One upstream's list of one kind.
@@ -126,6 +128,12 @@ impl Item {
     /// The annotations of a tool.
     pub(crate) fn hints(&self) -> Hints {
         *self.hints.get_or_init(|| Hints::of_definition(self.raw.get()))
+    }
+
+    /// `None` if the tool declares none.
+    pub(crate) fn input_schema(&self) -> Option<Arc<Schema>> {
+        let read = || Some(Arc::new(Schema::new(RawObject::of(&self.raw)?.source("inputSchema")?)));
+        self.input_schema.get_or_init(read).clone()
     }
 
     pub(crate) fn app_role(&self) -> AppRole {
@@ -158,6 +166,7 @@ impl Item {
             seen: OnceLock::new(),
             hints: OnceLock::new(),
             app_role: OnceLock::new(),
+            input_schema: OnceLock::new(),
         })
     }
 }

@@ -12,7 +12,7 @@ use super::{ApprovalRequest, Client, PendingApproval, Verdict, messages};
 use crate::call::{Answered, Attempt, GatewayCall, attempt};
 use crate::dispatch::Dispatcher;
 use crate::json::{RpcError, response};
-use crate::ports::Refused;
+use crate::ports::{CallInspection, Refused};
 use crate::protocol::Method;
 
 /// Each rule that asks takes one attempt, and so does each decision that this node had not heard of.
@@ -43,9 +43,9 @@ pub(crate) async fn with_approval(
             Some(first) => first,
             None => attempt(dispatcher, call).await,
         };
-        let (refused, hints) = match last {
+        let (refused, hints, inspection) = match last {
             Attempt::Over(answered) => return answered,
-            Attempt::NeedsApproval(refused, hints) => (refused, hints),
+            Attempt::NeedsApproval(refused, hints, inspection) => (refused, hints, inspection),
             Attempt::Overtaken if dispatcher.cluster.catch_up().await => continue,
             Attempt::Overtaken => return failed(RpcError::reason(Reason::Stale)),
         };
@@ -55,7 +55,7 @@ pub(crate) async fn with_approval(
         {
             return failed(messages::ended(item, id));
         }
-        let pending = match dispatcher.park_call(call, &refused, hints).await {
+        let pending = match dispatcher.park_call(call, &refused, hints, inspection.as_deref()).await {
             Ok(Some(pending)) if pending.verdict == Verdict::Waiting => pending,
             Ok(Some(pending))
                 if (pending.verdict, refused.reason) == (Verdict::Refused, Reason::ApprovalRefused) =>
@@ -91,13 +91,15 @@ impl Dispatcher {
         GatewayCall { caller, target, .. }: &GatewayCall,
         refused: &Refused,
         hints: Option<Hints>,
+        inspection: Option<&CallInspection>,
     ) -> Result<Option<PendingApproval>, RpcError> {
         // Completions come with each keystroke, and would ask for an approval each.
         let approvals = self.policy.approvals().filter(|_| target.method != Method::Complete);
         let approvals = approvals.ok_or_else(|| RpcError::refused(refused))?;
-        let (item, arguments, argument_digest) = (&*target.item, &target.arguments, target.argument_digest);
-        let parked =
-            approvals.park(ApprovalRequest { caller, item, arguments, argument_digest, hints }).await;
+        let (item, (arguments, argument_digest)) = (&*target.item, target.arguments_after(inspection));
+        let parked = approvals
+            .park(ApprovalRequest { caller, item, arguments, argument_digest, hints, inspection })
+            .await;
         parked.map_err(|why| messages::not_parked(item, refused, &why))
     }
 }

@@ -6,17 +6,18 @@ use only1mcp_domain::decide::Hints;
 use only1mcp_domain::ids::{Digest, RecordId, RuleId};
 use only1mcp_domain::time::TimestampMs;
 
-use crate::ports::CallerInfo;
+use crate::ports::{CallInspection, CallerInfo};
 
 /// A call that was refused for want of an approval.
 #[derive(Clone, Copy)]
 pub struct ApprovalRequest<'a> {
     pub caller: &'a CallerInfo,
     pub item: &'a str,
-    /// As received.
+    /// As they would be sent.
     pub arguments: &'a ByteString,
     pub argument_digest: Digest,
     pub hints: Option<Hints>,
+    pub inspection: Option<&'a CallInspection>,
 }
 
 /// In the order in which they keep a call from running.

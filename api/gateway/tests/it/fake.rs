@@ -8,7 +8,7 @@ use std::sync::{Arc, Mutex};
 use futures_util::future::BoxFuture;
 use only1mcp_domain::activity::{CallOutcome, ItemKind};
 use only1mcp_domain::command::Secret32;
-use only1mcp_domain::decide::{Decision, Denial, Evidence, Reason, RolePath};
+use only1mcp_domain::decide::{ActiveRule, Decision, Denial, Evidence, Reason, RolePath};
 use only1mcp_domain::ids::*;
 use only1mcp_domain::model::{ClusterSettings, Mask, Permission, SealMode, ToolObservation, Upstream};
 use only1mcp_domain::outcome::Effect;
@@ -50,6 +50,8 @@ pub struct Fake {
     pub metering: Mutex<Option<Metering>>,
     /// The masks of every item.
     pub masks: Mutex<Vec<Arc<Mask>>>,
+    /// The inspection rules of every item.
+    pub inspection_rules: Mutex<Vec<Arc<ActiveRule>>>,
     pub asks_for_hints: Mutex<bool>,
     pub admitted: Mutex<Vec<CallRequest>>,
     pub paced: Mutex<Vec<(TenantId, u64)>>,
@@ -87,6 +89,7 @@ impl Fake {
             closed: Mutex::default(),
             metering: Mutex::default(),
             masks: Mutex::default(),
+            inspection_rules: Mutex::default(),
             asks_for_hints: Mutex::default(),
             admitted: Mutex::default(),
             paced: Mutex::default(),
@@ -169,6 +172,7 @@ struct Admitted {
     node: NodeId,
     metering: Option<Metering>,
     masks: Vec<Arc<Mask>>,
+    inspection: Option<Arc<CallInspection>>,
     completed: Arc<Mutex<Vec<Completed>>>,
     done: std::sync::atomic::AtomicBool,
 }
@@ -227,6 +231,10 @@ impl AdmittedCall for Admitted {
 
     fn masks(&self) -> &[Arc<Mask>] {
         &self.masks
+    }
+
+    fn inspection(&self) -> Option<&CallInspection> {
+        self.inspection.as_deref()
     }
 
     fn metering(&self) -> Option<&Metering> {
@@ -293,6 +301,10 @@ impl Admission for Fake {
         Some(Route { upstream: self.upstream(&caller.tenant, upstream)?, compiled: () })
     }
 
+    fn inspection_rules(&self, (): &(), _: &CallerInfo) -> Vec<Arc<ActiveRule>> {
+        self.inspection_rules.lock().unwrap().clone()
+    }
+
     async fn admit(&self, (): (), request: CallRequest) -> Result<Arc<dyn AdmittedCall>, Refused> {
         if self.denied.lock().unwrap().contains(&request.item) {
             return Err(refused(Reason::NoPermission));
@@ -307,6 +319,7 @@ impl Admission for Fake {
             node: self.node,
             metering: self.metering.lock().unwrap().clone(),
             masks: self.masks.lock().unwrap().clone(),
+            inspection: request.inspection.clone(),
             completed: self.completed.clone(),
             done: false.into(),
         });
@@ -336,7 +349,7 @@ impl CallPolicy for Fake {
             masks: self.masks.lock().unwrap().clone(),
             conditional: Vec::new(),
             observed: Vec::new(),
-            inspection_rules: Vec::new(),
+            inspection_rules: self.inspection_rules.lock().unwrap().clone(),
         })
     }
 

@@ -3,18 +3,19 @@
 use std::sync::Arc;
 
 use futures_util::future::BoxFuture;
+use only1mcp_domain::decide::ActiveRule;
 use only1mcp_domain::ids::{CallId, UpstreamId};
 use only1mcp_domain::model::Mask;
 use only1mcp_domain::price::Metering;
 use only1mcp_enforcer::{Admitted, CallFacts, RouteKey};
 use only1mcp_gateway::ports::{
-    Admission, AdmittedCall, CallCompletion, CallRequest, CallerInfo, Identity, Receipt, Refused, Route,
-    UpstreamDirectory as _,
+    Admission, AdmittedCall, CallCompletion, CallInspection, CallRequest, CallerInfo, Identity, Receipt,
+    Refused, Route, UpstreamDirectory as _,
 };
 
 use super::{GatewayPort, facts};
 
-struct EnforcedCall(Admitted);
+struct EnforcedCall(Admitted, Option<Arc<CallInspection>>);
 
 impl AdmittedCall for EnforcedCall {
     fn call(&self) -> CallId {
@@ -41,10 +42,17 @@ impl AdmittedCall for EnforcedCall {
         self.0.masks()
     }
 
+    fn inspection(&self) -> Option<&CallInspection> {
+        self.1.as_deref()
+    }
+
     fn complete(&self, ending: CallCompletion) -> BoxFuture<'_, Result<(), Refused>> {
         Box::pin(async move {
             let CallCompletion { outcome, result_digest, result_bytes, used, masked: taken_out } = ending;
             self.0.record_masked(taken_out);
+            if let Some(inspection) = self.inspection() {
+                self.0.record_findings(inspection.answer_findings());
+            }
             self.0.settle(outcome, result_digest, result_bytes, &used).await
         })
     }
@@ -71,6 +79,10 @@ impl Admission for GatewayPort {
         Some(Route { upstream: route.upstream.get()?.clone(), compiled: route })
     }
 
+    fn inspection_rules(&self, route: &Self::Compiled, caller: &CallerInfo) -> Vec<Arc<ActiveRule>> {
+        if route.is_inspected() { self.enforcer.inspection_rules(route, &facts(caller)) } else { Vec::new() }
+    }
+
     async fn admit(
         &self,
         route: Self::Compiled,
@@ -81,13 +93,14 @@ impl Admission for GatewayPort {
             input_bytes: request.input_bytes,
             arguments: Some(request.arguments),
             hints: request.hints,
+            inspected: request.inspection.as_ref().map(|inspection| inspection.report().clone()),
             ..facts(&request.caller)
         };
         let admitted = self
             .enforcer
             .admit_on(&route, &facts, request.kind, request.argument_digest, request.deadline)
             .await?;
-        let call: Arc<dyn AdmittedCall> = Arc::new(EnforcedCall(admitted));
+        let call: Arc<dyn AdmittedCall> = Arc::new(EnforcedCall(admitted, request.inspection));
         Ok(call)
     }
 }

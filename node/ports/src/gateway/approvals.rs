@@ -130,6 +130,7 @@ impl Approvals for GatewayPort {
             let facts = CallFacts {
                 arguments: Some(parking.arguments.clone()),
                 hints: parking.hints,
+                inspected: parking.inspection.map(|inspection| inspection.report().clone()),
                 ..facts(parking.caller)
             };
             let argument_digest =

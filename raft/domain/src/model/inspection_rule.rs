@@ -116,8 +116,8 @@ impl InspectionRule {
         self.enforces() && (self.inspects(Place::Results) || self.inspects(Place::Errors))
     }
 
-    /// Returns the name of the rule `id` in approvals and refusals. `None` if the id is too long, which `apply` refuses.
-    pub fn rule_id(id: &RecordId) -> Option<RuleId> {
-        RuleId::new(format!("{}{id}", Self::RULE_PREFIX)).ok()
+    /// Returns the name of the rule `id` in approvals and refusals. `apply` refuses ids that are too long for it.
+    pub fn rule_id(id: &RecordId) -> RuleId {
+        RuleId::new(format!("{}{id}", Self::RULE_PREFIX)).unwrap_or_else(|_| id.into())
     }
 }

@@ -42,6 +42,7 @@ impl Sources {
     pub(super) fn by_name(&self, writer: &mut Writer<'_>) -> fmt::Result {
         let (calls, state) = (self.gateway.calls_by_name(), self.handle.state());
         refusals(&calls, writer)?;
+        findings(&calls, writer)?;
         upstreams(&calls, writer)?;
         tools(&calls, writer)?;
         self.tenants_ready(&state, writer)?;
@@ -110,6 +111,15 @@ fn refusals(calls: &CallsByName, writer: &mut Writer<'_>) -> fmt::Result {
             .map(|(cause, count)| ([("tenant", tenant.as_str()), ("cause", cause)], ConstCounter::new(count)))
     });
     writer.series("tenant_refusals", "Calls that were not admitted", MetricType::Counter, series)
+}
+
+fn findings(calls: &CallsByName, writer: &mut Writer<'_>) -> fmt::Result {
+    let series = calls.tenants.iter().flat_map(|(tenant, counts)| {
+        counts.findings.iter().map(move |((action, place), count)| {
+            ([("tenant", tenant.as_str()), ("action", *action), ("place", *place)], ConstCounter::new(*count))
+        })
+    });
+    writer.series("tenant_findings", "Findings of inspection rules", MetricType::Counter, series)
 }
 
 fn each_upstream(calls: &CallsByName) -> impl Iterator<Item = ([Label<'_>; 2], &UpstreamCalls)> {

@@ -7,7 +7,9 @@ use crate::apply::validate::{Check, description, distinct, ensure, filled, list,
 use crate::audit::EventKind;
 use crate::ids::{RecordId, TenantId};
 use crate::limits;
-use crate::model::{Approvers, CustomDetector, InspectionAction, InspectionRule, Permission, Place};
+use crate::model::{
+    Approvers, CustomDetector, Detector, InspectionAction, InspectionRule, Permission, Place,
+};
 use crate::state::State;
 
 impl Kind for InspectionRule {
@@ -89,6 +91,8 @@ fn check_patterns(rule: &InspectionRule) -> Check {
     list_of("patterns", rule.patterns.len(), limits::INSPECTION_PATTERNS_MAX)?;
     rule.patterns.iter().try_for_each(|text| pattern("patterns", text))?;
     list("detectors", rule.detectors.len())?;
+    let are_known = rule.detectors.iter().all(|name| !Detector::select(name).is_empty());
+    ensure(are_known, "detectors", "has a name that is neither a detector nor a group of them")?;
     list_of("custom_detectors", rule.custom_detectors.len(), limits::INSPECTION_PATTERNS_MAX)?;
     let names: Vec<&String> = rule.custom_detectors.iter().map(|one| &one.name).collect();
     distinct("custom_detectors.name", &names)?;

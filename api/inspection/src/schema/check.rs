@@ -4,54 +4,26 @@ use std::collections::HashSet;
 
 use serde_json::{Map, Value};
 
-use super::leaves::{self, has_all, normalize, one_or_all};
+use super::leaves::{self, has_all, one_or_all};
 use super::patterns::Patterns;
+use super::verdict::Undecided;
+use super::violation::{Failure, Step, Violation};
 
-const SCHEMA_BYTES_MAX: usize = 1 << 20;
 const STEPS_BASE: usize = 500_000;
 const STEPS_PER_BYTE: usize = 16;
 /// Schemas within schemas, also by reference.
 const DEPTH_MAX: usize = 200;
-const PLACE_CHARS_MAX: usize = 200;
 
-pub(in crate::mask) enum Verdict {
-    Validity,
-    /// `at` is the way through the schema to the keyword that failed. It has nothing of the value.
-    Breaks {
-        at: String,
-    },
-    Unknown {
-        why: &'static str,
-    },
-}
-
-pub(in crate::mask) fn check(schema: &str, value: &str) -> Verdict {
-    let read = |text: &str| {
-        let mut value = serde_json::from_str(text).ok()?;
-        normalize(&mut value);
-        Some(value)
-    };
-    let Some(root) = Some(schema).filter(|schema| schema.len() <= SCHEMA_BYTES_MAX).and_then(read) else {
-        return Verdict::Unknown { why: "the tool's output schema is too large or too deep" };
-    };
-    let steps_left = STEPS_BASE + STEPS_PER_BYTE * value.len();
-    let Some(value) = read(value) else {
-        return Verdict::Unknown { why: "it has a number or an escape that cannot be read" };
-    };
-    let (patterns, way) = (Patterns::default(), Vec::new());
-    let mut check = Check { base: &root, steps_left, depth: 0, patterns, way };
-    match check.alone(&root, &value) {
-        Ok(true) => Verdict::Validity,
-        Ok(false) => {
-            let way = check.way.iter().rev().flat_map(|step| "/".chars().chain(step.chars()));
-            Verdict::Breaks { at: way.take(PLACE_CHARS_MAX).collect() }
-        }
-        Err(why) => Verdict::Unknown { why },
-    }
+/// Returns how `value`, whose text has `bytes` bytes, breaks the schema `root`; `None` if it does not.
+pub(super) fn check(root: &Value, value: &Value, bytes: usize) -> Result<Option<Violation>, Undecided> {
+    let (steps_left, patterns) = (STEPS_BASE + STEPS_PER_BYTE * bytes, Patterns::default());
+    let mut check = Check { base: root, steps_left, depth: 0, patterns, failure: Failure::default() };
+    let is_valid = check.alone(root, value)?;
+    Ok((!is_valid).then(|| check.failure.into_violation(root, value)))
 }
 
 /// Whether a value is valid. Errors: why that cannot be determined.
-type Validity = Result<bool, &'static str>;
+type Validity = Result<bool, Undecided>;
 /// The places of the members or elements that some schema has looked at, for `unevaluated…`.
 type Evaluated = Vec<usize>;
 
@@ -61,14 +33,13 @@ struct Check<'s> {
     steps_left: usize,
     depth: usize,
     patterns: Patterns<'s>,
-    /// To the last keyword that failed, from the inside out.
-    way: Vec<&'s str>,
+    failure: Failure<'s>,
 }
 
 impl<'s> Check<'s> {
-    fn spend(&mut self, steps: usize) -> Result<(), &'static str> {
+    fn spend(&mut self, steps: usize) -> Result<(), Undecided> {
         let left = self.steps_left.checked_sub(steps);
-        self.steps_left = left.ok_or("the tool's output schema takes too many steps to check")?;
+        self.steps_left = left.ok_or(Undecided::TooManySteps)?;
         Ok(())
     }
 
@@ -78,10 +49,10 @@ impl<'s> Check<'s> {
 
     fn schema(&mut self, schema: &'s Value, value: &Value, seen: &mut Evaluated) -> Validity {
         self.spend(1)?;
-        self.way.clear();
+        self.failure.clear();
         let Value::Object(keywords) = schema else { return Ok(*schema != Value::Bool(false)) };
         if self.depth == DEPTH_MAX {
-            return Err("the references of the tool's output schema lead too deep, or in a circle");
+            return Err(Undecided::Circular);
         }
         self.spend(keywords.len())?;
         let (base, mut own) = (self.base, Evaluated::new());
@@ -101,7 +72,7 @@ impl<'s> Check<'s> {
         }
         (self.base, self.depth) = (base, self.depth - 1);
         match failed {
-            Some(keyword) => self.way.push(keyword),
+            Some(keyword) => self.failure.at_keyword(keywords, keyword),
             None => {
                 own.sort_unstable();
                 own.dedup();
@@ -120,28 +91,28 @@ impl<'s> Check<'s> {
         value: &Value,
         seen: &mut Evaluated,
     ) -> Validity {
-        self.way.clear();
+        self.failure.clear();
         match (keyword, value) {
             ("$ref", _) => {
                 self.spend(wanted.as_str().map_or(0, str::len) / 16)?;
                 let found = wanted.as_str().and_then(|reference| resolve(self.base, reference));
-                self.schema(
-                    found.ok_or("the tool's output schema refers to something outside it")?,
-                    value,
-                    seen,
-                )
+                self.schema(found.ok_or(Undecided::OutsideReference)?, value, seen)
             }
-            ("$dynamicRef" | "$recursiveRef", _) => Err("the tool's output schema has a dynamic reference"),
+            ("$dynamicRef" | "$recursiveRef", _) => Err(Undecided::DynamicReference),
             ("allOf", _) => self.each(one_or_all(wanted), |check, one| check.schema(one, value, seen)),
             ("anyOf" | "oneOf", _) => {
                 let mut holding = 0;
                 for one in one_or_all(wanted) {
                     holding += usize::from(self.schema(one, value, seen)?);
                 }
-                self.way.clear();
+                self.failure.clear();
                 Ok(holding == 1 || (holding > 1 && keyword == "anyOf"))
             }
-            ("not", _) => self.alone(wanted, value).map(|holds| !holds),
+            ("not", _) => {
+                let holds = self.alone(wanted, value)?;
+                self.failure.clear();
+                Ok(!holds)
+            }
             ("if", _) => {
                 let branch = if self.schema(wanted, value, seen)? { "then" } else { "else" };
                 all.get(branch).map_or(Ok(true), |branch| self.schema(branch, value, seen))
@@ -165,14 +136,20 @@ impl<'s> Check<'s> {
                     check.each(schemas, |check, (step, schema)| {
                         seen.push(at);
                         let holds = check.alone(schema, member)?;
-                        check.way.extend(step.filter(|_| !holds));
+                        if !holds {
+                            check.failure.way.extend(step);
+                            check.failure.path.push(Step::Member(name.clone()));
+                        }
                         Ok(holds)
                     })
                 })
             }
             ("propertyNames", Value::Object(members)) => self.each(members.keys(), |check, name| {
                 check.spend(name.len() / 64)?;
-                check.alone(wanted, &Value::from(name.as_str()))
+                let holds = check.alone(wanted, &Value::from(name.as_str()))?;
+                // What failed is the name, not the value.
+                check.failure.innermost = None;
+                Ok(holds)
             }),
             ("dependencies" | "dependentRequired" | "dependentSchemas", Value::Object(members)) => {
                 self.each(wanted.as_object().into_iter().flatten(), |check, (name, then)| match then {
@@ -194,7 +171,9 @@ impl<'s> Check<'s> {
                     let schema = wanted.as_array().map_or(Some(wanted), |each| each.get(at));
                     let Some(schema) = schema.filter(|_| !before.contains(&at)) else { return Ok(true) };
                     seen.push(at);
-                    check.alone(schema, element)
+                    let holds = check.alone(schema, element)?;
+                    check.failure.path.extend((!holds).then_some(Step::Element(at)));
+                    Ok(holds)
                 })
             }
             ("contains", Value::Array(elements)) => {
@@ -202,7 +181,7 @@ impl<'s> Check<'s> {
                 for (at, element) in elements.iter().enumerate() {
                     seen.extend(self.alone(wanted, element)?.then_some(at));
                 }
-                self.way.clear();
+                self.failure.clear();
                 let bound = |name: &str| all.get(name).and_then(Value::as_u64);
                 let allowed = bound("minContains").unwrap_or(1)..=bound("maxContains").unwrap_or(u64::MAX);
                 Ok(allowed.contains(&((seen.len() - before) as u64)))
@@ -235,7 +214,7 @@ impl<'s> Check<'s> {
         keyword: &str,
         wanted: &'s Value,
         name: &str,
-    ) -> Result<Vec<(Option<&'s str>, &'s Value)>, &'static str> {
+    ) -> Result<Vec<(Option<&'s str>, &'s Value)>, Undecided> {
         let mut found = Vec::new();
         if matches!(keyword, "properties" | "additionalProperties") {
             let named =
@@ -246,10 +225,7 @@ impl<'s> Check<'s> {
             for (pattern, schema) in
                 all.get("patternProperties").and_then(Value::as_object).into_iter().flatten()
             {
-                if self
-                    .matches(pattern, name)?
-                    .ok_or("the tool's output schema names members by a pattern that is not supported")?
-                {
+                if self.matches(pattern, name)?.ok_or(Undecided::UnsupportedPattern)? {
                     found.push((Some(pattern.as_str()), schema));
                 }
             }
@@ -262,7 +238,7 @@ impl<'s> Check<'s> {
     }
 
     /// `None` for a pattern that cannot be used.
-    fn matches(&mut self, pattern: &'s str, text: &str) -> Result<Option<bool>, &'static str> {
+    fn matches(&mut self, pattern: &'s str, text: &str) -> Result<Option<bool>, Undecided> {
         let steps_per_byte = self.patterns.get(pattern).map_or(0, |(_, steps)| *steps);
         self.spend(1 + pattern.len() / 64 + steps_per_byte * text.len())?;
         Ok(self.patterns.get(pattern).map(|(regex, _)| regex.is_match(text)))

@@ -4,5 +4,8 @@
 mod check;
 mod leaves;
 mod patterns;
+mod verdict;
+mod violation;
 
-pub(super) use check::{Verdict, check};
+pub use verdict::{Schema, Undecided, Verdict};
+pub use violation::Violation;

@@ -1,0 +1,125 @@
+//! The inspection of one call: its rules, and what they have found so far.
+
+use std::fmt;
+use std::num::NonZeroUsize;
+use std::sync::{Arc, LazyLock, Mutex, PoisonError};
+
+use bytestring::ByteString;
+use only1mcp_domain::ids::{Digest, TenantId};
+use only1mcp_domain::inspection::{ArgumentReport, Finding};
+use only1mcp_domain::model::{InspectionRule, Place};
+use only1mcp_inspection::{Examination, Scanner, Schema};
+use tokio::sync::Semaphore;
+
+use crate::metrics::Metrics;
+
+/// Up to these sizes, a search or a schema check takes less time than handing it to another thread.
+const SCAN_IN_PLACE_BYTES_MAX: usize = 32 << 10;
+const VALIDATE_IN_PLACE_BYTES_MAX: usize = 8 << 10;
+
+/// Inspections that run on other threads at one time.
+static THREADS: LazyLock<Semaphore> = LazyLock::new(|| {
+    Semaphore::new(std::thread::available_parallelism().map_or(4, NonZeroUsize::get).max(2))
+});
+
+/// The inspection of one call. It travels with the admission, and comes back through [`crate::ports::AdmittedCall`].
+pub struct CallInspection {
+    pub(super) tenant: TenantId,
+    /// In the order in which they run.
+    pub(super) scanners: Arc<[Arc<Scanner>]>,
+    /// The tool's input schema, if a rule asks for it and it is known.
+    pub(super) schema: Option<Arc<Schema>>,
+    pub(super) report: Arc<ArgumentReport>,
+    /// The arguments and their digest, if a rule has changed them.
+    pub(crate) changed: Option<(ByteString, Digest)>,
+    pub(super) answer_findings: Mutex<Vec<Finding>>,
+    pub(super) metrics: Arc<Metrics>,
+}
+
+/// Leaves out the arguments.
+impl fmt::Debug for CallInspection {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("CallInspection").field("report", &self.report).finish_non_exhaustive()
+    }
+}
+
+impl CallInspection {
+    /// What the rules made of the arguments, for the decision.
+    pub fn report(&self) -> &Arc<ArgumentReport> {
+        &self.report
+    }
+
+    /// What the rules found in everything that the upstream has sent, for the call's completion.
+    pub fn answer_findings(&self) -> Vec<Finding> {
+        self.answer_findings.lock().unwrap_or_else(PoisonError::into_inner).clone()
+    }
+
+    pub(super) fn rules(&self) -> impl Iterator<Item = &InspectionRule> {
+        self.scanners.iter().map(|scanner| &scanner.rule)
+    }
+
+    pub(super) fn inspects(&self, place: Place) -> bool {
+        self.rules().any(|rule| rule.inspects(place))
+    }
+
+    /// Inspects one JSON value of the call.
+    pub(super) async fn examine(&self, place: Place, json: &str) -> Examination {
+        let examination = self.examine_locally(place, json).await;
+        self.metrics.found(self.tenant.as_str(), &examination.findings);
+        examination
+    }
+
+    /// Runs the checks that need no other service.
+    pub(super) async fn examine_locally(&self, place: Place, json: &str) -> Examination {
+        let schema = self.schema.clone().filter(|_| place == Place::Arguments);
+        let is_quick = match &schema {
+            Some(schema) => schema.is_simple() && json.len() <= VALIDATE_IN_PLACE_BYTES_MAX,
+            None => json.len() <= SCAN_IN_PLACE_BYTES_MAX || !self.rules().any(InspectionRule::scans_values),
+        };
+        if is_quick {
+            return run(&self.scanners, schema.as_deref(), place, json);
+        }
+        let (scanners, json) = (self.scanners.clone(), json.to_owned());
+        let examined = on_other_thread(move || run(&scanners, schema.as_deref(), place, &json)).await;
+        examined.unwrap_or_else(|| {
+            let mut failed = Examination::default();
+            let rules = self.rules().filter(|rule| rule.inspects(place));
+            rules.for_each(|rule| failed.fail_at(rule, place, "the inspection was interrupted"));
+            failed
+        })
+    }
+
+    /// Adds findings in something that the upstream sent.
+    pub(super) fn keep(&self, findings: Vec<Finding>) {
+        let mut kept = self.answer_findings.lock().unwrap_or_else(PoisonError::into_inner);
+        for finding in findings {
+            match kept.iter_mut().find(|known| known.is_like(&finding)) {
+                Some(known) => known.count = known.count.saturating_add(finding.count),
+                None => kept.push(finding),
+            }
+        }
+        Finding::bound(&mut kept);
+    }
+}
+
+/// The schema is checked first, because masked values need not fit it.
+fn run(scanners: &[Arc<Scanner>], schema: Option<&Schema>, place: Place, json: &str) -> Examination {
+    let mut examination = Examination::default();
+    if let Some(schema) = schema {
+        examination.validate(scanners, schema, json);
+    }
+    examination.scan(scanners, place, json);
+    examination
+}
+
+/// `None` if the work did not finish.
+pub(super) async fn on_other_thread<T: Send + 'static>(
+    work: impl FnOnce() -> T + Send + 'static,
+) -> Option<T> {
+    let permit = THREADS.acquire().await;
+    let work = move || {
+        let _permit = permit;
+        work()
+    };
+    tokio::task::spawn_blocking(work).await.ok()
+}

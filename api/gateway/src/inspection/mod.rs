@@ -1,0 +1,10 @@
+//! The inspection step of the request path: `arguments.rs` runs before a call is admitted, and `answers.rs` on what comes
+//! back. Both go through `examine.rs`. A call without inspection rules reaches none of them.
+
+mod answers;
+mod arguments;
+mod examine;
+
+pub(crate) use answers::{guards_answers, inspect_answer, inspect_interim};
+pub(crate) use arguments::{inspect_arguments, invalid_arguments};
+pub use examine::CallInspection;

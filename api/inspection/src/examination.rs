@@ -1,0 +1,169 @@
+//! The result of inspecting one JSON value with several rules, and what follows from it.
+
+use std::sync::Arc;
+
+use only1mcp_detectors::mask;
+use only1mcp_domain::decide::Reason;
+use only1mcp_domain::ids::RecordId;
+use only1mcp_domain::inspection::{Finding, Objection};
+use only1mcp_domain::limits;
+use only1mcp_domain::model::{InspectionAction, InspectionRule, Place};
+
+use crate::pointer::bounded;
+use crate::scanner::Scanner;
+use crate::schema::{Schema, Verdict};
+use crate::walk::{Value, rewrite};
+
+/// The kind of the finding of a rule that could not do its check.
+const NOT_CHECKED: &str = "not_checked";
+/// Begins the kinds of findings of the input schema.
+const SCHEMA: &str = "schema.";
+/// The findings that one objection names.
+const NAMED_MAX: usize = 5;
+
+#[derive(Clone, Debug, Default)]
+pub struct Examination {
+    /// The JSON after masking; `None` if it is unchanged.
+    pub changed: Option<String>,
+    pub findings: Vec<Finding>,
+    /// The first enforcing rule that could not do its check, and why.
+    pub failed: Option<(RecordId, String)>,
+    /// How the arguments must change to fit the input schema.
+    advice: Option<String>,
+}
+
+impl Examination {
+    /// Returns the JSON as it is after masking, given the original.
+    pub fn current<'j>(&'j self, json: &'j str) -> &'j str {
+        self.changed.as_deref().unwrap_or(json)
+    }
+
+    /// Counts `count` more matches.
+    pub fn add(&mut self, rule: &InspectionRule, place: Place, kind: &str, pointer: &str, count: u64) {
+        let kind = kind.get(..kind.floor_char_boundary(limits::FINDING_KIND_BYTES_MAX)).unwrap_or_default();
+        let is_plain = |c: char| c.is_ascii_graphic();
+        let kind: std::borrow::Cow<'_, str> =
+            if kind.chars().all(is_plain) { kind.into() } else { kind.replace(|c| !is_plain(c), "_").into() };
+        // Content with very many distinct pointers must not fill the memory, so further ones count for the whole.
+        let is_full = self.findings.len() >= limits::FINDINGS_MAX / 2;
+        let position = |pointer: &str| {
+            self.findings.iter().position(|one| {
+                one.pointer == pointer && one.kind == kind && one.place == place && one.rule == rule.id
+            })
+        };
+        let has_kind = || self.findings.iter().any(|one| one.kind == kind && one.rule == rule.id);
+        let (pointer, known) = match position(bounded(pointer)) {
+            None if is_full && has_kind() => ("", position("")),
+            known => (bounded(pointer), known),
+        };
+        match known.and_then(|at| self.findings.get_mut(at)) {
+            Some(finding) => finding.count = finding.count.saturating_add(count),
+            None => self.findings.push(Finding {
+                rule: rule.id.clone(),
+                action: rule.action,
+                place,
+                kind: kind.into_owned(),
+                pointer: pointer.to_owned(),
+                count,
+            }),
+        }
+    }
+
+    /// Notes that `rule` could not do its check, which stops the call unless the rule only observes. INVARIANT: P5
+    pub fn fail(&mut self, rule: &InspectionRule, why: impl Into<String>) {
+        if rule.enforces() && self.failed.is_none() {
+            self.failed = Some((rule.id.clone(), why.into()));
+        }
+    }
+
+    /// Searches `json`, or what masking has made of it, with the rules that inspect `place`. All of them see the same
+    /// values, so a rule that masks hides nothing from one that refuses.
+    pub fn scan(&mut self, scanners: &[Arc<Scanner>], place: Place, json: &str) {
+        let mut searching: Vec<&Scanner> = Vec::new();
+        for scanner in scanners.iter().filter(|scanner| scanner.rule.inspects(place)) {
+            match scanner.error() {
+                Some(why) => self.fail_at(&scanner.rule, place, why),
+                None => searching.extend(scanner.has_searches().then_some(&**scanner)),
+            }
+        }
+        if searching.is_empty() {
+            return;
+        }
+        let before = self.changed.take();
+        let mut visit = |value: Value<'_>| {
+            let mut masked = Vec::new();
+            for scanner in &searching {
+                let found = scanner.find(value);
+                for same in found.chunk_by(|a, b| a.kind == b.kind) {
+                    let kind = same.first().map_or("", |one| one.kind);
+                    self.add(&scanner.rule, place, kind, value.pointer, same.len() as u64);
+                }
+                if scanner.rule.action == InspectionAction::Mask {
+                    masked.extend(found);
+                }
+            }
+            (!masked.is_empty()).then(|| mask(value.text, &masked))
+        };
+        let rewritten = rewrite(before.as_deref().unwrap_or(json), place, &mut visit);
+        if let Err(why) = &rewritten {
+            searching.iter().for_each(|scanner| self.fail_at(&scanner.rule, place, &why.to_string()));
+        }
+        self.changed = rewritten.unwrap_or_default().or(before);
+    }
+
+    /// Checks `arguments` for the rules that ask for the input schema. Empty arguments are an empty object.
+    pub fn validate(&mut self, scanners: &[Arc<Scanner>], schema: &Schema, arguments: &str) {
+        let rules = scanners.iter().map(|scanner| &scanner.rule).filter(|rule| rule.input_schema);
+        match schema.check(if matches!(arguments, "" | "null") { "{}" } else { arguments }) {
+            Verdict::Valid => {}
+            Verdict::Breaks(violation) => {
+                let kind = format!("{SCHEMA}{}", violation.keyword);
+                rules.for_each(|rule| self.add(rule, Place::Arguments, &kind, &violation.pointer, 1));
+                self.advice = Some(violation.advice);
+            }
+            Verdict::Unknown(why) => {
+                let why = why.describe("input");
+                rules.for_each(|rule| self.fail_at(rule, Place::Arguments, &why));
+            }
+        }
+    }
+
+    /// Like [`Examination::fail`], and leaves a finding.
+    pub fn fail_at(&mut self, rule: &InspectionRule, place: Place, why: &str) {
+        self.add(rule, place, NOT_CHECKED, "", 1);
+        self.fail(rule, why);
+    }
+
+    /// Returns what the rules hold against the call, in their order.
+    pub fn objections(&self, scanners: &[Arc<Scanner>]) -> Vec<Objection> {
+        scanners.iter().filter_map(|scanner| self.objection(&scanner.rule)).collect()
+    }
+
+    fn objection(&self, rule: &InspectionRule) -> Option<Objection> {
+        let found: Vec<&Finding> =
+            self.findings.iter().filter(|one| one.rule == rule.id && one.kind != NOT_CHECKED).collect();
+        let is_of_schema = |one: &&Finding| rule.input_schema && one.kind.starts_with(SCHEMA);
+        let advice = self.advice.as_ref().filter(|_| found.iter().all(is_of_schema));
+        let failure = self.failed.as_ref().filter(|(id, _)| *id == rule.id);
+        let reason = match rule.action {
+            _ if failure.is_some() => Reason::InspectionFailed,
+            _ if found.is_empty() => return None,
+            InspectionAction::Observe | InspectionAction::Mask => return None,
+            InspectionAction::RequireApproval => Reason::ApprovalRequired,
+            InspectionAction::Refuse if advice.is_some() => Reason::InvalidArguments,
+            InspectionAction::Refuse => Reason::ContentNotAllowed,
+        };
+        let detail = failure.map(|(_, why)| why).or(advice).cloned().unwrap_or_else(|| describe(&found));
+        Some(Objection { rule: InspectionRule::rule_id(&rule.id), reason, detail })
+    }
+}
+
+fn describe(found: &[&Finding]) -> String {
+    let describe = |one: &&Finding| match one.pointer.as_str() {
+        "" => one.kind.clone(),
+        pointer => format!("{} at {pointer}", one.kind),
+    };
+    let named: Vec<String> = found.iter().take(NAMED_MAX).map(describe).collect();
+    let more = if found.len() > NAMED_MAX { ", and more" } else { "" };
+    format!("found {}{more}", named.join(", "))
+}
