@@ -10,6 +10,7 @@ use only1mcp_domain::decide::{
 };
 use only1mcp_domain::ids::{ApiKeyId, PrincipalId, ProjectId, RecordId, RuleId, TenantId};
 use only1mcp_domain::limits;
+use only1mcp_domain::model::FlowLabels;
 use only1mcp_proto::admin as pb;
 use tokio::sync::Semaphore;
 use tokio::time::{Instant, sleep, timeout_at};
@@ -140,7 +141,13 @@ impl ExternalQuery<'_> {
                 project: project.as_ref(),
                 server: server.as_ref(),
                 zones: &*core.ports.zones,
-                call: CallContext { arguments: self.arguments, hints: self.hints, ..CallContext::default() },
+                call: CallContext {
+                    arguments: self.arguments,
+                    hints: self.hints,
+                    // Only the gateway knows what a caller has read, and it applies flow rules itself.
+                    exposure: through_gateway.then_some(FlowLabels::NONE),
+                    ..CallContext::default()
+                },
             },
         });
         let evidence = match decision {

@@ -7,7 +7,7 @@ use only1mcp_domain::ids::{
     ApiKeyId, BudgetId, DiscountId, GrantId, IdError, MeteringId, PriceId, PrincipalId, ProjectId, RecordId,
     RoleId, RuleId, TenantId, UpstreamId, WebhookId,
 };
-use only1mcp_domain::model::{AnyRecord, Constraints, SealMode};
+use only1mcp_domain::model::{AnyRecord, Constraints, FlowLabels, SealMode};
 use only1mcp_domain::time::Zones;
 use only1mcp_proto::model as m;
 
@@ -23,6 +23,12 @@ pub(crate) fn check_level(field: &str, level: u32, view: &View) -> Result<(), Ad
         "needs feature level {level}: once every node has this version, run `ctl cluster upgrade finish`"
     );
     Err(AdminError::invalid(field, problem))
+}
+
+/// Reads the labels of the content that a caller is assumed to have read.
+pub(crate) fn exposure(field: &str, names: &[String]) -> Result<FlowLabels, AdminError> {
+    let labels = FlowLabels::parse(names).ok().filter(|labels| FlowLabels::SOURCES.includes(*labels));
+    labels.ok_or_else(|| AdminError::invalid(field, "has an entry that is neither untrusted nor private"))
 }
 
 /// An identifier that is parsed from text.

@@ -13,7 +13,7 @@ use crate::section::{items, take};
 use crate::tree::{Node, Value};
 use crate::values;
 
-const FIELDS: [&str; 17] = [
+const FIELDS: [&str; 18] = [
     "name",
     "tenant",
     "principal",
@@ -28,6 +28,7 @@ const FIELDS: [&str; 17] = [
     "mfa",
     "at",
     "key",
+    "exposed_to",
     "expect",
     "reason",
     "rule",
@@ -80,6 +81,8 @@ fn one(reader: &mut Reader<'_>, file: &Arc<str>, node: &Node, tenant: &str) -> O
     case.expect = parsed(reader, node, "expect", outcome).unwrap_or_default().into();
     case.arguments = given(node, "arguments").map(|node| arguments(reader, node)).unwrap_or_default();
     case.annotations = given(node, "annotations").and_then(|node| annotations(reader, node));
+    let exposed_to = items(reader, given(node, "exposed_to").cloned());
+    case.exposed_to = exposed_to.iter().filter_map(|label| reader.plain_text(label)).collect();
     for (field, what) in [("principal", "who asks"), ("expect", "allow, deny or approval")] {
         if given(node, field).is_none() {
             reader.report(node.at, format!("the case lacks `{field}`: {what}"));
@@ -175,6 +178,7 @@ pub(crate) fn schema() -> Json {
     let field = |name: &str| match name {
         "arguments" => json!({"type": "object"}),
         "annotations" => json!({"type": "object", "properties": hints, "additionalProperties": false}),
+        "exposed_to" => json!({"type": "array", "items": {"enum": ["untrusted", "private"]}}),
         "mfa" => json!({"type": "boolean"}),
         "expect" => json!({"enum": OUTCOMES.map(|(name, _)| name)}),
         _ => json!({"type": "string"}),

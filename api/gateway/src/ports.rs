@@ -143,6 +143,11 @@ pub trait AdmittedCall: Send + Sync {
         false
     }
 
+    /// Whether it was decided on its key's exposure, which another node may have extended a moment ago.
+    fn depends_on_exposure(&self) -> bool {
+        false
+    }
+
     /// The masks that the answer must pass.
     fn masks(&self) -> &[Arc<Mask>];
 

@@ -69,6 +69,9 @@ enum Command {
     /// Explicit denies, which win over everything.
     #[command(subcommand)]
     Deny(deny::Command),
+    /// Flow rules: label tools, and see which keys have read untrusted or private content.
+    #[command(subcommand, after_help = crate::flow::EXAMPLE)]
+    Flow(crate::flow::Command),
     /// Approvals: decide pending requests, or request a role or a tool.
     #[command(subcommand)]
     Approval(approval::Command),
@@ -189,6 +192,7 @@ async fn dispatch(args: CtlArgs) -> anyhow::Result<()> {
         Command::Grant(command) => grant::run(&session, command).await,
         Command::Restriction(command) => restriction::run(&session, command).await,
         Command::Deny(command) => deny::run(&session, command).await,
+        Command::Flow(command) => Box::pin(crate::flow::run(&session, command)).await,
         Command::Approval(command) => Box::pin(approval::run(&session, command)).await,
         Command::BreakGlass(args) => Box::pin(ask::break_glass(&session, args)).await,
         Command::Budget(command) => Box::pin(budget::run(&session, command)).await,

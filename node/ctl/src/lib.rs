@@ -15,6 +15,7 @@ mod connect;
 mod cost;
 mod decide;
 mod error;
+mod flow;
 #[cfg(test)]
 #[path = "../../../proto/tests/it/golden_file.rs"]
 mod golden_file;

@@ -85,6 +85,11 @@ impl Admitted {
         !self.admission.rules.approvals.is_empty()
     }
 
+    /// Whether a flow rule allowed it because of what its key had not read. `apply` checks that again.
+    pub fn depends_on_exposure(&self) -> bool {
+        self.admission.rules.flow.decided_on.is_some()
+    }
+
     /// Returns the masks that its response must pass.
     pub fn masks(&self) -> &[Arc<Mask>] {
         &self.masks
@@ -97,11 +102,12 @@ impl Admitted {
         let _ = self.taken_out.set(lines);
     }
 
-    /// Resolves when the call may be sent: immediately, except in `before_dispatch` mode or if it consumes an approval.
+    /// Resolves when the call may be sent: immediately, except in `before_dispatch` mode, if it consumes an approval, or
+    /// if it depends on its key's exposure. INVARIANT: P9
     pub async fn may_dispatch(&self) -> Result<(), Refused> {
         match self.admission.mode {
             SealMode::BeforeDispatch => self.applied().await.map(drop),
-            _ if self.uses_approval() => self.applied().await.map(drop),
+            _ if self.uses_approval() || self.depends_on_exposure() => self.applied().await.map(drop),
             SealMode::Journaled | SealMode::Sealed | SealMode::Completion => Ok(()),
         }
     }

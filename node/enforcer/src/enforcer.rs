@@ -9,7 +9,6 @@ use only1mcp_domain::activity::{Admission, AuditRead, ItemKind, Record, RulesMet
 use only1mcp_domain::decide::{Action, Arguments, Decision, Evidence, Reason};
 use only1mcp_domain::ids::{ApiKeyId, CallId, DecisionId, Digest, RecordId, TenantId, UpstreamId};
 use only1mcp_domain::limits;
-use only1mcp_domain::model::SealMode;
 use only1mcp_domain::outcome::Effect;
 use only1mcp_domain::time::TimestampMs;
 use tokio::sync::{broadcast, watch};
@@ -30,6 +29,7 @@ use crate::pace::Paces;
 use crate::ports::Parts;
 use crate::refusals::RefusalAggregator;
 use crate::routes::CompiledRoute;
+use crate::seal_mode::seal_mode;
 use crate::truncate::ITEM_BYTES_MAX;
 use crate::view::{View, ViewCell};
 
@@ -249,11 +249,7 @@ impl Enforcer {
         evidence: &Evidence,
         approvals: Vec<RecordId>,
     ) -> Admission {
-        // Only the log can guarantee that an approval is used once.
-        let mode = match evidence.seal_mode {
-            SealMode::Journaled | SealMode::Sealed if !approvals.is_empty() => SealMode::BeforeDispatch,
-            mode => mode,
-        };
+        let mode = seal_mode(evidence, !approvals.is_empty());
         Admission {
             call: call.id,
             caller: call.facts.caller(),
@@ -275,6 +271,7 @@ impl Enforcer {
             owner: held.plan.owner.clone(),
             rules: RulesMet {
                 approvals,
+                flow: evidence.flow,
                 conditional: evidence.conditional.clone(),
                 observed: evidence.observed.clone(),
             },

@@ -7,7 +7,7 @@ use only1mcp_domain::decide::{
 };
 use only1mcp_domain::ids::RuleId;
 use only1mcp_domain::limits;
-use only1mcp_domain::model::Quota;
+use only1mcp_domain::model::{FlowLabels, Quota};
 use only1mcp_domain::time::Zones;
 
 use crate::call::{CallFacts, NotAdmitted};
@@ -70,6 +70,12 @@ impl<'a> Evaluator<'a> {
         Err(NotAdmitted { detail: Some(detail), ..Reason::ContextExceeded.into() })
     }
 
+    /// It is left unknown for lists, and for a caller without a key, whose calls no exposure records.
+    fn exposure(&self) -> Option<FlowLabels> {
+        let key = self.facts.key.as_ref().filter(|_| !self.lenient)?;
+        Some(self.view.state.exposure_of(&self.facts.caller_tenant, key))
+    }
+
     fn request(&self, action: Action<'a>) -> Request<'_> {
         let facts = self.facts;
         let context = Context {
@@ -82,6 +88,7 @@ impl<'a> Evaluator<'a> {
             call: CallContext {
                 arguments: self.arguments.as_ref(),
                 hints: facts.hints,
+                exposure: self.exposure(),
                 approved: &self.approved,
                 lenient: self.lenient,
                 ..CallContext::default()

@@ -37,6 +37,7 @@ mod refuse;
 mod routes;
 #[cfg(test)]
 mod samples;
+mod seal_mode;
 mod service;
 mod session_permit;
 mod truncate;

@@ -51,6 +51,11 @@ pub(crate) fn keeps_all() -> bool {
     is(Mutant::NothingGivenBack)
 }
 
+/// Whether the response of a labeled call may leave before its admission is committed.
+pub(crate) fn exposes_unsealed() -> bool {
+    is(Mutant::ExposureNotSealed)
+}
+
 fn forgive(records: &mut [Record]) {
     for record in records {
         if let Record::Completion(completion) = record {

@@ -161,8 +161,8 @@ fn compile(old: &View, state: Arc<State>) -> (Arc<CompiledPolicy>, Arc<PriceBook
 /// Both states share structure, so the cost depends on the changes, not on the size of the state.
 fn changed_tenants(old: &State, new: &State) -> Option<Vec<TenantId>> {
     // Every other kind counts, so that a new one cannot be forgotten here.
-    const NOT_COMPILED: [&str; 7] =
-        ["approval", "budget", "discount", "exchange_rate", "metering", "price", "webhook"];
+    const NOT_COMPILED: [&str; 8] =
+        ["approval", "budget", "discount", "exchange_rate", "exposure", "metering", "price", "webhook"];
     let changed = new.records_changed_since(old).into_iter().map(|(name, _)| name);
     let tenants: BTreeSet<TenantId> =
         changed.filter(|name| !NOT_COMPILED.contains(&&*name.kind)).map(|name| name.tenant).collect();

@@ -16,6 +16,7 @@ use prost::Message as _;
 use prost::encoding::{DecodeContext, WireType, decode_key, skip_field};
 
 use super::error::{DecodeError, Problem};
+use super::flow::{read_flow, write_flow};
 use super::messages::messages;
 use super::parts::{
     Decoded, Raw as _, Text as _, enumeration, optional_text, parsed, raw, record, required, text, text_list,
@@ -200,6 +201,7 @@ impl From<&Admission> for log::Admission {
                 team: owner.team.clone(),
             }),
             counts: admission.counts.iter().map(Into::into).collect(),
+            flow: write_flow(admission.rules.flow),
         }
     }
 }
@@ -220,6 +222,7 @@ impl TryFrom<log::Admission> for Admission {
             grant: text("Admission.grant", &wire.grant)?,
             role_path: text_list("Admission.role_path", &wire.role_path)?,
             rules: RulesMet {
+                flow: read_flow(wire.flow)?,
                 approvals: text_list("Admission.approvals", &wire.approvals)?,
                 conditional: text_list("Admission.conditional", &wire.conditional)?,
                 observed: text_list("Admission.observed", &wire.observed)?,

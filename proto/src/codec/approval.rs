@@ -51,6 +51,7 @@ impl From<&Approval> for model::Approval {
             answer: approval.answer.clone(),
             grant: write_text(approval.grant.as_ref()),
             secrets: Some((&approval.secrets).into()),
+            exposed_by: approval.exposed_by.iter().map(Into::into).collect(),
         }
     }
 }
@@ -76,6 +77,7 @@ impl TryFrom<model::Approval> for Approval {
             answer: wire.answer,
             grant: optional_text("Approval.grant", wire.grant.as_deref())?,
             secrets: wire.secrets.unwrap_or_default().try_into()?,
+            exposed_by: wire.exposed_by.into_iter().map(TryInto::try_into).collect::<Decoded<_>>()?,
         })
     }
 }

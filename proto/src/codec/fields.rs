@@ -7,10 +7,11 @@ use std::sync::Arc;
 use bytes::Bytes;
 use only1mcp_domain::command::Secret32;
 use only1mcp_domain::ids::{AuditIndex, Incarnation, NodeId, Revision};
-use only1mcp_domain::model::{Approvers, CallConditions};
+use only1mcp_domain::model::{Approvers, CallConditions, FlowLabels};
 use only1mcp_domain::time::TimestampMs;
 
 use super::error::DecodeError;
+use super::flow::{read_labels, write_labels};
 use super::model::call_conditions::{read_approvers, read_conditions, write_approvers, write_conditions};
 use super::parts::{self, Decoded, FromWire, Raw, Text};
 use crate::{log, model};
@@ -140,6 +141,9 @@ codecs! {
     conditions[] Option<Arc<CallConditions>> => Option<Box<model::CallConditions>>,
         |value| write_conditions(value.as_deref()),
         |_, wire| read_conditions(wire);
+    flow_labels[] FlowLabels => Vec<String>,
+        |value| write_labels(*value),
+        |what, wire| read_labels(what, &wire);
     approvers[] Approvers => Option<model::Approvers>,
         |value| write_approvers(value),
         |_, wire| read_approvers(wire);

@@ -15,6 +15,7 @@ mod entry;
 mod epoch;
 mod error;
 mod fields;
+mod flow;
 mod form;
 mod ledger;
 mod login;

@@ -6,6 +6,7 @@ use only1mcp_domain::model::{
     UpstreamLogin, VirtualServer,
 };
 use only1mcp_domain::model::{Dashboard, Schedule, ScheduleState};
+use only1mcp_domain::model::{Exposure, ToolLabel};
 
 use super::error::DecodeError;
 use super::parts::{Text as _, required, text};
@@ -69,7 +70,7 @@ macro_rules! plain_records {
 }
 
 plain_records! {
-    [AccessOffer, Approval, ClosedMonth, Mask, StatementPolicy]
+    [AccessOffer, Approval, ClosedMonth, Exposure, Mask, StatementPolicy, ToolLabel]
     Project in { tenant, id, environment } { description }
     Attribution in { tenant, id } { cost_center, team, cost_center_attribute, team_attribute }
     Note in { tenant, id } { title, description, link }
@@ -165,6 +166,8 @@ impl model::PlainRecord {
                 | Kind::StatementPolicy(_)
                 | Kind::Alert(_)
                 | Kind::Matter(_)
+                | Kind::Exposure(_)
+                | Kind::ToolLabel(_)
                 | Kind::ToolPin(_)
                 | Kind::UpstreamLogin(_),
             )

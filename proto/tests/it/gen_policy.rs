@@ -43,6 +43,7 @@ impl Gen {
         };
         let mut commands: Vec<Command> = steps.into_iter().map(change).collect();
         let rules = RulesMet {
+            flow: CallFlow::default(),
             approvals: g.list(Gen::record_id),
             conditional: g.list(Gen::rule_id),
             observed: g.list(Gen::rule_id),
@@ -136,6 +137,7 @@ impl Gen {
                 answer: g.text(),
                 grant: g.option(Gen::grant_id),
                 secrets: g.confidential(),
+                exposed_by: Vec::new(),
             }
             .into(),
         ];
@@ -173,6 +175,7 @@ impl Gen {
             destructive: self.option(Gen::flag),
             open_world: self.option(Gen::flag),
             arguments: self.list(argument),
+            ..CallConditions::default()
         }
         .shared()
     }

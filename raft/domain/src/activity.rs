@@ -10,7 +10,7 @@ use crate::ids::{
     PrincipalId, ProjectId, RecordId, Revision, RoleId, RuleId, TenantId, UpstreamId,
 };
 use crate::ledger::{AccountKey, Ask, Charge};
-use crate::model::{EncryptedSlot, SealMode, Tags};
+use crate::model::{CallFlow, EncryptedSlot, SealMode, Tags};
 use crate::price::Quote;
 use crate::state::State;
 use crate::time::TimestampMs;
@@ -146,6 +146,8 @@ pub struct RulesMet {
     pub conditional: Vec<RuleId>,
     /// The rules that only observe, and would have refused it.
     pub observed: Vec<RuleId>,
+    /// Feature level 23.
+    pub flow: CallFlow,
 }
 
 impl Admission {

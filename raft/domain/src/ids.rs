@@ -155,6 +155,13 @@ impl From<&PrincipalId> for RecordId {
     }
 }
 
+/// Records about one key have its id. Both kinds of ids have the same form.
+impl From<&ApiKeyId> for RecordId {
+    fn from(id: &ApiKeyId) -> Self {
+        Self(id.0.clone())
+    }
+}
+
 impl RecordId {
     /// Names a record that belongs to an upstream or an alert, and to a name of any form: `OWNER/DIGEST`.
     pub fn under(owner: &impl std::fmt::Display, name: &str) -> Self {

@@ -496,6 +496,13 @@ pub const APPROVAL_MS_MAX: u64 = 7 * APPROVAL_MS;
 /// The longest that a role, a tool or a standing approval is given for.
 pub const APPROVED_GRANT_MS_MAX: u64 = 90 * 24 * 3_600_000;
 pub const BREAK_GLASS_MS_MAX: u64 = 24 * 3_600_000;
+/// The default and the maximum time for which a call of a labeled tool exposes its key.
+pub const EXPOSURE_MS: u64 = 24 * 3_600_000;
+pub const EXPOSURE_MS_MAX: u64 = 30 * EXPOSURE_MS;
+/// The items that an exposure names for each label. Those that expire first make room.
+pub const EXPOSING_CALLS_MAX: usize = 8;
+/// The part of an item's name that an exposure keeps.
+pub const EXPOSING_ITEM_BYTES_MAX: usize = 256;
 
 /// How long a version is kept after it was replaced.
 pub const PAST_MS_MAX: u64 = 400 * 86_400_000;

@@ -50,6 +50,8 @@ pub struct Lookup {
     pub(crate) subjects_in: OrdMap<TenantId, usize>,
     pub(crate) approvals_of: OrdSet<(TenantId, PrincipalId, RecordId)>,
     pub(crate) approvals_by_end: OrdSet<(TimestampMs, (TenantId, RecordId))>,
+    /// Exposures, by the time at which their first call expires.
+    pub(crate) exposures_by_end: OrdSet<(TimestampMs, (TenantId, RecordId))>,
     /// The number of records in each tenant that have conditions on annotations.
     pub(crate) hinted_in: OrdMap<TenantId, usize>,
     /// Tool restrictions that limit a rate.

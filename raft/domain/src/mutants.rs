@@ -41,10 +41,14 @@ pub enum Mutant {
     LentIsUsedUp,
     /// A node keeps what it was lent, even if another node's call waits for it.
     NothingGivenBack,
+    /// `apply` trusts the exposure on which a node decided, although that node may be behind.
+    ExposureNotRechecked,
+    /// A labeled call keeps its tenant's seal mode, so its response can leave before its exposure is committed.
+    ExposureNotSealed,
 }
 
 impl Mutant {
-    pub const ALL: [(Self, &'static str); 17] = [
+    pub const ALL: [(Self, &'static str); 19] = [
         (Self::NoVoteGate, "no-vote-gate"),
         (Self::TtlReclaim, "ttl-reclaim"),
         (Self::RefundAtRestart, "refund-at-restart"),
@@ -62,6 +66,8 @@ impl Mutant {
         (Self::NoRevokedInFlight, "no-revoked-in-flight"),
         (Self::LentIsUsedUp, "lent-is-used-up"),
         (Self::NothingGivenBack, "nothing-given-back"),
+        (Self::ExposureNotRechecked, "exposure-not-rechecked"),
+        (Self::ExposureNotSealed, "exposure-not-sealed"),
     ];
 
     pub fn parse(text: &str) -> Option<Self> {

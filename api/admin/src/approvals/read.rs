@@ -118,6 +118,8 @@ pub(crate) async fn get(
         }
         ApprovalSubject::Call { .. } | ApprovalSubject::Tool(_) => None,
     };
+    // A relay learns nothing about the requester's other calls.
+    let exposed_by = approval.exposed_by.iter().filter(|_| visibility.sees_names(approval));
     Ok(pb::GetApprovalResponse {
         read: core.read_info(&view),
         approval: Some(info(&visibility, approval)),
@@ -125,6 +127,7 @@ pub(crate) async fn get(
         arguments_status,
         rule_description: describe::rule(&view.state, approval).unwrap_or_default(),
         role,
+        exposed_by: exposed_by.map(Into::into).collect(),
     })
 }
 

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use only1mcp_domain::decide::{Action, Arguments, CallContext, Context, Hints, Request, UnspecifiedContext};
 use only1mcp_domain::ids::{ApiKeyId, PrincipalId, ProjectId, RecordId, TenantId};
 use only1mcp_domain::limits;
-use only1mcp_domain::model::{HistoryUnavailable, Permission, Rewind};
+use only1mcp_domain::model::{FlowLabels, HistoryUnavailable, Permission, Rewind};
 use only1mcp_domain::time::{TimestampMs, Zones};
 use only1mcp_files::values::time_text;
 use only1mcp_proto::admin as pb;
@@ -40,6 +40,7 @@ pub(super) struct AccessQuery {
     pub(super) as_of: Option<TimestampMs>,
     arguments: Option<String>,
     hints: Option<Hints>,
+    exposed_to: FlowLabels,
     /// The conditions that a survey does not evaluate, because the query omits them.
     pub(super) open: UnspecifiedContext,
     zones: Arc<dyn Zones>,
@@ -92,6 +93,7 @@ impl AccessQuery {
             action: question.action.map(action).transpose()?,
             arguments: arguments(question.arguments_json)?,
             hints: question.annotations.map(hints),
+            exposed_to: wire::exposure("question.exposed_to", &question.exposed_to)?,
             zones: core.ports.zones.clone(),
         })
     }
@@ -131,6 +133,11 @@ impl AccessQuery {
         core.authorize_need(call, view, &self.tenant, &OTHERS_RIGHTS)
     }
 
+    /// Whether it says what the caller has read, or names a key of which that is known.
+    pub(super) fn has_exposure(&self) -> bool {
+        self.key.is_some() || !self.exposed_to.is_empty()
+    }
+
     /// Whether deciding it takes microseconds.
     pub(super) fn is_quick(&self) -> bool {
         self.as_of.is_none() && self.arguments.is_none()
@@ -167,6 +174,7 @@ impl AccessQuery {
             Some(OwnedAction::Administer(permission)) => Action::Administer(permission),
             None => Action::Execute(""),
         };
+        let of_key = self.key.as_ref().map(|key| view.state.exposure_of(&self.principal_tenant, key));
         decide(Request {
             tenant: &self.tenant,
             caller_tenant: &self.principal_tenant,
@@ -183,6 +191,7 @@ impl AccessQuery {
                 call: CallContext {
                     arguments: arguments.as_ref(),
                     hints: self.hints,
+                    exposure: Some(of_key.unwrap_or_default().union(self.exposed_to)),
                     ..CallContext::default()
                 },
             },

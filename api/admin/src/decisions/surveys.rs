@@ -188,6 +188,7 @@ fn tools_of(
 /// Leaves open what the question does not say.
 fn opened<'r>(asked: &AccessQuery, mut request: Request<'r>) -> Request<'r> {
     request.context.call.unknown = asked.open;
+    request.context.call.exposure = request.context.call.exposure.filter(|_| asked.has_exposure());
     request.context.ip = request.context.ip.filter(|_| !asked.open.ip);
     request
 }

@@ -87,6 +87,7 @@ fn decide(
     }
     let arguments = Arguments::new(arguments(&case.arguments)?);
     let call = CallContext {
+        exposure: Some(wire::exposure("exposed_to", &case.exposed_to)?),
         arguments: matches!(action, Action::Execute(_)).then_some(&arguments),
         hints: case.annotations.map(hints).or_else(|| view.state.pinned_hints(tenant, action.item()?)),
         ..CallContext::default()

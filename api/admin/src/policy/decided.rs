@@ -4,7 +4,7 @@
 use std::sync::Arc;
 
 use only1mcp_domain::decide::{Action, Arguments, CompiledPolicy, Decision, Hints, Reason, Request};
-use only1mcp_domain::model::Mask;
+use only1mcp_domain::model::{FlowLabels, Mask};
 use only1mcp_proto::admin as pb;
 
 /// From worst to best for the caller.
@@ -115,6 +115,9 @@ impl PartialDecision {
                 Hints { read_only: bits & 1 != 0, destructive: bits & 2 != 0, open_world: bits & 4 != 0 };
             trial("annotations", call.hints.is_none(), &|request| request.context.call.hints = Some(hints));
         }
+        trial("exposure", call.exposure.is_none(), &|request| {
+            request.context.call.exposure = Some(FlowLabels::NONE);
+        });
         trial("server", call.unknown.server, &|request| request.context.call.unknown.server = false);
         trial("address", call.unknown.ip, &|request| request.context.call.unknown.ip = false);
         trial("second_factor", call.unknown.mfa, &|request| request.context.call.unknown.mfa = false);

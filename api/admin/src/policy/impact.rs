@@ -85,6 +85,9 @@ impl Impact {
             AnyRecord::Mask(mask) if mask.tenant == self.tenant && !mask.except_roles.is_empty() => {
                 self.rules.push((mask.tools, DenySubject::Everyone));
             }
+            AnyRecord::ToolLabel(label) if label.tenant == self.tenant => {
+                self.rules.extend(label.tools.into_iter().map(|tools| (tools, DenySubject::Everyone)));
+            }
             // Roles and tenants are compared for each call.
             AnyRecord::Role(_) | AnyRecord::Tenant(_) => {}
             // None of these changes a decision unseen.
@@ -99,6 +102,7 @@ impl Impact {
             | AnyRecord::Dashboard(_)
             | AnyRecord::Discount(_)
             | AnyRecord::ExchangeRate(_)
+            | AnyRecord::Exposure(_)
             | AnyRecord::Link(_)
             | AnyRecord::Metering(_)
             | AnyRecord::Note(_)
@@ -108,6 +112,7 @@ impl Impact {
             | AnyRecord::Sender(_)
             | AnyRecord::Sink(_)
             | AnyRecord::StatementPolicy(_)
+            | AnyRecord::ToolLabel(_)
             | AnyRecord::VirtualServer(_)
             | AnyRecord::Webhook(_) => {}
             _ => self.everything = true,

@@ -3,6 +3,7 @@
 
 mod ask;
 mod decide;
+mod exposure;
 mod history;
 mod inbox;
 mod offers;

@@ -7,7 +7,7 @@ use only1mcp_proto::admin as pb;
 use only1mcp_text::{Layout, visible, visible_json};
 use tonic::Code;
 
-use super::{decide, words};
+use super::{decide, exposure, words};
 use crate::error::ConsoleError;
 use crate::page::Page;
 use crate::params::segment;
@@ -176,6 +176,7 @@ impl Request {
             div.with-aside {
                 div.stack {
                     (self.summary(visit))
+                    (exposure::card(visit, &self.details.exposed_by))
                     (self.subject())
                     @if approval.may_decide { (decide::form(visit, self, rejection)) }
                 }

@@ -94,6 +94,15 @@ const ACCESS: &[Entry] = &[
     kind("mask", "mask", "Removes or masks parts of tool results for some callers.")
         .columns("tools roles except_roles description")
         .main("id tools description remove mask roles except_roles"),
+    kind("tool_label", "tool label", "Which tools read untrusted content, read private data, or send outward.")
+        .columns("labels tools except_tools exposure")
+        .main("id labels tools except_tools exposure description")
+        .on_delete("Keys that its tools have exposed stay exposed until that expires."),
+    kind("exposure", "exposure", "The keys and logins that have read untrusted or private content.")
+        .columns("id calls")
+        .changes("Calls of labeled tools create it, and it expires by itself. Delete it to clear the key.")
+        .on_delete("Flow rules treat the key as if it had read nothing. Its agent should have started a new conversation.")
+        .not_replayed("Clearing a key affects only its future calls, so there is nothing to replay."),
     kind("access_offer", "access offer", "Roles and tools that people may request, and who approves.")
         .columns("roles tools for_max break_glass")
         .main("id for_max description roles tools askers approvers break_glass")

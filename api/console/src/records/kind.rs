@@ -108,7 +108,7 @@ impl RecordKind {
             "upstream" => visit.may(&pb::upstreams_methods::DELETE_UPSTREAM),
             // Tenants are closed instead.
             "tenant" => false,
-            "upstream_login" => self.may_write(visit),
+            "upstream_login" | "exposure" => self.may_write(visit),
             _ => self.may_create(visit),
         };
         is_permitted && self.may_read(visit)

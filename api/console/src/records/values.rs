@@ -63,7 +63,7 @@ impl<'v> Values<'v> {
             "grant" => {
                 person("principal").zip(text("role")).map(|(person, role)| format!("{person}: {role}"))
             }
-            "link" | "upstream_login" => person("principal").map(str::to_owned),
+            "link" | "upstream_login" | "exposure" => person("principal").map(str::to_owned),
             "credential" | "scim_user" => person("id").map(str::to_owned),
             "attribution" => name.strip_prefix("principal/").map(|id| self.names.text(id).to_owned()),
             // Their `title` and `currency` describe something else.
@@ -180,6 +180,9 @@ impl<'v> Values<'v> {
             Some("role") if self.kind.name() != "api_key" => link(format!("roles/{}", segment(text))),
             Some(kind @ ("sink" | "provider" | "dashboard" | "alert")) => {
                 link(format!("records/{kind}/{}", segment(text)))
+            }
+            _ if (self.kind.name(), name) == ("exposure", "call") => {
+                link(format!("audit/calls/{}", segment(text)))
             }
             _ if text.contains('\n') && !self.is_compact => code_block(&label(name), text),
             _ => {

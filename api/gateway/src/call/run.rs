@@ -45,7 +45,7 @@ pub(crate) enum Attempt {
     Over(Answered),
     /// With the annotations that were decided on.
     NeedsApproval(Box<Refused>, Option<Hints>),
-    /// Its approval was gone when its admission was applied, so it was not sent.
+    /// Its approval was gone, or its key was exposed to more, when its admission was applied. So it was not sent.
     Overtaken,
 }
 
@@ -127,7 +127,7 @@ pub(crate) async fn attempt(dispatcher: &Arc<Dispatcher>, call: &GatewayCall) ->
         }
     };
     let is_overtaken = matches!(&end, End::Withheld(refused) if refused.reason == Reason::RevokedInFlight)
-        && admitted.uses_approval()
+        && (admitted.uses_approval() || admitted.depends_on_exposure())
         && sent.lock().unwrap_or_else(PoisonError::into_inner).is_none();
     let (answer, outcome) = call.conclude(dispatcher, &*admitted, end, &sent).await;
     let tool = (target.method == Method::CallTool).then_some(target.own_name.as_str());

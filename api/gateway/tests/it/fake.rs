@@ -335,6 +335,7 @@ impl CallPolicy for Fake {
             mfa_waived: false,
             masks: self.masks.lock().unwrap().clone(),
             conditional: Vec::new(),
+            flow: Default::default(),
             observed: Vec::new(),
         })
     }

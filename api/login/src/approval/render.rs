@@ -87,6 +87,24 @@ impl ApprovalCase<'_> {
         ])
     }
 
+    /// Lists the calls that led to a flow rule's request.
+    fn with_exposure<'s>(&self, page: Page<'s>) -> Page<'s> {
+        let calls = &self.approval.exposed_by;
+        if calls.is_empty() {
+            return page;
+        }
+        let page = page.heading("What the agent read before").callout(
+            Tone::Warning,
+            "Untrusted content may have told the agent to make this call. Check where it sends data.",
+        );
+        calls.iter().fold(page, |page, call| {
+            let times =
+                if call.count > 1 { format!(", the last of {} calls", call.count) } else { String::new() };
+            let detail = format!("Labeled {}. {}{times}", call.label.name(), time_text(call.called_at));
+            page.row(&visible(&call.item), &detail, None::<Form>)
+        })
+    }
+
     /// The values of `standing_ms`, the narrowest approval of a call first.
     fn choices(&self) -> Vec<(String, String)> {
         let (is_call, for_ms) = (self.is_call(), self.approval.for_ms);
@@ -123,7 +141,7 @@ impl PendingLogin<'_> {
         let mut form = form.lines("reason", "Reason", "It is recorded in the audit trail.");
         let mut can_approve = true;
         if case.is_call() {
-            page = page.heading("Arguments");
+            page = case.with_exposure(page).heading("Arguments");
             page = match case.arguments() {
                 Some(text) if text.is_empty() => page.note("This call has no arguments."),
                 Some(text) => page.block(&visible_json(&text, Layout { indented: true, ascii: false })),

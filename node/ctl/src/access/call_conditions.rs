@@ -5,6 +5,8 @@ use only1mcp_domain::model::prefix_warning;
 use only1mcp_proto::model as m;
 use serde_json::{Value, json};
 
+use crate::flow::{LABELS, SOURCES};
+
 const HINTS: [&str; 3] = ["readOnlyHint", "destructiveHint", "openWorldHint"];
 
 #[derive(Args, Debug, Clone)]
@@ -30,6 +32,12 @@ pub(crate) struct CallArgs {
     /// "/branch not pattern main|release-.*". A pattern must match the whole text.
     #[arg(long, value_name = "CONDITION", value_parser = argument)]
     if_argument: Vec<m::ArgumentCondition>,
+    /// Only tools with one of these labels: see `ctl flow label`. For denies and restrictions.
+    #[arg(long, value_name = "LABELS", value_delimiter = ',', value_parser = LABELS)]
+    if_label: Vec<String>,
+    /// Only once the caller's key or login has read content with all of these labels. For denies and restrictions.
+    #[arg(long, value_name = "LABELS", value_delimiter = ',', value_parser = SOURCES)]
+    if_exposed_to: Vec<String>,
 }
 
 impl CallArgs {
@@ -49,6 +57,8 @@ impl CallArgs {
             destructive,
             open_world,
             arguments: self.if_argument.clone(),
+            labels: self.if_label.clone(),
+            exposed_to: self.if_exposed_to.clone(),
         };
         (conditions != m::CallConditions::default()).then(|| Box::new(conditions))
     }
@@ -145,7 +155,13 @@ fn argument_text(one: &m::ArgumentCondition) -> String {
 /// Returns a line for each condition, in the words of the options.
 pub(crate) fn to_json(conditions: Option<&m::CallConditions>) -> Value {
     let Some(of) = conditions else { return json!([]) };
-    let lists = [("upstream", &of.upstreams), ("server", &of.servers), ("environment", &of.environments)];
+    let lists = [
+        ("upstream", &of.upstreams),
+        ("server", &of.servers),
+        ("environment", &of.environments),
+        ("label", &of.labels),
+        ("exposed-to", &of.exposed_to),
+    ];
     let lists = lists
         .into_iter()
         .filter(|(_, list)| !list.is_empty())

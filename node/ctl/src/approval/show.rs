@@ -10,6 +10,7 @@ use tonic::Status;
 
 use super::command::ApprovalRef;
 use crate::client::session::Session;
+use crate::flow::{call_records, print_calls};
 use crate::output::line;
 use crate::parse::{duration_text, time_text};
 use only1mcp_client::PAGE_SIZE;
@@ -121,6 +122,7 @@ pub(crate) async fn show(session: &Session, named: &ApprovalRef, ascii: bool) ->
         if let Some(fields) = record.as_object_mut() {
             fields.insert("arguments_status".to_owned(), answer.arguments_status.into());
             fields.insert("arguments".to_owned(), arguments.into());
+            fields.insert("exposed_by".to_owned(), call_records(session, &answer.exposed_by).into());
         }
         return session.printer.record(&record);
     }
@@ -128,6 +130,12 @@ pub(crate) async fn show(session: &Session, named: &ApprovalRef, ascii: bool) ->
         fields.retain(|_, value| !(value.is_null() || *value == "" || *value == json!([])));
     }
     session.printer.record(&record)?;
+    if !answer.exposed_by.is_empty() {
+        line(
+            "\nBefore this call, its key read the following. Untrusted content may have told the agent to make it.",
+        )?;
+        print_calls(session, &answer.exposed_by)?;
+    }
     match arguments {
         Some(arguments) if arguments.is_ascii() => line(&format!("\narguments:\n{arguments}")),
         Some(arguments) => line(&format!(

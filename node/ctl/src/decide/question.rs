@@ -6,6 +6,7 @@ use only1mcp_proto::admin as pb;
 use pb::question::Action;
 use serde_json::{Map, Value};
 
+use crate::flow::SOURCES;
 use crate::parse::{future_time, past_time};
 
 #[derive(Args, Debug)]
@@ -57,6 +58,9 @@ pub(super) struct ContextArgs {
     /// Assume that the principal has given a second factor.
     #[arg(long)]
     mfa: bool,
+    /// Assume that the caller has read content with these labels. --for-key adds what that key has read.
+    #[arg(long, value_name = "LABELS", value_delimiter = ',', value_parser = SOURCES)]
+    exposed_to: Vec<String>,
     /// When the request is made: a time, as 2026-12-31T09:00Z, or a duration from now, as 2h; now by default. The rules
     /// stay those of today.
     #[arg(long, value_parser = future_time)]
@@ -81,6 +85,7 @@ impl ContextArgs {
             server: self.server,
             ip: self.ip,
             mfa: self.mfa,
+            exposed_to: self.exposed_to,
             at_ms: self.at.unwrap_or_default(),
             as_of_ms: self.as_of.unwrap_or_default(),
             ..pb::Question::default()

@@ -2,11 +2,14 @@
 
 use only1mcp_domain::activity::{Caller, Record};
 use only1mcp_domain::limits;
+use only1mcp_domain::model::CallFlow;
 
 use crate::priced::{cost_bytes, quote_bytes, tags_bytes};
 
 /// Size of an encrypted slot without its content.
 const SLOT_BYTES: usize = 64;
+/// Size of the labels of an admission, and of the exposure that it was decided on.
+const FLOW_BYTES: usize = 96;
 
 /// Returns an upper bound of a record's encoded size, from the lengths of its texts.
 pub(crate) fn approximate_bytes(record: &Record) -> usize {
@@ -27,6 +30,7 @@ pub(crate) fn approximate_bytes(record: &Record) -> usize {
                     + (a.holds.len() + a.counts.len()) * ACCOUNT_BYTES
                     + a.quote.as_deref().map_or(0, quote_bytes)
                     + tags_bytes(&a.tags)
+                    + if a.rules.flow == CallFlow::default() { 0 } else { FLOW_BYTES }
                     + a.owner.as_ref().map_or(0, |owner| owner.cost_center.len() + owner.team.len() + 16)
                     + (a.rules.approvals.len() + a.rules.conditional.len() + a.rules.observed.len())
                         * (limits::NAME_BYTES_MAX + 8)

@@ -37,6 +37,10 @@ impl AdmittedCall for EnforcedCall {
         self.0.uses_approval()
     }
 
+    fn depends_on_exposure(&self) -> bool {
+        self.0.depends_on_exposure()
+    }
+
     fn masks(&self) -> &[Arc<Mask>] {
         self.0.masks()
     }

@@ -6,6 +6,7 @@ use only1mcp_domain::model::{
     Approvers, ArgumentCondition, CallConditions, Environment, IfAbsent, Pattern, Quantifier,
 };
 
+use crate::codec::flow::{read_labels, write_labels};
 use crate::codec::parts::{Decoded, Text, optional_text, text_list, write_list, write_text};
 use crate::model;
 
@@ -68,6 +69,8 @@ pub(crate) fn write_conditions(conditions: Option<&CallConditions>) -> Option<Bo
         destructive: conditions.destructive,
         open_world: conditions.open_world,
         arguments: conditions.arguments.iter().map(argument).collect(),
+        labels: write_labels(conditions.labels),
+        exposed_to: write_labels(conditions.exposed_to),
     }))
 }
 
@@ -101,6 +104,8 @@ pub(crate) fn read_conditions(
         read_only: wire.read_only,
         destructive: wire.destructive,
         open_world: wire.open_world,
+        labels: read_labels("CallConditions.labels", &wire.labels)?,
+        exposed_to: read_labels("CallConditions.exposed_to", &wire.exposed_to)?,
         arguments: wire.arguments.into_iter().map(argument).collect::<Decoded<_>>()?,
     };
     Ok(conditions.shared())

@@ -113,6 +113,8 @@ pub fn of_roles(upstreams: Vec<UpstreamId>) -> Constraints {
         read_only: Some(false),
         destructive: Some(false),
         open_world: Some(false),
+        labels: Default::default(),
+        exposed_to: Default::default(),
         arguments: vec![
             ArgumentCondition { equals: text("main"), ..field("/account") },
             ArgumentCondition { one_of: vec!["USD".to_owned(), "EUR".to_owned()], ..field("/currency") },

@@ -6,6 +6,7 @@ use crate::apply::approvals;
 use crate::apply::audit::Report;
 use crate::apply::change::Change;
 use crate::apply::cost;
+use crate::apply::kinds::exposure;
 use crate::apply::ledger;
 use crate::apply::member::not_found;
 use crate::apply::open_calls;
@@ -199,7 +200,11 @@ fn apply_record(change: &mut Change<'_>, node: NodeId, record: &Record, ordinal:
             if standing == event::AuthorityStatus::Stands {
                 approvals::use_up(change, admission);
             }
-            event::admission(change, node, admission, standing)
+            let event = event::admission(change, node, admission, standing);
+            if !revoked_in_flight {
+                exposure::record(change, admission);
+            }
+            event
         }
         Record::Completion(completion) => {
             let posted = ledger::charge(change, node, completion);
@@ -251,7 +256,7 @@ fn standing(change: &Change<'_>, admission: &Admission) -> event::AuthorityStatu
     if crate::mutants::is(crate::mutants::Mutant::NoRevokedInFlight) {
         return event::AuthorityStatus::Stands;
     }
-    if !approvals::are_open(change.state, admission) {
+    if !approvals::are_open(change.state, admission) || exposure::has_grown(change.state, admission) {
         return event::AuthorityStatus::Revoked;
     }
     if recheck::stands(change.state, admission) {

@@ -9,6 +9,7 @@ use crate::activity::{
 use crate::apply::audit::cut;
 use crate::apply::change::Change;
 use crate::apply::describe::seal_mode;
+use crate::apply::kinds::exposure;
 use crate::apply::people::run_as;
 use crate::audit::{AuditEvent, EventActor, EventKind, EventOutcome, EventResource, Severity};
 use crate::decide::Reason;
@@ -47,6 +48,7 @@ pub(super) fn admission(
     details.extend(admission.holds.iter().map(|hold| amount("held", &hold.account, hold.amount)));
     let RulesMet { approvals, observed, .. } = &admission.rules;
     details.extend(joined("approval", approvals).into_iter().chain(joined("would_refuse", observed)));
+    details.extend(flow_details(change, admission));
     if standing == AuthorityStatus::RevokedLate {
         details.push(detail("revoked_in_flight", "late"));
     }
@@ -112,6 +114,22 @@ pub(super) fn completion(
         .collect(),
         ..event_by_node(change, node, completion.observed_at)
     }
+}
+
+/// The labels of the item, and for a call that they concern, what its key was exposed to before it.
+fn flow_details(change: &Change<'_>, admission: &Admission) -> Vec<(String, String)> {
+    let flow = admission.rules.flow;
+    if flow.labels.is_empty() && flow.decided_on.is_none() {
+        return Vec::new();
+    }
+    let exposed_to = exposure::of_caller(change.state, admission);
+    let has_grown = exposure::has_grown(change.state, admission);
+    let details = [
+        joined("labels", &flow.labels.names()),
+        joined("exposed_to", &exposed_to.names()),
+        has_grown.then(|| detail("revoked_in_flight", "exposure")),
+    ];
+    details.into_iter().flatten().collect()
 }
 
 /// A detail with space-separated ids. `None` if there are none.

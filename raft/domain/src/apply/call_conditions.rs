@@ -7,7 +7,7 @@ use crate::apply::validate::{Check, distinct, ensure, filled, list, list_of, tex
 use crate::decide::{Directory, HostPattern, number};
 use crate::ids::{RoleId, TenantId};
 use crate::limits;
-use crate::model::{Approvers, ArgumentCondition, CallConditions, Glob, Pattern, PrincipalKind};
+use crate::model::{Approvers, ArgumentCondition, CallConditions, FlowLabels, Glob, Pattern, PrincipalKind};
 use crate::state::State;
 
 /// The feature level that a record needs: that of this policy if it `uses` any of it.
@@ -20,6 +20,8 @@ pub(super) fn check(conditions: Option<&CallConditions>) -> Check {
     list("upstreams", conditions.upstreams.len())?;
     list("servers", conditions.servers.len())?;
     distinct("environments", &conditions.environments)?;
+    let is_possible = FlowLabels::SOURCES.includes(conditions.exposed_to);
+    ensure(is_possible, "exposed_to", "names outward: a key is exposed to untrusted or private")?;
     list_of("arguments", conditions.arguments.len(), limits::ARGUMENT_CONDITIONS_MAX)?;
     conditions.arguments.iter().try_for_each(check_argument)
 }
@@ -82,7 +84,8 @@ pub(super) fn size_bytes(conditions: Option<&CallConditions>) -> usize {
         sum([texts(values(one)), texts(&one.tools), texts([&one.pointer]), NUMBERS_BYTES])
     };
     let arguments = sum(conditions.arguments.iter().map(argument));
-    sum([texts(&conditions.upstreams), texts(&conditions.servers), arguments])
+    let labels = texts(conditions.labels.names().into_iter().chain(conditions.exposed_to.names()));
+    sum([texts(&conditions.upstreams), texts(&conditions.servers), arguments, labels])
 }
 
 /// Describes the conditions that are set.
@@ -94,7 +97,9 @@ pub(super) fn describe(conditions: Option<&CallConditions>) -> Object {
         .some_texts("environments", conditions.environments.iter().map(|one| one.name()))
         .optional_flag("read_only", conditions.read_only)
         .optional_flag("destructive", conditions.destructive)
-        .optional_flag("open_world", conditions.open_world);
+        .optional_flag("open_world", conditions.open_world)
+        .some_texts("labels", conditions.labels.names())
+        .some_texts("exposed_to", conditions.exposed_to.names());
     let arguments: Vec<String> = conditions.arguments.iter().map(describe_argument).collect();
     if arguments.is_empty() {
         described

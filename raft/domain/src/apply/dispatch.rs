@@ -5,8 +5,8 @@ use crate::apply::audit::{self, Report};
 use crate::apply::change::Change;
 use crate::apply::holdings::has_administrator;
 use crate::apply::kinds::{
-    alert_instance, api_key, closed_month, schedule_state, tenant, tool_pin, upstream, upstream_login,
-    webhook,
+    alert_instance, api_key, closed_month, exposure, schedule_state, tenant, tool_pin, upstream,
+    upstream_login, webhook,
 };
 use crate::apply::people::{administrators, expiry, login, proof, provision};
 use crate::apply::{
@@ -34,6 +34,7 @@ impl State {
         }
         approvals::expire_due(&mut change, approved_on.as_ref());
         expiry::expire_due(&mut change);
+        exposure::expire_due(&mut change);
         cost_retention::expire_due(&mut change, time_before, outcome.is_ok());
         ledger::serve_waiters(&mut change);
         memory::forget_expired(&mut change);

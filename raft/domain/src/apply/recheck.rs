@@ -12,7 +12,7 @@ use crate::activity::{Admission, Caller};
 use crate::apply::holdings::{grants, is_built_in, is_past, reachable_roles, role};
 use crate::decide::{CallDestination, split_item, upstream_in};
 use crate::ids::{GrantId, ProjectId, RoleId, RuleId, TenantId};
-use crate::lookup::records_of_tenant;
+use crate::lookup::{of_tenant, records_of_tenant};
 use crate::model::{CallConditions, Constraints, DenySubject, Grant, Permission, Role};
 use crate::standing::CallerId;
 use crate::state::State;
@@ -24,6 +24,7 @@ pub(super) fn stands(state: &State, admission: &Admission) -> bool {
             && identity_stands(state, &admission.caller, &admission.item)
             && path_stands(state, admission)
             && item_stands(state, admission)
+            && labels_stand(state, admission)
             && Conditions::of(state, admission).hold_on_path()
             && rules_allow(state, admission))
 }
@@ -175,6 +176,13 @@ fn item_stands(state: &State, admission: &Admission) -> bool {
     let upstream = upstream_in(state, &admission.tenant, &admission.upstream);
     let own_name = split_item(&admission.item).map_or(admission.item.as_str(), |(_, name)| name);
     upstream.is_some_and(|up| up.enabled && !up.disabled_tools.iter().any(|tool| tool == own_name))
+}
+
+/// Whether the item has no label that the admitting node did not know of. INVARIANT: P9
+fn labels_stand(state: &State, admission: &Admission) -> bool {
+    let known = admission.rules.flow.labels;
+    of_tenant(&state.plain.tool_labels, &admission.tenant)
+        .all(|record| known.includes(record.labels) || !record.covers(&admission.item))
 }
 
 /// Whether no deny rule matches and every restriction is met by one of the caller's roles. For an operator in another

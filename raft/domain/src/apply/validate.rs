@@ -121,6 +121,8 @@ pub(super) fn constraints(state: &State, constraints: &Constraints) -> Check {
     }
     let is_known = constraints.calls.is_none() || state.feature_level() >= limits::FEATURE_LEVEL_POLICY;
     ensure(is_known, "calls", "needs feature level 17")?;
+    let concerns_flow = constraints.calls.as_ref().is_some_and(|calls| calls.concerns_flow());
+    ensure(!concerns_flow, "calls", "has labels or exposed_to, which only a deny or a restriction can test")?;
     let cost = constraints.cost_limit_daily_pico_usd;
     ensure(cost.is_none_or(|cost| cost >= 0), "cost_limit_daily", "is negative")?;
     let bounded = cost.is_none_or(|cost| cost <= limits::BUDGET_AMOUNT_MAX);

@@ -9,7 +9,7 @@ use crate::decide::field_check::{FieldCheck, RegexCache};
 use crate::decide::guard::{Environments, Facts, Failures, ItemTarget};
 use crate::decide::{Hints, Reason, split_item, upstream_in};
 use crate::ids::{RecordId, UpstreamId};
-use crate::model::{CallConditions, Quantifier};
+use crate::model::{CallConditions, FlowLabels, Quantifier};
 use crate::state::State;
 
 /// Whether a rule applies to a call.
@@ -31,6 +31,8 @@ pub(super) struct Calls {
     environments: Environments,
     /// Read-only, destructive, open world.
     hints: [Option<bool>; 3],
+    labels: FlowLabels,
+    exposed_to: FlowLabels,
     /// In the order in which they are written.
     arguments: Box<[FieldCheck]>,
 }
@@ -42,6 +44,8 @@ impl Calls {
             servers: written.servers.as_slice().into(),
             environments: Environments::named(&written.environments),
             hints: [written.read_only, written.destructive, written.open_world],
+            labels: written.labels,
+            exposed_to: written.exposed_to,
             arguments: written.arguments.iter().map(FieldCheck::new).collect(),
             written,
         }
@@ -70,7 +74,9 @@ impl Calls {
         let concerns = target.is_at(&self.upstreams)
             && self.has_server(facts).unwrap_or(fears)
             && target.environments.meet(self.environments)
-            && self.has_hints(facts.call.hints).unwrap_or(fears);
+            && self.has_hints(facts.call.hints).unwrap_or(fears)
+            && target.flow.labels.meet(self.labels)
+            && self.is_exposed(facts, target).unwrap_or(fears);
         if !concerns {
             return Applies::No;
         }
@@ -151,6 +157,17 @@ impl Calls {
         (!facts.call.unknown.server).then(|| facts.server.is_some_and(|server| self.servers.contains(server)))
     }
 
+    /// `None` if that is not known. An exposure hides no item from a list.
+    fn is_exposed(&self, facts: &Facts<'_>, target: &ItemTarget<'_>) -> Option<bool> {
+        if self.exposed_to.is_empty() {
+            return Some(true);
+        }
+        if target.is_listed {
+            return Some(false);
+        }
+        Some(facts.call.exposure?.includes(self.exposed_to))
+    }
+
     fn asks_for_hints(&self) -> bool {
         self.hints.iter().any(Option::is_some)
     }
@@ -187,7 +204,7 @@ impl<'a> CallDestination<'a> {
             record.map(|record| record.value.environment).unwrap_or_default()
         });
         let environments = Environments::of(of_project.into_iter().chain([of_upstream.unwrap_or_default()]));
-        Self(ItemTarget { item, is_listed: false, environments })
+        Self(ItemTarget { item, is_listed: false, environments, flow: admission.rules.flow })
     }
 
     /// Whether the conditions of a role path can hold there.
@@ -200,11 +217,13 @@ impl<'a> CallDestination<'a> {
     pub(crate) fn is_enough_for(&self, when: &CallConditions) -> bool {
         let asks_more = !when.servers.is_empty()
             || when.asks_for_hints()
+            || !when.exposed_to.is_empty()
             || when
                 .arguments
                 .iter()
                 .any(|one| one.tools.as_ref().is_none_or(|tools| tools.matches(self.0.item)));
         !asks_more
+            && self.0.flow.labels.meet(when.labels)
             && self.0.is_at(&when.upstreams)
             && self.0.environments.meet(Environments::named(&when.environments))
     }

@@ -8,7 +8,8 @@ use imbl::ordmap::DiffItem;
 
 use crate::ids::{GrantId, PrincipalId, RecordId, RoleId, RuleId, TenantId, UpstreamId};
 use crate::model::{
-    DenyRule, Grant, LoginPolicy, Mask, Principal, Project, Role, Tenant, ToolRestriction, Upstream,
+    DenyRule, Grant, LoginPolicy, Mask, Principal, Project, Role, Tenant, ToolLabel, ToolRestriction,
+    Upstream,
 };
 use crate::state::{State, Versioned};
 
@@ -25,6 +26,7 @@ pub(super) struct CompiledRecords {
     projects: OrdMap<(TenantId, RecordId), Versioned<Project>>,
     denies: OrdMap<(TenantId, RuleId), Versioned<DenyRule>>,
     restrictions: OrdMap<(TenantId, RuleId), Versioned<ToolRestriction>>,
+    labels: OrdMap<(TenantId, RecordId), Versioned<ToolLabel>>,
     masks: OrdMap<(TenantId, RecordId), Versioned<Mask>>,
 }
 
@@ -54,6 +56,7 @@ impl CompiledRecords {
             projects: state.plain.projects.clone(),
             denies: state.denies.clone(),
             restrictions: state.restrictions.clone(),
+            labels: state.plain.tool_labels.clone(),
             masks: state.plain.masks.clone(),
         }
     }
@@ -61,6 +64,7 @@ impl CompiledRecords {
     pub(super) fn changes_to(&self, state: &State) -> PolicyDiff {
         let mut changes = PolicyDiff {
             same_rules: self.denies.ptr_eq(&state.denies)
+                && self.labels.ptr_eq(&state.plain.tool_labels)
                 && self.restrictions.ptr_eq(&state.restrictions)
                 && self.masks.ptr_eq(&state.plain.masks),
             same_upstreams: self.upstreams.ptr_eq(&state.upstreams) && self.tenants.ptr_eq(&state.tenants),

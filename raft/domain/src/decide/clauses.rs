@@ -145,8 +145,17 @@ fn of_constraints(constraints: &Constraints, facts: &Facts<'_>) -> Vec<Clause> {
 /// Splits call conditions into single ones, each with its description.
 fn parts(all: &CallConditions) -> Vec<(CallConditions, String)> {
     let none = CallConditions::default;
-    let CallConditions { upstreams, servers, environments, read_only, destructive, open_world, arguments } =
-        all.clone();
+    let CallConditions {
+        upstreams,
+        servers,
+        environments,
+        read_only,
+        destructive,
+        open_world,
+        arguments,
+        labels,
+        exposed_to,
+    } = all.clone();
     let hint = |name, value: Option<bool>| format!("{name} is {}", value.unwrap_or_default());
     let names = environments.iter().map(|one| one.name());
     let plain = [
@@ -156,6 +165,11 @@ fn parts(all: &CallConditions) -> Vec<(CallConditions, String)> {
         (hint("readOnlyHint", read_only), CallConditions { read_only, ..none() }),
         (hint("destructiveHint", destructive), CallConditions { destructive, ..none() }),
         (hint("openWorldHint", open_world), CallConditions { open_world, ..none() }),
+        (format!("the tool is labeled {}", either(labels.names())), CallConditions { labels, ..none() }),
+        (
+            format!("the caller has read {} content", exposed_to.names().join(" and ")),
+            CallConditions { exposed_to, ..none() },
+        ),
     ];
     let argument =
         |one: ArgumentCondition| (one.to_string(), CallConditions { arguments: vec![one], ..none() });

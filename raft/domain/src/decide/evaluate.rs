@@ -24,6 +24,7 @@ use std::sync::Arc;
 
 use crate::decide::covering_paths::CachedPath;
 use crate::decide::guard::{Environments, Facts, Failures, ItemTarget, names_one};
+use crate::decide::index::Hashed;
 use crate::decide::permissions::HashedAction;
 use crate::decide::resolved_request::RequestRecords;
 use crate::decide::roles::InheritancePath;
@@ -123,6 +124,7 @@ impl CompiledPolicy {
             mfa_waived: chosen.waived || passed.by_waiver,
             masks: item.map(|item| caller.masks(item, &facts)).unwrap_or_default(),
             conditional: passed.conditional,
+            flow: facts.target.as_ref().map(|target| target.flow).unwrap_or_default(),
             observed: called.map(|item| caller.observed(request, item, &facts)).unwrap_or_default(),
         })
     }
@@ -137,9 +139,12 @@ impl<'p> RequestRecords<'p> {
         // A project that is not known may be any of the principal's.
         let feared = self.principal.filter(|_| facts.call.unknown.project && !facts.call.lenient);
         let projects = feared.into_iter().flat_map(|principal| &principal.projects).chain(facts.project);
+        let (flow_rules, exposure) =
+            (self.target.and_then(|target| target.rules.flow.as_ref()), facts.call.exposure);
         facts.target = request.action.item().map(|item| ItemTarget {
             item,
             is_listed: matches!(request.action, Action::View(_)),
+            flow: flow_rules.map(|rules| rules.of_call(Hashed::new(item), exposure)).unwrap_or_default(),
             environments: Environments::of(
                 projects.map(|id| of_project(id).unwrap_or_default()).chain([self.offered.environment]),
             ),

@@ -9,7 +9,7 @@ use crate::decide::field_check::RegexCache;
 use crate::decide::matched::MatchCache;
 use crate::decide::{CallContext, Context, Reason};
 use crate::ids::{ProjectId, RecordId};
-use crate::model::{Constraints, Environment, TimeWindow};
+use crate::model::{CallFlow, Constraints, Environment, TimeWindow};
 use crate::time::{TimestampMs, Zones};
 
 /// The minutes of a day. Local clocks show fewer than this.
@@ -35,6 +35,7 @@ pub(super) struct ItemTarget<'a> {
     /// It is only to be seen in a list.
     pub(super) is_listed: bool,
     pub(super) environments: Environments,
+    pub(super) flow: CallFlow,
 }
 
 /// Those of a call's upstream and of its project.

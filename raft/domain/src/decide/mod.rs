@@ -15,6 +15,7 @@ mod directory;
 mod evaluate;
 mod explain;
 mod field_check;
+mod flow;
 mod guard;
 mod hints;
 mod index;

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use crate::decide::{Arguments, Hints, Reason};
 use crate::ids::{ApiKeyId, GrantId, PrincipalId, ProjectId, RecordId, Revision, RoleId, RuleId, TenantId};
-use crate::model::{Mask, Permission, SealMode};
+use crate::model::{CallFlow, FlowLabels, Mask, Permission, SealMode};
 use crate::time::{TimestampMs, Zones};
 
 /// What the caller wants to do in `Request::tenant`.
@@ -49,6 +49,8 @@ pub struct CallContext<'a> {
     /// `None` if they are not known. In lists that never counts against the caller.
     pub arguments: Option<&'a Arguments<'a>>,
     pub hints: Option<Hints>,
+    /// The labels to which the caller's key is exposed; `None` if that is not known.
+    pub exposure: Option<FlowLabels>,
     /// The restrictions under which this very call is approved.
     pub approved: &'a [RuleId],
     pub unknown: UnspecifiedContext,
@@ -105,6 +107,8 @@ pub struct Evidence {
     pub masks: Vec<Arc<Mask>>,
     /// The restrictions with a `when` that apply, ascending.
     pub conditional: Vec<RuleId>,
+    /// Obligation: what the admission records and checks for flow rules.
+    pub flow: CallFlow,
     /// The rules that only observe and would have refused the call, ascending.
     pub observed: Vec<RuleId>,
 }

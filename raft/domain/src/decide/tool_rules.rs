@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use crate::decide::calls::{Applies, Calls};
 use crate::decide::evaluate::{DenialDetail, IdentifiedCaller};
+use crate::decide::flow::FlowRules;
 use crate::decide::guard::{Facts, Failures, sorted};
 use crate::decide::index::Hashed;
 use crate::decide::roles::is_built_in;
@@ -24,6 +25,7 @@ pub(super) struct ToolRules {
     observed_restrictions: Rules<Restriction>,
     /// Each with its `except_roles`, sorted.
     masks: Rules<(Arc<Mask>, Box<[RoleId]>)>,
+    pub(super) flow: Option<FlowRules>,
 }
 
 #[derive(Clone, Debug)]
@@ -65,6 +67,7 @@ impl ToolRules {
             observed_denies: denies(true),
             observed_restrictions: restrictions(true),
             masks: Rules::new(masks),
+            flow: FlowRules::of(state, tenant),
         }
     }
 }

@@ -1,7 +1,7 @@
 //! Approval requests: for one call, or for temporary access to a role or a tool.
 
 use crate::ids::{Digest, GrantId, PrincipalId, RecordId, RoleId, RuleId, TenantId};
-use crate::model::{Confidential, Glob};
+use crate::model::{Confidential, ExposingCall, Glob};
 use crate::time::TimestampMs;
 
 /// Who may decide. If no role or principal is named, anyone with `RoleAssign`.
@@ -107,6 +107,8 @@ pub struct Approval {
     pub grant: Option<GrantId>,
     /// The call's arguments as sent. They are deleted on denial, with the record, or when the user is erased.
     pub secrets: Confidential,
+    /// If its rule tests the exposure: the calls that had exposed the key when this one was parked. Feature level 23.
+    pub exposed_by: Vec<ExposingCall>,
 }
 
 impl Approval {

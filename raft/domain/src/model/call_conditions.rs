@@ -6,7 +6,7 @@ use regex_lite::{Regex, RegexBuilder};
 
 use crate::ids::{RecordId, UpstreamId};
 use crate::limits;
-use crate::model::{Glob, named};
+use crate::model::{FlowLabels, Glob, named};
 
 /// The environment of an upstream or a project. The default is production.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
@@ -45,6 +45,10 @@ pub struct CallConditions {
     pub destructive: Option<bool>,
     pub open_world: Option<bool>,
     pub arguments: Vec<ArgumentCondition>,
+    /// The item has one of these labels. This condition and the next are for rules only, from feature level 23.
+    pub labels: FlowLabels,
+    /// The caller's key is exposed to all of these.
+    pub exposed_to: FlowLabels,
 }
 
 impl CallConditions {
@@ -55,7 +59,16 @@ impl CallConditions {
 
     /// The lowest feature level that supports them.
     pub fn since_level(&self) -> u32 {
-        self.arguments.iter().map(ArgumentCondition::since_level).fold(limits::FEATURE_LEVEL_POLICY, u32::max)
+        let own = if self.concerns_flow() {
+            limits::FEATURE_LEVEL_PROTECTION
+        } else {
+            limits::FEATURE_LEVEL_POLICY
+        };
+        self.arguments.iter().map(ArgumentCondition::since_level).fold(own, u32::max)
+    }
+
+    pub fn concerns_flow(&self) -> bool {
+        !self.labels.is_empty() || !self.exposed_to.is_empty()
     }
 
     pub fn asks_for_hints(&self) -> bool {

@@ -14,6 +14,7 @@ mod chargeback;
 mod constraint;
 mod credential;
 mod dashboard;
+mod exposure;
 mod grant;
 mod link;
 mod login;
@@ -46,6 +47,7 @@ pub(crate) mod sink_type;
 mod subject;
 mod tags;
 mod tenant;
+mod tool_label;
 mod tool_observation;
 mod tool_pin;
 mod upstream;
@@ -73,6 +75,7 @@ pub use chargeback::{
 pub use constraint::{Constraints, TimeWindow, Weekdays};
 pub use credential::Credential;
 pub use dashboard::{Dashboard, Widget, WidgetType};
+pub use exposure::{ExposingCall, Exposure};
 pub use grant::Grant;
 pub use link::Link;
 pub use login::{Login, NewLogin, Renewal};
@@ -113,6 +116,7 @@ pub use tenant::{
     BillingAccount, Branding, IsolationMode, NetworkConfig, Quota, ResourceQuotas, Tenant, TenantStatus,
     TenantTier,
 };
+pub use tool_label::{CallFlow, FlowLabel, FlowLabels, ToolLabel};
 pub use tool_observation::{Look, ObservedTool, ToolObservation};
 pub use tool_pin::ToolPin;
 pub use upstream::{Handling, HeaderSecret, SessionMode, Transport, Upstream};

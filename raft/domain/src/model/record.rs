@@ -12,6 +12,7 @@ use crate::model::{
     UpstreamLogin, VirtualServer, Webhook,
 };
 use crate::model::{Dashboard, Schedule, ScheduleState};
+use crate::model::{Exposure, ToolLabel};
 use crate::price::{Discount, ExchangeRate, Metering, PriceEntry};
 use crate::state::Versioned;
 
@@ -56,6 +57,8 @@ macro_rules! for_all_kinds {
                 Credential(Credential) in credentials;
                 /// Queries with the charts that show them.
                 Dashboard(Dashboard) in dashboards;
+                /// The labeled content that keys have received.
+                Exposure(Exposure) in exposures;
                 /// Which user a login at an identity provider belongs to.
                 Link(Link) in links;
                 /// How long a tenant's logins last, and who needs a second factor.
@@ -82,6 +85,8 @@ macro_rules! for_all_kinds {
                 Sink(Sink) in sinks;
                 /// The terms of a tenant's chargeback statements.
                 StatementPolicy(StatementPolicy) in statement_policies;
+                /// What tools do with data, for flow rules.
+                ToolLabel(ToolLabel) in tool_labels;
                 /// The approved definitions of tools.
                 ToolPin(ToolPin) in tool_pins;
                 /// Users' tokens for upstreams.

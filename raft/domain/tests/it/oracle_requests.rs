@@ -127,6 +127,7 @@ impl OwnedRequest {
                 call: CallContext {
                     arguments: self.arguments.as_ref().map(|(arguments, _)| arguments),
                     hints: self.hints,
+                    exposure: None,
                     approved: &self.approved,
                     unknown: self.unknown,
                     lenient: self.lenient,

@@ -14,8 +14,17 @@ use crate::records::name_message;
 /// The warnings of one answer.
 const WARNINGS_MAX: usize = 1_000;
 /// The kinds of records that are looked at.
-const KINDS: [&str; 8] =
-    ["tenant", "role", "deny", "restriction", "mask", "access_offer", "virtual_server", "grant"];
+const KINDS: [&str; 9] = [
+    "tenant",
+    "role",
+    "deny",
+    "restriction",
+    "mask",
+    "tool_label",
+    "access_offer",
+    "virtual_server",
+    "grant",
+];
 
 pub(crate) async fn lint(
     core: &Arc<Core>,

@@ -3,7 +3,8 @@
 use only1mcp_domain::decide::{Action, CallContext, Context, Request, UnspecifiedContext};
 use only1mcp_domain::ids::RoleId;
 use only1mcp_domain::model::{
-    Approvers, CallConditions, DenyRule, DenySubject, Glob, Permission, RecordName, ToolRestriction,
+    Approvers, CallConditions, DenyRule, DenySubject, FlowLabels, Glob, Permission, RecordName,
+    ToolRestriction,
 };
 
 use super::check::{Code, Lint, LintFinding, covers};
@@ -23,17 +24,19 @@ impl Lint<'_> {
         if rule.expires_at.is_some_and(|end| end <= self.base.now) {
             return Some((Code::Unreachable, "it has ended".to_owned(), Vec::new()));
         }
-        of_when(&rule.tools, rule.when.as_deref()).or_else(|| {
-            self.spend(self.denies.len()).then_some(())?;
-            // Of two equivalent rules, the later one is reported.
-            let is_first =
-                |other: &DenyRule| rule.observe || other.id < rule.id || !self.includes(rule, other);
-            let wider = self
-                .denies
-                .iter()
-                .find(|other| other.id != rule.id && self.includes(other, rule) && is_first(other))?;
-            Some(self.shadowed_by("deny", &wider.id))
-        })
+        of_when(&rule.tools, rule.when.as_deref()).or_else(|| self.of_flow(rule.when.as_deref())).or_else(
+            || {
+                self.spend(self.denies.len()).then_some(())?;
+                // Of two equivalent rules, the later one is reported.
+                let is_first =
+                    |other: &DenyRule| rule.observe || other.id < rule.id || !self.includes(rule, other);
+                let wider = self
+                    .denies
+                    .iter()
+                    .find(|other| other.id != rule.id && self.includes(other, rule) && is_first(other))?;
+                Some(self.shadowed_by("deny", &wider.id))
+            },
+        )
     }
 
     /// Whether `wide` refuses, from now on, all that `narrow` does.
@@ -48,9 +51,22 @@ impl Lint<'_> {
 
     pub(super) fn of_restriction(&self, rule: &ToolRestriction) -> Option<LintFinding> {
         of_when(&rule.tools, rule.when.as_deref())
+            .or_else(|| self.of_flow(rule.when.as_deref()))
             .or_else(|| self.shadow_of(rule))
             .or_else(|| self.of_members(rule))
             .or_else(|| self.of_approvers(&rule.approvers))
+    }
+
+    /// Reports a flow rule that tests a label which no tool has.
+    fn of_flow(&self, when: Option<&CallConditions>) -> Option<LintFinding> {
+        let when = when.filter(|when| when.concerns_flow())?;
+        let records = of_tenant(&self.state.plain.tool_labels, self.tenant);
+        let given = records.fold(FlowLabels::NONE, |given, record| given.union(record.labels));
+        let of_tool = when.labels.iter().filter(|_| !given.meet(when.labels));
+        let missing: FlowLabels =
+            when.exposed_to.iter().filter(|label| !given.contains(*label)).chain(of_tool).collect();
+        let text = format!("it never applies: no tool is labeled {}", missing.names().join(" or "));
+        (!missing.is_empty()).then(|| (Code::Unreachable, text, vec![self.name("tool_label", &"*")]))
     }
 
     fn shadow_of(&self, rule: &ToolRestriction) -> Option<LintFinding> {

@@ -132,3 +132,5 @@ dashboards:
     params: {project_id: alpha}
     widgets:
       - {id: total, type: metric, query: "SELECT SUM(total_cost)\nFROM cost_records WHERE project_id = $project_id\n"}
+tool_labels:
+  - { id: web, tools: [web__*], except_tools: [web__status], labels: [untrusted, outward], exposure: 8h }

@@ -36,7 +36,11 @@ pub(super) fn park(
     let found = found.ok_or_else(|| not_found("restriction that asks for an approval", rule.as_str()))?;
     let lasts_ms = Some(found.value.approval_ms).filter(|ms| *ms > 0).unwrap_or(limits::APPROVAL_MS);
     let wanted = ApprovalSubject::Call { item: item.to_owned(), digest };
+    let tests_exposure = found.value.when.as_ref().is_some_and(|when| !when.exposed_to.is_empty());
+    let key = change.actor().key.as_ref().filter(|_| tests_exposure);
+    let exposed_by = key.into_iter().flat_map(|key| change.state.exposing_calls(&request.tenant, key));
     let new = Approval {
+        exposed_by: exposed_by.cloned().collect(),
         ends_at: change.now().plus_ms(lasts_ms),
         secrets: secrets.clone(),
         ..waiting(change, request, wanted, (rule.clone(), found.revision))
@@ -120,6 +124,7 @@ fn waiting(
         answer: String::new(),
         grant: None,
         secrets: Confidential::default(),
+        exposed_by: Vec::new(),
     }
 }
 

@@ -6,9 +6,9 @@ use crate::apply::change::Change;
 use crate::apply::cluster::administrator_grant;
 use crate::apply::holdings::{Holdings, is_past};
 use crate::apply::json::Object;
-use crate::apply::kinds::attribution;
 use crate::apply::kinds::principal::find;
 use crate::apply::kinds::tenant::{already_exists, ensure_open, not_found};
+use crate::apply::kinds::{attribution, exposure};
 use crate::apply::people::{own_key, run_as};
 use crate::apply::records::{self, CountBound, Kind, WriteMode, sum, texts};
 use crate::apply::validate::{Check, at_most, distinct, ensure, invalid, list, text};
@@ -143,6 +143,7 @@ impl Kind for ApiKey {
     ) -> Result<Report, Rejection> {
         if let Some(parent) = self.self_service.as_ref().and_then(|own| own.parent.as_ref()) {
             attribution::inherit(change, parent, self);
+            exposure::inherit(change, parent, self);
         }
         Ok(if self.run_as.is_some() {
             report.kind(EventKind::SecurityAlert).severity(Severity::Warning)
@@ -233,6 +234,7 @@ pub(in crate::apply) fn rotate(
     let report = Report::changed(Some(ending.describe(level)), Some(new.describe(level)));
     check_capacity(change, &new, Some(&old.id))?;
     attribution::inherit(change, &old.id, &new);
+    exposure::inherit(change, &old.id, &new);
     let report = own_key::end_with_parent(change, &ending, report);
     change.put(new);
     change.put(ending);

@@ -1,6 +1,7 @@
 //! Approvals as records, and how they are found. Their steps are in `apply/approvals/`.
 
 use crate::apply::json::Object;
+use crate::apply::kinds::exposure;
 use crate::apply::records::{CountBound, Kind, sum, texts};
 use crate::apply::validate::{Check, invalid};
 use crate::ids::{Digest, PrincipalId, RecordId, TenantId};
@@ -93,6 +94,7 @@ impl Kind for Approval {
             texts([self.wanted.name(), &self.reason, &self.decided_by, &self.answer]),
             texts(&self.grant),
             self.secrets.size_bytes(),
+            exposure::calls_bytes(&self.exposed_by),
         ])
     }
 
@@ -112,6 +114,7 @@ impl Kind for Approval {
             .number("for_ms", self.for_ms)
             .number("ends_at_ms", self.ends_at.0)
             .optional("grant", self.grant.as_ref())
+            .some_texts("exposed_by", exposure::describe_calls(&self.exposed_by))
             .bounded()
     }
 

@@ -16,6 +16,7 @@ mod dashboard;
 mod deny;
 mod discount;
 mod exchange_rate;
+pub(in crate::apply) mod exposure;
 pub(in crate::apply) mod grant;
 mod link;
 mod login_policy;
@@ -39,6 +40,7 @@ mod sink;
 mod statement_policy;
 pub(in crate::apply) mod tenant;
 mod token_rule;
+mod tool_label;
 pub(in crate::apply) mod tool_pin;
 pub(in crate::apply) mod upstream;
 pub(in crate::apply) mod upstream_login;
@@ -62,6 +64,7 @@ use crate::model::{
     UpstreamLogin, VirtualServer, Webhook, for_all_kinds,
 };
 use crate::model::{Dashboard, Schedule, ScheduleState};
+use crate::model::{Exposure, ToolLabel};
 use crate::price::{Currency, Discount, ExchangeRate, Metering, PriceEntry};
 use crate::row::{RowValue, Table};
 use crate::state::{State, Versioned};

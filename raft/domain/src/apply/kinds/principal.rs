@@ -183,6 +183,7 @@ fn delete_grants_and_keys(
     let keys: Vec<ApiKeyId> = change.state.lookup.keys_of(tenant, id).cloned().collect();
     grants.iter().for_each(|grant| change.remove::<Grant>(&(tenant.clone(), grant.clone())));
     keys.iter().for_each(|key| change.remove::<ApiKey>(key));
+    keys.iter().for_each(|key| super::exposure::forget(change, tenant, key));
     keys.iter().for_each(|key| attribution::forget(change, tenant, AttributionTarget::Key(key.as_str())));
     attribution::forget(change, tenant, AttributionTarget::Principal(id.as_str()));
     let links: Vec<RecordId> = change.state.lookup.links_of(tenant, id).cloned().collect();

@@ -13,7 +13,7 @@ use crate::ids::TenantId;
 use crate::limits;
 use crate::model::{
     DenyRule, Grant, LoginPolicy, PolicyHistoryRow, PreviousRecord, Principal, Project, Role, Tenant,
-    ToolPin, ToolRestriction, Upstream, Version,
+    ToolLabel, ToolPin, ToolRestriction, Upstream, Version,
 };
 use crate::row::RowValue;
 use crate::state::{State, Versioned};
@@ -60,6 +60,7 @@ before! {
     projects: Project,
     login_policies: LoginPolicy,
     pins: ToolPin,
+    labels: ToolLabel,
 }
 
 fn epoch(state: &State) -> u64 {

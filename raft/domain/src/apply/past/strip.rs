@@ -7,8 +7,8 @@ use crate::apply::records::Kind;
 use crate::decide::Hints;
 use crate::model::{
     AnyRecord, Approvers, BillingAccount, CostTags, DenyRule, Grant, Handling, IsolationMode, LoginPolicy,
-    NetworkConfig, Principal, Project, ResourceQuotas, Role, SessionMode, Tenant, TenantTier, ToolPin,
-    ToolRestriction, Transport, Upstream,
+    NetworkConfig, Principal, Project, ResourceQuotas, Role, SessionMode, Tenant, TenantTier, ToolLabel,
+    ToolPin, ToolRestriction, Transport, Upstream,
 };
 use crate::time::TimestampMs;
 
@@ -32,6 +32,7 @@ impl AnyRecord {
             Self::Upstream(record) => record.deciding_part().map(Into::into),
             Self::Project(record) => record.deciding_part().map(Into::into),
             Self::LoginPolicy(record) => record.deciding_part().map(Into::into),
+            Self::ToolLabel(record) => record.deciding_part().map(Into::into),
             Self::ToolPin(record) => record.deciding_part().map(Into::into),
             _ => None,
         }
@@ -135,6 +136,12 @@ impl PolicyRecord for ToolRestriction {
 impl PolicyRecord for DenyRule {
     fn deciding_part(&self) -> Option<Self> {
         Some(Self { description: String::new(), ..self.clone() })
+    }
+}
+
+impl PolicyRecord for ToolLabel {
+    fn deciding_part(&self) -> Option<Self> {
+        Some(Self { description: String::new(), exposure_ms: 0, ..self.clone() })
     }
 }
 
