@@ -16,7 +16,7 @@ macro_rules! labeled {
             pattern: concat!(
                 "(?i:(?:",
                 $label,
-                r#")[ \t"':=#.*|?]{0,6}(?:is[ :#]{1,3})?(?<secret>"#,
+                r#")(?:[ \t"':=#.*|?]{1,6}(?:is[ :#]{1,3})?|\b)(?<secret>"#,
                 $value,
                 "))"
             ),
@@ -44,7 +44,7 @@ pub(super) const FORMATS: &[Format] = &[
         PaymentCard,
         ["card", "cc"],
         r"(?:card|cc)(?:\.?[ _-]?(?:number|num|no|nr))?",
-        r"[02-6]\d{11,18}|[2-6]\d{3}(?:[ -]\d{4}){3}",
+        r"[02-6]\d{11,18}|1800\d{11}|[2-6]\d{3}(?:[ -]\d{4}){3}",
         passes_luhn
     ),
     labeled!(
