@@ -118,7 +118,8 @@ mod tests {
             groups().join(" "),
             "tenants principals roles grants restrictions denies upstreams budgets prices meterings discounts \
              exchange_rates webhooks notes providers links login_policies senders virtual_servers catalogues sinks alerts \
-             projects masks access_offers attributions statement_policies schedules dashboards tool_labels"
+             projects masks access_offers attributions statement_policies schedules dashboards inspection_rules \
+             network_rules tool_labels"
         );
         assert_eq!(kind_named("Denies").unwrap().name, "deny");
         assert_eq!(kind_named("exchange-rate").unwrap().group, "exchange_rates");

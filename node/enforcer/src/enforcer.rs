@@ -274,6 +274,7 @@ impl Enforcer {
                 flow: evidence.flow,
                 conditional: evidence.conditional.clone(),
                 observed: evidence.observed.clone(),
+                findings: call.facts.findings(),
             },
         }
     }

@@ -47,7 +47,7 @@ impl<'a> Evaluator<'a> {
         item: &'a str,
         found: &ResolvedRequest,
     ) -> Result<Evidence, NotAdmitted> {
-        let evidence = match self.decide(Action::Execute(item), Some(found)) {
+        let evidence = match self.decide_call(item, Some(found)) {
             Decision::Allow(evidence) => evidence,
             Decision::Deny(denial) => return Err(denial.into()),
         };
@@ -76,7 +76,7 @@ impl<'a> Evaluator<'a> {
         Some(self.view.state.exposure_of(&self.facts.caller_tenant, key))
     }
 
-    fn request(&self, action: Action<'a>) -> Request<'_> {
+    pub(crate) fn request(&self, action: Action<'a>) -> Request<'_> {
         let facts = self.facts;
         let context = Context {
             now: self.view.now(),

@@ -1,9 +1,10 @@
 //! The kinds of records without a table of their own, and their secrets.
 
+use only1mcp_domain::model::InspectionRule;
 use only1mcp_domain::model::{
     AccessOffer, Alert, AnyRecord, Approval, Attribution, Catalogue, ClosedMonth, Credential, Link,
-    LoginPolicy, Mask, Note, Project, Provider, ScimGroup, ScimUser, Sender, Sink, StatementPolicy, ToolPin,
-    UpstreamLogin, VirtualServer,
+    LoginPolicy, Mask, NetworkRule, Note, Project, Provider, ScimGroup, ScimUser, Sender, Sink,
+    StatementPolicy, ToolPin, UpstreamLogin, VirtualServer,
 };
 use only1mcp_domain::model::{Dashboard, Schedule, ScheduleState};
 use only1mcp_domain::model::{Exposure, ToolLabel};
@@ -70,7 +71,7 @@ macro_rules! plain_records {
 }
 
 plain_records! {
-    [AccessOffer, Approval, ClosedMonth, Exposure, Mask, StatementPolicy, ToolLabel]
+    [AccessOffer, Approval, ClosedMonth, Exposure, InspectionRule, Mask, NetworkRule, StatementPolicy, ToolLabel]
     Project in { tenant, id, environment } { description }
     Attribution in { tenant, id } { cost_center, team, cost_center_attribute, team_attribute }
     Note in { tenant, id } { title, description, link }
@@ -152,7 +153,9 @@ impl model::PlainRecord {
                 | Kind::Approval(_)
                 | Kind::Attribution(_)
                 | Kind::Mask(_)
+                | Kind::InspectionRule(_)
                 | Kind::Project(_)
+                | Kind::NetworkRule(_)
                 | Kind::Link(_)
                 | Kind::Credential(_)
                 | Kind::ScimUser(_)

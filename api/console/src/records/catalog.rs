@@ -103,6 +103,15 @@ const ACCESS: &[Entry] = &[
         .changes("Calls of labeled tools create it, and it expires by itself. Delete it to clear the key.")
         .on_delete("Flow rules treat the key as if it had read nothing. Its agent should have started a new conversation.")
         .not_replayed("Clearing a key affects only its future calls, so there is nothing to replay."),
+    kind(
+        "inspection_rule",
+        "inspection rule",
+        "Looks for patterns, secrets, personal data or invalid arguments in calls, and acts on what it finds.",
+    )
+    .columns("tools action places description")
+    .main("id tools action description detectors patterns input_schema places")
+    .presets("action=observe")
+    .not_replayed("The audit trail does not hold the content of calls, so this change cannot be replayed. Use the action observe to see what it finds."),
     kind("access_offer", "access offer", "Roles and tools that people may request, and who approves.")
         .columns("roles tools for_max break_glass")
         .main("id for_max description roles tools askers approvers break_glass")
@@ -260,6 +269,16 @@ const TENANT: &[Entry] = &[
     kind("tenant", "tenant", "The name, quotas, branding and network rules of a tenant.")
         .columns("tier status data_region")
         .main("id name tier cost_center"),
+    kind(
+        "network_rule",
+        "network rule",
+        "Blocks or throttles clients by address or country. Rules belong to the tenant system.",
+    )
+    .columns("block countries limits refuse_above observe")
+    .main("id description block networks countries exempt limits unauthenticated_only observe")
+    .not_replayed(
+        "Network rules act before a call is decided, so there is nothing to replay. Set observe to try one.",
+    ),
     kind("note", "note", "Free text for administrators, such as whom to contact.")
         .columns("description link")
         .not_replayed(NOT_ACCESS),

@@ -337,6 +337,7 @@ impl CallPolicy for Fake {
             conditional: Vec::new(),
             flow: Default::default(),
             observed: Vec::new(),
+            inspection_rules: Vec::new(),
         })
     }
 

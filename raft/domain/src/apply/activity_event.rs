@@ -14,6 +14,7 @@ use crate::apply::people::run_as;
 use crate::audit::{AuditEvent, EventActor, EventKind, EventOutcome, EventResource, Severity};
 use crate::decide::Reason;
 use crate::ids::{NodeId, TenantId};
+use crate::inspection::Finding;
 use crate::ledger::{AccountKey, Forfeit, Level, ReachedLevel};
 use crate::limits;
 use crate::model::SlotPart;
@@ -49,6 +50,7 @@ pub(super) fn admission(
     let RulesMet { approvals, observed, .. } = &admission.rules;
     details.extend(joined("approval", approvals).into_iter().chain(joined("would_refuse", observed)));
     details.extend(flow_details(change, admission));
+    details.extend(findings(&admission.rules.findings));
     if standing == AuthorityStatus::RevokedLate {
         details.push(detail("revoked_in_flight", "late"));
     }
@@ -111,6 +113,7 @@ pub(super) fn completion(
                 .iter()
                 .map(|(what, count)| (cut(&format!("taken_out {what}")), count.to_string())),
         )
+        .chain(findings(&completion.findings))
         .collect(),
         ..event_by_node(change, node, completion.observed_at)
     }
@@ -130,6 +133,11 @@ fn flow_details(change: &Change<'_>, admission: &Admission) -> Vec<(String, Stri
         has_grown.then(|| detail("revoked_in_flight", "exposure")),
     ];
     details.into_iter().flatten().collect()
+}
+
+/// Findings exist only from feature level 23, because their rules do.
+fn findings(findings: &[Finding]) -> impl Iterator<Item = (String, String)> {
+    Finding::to_details(findings).map(|(name, value)| (name, cut(&value)))
 }
 
 /// A detail with space-separated ids. `None` if there are none.
@@ -270,6 +278,7 @@ pub(super) fn refusal(change: &Change<'_>, node: NodeId, refusal: &Refusal) -> A
         let known = (*resets_at != TimestampMs(u64::MAX)).then(|| resets_at.0.to_string());
         details.extend(known.map(|at| detail("resets_at_ms", at)));
     }
+    details.extend(findings(&refusal.findings));
     if refusal.kind == ItemKind::Administration {
         details.push(detail("permission", rpc(&refusal.item).1));
     }

@@ -8,8 +8,8 @@ use imbl::ordmap::DiffItem;
 
 use crate::ids::{GrantId, PrincipalId, RecordId, RoleId, RuleId, TenantId, UpstreamId};
 use crate::model::{
-    DenyRule, Grant, LoginPolicy, Mask, Principal, Project, Role, Tenant, ToolLabel, ToolRestriction,
-    Upstream,
+    DenyRule, Grant, InspectionRule, LoginPolicy, Mask, Principal, Project, Role, Tenant, ToolLabel,
+    ToolRestriction, Upstream,
 };
 use crate::state::{State, Versioned};
 
@@ -28,6 +28,7 @@ pub(super) struct CompiledRecords {
     restrictions: OrdMap<(TenantId, RuleId), Versioned<ToolRestriction>>,
     labels: OrdMap<(TenantId, RecordId), Versioned<ToolLabel>>,
     masks: OrdMap<(TenantId, RecordId), Versioned<Mask>>,
+    inspection_rules: OrdMap<(TenantId, RecordId), Versioned<InspectionRule>>,
 }
 
 /// The tenants and principals whose records differ.
@@ -40,6 +41,7 @@ pub(super) struct PolicyDiff {
     principals: BTreeMap<(TenantId, PrincipalId), BTreeSet<GrantId>>,
     /// Whether these parts are unchanged in every tenant.
     pub(super) same_rules: bool,
+    pub(super) same_inspections: bool,
     pub(super) same_upstreams: bool,
     pub(super) same_projects: bool,
 }
@@ -58,6 +60,7 @@ impl CompiledRecords {
             restrictions: state.restrictions.clone(),
             labels: state.plain.tool_labels.clone(),
             masks: state.plain.masks.clone(),
+            inspection_rules: state.plain.inspection_rules.clone(),
         }
     }
 
@@ -67,6 +70,7 @@ impl CompiledRecords {
                 && self.labels.ptr_eq(&state.plain.tool_labels)
                 && self.restrictions.ptr_eq(&state.restrictions)
                 && self.masks.ptr_eq(&state.plain.masks),
+            same_inspections: self.inspection_rules.ptr_eq(&state.plain.inspection_rules),
             same_upstreams: self.upstreams.ptr_eq(&state.upstreams) && self.tenants.ptr_eq(&state.tenants),
             same_projects: self.projects.ptr_eq(&state.plain.projects),
             ..PolicyDiff::default()

@@ -19,6 +19,7 @@ mod flow;
 mod guard;
 mod hints;
 mod index;
+mod inspections;
 mod items;
 mod keys;
 mod matched;
@@ -47,6 +48,7 @@ pub use compiled::CompiledPolicy;
 pub(crate) use directory::Directory;
 pub use explain::{Explanation, PathReport, explain};
 pub use hints::Hints;
+pub use inspections::ActiveRule;
 pub use items::{split_item, upstream_in};
 pub use reason::Reason;
 pub use request::{

@@ -5,13 +5,14 @@ use std::sync::Arc;
 use imbl::OrdMap;
 
 use crate::ids::{RecordId, TenantId};
+use crate::model::InspectionRule;
 use crate::model::{
     AccessOffer, Alert, AlertInstance, ApiKey, Approval, Attribution, Budget, Catalogue, ClosedMonth,
     Credential, DenyRule, Grant, Link, LoginPolicy, Mask, Note, Principal, Project, Provider, Role,
     ScimGroup, ScimUser, Sender, Sink, StatementPolicy, Tenant, ToolPin, ToolRestriction, Upstream,
     UpstreamLogin, VirtualServer, Webhook,
 };
-use crate::model::{Dashboard, Schedule, ScheduleState};
+use crate::model::{Dashboard, NetworkRule, Schedule, ScheduleState};
 use crate::model::{Exposure, ToolLabel};
 use crate::price::{Discount, ExchangeRate, Metering, PriceEntry};
 use crate::state::Versioned;
@@ -59,6 +60,8 @@ macro_rules! for_all_kinds {
                 Dashboard(Dashboard) in dashboards;
                 /// The labeled content that keys have received.
                 Exposure(Exposure) in exposures;
+                /// Rules on the content of calls.
+                InspectionRule(InspectionRule) in inspection_rules;
                 /// Which user a login at an identity provider belongs to.
                 Link(Link) in links;
                 /// How long a tenant's logins last, and who needs a second factor.
@@ -67,6 +70,8 @@ macro_rules! for_all_kinds {
                 Mask(Mask) in masks;
                 /// Alert instances.
                 Matter(AlertInstance) in alert_instances;
+                /// Rules on client addresses, all in the tenant `system`.
+                NetworkRule(NetworkRule) in network_rules;
                 /// Notes for administrators.
                 Note(Note) in notes;
                 /// The environments of projects.

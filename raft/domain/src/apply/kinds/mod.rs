@@ -18,10 +18,12 @@ mod discount;
 mod exchange_rate;
 pub(in crate::apply) mod exposure;
 pub(in crate::apply) mod grant;
+pub(in crate::apply) mod inspection_rule;
 mod link;
 mod login_policy;
 mod mask;
 mod metering;
+mod network_rule;
 mod note;
 pub(in crate::apply) mod price;
 pub(in crate::apply) mod principal;
@@ -57,13 +59,14 @@ use crate::ids::{
     ApiKeyId, BudgetId, DiscountId, GrantId, MeteringId, PriceId, PrincipalId, RecordId, RoleId, RuleId,
     TenantId, UpstreamId, WebhookId,
 };
+use crate::model::InspectionRule;
 use crate::model::{
     AccessOffer, Alert, AlertInstance, AnyRecord, ApiKey, Approval, Attribution, Budget, Catalogue,
     ClosedMonth, Credential, DenyRule, Grant, Link, LoginPolicy, Mask, Note, Principal, Project, Provider,
     Role, ScimGroup, ScimUser, Sender, Sink, StatementPolicy, Tenant, ToolPin, ToolRestriction, Upstream,
     UpstreamLogin, VirtualServer, Webhook, for_all_kinds,
 };
-use crate::model::{Dashboard, Schedule, ScheduleState};
+use crate::model::{Dashboard, NetworkRule, Schedule, ScheduleState};
 use crate::model::{Exposure, ToolLabel};
 use crate::price::{Currency, Discount, ExchangeRate, Metering, PriceEntry};
 use crate::row::{RowValue, Table};
