@@ -30,6 +30,7 @@ const SECRET: &[&str] = &[
     ".only1mcp.log.v1.StoredApiKey",
     ".only1mcp.log.v1.StoredJoinToken",
     ".only1mcp.log.v1.StoredWebhook",
+    ".only1mcp.model.v1.Checker",
     ".only1mcp.model.v1.Confidential",
     ".only1mcp.model.v1.Credential",
     ".only1mcp.model.v1.EnvironmentVariable",

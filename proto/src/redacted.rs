@@ -38,6 +38,7 @@ redacted! {
     log::StoredApiKey { info }
     log::StoredJoinToken { info }
     log::StoredWebhook { tenant, id, events, enabled }
+    model::Checker { tenant, id }
     model::Confidential { }
     model::Credential { tenant, id, methods }
     model::EnvironmentVariable { name }

@@ -92,7 +92,7 @@ fn is_secret(field: &FieldDescriptor) -> bool {
     let message = field.parent_message().name().to_owned();
     match field.name() {
         "value" => matches!(message.as_str(), "HeaderSecret" | "EnvironmentVariable"),
-        "secret" | "query_secret" => matches!(message.as_str(), "Webhook" | "Sink"),
+        "secret" | "query_secret" => matches!(message.as_str(), "Webhook" | "Sink" | "Checker"),
         "client_secret" | "bind_password" => matches!(message.as_str(), "Provider" | "UpstreamOauth"),
         "service_key" => message == "Provider",
         "jwt_secret" => message == "LoginPolicy",

@@ -118,7 +118,7 @@ mod tests {
             groups().join(" "),
             "tenants principals roles grants restrictions denies upstreams budgets prices meterings discounts \
              exchange_rates webhooks notes providers links login_policies senders virtual_servers catalogues sinks alerts \
-             projects masks access_offers attributions statement_policies schedules dashboards inspection_rules \
+             projects masks access_offers attributions statement_policies schedules dashboards inspection_rules checkers \
              network_rules tool_labels"
         );
         assert_eq!(kind_named("Denies").unwrap().name, "deny");

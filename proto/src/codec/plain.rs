@@ -1,5 +1,6 @@
 //! The kinds of records without a table of their own, and their secrets.
 
+use only1mcp_domain::model::Checker;
 use only1mcp_domain::model::InspectionRule;
 use only1mcp_domain::model::{
     AccessOffer, Alert, AnyRecord, Approval, Attribution, Catalogue, ClosedMonth, Credential, Link,
@@ -88,6 +89,9 @@ plain_records! {
         mfa_methods, backup_codes, colour, client_documents, logo, own_keys_max, own_key_lifetime_ms
     }
     Sender in { tenant, id } { url, certificate_authority, user, password, from, token_url, client_id, scope }
+    Checker in { tenant, id } {
+        r#type, url, secret, timeout_ms, fail_open, language, entities, score_percent_min, description
+    }
     Credential in { tenant, id } { methods, names, version, invitation, invited_at_ms, failures, locked_until } + secrets
     ScimUser in { tenant, id, provider } { names, groups, active, deleted } + profile
     ScimGroup in { tenant, id, provider } { name, external_id, created_at_ms, updated_at_ms }
@@ -146,6 +150,7 @@ impl model::PlainRecord {
                     (&mut of.query_secret, place.into_iter().chain([&of.query_url]).collect()),
                 ]
             }
+            Some(Kind::Checker(of)) => vec![(&mut of.secret, vec![&of.url])],
             Some(Kind::LoginPolicy(of)) => vec![(&mut of.jwt_secret, Vec::new())],
             Some(
                 Kind::Note(_)

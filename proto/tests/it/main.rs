@@ -10,6 +10,7 @@
 )]
 
 mod attribution;
+mod checkers;
 mod descriptors;
 mod gen_activity;
 mod gen_alone;

@@ -1,11 +1,13 @@
 //! All bounds of the product. Whatever exceeds a bound is refused clearly, and nothing grows without one. Each constant
 //! has a test on both sides, named after it.
 
+mod checkers;
 mod inspection;
 mod network;
 mod raised;
 mod sql;
 
+pub use checkers::*;
 pub use inspection::*;
 pub use network::*;
 pub use raised::*;

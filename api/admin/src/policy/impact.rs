@@ -99,6 +99,7 @@ impl Impact {
             | AnyRecord::Approval(_)
             | AnyRecord::Attribution(_)
             | AnyRecord::Budget(_)
+            | AnyRecord::Checker(_)
             | AnyRecord::Dashboard(_)
             | AnyRecord::Discount(_)
             | AnyRecord::ExchangeRate(_)

@@ -6,8 +6,8 @@ use only1mcp_domain::ids::{RoleId, TenantId};
 use only1mcp_domain::model::{AnyRecord, RecordName, Role};
 
 /// Kinds that refer to others, after those. No kind refers to the remaining ones.
-const ORDER: [&str; 8] =
-    ["tenant", "principal", "role", "exchange_rate", "restriction", "grant", "sink", "dashboard"];
+const ORDER: [&str; 9] =
+    ["tenant", "principal", "role", "exchange_rate", "restriction", "grant", "sink", "dashboard", "checker"];
 
 fn rank(kind: &str) -> usize {
     match ORDER.iter().position(|known| *known == kind) {

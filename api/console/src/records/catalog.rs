@@ -112,6 +112,11 @@ const ACCESS: &[Entry] = &[
     .main("id tools action description detectors patterns input_schema places")
     .presets("action=observe")
     .not_replayed("The audit trail does not hold the content of calls, so this change cannot be replayed. Use the action observe to see what it finds."),
+    kind("checker", "checker", "An external service that inspection rules ask about the content of calls.")
+        .columns("type url timeout fail_open")
+        .main("id type url description secret timeout fail_open")
+        .presets("type=presidio")
+        .not_replayed("The audit trail does not hold the content of calls, so this change cannot be replayed."),
     kind("access_offer", "access offer", "Roles and tools that people may request, and who approves.")
         .columns("roles tools for_max break_glass")
         .main("id for_max description roles tools askers approvers break_glass")

@@ -1,12 +1,12 @@
 //! Decides which of a record's fields the form shows first, which it folds, and which it leaves out.
 
 use only1mcp_domain::ids::{RecordId, TenantId};
-use only1mcp_domain::model::{Provider, Sink, SinkType};
+use only1mcp_domain::model::{CheckerType, Provider, Sink, SinkType};
 use only1mcp_files::editor::{Control, Draft, Field, Problems};
 
 use super::kind::RecordKind;
 
-/// The field on which the other fields of a sink or a provider depend.
+/// The field on which the other fields of a sink, provider or checker depend.
 pub(super) const TYPE_FIELD: &str = "type";
 
 pub(super) struct FormLayout {
@@ -50,6 +50,9 @@ fn unsupported_fields(kind: RecordKind, type_name: &str) -> Vec<&'static str> {
         }
         ("provider", _) => Provider { r#type: type_name.to_owned(), ..Provider::new(TenantId::system(), id) }
             .unsupported_fields(),
+        ("checker", _) if type_name == CheckerType::Webhook.name() => {
+            vec!["language", "entities", "score_percent_min"]
+        }
         _ => Vec::new(),
     }
 }

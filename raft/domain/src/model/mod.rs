@@ -11,6 +11,7 @@ mod budget;
 mod call_conditions;
 mod catalogue;
 mod chargeback;
+mod checker;
 mod constraint;
 mod credential;
 mod dashboard;
@@ -75,6 +76,7 @@ pub use chargeback::{
     CloseMonth, ClosedMonth, IssuedStatement, STATEMENT_ACTION, StatementPolicy, TEMPLATE_ACTION,
     statement_number,
 };
+pub use checker::{Checker, CheckerType};
 pub use constraint::{Constraints, TimeWindow, Weekdays};
 pub use credential::Credential;
 pub use dashboard::{Dashboard, Widget, WidgetType};

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use imbl::OrdMap;
 
 use crate::ids::{RecordId, TenantId};
+use crate::model::Checker;
 use crate::model::InspectionRule;
 use crate::model::{
     AccessOffer, Alert, AlertInstance, ApiKey, Approval, Attribution, Budget, Catalogue, ClosedMonth,
@@ -52,6 +53,8 @@ macro_rules! for_all_kinds {
                 Attribution(Attribution) in attributions;
                 /// How a tenant's tools are presented to clients.
                 Catalogue(Catalogue) in catalogues;
+                /// Services that inspection rules ask about the content of calls.
+                Checker(Checker) in checkers;
                 /// Months whose statements are issued.
                 ClosedMonth(ClosedMonth) in closed_months;
                 /// A user's password and second factors.

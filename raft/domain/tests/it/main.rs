@@ -27,6 +27,7 @@ mod budget_levels;
 mod catalogue;
 mod chain;
 mod changes;
+mod checkers;
 mod conditions;
 mod cost_retention;
 mod credentials;

@@ -77,6 +77,8 @@ impl Kind for InspectionRule {
             Self::NAME,
             "looks for nothing: give patterns, detectors, custom_detectors, input_schema or checker",
         )?;
+        let has_checker = self.checker.is_empty() || state.checker(&self.tenant, &self.checker).is_some();
+        ensure(has_checker, "checker", "names no checker of this tenant: create it first")?;
         check_patterns(self)?;
         check_action(self)?;
         self.approvers.check(state, &self.tenant)?;

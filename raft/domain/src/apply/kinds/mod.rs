@@ -10,6 +10,7 @@ mod attribution;
 mod budget;
 mod caller_headers;
 mod catalogue;
+mod checker;
 pub(in crate::apply) mod closed_month;
 mod credential;
 mod dashboard;
@@ -59,6 +60,7 @@ use crate::ids::{
     ApiKeyId, BudgetId, DiscountId, GrantId, MeteringId, PriceId, PrincipalId, RecordId, RoleId, RuleId,
     TenantId, UpstreamId, WebhookId,
 };
+use crate::model::Checker;
 use crate::model::InspectionRule;
 use crate::model::{
     AccessOffer, Alert, AlertInstance, AnyRecord, ApiKey, Approval, Attribution, Budget, Catalogue,
