@@ -11,7 +11,7 @@ use crate::ids::{
 };
 use crate::inspection::Finding;
 use crate::ledger::{AccountKey, Ask, Charge};
-use crate::model::{EncryptedSlot, SealMode, Tags};
+use crate::model::{CallFlow, EncryptedSlot, SealMode, Tags};
 use crate::price::Quote;
 use crate::state::State;
 use crate::time::TimestampMs;
@@ -147,6 +147,8 @@ pub struct RulesMet {
     pub conditional: Vec<RuleId>,
     /// The rules that only observe, and would have refused it.
     pub observed: Vec<RuleId>,
+    /// Feature level 23.
+    pub flow: CallFlow,
     /// What inspection rules found in its arguments. Feature level 23.
     pub findings: Vec<Finding>,
 }

@@ -1,11 +1,13 @@
 //! All bounds of the product. Whatever exceeds a bound is refused clearly, and nothing grows without one. Each constant
 //! has a test on both sides, named after it.
 
+mod checkers;
 mod inspection;
 mod network;
 mod raised;
 mod sql;
 
+pub use checkers::*;
 pub use inspection::*;
 pub use network::*;
 pub use raised::*;
@@ -502,6 +504,13 @@ pub const APPROVAL_MS_MAX: u64 = 7 * APPROVAL_MS;
 /// The longest that a role, a tool or a standing approval is given for.
 pub const APPROVED_GRANT_MS_MAX: u64 = 90 * 24 * 3_600_000;
 pub const BREAK_GLASS_MS_MAX: u64 = 24 * 3_600_000;
+/// The default and the maximum time for which a call of a labeled tool exposes its key.
+pub const EXPOSURE_MS: u64 = 24 * 3_600_000;
+pub const EXPOSURE_MS_MAX: u64 = 30 * EXPOSURE_MS;
+/// The items that an exposure names for each label. Those that expire first make room.
+pub const EXPOSING_CALLS_MAX: usize = 8;
+/// The part of an item's name that an exposure keeps.
+pub const EXPOSING_ITEM_BYTES_MAX: usize = 256;
 
 /// How long a version is kept after it was replaced.
 pub const PAST_MS_MAX: u64 = 400 * 86_400_000;

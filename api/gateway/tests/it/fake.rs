@@ -348,6 +348,7 @@ impl CallPolicy for Fake {
             mfa_waived: false,
             masks: self.masks.lock().unwrap().clone(),
             conditional: Vec::new(),
+            flow: Default::default(),
             observed: Vec::new(),
             inspection_rules: self.inspection_rules.lock().unwrap().clone(),
         })

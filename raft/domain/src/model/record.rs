@@ -5,6 +5,7 @@ use std::sync::Arc;
 use imbl::OrdMap;
 
 use crate::ids::{RecordId, TenantId};
+use crate::model::Checker;
 use crate::model::InspectionRule;
 use crate::model::{
     AccessOffer, Alert, AlertInstance, ApiKey, Approval, Attribution, Budget, Catalogue, ClosedMonth,
@@ -13,6 +14,7 @@ use crate::model::{
     UpstreamLogin, VirtualServer, Webhook,
 };
 use crate::model::{Dashboard, NetworkRule, Schedule, ScheduleState};
+use crate::model::{Exposure, ToolLabel};
 use crate::price::{Discount, ExchangeRate, Metering, PriceEntry};
 use crate::state::Versioned;
 
@@ -51,12 +53,16 @@ macro_rules! for_all_kinds {
                 Attribution(Attribution) in attributions;
                 /// How a tenant's tools are presented to clients.
                 Catalogue(Catalogue) in catalogues;
+                /// Services that inspection rules ask about the content of calls.
+                Checker(Checker) in checkers;
                 /// Months whose statements are issued.
                 ClosedMonth(ClosedMonth) in closed_months;
                 /// A user's password and second factors.
                 Credential(Credential) in credentials;
                 /// Queries with the charts that show them.
                 Dashboard(Dashboard) in dashboards;
+                /// The labeled content that keys have received.
+                Exposure(Exposure) in exposures;
                 /// Rules on the content of calls.
                 InspectionRule(InspectionRule) in inspection_rules;
                 /// Which user a login at an identity provider belongs to.
@@ -87,6 +93,8 @@ macro_rules! for_all_kinds {
                 Sink(Sink) in sinks;
                 /// The terms of a tenant's chargeback statements.
                 StatementPolicy(StatementPolicy) in statement_policies;
+                /// What tools do with data, for flow rules.
+                ToolLabel(ToolLabel) in tool_labels;
                 /// The approved definitions of tools.
                 ToolPin(ToolPin) in tool_pins;
                 /// Users' tokens for upstreams.

@@ -10,12 +10,14 @@ mod attribution;
 mod budget;
 mod caller_headers;
 mod catalogue;
+mod checker;
 pub(in crate::apply) mod closed_month;
 mod credential;
 mod dashboard;
 mod deny;
 mod discount;
 mod exchange_rate;
+pub(in crate::apply) mod exposure;
 pub(in crate::apply) mod grant;
 pub(in crate::apply) mod inspection_rule;
 mod link;
@@ -41,6 +43,7 @@ mod sink;
 mod statement_policy;
 pub(in crate::apply) mod tenant;
 mod token_rule;
+mod tool_label;
 pub(in crate::apply) mod tool_pin;
 pub(in crate::apply) mod upstream;
 pub(in crate::apply) mod upstream_login;
@@ -57,6 +60,7 @@ use crate::ids::{
     ApiKeyId, BudgetId, DiscountId, GrantId, MeteringId, PriceId, PrincipalId, RecordId, RoleId, RuleId,
     TenantId, UpstreamId, WebhookId,
 };
+use crate::model::Checker;
 use crate::model::InspectionRule;
 use crate::model::{
     AccessOffer, Alert, AlertInstance, AnyRecord, ApiKey, Approval, Attribution, Budget, Catalogue,
@@ -65,6 +69,7 @@ use crate::model::{
     UpstreamLogin, VirtualServer, Webhook, for_all_kinds,
 };
 use crate::model::{Dashboard, NetworkRule, Schedule, ScheduleState};
+use crate::model::{Exposure, ToolLabel};
 use crate::price::{Currency, Discount, ExchangeRate, Metering, PriceEntry};
 use crate::row::{RowValue, Table};
 use crate::state::{State, Versioned};
