@@ -13,10 +13,12 @@ use crate::keys::KeysConfig;
 mod archive;
 mod cluster;
 mod console;
+mod proxies;
 
 pub use archive::ArchiveConfig;
 pub use cluster::ClusterConfig;
 pub use console::{ConsoleConfig, ConsolePortName};
+pub use proxies::ProxiesConfig;
 
 /// Why a configuration cannot be used.
 #[derive(Debug, thiserror::Error)]
@@ -140,6 +142,9 @@ pub struct AdminConfig {
     /// a PIN.
     #[serde(default)]
     pub certificates_are_second_factor: bool,
+    /// The proxies that may name a client's address on this port. Without it, no header is trusted.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub trusted_proxies: Option<ProxiesConfig>,
 }
 
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -176,6 +181,13 @@ pub struct HttpConfig {
     /// so then allow only the balancer to reach the port.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub idle_timeout_ms: Option<std::num::NonZeroU32>,
+    /// The proxies that may name a client's address on this port. Without it, no header is trusted.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub trusted_proxies: Option<ProxiesConfig>,
+    /// A country database in MaxMind's format, such as `GeoLite2-Country.mmdb`, for network rules with `countries`.
+    /// Reloaded when the file changes.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub country_database: Option<PathBuf>,
 }
 
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -407,6 +419,7 @@ impl NodeConfig {
         }
         self.cluster.iter_mut().flat_map(ClusterConfig::paths).for_each(absolute);
         self.http.domains_dir.as_mut().map(absolute);
+        self.http.country_database.as_mut().map(absolute);
         self.keys.resolve(absolute);
         self.control_socket.as_mut().map(absolute);
     }
@@ -454,6 +467,12 @@ impl NodeConfig {
         }
         if let Some(archive) = &self.archive {
             archive.check(&mut refuse);
+        }
+        if let Some(proxies) = &self.http.trusted_proxies {
+            proxies.check("http.trusted_proxies", &mut refuse);
+        }
+        if let Some(proxies) = &self.admin.trusted_proxies {
+            proxies.check("admin.trusted_proxies", &mut refuse);
         }
         refuse(self.http.sessions_max == 0, "http.sessions_max", "must be at least 1");
         refuse(
@@ -571,6 +590,11 @@ keys: { file: node.keys }
             (GOOD.to_owned() + "webhooks: { cas: x.pem }\n", "cas"),
             (GOOD.to_owned() + "console: { port: off }\n", "expected one of `http`, `admin`, `none`"),
             (GOOD.to_owned() + "console: { url: mcp.example.com }\n", "console.url"),
+            (
+                GOOD.replace("7301'", "7301', trusted_proxies: { x_forwarded_for: [lb] }"),
+                "http.trusted_proxies",
+            ),
+            (GOOD.replace("7201'", "7201', trusted_proxies: { proxy_protocol: ['::/0'] }"), "every client"),
             (GOOD.to_owned() + "disk_low_bytes: 4194303\n", "disk_low_bytes"),
             (GOOD.to_owned() + "form: { heartbeat_ms: 400 }\n", "heartbeat_ms"),
             (GOOD.replace("keys: { file: node.keys }", ""), "plaintext: true"),

@@ -152,6 +152,7 @@ impl Console {
             Err(error) => Reply::Page(Box::new(error.page(&visit))).into_response(&visit),
         };
         visit.session.record_activity(response.headers_mut());
+        self.port.set_authenticated(response.extensions_mut());
         Ok(response)
     }
 

@@ -39,4 +39,7 @@ pub trait ConsolePort: Send + Sync + 'static {
 
     /// Marks an admin request as coming from `source`, for network conditions and the audit trail.
     fn set_source(&self, request: &mut Extensions, source: IpAddr);
+
+    /// Marks a response as one within a session, which limits on unauthenticated requests do not count.
+    fn set_authenticated(&self, response: &mut Extensions);
 }

@@ -100,9 +100,14 @@ impl Gateway {
         self.frontend.dedicated_cluster_of(request)
     }
 
-    /// Proxies the request to that cluster.
-    pub fn proxy(&self, cluster: DedicatedCluster, request: Request) -> BoxFuture<'static, Response> {
-        let answer = self.frontend.clone().proxy(cluster, request);
+    /// Proxies the request of a client at `source` to that cluster.
+    pub fn proxy(
+        &self,
+        cluster: DedicatedCluster,
+        request: Request,
+        source: IpAddr,
+    ) -> BoxFuture<'static, Response> {
+        let answer = self.frontend.clone().proxy(cluster, request, source);
         Box::pin(async move { answer.await.unwrap_or_else(|refusal| refusal) })
     }
 

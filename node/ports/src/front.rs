@@ -41,7 +41,7 @@ pub fn http_port(
     let routes = Handler::from(health.fallback(member));
     Handler::new(move |mut request, from| match mcp.get() {
         Some((gateway, _)) if let Some(cluster) = gateway.dedicated_cluster_of(&request) => {
-            gateway.proxy(cluster, request)
+            gateway.proxy(cluster, request, from.remote.ip())
         }
         Some((gateway, _)) if Gateway::answers(request.uri().path()) => {
             gateway.answer(request, from.remote.ip())

@@ -5,7 +5,7 @@ use std::sync::{Arc, OnceLock};
 
 use anyhow::Context as _;
 use futures_util::future::BoxFuture;
-use only1mcp_admin::ports::{ClientIdentity, Ports, SourceAddress};
+use only1mcp_admin::ports::Ports;
 use only1mcp_cluster::Background;
 use only1mcp_consensus::{
     Connector, Consensus, Handle, Handlers, Options, PeerIo, PeerTarget, StartError, Stores, Vitals,
@@ -18,6 +18,7 @@ use only1mcp_enforcer::{Enforcer, Parts, Service, SystemZones};
 use only1mcp_gateway::Gateway;
 use only1mcp_identity::{OwnTokens, Tokens};
 use only1mcp_keys::TenantKeys;
+use only1mcp_network::Guard;
 use only1mcp_ports::{
     ConsensusPort, DeferredRoutes, ForwardService, GatewayPort, JournalFile, LoginCluster, PeerHomes,
     Threads, run_on,
@@ -29,17 +30,15 @@ use tokio::net::TcpListener;
 use tokio::task::JoinSet;
 use tokio::time::{Duration, Instant, sleep};
 use tokio_util::sync::CancellationToken;
-use tonic::service::Routes;
 
 use crate::config::{NodeConfig, TlsFiles, TrustConfig};
 use crate::host::{HostClock, HostEntropy};
-use crate::pki::CertIdentity;
 use crate::serve::encryption::unused_keys::Stored;
 use crate::serve::erasure::{self, GenerationService, GenerationStore, PersonalKeys};
 use crate::serve::http::certificates::Certificates;
 use crate::serve::http::front::Front;
-use crate::serve::http::metrics;
 use crate::serve::http::readiness::Readiness;
+use crate::serve::http::{admin_port, metrics, network};
 use crate::serve::members::feature_level::{feature_level_max, test_setting};
 use crate::serve::members::identity::Identity;
 use crate::serve::members::join::MembershipService;
@@ -61,10 +60,7 @@ use crate::serve::watch::clock_watch;
 use crate::serve::watch::disk_watch;
 use crate::serve::watch::follow_directory::{DirectoryStatus, Follower};
 use crate::serve::watch::singleton_jobs;
-use crate::tls::{
-    self, AcceptLimits, CertificateStore, ClientCertificate, ConnectionInfo, ExpectedPeer, NodeConnector,
-    ServerTls,
-};
+use crate::tls::{self, CertificateStore, ExpectedPeer, NodeConnector};
 use only1mcp_storage::stores;
 
 /// A connection attempt to a peer fails after this, and is repeated later.
@@ -272,7 +268,7 @@ impl Joined {
         mut self,
         config: &NodeConfig,
         readiness: &Readiness,
-        later: &DeferredRoutes,
+        (later, guard): (&DeferredRoutes, &Arc<Guard>),
         admin_keeper: &Arc<CertificateStore>,
         authorities: Authorities,
     ) -> anyhow::Result<Member> {
@@ -299,6 +295,7 @@ impl Joined {
             });
         }
         readiness.watch(enforcer.clone());
+        network::enforce(guard, &enforcer, &mut self.tasks);
 
         let outside = only1mcp_gateway::Outbound::new(OUTBOUND_CONNECT_TIMEOUT, &authorities.webhooks);
         let (issuers, own) = (Arc::new(IssuerClient(outside.clone())), Arc::new(OwnTokens::default()));
@@ -377,6 +374,7 @@ impl Joined {
             followed: followed.clone(),
             capacity: self.capacity.clone(),
             backup: LastBackup::read(&config.data_dir),
+            network: guard.clone(),
         };
         self.tasks.spawn(self.metrics.serve(sources.clone()));
         let scraped = metrics::router(sources.clone());
@@ -414,7 +412,14 @@ impl Joined {
             self.tasks.spawn(Follower { config, handle, routes, status: followed }.run());
         }
         let routes = metrics::beside_administration(routes, sources);
-        serve_admin(config, (routes, console.admin), admin_keeper, &self.ports_stop, &mut self.tasks).await?;
+        admin_port::serve(
+            config,
+            (routes, console.admin),
+            (admin_keeper, guard),
+            &self.ports_stop,
+            &mut self.tasks,
+        )
+        .await?;
         let monitor = CapacityMonitor {
             handle: self.handle.clone(),
             enforcer: enforcer.clone(),
@@ -577,41 +582,6 @@ fn refuse_lost_log(identity: &Identity, log: &dyn RaftLog) -> anyhow::Result<()>
         identity.node
     );
     Ok(())
-}
-
-async fn serve_admin(
-    config: &NodeConfig,
-    (routes, console): (Routes, axum::Router),
-    cert_store: &Arc<CertificateStore>,
-    stop: &CancellationToken,
-    tasks: &mut JoinSet<()>,
-) -> anyhow::Result<()> {
-    let listener = listen(config.admin.listen, "admin").await?;
-    let clients =
-        if config.admin.tls.ca.is_some() { ClientCertificate::Optional } else { ClientCertificate::None };
-    let server_tls = ServerTls::new(cert_store.clone(), clients, &["h2", "http/1.1"])?;
-    let incoming =
-        tls::accept(listener, Some(server_tls), Arc::new(|_| true), AcceptLimits::default(), stop.clone());
-    let routes = routes.into_axum_router().merge(console);
-    let second_factor = config.admin.certificates_are_second_factor;
-    let routes = routes.layer(axum::middleware::from_fn_with_state(second_factor, identify));
-    tasks.spawn(tls::serve_http(incoming, routes.into(), tls::HttpLimits::default(), stop.clone()));
-    Ok(())
-}
-
-/// Passes on the identity of an administrative client, in the types that administration expects.
-async fn identify(
-    axum::extract::State(second_factor): axum::extract::State<bool>,
-    mut request: axum::extract::Request,
-    next: axum::middleware::Next,
-) -> axum::response::Response {
-    if let Some(info) = request.extensions().get::<ConnectionInfo>().cloned() {
-        request.extensions_mut().insert(SourceAddress(info.remote.ip()));
-        if let Some(CertIdentity::Admin { tenant, principal }) = info.identity {
-            request.extensions_mut().insert(ClientIdentity { tenant, principal, second_factor });
-        }
-    }
-    next.run(request).await
 }
 
 pub async fn listen(address: std::net::SocketAddr, port: &str) -> anyhow::Result<TcpListener> {

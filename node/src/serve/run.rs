@@ -227,7 +227,7 @@ impl Node {
         let authorities = std::mem::take(&mut self.authorities);
         let (handle, personal) = (joined.handle.clone(), joined.personal.clone());
         let member = tokio::select! {
-            entered = joined.enter(&self.config, &self.readiness, &self.later, &self.admin_keeper, authorities) => entered?,
+            entered = joined.enter(&self.config, &self.readiness, (&self.later, &self.front.guard), &self.admin_keeper, authorities) => entered?,
             () = answer_while_waiting(&mut self.asked, "starting", "waits for a quorum of its cluster") => return Ok(None),
             () = leave::wait_until_removed(&handle) => {
                 leave::destroy_keys(&handle, &personal).await;

@@ -1,6 +1,7 @@
 //! Passes requests on to where their tenant's calls run: to its nodes, or to its cluster. INVARIANT: P7
 
 use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher};
+use std::net::IpAddr;
 use std::sync::Arc;
 
 use axum::body::Body;
@@ -30,6 +31,8 @@ use crate::ports::CallerInfo;
 
 /// Marks a proxied request, so that two clusters cannot form a loop.
 const PROXIED: HeaderName = HeaderName::from_static("x-only1mcp-led-on");
+/// Names the client. The tenant's cluster believes it if it lists this node among its trusted proxies.
+const FORWARDED_FOR: HeaderName = HeaderName::from_static("x-forwarded-for");
 /// The longest wait until the tenant's cluster begins to answer.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(600);
 
@@ -101,11 +104,13 @@ impl Frontend {
         is_active.then(|| DedicatedCluster(tenant, url.clone()))
     }
 
-    /// Proxies the request unchanged. That cluster authenticates, decides and records; this one keeps nothing.
+    /// Proxies the request with its client's address. That cluster authenticates, decides and records; this one keeps
+    /// nothing.
     pub(crate) async fn proxy(
         self: Arc<Self>,
         DedicatedCluster(tenant, url): DedicatedCluster,
         request: Request,
+        source: IpAddr,
     ) -> Result<Answer, Answer> {
         let mut incoming = read(request, [None, None]);
         if incoming.headers.insert(PROXIED, HeaderValue::from_static("1")).is_some() {
@@ -119,10 +124,11 @@ impl Frontend {
         let mut onward = http::Request::new(self.body(&mut incoming).await?.into());
         let Incoming { method, mut headers, uri, .. } = incoming;
         let host = authority(&headers, &uri).and_then(|host| HeaderValue::try_from(host).ok());
-        for name in HOP_BY_HOP.iter().chain([&HOST]) {
+        for name in HOP_BY_HOP.iter().chain(&[HOST, FORWARDED_FOR]) {
             headers.remove(name);
         }
         headers.extend(host.map(|host| (HOST, host)));
+        headers.extend(HeaderValue::try_from(source.to_string()).ok().map(|client| (FORWARDED_FOR, client)));
         let target = format!("{url}{}", uri.path_and_query().map_or("/", |path| path.as_str()));
         *onward.uri_mut() =
             target.parse().map_err(|_| unreachable("the address of the tenant's cluster is no URL"))?;

@@ -45,6 +45,10 @@ async fn check_all(config: &NodeConfig, report: &mut CheckReport) {
             report.add("http.domains_dir", Err(problem.into()));
         }
     }
+    if let Some(path) = &config.http.country_database {
+        let opened = only1mcp_network::Countries::open(path).map(|_| path.display().to_string());
+        report.add("http.country_database", opened.map_err(Into::into));
+    }
     let directory = host::DirectoryState::open(config);
     report.add("data_dir", directory.check(config));
     report.add("keys", files::keys(config, &directory).await);

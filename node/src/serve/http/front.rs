@@ -2,20 +2,23 @@
 
 use std::sync::Arc;
 
+use only1mcp_gateway::Gateway;
+use only1mcp_network::{Guard, Port};
 use only1mcp_ports::{DeferredRoutes, Threads};
 use tokio::sync::Semaphore;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
-use crate::config::NodeConfig;
-use crate::serve::http::health;
+use crate::config::{NodeConfig, ProxiesConfig};
 use crate::serve::http::readiness::Readiness;
+use crate::serve::http::{health, network};
 use crate::serve::member::{cert_store, listen};
 use crate::tls::{self, AcceptLimits, ClientCertificate, ServerTls};
 
 pub struct Front {
     stop: CancellationToken,
     serving: TaskTracker,
+    pub guard: Arc<Guard>,
 }
 
 impl Front {
@@ -41,9 +44,12 @@ impl Front {
             }
             None => None,
         };
+        let guard = network::guard(config, &stop)?;
+        let proxies = ProxiesConfig::trusted(config.http.trusted_proxies.as_ref());
+        let port = Port::http(proxies, guard.clone(), Gateway::answers);
         let _with_calls = threads.calls.enter();
         let incoming =
-            tls::accept(listener, server_tls, Arc::new(|_| true), AcceptLimits::default(), stop.clone());
+            tls::accept_screened(listener, server_tls, port.clone(), AcceptLimits::default(), stop.clone());
         let waits = readiness.clone();
         let why_not = move || {
             format!("not ready: the node {}\n", waits.why_not().unwrap_or_else(|| "starts".to_owned()))
@@ -61,9 +67,9 @@ impl Front {
         if let Some(idle_ms) = config.http.idle_timeout_ms {
             limits.headers_ms_max = idle_ms.get().into();
         }
-        serving.spawn(tls::serve_http(incoming, handler, limits, stop.clone()));
+        serving.spawn(tls::serve_http(incoming, port.handler(handler), limits, stop.clone()));
         serving.close();
-        Ok(Self { stop, serving })
+        Ok(Self { stop, serving, guard })
     }
 
     /// Stops accepting connections, and waits for in-flight responses.

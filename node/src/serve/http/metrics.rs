@@ -6,6 +6,7 @@ mod by_name;
 mod capacity;
 mod history;
 mod members;
+mod network;
 
 use std::fmt;
 use std::path::PathBuf;
@@ -58,6 +59,7 @@ pub struct Sources {
     pub followed: Arc<DirectoryStatus>,
     pub backup: Arc<LastBackup>,
     pub capacity: LatestCapacity,
+    pub network: Arc<only1mcp_network::Guard>,
 }
 
 impl fmt::Debug for Sources {
@@ -241,6 +243,7 @@ impl Collector for Sources {
         self.sinks(&mut writer)?;
         self.certificates(&mut writer)?;
         capacity::write(&self.capacity.get(), &mut writer)?;
+        network::write(&self.network.status(), &mut writer)?;
         let help = "Records that differ from the directory that the leader follows";
         let differences = self.followed.differences.load(Ordering::Relaxed);
         writer.gauge("folder_differences", help, None, to_f64(differences))?;

@@ -77,4 +77,8 @@ impl ConsolePort for NodeConsole {
     fn set_source(&self, request: &mut Extensions, source: IpAddr) {
         request.insert(SourceAddress(source));
     }
+
+    fn set_authenticated(&self, response: &mut Extensions) {
+        response.insert(only1mcp_network::SessionAccepted);
+    }
 }

@@ -14,7 +14,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::connection::Io;
 use super::expired::{CertificateOwner, expired_certificate_owner};
-use super::{ServerTls, TlsError};
+use super::{Screen, Screened, ServerTls, TlsError};
 use crate::pki::CertIdentity;
 
 /// The delay after a failed accept, so that a process without free file descriptors does not retry in a busy loop.
@@ -51,6 +51,29 @@ pub fn accept(
     limits: AcceptLimits,
     stop: CancellationToken,
 ) -> Incoming {
+    start(listener, Port { screen: None, tls, admit }, limits, stop)
+}
+
+/// Like [`accept`], for a port that takes any client that passes `screen`.
+pub fn accept_screened(
+    listener: TcpListener,
+    tls: Option<Arc<ServerTls>>,
+    screen: Arc<dyn Screen>,
+    limits: AcceptLimits,
+    stop: CancellationToken,
+) -> Incoming {
+    start(listener, Port { screen: Some(screen), tls, admit: Arc::new(|_| true) }, limits, stop)
+}
+
+/// The steps that a connection passes, in order.
+#[derive(Clone)]
+struct Port {
+    screen: Option<Arc<dyn Screen>>,
+    tls: Option<Arc<ServerTls>>,
+    admit: Admit,
+}
+
+fn start(listener: TcpListener, port: Port, limits: AcceptLimits, stop: CancellationToken) -> Incoming {
     let (ready, incoming) = mpsc::channel(limits.handshakes_max.max(1));
     tokio::spawn(async move {
         // The runtime that bound the port may be busy, so the listener moves to this one.
@@ -77,9 +100,9 @@ pub fn accept(
                     continue;
                 }
             };
-            let (tls, admit, ready) = (tls.clone(), Arc::clone(&admit), ready.clone());
+            let (port, ready) = (port.clone(), ready.clone());
             tokio::spawn(async move {
-                match establish(stream, remote, tls, &admit, limits.handshake_ms_max).await {
+                match establish(stream, remote, port, limits.handshake_ms_max).await {
                     // The receiver is dropped only when the port closes.
                     Ok(io) => drop(ready.send(Ok(io)).await),
                     Err(error) => tracing::debug!(%remote, %error, "connection refused"),
@@ -92,15 +115,22 @@ pub fn accept(
 }
 
 async fn establish(
-    stream: TcpStream,
-    remote: SocketAddr,
-    tls: Option<Arc<ServerTls>>,
-    admit: &Admit,
+    mut stream: TcpStream,
+    peer: SocketAddr,
+    Port { screen, tls, admit }: Port,
     handshake_ms_max: u64,
 ) -> Result<Io, TlsError> {
     stream.set_nodelay(true).map_err(TlsError::HandshakeFailed)?;
+    let screened = match screen {
+        Some(screen) => timeout(Duration::from_millis(handshake_ms_max), screen.screen(&mut stream, peer))
+            .await
+            .map_err(|_| TlsError::HandshakeTimeout { deadline_ms: handshake_ms_max })?
+            .map_err(TlsError::Screened)?,
+        None => Screened::unlimited(peer),
+    };
+    let remote = screened.remote;
     let io = match tls {
-        None => Io::plain(stream, remote),
+        None => Io::plain(stream, screened),
         Some(tls) => {
             let handshake = TlsAcceptor::from(tls.config()?).accept(stream);
             let stream = timeout(Duration::from_millis(handshake_ms_max), handshake)
@@ -114,7 +144,7 @@ async fn establish(
                 })?;
             let leaf = stream.get_ref().1.peer_certificates().and_then(|chain| chain.first());
             let identity = leaf.map(|der| CertIdentity::of_der(der)).transpose()?;
-            Io::tls(stream, remote, identity)
+            Io::tls(stream, screened, identity)
         }
     };
     let identity = io.info().identity.as_ref();

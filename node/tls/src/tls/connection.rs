@@ -10,11 +10,13 @@ use tokio::net::TcpStream;
 use tokio_rustls::server::TlsStream;
 use tonic::transport::server::Connected;
 
+use super::Screened;
 use crate::pki::CertIdentity;
 
 /// The client of a connection. Every request over the connection has it among its extensions.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct ConnectionInfo {
+    /// The client's address, also behind a trusted proxy.
     pub remote: SocketAddr,
     /// The identity in the verified client certificate. `None` without one.
     pub identity: Option<CertIdentity>,
@@ -26,6 +28,7 @@ pub struct ConnectionInfo {
 pub struct Io {
     stream: Stream,
     info: ConnectionInfo,
+    screened: Screened,
 }
 
 #[derive(Debug)]
@@ -35,21 +38,23 @@ enum Stream {
 }
 
 impl Io {
-    pub(super) fn plain(stream: TcpStream, remote: SocketAddr) -> Self {
+    pub(super) fn plain(stream: TcpStream, screened: Screened) -> Self {
         Self {
             stream: Stream::Plain(stream),
-            info: ConnectionInfo { remote, identity: None, encrypted: false },
+            info: ConnectionInfo { remote: screened.remote, identity: None, encrypted: false },
+            screened,
         }
     }
 
     pub(super) fn tls(
         stream: TlsStream<TcpStream>,
-        remote: SocketAddr,
+        screened: Screened,
         identity: Option<CertIdentity>,
     ) -> Self {
         Self {
             stream: Stream::Tls(Box::new(stream)),
-            info: ConnectionInfo { remote, identity, encrypted: true },
+            info: ConnectionInfo { remote: screened.remote, identity, encrypted: true },
+            screened,
         }
     }
 
@@ -63,6 +68,10 @@ impl Io {
 
     pub fn info(&self) -> &ConnectionInfo {
         &self.info
+    }
+
+    pub(super) fn requests_max(&self) -> Option<u32> {
+        self.screened.requests_max
     }
 }
 

@@ -34,6 +34,8 @@ pub enum TlsError {
     HandshakeTimeout { deadline_ms: u64 },
     #[error("the TLS handshake failed: {0}")]
     HandshakeFailed(io::Error),
+    #[error("closed before the handshake: {0}")]
+    Screened(io::Error),
     #[error("{who} may not use this port")]
     NotAdmitted { who: CertIdentity },
     #[error("a client without a certificate may not use this port")]

@@ -1,20 +1,23 @@
 //! Serves HTTP/1.1 and HTTP/2 on accepted connections, with resource limits and graceful shutdown.
 
 use std::convert::Infallible;
-use std::pin::Pin;
+use std::pin::{Pin, pin};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 
 use axum::Router;
 use axum::body::Body;
 use axum::extract::Request;
+use axum::http::header::CONNECTION;
+use axum::http::{HeaderValue, Version};
 use axum::response::Response;
 use hyper_util::rt::{TokioExecutor, TokioIo, TokioTimer};
 use hyper_util::server::conn::auto;
-use hyper_util::server::graceful::GracefulShutdown;
 use tokio::sync::Semaphore;
 use tokio::time::{Duration, timeout};
 use tokio_stream::StreamExt as _;
 use tokio_util::sync::CancellationToken;
+use tokio_util::task::TaskTracker;
 use tower::ServiceExt as _;
 
 use super::ConnectionInfo;
@@ -69,7 +72,24 @@ impl From<Router> for Handler {
     }
 }
 
-struct Connected(Handler, ConnectionInfo);
+/// An extension of a response: instead of sending it, close the connection with all its requests.
+#[derive(Clone, Copy, Debug)]
+pub struct Disconnect;
+
+/// The two ways to end a connection.
+struct Shutdown {
+    /// Takes no more requests, and finishes the open ones.
+    drain: CancellationToken,
+    cut: CancellationToken,
+}
+
+struct Connected {
+    handler: Handler,
+    info: ConnectionInfo,
+    shutdown: Arc<Shutdown>,
+    requests: AtomicU64,
+    requests_max: Option<u32>,
+}
 
 impl hyper::service::Service<Request<hyper::body::Incoming>> for Connected {
     type Response = Response;
@@ -77,8 +97,25 @@ impl hyper::service::Service<Request<hyper::body::Incoming>> for Connected {
     type Future = Pin<Box<dyn Future<Output = Result<Response, Infallible>> + Send>>;
 
     fn call(&self, request: Request<hyper::body::Incoming>) -> Self::Future {
-        let answer = self.0.answer(request.map(Body::new), &self.1);
-        Box::pin(async move { Ok(answer.await) })
+        let number = self.requests.fetch_add(1, Ordering::Relaxed) + 1;
+        let is_last = self.requests_max.is_some_and(|max| number >= u64::from(max));
+        let is_http2 = request.version() == Version::HTTP_2;
+        if is_last && is_http2 {
+            self.shutdown.drain.cancel();
+        }
+        let answer = self.handler.answer(request.map(Body::new), &self.info);
+        let shutdown = Arc::clone(&self.shutdown);
+        Box::pin(async move {
+            let mut response = answer.await;
+            if response.extensions().get::<Disconnect>().is_some() {
+                shutdown.cut.cancel();
+                std::future::pending::<()>().await;
+            }
+            if is_last && !is_http2 {
+                response.headers_mut().insert(CONNECTION, HeaderValue::from_static("close"));
+            }
+            Ok(response)
+        })
     }
 }
 
@@ -96,7 +133,9 @@ pub fn serve_http(
 
 async fn serve(mut incoming: Incoming, handler: Handler, limits: HttpLimits, stop: CancellationToken) {
     let slots = Arc::new(Semaphore::new(limits.connections_max));
-    let graceful = GracefulShutdown::new();
+    let (connections, drain) = (TaskTracker::new(), CancellationToken::new());
+    // Connections drain also if this future is dropped.
+    let keep_serving = drain.clone().drop_guard();
     let mut builder = auto::Builder::new(TokioExecutor::new());
     builder
         .http1()
@@ -129,18 +168,35 @@ async fn serve(mut incoming: Incoming, handler: Handler, limits: HttpLimits, sto
         let info = io.info().clone();
         let remote = info.remote;
         let builder = if io.speaks_http2() { &http2 } else { &http1 };
-        let service = Connected(handler.clone(), info);
+        let shutdown = Arc::new(Shutdown { drain: drain.child_token(), cut: cut.child_token() });
+        let service = Connected {
+            handler: handler.clone(),
+            info,
+            shutdown: Arc::clone(&shutdown),
+            requests: AtomicU64::new(0),
+            requests_max: io.requests_max(),
+        };
         let serving = builder.serve_connection(TokioIo::new(io), service).into_owned();
-        let serving = graceful.watch(serving);
-        let cut = cut.clone();
-        tokio::spawn(async move {
-            if let Some(Err(error)) = cut.run_until_cancelled(serving).await {
+        connections.spawn(async move {
+            let mut serving = pin!(serving);
+            let until_drained = async {
+                tokio::select! {
+                    biased;
+                    () = shutdown.drain.cancelled() => {}
+                    ended = serving.as_mut() => return ended,
+                }
+                serving.as_mut().graceful_shutdown();
+                serving.as_mut().await
+            };
+            if let Some(Err(error)) = shutdown.cut.run_until_cancelled(until_drained).await {
                 tracing::debug!(%remote, %error, "connection ended with an error");
             }
             drop(slot);
         });
     }
-    if timeout(Duration::from_millis(limits.drain_ms_max), graceful.shutdown()).await.is_err() {
+    drop(keep_serving);
+    connections.close();
+    if timeout(Duration::from_millis(limits.drain_ms_max), connections.wait()).await.is_err() {
         tracing::warn!(
             drain_ms_max = limits.drain_ms_max,
             "requests were still open when the drain time was up"

@@ -13,9 +13,10 @@ mod error;
 mod expired;
 mod files;
 mod http;
+mod screen;
 mod server;
 
-pub use accept::{AcceptLimits, Admit, Incoming, accept};
+pub use accept::{AcceptLimits, Admit, Incoming, accept, accept_screened};
 pub use certificate_store::{CertificateStore, RELOAD_EVERY_MS};
 pub use connect::{ExpectedPeer, NodeConnector, client_config};
 pub use connection::{ConnectionInfo, Io};
@@ -23,7 +24,8 @@ pub use domains::Domains;
 pub use error::TlsError;
 pub use expired::ExpiredPeers;
 pub use files::{Expiries, TlsFiles, authorities, provider};
-pub use http::{Handler, HttpLimits, serve_http};
+pub use http::{Disconnect, Handler, HttpLimits, serve_http};
+pub use screen::{Screen, Screened, Screening};
 pub use server::{ClientCertificate, ServerTls};
 
 #[cfg(test)]

@@ -10,11 +10,12 @@ use super::{check_or_write, table};
 use crate::pages::fields;
 use crate::pages::page::root;
 
-const SOURCES: [&str; 5] = [
+const SOURCES: [&str; 6] = [
     "node/src/config.rs",
     "node/src/config/archive.rs",
     "node/src/config/cluster.rs",
     "node/src/config/console.rs",
+    "node/src/config/proxies.rs",
     "storage/keys/src/config.rs",
 ];
 
@@ -23,8 +24,8 @@ const EVERY_SECTION: &str = "
 name: x
 data_dir: x
 peer: { listen: '127.0.0.1:1' }
-admin: { listen: '127.0.0.1:1' }
-http: { listen: '127.0.0.1:1', tls: { cert: x, key: x } }
+admin: { listen: '127.0.0.1:1', trusted_proxies: {} }
+http: { listen: '127.0.0.1:1', tls: { cert: x, key: x }, trusted_proxies: {} }
 console: {}
 upstreams: { ca: x }
 webhooks: { ca: x }

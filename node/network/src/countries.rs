@@ -1,0 +1,95 @@
+//! Looks up countries in the operator's database, which is in MaxMind's format and is reloaded when its file changes.
+
+use std::net::IpAddr;
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::SystemTime;
+
+use arc_swap::ArcSwap;
+use maxminddb::{LookupResult, MaxMindDbError, PathElement, Reader, WithinOptions};
+use only1mcp_tls::tls::RELOAD_EVERY_MS;
+use tokio::time::{Duration, sleep};
+
+/// A database in which none of this many networks has a country is of another kind.
+const NETWORKS_SAMPLED: usize = 1_000;
+
+type Database = Reader<Vec<u8>>;
+/// The modification time and size of the file.
+type Stamp = Option<(SystemTime, u64)>;
+
+/// Why a database cannot be used.
+#[derive(Debug, thiserror::Error)]
+pub enum CountriesError {
+    #[error("{} is not a readable MaxMind database: {problem}", path.display())]
+    Unreadable { path: PathBuf, problem: MaxMindDbError },
+    #[error("{} has no countries: use a Country or City database, not {kind}", path.display())]
+    NoCountries { path: PathBuf, kind: String },
+}
+
+/// The countries of IP addresses.
+pub struct Countries {
+    path: PathBuf,
+    database: ArcSwap<Database>,
+    last_read: Mutex<Stamp>,
+}
+
+fn stamp(path: &Path) -> Stamp {
+    let metadata = std::fs::metadata(path).ok()?;
+    Some((metadata.modified().ok()?, metadata.len()))
+}
+
+/// Returns where the network is used, or else where it is registered.
+fn country(found: &LookupResult<'_, Vec<u8>>) -> Option<[u8; 2]> {
+    ["country", "registered_country"].into_iter().find_map(|field| {
+        let code: &str =
+            found.decode_path(&[PathElement::Key(field), PathElement::Key("iso_code")]).ok()??;
+        <[u8; 2]>::try_from(code.as_bytes()).ok()
+    })
+}
+
+fn read(path: &Path) -> Result<Database, CountriesError> {
+    let unreadable = |problem| CountriesError::Unreadable { path: path.to_owned(), problem };
+    let database = Reader::open_readfile(path).map_err(unreadable)?;
+    let networks = database.networks(WithinOptions::default()).map_err(unreadable)?;
+    let has_countries = networks.take(NETWORKS_SAMPLED).flatten().any(|found| country(&found).is_some());
+    if !has_countries {
+        let kind = database.metadata().database_type.clone();
+        return Err(CountriesError::NoCountries { path: path.to_owned(), kind });
+    }
+    Ok(database)
+}
+
+impl Countries {
+    pub fn open(path: &Path) -> Result<Self, CountriesError> {
+        let last_read = Mutex::new(stamp(path));
+        Ok(Self { path: path.to_owned(), database: ArcSwap::from_pointee(read(path)?), last_read })
+    }
+
+    /// Returns the ISO 3166 code; `None` for an address that the database does not have, such as a private one.
+    pub fn of(&self, ip: IpAddr) -> Option<[u8; 2]> {
+        let database = self.database.load();
+        let found = database.lookup(ip).ok()?;
+        country(&found)
+    }
+
+    /// Reads the file if it has changed since the last attempt. After an error the previous database stays in use.
+    pub fn reload(&self) -> Result<(), CountriesError> {
+        let mut last_read = self.last_read.lock().unwrap_or_else(PoisonError::into_inner);
+        let current = stamp(&self.path);
+        if std::mem::replace(&mut *last_read, current) != current {
+            self.database.store(Arc::new(read(&self.path)?));
+        }
+        Ok(())
+    }
+
+    /// Keeps reloading the file.
+    pub async fn watch(self: Arc<Self>) {
+        loop {
+            sleep(Duration::from_millis(RELOAD_EVERY_MS)).await;
+            let countries = Arc::clone(&self);
+            if let Ok(Err(error)) = tokio::task::spawn_blocking(move || countries.reload()).await {
+                tracing::warn!(code = "COUNTRY_DATABASE_INVALID", %error, "the previous country database stays in use");
+            }
+        }
+    }
+}

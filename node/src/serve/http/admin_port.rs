@@ -1,0 +1,50 @@
+//! Opens the admin port.
+
+use std::sync::Arc;
+
+use axum::Router;
+use axum::extract::{Request, State};
+use axum::middleware::{Next, from_fn_with_state};
+use axum::response::Response;
+use only1mcp_admin::ports::{ClientIdentity, SourceAddress};
+use only1mcp_network::{Guard, Port};
+use tokio::task::JoinSet;
+use tokio_util::sync::CancellationToken;
+use tonic::service::Routes;
+
+use crate::config::{NodeConfig, ProxiesConfig};
+use crate::pki::CertIdentity;
+use crate::serve::member::listen;
+use crate::tls::{self, AcceptLimits, CertificateStore, ClientCertificate, ConnectionInfo, ServerTls};
+
+pub async fn serve(
+    config: &NodeConfig,
+    (routes, console): (Routes, Router),
+    (cert_store, guard): (&Arc<CertificateStore>, &Arc<Guard>),
+    stop: &CancellationToken,
+    tasks: &mut JoinSet<()>,
+) -> anyhow::Result<()> {
+    let listener = listen(config.admin.listen, "admin").await?;
+    let clients =
+        if config.admin.tls.ca.is_some() { ClientCertificate::Optional } else { ClientCertificate::None };
+    let server_tls = ServerTls::new(cert_store.clone(), clients, &["h2", "http/1.1"])?;
+    let port = Port::admin(ProxiesConfig::trusted(config.admin.trusted_proxies.as_ref()), guard.clone());
+    let incoming =
+        tls::accept_screened(listener, Some(server_tls), port.clone(), AcceptLimits::default(), stop.clone());
+    let routes = routes.into_axum_router().merge(console);
+    let routes = routes.layer(from_fn_with_state(config.admin.certificates_are_second_factor, identify));
+    let handler = port.handler(routes.into());
+    tasks.spawn(tls::serve_http(incoming, handler, tls::HttpLimits::default(), stop.clone()));
+    Ok(())
+}
+
+/// Passes on the identity of an administrative client, in the types that administration expects.
+async fn identify(State(second_factor): State<bool>, mut request: Request, next: Next) -> Response {
+    if let Some(info) = request.extensions().get::<ConnectionInfo>().cloned() {
+        request.extensions_mut().insert(SourceAddress(info.remote.ip()));
+        if let Some(CertIdentity::Admin { tenant, principal }) = info.identity {
+            request.extensions_mut().insert(ClientIdentity { tenant, principal, second_factor });
+        }
+    }
+    next.run(request).await
+}
