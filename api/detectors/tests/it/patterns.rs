@@ -1,0 +1,51 @@
+//! A tenant's own patterns.
+
+use only1mcp_detectors::{CompileError, DetectorSet, Pattern};
+
+use crate::{assert_clean, found};
+
+fn compile(regex: &str, keywords: &[&str]) -> Result<DetectorSet, CompileError> {
+    let keywords = keywords.iter().map(ToString::to_string).collect();
+    DetectorSet::new(&[], &[Pattern { name: "own".into(), regex: regex.into(), keywords }], &[])
+}
+
+#[test]
+fn keywords_select_texts_and_the_secret_group_narrows_matches() {
+    let set = compile(r"(?i)\bpin (?<secret>\d{4})\b", &["Door"]).unwrap();
+    assert_eq!(found(&set, "DOOR PIN 1234, Tür pin 5678"), ["own 1234", "own 5678"]);
+    assert_clean(&set, &["PIN 1234", "door pin 12345"]);
+}
+
+#[test]
+fn perl_classes_are_ascii_and_literals_are_not() {
+    assert_eq!(found(&compile(r"Größe\s[\w.]+\B\d", &[]).unwrap(), "Größe a.12٣ä"), ["own Größe a.12"]);
+    assert_eq!(found(&compile(r"\\d", &[]).unwrap(), r"1 \d"), [r"own \d"]);
+    assert!(compile(r"\w{500}", &[]).is_ok());
+}
+
+#[test]
+fn patterns_see_text_before_and_after_escapes_are_decoded() {
+    assert_eq!(found(&compile(r"\.\.\\", &[]).unwrap(), r"..\boot.ini"), [r"own ..\"]);
+    assert_eq!(found(&compile(r"drop\s+table", &[]).unwrap(), r#"["drop\ttable"]"#), [r"own drop\ttable"]);
+}
+
+#[test]
+fn empty_matches_are_not_reported() {
+    assert_eq!(found(&compile("a*", &[]).unwrap(), "baab"), ["own aa"]);
+}
+
+#[test]
+fn errors_name_the_pattern() {
+    assert_eq!(compile("(", &[]).unwrap_err().to_string(), "pattern own is invalid: unclosed group");
+    let too_large = compile("(?:a{1000}){1000}", &[]).unwrap_err();
+    assert_eq!(too_large, CompileError::PatternTooLarge { name: "own".into() });
+}
+
+#[test]
+fn text_after_the_most_matches_is_one_match() {
+    let set = compile("a", &[]).unwrap();
+    for (count, last) in [(65_536, "own a"), (65_538, "own aa.")] {
+        let all = found(&set, &("a".repeat(count) + "."));
+        assert_eq!((all.len(), all.last().unwrap().as_str()), (count.min(65_537), last));
+    }
+}
