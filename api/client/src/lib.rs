@@ -9,6 +9,7 @@ pub mod comparison;
 pub mod connect;
 mod dashboard;
 pub mod doctor;
+pub mod inspection;
 mod pager;
 pub mod period;
 pub mod provisioning;

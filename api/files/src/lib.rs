@@ -25,6 +25,7 @@ mod schema;
 mod section;
 mod tree;
 pub mod values;
+mod waf;
 mod waf_network;
 mod write;
 

@@ -19,7 +19,7 @@ use crate::form::{
 use crate::kind::{Kind, groups, kinds, record_message};
 use crate::nearest::did_you_mean;
 use crate::tree::{Key, Node, Value, parse};
-use crate::{audit_storage, authentication, cases, cost_reporting, integrations, rbac, values};
+use crate::{audit_storage, authentication, cases, cost_reporting, integrations, rbac, values, waf};
 
 /// The maximum number of errors reported for one file.
 const FAULTS_MAX: usize = 20;
@@ -100,6 +100,7 @@ fn known_groups() -> Vec<&'static str> {
         "integrations",
         "audit_storage",
         "cost_reporting",
+        "waf",
         "tests",
     ];
     groups().into_iter().chain(others).collect()
@@ -158,6 +159,7 @@ impl Reader<'_> {
                 "integrations" => integrations::read(self, node, tenant),
                 "audit_storage" => audit_storage::read(self, node, tenant),
                 "cost_reporting" => cost_reporting::read(self, node, tenant),
+                "waf" => waf::read(self, node, tenant),
                 "tests" => self.keep_cases(node, tenant),
                 // For anchors that records share.
                 other if other.starts_with("x-") => {}

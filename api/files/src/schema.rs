@@ -18,7 +18,7 @@ pub fn schema() -> String {
     properties.insert("rbac".into(), rbac());
     properties.insert("authentication".into(), authentication());
     properties.insert("tests".into(), crate::cases::schema());
-    for section in ["integrations", "audit_storage", "cost_reporting"] {
+    for section in ["integrations", "audit_storage", "cost_reporting", "waf"] {
         properties.insert(
             section.into(),
             json!({"type": "object", "description": "Sinks, in the specification's form."}),

@@ -1,5 +1,7 @@
 //! Finds patterns that match harmless text, so that administrators are warned before a rule refuses ordinary calls.
 
+use only1mcp_domain::model::InspectionRule;
+
 use crate::scanner::Scanner;
 
 const EXAMPLES_MAX: usize = 3;
@@ -56,7 +58,10 @@ pub struct OrdinaryMatch {
 }
 
 /// Returns those of the rule's patterns that match ordinary text.
-pub fn ordinary_matches(scanner: &Scanner) -> Vec<OrdinaryMatch> {
+pub fn ordinary_matches(rule: &InspectionRule) -> Vec<OrdinaryMatch> {
+    let only_patterns =
+        InspectionRule { detectors: Vec::new(), custom_detectors: Vec::new(), ..rule.clone() };
+    let scanner = Scanner::new(&only_patterns, &[]);
     let all = scanner.patterns().map(|regex| OrdinaryMatch {
         pattern: regex.as_str().to_owned(),
         examples: ORDINARY.into_iter().filter(|text| regex.is_match(text)).take(EXAMPLES_MAX).collect(),

@@ -69,6 +69,9 @@ enum Command {
     /// Explicit denies, which win over everything.
     #[command(subcommand)]
     Deny(deny::Command),
+    /// Inspection rules: find patterns, secrets and invalid arguments in calls. Try rules, and list their findings.
+    #[command(subcommand, after_help = crate::inspection::EXAMPLE)]
+    Inspection(crate::inspection::Command),
     /// Flow rules: label tools, and see which keys have read untrusted or private content.
     #[command(subcommand, after_help = crate::flow::EXAMPLE)]
     Flow(crate::flow::Command),
@@ -171,6 +174,9 @@ async fn dispatch(args: CtlArgs) -> anyhow::Result<()> {
         Command::Connect(client) => {
             return Box::pin(connect::run(&args.connection, args.output, client)).await;
         }
+        Command::Inspection(command) => {
+            return Box::pin(crate::inspection::run(&args.connection, args.output, command)).await;
+        }
         command => command,
     };
     let session = Session::open(&args.connection, args.output).await?;
@@ -178,6 +184,7 @@ async fn dispatch(args: CtlArgs) -> anyhow::Result<()> {
         Command::Backup(_)
         | Command::Connect(_)
         | Command::Import(_)
+        | Command::Inspection(_)
         | Command::Login(_)
         | Command::Logout => Ok(()),
         Command::Records(command) => Box::pin(records::run(&session, command)).await,

@@ -21,6 +21,7 @@ mod flow;
 mod golden_file;
 mod identity;
 mod import;
+mod inspection;
 mod integrations;
 mod names;
 mod output;

@@ -95,6 +95,11 @@ impl RecordContext<'_> {
             attribution.id = attribution_id(&attribution.id);
         }
         let record: AnyRecord = wire::record("record", Some(message.clone()))?;
+        if let AnyRecord::InspectionRule(rule) = &record
+            && let Some(why) = only1mcp_inspection::Scanner::new(rule, &[]).error()
+        {
+            return Err(AdminError::invalid("inspection_rule", why));
+        }
         if let AnyRecord::StatementPolicy(policy) = &record {
             crate::statements::check_policy(policy, &*self.core.ports.zones, self.view.now)?;
         }

@@ -1,15 +1,16 @@
-//! Reads `audit_log` and `calls` from the audit trail. Its indexes skip what the scan's conditions rule out.
+//! Reads `audit_log`, `findings` and `calls` from the audit trail. Its indexes skip what the scan's conditions rule out.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
 
 use only1mcp_domain::audit::{AuditEvent, EventKind, EventResource};
 use only1mcp_domain::ids::{CallId, TenantId};
+use only1mcp_domain::inspection::Finding;
 use only1mcp_domain::limits;
 use only1mcp_domain::model::SlotPart;
 use only1mcp_index::{Probe, Selector, Span};
 use only1mcp_tables::protocol::Scan;
-use only1mcp_tables::{AUDIT_LOG, AuditRow, Batch, BatchBuilder, CallRow, Completion};
+use only1mcp_tables::{AUDIT_LOG, AuditRow, Batch, BatchBuilder, CallRow, Completion, FindingRow, Row};
 
 use super::error::SqlError;
 use crate::audit::admission_search::{AdmissionSearch, PausedSearch, SearchResult};
@@ -57,6 +58,29 @@ impl EventScan {
     }
 
     pub(super) async fn next(&mut self, core: &Core, columns: &[usize]) -> Result<Option<Batch>, AdminError> {
+        self.read::<AuditRow>(core, columns, |_| true, |rows, row| rows.push(row)).await
+    }
+
+    pub(super) async fn next_findings(
+        &mut self,
+        core: &Core,
+        columns: &[usize],
+    ) -> Result<Option<Batch>, AdminError> {
+        let has_findings = |event: &AuditEvent| Finding::of_details(&event.details).next().is_some();
+        let push = |rows: &mut BatchBuilder<FindingRow>, row: &AuditRow| {
+            FindingRow::of(row.index, &row.event).for_each(|finding| rows.push(&finding));
+        };
+        self.read(core, columns, has_findings, push).await
+    }
+
+    /// Gives `push` the next events that are `wanted`.
+    async fn read<R: Row>(
+        &mut self,
+        core: &Core,
+        columns: &[usize],
+        wanted: fn(&AuditEvent) -> bool,
+        push: fn(&mut BatchBuilder<R>, &AuditRow),
+    ) -> Result<Option<Batch>, AdminError> {
         if self.left.is_empty() {
             return Ok(None);
         }
@@ -71,12 +95,12 @@ impl EventScan {
                 left = Span::EMPTY;
                 break;
             }
-            if event.tenant == self.tenant && self.period_ms.contains(&event.log_time.0) {
+            if event.tenant == self.tenant && self.period_ms.contains(&event.log_time.0) && wanted(&event) {
                 self.attribute_completion(core, index, &mut event).await?;
                 if self.reads_personal_data {
                     open_context(core, &mut event);
                 }
-                rows.push(&AuditRow { index, hash: chained.hash, event });
+                push(&mut rows, &AuditRow { index, hash: chained.hash, event });
             }
         }
         self.left = left;

@@ -48,6 +48,7 @@ pub(super) struct TableScan {
 enum Source {
     Costs(Box<CostScan>),
     Events(Box<EventScan>),
+    Findings(Box<EventScan>),
     Calls(Box<CallScan>),
     /// Each of these holds the id of the last record that was read.
     Principals(Option<String>),
@@ -72,6 +73,7 @@ impl TableScan {
                 Source::Costs(Box::new(CostScan::new(&history, &scan, only_principal)?))
             }
             ("audit_log", None) => Source::Events(Box::new(EventScan::new(tenant, head, &scan))),
+            ("findings", None) => Source::Findings(Box::new(EventScan::new(tenant, head, &scan))),
             ("calls", None) => Source::Calls(Box::new(CallScan::new(tenant, head, &scan))),
             ("principals", None) => Source::Principals(None),
             ("grants", None) => Source::Grants(None),
@@ -135,6 +137,7 @@ impl TableScan {
                 Box::pin(scan.next(&CostHistory::new(&source, state, tenant))).await
             }
             Source::Events(scan) => scan.next(core, columns).await,
+            Source::Findings(scan) => scan.next_findings(core, columns).await,
             Source::Calls(scan) => scan.next(core, columns).await,
             Source::Principals(last) => {
                 let newest = core.ports.cluster.view().state;

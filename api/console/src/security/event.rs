@@ -6,13 +6,14 @@ use maud::{Markup, Render as _, html};
 use only1mcp_client::audit::{Event, find};
 use only1mcp_design::{Card, Tone, badge, copyable, diff, facts, format, icon, icons};
 use only1mcp_domain::audit::EventOutcome;
+use only1mcp_domain::inspection::Finding;
 use only1mcp_domain::model::SlotPart;
 use only1mcp_proto::admin as pb;
 use only1mcp_text::{Layout, visible, visible_json};
 
 use super::person::Person;
 use super::sentence::Narrator;
-use super::{chain, disable_person_button, keys, rows};
+use super::{chain, disable_person_button, findings, keys, rows};
 use crate::error::ConsoleError;
 use crate::page::Page;
 use crate::params::segment;
@@ -60,6 +61,7 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
                 (actor)
             }
         })
+        .add(findings::card(visit, &Finding::of_details(&event.content.details).collect::<Vec<_>>()))
         .add(change(&event))
         .add(place)
         .reply()

@@ -1,4 +1,5 @@
-//! Pages for security staff: the audit log with its stories and proofs, the access explorer, and API keys.
+//! Pages for security staff: the audit log with its stories and proofs, the access explorer, inspection rules with
+//! their findings, and API keys.
 
 mod abilities;
 mod chain;
@@ -7,6 +8,9 @@ mod explanation;
 mod explorer;
 mod export;
 mod filter;
+mod findings;
+mod inspection_rules;
+mod inspection_trial;
 mod keys;
 mod live;
 mod period;
@@ -54,6 +58,14 @@ pub(crate) fn routes() -> Vec<Route> {
             "Access explorer",
             icons::LuScanSearch,
         ),
+        Route::get("protection", |visit| Box::pin(inspection_rules::show(visit)))
+            .guard(|visit, _| inspection_rules::may_read(visit))
+            .menu(Section::Security, "Protection", icons::LuShieldCheck),
+        Route::get("protection/findings", |visit| Box::pin(findings::show(visit))).needs(&QUERY_AUDIT),
+        Route::get("protection/try", |visit| Box::pin(inspection_trial::show(visit)))
+            .guard(|visit, _| inspection_rules::may_read(visit)),
+        Route::post("protection/try", |visit| Box::pin(inspection_trial::show(visit)))
+            .guard(|visit, _| inspection_rules::may_read(visit)),
         Route::get("keys", |visit| Box::pin(keys::show(visit))).needs(&LIST_KEYS).menu(
             Section::Security,
             "API keys",

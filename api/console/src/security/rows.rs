@@ -4,6 +4,7 @@ use maud::{Markup, html};
 use only1mcp_client::audit::{AuditError, Event};
 use only1mcp_design::{Table, Tone, badge, format};
 use only1mcp_domain::audit::{EventKind, EventOutcome};
+use only1mcp_domain::inspection::Finding;
 use only1mcp_proto::admin as pb;
 use only1mcp_text::visible;
 
@@ -74,6 +75,10 @@ pub(super) fn note(event: &Event) -> String {
     let parts = [
         reason,
         labelled("Role ", "role_path"),
+        Finding::of_details(&event.content.details)
+            .next()
+            .map(|one| format!("Found {}", one.kind))
+            .unwrap_or_default(),
         labelled("Reason: ", "why"),
         labelled("Client ", "client"),
         event.detail("duration_ms").parse().map(format::duration).unwrap_or_default(),

@@ -15,7 +15,7 @@ use crate::widgets::{PAGE_PARAM, PAGE_ROWS, panel};
 /// How long a page searches before it shows what it has.
 pub(super) const SEARCH_MS: u32 = 120;
 /// How long the script then lets it search again, before the user has to choose to continue.
-const DEFERRED_SEARCH_MS: u32 = 3_000;
+pub(super) const DEFERRED_SEARCH_MS: u32 = 3_000;
 
 pub(super) async fn show(visit: &Visit) -> Outcome {
     let page = filter::page(visit).add(filter::form(visit, true));
@@ -77,7 +77,7 @@ async fn results(visit: &Visit, principal: &str) -> Result<Markup, ConsoleError>
 }
 
 /// `is_running`: the script is loading the results of a longer search.
-fn unfinished(visit: &Visit, reached_ms: u64, next: &str, is_running: bool) -> Markup {
+pub(super) fn unfinished(visit: &Visit, reached_ms: u64, next: &str, is_running: bool) -> Markup {
     let button = html! {
         a.button.small rel="next" href=(visit.here_with(&[(PAGE_PARAM, next)])) { (icon(icons::LuSearch)) "Continue search" }
     };

@@ -17,4 +17,5 @@ mod readers;
 mod round_trip;
 mod schema;
 mod specification;
+mod waf;
 mod world;

@@ -123,6 +123,11 @@ impl FilesArgs {
     }
 }
 
+/// Reads a file or a directory whose records are not applied.
+pub(crate) fn load_file(path: &Path) -> anyhow::Result<Document> {
+    Document::load(path, "", &Environment).map_err(|faults| anyhow::anyhow!("{}", list(&faults)))
+}
+
 /// Returns the tenant of a record, unless it names none.
 fn tenant_named(wanted: &DesiredRecord) -> Option<String> {
     let (group, record) = to_value(&wanted.record, SecretPlaceholder::Nothing)?;

@@ -24,6 +24,7 @@ pub(crate) enum Code {
     Unreachable,
     Unmatched,
     UnsafePrefix,
+    OrdinaryText,
 }
 
 impl Code {
@@ -33,6 +34,7 @@ impl Code {
             Self::Unreachable => "unreachable",
             Self::Unmatched => "unmatched",
             Self::UnsafePrefix => "unsafe_prefix",
+            Self::OrdinaryText => "ordinary_text",
         }
     }
 }
@@ -114,6 +116,7 @@ impl<'l> Lint<'l> {
             AnyRecord::Grant(grant) => self.of_grant(grant).into_iter().collect(),
             AnyRecord::Deny(rule) => self.of_deny(rule).into_iter().collect(),
             AnyRecord::Restriction(rule) => self.of_restriction(rule).into_iter().collect(),
+            AnyRecord::InspectionRule(rule) => self.of_inspection_rule(rule),
             AnyRecord::AccessOffer(offer) => self.of_approvers(&offer.approvers).into_iter().collect(),
             _ => Vec::new(),
         };

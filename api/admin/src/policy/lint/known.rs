@@ -103,7 +103,8 @@ impl<'r> Names<'r> {
             AnyRecord::Deny(rule) => names.rule(&rule.tools, rule.when.as_deref()),
             AnyRecord::Mask(mask) => names.rule(&mask.tools, None),
             AnyRecord::ToolLabel(label) => names.tools.extend(label.tools.iter().cloned()),
-            AnyRecord::InspectionRule(rule) => names.rule(&rule.tools, None),
+            // A new tenant has a rule for all tools before it has any.
+            AnyRecord::InspectionRule(rule) if rule.tools.as_str() != "*" => names.rule(&rule.tools, None),
             AnyRecord::AccessOffer(offer) => names.tools.extend(offer.tools.iter().cloned()),
             AnyRecord::VirtualServer(server) => {
                 names.tools.extend(server.items.iter().filter_map(|item| Glob::new(item).ok()));

@@ -4,6 +4,7 @@ mod arguments;
 mod check;
 mod conditions;
 mod known;
+mod patterns;
 mod request;
 mod roles;
 mod rules;

@@ -14,12 +14,13 @@ use crate::records::name_message;
 /// The warnings of one answer.
 const WARNINGS_MAX: usize = 1_000;
 /// The kinds of records that are looked at.
-const KINDS: [&str; 9] = [
+const KINDS: [&str; 10] = [
     "tenant",
     "role",
     "deny",
     "restriction",
     "mask",
+    "inspection_rule",
     "tool_label",
     "access_offer",
     "virtual_server",

@@ -138,3 +138,13 @@ checkers:
   - { id: names, type: presidio, url: "http://presidio:3000/analyze", timeout: 2s, entities: [PERSON], score_percent_min: 60 }
 network_rules:
   - { id: floods, exempt: [10.0.0.0/8], limits: [100/minute], refuse_above: 500/second, connections_max: 100 }
+inspection_rules:
+  - id: staff
+    tools: crm__*
+    patterns: ['(?i)drop\s+table']
+    detectors: [secrets]
+    custom_detectors: [{ name: employee_id, regex: 'EMP-\d{6}', keywords: [EMP-] }]
+    places: [arguments]
+    action: require_approval
+    approvers: { roles: [admin] }
+    approval: 2h

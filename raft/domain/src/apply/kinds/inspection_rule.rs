@@ -1,14 +1,16 @@
 //! Validation and event descriptions of inspection rules. The proposer checks that their patterns compile.
 
+use crate::apply::audit::Report;
 use crate::apply::call_conditions::known_roles;
+use crate::apply::change::Change;
 use crate::apply::json::Object;
-use crate::apply::records::{CountBound, Kind, sum, texts};
+use crate::apply::records::{CountBound, Kind, check_capacity, sum, texts};
 use crate::apply::validate::{Check, description, distinct, ensure, filled, list, list_of};
 use crate::audit::EventKind;
 use crate::ids::{RecordId, TenantId};
 use crate::limits;
 use crate::model::{
-    Approvers, CustomDetector, Detector, InspectionAction, InspectionRule, Permission, Place,
+    Approvers, CustomDetector, Detector, Glob, InspectionAction, InspectionRule, Permission, Place,
 };
 use crate::state::State;
 
@@ -86,6 +88,28 @@ impl Kind for InspectionRule {
         self.approvers.check(state, &self.tenant)?;
         description(&self.description)
     }
+}
+
+/// Gives a tenant that was just created the rule that observes its input schemas, and says so in the tenant's event. A rule
+/// of that name from the same entry stays.
+pub(in crate::apply) fn add_default(change: &mut Change<'_>, tenant: &TenantId, report: Report) -> Report {
+    let (Ok(id), Ok(tools)) = (RecordId::new(InspectionRule::INPUT_SCHEMA_ID), Glob::new("*")) else {
+        return report;
+    };
+    let rule = InspectionRule {
+        input_schema: true,
+        description: "Records calls whose arguments do not fit the tool's input schema.".to_owned(),
+        ..InspectionRule::new(tenant.clone(), id, tools)
+    };
+    let state = &*change.state;
+    if state.feature_level() < InspectionRule::SINCE_LEVEL
+        || state.plain.inspection_rules.contains_key(&rule.key())
+        || check_capacity::<InspectionRule>(state, tenant).is_err()
+    {
+        return report;
+    }
+    change.put(rule);
+    report.detail(InspectionRule::NAME, InspectionRule::INPUT_SCHEMA_ID)
 }
 
 fn check_patterns(rule: &InspectionRule) -> Check {

@@ -5,6 +5,7 @@ use crate::apply::audit::{self, Report};
 use crate::apply::authority;
 use crate::apply::change::Change;
 use crate::apply::holdings::has_administrator;
+use crate::apply::kinds::inspection_rule;
 use crate::apply::kinds::tenant::not_found;
 use crate::apply::kinds::visit_kind;
 use crate::apply::people::administrators;
@@ -15,10 +16,10 @@ use crate::apply::records::{
 };
 use crate::apply::storage;
 use crate::apply::validate::{at_most, ensure};
-use crate::command::{Changes, RecordCommand, RecordWrite};
+use crate::command::{Changes, RecordChange, RecordCommand, RecordWrite};
 use crate::ids::TenantId;
 use crate::limits;
-use crate::model::RecordName;
+use crate::model::{AnyRecord, RecordName};
 use crate::outcome::{Outcome, Rejection};
 
 pub(in crate::apply) fn apply_all(change: &mut Change<'_>, changes: &Changes) -> Result<Outcome, Rejection> {
@@ -50,6 +51,7 @@ fn run_all(change: &mut Change<'_>, changes: &Changes, reports: &mut Vec<Report>
     ensure(!changes.list.is_empty(), "changes", "are none")?;
     at_most(changes.list.len(), limits::CHANGES_MAX, "changes at once")?;
     let had_administrator = has_administrator(change.state);
+    let tenants_before = change.state.tenants.clone();
     for one in &changes.list {
         let needed = authority::required_for_change(change.state, &one.write)?;
         if change.is_judged {
@@ -60,7 +62,19 @@ fn run_all(change: &mut Change<'_>, changes: &Changes, reports: &mut Vec<Report>
     if had_administrator && !has_administrator(change.state) {
         return Err(Rejection::LastAdministrator {});
     }
-    administrators::check_no_lockout(change, changes)
+    administrators::check_no_lockout(change, changes)?;
+    // Last, because the changes may have a rule of that name, which must not exist when it is created.
+    let with_defaults = |(one, report): (&RecordChange, Report)| match &one.write {
+        RecordWrite::Put { record, .. } => match &**record {
+            AnyRecord::Tenant(tenant) if !tenants_before.contains_key(&tenant.id) => {
+                inspection_rule::add_default(change, &tenant.id, report)
+            }
+            _ => report,
+        },
+        RecordWrite::Delete { .. } => report,
+    };
+    *reports = changes.list.iter().zip(std::mem::take(reports)).map(with_defaults).collect();
+    Ok(())
 }
 
 /// Calls `visitor` with the write.
@@ -142,7 +156,11 @@ pub(in crate::apply) fn apply_one(
             write::delete::<T>(self.0, key, if_revision)
         }
     }
-    visit_command(command, One(change))
+    let report = visit_command(command, One(&mut *change))?;
+    Ok(match command {
+        RecordCommand::CreateTenant(tenant) => inspection_rule::add_default(change, &tenant.id, report),
+        _ => report,
+    })
 }
 
 /// Whether the command changes records of `system` that can grant or revoke administrator access.

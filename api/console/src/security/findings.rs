@@ -1,0 +1,153 @@
+//! What inspection rules have found in calls, newest first.
+
+use maud::{Markup, html};
+use only1mcp_client::inspection::{FindingFilter, RecordedFinding};
+use only1mcp_design::{Card, Empty, Field, Table, format, icons};
+use only1mcp_domain::inspection::Finding;
+use only1mcp_domain::model::{InspectionAction, Place};
+use only1mcp_proto::admin as pb;
+use only1mcp_text::visible;
+
+use super::inspection_rules::{action_badge, page, pointer, rule_link};
+use super::person::{self, Person};
+use super::search::{DEFERRED_SEARCH_MS, SEARCH_MS, unfinished};
+use super::{period, rows};
+use crate::error::ConsoleError;
+use crate::names::Names;
+use crate::reply::{Outcome, Reply};
+use crate::visit::{FRAGMENT_PARAM, Visit};
+use crate::widgets::{PAGE_PARAM, PAGE_ROWS, panel};
+
+const DEFAULT_PERIOD: &str = "24h";
+
+pub(super) async fn show(visit: &Visit) -> Outcome {
+    let page = page(visit).add(filters(visit));
+    let person = match Person::of_query(visit).await {
+        Ok(person) => person,
+        Err(choices) => return page.add(choices).reply(),
+    };
+    match Box::pin(results(visit, &person.id)).await {
+        results if visit.is_fragment() => Ok(Reply::Fragment(results?)),
+        Ok(results) => page.add(results).reply(),
+        Err(error) => page.status(error.status()).add(error.callout()).reply(),
+    }
+}
+
+fn filters(visit: &Visit) -> Markup {
+    let query = &visit.query;
+    let any_of = |name: &str, label: &str, values: Vec<&'static str>| {
+        let options = values.into_iter().map(|value| (value, value.replace('_', " ")));
+        Field::select(name, label, [("", "Any".to_owned())].into_iter().chain(options)).value(query.get(name))
+    };
+    visit.filters(html! {
+        (period::presets(query, DEFAULT_PERIOD))
+        (any_of("action", "Action", InspectionAction::ALL.iter().map(|action| action.name()).collect()))
+        (any_of("place", "In", Place::ALL.iter().map(|place| place.name()).collect()))
+        (Field::text("rule", "Rule").value(query.get("rule")))
+        (Field::text("kind", "Kind").placeholder("payment_card").value(query.get("kind")))
+        (person::field(visit))
+        (Field::text("item", "Tool").placeholder("crm__*").value(query.get("item")))
+    })
+}
+
+async fn results(visit: &Visit, principal: &str) -> Result<Markup, ConsoleError> {
+    let query = &visit.query;
+    // A page token is valid for one filter only, so all pages count their period from the time of the first.
+    let (started, page_token) = query.get(PAGE_PARAM).split_once('.').unwrap_or_default();
+    let started_ms = started.parse().unwrap_or(visit.now_ms);
+    let (from_ms, to_ms) = period::parse(query, DEFAULT_PERIOD, started_ms)?;
+    let [rule, action, place, kind] = ["rule", "action", "place", "kind"].map(|name| query.get(name));
+    let wanted = FindingFilter { rule, action, place, kind };
+    let (tenant, principal, item) =
+        (visit.tenant.clone(), principal.to_owned(), query.get("item").to_owned());
+    let request = pb::QueryAuditRequest {
+        consistency: visit.admin.consistency(),
+        filter: Some(wanted.narrow(pb::AuditFilter {
+            tenant,
+            principal,
+            item,
+            from_ms,
+            to_ms,
+            ..Default::default()
+        })),
+        page_size: PAGE_ROWS,
+        page_token: page_token.to_owned(),
+        search_ms: if visit.is_fragment() { DEFERRED_SEARCH_MS } else { SEARCH_MS },
+        ..Default::default()
+    };
+    let response = visit.admin.audit().query_audit(request).await?.into_inner();
+    let events = rows::decode(response.records)?;
+    let found = wanted.select(&events);
+    let callers = found.iter().map(|one| one.principal.to_owned()).collect();
+    let names = Names::load(visit, callers).await;
+    let next = match response.next_page_token.as_str() {
+        "" => String::new(),
+        token => format!("{started_ms}.{token}"),
+    };
+    let is_unfinished = !next.is_empty() && events.len() < PAGE_ROWS as usize;
+    let (title, text) = match is_unfinished {
+        true => ("No findings so far", "Older calls may still have some."),
+        false => ("No findings", "No inspection rule found anything that matches the filter in this period."),
+    };
+    let mut table = Table::new("Findings")
+        .column("Time (UTC)")
+        .column("Action")
+        .column("Found")
+        .column("Where")
+        .column("Tool")
+        .column("Caller")
+        .column("Rule")
+        .number("Count")
+        .empty(Empty::new(icons::LuShieldCheck, title, text));
+    found.iter().for_each(|one| table.push(cells(visit, &names, one)));
+    let summary = match found.len() {
+        0 => String::new(),
+        count => format!(
+            "{}, newest first. Values are never recorded.",
+            format::quantity(count as u64, "finding", "findings")
+        ),
+    };
+    let longer =
+        (is_unfinished && !visit.is_fragment()).then(|| visit.here_with(&[(FRAGMENT_PARAM, "results")]));
+    Ok(html! {
+        div.stack data-load=[&longer] {
+            @if is_unfinished { (unfinished(visit, response.reached_ms, &next, longer.is_some())) }
+            (panel(table).flush(visit.pagination(&summary, if is_unfinished { "" } else { &next })))
+        }
+    })
+}
+
+fn cells(visit: &Visit, names: &Names, one: &RecordedFinding<'_>) -> [Markup; 8] {
+    let RecordedFinding { event, principal_tenant, principal, item, finding } = one;
+    let url = visit.url(&format!("audit/events/{}", event.index));
+    [
+        html! { span.muted { (format::time(event.content.log_time.0)) } },
+        action_badge(finding.action),
+        html! { a href=(url) data-panel { code { (visible(&finding.kind)) } } },
+        html! { (pointer(&finding.pointer)) span.subtext { (finding.place.name()) } },
+        html! { code { (visible(item)) } },
+        html! { @if *principal_tenant == visit.tenant { (names.link(visit, principal)) } @else { (principal) " of " (principal_tenant) } },
+        rule_link(visit, finding.rule.as_str()),
+        html! { (format::count(finding.count)) },
+    ]
+}
+
+/// The findings of one event or trial; nothing if there are none.
+pub(super) fn card(visit: &Visit, findings: &[Finding]) -> Markup {
+    let mut table = Table::new("Findings")
+        .column("Rule")
+        .column("Action")
+        .column("Found")
+        .column("Where")
+        .number("Count");
+    for finding in findings {
+        table.push([
+            rule_link(visit, finding.rule.as_str()),
+            action_badge(finding.action),
+            html! { code { (visible(&finding.kind)) } },
+            html! { (pointer(&finding.pointer)) span.subtext { (finding.place.name()) } },
+            html! { (format::count(finding.count)) },
+        ]);
+    }
+    html! { @if !findings.is_empty() { (Card::new("Findings").flush(table)) } }
+}

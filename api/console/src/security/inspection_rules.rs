@@ -1,0 +1,126 @@
+//! The list of inspection rules, and what the pages on protection share.
+
+use maud::{Markup, html};
+use only1mcp_client::inspection::{checks_of, decode_rule, places_of};
+use only1mcp_design::{Empty, Table, Tone, badge, icon, icons, tabs};
+use only1mcp_domain::model::{InspectionAction, InspectionRule};
+use only1mcp_proto::admin as pb;
+use only1mcp_text::visible;
+
+use crate::error::ConsoleError;
+use crate::page::Page;
+use crate::params::segment;
+use crate::reply::Outcome;
+use crate::visit::Visit;
+use crate::widgets::{PAGE_PARAM, PAGE_ROWS, ctl_command, panel};
+
+pub(super) const KIND: &str = "inspection_rule";
+/// Other kinds of records that protect calls, and their labels.
+const RELATED: [(&str, &str); 4] = [
+    ("checker", "External checkers"),
+    ("tool_label", "Tool labels"),
+    ("mask", "Masks"),
+    ("network_rule", "Network rules"),
+];
+
+pub(super) fn may_read(visit: &Visit) -> bool {
+    visit.kinds.iter().any(|kind| kind.name == KIND && kind.may_read)
+}
+
+/// The head that the pages on protection share.
+pub(super) fn page(visit: &Visit) -> Page {
+    let views =
+        [("Rules", "protection"), ("Findings", "protection/findings"), ("Try a rule", "protection/try")];
+    let views =
+        views.into_iter().filter_map(|(text, path)| Some((text, visit.link(path, &[])?, visit.path == path)));
+    Page::new("Protection")
+        .description(
+            "Inspection rules look for patterns, secrets, personal data and invalid arguments in calls.",
+        )
+        .add(tabs("Views of protection", views))
+}
+
+pub(super) fn action_badge(action: InspectionAction) -> Markup {
+    match action {
+        InspectionAction::Observe => badge(Tone::Neutral, "Observe"),
+        InspectionAction::Mask => badge(Tone::Info, "Mask"),
+        InspectionAction::RequireApproval => badge(Tone::Warning, "Require approval"),
+        InspectionAction::Refuse => badge(Tone::Danger, "Refuse"),
+    }
+}
+
+pub(super) fn rule_link(visit: &Visit, id: &str) -> Markup {
+    visit.anchor(&format!("records/{KIND}/{}", segment(id)), html! { code { (id) } })
+}
+
+pub(super) fn pointer(pointer: &str) -> Markup {
+    html! { @if pointer.is_empty() { span.muted { "Whole value" } } @else { code { (visible(pointer)) } } }
+}
+
+/// Returns one page of rules, and the token of the next.
+pub(super) async fn fetch(
+    visit: &Visit,
+    page_size: u32,
+    page_token: &str,
+) -> Result<(Vec<InspectionRule>, String), ConsoleError> {
+    let request = pb::ListRecordsRequest {
+        consistency: visit.admin.consistency(),
+        kind: KIND.to_owned(),
+        tenant: visit.tenant.clone(),
+        page_size,
+        page_token: page_token.to_owned(),
+        search: String::new(),
+    };
+    let page = visit.admin.records().list_records(request).await?.into_inner();
+    let rules = page.records.into_iter().filter_map(|known| decode_rule(known.record?));
+    Ok((rules.collect::<Result<_, _>>().map_err(ConsoleError::Invalid)?, page.next_page_token))
+}
+
+pub(super) async fn show(visit: &Visit) -> Outcome {
+    let (rules, next) = fetch(visit, PAGE_ROWS, visit.query.get(PAGE_PARAM)).await?;
+    let new =
+        visit.link_button(&format!("new/{KIND}"), "primary", html! { (icon(icons::LuPlus)) "New rule" });
+    let text = "No call is inspected. Create a rule, or apply the file that `only1mcp ctl inspection recommended` prints.";
+    let mut table = Table::new("Inspection rules")
+        .column("Rule")
+        .column("Action")
+        .column("Looks for")
+        .column("In")
+        .column("Tools")
+        .column("Callers")
+        .actions()
+        .empty(Empty::new(icons::LuShieldCheck, "No inspection rules", text));
+    rules.iter().for_each(|rule| table.push(cells(visit, rule)));
+    let related = html! { div.actions { @for (kind, label) in RELATED {
+        @if kind != "network_rule" || visit.tenant == "system" { (visit.link_button(&format!("records/{kind}"), "small", label)) }
+    } } };
+    page(visit)
+        .action(new)
+        .add(panel(table).flush(visit.pagination("", &next)))
+        .add(related)
+        .add(ctl_command(&["inspection", "list", "--tenant", &visit.tenant]))
+        .reply()
+}
+
+fn cells(visit: &Visit, rule: &InspectionRule) -> [Markup; 7] {
+    let id = rule.id.as_str();
+    let [roles, exempt] = [&rule.roles, &rule.except_roles]
+        .map(|roles| roles.iter().map(|role| role.as_str()).collect::<Vec<_>>().join(", "));
+    let button = |path: &str, text: &str| {
+        html! { @if let Some(url) = visit.link(path, &[("rule", id)]) {
+            a.button.small href=(url) aria-label={ (text) ": " (id) } { (text) }
+        } }
+    };
+    [
+        html! { (rule_link(visit, id)) @if !rule.description.is_empty() { span.subtext { (visible(&rule.description)) } } },
+        action_badge(rule.action),
+        html! { (checks_of(rule).join(", ")) },
+        html! { (places_of(rule).join(", ")) },
+        html! { code { (visible(rule.tools.as_str())) } },
+        html! {
+            @if roles.is_empty() { "Everybody" } @else { (roles) }
+            @if !exempt.is_empty() { span.subtext { "Except " (exempt) } }
+        },
+        html! { (button("protection/findings", "Findings")) (button("protection/try", "Try")) },
+    ]
+}

@@ -1,0 +1,102 @@
+//! Tries stored inspection rules on a sample. The sample is posted, so that it stays out of URLs and logs.
+
+use maud::{Markup, html};
+use only1mcp_client::PAGE_SIZE;
+use only1mcp_client::inspection::{Trial, TrialOutcome, TrialResult};
+use only1mcp_design::{Card, Field, Tone, callout, code_block};
+use only1mcp_domain::model::{InspectionRule, Place};
+use only1mcp_text::visible;
+
+use super::findings;
+use super::inspection_rules::{fetch, page};
+use crate::error::ConsoleError;
+use crate::reply::Outcome;
+use crate::visit::Visit;
+use crate::widgets::ctl_command;
+
+pub(super) async fn show(visit: &Visit) -> Outcome {
+    let (mut rules, mut next) = fetch(visit, PAGE_SIZE, "").await?;
+    while !next.is_empty() {
+        let (more, token) = fetch(visit, PAGE_SIZE, &next).await?;
+        rules.extend(more);
+        next = token;
+    }
+    let is_posted = visit.form.iter().next().is_some();
+    let given = if is_posted { &visit.form } else { &visit.query };
+    let (rule, place) = (given.get("rule"), Place::parse(given.get("place")).unwrap_or(Place::Arguments));
+    let page = page(visit).add(form(visit, &rules, rule, place));
+    if !is_posted {
+        return page.reply();
+    }
+    rules.retain(|one| rule.is_empty() || one.id.as_str() == rule);
+    match run(rules, place, visit.form.raw("sample"), visit.form.get("schema")).await {
+        Ok((result, omissions)) => {
+            page.add(verdict(&result, place, &omissions)).add(findings::card(visit, &result.findings)).reply()
+        }
+        Err(error) => page.status(error.status()).add(error.callout()).reply(),
+    }
+}
+
+fn form(visit: &Visit, rules: &[InspectionRule], rule: &str, place: Place) -> Card {
+    let ids = rules.iter().map(|rule| (rule.id.as_str(), rule.id.as_str()));
+    let places = Place::ALL.iter().map(|place| (place.name(), place.name()));
+    let schema = visit.form.raw("schema");
+    let mut command = vec!["inspection", "try", "--tenant", visit.tenant.as_str(), "--place", place.name()];
+    command.extend(["--rule", rule].into_iter().filter(|_| !rule.is_empty()));
+    let fields = html! {
+        (Field::select("rule", "Rule", [("", "All rules")].into_iter().chain(ids)).value(rule)
+            .hint("The tools and roles of a rule are ignored."))
+        (Field::select("place", "Part of the call", places).value(place.name()))
+        (Field::text_area("sample", "Sample", 6).code().required().value(visit.form.raw("sample"))
+            .hint("A text, or a JSON object. It is not stored, and reaches no upstream or checker."))
+        details open[!schema.is_empty()] {
+            summary { "Input schema" }
+            (Field::text_area("schema", "The tool's input schema, as JSON", 6).code().value(schema))
+        }
+        div.actions { button.button.primary { "Try" } }
+    };
+    Card::new("").body(html! { (visit.post_form("protection/try", fields)) (ctl_command(&command)) })
+}
+
+/// Compiling rules can take milliseconds, so it runs on another thread.
+async fn run(
+    rules: Vec<InspectionRule>,
+    place: Place,
+    sample: &str,
+    schema: &str,
+) -> Result<(TrialResult, Vec<String>), ConsoleError> {
+    if !rules.iter().any(|rule| rule.inspects(place)) {
+        return Err(ConsoleError::Invalid(format!(
+            "No such rule inspects {}. Choose another rule or part.",
+            place.name()
+        )));
+    }
+    let (sample, schema) = (sample.replace("\r\n", "\n"), schema.to_owned());
+    let work = move || {
+        let trial = Trial::new(rules, place, Some(schema.as_str()).filter(|schema| !schema.is_empty()))?;
+        Ok::<_, String>((trial.run(&sample), trial.omissions()))
+    };
+    let tried =
+        tokio::task::spawn_blocking(work).await.unwrap_or_else(|_| Err("it was interrupted".to_owned()));
+    tried.map_err(|why| ConsoleError::Invalid(format!("The trial failed: {why}.")))
+}
+
+fn verdict(result: &TrialResult, place: Place, omissions: &[String]) -> Markup {
+    let (tone, sentence) = match (result.outcome, place) {
+        (TrialOutcome::Passed, _) => (Tone::Success, "Nothing was found. The sample passes unchanged."),
+        (TrialOutcome::Observed, _) => {
+            (Tone::Info, "The sample passes unchanged, and the findings are recorded.")
+        }
+        (TrialOutcome::Masked, _) => (Tone::Info, "The sample passes with parts of it masked."),
+        (TrialOutcome::NeedsApproval, _) => (Tone::Warning, "The call waits for an approval."),
+        (TrialOutcome::Refused, Place::Arguments) => (Tone::Danger, "The call is refused."),
+        (TrialOutcome::Refused, _) => (Tone::Danger, "The message is withheld from the client."),
+    };
+    let text = html! {
+        strong { (sentence) }
+        @if let Some(objection) = &result.objection { span.subtext { (objection.rule.as_str()) ": " (visible(&objection.detail)) } }
+        @for omission in omissions { span.subtext { "Not tried in full, " (omission) "." } }
+    };
+    let masked = result.masked.as_ref().filter(|_| result.outcome != TrialOutcome::Refused);
+    html! { div.stack { (callout(tone, text)) @if let Some(masked) = masked { (code_block("After masking", masked)) } } }
+}

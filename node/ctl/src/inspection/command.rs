@@ -1,0 +1,47 @@
+//! The subcommands of `ctl inspection`.
+
+use clap::Subcommand;
+use only1mcp_client::inspection::RECOMMENDED_RULES;
+
+use super::{findings, rules, trial};
+use crate::client::session::{Connection, Session};
+use crate::output::{Output, line};
+use crate::record::{DeleteArgs, TenantArgs};
+
+pub(super) const ACTIONS: [&str; 4] = ["observe", "mask", "require_approval", "refuse"];
+pub(super) const PLACES: [&str; 4] = ["arguments", "results", "errors", "progress"];
+
+pub(crate) const EXAMPLE: &str = "Example: see where secrets pass through tools, then mask them.
+  only1mcp ctl inspection put secrets --detector secrets --action observe
+  only1mcp ctl inspection findings --rule secrets
+  only1mcp ctl inspection put secrets --detector secrets --action mask";
+
+#[derive(Subcommand, Debug)]
+pub(crate) enum Command {
+    /// Creates or replaces a rule. Files for `ctl apply` can also hold custom detectors.
+    Put(Box<rules::PutArgs>),
+    /// Lists the tenant's rules, in the order in which they run.
+    List(TenantArgs),
+    /// Deletes a rule.
+    Delete(DeleteArgs),
+    /// Shows what rules would do with a text or a JSON value. The sample stays on this machine.
+    #[command(after_help = trial::EXAMPLE)]
+    Try(Box<trial::TryArgs>),
+    /// Lists what rules have found in calls, the newest first.
+    Findings(Box<findings::FindingsArgs>),
+    /// Prints a file of recommended rules, for `ctl apply`.
+    Recommended,
+}
+
+/// Connects only for the commands that need a server.
+pub(crate) async fn run(connection: &Connection, output: Output, command: Command) -> anyhow::Result<()> {
+    let open = || Box::pin(Session::open(connection, output));
+    match command {
+        Command::Recommended => line(RECOMMENDED_RULES.trim_end()),
+        Command::Try(args) => Box::pin(trial::run(connection, output, *args)).await,
+        Command::Put(args) => Box::pin(rules::put(&open().await?, *args)).await,
+        Command::List(TenantArgs { tenant }) => Box::pin(rules::list(&open().await?, &tenant)).await,
+        Command::Delete(args) => Box::pin(rules::delete(&open().await?, args)).await,
+        Command::Findings(args) => Box::pin(findings::run(&open().await?, *args)).await,
+    }
+}

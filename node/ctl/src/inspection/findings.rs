@@ -1,0 +1,111 @@
+//! `ctl inspection findings`.
+
+use clap::Args;
+use only1mcp_client::audit::{AuditError, find};
+use only1mcp_client::inspection::{FindingFilter, RecordedFinding};
+use only1mcp_domain::inspection::Finding;
+use only1mcp_proto::admin as pb;
+use serde_json::{Value, json};
+
+use super::command::{ACTIONS, PLACES};
+use crate::client::session::Session;
+use crate::parse::{past_time, time_text};
+
+#[derive(Args, Debug)]
+pub(crate) struct FindingsArgs {
+    /// Only those of this rule.
+    #[arg(long, value_name = "ID", default_value = "")]
+    rule: String,
+    /// Only those of rules with this action.
+    #[arg(long, value_parser = ACTIONS)]
+    action: Option<String>,
+    /// Only those in this part of calls.
+    #[arg(long, value_parser = PLACES)]
+    place: Option<String>,
+    /// Only those of this kind, as payment_card, vendor_key or schema.required.
+    #[arg(long, default_value = "")]
+    kind: String,
+    /// Only those in calls by this principal, by id or email address.
+    #[arg(long, default_value = "")]
+    principal: String,
+    /// Only those in calls of this tool, as crm__find or crm__*.
+    #[arg(long, default_value = "")]
+    tool: String,
+    /// Earliest time, as 2026-12-31 or 2026-12-31T09:00Z, or as a duration before now.
+    #[arg(long, value_parser = past_time, default_value = "24h")]
+    from: u64,
+    /// Latest time (exclusive), in the same formats.
+    #[arg(long, value_parser = past_time, default_value = "0")]
+    to: u64,
+    /// The maximum number of audit events whose findings are listed; 0: all.
+    #[arg(long, default_value_t = 50)]
+    limit: usize,
+    /// The tenant; your own by default.
+    #[arg(long, default_value = "")]
+    tenant: String,
+}
+
+/// The fields of a finding in JSON output.
+pub(super) fn to_json(finding: &Finding) -> Value {
+    json!({
+        "rule": finding.rule.as_str(),
+        "action": finding.action.name(),
+        "place": finding.place.name(),
+        "kind": finding.kind,
+        "pointer": finding.pointer,
+        "count": finding.count,
+    })
+}
+
+fn row(found: &RecordedFinding<'_>) -> Value {
+    let content = &found.event.content;
+    let mut row = json!({
+        "index": found.event.index,
+        "time": time_text(content.log_time.0),
+        "actor": format!("{}/{}", found.principal_tenant, found.principal),
+        "tool": found.item,
+        "call": content.call.map(|call| call.to_string()),
+        "reason": content.reason,
+    });
+    if let (Some(row), Value::Object(finding)) = (row.as_object_mut(), to_json(&found.finding)) {
+        row.extend(finding);
+    }
+    row
+}
+
+pub(super) async fn run(session: &Session, args: FindingsArgs) -> anyhow::Result<()> {
+    let wanted = FindingFilter {
+        rule: &args.rule,
+        action: args.action.as_deref().unwrap_or_default(),
+        place: args.place.as_deref().unwrap_or_default(),
+        kind: &args.kind,
+    };
+    let filter = wanted.narrow(pb::AuditFilter {
+        tenant: args.tenant.clone(),
+        principal: args.principal.clone(),
+        item: args.tool.clone(),
+        from_ms: args.from,
+        to_ms: args.to,
+        ..Default::default()
+    });
+    let limit = if args.limit == 0 { usize::MAX } else { args.limit };
+    let events = Box::pin(find(session, filter, false, limit)).await.map_err(|error| match error {
+        AuditError::Api(status) => anyhow::Error::from(status),
+        other => other.into(),
+    })?;
+    let rows: Vec<Value> = wanted.select(&events).iter().map(row).collect();
+    session.require_match(&rows, &args.tenant, &args.principal).await?;
+    let columns = [
+        ("INDEX", "index"),
+        ("TIME", "time"),
+        ("ACTOR", "actor"),
+        ("TOOL", "tool"),
+        ("RULE", "rule"),
+        ("ACTION", "action"),
+        ("PLACE", "place"),
+        ("KIND", "kind"),
+        ("POINTER", "pointer"),
+        ("COUNT", "count"),
+    ];
+    session.list_with_names(&args.tenant, &columns, rows).await
+}

@@ -1,0 +1,8 @@
+//! `ctl inspection`: inspection rules and their findings.
+
+mod command;
+mod findings;
+mod rules;
+mod trial;
+
+pub(crate) use command::{Command, EXAMPLE, run};

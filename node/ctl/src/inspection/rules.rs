@@ -1,0 +1,140 @@
+//! `ctl inspection put`, `list` and `delete`.
+
+use clap::Args;
+use only1mcp_client::inspection::{checks_of, decode_rule, places_of};
+use only1mcp_domain::model::InspectionRule;
+use only1mcp_proto::admin as pb;
+use only1mcp_proto::model as m;
+use serde_json::json;
+
+use super::command::{ACTIONS, PLACES};
+use crate::client::session::Session;
+use crate::client::write::WriteArgs;
+use crate::output::printable;
+use crate::record::{DeleteArgs, RecordArgs};
+
+const KIND: &str = "inspection_rule";
+
+#[derive(Args, Debug)]
+pub(crate) struct PutArgs {
+    id: String,
+    /// What to do when the rule finds something.
+    #[arg(long, value_parser = ACTIONS)]
+    action: String,
+    /// A regular expression to search in string values. May be repeated.
+    #[arg(long, value_name = "REGEX", allow_hyphen_values = true)]
+    pattern: Vec<String>,
+    /// A built-in detector, as payment_card, or one of the groups secrets and personal_data. May be repeated.
+    #[arg(long, value_name = "NAME", value_delimiter = ',')]
+    detector: Vec<String>,
+    /// Check arguments against the tool's input schema.
+    #[arg(long)]
+    input_schema: bool,
+    /// The id of an external checker.
+    #[arg(long, value_name = "ID", default_value = "")]
+    checker: String,
+    /// The tools, prompts and resources to inspect, as crm__*.
+    #[arg(long, value_name = "PATTERN", default_value = "*")]
+    tools: String,
+    /// Where to look; everywhere by default. May be repeated.
+    #[arg(long, value_delimiter = ',', value_parser = PLACES)]
+    place: Vec<String>,
+    /// Inspect only the calls of this role's members. May be repeated.
+    #[arg(long)]
+    role: Vec<String>,
+    /// Do not inspect the calls of this role's members. May be repeated.
+    #[arg(long, value_name = "ROLE")]
+    except_role: Vec<String>,
+    /// With require_approval: members of this role decide; by default, whoever may assign roles. May be repeated.
+    #[arg(long, value_name = "ROLE")]
+    approver_role: Vec<String>,
+    /// Rules run from the lowest priority to the highest.
+    #[arg(long, default_value_t = 0)]
+    priority: u32,
+    #[arg(long, default_value = "")]
+    description: String,
+    /// The tenant; your own by default.
+    #[arg(long, default_value = "")]
+    tenant: String,
+    #[command(flatten)]
+    write: WriteArgs,
+}
+
+pub(super) async fn put(session: &Session, args: PutArgs) -> anyhow::Result<()> {
+    let id = args.id;
+    let rule = m::InspectionRule {
+        tenant: args.tenant,
+        id: id.clone(),
+        tools: args.tools,
+        roles: args.role,
+        except_roles: args.except_role,
+        priority: args.priority,
+        patterns: args.pattern,
+        detectors: args.detector,
+        input_schema: args.input_schema,
+        checker: args.checker,
+        places: args.place,
+        action: args.action,
+        approvers: Some(m::Approvers { roles: args.approver_role, ..Default::default() }),
+        description: args.description,
+        ..Default::default()
+    };
+    let plain = m::PlainRecord { kind: Some(m::plain_record::Kind::InspectionRule(rule)) };
+    let record = Some(pb::Record { kind: Some(pb::record::Kind::Plain(plain)) });
+    let request = pb::ApplyRequest {
+        options: args.write.options(),
+        records: vec![pb::WantedRecord { record, only_if_missing: false }],
+        ..Default::default()
+    };
+    let send = || async { session.records().apply(request.clone()).await };
+    let response = session.send(send).await?;
+    response.warnings.iter().for_each(|warning| eprintln!("warning: {}", printable(warning)));
+    match response.result {
+        None => session.printer.done(&format!("inspection rule {id} is unchanged"), &json!({KIND: id})),
+        result => session.report_write(&format!("inspection rule {id} is set"), result, json!({KIND: id})),
+    }
+}
+
+/// Returns the tenant's rules, in the order in which they run.
+pub(super) async fn fetch(session: &Session, tenant: &str) -> anyhow::Result<Vec<InspectionRule>> {
+    let records = crate::records::list(session, KIND, tenant).await?;
+    let rules = records.into_iter().filter_map(|known| decode_rule(known.record?));
+    let mut rules: Vec<InspectionRule> = rules.collect::<Result<_, _>>().map_err(anyhow::Error::msg)?;
+    rules.sort_by_key(|rule| rule.priority);
+    Ok(rules)
+}
+
+pub(super) async fn list(session: &Session, tenant: &str) -> anyhow::Result<()> {
+    let row = |rule: &InspectionRule| {
+        json!({
+            "id": rule.id.as_str(),
+            "action": rule.action.name(),
+            "checks": checks_of(rule),
+            "places": places_of(rule),
+            "tools": rule.tools.as_str(),
+            "roles": rule.roles.iter().map(|role| role.as_str()).collect::<Vec<_>>(),
+            "except_roles": rule.except_roles.iter().map(|role| role.as_str()).collect::<Vec<_>>(),
+            "priority": rule.priority,
+            "description": rule.description,
+        })
+    };
+    let columns = [
+        ("ID", "id"),
+        ("ACTION", "action"),
+        ("LOOKS FOR", "checks"),
+        ("IN", "places"),
+        ("TOOLS", "tools"),
+        ("ROLES", "roles"),
+        ("EXCEPT", "except_roles"),
+    ];
+    session.printer.list(&columns, fetch(session, tenant).await?.iter().map(row).collect())
+}
+
+pub(super) async fn delete(session: &Session, args: DeleteArgs) -> anyhow::Result<()> {
+    let DeleteArgs { record: RecordArgs { id, tenant }, write } = args;
+    let name = Some(pb::RecordName { kind: KIND.to_owned(), tenant, name: id.clone() });
+    let request = pb::DeleteRecordRequest { options: write.options(), name };
+    let send = || async { session.records().delete_record(request.clone()).await };
+    let result = session.send(send).await?.result;
+    session.report_write(&format!("inspection rule {id} is deleted"), result, json!({KIND: id}))
+}
