@@ -5,7 +5,7 @@ use std::cell::LazyCell;
 
 use only1mcp_domain::apply::{Required, required};
 use only1mcp_domain::command::{Command, RecordCommand};
-use only1mcp_domain::model::{Permission, ToolPin, Upstream};
+use only1mcp_domain::model::{Permission, PinKind, ToolPin, Upstream};
 use only1mcp_domain::redact::Secrets;
 use only1mcp_domain::state::Versioned;
 use only1mcp_proto::admin as pb;
@@ -76,14 +76,15 @@ impl RecordBuilder<'_> {
         {
             pins.clear();
         }
-        pins.sort_by(|a, b| a.tool.cmp(&b.tool));
+        pins.sort_by(|a, b| (a.kind.name(), &a.tool).cmp(&(b.kind.name(), &b.tool)));
         pins
     }
 
     fn pending_tools(&self, upstream: &Upstream) -> usize {
         self.tool_changes(upstream)
             .iter()
-            .filter(|pin| !pin.seen.is_empty() && !upstream.disabled_tools.contains(&pin.tool))
+            .filter(|pin| !pin.seen.is_empty())
+            .filter(|pin| pin.kind == PinKind::Instructions || !upstream.disabled_tools.contains(&pin.tool))
             .count()
     }
 

@@ -1,8 +1,9 @@
-//! What an upstream has changed in a pinned tool, and the record that approves it.
+//! What an upstream has changed in a pinned tool or prompt or in its instructions, and the record that approves it.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use only1mcp_domain::hash::Sha3;
+use only1mcp_domain::model::PinKind;
 use only1mcp_proto::admin as pb;
 use only1mcp_proto::model::plain_record::Kind;
 use only1mcp_proto::model::{PlainRecord, ToolPin};
@@ -60,10 +61,26 @@ impl ToolChange {
     }
 }
 
-/// Identifies the definitions that wait among `pins`, which are ordered by name.
+pub fn kind_of(pin: &ToolPin) -> PinKind {
+    PinKind::parse(&pin.kind).unwrap_or(PinKind::Tool)
+}
+
+/// Names what is pinned, as `add`, `prompt greet` or `server instructions`. The upstream chose the name, so escape it.
+pub fn title(pin: &ToolPin) -> String {
+    match kind_of(pin) {
+        PinKind::Tool => pin.tool.clone(),
+        PinKind::Prompt => format!("prompt {}", pin.tool),
+        PinKind::Instructions => "server instructions".to_owned(),
+    }
+}
+
+/// Identifies the definitions that wait among `pins`, which are ordered by kind and name.
 pub fn fingerprint(pins: &[ToolPin]) -> String {
-    let waiting: Value =
-        pins.iter().filter(|pin| !pin.seen.is_empty()).map(|pin| json!([pin.tool, pin.seen])).collect();
+    let entry = |pin: &ToolPin| match kind_of(pin) {
+        PinKind::Tool => json!([pin.tool, pin.seen]),
+        PinKind::Prompt | PinKind::Instructions => json!([pin.tool, pin.seen, pin.kind]),
+    };
+    let waiting: Value = pins.iter().filter(|pin| !pin.seen.is_empty()).map(entry).collect();
     format!("{:.32}", Sha3::digest(waiting.to_string()).to_string())
 }
 

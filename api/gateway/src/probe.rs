@@ -69,7 +69,8 @@ async fn tools(catalogue: &Arc<Catalogue>, slot: &Arc<Slot>) -> Result<Vec<Strin
         timeout(ms(catalogue.config.list_ms_max), fetch(&connection, ListKind::Tools, &catalogue.config));
     let listed = listed.await.map_err(|_| UpstreamError::TimedOut)??;
     if catalogue.cluster.state().is_pinned(&slot.state.upstream) {
-        catalogue.review_tools(&slot.state.upstream, Some(listed.clone())).await;
+        connection.drop_cached_list(ListKind::Prompts);
+        Box::pin(catalogue.review_upstream(&connection)).await;
     }
     Ok(listed.items.iter().map(|tool| tool.own_name.clone()).collect())
 }

@@ -1,8 +1,8 @@
 //! The commands of passwords, second factors and SCIM.
 
 use only1mcp_domain::model::{
-    AlertStep, AuthStep, Confidential, Counter, Flow, Look, Method, Proof, Provision, Provisioned, Reset,
-    StoredSecrets, TokenStep,
+    AlertStep, AuthStep, Confidential, Counter, Flow, Look, Method, PinKind, Proof, Provision, Provisioned,
+    Reset, StoredSecrets, TokenStep,
 };
 
 use super::error::DecodeError;
@@ -27,7 +27,7 @@ macro_rules! by_name {
     };
 }
 
-by_name!(AlertStep, Counter, Flow, Look, Method, AuthStep, TokenStep);
+by_name!(AlertStep, Counter, Flow, Look, Method, AuthStep, PinKind, TokenStep);
 
 messages! {
     Confidential <=> model::Confidential { text, slot: optional_message }

@@ -93,7 +93,7 @@ plain_records! {
     ScimGroup in { tenant, id, provider } { name, external_id, created_at_ms, updated_at_ms }
     VirtualServer in { tenant, id } { title, description, upstream, items, names, descriptions, tools_max, most_used }
     Catalogue in { tenant, id } { address, namespace, published, tools_max, most_used, pin_tools, unpinned, sessions_only }
-    ToolPin in { tenant, id, upstream } { tool, approved, seen, marks }
+    ToolPin in { tenant, id, upstream, kind } { tool, approved, seen, marks, holds_marked }
     UpstreamLogin in { tenant, id, principal, upstream } { claimed_at_ms } + secrets
     Schedule in { tenant, id } {
         enabled, frequency, day, at, zone, start_at_ms, period, sinks, run_as, run_as_tenant, report, title, format, by,

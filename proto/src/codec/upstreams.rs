@@ -15,6 +15,7 @@ impl From<&ToolObservation> for log::Sighting {
             tenant: seen.tenant.to_wire(),
             upstream: seen.upstream.to_wire(),
             look: seen.look.to_wire(),
+            kind: seen.kind.to_wire(),
             tools: seen.tools.iter().cloned().map(tool).collect(),
         }
     }
@@ -29,6 +30,7 @@ impl TryFrom<log::Sighting> for ToolObservation {
             tenant: text("Sighting.tenant", &wire.tenant)?,
             upstream: text("Sighting.upstream", &wire.upstream)?,
             look: text("Sighting.look", &wire.look)?,
+            kind: text("Sighting.kind", &wire.kind)?,
             tools: wire.tools.into_iter().map(tool).collect(),
         })
     }

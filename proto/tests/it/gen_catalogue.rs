@@ -16,8 +16,13 @@ impl Gen {
         let mut g = self.separate(GROUP);
         let tools =
             g.list(|g| ObservedTool { name: g.text(), definition: g.text(), marks: g.list(Gen::text) });
-        let seen =
-            ToolObservation { tenant: g.tenant_id(), upstream: g.upstream().id, look: Look::First, tools };
+        let seen = ToolObservation {
+            tenant: g.tenant_id(),
+            upstream: g.upstream().id,
+            kind: PinKind::Tool,
+            look: Look::First,
+            tools,
+        };
         let change = TokenChange {
             tenant: g.tenant_id(),
             principal: g.principal_id(),
@@ -76,6 +81,8 @@ impl Gen {
                 tenant: g.tenant_id(),
                 id: g.record_id(),
                 upstream: g.upstream().id,
+                kind: PinKind::Tool,
+                holds_marked: false,
                 tool: g.text(),
                 approved: g.text(),
                 seen: g.text(),

@@ -134,7 +134,8 @@ fn of_principals(state: &State) -> Vec<Usage> {
 fn of_upstreams_and_alerts(state: &State) -> Vec<Usage> {
     let mut highest = Highest::default();
     let pins = state.plain.tool_pins.values().map(|record| &record.value).filter(|pin| !pin.tool.is_empty());
-    let pins = pins.map(|pin| (&pin.tenant, pin.upstream.as_str()));
+    // The bound holds for each kind of pin, which is part of the id.
+    let pins = pins.filter_map(|pin| Some((&pin.tenant, pin.id.as_str().split_once('/')?.0)));
     highest.add_counts("pins_per_upstream", limits::PINS_PER_UPSTREAM_MAX, pins);
 
     let discounts = state.discounts.keys().map(|(tenant, _)| (tenant, ""));

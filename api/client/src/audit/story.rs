@@ -108,7 +108,7 @@ impl<'s> Story<'s> {
         for id in approvals {
             self.add("its approval", &[("resource_kind", "approval"), ("item", id)], &before, all).await?;
         }
-        if let ("tool_pin", Some((upstream, _))) = (kind, item.split_once('/')) {
+        if let ("tool_pin", Some((upstream, _))) = (kind, item.split_once(['+', '/'])) {
             self.add("what was approved", &[("action", "tool_pin.see"), ("item", upstream)], &before, 1)
                 .await?;
         }

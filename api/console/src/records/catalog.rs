@@ -178,7 +178,7 @@ const UPSTREAMS: &[Entry] = &[
     kind(
         "tool_pin",
         "tool pin",
-        "The approved definition of each tool, and any change that awaits approval.",
+        "The approved definition of each tool and prompt, a server's instructions, and any change that awaits approval.",
     )
     .columns("upstream marks")
     .changes("Nodes pin a tool when they first see it. Approve a changed definition on its upstream's page.")

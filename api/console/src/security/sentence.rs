@@ -139,7 +139,7 @@ impl Narrator {
             "login.create" => {
                 html! { (self.person(&self.tenant, id)) @if is_done { " logged in" } @else { " failed to log in" } }
             }
-            "tool_pin.see" => html! { "Upstream " (code(id)) " listed new or changed tools" },
+            "tool_pin.see" => html! { "Upstream " (code(id)) " listed new or changed definitions" },
             "alert.raise" => html! { "Alert " (code(id)) " fired" },
             "alert.repeat" => html! { "Alert " (code(id)) " is still firing" },
             "alert.resolve" => html! { "Alert " (code(id)) " resolved" },

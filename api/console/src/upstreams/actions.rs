@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use maud::html;
-use only1mcp_client::tool_changes::{approval, fingerprint};
+use only1mcp_client::tool_changes::{approval, fingerprint, title};
 use only1mcp_design::{Tone, callout, format};
 use only1mcp_proto::admin as pb;
 use only1mcp_text::visible;
@@ -77,7 +77,8 @@ pub(super) async fn approve(visit: &Visit) -> Outcome {
         return Err(ConsoleError::Forbidden);
     }
     pins.retain(|pin| {
-        !pin.seen.is_empty() && visit.form.iter().any(|field| field == ("tool", pin.tool.as_str()))
+        !pin.seen.is_empty()
+            && visit.form.iter().any(|field| field == (super::changes::field_name(pin), pin.tool.as_str()))
     });
     if pins.is_empty() {
         return back(visit, "That change is no longer waiting for approval.".to_owned());
@@ -86,7 +87,7 @@ pub(super) async fn approve(visit: &Visit) -> Outcome {
         let advice = "Nothing was approved, because the tools have changed again. Open the upstream and review them once more.";
         return Err(ConsoleError::Invalid(advice.to_owned()));
     }
-    let names: Vec<String> = pins.iter().map(|pin| visible(&pin.tool)).collect();
+    let names: Vec<String> = pins.iter().map(|pin| visible(&title(pin))).collect();
     let records = pins.into_iter().map(approval).collect();
     let request = pb::ApplyRequest { options: Some(visit.write_options()), records, ..Default::default() };
     visit.admin.repeat(|| async { visit.admin.records().apply(request.clone()).await }).await?;

@@ -1,8 +1,9 @@
-//! New, changed and suspicious tools of a pinned upstream, each as a diff.
+//! New, changed and suspicious tools, prompts and instructions of a pinned upstream, each as a diff.
 
 use maud::{Markup, html};
-use only1mcp_client::tool_changes::{ChangeState, ToolChange, fingerprint};
+use only1mcp_client::tool_changes::{ChangeState, ToolChange, fingerprint, kind_of, title};
 use only1mcp_design::{Card, Tone, badge, callout, code_block, diff, format};
+use only1mcp_domain::model::PinKind;
 use only1mcp_proto::model::ToolPin;
 use only1mcp_text::{Layout, visible, visible_json};
 
@@ -35,9 +36,14 @@ fn warnings(pin: &ToolPin) -> Markup {
     html! { @if !pin.marks.is_empty() { (callout(Tone::Danger, content)) } }
 }
 
+/// The form field that names a pin to approve.
+pub(super) fn field_name(pin: &ToolPin) -> &str {
+    if pin.kind.is_empty() { "tool" } else { &pin.kind }
+}
+
 fn approve_form(visit: &Visit, subject: &Subject, pins: &[ToolPin], button: &Markup) -> Markup {
     let fields = html! {
-        @for pin in pins { input type="hidden" name="tool" value=(pin.tool); }
+        @for pin in pins { input type="hidden" name=(field_name(pin)) value=(pin.tool); }
         input type="hidden" name="seen" value=(fingerprint(pins));
         (button)
     };
@@ -45,7 +51,8 @@ fn approve_form(visit: &Visit, subject: &Subject, pins: &[ToolPin], button: &Mar
 }
 
 pub(super) fn cards(visit: &Visit, subject: &Subject) -> Markup {
-    let is_blocked = |pin: &&ToolPin| subject.upstream.disabled_tools.contains(&pin.tool);
+    let is_blocked =
+        |pin: &&ToolPin| kind_of(pin) == PinKind::Tool && subject.upstream.disabled_tools.contains(&pin.tool);
     let (pending, approved): (Vec<&ToolPin>, Vec<&ToolPin>) =
         subject.tool_changes.iter().partition(|pin| !pin.seen.is_empty());
     let (blocked, open): (Vec<&ToolPin>, Vec<&ToolPin>) = pending.into_iter().partition(is_blocked);
@@ -78,7 +85,7 @@ pub(super) fn cards(visit: &Visit, subject: &Subject) -> Markup {
         }
         @if !approved.is_empty() {
             (approved.iter().take(SHOWN_MAX).fold(Card::new("Approved tools with warnings"), |card, pin| card.body(html! {
-                h3 { (visible(&pin.tool)) }
+                h3 { (visible(&title(pin))) }
                 (warnings(pin))
                 details { summary { "Definition" } (code_block("Definition", &lines(&pin.approved))) }
             })))
@@ -86,25 +93,40 @@ pub(super) fn cards(visit: &Visit, subject: &Subject) -> Markup {
     }
 }
 
+/// Returns what has changed, and what clients get until it is approved.
+fn words(kind: PinKind, state: ChangeState) -> (&'static str, &'static str) {
+    const HELD: &str = "Clients cannot see or call it until it is approved.";
+    match (kind, state) {
+        (PinKind::Instructions, ChangeState::Reworded) => ("New wording", "Clients get the approved text."),
+        (PinKind::Instructions, _) => {
+            ("New instructions", "Clients do not get them until they are approved.")
+        }
+        (_, ChangeState::Reworded) => {
+            ("New wording", "Clients can still call it, and get the approved text.")
+        }
+        (PinKind::Tool, ChangeState::New) => ("New tool", HELD),
+        (PinKind::Tool, _) => ("Changed schema or annotations", HELD),
+        (PinKind::Prompt, ChangeState::New) => ("New prompt", HELD),
+        (PinKind::Prompt, _) => ("Changed arguments", HELD),
+    }
+}
+
 fn change(visit: &Visit, subject: &Subject, pin: &ToolPin, is_blocked: bool) -> Markup {
-    let state = ToolChange::of(pin).state;
-    let (label, effect, block) = match state {
-        ChangeState::New => {
-            ("New tool", "Clients cannot see or call it until it is approved.", "Keep blocked")
-        }
-        ChangeState::Reworded => {
-            ("New wording", "Clients can still call it, and get the approved text.", "Block the tool")
-        }
-        ChangeState::Changed | ChangeState::Approved => (
-            "Changed schema or annotations",
-            "Clients cannot see or call it until it is approved.",
-            "Keep blocked",
-        ),
-    };
-    let name = visible(&pin.tool);
+    let (kind, state) = (kind_of(pin), ToolChange::of(pin).state);
+    let (label, effect) = words(kind, state);
+    let block = if state == ChangeState::Reworded { "Block the tool" } else { "Keep blocked" };
+    let name = visible(&title(pin));
     let approve = html! { button.button aria-label={ "Approve " (name) } { "Approve" } };
     let block = html! { button.button.danger aria-label={ (block) " " (name) } { (block) } };
     let seen = fingerprint(&subject.tool_changes);
+    let prompt = format!("--prompt={}", pin.tool);
+    let mut command: Vec<&str> =
+        vec!["upstream", "tools", "approve", "--tenant", &pin.tenant, "--seen", &seen, &pin.upstream];
+    match kind {
+        PinKind::Tool => command.extend(["--", pin.tool.as_str()]),
+        PinKind::Prompt => command.push(&prompt),
+        PinKind::Instructions => command.push("--instructions"),
+    }
     html! {
         div {
             div.actions { h3 { (name) } (badge(Tone::Warning, label)) }
@@ -114,8 +136,8 @@ fn change(visit: &Visit, subject: &Subject, pin: &ToolPin, is_blocked: bool) -> 
         (diff(&format!("Changes of {name}"), &lines(&pin.approved), &lines(&pin.seen)))
         div.actions {
             (approve_form(visit, subject, std::slice::from_ref(pin), &approve))
-            @if !is_blocked { (switch(visit, subject, &pin.tool, false, &block)) }
+            @if !is_blocked && kind == PinKind::Tool { (switch(visit, subject, &pin.tool, false, &block)) }
         }
-        (ctl_command(&["upstream", "tools", "approve", "--tenant", &pin.tenant, "--seen", &seen, &pin.upstream, "--", &pin.tool]))
+        (ctl_command(&command))
     }
 }

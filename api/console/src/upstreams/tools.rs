@@ -99,7 +99,10 @@ pub(super) async fn table(visit: &Visit, subject: &Subject) -> Result<Markup, Co
 
 fn row(visit: &Visit, subject: &Subject, tool: &pb::ListedTool) -> [Markup; 3] {
     let is_disabled = subject.upstream.disabled_tools.contains(&tool.own_name);
-    let is_pending = subject.tool_changes.iter().any(|pin| pin.tool == tool.own_name && !pin.seen.is_empty());
+    let is_pending = subject
+        .tool_changes
+        .iter()
+        .any(|pin| pin.kind.is_empty() && pin.tool == tool.own_name && !pin.seen.is_empty());
     let status = match (is_disabled, is_pending) {
         (true, _) => badge(Tone::Neutral, "Disabled"),
         (false, true) if tool.hidden => badge(Tone::Warning, "Held back"),

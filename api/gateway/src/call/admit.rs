@@ -65,9 +65,8 @@ async fn admit<A: Admission>(
         let reason = own_reason.unwrap_or(Reason::UpstreamUnknown);
         return Err(refuse(&dispatcher.policy.refuse(&call.caller, target.kind, &target.item, reason).await));
     };
-    if target.method == Method::CallTool
-        && dispatcher.cluster.state().is_pinned(&upstream)
-        && Box::pin(dispatcher.catalogue.awaits_pin_approval(call, &upstream)).await
+    if let Some(list) = dispatcher.catalogue.pinned_list(target.method, &upstream)
+        && Box::pin(dispatcher.catalogue.awaits_pin_approval(call, &upstream, list)).await
     {
         return Err(refuse(
             &dispatcher.policy.refuse(&call.caller, target.kind, &target.item, Reason::ToolChanged).await,

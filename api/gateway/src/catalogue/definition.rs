@@ -1,11 +1,12 @@
-//! What is pinned of a tool, and what clients get of one that differs from its pin. Pins hold this form, so it is frozen.
+//! What is pinned of a tool, a prompt or a server's instructions, and what clients get of one that differs from its pin.
+//! Pins hold this form, so it is frozen.
 
 use std::borrow::Cow;
 
-use only1mcp_domain::model::{ObservedTool, Upstream};
+use only1mcp_domain::model::{ObservedTool, PinKind, Upstream};
 use only1mcp_domain::{State, limits};
 use serde_json::value::RawValue;
-use serde_json::{Map, Value};
+use serde_json::{Map, Value, json};
 
 use super::marks::marks;
 use crate::crypto::digest_of;
@@ -14,8 +15,15 @@ use crate::protocol::Item;
 
 /// Clients can be given the approved ones.
 const TEXTS: [&str; 2] = ["title", "description"];
-/// With others than the approved ones, the tool is another.
-const CONTRACT: [&str; 3] = ["inputSchema", "outputSchema", "annotations"];
+
+/// With other values than the approved ones in these members, the item is another.
+fn contract(kind: PinKind) -> &'static [&'static str] {
+    match kind {
+        PinKind::Tool => &["inputSchema", "outputSchema", "annotations"],
+        PinKind::Prompt => &["arguments"],
+        PinKind::Instructions => &[],
+    }
+}
 
 fn members(tool: &RawObject, names: &[&str]) -> Map<String, Value> {
     names
@@ -25,22 +33,55 @@ fn members(tool: &RawObject, names: &[&str]) -> Map<String, Value> {
         .collect()
 }
 
-pub(super) fn seen(item: &Item) -> &ObservedTool {
+fn fits(text: &str) -> bool {
+    text.len() <= limits::TOOL_DEFINITION_BYTES_MAX
+}
+
+/// Returns a definition that holds `kept`, and only a digest of `rest`.
+fn shortened(mut kept: Map<String, Value>, rest: &Value) -> String {
+    kept.insert("digest".to_owned(), digest_of(rest.to_string().as_bytes()).to_string().into());
+    Value::Object(kept).to_string()
+}
+
+/// `kind` is that of the item's list.
+pub(super) fn seen(kind: PinKind, item: &Item) -> &ObservedTool {
     item.seen.get_or_init(|| {
         let tool = RawObject::of(&item.raw).unwrap_or_default();
-        let whole = Value::Object(members(&tool, &[&TEXTS[..], &CONTRACT].concat()));
+        let whole = Value::Object(members(&tool, &[&TEXTS[..], contract(kind)].concat()));
         // Of what is too long, a digest is kept: of the contract, or else of all.
-        let short = |mut kept: Map<String, Value>, rest: Value| {
-            kept.insert("digest".to_owned(), digest_of(rest.to_string().as_bytes()).to_string().into());
-            Value::Object(kept).to_string()
-        };
-        let fits = |text: &String| text.len() <= limits::TOOL_DEFINITION_BYTES_MAX;
+        let with_texts = || shortened(members(&tool, &TEXTS), &Value::Object(members(&tool, contract(kind))));
         let definition = Some(whole.to_string())
-            .filter(fits)
-            .or_else(|| Some(short(members(&tool, &TEXTS), members(&tool, &CONTRACT).into())).filter(fits))
-            .unwrap_or_else(|| short(Map::new(), whole.clone()));
+            .filter(|text| fits(text))
+            .or_else(|| Some(with_texts()).filter(|text| fits(text)))
+            .unwrap_or_else(|| shortened(Map::new(), &whole));
         ObservedTool { name: item.own_name.clone(), definition, marks: marks(&item.own_name, &whole) }
     })
+}
+
+pub(super) fn seen_instructions(text: &str) -> ObservedTool {
+    let whole = json!({"description": text});
+    let definition =
+        Some(whole.to_string()).filter(|text| fits(text)).unwrap_or_else(|| shortened(Map::new(), &whole));
+    ObservedTool { name: PinKind::Instructions.name().to_owned(), definition, marks: marks("", &whole) }
+}
+
+/// Returns the definition that clients may get; `None` if there is none.
+fn approved<'a>(
+    state: &'a State,
+    upstream: &Upstream,
+    kind: PinKind,
+    seen: &'a ObservedTool,
+) -> Option<&'a str> {
+    let pin = |name: &str| state.pin(&upstream.tenant, &upstream.id, kind, name);
+    let is_held = || !seen.marks.is_empty() && state.holds_marked(&upstream.tenant, &upstream.id);
+    let approved = match pin(&seen.name) {
+        Some(pin) => &pin.approved,
+        // The first review is in progress and will approve it.
+        None if pin("").is_none() && !is_held() => &seen.definition,
+        None => return None,
+    };
+    // INVARIANT: P7 (the approved text may have been meant for another caller)
+    (*approved == seen.definition || !upstream.is_personal()).then_some(approved.as_str())
 }
 
 /// Returns the tool of a pinned upstream with its approved texts. `None` if it is held back.
@@ -49,21 +90,27 @@ pub(crate) fn as_approved<'i>(
     upstream: &Upstream,
     item: &'i Item,
 ) -> Option<Cow<'i, RawValue>> {
-    let (pin, seen) = (|tool| state.tool_pin(&upstream.tenant, &upstream.id, tool), seen(item));
-    let approved = match pin(&item.own_name) {
-        Some(pin) => &pin.approved,
-        // The first review is in progress and will approve it.
-        None if pin("").is_none() => &seen.definition,
-        None => return None,
-    };
-    if *approved == seen.definition && seen.marks.is_empty() {
+    as_pinned(state, upstream, PinKind::Tool, item)
+}
+
+/// The same for an item of any list that is pinned.
+pub(super) fn as_pinned<'i>(
+    state: &State,
+    upstream: &Upstream,
+    kind: PinKind,
+    item: &'i Item,
+) -> Option<Cow<'i, RawValue>> {
+    let seen = seen(kind, item);
+    let approved = approved(state, upstream, kind, seen)?;
+    if approved == seen.definition && seen.marks.is_empty() {
         return Some(Cow::Borrowed(&item.raw));
     }
-    // INVARIANT: P7 (the approved text may have been meant for another caller)
-    (*approved == seen.definition || !upstream.is_personal()).then_some(())?;
-    let (before, now) =
-        (RawObject::parse(approved.as_str()).ok()?, RawObject::parse(seen.definition.as_str()).ok()?);
-    CONTRACT.iter().chain(&["digest"]).all(|name| before.source(name) == now.source(name)).then_some(())?;
+    let (before, now) = (RawObject::parse(approved).ok()?, RawObject::parse(seen.definition.as_str()).ok()?);
+    contract(kind)
+        .iter()
+        .chain(&["digest"])
+        .all(|name| before.source(name) == now.source(name))
+        .then_some(())?;
     let mut tool = RawObject::of(&item.raw)?;
     for name in TEXTS.into_iter().filter(|name| before.source(name) != now.source(name)) {
         match before.get(name) {
@@ -71,8 +118,21 @@ pub(crate) fn as_approved<'i>(
             None => tool.remove(name),
         }
     }
-    if *approved == seen.definition {
+    if approved == seen.definition {
         tool.set_meta("only1mcp/marks", raw(&seen.marks));
     }
     Some(Cow::Owned(tool.to_raw()))
+}
+
+/// Returns the instructions that clients get of a pinned upstream whose own are `text`, observed as `seen`.
+pub(super) fn approved_instructions(
+    state: &State,
+    upstream: &Upstream,
+    seen: &ObservedTool,
+    text: &str,
+) -> Option<String> {
+    match approved(state, upstream, PinKind::Instructions, seen)? {
+        same if same == seen.definition => Some(text.to_owned()),
+        other => RawObject::parse(other).ok()?.text("description"),
+    }
 }

@@ -13,7 +13,7 @@ use crate::protocol::{ListKind, expose_name};
 use crate::session::Session;
 
 /// They take room in a model's context. An upstream's that do not fit any more are left out whole.
-const BYTES_MAX: usize = 64 << 10;
+pub(super) const BYTES_MAX: usize = 64 << 10;
 
 impl Catalogue {
     pub(crate) async fn instructions(
@@ -55,9 +55,9 @@ impl Catalogue {
             .find(|tool| self.policy.may_view(caller, &tool.item, Some(tool.hints())).is_allow())?;
         let own = || Some(self.pool.slot(upstream, session)?.open_connection()?.known.clone());
         let known = if upstream.is_personal() { own()? } else { known };
-        let text = known.instructions().filter(|text| !text.is_empty() && text.len() <= BYTES_MAX)?;
+        let text = self.pinned_instructions(upstream, &known.instructions()?)?;
         if !caller.sees_prefixes() {
-            return Some(text.to_string());
+            return Some(text);
         }
         let prefix = expose_name(&upstream.id, "");
         Some(format!("# Tools and prompts whose names begin with {prefix}\n\n{text}\n\n"))

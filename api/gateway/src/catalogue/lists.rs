@@ -8,14 +8,15 @@ use futures_util::future::join_all;
 use only1mcp_domain::State;
 use only1mcp_domain::decide::{Decision, Hints};
 use only1mcp_domain::ids::UpstreamId;
-use only1mcp_domain::model::Upstream;
+use only1mcp_domain::model::{PinKind, Upstream};
 use serde_json::json;
 use serde_json::value::RawValue;
 
 use crate::call::GatewayCall;
+use crate::catalogue::definition::as_pinned;
 use crate::catalogue::tool_names::{alias_for, may_host_apps};
 use crate::catalogue::upstream_login::login_tool;
-use crate::catalogue::{Catalogue, as_approved, as_offered};
+use crate::catalogue::{Catalogue, as_offered};
 use crate::json::{RawObject, RpcError, code, raw, string};
 use crate::mask::as_masked;
 use crate::ports::CallerInfo;
@@ -31,6 +32,13 @@ pub(crate) struct Gathered {
     /// Without a list: the caller has to log in there.
     pub(super) lists: Vec<(Arc<Upstream>, Option<Arc<Listed>>)>,
     pub(super) unavailable: Vec<serde_json::Value>,
+}
+
+impl Gathered {
+    /// `None` if the upstream's list of this kind is not pinned.
+    fn pin_kind(&self, upstream: &Upstream, kind: ListKind) -> Option<PinKind> {
+        kind.pin_kind().filter(|kind| self.state.pins_kind(upstream, *kind))
+    }
 }
 
 pub(crate) struct Shown<'g> {
@@ -132,10 +140,8 @@ impl Catalogue {
                     None
                 }
             };
-            if let Some(list) =
-                list.as_ref().filter(|_| kind == ListKind::Tools && gathered.state.is_pinned(&upstream))
-            {
-                self.review(&upstream, list);
+            if let Some(list) = list.as_ref().filter(|_| gathered.pin_kind(&upstream, kind).is_some()) {
+                self.review(&upstream, kind, list);
             }
             gathered.lists.push((upstream, list));
         }
@@ -150,7 +156,7 @@ impl Catalogue {
         gathered: &'g Gathered,
     ) -> impl Iterator<Item = Shown<'g>> {
         gathered.lists.iter().flat_map(move |(upstream, list)| {
-            let is_pinned = kind == ListKind::Tools && gathered.state.is_pinned(upstream);
+            let pin_kind = gathered.pin_kind(upstream, kind);
             let listed =
                 (0u32..).zip(list.iter().flat_map(|list| &list.items)).filter_map(move |(ordinal, item)| {
                     let hints = if kind == ListKind::Tools { item.hints() } else { Hints::READING };
@@ -158,10 +164,9 @@ impl Catalogue {
                     else {
                         return None;
                     };
-                    let mut raw = if is_pinned {
-                        as_approved(&gathered.state, upstream, item)?
-                    } else {
-                        Cow::Borrowed(&*item.raw)
+                    let mut raw = match pin_kind {
+                        Some(pin_kind) => as_pinned(&gathered.state, upstream, pin_kind, item)?,
+                        None => Cow::Borrowed(&*item.raw),
                     };
                     if let Some(server) = &caller.server {
                         raw = Cow::Owned(as_offered(server, kind, item, &raw)?);
@@ -205,7 +210,7 @@ impl Catalogue {
         Some(tool.map_or(Hints::UNSTATED, |tool| tool.hints()))
     }
 
-    /// Returns the list in which the tool of a call stands. No upstream is connected to for one that will be refused.
+    /// Returns the list in which the tool of a call stands.
     pub(crate) async fn tools_for_call(
         self: &Arc<Self>,
         caller: &CallerInfo,
@@ -213,9 +218,20 @@ impl Catalogue {
         upstream: &Arc<Upstream>,
         item: &str,
     ) -> Option<Arc<Listed>> {
+        self.list_for_call(caller, session, upstream, (ListKind::Tools, item)).await
+    }
+
+    /// Returns the list in which the item of a call stands. No upstream is connected to for one that will be refused.
+    pub(super) async fn list_for_call(
+        self: &Arc<Self>,
+        caller: &CallerInfo,
+        session: Option<&Arc<Session>>,
+        upstream: &Arc<Upstream>,
+        (kind, item): (ListKind, &str),
+    ) -> Option<Arc<Listed>> {
         let slot = self.pool.slot(upstream, session)?;
-        match slot.open_connection().and_then(|open| open.cached_list(ListKind::Tools, &self.config)) {
-            None if self.policy.may_call(caller, item) => self.pool.current_tools(&slot, session).await,
+        match slot.open_connection().and_then(|open| open.cached_list(kind, &self.config)) {
+            None if self.policy.may_call(caller, item) => self.pool.current_list(&slot, session, kind).await,
             cached => cached,
         }
     }

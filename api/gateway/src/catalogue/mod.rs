@@ -1,4 +1,4 @@
-//! The items that clients see: merged lists, virtual servers, tool search and pinned tools.
+//! The items that clients see: merged lists, virtual servers, tool search and pins.
 
 mod definition;
 mod instructions;
@@ -6,6 +6,7 @@ mod inventory;
 mod lists;
 mod marks;
 mod pins;
+mod review;
 mod search;
 mod state;
 mod tool_names;

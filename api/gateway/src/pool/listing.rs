@@ -90,10 +90,11 @@ impl UpstreamPool {
     }
 
     /// Waits longer than [`UpstreamPool::items`], and never returns a list that the upstream may have replaced.
-    pub(crate) async fn current_tools(
+    pub(crate) async fn current_list(
         self: &Arc<Self>,
         slot: &Arc<Slot>,
         session: Option<&Arc<Session>>,
+        kind: ListKind,
     ) -> Option<Arc<Listed>> {
         let upstream = &slot.state.upstream;
         let leased = session.and_then(|session| session.leases.slot(&upstream.id));
@@ -104,7 +105,7 @@ impl UpstreamPool {
                 return None;
             }
         }
-        let listing = self.listing(slot, session, ListKind::Tools);
+        let listing = self.listing(slot, session, kind);
         timeout_at(listing.began + ms(self.config.list_ms_max), listing.result.wait())
             .await
             .ok()?

@@ -6,7 +6,7 @@ use std::sync::{Arc, OnceLock};
 
 use only1mcp_domain::decide::Hints;
 use only1mcp_domain::ids::UpstreamId;
-use only1mcp_domain::model::ObservedTool;
+use only1mcp_domain::model::{ObservedTool, PinKind};
 use serde_json::value::RawValue;
 
 use crate::config::Config;
@@ -76,6 +76,15 @@ impl ListKind {
         }
     }
 
+    /// Returns the kind of the pins of such items; `None` if they are never pinned.
+    pub(crate) fn pin_kind(self) -> Option<PinKind> {
+        match self {
+            Self::Tools => Some(PinKind::Tool),
+            Self::Prompts => Some(PinKind::Prompt),
+            Self::Resources | Self::Templates => None,
+        }
+    }
+
     /// Returns the word for one item.
     fn noun(self) -> &'static str {
         match self {
@@ -120,6 +129,8 @@ pub(crate) struct Listed {
     pub(crate) left_out: Vec<String>,
     /// What differs from the pins was reported.
     pub(crate) is_reviewed: AtomicBool,
+    /// Keeps equal lists of tools and of prompts apart, because each is compared with its own pins.
+    pub(crate) pin_kind: Option<PinKind>,
 }
 
 impl Item {

@@ -209,7 +209,7 @@ impl Connection {
     }
 
     pub(crate) fn keep_list(&self, kind: ListKind, list: Listed) -> Arc<Listed> {
-        let list = self.state.lists.intern(list);
+        let list = self.state.lists.intern(Listed { pin_kind: kind.pin_kind(), ..list });
         self.lists().insert(kind, Cached { at: Instant::now(), list: list.clone() });
         self.state.record_list(kind, &list);
         if !self.is_used.load(Ordering::Relaxed) {

@@ -36,11 +36,11 @@ impl ListStore {
 }
 
 /// Returns everything from which the other fields of a list are derived.
-fn content(list: &Listed) -> (Vec<[&str; 3]>, &[String]) {
+fn content(list: &Listed) -> (Vec<[&str; 3]>, &[String], Option<&str>) {
     let items = list.items.iter().map(|item| {
         [item.own_name.as_str(), item.raw.get(), item.own_meta.as_ref().map_or("", |meta| meta.get())]
     });
-    (items.collect(), &list.left_out)
+    (items.collect(), &list.left_out, list.pin_kind.map(|kind| kind.name()))
 }
 
 #[cfg(test)]

@@ -8,7 +8,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use only1mcp_domain::ids::{TenantId, UpstreamId};
-use only1mcp_domain::model::Upstream;
+use only1mcp_domain::model::{PinKind, Upstream};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::time::{Instant, timeout};
 
@@ -63,8 +63,8 @@ pub(crate) struct UpstreamState {
     pub(super) lists: ListStore,
     pub(super) spare: Spare,
     pub(super) document: super::openapi::Document,
-    /// Held while changed tools are reported.
-    pub(crate) reviewing: Arc<tokio::sync::Mutex<()>>,
+    /// Held while changed tools, prompts and instructions are reported.
+    reviewing: [Arc<tokio::sync::Mutex<()>>; 3],
     permits: Arc<Semaphore>,
     concurrency: usize,
     state: Mutex<HealthRecord>,
@@ -88,7 +88,7 @@ impl UpstreamState {
             known: Audiences::new(upstream.is_personal()),
             upstream,
             document: Default::default(),
-            reviewing: Arc::default(),
+            reviewing: Default::default(),
             lists: ListStore::default(),
             spare: Spare::default(),
             permits,
@@ -96,6 +96,17 @@ impl UpstreamState {
             state,
             misreports_lost_sessions,
         })
+    }
+
+    /// Takes the turn to report changed definitions of this kind; `None` if a report is under way.
+    pub(crate) fn begin_review(&self, kind: PinKind) -> Option<tokio::sync::OwnedMutexGuard<()>> {
+        let [tools, prompts, instructions] = &self.reviewing;
+        let lock = match kind {
+            PinKind::Tool => tools,
+            PinKind::Prompt => prompts,
+            PinKind::Instructions => instructions,
+        };
+        lock.clone().try_lock_owned().ok()
     }
 
     /// Takes a permit for one call. `None` if none became free within `wait`.

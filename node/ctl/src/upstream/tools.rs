@@ -2,7 +2,10 @@
 
 use anyhow::{Context as _, ensure};
 use clap::Subcommand;
-use only1mcp_client::tool_changes::{ChangeState, Difference, ToolChange, approval, fingerprint};
+use only1mcp_client::tool_changes::{
+    ChangeState, Difference, ToolChange, approval, fingerprint, kind_of, title,
+};
+use only1mcp_domain::model::PinKind;
 use only1mcp_proto::admin as pb;
 use only1mcp_proto::model::plain_record::Kind;
 use only1mcp_proto::model::{PlainRecord, ToolPin};
@@ -17,14 +20,20 @@ use crate::records;
 
 #[derive(Subcommand, Debug)]
 pub(crate) enum Command {
-    /// Asks the upstream for its tools, and shows those that are new, changed, or marked as suspicious.
+    /// Asks the upstream for its tools, prompts and instructions, and shows those that are new, changed, or marked as suspicious.
     Diff(UpstreamRef),
-    /// Takes over new and changed tools as they were last seen.
+    /// Takes over new and changed tools, prompts and instructions as they were last seen.
     Approve {
         #[command(flatten)]
         which: UpstreamRef,
-        /// Only these, by their names at the upstream; all by default.
+        /// Only these tools, by their names at the upstream. By default everything that waits is approved.
         tools: Vec<String>,
+        /// Only this prompt, by its name at the upstream. May be repeated.
+        #[arg(long, value_name = "NAME")]
+        prompt: Vec<String>,
+        /// Only the server's instructions.
+        #[arg(long)]
+        instructions: bool,
         /// Only if what waits is still what `diff` showed with this fingerprint.
         #[arg(long, value_name = "FINGERPRINT")]
         seen: Option<String>,
@@ -34,9 +43,15 @@ pub(crate) enum Command {
 }
 
 pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<()> {
-    let (which, tools, seen, write) = match command {
+    let (which, chosen, seen, write) = match command {
         Command::Diff(which) => return diff(session, &which).await,
-        Command::Approve { which, tools, seen, write } => (which, tools, seen, write),
+        Command::Approve { which, tools, prompt, instructions, seen, write } => {
+            let tools = tools.into_iter().map(|name| (PinKind::Tool, name));
+            let prompts = prompt.into_iter().map(|name| (PinKind::Prompt, name));
+            let instructions =
+                instructions.then(|| (PinKind::Instructions, PinKind::Instructions.name().to_owned()));
+            (which, tools.chain(prompts).chain(instructions).collect::<Vec<_>>(), seen, write)
+        }
     };
     let (_, mut pins) = pins(session, &which).await?;
     ensure!(
@@ -44,16 +59,26 @@ pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<(
         "the tools have changed again: see `ctl upstream tools diff {}`",
         which.id
     );
-    pins.retain(|pin| !pin.seen.is_empty() && (tools.is_empty() || tools.contains(&pin.tool)));
-    let names: Vec<String> = pins.iter().map(|pin| pin.tool.clone()).collect();
-    for tool in &tools {
+    let key = |pin: &ToolPin| (kind_of(pin), pin.tool.clone());
+    pins.retain(|pin| !pin.seen.is_empty() && (chosen.is_empty() || chosen.contains(&key(pin))));
+    for one in &chosen {
         ensure!(
-            names.contains(tool),
-            "{tool} does not wait for approval: see `ctl upstream tools diff {}`",
+            pins.iter().any(|pin| key(pin) == *one),
+            "{} does not wait for approval: see `ctl upstream tools diff {}`",
+            one.1,
             which.id
         );
     }
-    let record = json!({"upstream": which.id, "approved": names});
+    let names: Vec<String> = pins.iter().map(title).collect();
+    let of_kind = |kind: PinKind| -> Vec<String> {
+        pins.iter().filter(|pin| kind_of(pin) == kind).map(|pin| pin.tool.clone()).collect()
+    };
+    let record = json!({
+        "upstream": which.id,
+        "approved": of_kind(PinKind::Tool),
+        "approved_prompts": of_kind(PinKind::Prompt),
+        "approved_instructions": !of_kind(PinKind::Instructions).is_empty(),
+    });
     if pins.is_empty() {
         return if session.printer.is_table() {
             line("no tool waits for approval")
@@ -70,7 +95,7 @@ pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<(
     session.report_write(&format!("approved: {}", visible(&names.join(", "))), result, record)
 }
 
-/// Returns the upstream's owner, and its pins by name.
+/// Returns the upstream's owner, and its pins by kind and name.
 async fn pins(
     session: &Session,
     UpstreamRef { id, tenant }: &UpstreamRef,
@@ -101,7 +126,7 @@ async fn pins(
         !pins.is_empty(),
         "{id} has no pinned tools: it was never listed, or the catalogue of {owner} does not say pin_tools"
     );
-    pins.sort_by(|a, b| a.tool.cmp(&b.tool));
+    pins.sort_by(|a, b| (&a.kind, &a.tool).cmp(&(&b.kind, &b.tool)));
     Ok((owner, pins))
 }
 
@@ -112,7 +137,7 @@ async fn diff(session: &Session, which: &UpstreamRef) -> anyhow::Result<()> {
         eprintln!("this is what was last seen, because {} could not be asked: {}", which.id, visible(why));
     }
     let (owner, pins) = pins(session, which).await?;
-    let (mut text, mut tools) = (Vec::new(), Vec::new());
+    let (mut text, mut tools, mut prompts, mut instructions) = (Vec::new(), Vec::new(), Vec::new(), None);
     for pin in pins.iter().filter(|pin| !pin.seen.is_empty() || !pin.marks.is_empty()) {
         let ToolChange { state, approved, seen, differences } = ToolChange::of(pin);
         let (state, meaning) = match state {
@@ -121,20 +146,23 @@ async fn diff(session: &Session, which: &UpstreamRef) -> anyhow::Result<()> {
             ChangeState::Reworded => ("reworded", "clients get the approved text"),
             ChangeState::Changed => ("changed", "held back"),
         };
-        text.push(format!("{}: {state}, {meaning}", pin.tool));
+        text.push(format!("{}: {state}, {meaning}", title(pin)));
         text.extend(pin.marks.iter().map(|mark| format!("  ! {mark}")));
         for Difference { pointer, before, now } in differences {
             let sides = [('-', before), ('+', now)].into_iter();
             text.extend(sides.filter_map(|(sign, value)| Some(format!("  {sign} {pointer}: {}", value?))));
         }
-        tools.push(
-            json!({"tool": pin.tool, "state": state, "marks": pin.marks, "approved": approved, "seen": seen}),
-        );
+        let record = |noun: &str| json!({noun: pin.tool, "state": state, "marks": pin.marks, "approved": approved, "seen": seen});
+        match kind_of(pin) {
+            PinKind::Tool => tools.push(record("tool")),
+            PinKind::Prompt => prompts.push(record("prompt")),
+            PinKind::Instructions => instructions = Some(record("name")),
+        }
     }
     if !session.printer.is_table() {
         return session
             .printer
-            .record(&json!({"upstream": which.id, "fingerprint": fingerprint(&pins), "tools": tools}));
+            .record(&json!({"upstream": which.id, "fingerprint": fingerprint(&pins), "tools": tools, "prompts": prompts, "instructions": instructions}));
     }
     text.push(if pins.iter().all(|pin| pin.seen.is_empty()) {
         "no tool waits for approval".to_owned()

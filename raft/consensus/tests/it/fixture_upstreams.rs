@@ -58,7 +58,13 @@ pub async fn add(world: &mut World) {
             definition: definition.to_owned(),
             marks: vec!["overrides".to_owned()],
         }];
-        let seen = ToolObservation { tenant: tenant.clone(), upstream: id.clone(), look, tools };
+        let seen = ToolObservation {
+            tenant: tenant.clone(),
+            upstream: id.clone(),
+            kind: PinKind::Tool,
+            look,
+            tools,
+        };
         world.command(1, Command::RecordTools(seen), Via::Node(NodeId(1))).await;
     }
     let principal = world.handle(1).state().principals_of(&tenant).next().unwrap().id.clone();

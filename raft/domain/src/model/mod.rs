@@ -124,7 +124,7 @@ pub use tenant::{
 };
 pub use tool_label::{CallFlow, FlowLabel, FlowLabels, ToolLabel};
 pub use tool_observation::{Look, ObservedTool, ToolObservation};
-pub use tool_pin::ToolPin;
+pub use tool_pin::{PinKind, ToolPin};
 pub use upstream::{Handling, HeaderSecret, SessionMode, Transport, Upstream};
 pub use upstream_login::UpstreamLogin;
 pub use virtual_server::VirtualServer;

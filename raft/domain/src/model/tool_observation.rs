@@ -1,7 +1,8 @@
-//! A node's observation of a pinned upstream's tools.
+//! A node's observation of a pinned upstream's tools, prompts or instructions.
 
 use super::proof::named;
 use crate::ids::{TenantId, UpstreamId};
+use crate::model::PinKind;
 
 named! {
     Look {
@@ -25,6 +26,7 @@ pub struct ToolObservation {
     /// The upstream's owner.
     pub tenant: TenantId,
     pub upstream: UpstreamId,
+    pub kind: PinKind,
     pub look: Look,
     pub tools: Vec<ObservedTool>,
 }

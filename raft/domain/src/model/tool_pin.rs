@@ -1,8 +1,36 @@
-//! Tool pins: the approved definition of a tool, and any different one seen since. Definitions are JSON that only
-//! nodes parse. A pin with an empty tool name marks the initial listing of its upstream as complete.
+//! Pins: the approved definition of a tool, a prompt or a server's instructions, and any different one seen since.
+//! Definitions are JSON that only nodes parse. A pin with an empty name marks the initial listing of its kind as complete.
 
 use crate::ids::{RecordId, TenantId, UpstreamId};
+use crate::limits;
+use crate::model::{Upstream, named};
 use crate::state::State;
+
+named! {
+    /// What a pin holds. Tools came first, so their name is empty. The others need feature level 23.
+    PinKind {
+        Tool = "",
+        Prompt = "prompt",
+        Instructions = "instructions",
+    }
+}
+
+impl PinKind {
+    /// What the ids of an upstream's pins of this kind begin with. No upstream's id contains a `+`.
+    fn owner(self, upstream: &UpstreamId) -> String {
+        match self {
+            Self::Tool => upstream.to_string(),
+            Self::Prompt | Self::Instructions => format!("{upstream}+{}", self.name()),
+        }
+    }
+
+    pub fn pin_id(self, upstream: &UpstreamId, name: &str) -> RecordId {
+        match self {
+            Self::Tool => RecordId::under(upstream, name),
+            Self::Prompt | Self::Instructions => RecordId::under(&self.owner(upstream), name),
+        }
+    }
+}
 
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct ToolPin {
@@ -10,6 +38,8 @@ pub struct ToolPin {
     pub tenant: TenantId,
     pub id: RecordId,
     pub upstream: UpstreamId,
+    pub kind: PinKind,
+    /// The name at the upstream. For instructions it is that of their kind.
     pub tool: String,
     /// Empty for a new tool.
     pub approved: String,
@@ -17,15 +47,44 @@ pub struct ToolPin {
     pub seen: String,
     /// Suspicious traits of the newer of the two definitions.
     pub marks: Vec<String>,
+    /// In a pin with an empty name: the initial listing did not approve definitions with marks.
+    pub holds_marked: bool,
 }
 
 impl State {
-    /// Returns the pins of an upstream, in no useful order.
+    /// Returns the pins of an upstream, of all kinds and in no useful order.
     pub fn tool_pins(&self, tenant: &TenantId, upstream: &UpstreamId) -> Vec<&ToolPin> {
-        crate::lookup::under(&self.plain.tool_pins, tenant, upstream)
+        PinKind::ALL.iter().flat_map(|kind| self.pins_of_kind(tenant, upstream, *kind)).collect()
+    }
+
+    pub fn pins_of_kind(&self, tenant: &TenantId, upstream: &UpstreamId, kind: PinKind) -> Vec<&ToolPin> {
+        crate::lookup::under(&self.plain.tool_pins, tenant, &kind.owner(upstream))
     }
 
     pub fn tool_pin(&self, tenant: &TenantId, upstream: &UpstreamId, tool: &str) -> Option<&ToolPin> {
-        self.plain.tool_pins.get(&(tenant.clone(), RecordId::under(upstream, tool))).map(|pin| &pin.value)
+        self.pin(tenant, upstream, PinKind::Tool, tool)
+    }
+
+    pub fn pin(
+        &self,
+        tenant: &TenantId,
+        upstream: &UpstreamId,
+        kind: PinKind,
+        name: &str,
+    ) -> Option<&ToolPin> {
+        self.plain.tool_pins.get(&(tenant.clone(), kind.pin_id(upstream, name))).map(|pin| &pin.value)
+    }
+
+    /// Whether the upstream's definitions of this kind are pinned.
+    pub fn pins_kind(&self, upstream: &Upstream, kind: PinKind) -> bool {
+        (kind == PinKind::Tool || self.feature_level() >= limits::FEATURE_LEVEL_PROTECTION)
+            && self.is_pinned(upstream)
+    }
+
+    /// Whether an initial listing of the upstream holds back definitions with marks. It does not for an upstream that was
+    /// pinned below feature level 23, whose prompts and instructions clients have been getting since.
+    pub fn holds_marked(&self, tenant: &TenantId, upstream: &UpstreamId) -> bool {
+        self.feature_level() >= limits::FEATURE_LEVEL_PROTECTION
+            && self.tool_pin(tenant, upstream, "").is_none_or(|first| first.holds_marked)
     }
 }

@@ -57,6 +57,7 @@ fn see(world: &mut World, look: Look, tools: &[(&str, &str)]) -> bool {
             Command::RecordTools(ToolObservation {
                 tenant: tenant_id("system"),
                 upstream: up(),
+                kind: PinKind::Tool,
                 look,
                 tools,
             }),

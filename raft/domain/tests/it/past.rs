@@ -79,7 +79,13 @@ fn change_something(world: &mut World, mut below: impl FnMut(usize) -> usize) {
             let (tenant, upstream) = (tenant_id("system"), upstream_id("shared"));
             world.submit(
                 &node(1),
-                Command::RecordTools(ToolObservation { tenant, upstream, look: Look::First, tools }),
+                Command::RecordTools(ToolObservation {
+                    tenant,
+                    upstream,
+                    kind: PinKind::Tool,
+                    look: Look::First,
+                    tools,
+                }),
             );
             put(Catalogue { pin_tools: Some(flag), ..Catalogue::new(tenant_id("system"), default) })
         }

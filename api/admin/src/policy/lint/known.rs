@@ -5,7 +5,7 @@ use std::ops::Bound;
 
 use only1mcp_domain::decide::{split_item, upstream_in};
 use only1mcp_domain::ids::{RecordId, TenantId};
-use only1mcp_domain::model::{AnyRecord, CallConditions, Constraints, Glob, Permission};
+use only1mcp_domain::model::{AnyRecord, CallConditions, Constraints, Glob, Permission, PinKind};
 use only1mcp_domain::price::PriceSubject;
 use only1mcp_domain::state::State;
 
@@ -31,7 +31,9 @@ impl KnownTargets {
                 known.tools.extend(seen.iter().flat_map(|tools| tools.iter().cloned()));
             }
             let pins = of_tenant(&state.plain.tool_pins, owner);
-            for pin in pins.filter(|pin| !pin.tool.is_empty() && is_meant(&pin.upstream)) {
+            for pin in pins
+                .filter(|pin| pin.kind == PinKind::Tool && !pin.tool.is_empty() && is_meant(&pin.upstream))
+            {
                 known.upstreams.insert(pin.upstream.to_string(), true);
                 known.tools.insert(format!("{}__{}", pin.upstream, pin.tool));
             }

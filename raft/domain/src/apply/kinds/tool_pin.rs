@@ -1,4 +1,4 @@
-//! Records observed tool definitions as pins, and validates their approval.
+//! Records observed definitions as pins, and validates their approval.
 
 use crate::apply::audit::Report;
 use crate::apply::change::Change;
@@ -9,69 +9,81 @@ use crate::apply::validate::{Check, at_most, ensure, filled};
 use crate::audit::{EventKind, Severity};
 use crate::ids::{RecordId, TenantId, UpstreamId};
 use crate::limits;
-use crate::lookup::under;
-use crate::model::{Look, ObservedTool, Permission, ToolObservation, ToolPin};
+use crate::model::{Look, ObservedTool, Permission, PinKind, ToolObservation, ToolPin};
 use crate::outcome::Rejection;
 use crate::state::State;
 
-/// Approves the tools of an upstream's initial listing. Later differences await approval.
+/// Approves the definitions of an upstream's initial listing, except those with marks. Later differences await approval.
 pub(in crate::apply) fn see(
     change: &mut Change<'_>,
     sighting: &ToolObservation,
 ) -> Result<Report, Rejection> {
-    let ToolObservation { tenant, upstream, look, tools } = sighting;
+    let ToolObservation { tenant, upstream, kind, look, tools } = sighting;
     let record = change.state.upstreams.get(&(tenant.clone(), upstream.clone()));
     let record = record.ok_or_else(|| not_found("upstream", upstream.as_str()))?;
-    ensure(change.state.is_pinned(&record.value), "upstream", "is not pinned")?;
+    ensure(change.state.pins_kind(&record.value, *kind), "upstream", "is not pinned")?;
     let empty = |tool: &str| {
         let (approved, seen, marks) = Default::default();
         ToolPin {
             tenant: tenant.clone(),
-            id: RecordId::under(upstream, tool),
+            id: kind.pin_id(upstream, tool),
             upstream: upstream.clone(),
+            kind: *kind,
             tool: tool.to_owned(),
             approved,
             seen,
             marks,
+            holds_marked: false,
         }
     };
-    let is_first = *look != Look::Later && change.state.tool_pin(tenant, upstream, "").is_none();
-    let (mut changed, mut marked) = (Vec::new(), Vec::new());
+    let is_first = *look != Look::Later && change.state.pin(tenant, upstream, *kind, "").is_none();
+    let holds_marked = change.state.holds_marked(tenant, upstream);
+    let (mut changed, mut held, mut marked) = (Vec::new(), Vec::new(), Vec::new());
     for ObservedTool { name, definition, marks } in tools {
         filled("tool", name, limits::TOOL_NAME_BYTES_MAX)?;
         at_most(definition.len(), limits::TOOL_DEFINITION_BYTES_MAX, "bytes in a tool's definition")?;
-        let old = change.state.tool_pin(tenant, upstream, name).cloned().unwrap_or_else(|| empty(name));
-        let approved = if is_first && old.approved.is_empty() { definition } else { &old.approved }.clone();
+        let old = change.state.pin(tenant, upstream, *kind, name).cloned().unwrap_or_else(|| empty(name));
+        let is_new = is_first && old.approved.is_empty();
+        let is_held = is_new && holds_marked && !marks.is_empty();
+        let approved = if is_new && !is_held { definition } else { &old.approved }.clone();
         let seen = if approved == *definition { String::new() } else { definition.clone() };
         let new = ToolPin { approved, seen, marks: marks.clone(), ..empty(name) };
         if new != old {
             fits_row(&new)?;
-            changed.push(name.as_str());
+            let names = if is_held { &mut held } else { &mut changed };
+            names.push(name.as_str());
             marked.extend(marks.iter().map(|mark| format!("{name}:{mark}")));
             change.put(new);
         }
     }
-    let pins = under(&change.state.plain.tool_pins, tenant, upstream);
+    let pins = change.state.pins_of_kind(tenant, upstream, *kind);
     at_most(
         pins.iter().filter(|pin| !pin.tool.is_empty()).count(),
         limits::PINS_PER_UPSTREAM_MAX,
         "pinned tools of one upstream",
     )?;
     if is_first && *look == Look::First {
-        change.put(empty(""));
+        change.put(ToolPin { holds_marked, ..empty("") });
     }
-    if changed.is_empty() {
+    if changed.is_empty() && held.is_empty() {
         return Ok(Report::silent());
     }
-    let found =
-        Object::new().texts(if is_first { "approved" } else { "changed" }, changed).texts("marks", &marked);
+    let found = Object::new()
+        .optional("kind", kind_name(*kind))
+        .texts(if is_first { "approved" } else { "changed" }, changed)
+        .some_texts("held", held)
+        .texts("marks", &marked);
     let report = Report::changed(None, Some(found.bounded()));
     Ok(if is_first && marked.is_empty() { report } else { report.severity(Severity::Warning) })
 }
 
+/// `None` for tools, whose events name no kind.
+fn kind_name(kind: PinKind) -> Option<&'static str> {
+    (kind != PinKind::Tool).then(|| kind.name())
+}
+
 pub(super) fn forget(change: &mut Change<'_>, tenant: &TenantId, upstream: &UpstreamId) {
-    let keys: Vec<_> =
-        under(&change.state.plain.tool_pins, tenant, upstream).into_iter().map(Kind::key).collect();
+    let keys: Vec<_> = change.state.tool_pins(tenant, upstream).into_iter().map(Kind::key).collect();
     keys.iter().for_each(|key| change.remove::<ToolPin>(key));
 }
 
@@ -96,6 +108,10 @@ impl Kind for ToolPin {
         &self.tenant
     }
 
+    fn since_level(&self) -> u32 {
+        if self.kind == PinKind::Tool { Self::SINCE_LEVEL } else { limits::FEATURE_LEVEL_PROTECTION }
+    }
+
     fn size_bytes(&self) -> usize {
         sum([
             texts([
@@ -107,12 +123,14 @@ impl Kind for ToolPin {
                 &self.seen,
             ]),
             texts(&self.marks),
+            texts(kind_name(self.kind)),
         ])
     }
 
     fn describe(&self, _level: u32) -> String {
         Object::new()
             .text("upstream", &self.upstream)
+            .optional("kind", kind_name(self.kind))
             .text("tool", &self.tool)
             .text("approved", &self.approved)
             .texts("marks", &self.marks)

@@ -7,8 +7,8 @@ use crate::apply::records::Kind;
 use crate::decide::Hints;
 use crate::model::{
     AnyRecord, Approvers, BillingAccount, CostTags, DenyRule, Grant, Handling, IsolationMode, LoginPolicy,
-    NetworkConfig, Principal, Project, ResourceQuotas, Role, SessionMode, Tenant, TenantTier, ToolLabel,
-    ToolPin, ToolRestriction, Transport, Upstream,
+    NetworkConfig, PinKind, Principal, Project, ResourceQuotas, Role, SessionMode, Tenant, TenantTier,
+    ToolLabel, ToolPin, ToolRestriction, Transport, Upstream,
 };
 use crate::time::TimestampMs;
 
@@ -161,7 +161,7 @@ impl PolicyRecord for LoginPolicy {
 impl PolicyRecord for ToolPin {
     /// Keeps the tool's existence and its annotations.
     fn deciding_part(&self) -> Option<Self> {
-        if self.approved.is_empty() {
+        if self.approved.is_empty() || self.kind != PinKind::Tool {
             return None;
         }
         let approved = match Hints::of_pinned(&self.approved) {
@@ -175,6 +175,8 @@ impl PolicyRecord for ToolPin {
             id: self.id.clone(),
             upstream: self.upstream.clone(),
             tool: self.tool.clone(),
+            kind: PinKind::Tool,
+            holds_marked: false,
             approved,
             seen: String::new(),
             marks: Vec::new(),
