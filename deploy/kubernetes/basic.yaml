@@ -1,7 +1,7 @@
 # The chart with its defaults: five nodes, a join secret, key files. Written by render.sh.
 ---
 # Source: only1mcp/templates/networkpolicy.yaml
-# What may reach the release's pods, and what they may reach. All else is dropped.
+# Allowed ingress and egress of the release's pods. Other traffic is dropped.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
@@ -67,7 +67,7 @@ spec:
 
 ---
 # Source: only1mcp/templates/access.yaml
-# Who the nodes are, to Kubernetes and to AWS.
+# The nodes' identity in Kubernetes and AWS.
 apiVersion: v1
 kind: ServiceAccount
 metadata:
@@ -93,7 +93,7 @@ metadata:
 type: Opaque
 ---
 # Source: only1mcp/templates/configmaps.yaml
-# A configuration for each pod, which chooses its own by its name.
+# One configuration per pod, selected by pod name.
 apiVersion: v1
 kind: ConfigMap
 metadata:
@@ -322,7 +322,7 @@ subjects:
 
 ---
 # Source: only1mcp/templates/services.yaml
-# A name for each pod, also before it is ready: nodes become ready by finding each other.
+# A DNS name for each pod, even before it is ready: nodes become ready by finding each other.
 apiVersion: v1
 kind: Service
 metadata:
@@ -364,7 +364,7 @@ spec:
     - { name: https, port: 7400, targetPort: https }
 ---
 # Source: only1mcp/templates/services.yaml
-# For operators and backups. Apart, so that a load balancer for clients does not publish it.
+# For operators and backups. Separate, so that the client load balancer does not expose it.
 apiVersion: v1
 kind: Service
 metadata:
@@ -383,7 +383,7 @@ spec:
 
 ---
 # Source: only1mcp/templates/statefulset.yaml
-# The nodes. They start together, because none is ready before all have met.
+# The nodes. They start together, because none is ready until all have found each other.
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -485,7 +485,7 @@ spec:
             - { name: https, containerPort: 7400 }
             - { name: peer, containerPort: 7401 }
             - { name: admin, containerPort: 7402 }
-          # A node is live without a quorum, its keys or a cluster: no restart would bring them.
+          # A node is live without a quorum, its keys or a cluster: a restart would not help.
           startupProbe:
             httpGet: { path: /health/live, port: https, scheme: HTTPS }
             periodSeconds: 2
@@ -529,7 +529,7 @@ spec:
             defaultMode: 288
             sources:
               - secret: { name: only1mcp-join }
-        # Optional: a tenant's certificate that is not issued yet keeps no node from starting.
+        # Optional: a tenant certificate that is not issued yet must not block startup.
         - name: domains
           projected:
             defaultMode: 288

@@ -1,7 +1,7 @@
 # The chart with ../helm/examples/full.yaml. Written by render.sh.
 ---
 # Source: only1mcp/templates/networkpolicy.yaml
-# What may reach the release's pods, and what they may reach. All else is dropped.
+# Allowed ingress and egress of the release's pods. Other traffic is dropped.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
@@ -67,7 +67,7 @@ spec:
 
 ---
 # Source: only1mcp/templates/access.yaml
-# Who the nodes are, to Kubernetes and to AWS.
+# The nodes' identity in Kubernetes and AWS.
 apiVersion: v1
 kind: ServiceAccount
 metadata:
@@ -104,7 +104,7 @@ metadata:
 type: Opaque
 ---
 # Source: only1mcp/templates/configmaps.yaml
-# A configuration for each pod, which chooses its own by its name.
+# One configuration per pod, selected by pod name.
 apiVersion: v1
 kind: ConfigMap
 metadata:
@@ -148,6 +148,10 @@ data:
       tls:
         cert: /etc/only1mcp/tls/only1mcp-0.pem
         key: /etc/only1mcp/tls/only1mcp-0-key.pem
+      trusted_proxies:
+        proxy_protocol:
+        - 10.0.96.0/26
+        x_forwarded_for: []
     keys:
       aws_kms:
         key_id: alias/only1mcp
@@ -199,6 +203,10 @@ data:
       tls:
         cert: /etc/only1mcp/tls/only1mcp-1.pem
         key: /etc/only1mcp/tls/only1mcp-1-key.pem
+      trusted_proxies:
+        proxy_protocol:
+        - 10.0.96.0/26
+        x_forwarded_for: []
     keys:
       aws_kms:
         key_id: alias/only1mcp
@@ -250,6 +258,10 @@ data:
       tls:
         cert: /etc/only1mcp/tls/only1mcp-2.pem
         key: /etc/only1mcp/tls/only1mcp-2-key.pem
+      trusted_proxies:
+        proxy_protocol:
+        - 10.0.96.0/26
+        x_forwarded_for: []
     keys:
       aws_kms:
         key_id: alias/only1mcp
@@ -301,6 +313,10 @@ data:
       tls:
         cert: /etc/only1mcp/tls/only1mcp-3.pem
         key: /etc/only1mcp/tls/only1mcp-3-key.pem
+      trusted_proxies:
+        proxy_protocol:
+        - 10.0.96.0/26
+        x_forwarded_for: []
     keys:
       aws_kms:
         key_id: alias/only1mcp
@@ -352,6 +368,10 @@ data:
       tls:
         cert: /etc/only1mcp/tls/only1mcp-4.pem
         key: /etc/only1mcp/tls/only1mcp-4-key.pem
+      trusted_proxies:
+        proxy_protocol:
+        - 10.0.96.0/26
+        x_forwarded_for: []
     keys:
       aws_kms:
         key_id: alias/only1mcp
@@ -413,7 +433,7 @@ subjects:
 
 ---
 # Source: only1mcp/templates/services.yaml
-# A name for each pod, also before it is ready: nodes become ready by finding each other.
+# A DNS name for each pod, even before it is ready: nodes become ready by finding each other.
 apiVersion: v1
 kind: Service
 metadata:
@@ -445,6 +465,8 @@ metadata:
   labels:
     app.kubernetes.io/name: only1mcp
     app.kubernetes.io/instance: "only1mcp"
+  annotations:
+    service.beta.kubernetes.io/aws-load-balancer-proxy-protocol: '*'
 spec:
   type: LoadBalancer
   # Keeps the caller's address, which roles and the audit trail use.
@@ -457,7 +479,7 @@ spec:
     - { name: https, port: 443, targetPort: https }
 ---
 # Source: only1mcp/templates/services.yaml
-# For operators and backups. Apart, so that a load balancer for clients does not publish it.
+# For operators and backups. Separate, so that the client load balancer does not expose it.
 apiVersion: v1
 kind: Service
 metadata:
@@ -476,7 +498,7 @@ spec:
 
 ---
 # Source: only1mcp/templates/statefulset.yaml
-# The nodes. They start together, because none is ready before all have met.
+# The nodes. They start together, because none is ready until all have found each other.
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -505,7 +527,7 @@ spec:
         app.kubernetes.io/instance: only1mcp
         app.kubernetes.io/name: only1mcp
       annotations:
-        checksum/config: e27c1d245b479762617d9a3273dd56ac320f2e9a3dde3476b3308084db1c44e3
+        checksum/config: 1cfa1901af5402fe2ca443d127ce17a7257d7b86983388e5c1d2ca642a67beb3
     spec:
       serviceAccountName: "only1mcp"
       terminationGracePeriodSeconds: 45
@@ -542,7 +564,7 @@ spec:
               app.kubernetes.io/name: only1mcp
               app.kubernetes.io/instance: "only1mcp"
               app.kubernetes.io/component: node
-        # Voters are counted by themselves: pods that are spread evenly may still have their majority in one zone.
+        # Voters are spread separately: evenly spread pods may still have their majority in one zone.
         - topologyKey: topology.kubernetes.io/zone
           maxSkew: 1
           minDomains: 3
@@ -579,7 +601,7 @@ spec:
             - { name: https, containerPort: 7400 }
             - { name: peer, containerPort: 7401 }
             - { name: admin, containerPort: 7402 }
-          # A node is live without a quorum, its keys or a cluster: no restart would bring them.
+          # A node is live without a quorum, its keys or a cluster: a restart would not help.
           startupProbe:
             httpGet: { path: /health/live, port: https, scheme: HTTPS }
             periodSeconds: 2
@@ -654,7 +676,7 @@ spec:
                   items:
                     - { key: tls.crt, path: only1mcp-4.pem }
                     - { key: tls.key, path: only1mcp-4-key.pem }
-        # Optional: a tenant's certificate that is not issued yet keeps no node from starting.
+        # Optional: a tenant certificate that is not issued yet must not block startup.
         - name: domains
           projected:
             defaultMode: 288
@@ -673,7 +695,7 @@ spec:
               - serviceAccountToken: { path: token, expirationSeconds: 3600 }
               - configMap: { name: kube-root-ca.crt }
               - downwardAPI: { items: [{ path: namespace, fieldRef: { fieldPath: metadata.namespace } }] }
-        # Optional: the key can be made only when the cluster runs.
+        # Optional: the key can be created only once the cluster is running.
         - { name: apply, secret: { secretName: only1mcp-apply, optional: true, defaultMode: 288 } }
         - name: records
           configMap: { name: only1mcp-records, optional: true }
@@ -995,7 +1017,7 @@ spec:
       # A pod's address changes with each start; its name stays.
       relabelings:
         - { action: replace, sourceLabels: [__meta_kubernetes_pod_name], targetLabel: instance }
-        # Alert rules and dashboards tell clusters apart by namespace and job.
+        # Alert rules and dashboards distinguish clusters by namespace and job.
         - action: replace
           targetLabel: job
           replacement: "only1mcp"

@@ -16,6 +16,22 @@ resource "aws_route53_zone" "nodes" {
   }
 }
 
+locals {
+  balancer_subnets = {
+    for region in keys(var.nodes) : region => coalesce(
+      var.networks[region].public_subnets, var.networks[region].balancer_subnets, values(var.networks[region].subnets)
+    ) if var.health_check != null
+  }
+}
+
+# A load balancer changes its addresses within its subnets, so nodes trust those as a whole.
+data "aws_subnet" "balancer" {
+  for_each = merge([for region, ids in local.balancer_subnets : { for id in ids : id => region }]...)
+
+  region = each.value
+  id     = each.key
+}
+
 module "nodes" {
   source   = "./modules/nodes"
   for_each = var.nodes
@@ -30,6 +46,10 @@ module "nodes" {
   package        = var.package
   machine        = var.machine
   history        = one(module.history[*].access)
+
+  trusted_proxies = setunion(
+    var.trusted_proxies, [for id in lookup(local.balancer_subnets, each.key, []) : data.aws_subnet.balancer[id].cidr_block]
+  )
 }
 
 module "history" {
@@ -48,6 +68,7 @@ module "balancer" {
   name         = var.name
   region       = each.key
   network      = var.networks[each.key]
+  subnets      = local.balancer_subnets[each.key]
   client_cidrs = var.client_cidrs
   health_check = var.health_check
   targets = {
@@ -83,4 +104,9 @@ output "archive" {
 output "history" {
   description = "The section `archive` of the nodes' configuration."
   value       = one(module.history[*].access.section)
+}
+
+output "trusted_proxies" {
+  description = "By region: the networks whose X-Forwarded-For the nodes believe."
+  value       = { for region, nodes in module.nodes : region => nodes.trusted_proxies }
 }

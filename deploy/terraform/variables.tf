@@ -30,17 +30,24 @@ variable "archive" {
   type        = any
 }
 
+variable "trusted_proxies" {
+  description = "The networks of your own HTTP proxies. The subnets of the load balancers are added."
+  type        = set(string)
+  default     = []
+}
+
 variable "networks" {
   description = "By region. The VPCs have to reach each other, AWS's services and the upstreams."
   type = map(object({
-    vpc_id          = string
-    cidr            = string
-    subnets         = map(string)            # by zone
-    ami             = string                 # Debian, with cloud-init and the AWS command line
-    join_secret_arn = string                 # in this region's Secrets Manager; the same text in each region
-    key_name        = optional(string)       # for SSH
-    certificate_arn = optional(string)       # of the load balancer
-    public_subnets  = optional(list(string)) # without them the load balancer is internal
+    vpc_id           = string
+    cidr             = string
+    subnets          = map(string)            # by zone
+    ami              = string                 # Debian, with cloud-init and the AWS command line
+    join_secret_arn  = string                 # in this region's Secrets Manager; the same text in each region
+    key_name         = optional(string)       # for SSH
+    certificate_arn  = optional(string)       # of the load balancer
+    public_subnets   = optional(list(string)) # without them the load balancer is internal
+    balancer_subnets = optional(list(string)) # of an internal load balancer; default: the nodes' subnets
   }))
 
   validation {
@@ -51,7 +58,7 @@ variable "networks" {
   }
   validation {
     condition = var.health_check == null || alltrue([
-      for one in var.networks : one.certificate_arn != null && length(coalesce(one.public_subnets, values(one.subnets))) > 1
+      for one in var.networks : one.certificate_arn != null && length(coalesce(one.public_subnets, one.balancer_subnets, values(one.subnets))) > 1
     ])
     error_message = "Each region's load balancer needs a certificate_arn, and subnets in two zones."
   }

@@ -21,4 +21,9 @@ backup:
   serviceAccount: { awsRoleArn: 'arn:aws:iam::111122223333:role/only1mcp-backup' }
   env: [{ name: AWS_REGION, value: eu-central-1 }]
 serviceMonitor: { enabled: true }
-service: { type: LoadBalancer, port: 443 }
+service:
+  type: LoadBalancer
+  port: 443
+  annotations: { service.beta.kubernetes.io/aws-load-balancer-proxy-protocol: '*' }
+trustedProxies:
+  http: { proxyProtocol: [10.0.96.0/26] }  # the load balancer's own subnets

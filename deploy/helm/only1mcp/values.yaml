@@ -89,6 +89,10 @@ service:                      # for MCP clients
 peerService:
   annotations: {}
 
+trustedProxies:               # CIDRs of the proxies that may name a client's address; any host in them can claim any
+  http: { proxyProtocol: [], xForwardedFor: [] }
+  admin: { proxyProtocol: [], xForwardedFor: [] }
+
 networkPolicy:                # lists are as `from` and `egress` of a NetworkPolicy
   enabled: true
   httpFrom: []                # empty: all sources

@@ -1,6 +1,9 @@
 # Plans the output of `only1mcp plan` for node/plan/ha-deployment.yaml. The provider validates values, and never connects.
 
 mock_provider "aws" {
+  mock_data "aws_subnet" {
+    defaults = { cidr_block = "10.0.1.0/24" }
+  }
   mock_resource "aws_lb" {
     defaults = { arn = "arn:aws:elasticloadbalancing:us-east-1:111122223333:loadbalancer/app/a/1" }
   }
@@ -43,6 +46,17 @@ run "as_planned" {
   }
 }
 
+run "with_own_proxies" {
+  command = plan
+  variables {
+    trusted_proxies = ["10.0.9.0/28"]
+  }
+  assert {
+    condition     = output.trusted_proxies["us-east-1"] == toset(["10.0.1.0/24", "10.0.9.0/28"])
+    error_message = "Nodes trust the load balancer's subnets and the given networks."
+  }
+}
+
 run "with_standby_and_a_plain_archive" {
   command = plan
   variables {
@@ -64,6 +78,10 @@ run "nodes_alone" {
   assert {
     condition     = length(output.balancers) == 0 && output.archive == null && output.history == null
     error_message = "What the file leaves out is not made."
+  }
+  assert {
+    condition     = length(output.trusted_proxies["us-east-1"]) == 0
+    error_message = "Without a load balancer no proxy is trusted."
   }
 }
 

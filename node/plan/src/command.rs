@@ -18,7 +18,7 @@ use crate::{answers, files};
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:
   only1mcp plan -f ha-deployment.yaml
-  only1mcp plan -f ha-deployment.yaml --domain nodes.example.com --dir plan
+  only1mcp plan -f ha-deployment.yaml --domain nodes.example.com --trusted-proxy 10.0.9.0/28 --dir plan
 
 Minimal file:
   high_availability:
@@ -45,6 +45,10 @@ pub struct PlanArgs {
     /// The port that serves the web console. On `http`, everyone who reaches the gateway can log in to administer it.
     #[arg(long, default_value = "http", value_parser = ["http", "admin", "none"], value_name = "PORT")]
     pub(crate) console: String,
+    /// The network of HAProxy or another HTTP proxy, whose X-Forwarded-For names the client. Every host in it can claim
+    /// any address. Repeatable. Terraform adds the subnets of its own load balancers.
+    #[arg(long = "trusted-proxy", value_name = "CIDR", value_parser = proxy_network)]
+    pub(crate) trusted_proxies: Vec<String>,
     /// Output format.
     #[arg(long, value_enum, default_value = "table")]
     output: Output,
@@ -116,4 +120,11 @@ fn cluster_name(text: &str) -> Result<String, &'static str> {
 fn domain(text: &str) -> Result<String, &'static str> {
     let fits = text.len() <= 72 && text.split('.').all(is_label);
     fits.then(|| text.to_owned()).ok_or("use up to 72 characters in lowercase letters, as nodes.example.com")
+}
+
+fn proxy_network(text: &str) -> Result<String, &'static str> {
+    let network = text.parse::<ipnet::IpNet>().ok().filter(|network| network.prefix_len() > 0);
+    network
+        .map(|network| network.to_string())
+        .ok_or("give the proxies' own network, as 10.0.9.0/28 or 10.0.9.4/32")
 }

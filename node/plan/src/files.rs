@@ -67,13 +67,16 @@ fn configuration(plan: &Plan<'_>, node: &Node<'_>, by_terraform: bool) -> Writte
     } else {
         json!({ "file": KEY_FILE })
     };
+    // Terraform gets the proxies as a variable, because it adds its own.
+    let proxies = json!({ "trusted_proxies": { "x_forwarded_for": plan.args.trusted_proxies } });
+    let http = with(port(HTTP_PORT), !by_terraform && !plan.args.trusted_proxies.is_empty(), proxies);
     let fields = json!({
         "name": node.name,
         "region": node.region,
         "zone": node.zone,
         // A volume may be mounted above it, whose root has lost+found.
         "data_dir": "/var/lib/only1mcp/data",
-        "http": with(port(HTTP_PORT), by_terraform, json!({ "idle_timeout_ms": IDLE_TIMEOUT_MS })),
+        "http": with(http, by_terraform, json!({ "idle_timeout_ms": IDLE_TIMEOUT_MS })),
         "peer": port(PEER_PORT),
         "admin": port(ADMIN_PORT),
         "console": { "port": plan.args.console },
@@ -111,6 +114,8 @@ fn values(plan: &Plan<'_>, region: &str) -> Written {
     });
     let fields = with(fields, plan.is_far(), json!({ "peerDomain": domain, "peers": peers }));
     let fields = with(fields, plan.args.aws_kms, json!({ "keys": { "awsKms": kms_key(plan, region) } }));
+    let proxies = json!({ "trustedProxies": { "http": { "xForwardedFor": plan.args.trusted_proxies } } });
+    let fields = with(fields, !plan.args.trusted_proxies.is_empty(), proxies);
     let mut comment = format!(
         "By `only1mcp plan`: helm install {region} deploy/helm/only1mcp -f {region}.yaml\n\
          The scheduler spreads voters evenly over the zones, and no pod is on standby."
@@ -179,6 +184,7 @@ fn variables(plan: &Plan<'_>) -> Written<Value> {
         "primary_region": plan.primary,
         "health_check": plan.deployment.load_balancing.external.as_ref().map(|external| &external.health_check),
         "archive": archive,
+        "trusted_proxies": plan.args.trusted_proxies,
         "nodes": regions,
     }))
 }

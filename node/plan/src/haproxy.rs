@@ -74,6 +74,8 @@ defaults
 
 frontend mcp
     bind :443 ssl crt /etc/haproxy/only1mcp/sites/ alpn h2,http/1.1
+    # Nodes believe this header if they list this host in http.trusted_proxies.x_forwarded_for.
+    option forwardfor
     # Without the query, which holds codes during a login.
     log-format \"%ci %b/%s %ST %Ta %ts %HM %HPO\"
 {choices}{backends}"

@@ -132,9 +132,12 @@ fn notes(plan: &Plan<'_>, losses: &[Loss]) -> Vec<String> {
         notes.push(format!("{answers} A region that is cut off from the majority refuses calls."));
     }
     let balancing = &plan.deployment.load_balancing;
-    if balancing.external.is_some() || balancing.internal.is_some() {
+    if (balancing.external.is_some() || balancing.internal.is_some()) && plan.args.trusted_proxies.is_empty()
+    {
         notes.push(
-            "Network rules and the audit trail see the load balancer's address, not the caller's.".into(),
+            "Network rules and the audit trail see the load balancer's address, not the caller's, unless Terraform \
+             creates it or you give its network as --trusted-proxy."
+                .into(),
         );
     }
     notes

@@ -134,6 +134,33 @@ async fn configurations_load_and_values_render_the_same_cluster() {
     }
 }
 
+#[tokio::test]
+async fn trusted_proxies_reach_nodes_chart_and_terraform() {
+    let without = Planned::new(SPECIFICATION, &[]).unwrap();
+    assert!(!without.read("nodes/us-east-1a-0.yaml").contains("trusted_proxies"));
+    assert!(without.report.to_string().contains("--trusted-proxy"));
+    assert!(Planned::new(SPECIFICATION, &["--trusted-proxy", "0.0.0.0/0"]).is_err());
+
+    let plan = Planned::new(SPECIFICATION, &["--trusted-proxy", "10.0.9.0/28"]).unwrap();
+    assert!(plan.read("haproxy/us-east-1.cfg").contains("option forwardfor"));
+    let (chart, values) = (format!("{DEPLOY}/helm/only1mcp"), plan.path("helm/us-east-1.yaml"));
+    let rendered = succeed("helm", &["template", "us-east-1", &chart, "-f", &values]).await;
+    let mut objects =
+        serde_norway::Deserializer::from_str(&rendered).map(|one| Value::deserialize(one).unwrap());
+    let map = objects.find(|one| one["metadata"]["name"] == "us-east-1-config").unwrap();
+    let pod = plan.write("pod.yaml", map["data"]["us-east-1-0.yaml"].as_str().unwrap());
+    for file in [pod, plan.path("nodes/us-east-1a-0.yaml").into()] {
+        let config = NodeConfig::load(&file).unwrap();
+        assert_eq!(config.http.trusted_proxies.unwrap().x_forwarded_for, ["10.0.9.0/28"]);
+        assert!(config.admin.trusted_proxies.is_none());
+    }
+    let variables: Value = serde_json::from_str(&plan.read("aws/terraform.tfvars.json")).unwrap();
+    assert_eq!(variables["trusted_proxies"], json!(["10.0.9.0/28"]));
+    // Terraform inserts the proxies after this line.
+    let configuration = variables["nodes"]["us-east-1"]["us-east-1a-0"]["configuration"].as_str().unwrap();
+    assert!(configuration.contains("\nhttp:\n  ") && !configuration.contains("trusted_proxies"));
+}
+
 #[test]
 fn voters_are_placed_to_outlast_what_can_be_outlasted() {
     let cases: [(&[&[u8]], &str, &str); 8] = [

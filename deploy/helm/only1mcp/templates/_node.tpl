@@ -21,6 +21,13 @@ zone: {{ first .Values.zones | quote }}
   {{- if eq $port "http" }}
   domains_dir: /etc/only1mcp/domains
   {{- end }}
+  {{- with get ($root.Values.trustedProxies | default dict) $port }}
+  {{- if or .proxyProtocol .xForwardedFor }}
+  trusted_proxies:
+    proxy_protocol: {{ .proxyProtocol | default list | toJson }}
+    x_forwarded_for: {{ .xForwardedFor | default list | toJson }}
+  {{- end }}
+  {{- end }}
   {{- if not $derived }}
   tls:
     cert: /etc/only1mcp/tls/{{ $name }}.pem

@@ -24,10 +24,12 @@ resource "aws_lb" "mcp" {
   region               = var.region
   name                 = var.name
   internal             = var.network.public_subnets == null
-  subnets              = coalesce(var.network.public_subnets, values(var.network.subnets))
+  subnets              = var.subnets
   security_groups      = [aws_security_group.balancer.id]
   preserve_host_header = true # it may name the tenant
   idle_timeout         = 3600 # a call may be silent for long
+
+  xff_header_processing_mode = "append" # nodes take the last entry for the client
 }
 
 resource "aws_lb_target_group" "nodes" {

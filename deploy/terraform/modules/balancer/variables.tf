@@ -15,10 +15,14 @@ variable "network" {
   type = object({
     vpc_id          = string
     cidr            = string
-    subnets         = map(string)
     certificate_arn = string
     public_subnets  = optional(list(string))
   })
+}
+
+variable "subnets" {
+  description = "Where it has its addresses."
+  type        = list(string)
 }
 
 variable "client_cidrs" {

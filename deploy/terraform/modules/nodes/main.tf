@@ -2,6 +2,11 @@
 
 locals {
   history_section = var.history == null ? "" : "archive: ${jsonencode(var.history.section)}\n"
+  proxies_field   = length(var.trusted_proxies) == 0 ? "" : "  trusted_proxies: ${jsonencode({ x_forwarded_for = var.trusted_proxies })}\n"
+
+  configurations = {
+    for name, node in var.nodes : name => replace(node.configuration, "\nhttp:\n", "\nhttp:\n${local.proxies_field}")
+  }
 }
 
 resource "aws_security_group" "nodes" {
@@ -58,7 +63,7 @@ resource "aws_instance" "node" {
     package       = var.package
     secret        = var.network.join_secret_arn
     volume        = replace(aws_ebs_volume.data[each.key].id, "-", "")
-    configuration = base64encode("${each.value.configuration}${local.history_section}")
+    configuration = base64encode("${local.configurations[each.key]}${local.history_section}")
     bucket_region = var.history == null ? "" : var.history.region
   })
 
@@ -106,4 +111,9 @@ output "addresses" {
 output "role" {
   description = "The name of the nodes' role, for further permissions."
   value       = aws_iam_role.nodes.name
+}
+
+output "trusted_proxies" {
+  description = "As in the nodes' configurations."
+  value       = toset(flatten([for text in local.configurations : try(yamldecode(text).http.trusted_proxies.x_forwarded_for, [])]))
 }

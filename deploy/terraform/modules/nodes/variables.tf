@@ -36,6 +36,11 @@ variable "cluster_cidrs" {
   type        = set(string)
 }
 
+variable "trusted_proxies" {
+  description = "The networks whose X-Forwarded-For names the client."
+  type        = set(string)
+}
+
 variable "operator_cidrs" {
   description = "Who may reach SSH and the port for administration."
   type        = set(string)

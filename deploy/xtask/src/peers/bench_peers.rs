@@ -1,4 +1,4 @@
-//! Finds or unpacks the executables that benchmarks compare with. No test needs them, so they are installed only for a
+//! Finds or unpacks the executables that benchmarks compare with. Those that no test needs are installed only for a
 //! benchmark.
 
 use anyhow::Result;
@@ -6,10 +6,9 @@ use anyhow::Result;
 use super::Peer;
 use super::debian::{self, Program};
 use super::kit::Kit;
+use super::planning::NGINX;
 use super::{lake, python, redis};
 
-// Since Debian 12 this package contains the executable itself. Packages such as nginx-light only add modules.
-const NGINX: Program = Program { name: "nginx", package: "nginx", path: "usr/sbin/nginx" };
 const ETCD: Program = Program { name: "etcd", package: "etcd-server", path: "usr/bin/etcd" };
 
 /// Finds or unpacks the executable that the named benchmark compares with. `None` if it compares with none.

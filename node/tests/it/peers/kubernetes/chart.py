@@ -31,6 +31,7 @@ REFUSED = [
     ({"config": {"data_dir": "/data"}}, "config.data_dir follows"),
     ({"maintenance": {"args": ["restore"]}}, "give the values of backup"),
     ({"maintenance": {"ordinal": 5}}, "names no pod"),
+    ({"trustedProxies": {"http": {"xForwardedFor": ["0.0.0.0/0"]}}}, "xForwardedFor"),
 ]
 validated = set()
 
@@ -122,6 +123,7 @@ with Aws() as aws:
         "networkPolicy": {"adminFrom": [{"ipBlock": {"cidr": "10.0.0.0/8"}}]},
         "tolerations": [{"key": "gateway", "operator": "Exists"}],
         "config": {"http": {"sessions_max": 5}},
+        "trustedProxies": {"http": {"xForwardedFor": ["10.1.0.0/28"]}, "admin": {"proxyProtocol": ["10.1.0.9"]}},
     }
     check(SMALL | own, {"tls": own_authority(), "tenants": {"keys": (FOLDER / "tenants.keys").read_text()}})
     far = {"peers": PEERS, "peerDomain": "us.example", "voters": 0, "timing": "regions", "region": "us", "zones": ["a"]}

@@ -110,7 +110,9 @@ def check_region(region, nodes, health_check, history: str):
         subprocess.run(["bash", "-n"], input=script, text=True, check=True)
         configuration = base64.b64decode(re.search(r"echo '(\S+)' \| base64", script)[1]).decode()
         planned, section = configuration.split("\narchive: ")
-        assert f"{planned}\n" == node["configuration"]
+        proxies = re.search(r"  trusted_proxies: (.*)\n", planned)
+        assert json.loads(proxies[1]) == {"x_forwarded_for": [f"10.{REGIONS.index(region)}.{third}.0/24" for third in range(3)]}
+        assert f"{planned}\n".replace(proxies[0], "") == node["configuration"]
         assert json.loads(section) == {"url": f"s3://{history}/segments", "after_days": 30, "keep_replaced_days": 35}
         assert f"AWS_REGION={REGIONS[0]}" in script
         if not node["standby"]:
