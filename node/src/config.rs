@@ -13,10 +13,12 @@ use crate::keys::KeysConfig;
 mod archive;
 mod cluster;
 mod console;
+mod recordings;
 
 pub use archive::ArchiveConfig;
 pub use cluster::ClusterConfig;
 pub use console::{ConsoleConfig, ConsolePortName};
+pub use recordings::RecordingsConfig;
 
 /// Why a configuration cannot be used.
 #[derive(Debug, thiserror::Error)]
@@ -80,6 +82,9 @@ pub struct NodeConfig {
     /// Moves old segments to object storage. Without it they stay on disk.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub archive: Option<ArchiveConfig>,
+    /// Limits the disk space for the recorded content of calls. Without this section, its defaults apply.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub recordings: Option<RecordingsConfig>,
     /// The rate at which the node continuously reads its data directory to detect corruption; 0 disables scrubbing.
     #[serde(default = "default_scrub_bytes_per_second")]
     pub scrub_bytes_per_second: u64,
@@ -454,6 +459,9 @@ impl NodeConfig {
         }
         if let Some(archive) = &self.archive {
             archive.check(&mut refuse);
+        }
+        if let Some(recordings) = &self.recordings {
+            recordings.check(&mut refuse);
         }
         refuse(self.http.sessions_max == 0, "http.sessions_max", "must be at least 1");
         refuse(

@@ -16,6 +16,7 @@ const SECRET: &[&str] = &[
     ".only1mcp.admin.v1.GetApprovalResponse",
     ".only1mcp.admin.v1.PutWebhookResponse",
     ".only1mcp.admin.v1.RecordDifference",
+    ".only1mcp.admin.v1.RecordedContent",
     ".only1mcp.admin.v1.ResetCredentialResponse",
     ".only1mcp.admin.v1.RotateKeyResponse",
     ".only1mcp.admin.v1.RunAsResponse",

@@ -22,6 +22,7 @@ redacted! {
     admin::GetApprovalResponse { read, approval, arguments_status }
     admin::PutWebhookResponse { result }
     admin::RecordDifference { action, name, position, forbidden }
+    admin::RecordedContent { status, bytes, proof }
     admin::ResetCredentialResponse { result }
     admin::RotateKeyResponse { result, key_id, expires_at_ms }
     admin::RunAsResponse { result, key_id, expires_at_ms }

@@ -6,7 +6,7 @@
 use only1mcp_domain::ids::Digest;
 
 use crate::error::StorageError;
-use crate::segments::{SegmentCopy, Segments};
+use crate::segments::{SegmentCopy, Segments, len64};
 
 /// The part of a blob's address that follows its kind.
 pub type BlobKey = [u8; 24];
@@ -22,16 +22,19 @@ pub enum BlobKind {
     Index,
     /// The cost totals of one day. They can be rebuilt from the cost records.
     Totals,
+    /// The recorded content of calls. Other members have copies.
+    Recordings,
 }
 
 impl BlobKind {
-    const ALL: [Self; 3] = [Self::Costs, Self::Index, Self::Totals];
+    const ALL: [Self; 4] = [Self::Costs, Self::Index, Self::Totals, Self::Recordings];
 
     fn tag(self) -> &'static [u8; 8] {
         match self {
             Self::Costs => b"o1mcpcst",
             Self::Index => b"o1mcpidx",
             Self::Totals => b"o1mcptot",
+            Self::Recordings => b"o1mcprec",
         }
     }
 
@@ -55,17 +58,30 @@ impl BlobKind {
     }
 }
 
-fn checksum(address: &Digest, payload: &[u8]) -> [u8; 4] {
+fn checksum(address: &Digest, payload: &[&[u8]]) -> [u8; 4] {
     let mut hasher = crc32fast::Hasher::new();
     hasher.update(&address.0);
-    hasher.update(payload);
+    payload.iter().for_each(|piece| hasher.update(piece));
     hasher.finalize().to_le_bytes()
 }
 
 /// Writes a blob durably. It replaces one with the same address. One address must not be written concurrently.
 pub fn write_blob(files: &dyn Segments, address: &Digest, payload: &[u8]) -> Result<(), StorageError> {
     files.remove(address, SegmentCopy::Part)?;
-    files.append(address, 0, &[payload, &checksum(address, payload)].concat())?;
+    files.append(address, 0, &[payload, &checksum(address, &[payload])].concat())?;
+    files.finish(address)
+}
+
+/// Works as [`write_blob`] for the payload `head`, then `body`. The head can be read without decrypting the body.
+pub fn write_blob_with_head(
+    files: &dyn Segments,
+    address: &Digest,
+    head: &[u8],
+    body: &[u8],
+) -> Result<(), StorageError> {
+    files.remove(address, SegmentCopy::Part)?;
+    files.append(address, 0, head)?;
+    files.append(address, len64(head), &[body, &checksum(address, &[head, body])].concat())?;
     files.finish(address)
 }
 
@@ -79,7 +95,7 @@ pub fn read_blob(
     let Some(size) = files.size(address, copy)? else { return Ok(None) };
     let mut bytes = files.read(address, copy, 0, usize::try_from(size).unwrap_or(usize::MAX))?;
     match bytes.split_last_chunk() {
-        Some((payload, crc)) if *crc == checksum(address, payload) => {
+        Some((payload, crc)) if *crc == checksum(address, &[payload]) => {
             bytes.truncate(payload.len());
             Ok(Some(bytes))
         }

@@ -36,6 +36,7 @@ mod policy;
 pub mod ports;
 mod prices;
 mod principals;
+mod recordings;
 mod records;
 mod roles;
 mod routes;

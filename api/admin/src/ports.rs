@@ -461,6 +461,7 @@ pub struct Ports {
     pub zones: Arc<dyn Zones>,
     pub personal: Arc<dyn PersonalPort>,
     pub sinks: Arc<dyn only1mcp_cluster::SinksPort>,
+    pub recordings: Arc<dyn only1mcp_cluster::RecordingsPort>,
     /// `None` in a binary without the SQL engine.
     pub sql: Option<Arc<dyn SqlPort>>,
     /// Shared by the queries of requests and of schedules.

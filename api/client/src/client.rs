@@ -14,6 +14,7 @@ use only1mcp_proto::admin::forecasts_client::ForecastsClient;
 use only1mcp_proto::admin::policy_client::PolicyClient;
 use only1mcp_proto::admin::prices_client::PricesClient;
 use only1mcp_proto::admin::principals_client::PrincipalsClient;
+use only1mcp_proto::admin::recordings_client::RecordingsClient;
 use only1mcp_proto::admin::records_client::RecordsClient;
 use only1mcp_proto::admin::roles_client::RolesClient;
 use only1mcp_proto::admin::schedules_client::SchedulesClient;
@@ -80,6 +81,7 @@ clients! {
     forecasts ForecastsClient;
     sql SqlClient;
     audit AuditClient;
+    recordings RecordingsClient;
     statements StatementsClient;
     backups BackupsClient;
 }

@@ -117,7 +117,7 @@ mod tests {
             groups().join(" "),
             "tenants principals roles grants restrictions denies upstreams budgets prices meterings discounts \
              exchange_rates webhooks notes providers links login_policies senders virtual_servers catalogues sinks alerts \
-             projects masks access_offers attributions statement_policies schedules dashboards"
+             projects masks access_offers attributions statement_policies schedules dashboards recording_rules"
         );
         assert_eq!(kind_named("Denies").unwrap().name, "deny");
         assert_eq!(kind_named("exchange-rate").unwrap().group, "exchange_rates");

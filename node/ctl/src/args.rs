@@ -117,6 +117,9 @@ enum Command {
     /// The audit trail.
     #[command(subcommand)]
     Audit(audit::Command),
+    /// The recorded arguments and results of calls.
+    #[command(subcommand)]
+    Recording(crate::recording::Command),
     /// Sinks: destinations of the audit trail and of alert notifications.
     #[command(subcommand)]
     Sink(sink::Command),
@@ -206,6 +209,7 @@ async fn dispatch(args: CtlArgs) -> anyhow::Result<()> {
         Command::Decide(command) => decide::run(&session, command).await,
         Command::Policy(command) => Box::pin(crate::policy::run(&args.connection, &session, *command)).await,
         Command::Audit(command) => audit::run(&session, command).await,
+        Command::Recording(command) => Box::pin(crate::recording::run(&session, command)).await,
         Command::Sink(command) => Box::pin(sink::run(&session, command)).await,
         Command::Alert(command) => Box::pin(alert::run(&session, command)).await,
         Command::Whoami => whoami::run(&session).await,

@@ -28,6 +28,7 @@ mod partial_file;
 mod policy;
 mod price;
 mod record;
+mod recording;
 mod records;
 mod reports;
 mod sql;

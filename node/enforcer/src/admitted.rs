@@ -76,6 +76,11 @@ impl Admitted {
         self.admission.call
     }
 
+    /// Returns what ending the call needs of its admission, which holds no personal data.
+    pub fn admission(&self) -> &Admission {
+        &self.admission
+    }
+
     /// Returns how the usage of the call is found in its response, as configured when the call was admitted.
     pub fn metering(&self) -> Option<&Metering> {
         self.metering.as_deref()

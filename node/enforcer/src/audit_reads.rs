@@ -32,7 +32,10 @@ impl AuditReads {
     /// Returns the record to write at once; `None` if the reading is summed up.
     pub(crate) fn read(&self, read: AuditRead, now: Instant) -> Option<Record> {
         match read.kind {
-            AuditReadKind::Export | AuditReadKind::Watch | AuditReadKind::CostExport => {
+            AuditReadKind::Export
+            | AuditReadKind::Watch
+            | AuditReadKind::CostExport
+            | AuditReadKind::Recording => {
                 return Some(record(read));
             }
             AuditReadKind::Query | AuditReadKind::Verify | AuditReadKind::CostReport => {}
@@ -164,7 +167,9 @@ mod tests {
     #[test]
     fn each_export_and_watch_is_recorded() {
         let reads = AuditReads::default();
-        for kind in [AuditReadKind::Export, AuditReadKind::Watch, AuditReadKind::CostExport] {
+        for kind in
+            [AuditReadKind::Export, AuditReadKind::Watch, AuditReadKind::CostExport, AuditReadKind::Recording]
+        {
             for _ in 0..3 {
                 assert!(reads.read(reading("ann", kind, "all"), Instant::now()).is_some());
             }

@@ -254,6 +254,9 @@ impl Enforcer {
             SealMode::Journaled | SealMode::Sealed if !approvals.is_empty() => SealMode::BeforeDispatch,
             mode => mode,
         };
+        let (view, facts) = (self.view(), call.facts);
+        let caller = (&facts.caller_tenant, &facts.principal);
+        let recording = view.state.recording_plan(&facts.tenant, caller, call.item, || view.now());
         Admission {
             call: call.id,
             caller: call.facts.caller(),
@@ -277,6 +280,7 @@ impl Enforcer {
                 approvals,
                 conditional: evidence.conditional.clone(),
                 observed: evidence.observed.clone(),
+                recording: recording.map(Box::new),
             },
         }
     }

@@ -23,6 +23,7 @@ use only1mcp_ports::{
     Threads, run_on,
 };
 use only1mcp_proofs::SigningKey;
+use only1mcp_recordings::Recorder;
 use only1mcp_storage::{DataDirectory, Engine, FileSegments, Journal, Key32, RaftLog, Segments, free_bytes};
 use rustls::pki_types::CertificateDer;
 use tokio::net::TcpListener;
@@ -52,6 +53,7 @@ use crate::serve::members::timing_change;
 use crate::serve::ports::admin::{AdminCluster, AdminHost};
 use crate::serve::ports::backup::{LastBackup, NodeBackup};
 use crate::serve::ports::issuers::IssuerClient;
+use crate::serve::ports::recordings::{self, RecordingService};
 use crate::serve::ports::sinks::SinksNode;
 use crate::serve::ports::totals::TotalsBlobs;
 use crate::serve::ports::wall_clock::WallClock;
@@ -73,6 +75,8 @@ const CONNECT_MS_MAX: u64 = 2_000;
 const OUTBOUND_CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 const PROPOSE_TIMEOUT: Duration = Duration::from_secs(5);
 const RETRY_PAUSE: Duration = Duration::from_millis(100);
+/// How long a node that leaves waits for another member to copy its last recordings.
+const RECORDINGS_COPY_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Connects to peers under mutual TLS.
 pub struct TlsConnector(pub NodeConnector);
@@ -168,6 +172,7 @@ pub struct Member {
     pub enforcer: Arc<Enforcer>,
     service: Service,
     gateway: Gateway,
+    recorder: Arc<Recorder>,
     tasks: JoinSet<()>,
     ports_stop: CancellationToken,
 }
@@ -181,6 +186,7 @@ pub struct Joined {
     log: Arc<dyn RaftLog>,
     journal: Arc<dyn Journal>,
     forwarded: ForwardService,
+    recorder: Arc<Recorder>,
     threads: Threads,
     checkpoints: Arc<Checkpoints>,
     vitals: Arc<OnceLock<Arc<Enforcer>>>,
@@ -227,12 +233,14 @@ impl Joined {
         let forwarded = ForwardService::default();
         let (vitals, capacity) = (Arc::new(OnceLock::new()), LatestCapacity::default());
         let metrics = metrics::MetricsService::default();
+        let recorder = recordings::recorder(config, (&handle, &personal), segments.clone(), vitals.clone());
         let handlers = Handlers {
             metrics: Some(Arc::new(metrics.clone())),
             membership: Some(doorkeeper),
             forward: Some(Arc::new(forwarded.clone())),
             checkpoints: Some(checkpoints.clone()),
             recall: Some(Arc::new(RecallService(vitals.clone()))),
+            recordings: Some(Arc::new(RecordingService(recorder.clone()))),
             generations: Some(Arc::new(GenerationService(Arc::new(OnceLock::from(personal.clone()))))),
             vitals: Some(Arc::new(NodeVitals {
                 enforcer: vitals.clone(),
@@ -257,6 +265,7 @@ impl Joined {
             log,
             journal,
             forwarded,
+            recorder,
             threads: threads.clone(),
             checkpoints,
             vitals,
@@ -323,6 +332,7 @@ impl Joined {
             self.personal.clone(),
             (tokens, own),
             logins,
+            self.recorder.clone(),
         ));
         let limits = only1mcp_gateway::Config {
             body_bytes_max: config.http.body_bytes_max,
@@ -377,12 +387,14 @@ impl Joined {
             followed: followed.clone(),
             capacity: self.capacity.clone(),
             backup: LastBackup::read(&config.data_dir),
+            recorder: self.recorder.clone(),
         };
         self.tasks.spawn(self.metrics.serve(sources.clone()));
         let scraped = metrics::router(sources.clone());
         let ports = Ports {
             cluster,
             sinks: Arc::new(runner.clone()),
+            recordings: Arc::new(RecordingService(self.recorder.clone())),
             backup: Arc::new(NodeBackup(self.handle.clone(), sources.backup.clone())),
             host: Arc::new(AdminHost {
                 enforcer: enforcer.clone(),
@@ -400,6 +412,7 @@ impl Joined {
             traffic: Arc::default(),
         };
         self.tasks.spawn(erasure::run(self.personal.clone()));
+        self.tasks.spawn(self.recorder.clone().run());
         let reports = Arc::new(only1mcp_admin::ScheduledReports::new(ports.clone()));
         self.tasks.spawn(runner.with_reports(reports).run());
         self.tasks.spawn(only1mcp_admin::maintain_cost_totals(ports.clone()));
@@ -424,6 +437,8 @@ impl Joined {
             disk_low_bytes: config.disk_low_bytes,
             sessions_max: config.http.sessions_max,
             sessions_per_principal_max: config.http.sessions_per_principal_max,
+            recorder: self.recorder.clone(),
+            recordings: config.recordings.unwrap_or_default(),
             latest: self.capacity,
         };
         self.tasks.spawn(monitor.run());
@@ -445,6 +460,7 @@ impl Joined {
             enforcer,
             service,
             gateway,
+            recorder: self.recorder,
             tasks: self.tasks,
             ports_stop: self.ports_stop,
         })
@@ -473,8 +489,9 @@ impl Member {
 
     /// Stops the node: forwards new calls, drains running ones, flushes all activity, and transfers leadership.
     pub async fn stop(self, deadline: Instant, front: &Front) -> anyhow::Result<()> {
-        let Self { handle, enforcer, service, gateway, mut tasks, ports_stop, .. } = self;
+        let Self { handle, enforcer, service, gateway, recorder, mut tasks, ports_stop, .. } = self;
         gateway.leave(for_calls(deadline), front.close()).await;
+        recorder.close().await;
         let detail = format!("version {}", env!("CARGO_PKG_VERSION"));
         enforcer.notice(only1mcp_domain::activity::NoticeKind::Shutdown, detail);
         if let Err(why) = service.stop(deadline).await {
@@ -489,9 +506,19 @@ impl Member {
 
     /// Flushes the journal and permanently leaves the cluster. Also succeeds if the node was already removed.
     pub async fn leave(self, deadline: Instant, front: &Front) -> anyhow::Result<()> {
-        let Self { handle, service, gateway, ports_stop, personal, tasks: _tasks, .. } = self;
+        let Self { handle, service, gateway, recorder, ports_stop, personal, tasks: _tasks, .. } = self;
         leave::wait_for_key_holder(&handle, deadline).await?;
         gateway.leave(for_calls(deadline), front.close()).await;
+        recorder.close().await;
+        if !recorder
+            .wait_until_copied(for_calls(deadline).min(Instant::now() + RECORDINGS_COPY_TIMEOUT))
+            .await
+        {
+            tracing::warn!(
+                code = "RECORDINGS_NOT_COPIED",
+                "leaving with recordings that no other member has confirmed"
+            );
+        }
         let left = async {
             service.stop(deadline).await.map_err(|why| anyhow::anyhow!(why))?;
             leave::request_removal(&handle, deadline).await

@@ -293,7 +293,7 @@ fn doctor_finds_a_flipped_bit_in_any_file() {
 
     // Blobs are not mistaken for unreferenced segments.
     let files = FileSegments::open(root.join("segments")).unwrap();
-    for kind in [BlobKind::Costs, BlobKind::Index, BlobKind::Totals] {
+    for kind in [BlobKind::Costs, BlobKind::Index, BlobKind::Totals, BlobKind::Recordings] {
         write_blob(&files, &kind.address(&[1; 24]), b"blob").unwrap();
     }
     let report = examine_unchanged(root);

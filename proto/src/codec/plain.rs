@@ -5,7 +5,7 @@ use only1mcp_domain::model::{
     LoginPolicy, Mask, Note, Project, Provider, ScimGroup, ScimUser, Sender, Sink, StatementPolicy, ToolPin,
     UpstreamLogin, VirtualServer,
 };
-use only1mcp_domain::model::{Dashboard, Schedule, ScheduleState};
+use only1mcp_domain::model::{Dashboard, RecordingRule, Schedule, ScheduleState};
 
 use super::error::DecodeError;
 use super::parts::{Text as _, required, text};
@@ -69,7 +69,7 @@ macro_rules! plain_records {
 }
 
 plain_records! {
-    [AccessOffer, Approval, ClosedMonth, Mask, StatementPolicy]
+    [AccessOffer, Approval, ClosedMonth, Mask, RecordingRule, StatementPolicy]
     Project in { tenant, id, environment } { description }
     Attribution in { tenant, id } { cost_center, team, cost_center_attribute, team_attribute }
     Note in { tenant, id } { title, description, link }
@@ -152,6 +152,7 @@ impl model::PlainRecord {
                 | Kind::Attribution(_)
                 | Kind::Mask(_)
                 | Kind::Project(_)
+                | Kind::RecordingRule(_)
                 | Kind::Link(_)
                 | Kind::Credential(_)
                 | Kind::ScimUser(_)

@@ -207,7 +207,8 @@ impl Gen {
     fn permission(&mut self) -> Permission {
         let mut all = Permission::PLAIN.to_vec();
         // Stored forms are older than these.
-        all.retain(|permission| ![Permission::UserImpersonate, Permission::CostViewOwn].contains(permission));
+        let newer = [Permission::UserImpersonate, Permission::CostViewOwn, Permission::RecordingView];
+        all.retain(|permission| !newer.contains(permission));
         all.push(Permission::ToolView(self.glob()));
         all.push(Permission::ToolExecute(self.glob()));
         self.pick(&all)

@@ -46,6 +46,7 @@ impl Gen {
             approvals: g.list(Gen::record_id),
             conditional: g.list(Gen::rule_id),
             observed: g.list(Gen::rule_id),
+            recording: None,
         };
         let records = vec![
             Record::Admission(Box::new(Admission { rules, ..g.admission() })),

@@ -36,6 +36,7 @@ fn debug_of_responses_hides_new_secrets() {
     assert_debug_hides_secret(&admin::CreateKeyResponse { key: hidden(), ..Default::default() });
     assert_debug_hides_secret(&admin::CreateBackupResponse { frame: HIDDEN.into(), ..Default::default() });
     assert_debug_hides_secret(&admin::RotateKeyResponse { key: hidden(), ..Default::default() });
+    assert_debug_hides_secret(&admin::RecordedContent { text: hidden(), ..Default::default() });
     assert_debug_hides_secret(&admin::PutWebhookResponse { secret: hidden(), ..Default::default() });
     assert_debug_hides_secret(&admin::CreateJoinTokenResponse { token: hidden(), ..Default::default() });
     assert_debug_hides_secret(&peer::JoinRequest { token: hidden(), ..Default::default() });

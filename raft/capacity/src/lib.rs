@@ -9,7 +9,7 @@ mod permits;
 mod replicated;
 mod usage;
 
-pub use local::{DISK, DiskTrend, NodeFigures, of_node};
+pub use local::{DISK, DiskTrend, NodeFigures, of_node, of_recordings};
 pub use permits::{of_permits, permit_holders, permits_in_use};
 pub use replicated::of_state;
 pub use usage::{Report, Usage, WARNING_PERCENT};

@@ -1,6 +1,6 @@
 //! The limits of one node, and the trend of its disk.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 
 use only1mcp_domain::limits;
 
@@ -46,6 +46,23 @@ pub fn of_node(figures: NodeFigures, trend: &mut DiskTrend, now_ms: u64) -> Vec<
     disk.into_iter().chain([sessions, per_principal, snapshot]).collect()
 }
 
+/// Returns the use of a node's space for recordings, and that of the tenant with the most; nothing if it has none.
+pub fn of_recordings(
+    bytes_by_tenant: &BTreeMap<String, u64>,
+    bytes_max: u64,
+    tenant_bytes_max: u64,
+) -> Vec<Usage> {
+    let Some((tenant, most)) = bytes_by_tenant.iter().max_by_key(|(_, bytes)| **bytes) else {
+        return Vec::new();
+    };
+    let all = bytes_by_tenant.values().copied().fold(0, u64::saturating_add);
+    let fullest = Usage {
+        subject: tenant.clone(),
+        ..Usage::new("tenant_recordings_bytes", None, *most, tenant_bytes_max)
+    };
+    vec![Usage::new("recordings_bytes", None, all, bytes_max), fullest]
+}
+
 /// Hourly samples of the used disk space, as (time, bytes), the oldest first.
 #[derive(Clone, Debug, Default)]
 pub struct DiskTrend(VecDeque<(u64, u64)>);
@@ -77,6 +94,21 @@ mod tests {
         let figures = NodeFigures { disk: Some((80, 30)), disk_low_bytes: 10, ..NodeFigures::default() };
         let disk = &of_node(figures, &mut DiskTrend::default(), 0)[0];
         assert_eq!((disk.bound.as_str(), disk.percent(), disk.full_in_ms), (DISK, 80, None));
+    }
+
+    #[test]
+    fn recordings_name_the_tenant_with_the_most() {
+        assert!(of_recordings(&BTreeMap::new(), 1, 1).is_empty());
+        let used = [("acme".to_owned(), 9 << 20), ("globex".to_owned(), 1 << 20)].into();
+        let texts: Vec<String> =
+            of_recordings(&used, 20 << 20, 10 << 20).iter().map(Usage::to_string).collect();
+        assert_eq!(
+            texts,
+            [
+                "recordings_bytes is at 50 %: 10 of 20 MiB",
+                "tenant_recordings_bytes is at 90 %: 9 of 10 MiB for acme"
+            ]
+        );
     }
 
     #[test]

@@ -10,6 +10,7 @@ mod notes;
 mod personal;
 mod proposals;
 mod reads;
+mod recordings;
 mod reports;
 mod sinks;
 mod statements;
@@ -21,6 +22,7 @@ pub use notes::{AppliedNote, BatchNote};
 pub use personal::{Encrypting, NoEncryption, NotEncrypted, Opened, PersonalPort, WrappedGenerationKey};
 pub use proposals::{Committed, MembershipError, ProposeError};
 pub use reads::{AuditReadError, ReadError, RetentionDue, Scrub};
+pub use recordings::{RecordedText, RecordingSearch, RecordingsPort};
 pub use reports::{FileReceiver, Period, ReportAnswer, ReportFailure, ReportFile, ReportPort};
 pub use sinks::{Lag, Reconciled, Resend, SinkAnswer, SinksPort};
 pub use statements::{

@@ -248,6 +248,24 @@ impl Handle {
         Some(self.shared.links.client(&target, Lane::Calls))
     }
 
+    /// Sends a request on the connection for snapshots and segments, so that a large answer delays no proposal. `None`
+    /// if it fails, or is not answered `within` that time.
+    pub async fn ask_in_bulk<T, F>(
+        &self,
+        node: NodeId,
+        within: std::time::Duration,
+        ask: impl FnOnce(PeerClient<Channel>) -> F,
+    ) -> Option<T>
+    where
+        F: Future<Output = Result<tonic::Response<T>, tonic::Status>>,
+    {
+        let target = self.target(node)?;
+        let answer =
+            tokio::time::timeout(within, ask(self.shared.links.client(&target, Lane::Snapshot))).await;
+        self.shared.links.report(&target, Lane::Snapshot, answer.is_err());
+        Some(answer.ok()?.ok()?.into_inner())
+    }
+
     pub(crate) fn target(&self, node: NodeId) -> Option<PeerTarget> {
         let metrics = self.raft().metrics();
         let membership = Arc::clone(&metrics.borrow_watched().membership_config);

@@ -55,7 +55,8 @@ pub use only1mcp_cluster::{
 pub use options::{Clock, Options, Seed, Stores, Timing};
 pub use service::{
     CheckpointHandler, ForwardHandler, ForwardStream, GenerationHandler, Handlers, MembershipHandler,
-    MetricsHandler, PeerIdentity, PeerService, RecallHandler, Vitals, VitalsSource, WAS_REMOVED,
+    MetricsHandler, PeerIdentity, PeerService, RecallHandler, RecordingHandler, Vitals, VitalsSource,
+    WAS_REMOVED,
 };
 pub use snapshot::SnapshotError;
 pub use status::{MemberStatus, Role, StateDigest, Status};

@@ -10,7 +10,7 @@ use crate::ids::{
     PrincipalId, ProjectId, RecordId, Revision, RoleId, RuleId, TenantId, UpstreamId,
 };
 use crate::ledger::{AccountKey, Ask, Charge};
-use crate::model::{EncryptedSlot, SealMode, Tags};
+use crate::model::{EncryptedSlot, RecordingPlan, SealMode, Tags};
 use crate::price::Quote;
 use crate::state::State;
 use crate::time::TimestampMs;
@@ -146,6 +146,8 @@ pub struct RulesMet {
     pub conditional: Vec<RuleId>,
     /// The rules that only observe, and would have refused it.
     pub observed: Vec<RuleId>,
+    /// What recording rules ask the node to record of it. Feature level 23.
+    pub recording: Option<Box<RecordingPlan>>,
 }
 
 impl Admission {
@@ -281,6 +283,8 @@ pub enum AuditReadKind {
     /// A report of costs, not of the trail.
     CostReport,
     CostExport,
+    /// A read of one call's recorded content. Feature level 23.
+    Recording,
 }
 
 /// One or several reads of an audit trail or of costs. Queries, verifications and reports of one principal within a

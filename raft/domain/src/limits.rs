@@ -2,9 +2,11 @@
 //! has a test on both sides, named after it.
 
 mod raised;
+mod recording;
 mod sql;
 
 pub use raised::*;
+pub use recording::*;
 pub use sql::*;
 
 /// Slug identifiers (tenants, upstreams), in bytes.

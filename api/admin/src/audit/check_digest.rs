@@ -1,5 +1,6 @@
 //! Checks arguments or a result against the digest that the audit trail has of them.
 
+use only1mcp_domain::State;
 use only1mcp_domain::activity::AuditReadKind;
 use only1mcp_domain::audit::{AuditEvent, DigestKey, Digested};
 use only1mcp_domain::ids::{Digest, PrincipalId, TenantId};
@@ -70,18 +71,24 @@ pub(crate) async fn check(
         Some(subject) if subject.key.is_some() => "not on this node",
         Some(_) | None => "",
     };
-    let keys: Vec<DigestKey> =
-        personal.into_iter().chain(DigestKey::of_cluster(&state, &caller.0, &caller.1)).collect();
-    // Events from before feature level 18 have the plain digest.
-    let matches = |plain: &Digest| {
-        keys.iter()
-            .map(|key| key.keyed(what, *plain))
-            .chain([*plain])
-            .any(|digest| digest.to_string() == recorded)
-    };
+    let matches = |plain: &Digest| is_digest_of(core, &state, &caller, (what, *plain), &recorded);
     let position = digests.iter().position(matches).and_then(|position| u32::try_from(position).ok());
     Ok(pb::CheckDigestResponse {
         position,
         key_unavailable: if position.is_none() { key_unavailable } else { "" }.to_owned(),
     })
+}
+
+/// Whether `recorded`, a detail of an event of `caller`, is the digest of the value whose SHA3-256 is `plain`.
+pub(crate) fn is_digest_of(
+    core: &Core,
+    state: &State,
+    (tenant, principal): &(TenantId, PrincipalId),
+    (what, plain): (Digested, Digest),
+    recorded: &str,
+) -> bool {
+    let personal = core.ports.personal.digest_key(state, tenant, principal);
+    let keys = personal.into_iter().chain(DigestKey::of_cluster(state, tenant, principal));
+    // Events from before feature level 18 have the plain digest.
+    keys.map(|key| key.keyed(what, plain)).chain([plain]).any(|digest| digest.to_string() == recorded)
 }

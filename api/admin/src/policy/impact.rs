@@ -103,6 +103,7 @@ impl Impact {
             | AnyRecord::Metering(_)
             | AnyRecord::Note(_)
             | AnyRecord::Price(_)
+            | AnyRecord::RecordingRule(_)
             | AnyRecord::Schedule(_)
             | AnyRecord::ScheduleState(_)
             | AnyRecord::Sender(_)

@@ -8,9 +8,9 @@ use std::sync::Arc;
 
 use only1mcp_domain::ids::{ApiKeyId, CommandId};
 use only1mcp_domain::model::Permission::{
-    AuditDelete, AuditExport, AuditView, CostBudgetSet, CostView, GlobalAdmin, GlobalRead, RoleAssign,
-    ServerCreate, ServerDelete, ServerModify, ServerView, UserCreate, UserDelete, UserImpersonate,
-    UserModify,
+    AuditDelete, AuditExport, AuditView, CostBudgetSet, CostView, GlobalAdmin, GlobalRead, RecordingView,
+    RoleAssign, ServerCreate, ServerDelete, ServerModify, ServerView, UserCreate, UserDelete,
+    UserImpersonate, UserModify,
 };
 use only1mcp_proto::admin as pb;
 use only1mcp_proto::grpc::Server;
@@ -269,6 +269,10 @@ services! {
         unary SET_RETENTION: InSystem(GlobalAdmin) => audit::retention::set, conditional(SetRetentionRequest);
         unary RUN_RETENTION: InSystem(AuditDelete) => audit::retention::run, write(RunRetentionRequest);
         unary PLAN_RETENTION: InSystem(AuditDelete) => audit::retention::plan;
+    }
+
+    Recordings in recordings_methods {
+        unary READ_RECORDING: InTenant(RecordingView) => crate::recordings::read::read;
     }
 
     Statements in statements_methods {

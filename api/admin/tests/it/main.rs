@@ -26,6 +26,7 @@ mod keys;
 mod memory;
 mod memory_indexes;
 mod memory_totals;
+mod no_recordings;
 mod no_sinks;
 mod outside;
 mod pages;

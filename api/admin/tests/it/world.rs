@@ -180,6 +180,7 @@ impl World {
             zones: Arc::new(TwoZones),
             personal: Arc::new(only1mcp_cluster::NoEncryption),
             sinks: Arc::new(crate::no_sinks::NoSinks),
+            recordings: Arc::new(crate::no_recordings::NoRecordings),
             sql: Some(Arc::new(crate::scripted_engine::ScriptedEngine)),
             sql_slots: Arc::default(),
             gateway: Arc::new(crate::scripted_gateway::ScriptedGateway),

@@ -2,6 +2,7 @@
 
 use only1mcp_domain::audit::{self, AuditEvent};
 use only1mcp_domain::ids::Digest;
+use only1mcp_domain::model::CallPart;
 use only1mcp_proto::admin as pb;
 use tonic::Status;
 
@@ -54,6 +55,11 @@ impl Event {
     /// Returns the id of the key that the actor used, or an empty text.
     pub fn key(&self) -> &str {
         self.content.actor.via.strip_prefix("key:").unwrap_or_default()
+    }
+
+    /// Returns when the last recording of the admitted call expires; `None` if nothing of it was to be recorded.
+    pub fn recorded_until_ms(&self) -> Option<u64> {
+        CallPart::ALL.into_iter().filter_map(|part| self.detail(part.detail()).parse().ok()).max()
     }
 
     /// Returns the id of the event's call, or an empty text.

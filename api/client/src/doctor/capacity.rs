@@ -21,6 +21,9 @@ pub fn check_capacity(status: &pb::StatusResponse, found: &mut Findings) {
         let (problem, advice) = match usage.bound.as_str() {
             "disk_bytes" => ("DiskFills", "enlarge the disk of its data_dir"),
             "sessions" => ("LimitNear", "add a node, or raise http.sessions_max"),
+            "recordings_bytes" | "tenant_recordings_bytes" => {
+                ("LimitNear", "raise the limit under `recordings` on every node, or record less")
+            }
             quota if quota.starts_with("max_") || quota == "storage_bytes" => {
                 ("LimitNear", "raise the tenant's quota, or reduce its use")
             }

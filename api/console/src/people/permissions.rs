@@ -20,6 +20,7 @@ pub(super) fn describe(text: &str) -> Markup {
         Permission::ToolAll => "Call every tool",
         Permission::AuditView => "Read the audit log",
         Permission::AuditExport => "Export the audit log",
+        Permission::RecordingView => "Read the recorded arguments and results of everyone's calls",
         Permission::AuditDelete => "Run retention, which drops expired audit events",
         Permission::CostView => "See everyone's costs",
         Permission::CostViewOwn => "See their own costs",
@@ -37,6 +38,7 @@ pub(super) fn describe(text: &str) -> Markup {
             | Permission::RoleAssign
             | Permission::UserModify
             | Permission::UserImpersonate
+            | Permission::RecordingView
     );
     html! { (words) @if is_privileged { " " (badge(Tone::Warning, "Privileged")) } }
 }

@@ -94,6 +94,11 @@ const ACCESS: &[Entry] = &[
     kind("mask", "mask", "Removes or masks parts of tool results for some callers.")
         .columns("tools roles except_roles description")
         .main("id tools description remove mask roles except_roles"),
+    kind("recording_rule", "recording rule", "Records the arguments and results of some tools' calls.")
+        .columns("tools only retention description")
+        .main("id tools description only retention")
+        .not_replayed(NOT_ACCESS)
+        .on_delete("Existing recordings are kept until they expire."),
     kind("access_offer", "access offer", "Roles and tools that people may request, and who approves.")
         .columns("roles tools for_max break_glass")
         .main("id for_max description roles tools askers approvers break_glass")

@@ -11,6 +11,7 @@ mod keys;
 mod live;
 mod period;
 mod person;
+mod recording;
 mod revoke;
 mod rows;
 mod search;
@@ -23,6 +24,7 @@ use only1mcp_proto::admin::audit_methods::{
 };
 use only1mcp_proto::admin::decisions_methods::WHO_CAN;
 use only1mcp_proto::admin::principals_methods::{GET_PRINCIPAL, LIST_KEYS, REVOKE_KEY, UPDATE_PRINCIPAL};
+use only1mcp_proto::admin::recordings_methods::READ_RECORDING;
 pub(crate) use revoke::{disable_person_button, revoke_key_button};
 
 use crate::route::{Route, Section};
@@ -44,6 +46,8 @@ pub(crate) fn routes() -> Vec<Route> {
         Route::get("audit/events/{index}/story", |visit| Box::pin(story::of_event(visit)))
             .needs(&QUERY_AUDIT),
         Route::get("audit/calls/{id}", |visit| Box::pin(story::of_call(visit))).needs(&QUERY_AUDIT),
+        Route::get("audit/calls/{id}/recording", |visit| Box::pin(recording::show(visit)))
+            .needs(&READ_RECORDING),
         Route::get("audit/people/{id}", |visit| Box::pin(story::of_person(visit))).needs(&QUERY_AUDIT),
         Route::get("audit/chain", |visit| Box::pin(chain::show(visit))).needs(&GET_CHECKPOINT),
         Route::get("audit/chain/checkpoint", |visit| Box::pin(chain::checkpoint(visit)))

@@ -179,6 +179,9 @@ impl Narrator {
             "approval.end" => {
                 return ("ended the approval of", "end an approval", html! { (wanted()) (whom(" for ")) });
             }
+            _ if resource.kind == "recording" => {
+                return ("read the recording of call", "read the recording of call", code(&resource.id));
+            }
             _ if resource.kind == "rpc" => return ("used", "use", code(&resource.id)),
             _ => {}
         }

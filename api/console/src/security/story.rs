@@ -13,7 +13,7 @@ use tokio::time::timeout;
 
 use super::person::Person;
 use super::sentence::Narrator;
-use super::{event, period, rows};
+use super::{event, period, recording, rows};
 use crate::error::ConsoleError;
 use crate::page::Page;
 use crate::reply::{Outcome, Reply};
@@ -126,7 +126,7 @@ async fn around_event(visit: &Visit, story: Story<'_>, ended: Ended) -> Outcome 
     };
     Ok(Reply::Fragment(html! {
         (warning)
-        div.with-aside { (Card::new("Timeline").note("Oldest first, in UTC").flush(steps)) div.stack { (actor) } }
+        div.with-aside { (Card::new("Timeline").note("Oldest first, in UTC").flush(steps)) div.stack { (recording::card(visit, focus)) (actor) } }
     }))
 }
 

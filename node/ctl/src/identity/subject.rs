@@ -15,8 +15,10 @@ use crate::client::session::Session;
 use crate::client::write::WriteArgs;
 use crate::parse::time_text;
 use crate::record::{DeleteArgs, RecordArgs};
+use only1mcp_client::audit::Event;
 use only1mcp_client::{PAGE_SIZE, Pager};
 use only1mcp_proofs::hex;
+use only1mcp_tls::host::HostClock;
 
 const ERASE_EXAMPLE: &str = "The principal, its grants and its keys are removed, and with them the key that the person's names, addresses
 and user agents are encrypted under: from then on every query and export shows them as erased. The audit trail stays as it is and verifies
@@ -47,7 +49,7 @@ pub(crate) enum Command {
     },
     /// Lifts the legal hold on a person.
     Release(DeleteArgs),
-    /// Writes a person's data to a file: the record, the person's events, and the changes of the record.
+    /// Writes a person's data to a file: the record, its changes, the person's events, and the recordings of the person's calls.
     Export {
         #[command(flatten)]
         record: RecordArgs,
@@ -171,7 +173,9 @@ async fn export(session: &Session, tenant: String, id: String, file: &Path) -> a
     };
     let by = pb::AuditFilter { tenant: tenant.clone(), principal: id.clone(), ..Default::default() };
     let about = pb::AuditFilter { tenant, item: id.clone(), ..Default::default() };
-    let mut events = BTreeMap::new();
+    let (mut events, mut recorded) = (BTreeMap::new(), Vec::new());
+    let is_held = known.get("hold").and_then(Value::as_str).is_some_and(|hold| !hold.is_empty());
+    let kept_after_ms = if is_held { 0 } else { HostClock.now_ms() };
     for (filter, kind) in [(by, None), (about, Some("principal"))] {
         let mut pager = Pager::new();
         while let Some(page_token) = pager.next_token() {
@@ -191,16 +195,35 @@ async fn export(session: &Session, tenant: String, id: String, file: &Path) -> a
                 if kind.is_none_or(is_of_kind) {
                     events.insert(event.get("index").and_then(Value::as_u64).unwrap_or_default(), event);
                 }
+                if kind.is_none() {
+                    let own = Event::decode(record.clone())?;
+                    // The filter also matches calls that the person made while acting as somebody else.
+                    let is_caller = own.content.actor.id == id;
+                    let is_kept = own.recorded_until_ms().is_some_and(|until_ms| until_ms > kept_after_ms);
+                    recorded.extend((is_caller && is_kept).then_some(own));
+                }
             }
         }
     }
     let count = events.len();
-    let all = json!({
+    let mut all = json!({
         "format": "only1mcp-subject-1",
         "subject": known,
         "principal": record,
         "events": events.into_values().collect::<Vec<_>>(),
     });
+    if let Some(fields) = all.as_object_mut().filter(|_| !recorded.is_empty()) {
+        match crate::recording::of_admissions(session, &recorded).await? {
+            Some(recordings) => fields.insert("recordings".to_owned(), recordings.into()),
+            None => {
+                eprintln!(
+                    "warning: the recordings of {} calls are omitted: they need RecordingView",
+                    recorded.len()
+                );
+                fields.insert("recordings_omitted".to_owned(), recorded.len().into())
+            }
+        };
+    }
     let mut out = std::fs::File::create(file).with_context(|| format!("cannot write {}", file.display()))?;
     writeln!(out, "{all:#}")?;
     out.sync_all()?;

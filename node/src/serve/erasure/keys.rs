@@ -270,6 +270,16 @@ impl PersonalKeys {
         }
     }
 
+    /// Encrypts fields under a person's key, as `SlotPart::Secrets`; `None` if this node has no such key.
+    pub fn encrypt_for(
+        &self,
+        (tenant, principal): &(TenantId, PrincipalId),
+        fields: &[(&str, &str)],
+    ) -> Option<EncryptedSlot> {
+        let (id, key) = self.of(&self.handle.state(), tenant, principal)?;
+        seal_slot((id, &key), SlotPart::Secrets, fields).ok()
+    }
+
     /// Encrypts the personal data in an administrative entry.
     /// Errors: personal data has to be encrypted, and this node cannot.
     pub(super) async fn seal_all(&self, entry: &mut Entry) -> Result<(), EncryptError> {

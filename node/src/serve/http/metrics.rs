@@ -6,6 +6,7 @@ mod by_name;
 mod capacity;
 mod history;
 mod members;
+mod recordings;
 
 use std::fmt;
 use std::path::PathBuf;
@@ -58,6 +59,7 @@ pub struct Sources {
     pub followed: Arc<DirectoryStatus>,
     pub backup: Arc<LastBackup>,
     pub capacity: LatestCapacity,
+    pub recorder: Arc<only1mcp_recordings::Recorder>,
 }
 
 impl fmt::Debug for Sources {
@@ -238,6 +240,7 @@ impl Collector for Sources {
         writer.gauge("backup_timestamp", help, Some(&Unit::Seconds), to_f64(self.backup.at_ms() / 1_000))?;
         self.webhooks(&mut writer)?;
         self.sinks(&mut writer)?;
+        recordings::write(&self.recorder, &mut writer)?;
         self.certificates(&mut writer)?;
         capacity::write(&self.capacity.get(), &mut writer)?;
         let help = "Records that differ from the directory that the leader follows";

@@ -6,6 +6,7 @@ pub mod backup;
 pub mod console;
 pub mod gateway;
 pub mod issuers;
+pub mod recordings;
 pub mod sinks;
 pub mod sql;
 pub mod totals;

@@ -6,7 +6,8 @@ use std::sync::Arc;
 
 use futures_util::future::join_all;
 use only1mcp_capacity::{
-    DiskTrend, NodeFigures, Report, Usage, of_node, of_permits, of_state, permit_holders, permits_in_use,
+    DiskTrend, NodeFigures, Report, Usage, of_node, of_permits, of_recordings, of_state, permit_holders,
+    permits_in_use,
 };
 use only1mcp_consensus::Handle;
 use only1mcp_domain::ids::{NodeId, TenantId};
@@ -14,9 +15,12 @@ use only1mcp_enforcer::Enforcer;
 use only1mcp_gateway::Gateway;
 use only1mcp_proto::model::CapacityUsage;
 use only1mcp_proto::peer::StatusRequest;
+use only1mcp_recordings::Recorder;
 use only1mcp_storage::{Engine, disk_space};
 use tokio::sync::watch;
 use tokio::time::{Duration, Instant, sleep, timeout};
+
+use crate::config::RecordingsConfig;
 
 const PAUSE_MIN: Duration = Duration::from_secs(5);
 const PAUSE_MAX: Duration = Duration::from_mins(10);
@@ -53,6 +57,8 @@ pub struct CapacityMonitor {
     pub disk_low_bytes: u64,
     pub sessions_max: usize,
     pub sessions_per_principal_max: usize,
+    pub recorder: Arc<Recorder>,
+    pub recordings: RecordingsConfig,
     pub latest: LatestCapacity,
 }
 
@@ -78,9 +84,10 @@ impl CapacityMonitor {
                 rows_bytes: self.engine.size_bytes(),
             };
             let now_ms = u64::try_from(started.elapsed().as_millis()).unwrap_or(u64::MAX);
-            self.latest
-                .report
-                .send_replace(Arc::new(Report::new(replicated, of_node(figures, &mut trend, now_ms))));
+            let mut local = of_node(figures, &mut trend, now_ms);
+            let RecordingsConfig { bytes_max, tenant_bytes_max } = self.recordings;
+            local.extend(of_recordings(&self.recorder.usage().bytes_by_tenant, bytes_max, tenant_bytes_max));
+            self.latest.report.send_replace(Arc::new(Report::new(replicated, local)));
             sleep(began.elapsed().saturating_mul(PAUSE_FACTOR).clamp(PAUSE_MIN, PAUSE_MAX)).await;
         }
     }

@@ -11,6 +11,7 @@ mod node;
 mod policy;
 pub(crate) mod price;
 mod principal;
+mod recording;
 mod role;
 mod rule;
 mod settings;

@@ -65,6 +65,24 @@ pub trait GenerationHandler: Send + Sync + 'static {
     ) -> BoxFuture<'_, Result<peer::FetchGenerationResponse, Status>>;
 }
 
+/// Sends this node's recordings of calls to other members.
+pub trait RecordingHandler: Send + Sync + 'static {
+    fn list(
+        &self,
+        request: peer::ListRecordingFilesRequest,
+    ) -> BoxFuture<'_, Result<peer::ListRecordingFilesResponse, Status>>;
+
+    fn fetch(
+        &self,
+        request: peer::FetchRecordingFileRequest,
+    ) -> BoxFuture<'_, Result<peer::FetchRecordingFileResponse, Status>>;
+
+    fn find(
+        &self,
+        request: peer::FindRecordingRequest,
+    ) -> BoxFuture<'_, Result<peer::FindRecordingResponse, Status>>;
+}
+
 /// A node's status beyond consensus.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Vitals {
@@ -93,5 +111,6 @@ pub struct Handlers {
     pub recall: Option<Arc<dyn RecallHandler>>,
     pub generations: Option<Arc<dyn GenerationHandler>>,
     pub metrics: Option<Arc<dyn MetricsHandler>>,
+    pub recordings: Option<Arc<dyn RecordingHandler>>,
     pub vitals: Option<Arc<dyn VitalsSource>>,
 }

@@ -9,7 +9,7 @@ mod segments;
 pub use authorize::{PeerIdentity, WAS_REMOVED};
 pub use handlers::{
     CheckpointHandler, ForwardHandler, ForwardStream, GenerationHandler, Handlers, MembershipHandler,
-    MetricsHandler, RecallHandler, Vitals, VitalsSource,
+    MetricsHandler, RecallHandler, RecordingHandler, Vitals, VitalsSource,
 };
 pub use peer_service::{PeerService, server};
 pub use raft_calls::receive_snapshot;

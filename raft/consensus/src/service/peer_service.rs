@@ -12,7 +12,7 @@ use tokio::time::{Duration, Instant};
 use tonic::{Request, Response, Status, Streaming};
 
 use super::authorize::{Authorizer, PeerIdentity};
-use super::handlers::{ForwardStream, Handlers};
+use super::handlers::{ForwardStream, Handlers, RecordingHandler};
 use super::raft_calls::RaftCalls;
 use crate::handle::Handle;
 use crate::membership::{Change, ChangeOutcome};
@@ -63,6 +63,10 @@ impl PeerService {
         let message = request.into_inner();
         self.authorizer.check_member(&identity, from(&message)).await?;
         Ok(message)
+    }
+
+    fn recordings(&self) -> Result<&dyn RecordingHandler, Status> {
+        self.handlers.recordings.as_deref().ok_or_else(|| Status::unimplemented("no recordings here"))
     }
 
     /// Works as `check_member`, for messages that also name their receiver.
@@ -301,6 +305,33 @@ impl Peer for PeerService {
             .as_ref()
             .ok_or_else(|| Status::unimplemented("checkpoints are not signed here"))?;
         Ok(Response::new(handler.sign(request).await?))
+    }
+
+    async fn list_recording_files(
+        &self,
+        request: Request<peer::ListRecordingFilesRequest>,
+    ) -> Result<Response<peer::ListRecordingFilesResponse>, Status> {
+        let request = self.check_member(request, |r| r.from).await?;
+        let handler = self.recordings()?;
+        Ok(Response::new(handler.list(request).await?))
+    }
+
+    async fn fetch_recording_file(
+        &self,
+        request: Request<peer::FetchRecordingFileRequest>,
+    ) -> Result<Response<peer::FetchRecordingFileResponse>, Status> {
+        let request = self.check_member(request, |r| r.from).await?;
+        let handler = self.recordings()?;
+        Ok(Response::new(handler.fetch(request).await?))
+    }
+
+    async fn find_recording(
+        &self,
+        request: Request<peer::FindRecordingRequest>,
+    ) -> Result<Response<peer::FindRecordingResponse>, Status> {
+        let request = self.check_member(request, |r| r.from).await?;
+        let handler = self.recordings()?;
+        Ok(Response::new(handler.find(request).await?))
     }
 
     type ForwardMcpStream = ForwardStream;

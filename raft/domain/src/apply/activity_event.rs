@@ -15,7 +15,7 @@ use crate::decide::Reason;
 use crate::ids::{NodeId, TenantId};
 use crate::ledger::{AccountKey, Forfeit, Level, ReachedLevel};
 use crate::limits;
-use crate::model::SlotPart;
+use crate::model::{CallPart, SlotPart};
 use crate::price::Meter;
 use crate::time::TimestampMs;
 
@@ -47,6 +47,10 @@ pub(super) fn admission(
     details.extend(admission.holds.iter().map(|hold| amount("held", &hold.account, hold.amount)));
     let RulesMet { approvals, observed, .. } = &admission.rules;
     details.extend(joined("approval", approvals).into_iter().chain(joined("would_refuse", observed)));
+    if let Some(plan) = &admission.rules.recording {
+        let until = |part: CallPart| Some(detail(part.detail(), plan.of(part)?.expires_at.0.to_string()));
+        details.extend(CallPart::ALL.into_iter().filter_map(until));
+    }
     if standing == AuthorityStatus::RevokedLate {
         details.push(detail("revoked_in_flight", "late"));
     }
@@ -288,7 +292,7 @@ pub(super) fn session(change: &Change<'_>, node: NodeId, session: &SessionEvent,
     }
 }
 
-/// The event of a read of the audit trail or of costs. It belongs to the tenant whose data was read.
+/// The event of a read of the audit trail, of costs or of a recording. It belongs to the tenant whose data was read.
 pub(super) fn audit_read(change: &Change<'_>, node: NodeId, read: &AuditRead) -> AuditEvent {
     let (kind, action) = match read.kind {
         AuditReadKind::Query => (EventKind::AuditLogAccess, "audit.query"),
@@ -297,14 +301,18 @@ pub(super) fn audit_read(change: &Change<'_>, node: NodeId, read: &AuditRead) ->
         AuditReadKind::Export => (EventKind::AuditLogExport, "audit.export"),
         AuditReadKind::CostReport => (EventKind::DataAccess, "cost.report"),
         AuditReadKind::CostExport => (EventKind::DataExport, "cost.export"),
-    };
-    let of = match read.kind {
-        AuditReadKind::CostReport | AuditReadKind::CostExport => "cost",
-        AuditReadKind::Query | AuditReadKind::Verify | AuditReadKind::Watch | AuditReadKind::Export => {
-            "audit"
-        }
+        // Released verifiers expect a proposer's signature unless the action begins as they know it.
+        AuditReadKind::Recording => (EventKind::AuditLogAccess, "admin.Recordings/ReadRecording"),
     };
     let trail = if read.everyone { "*" } else { read.tenant.as_str() };
+    let (of, id) = match read.kind {
+        AuditReadKind::CostReport | AuditReadKind::CostExport => ("cost", trail),
+        AuditReadKind::Query | AuditReadKind::Verify | AuditReadKind::Watch | AuditReadKind::Export => {
+            ("audit", trail)
+        }
+        // The request names nothing but the call.
+        AuditReadKind::Recording => ("recording", read.asked.as_str()),
+    };
     let mut details = vec![
         detail("asked", read.asked.as_str()),
         detail("count", read.count.to_string()),
@@ -317,7 +325,7 @@ pub(super) fn audit_read(change: &Change<'_>, node: NodeId, read: &AuditRead) ->
     AuditEvent {
         kind,
         action: action.to_owned(),
-        resource: EventResource { kind: of.to_owned(), id: trail.to_owned() },
+        resource: EventResource { kind: of.to_owned(), id: cut(id) },
         details,
         ..event_by_caller(change, node, (&read.caller, &read.tenant), read.last_at)
     }

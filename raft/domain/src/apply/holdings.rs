@@ -178,6 +178,7 @@ mod tests {
             ("GlobalAdmin", "ToolExecute(x)", true),
             ("GlobalRead", "AuditView", true),
             ("GlobalRead", "AuditExport", false),
+            ("GlobalRead", "RecordingView", false),
             ("GlobalRead", "GlobalAdmin", false),
             ("GlobalRead", "ToolView(a)", true),
             ("GlobalRead", "ToolExecute(a)", false),

@@ -106,6 +106,8 @@ pub enum Permission {
     UserImpersonate,
     /// Reports and exports the costs of the holder's own calls. Feature level 21.
     CostViewOwn,
+    /// Reads the recorded arguments and results of calls. `GlobalRead` does not include it. Feature level 23.
+    RecordingView,
 }
 
 impl Permission {
@@ -133,6 +135,7 @@ impl Permission {
             Self::RoleAssign => "RoleAssign",
             Self::UserImpersonate => "UserImpersonate",
             Self::CostViewOwn => "CostViewOwn",
+            Self::RecordingView => "RecordingView",
         }
     }
 
@@ -156,7 +159,7 @@ impl Permission {
     }
 
     /// Every permission that carries no pattern.
-    pub const PLAIN: [Self; 19] = [
+    pub const PLAIN: [Self; 20] = [
         Self::GlobalAdmin,
         Self::GlobalRead,
         Self::ServerCreate,
@@ -176,6 +179,7 @@ impl Permission {
         Self::RoleAssign,
         Self::UserImpersonate,
         Self::CostViewOwn,
+        Self::RecordingView,
     ];
 }
 

@@ -11,7 +11,7 @@ use crate::model::{
     ScimGroup, ScimUser, Sender, Sink, StatementPolicy, Tenant, ToolPin, ToolRestriction, Upstream,
     UpstreamLogin, VirtualServer, Webhook,
 };
-use crate::model::{Dashboard, Schedule, ScheduleState};
+use crate::model::{Dashboard, RecordingRule, Schedule, ScheduleState};
 use crate::price::{Discount, ExchangeRate, Metering, PriceEntry};
 use crate::state::Versioned;
 
@@ -70,6 +70,8 @@ macro_rules! for_all_kinds {
                 Project(Project) in projects;
                 /// Identity providers.
                 Provider(Provider) in providers;
+                /// The tools whose arguments and results are recorded.
+                RecordingRule(RecordingRule) in recording_rules;
                 /// Reports that are delivered regularly, and the progress of each.
                 Schedule(Schedule) in schedules;
                 ScheduleState(ScheduleState) in schedule_states;

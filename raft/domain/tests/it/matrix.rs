@@ -125,7 +125,7 @@ impl Matrix {
 }
 
 fn actions() -> Vec<(String, Action<'static>)> {
-    static PLAIN: [Permission; 19] = Permission::PLAIN;
+    static PLAIN: [Permission; 20] = Permission::PLAIN;
     let tools =
         [(format!("execute {ITEM}"), Action::Execute(ITEM)), (format!("view {ITEM}"), Action::View(ITEM))];
     let plain = PLAIN.iter().map(|permission| (permission.name().to_owned(), Action::Administer(permission)));

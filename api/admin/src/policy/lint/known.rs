@@ -102,6 +102,7 @@ impl<'r> Names<'r> {
             AnyRecord::Restriction(rule) => names.rule(&rule.tools, rule.when.as_deref()),
             AnyRecord::Deny(rule) => names.rule(&rule.tools, rule.when.as_deref()),
             AnyRecord::Mask(mask) => names.rule(&mask.tools, None),
+            AnyRecord::RecordingRule(rule) => names.rule(&rule.tools, None),
             AnyRecord::AccessOffer(offer) => names.tools.extend(offer.tools.iter().cloned()),
             AnyRecord::VirtualServer(server) => {
                 names.tools.extend(server.items.iter().filter_map(|item| Glob::new(item).ok()));

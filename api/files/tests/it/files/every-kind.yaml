@@ -132,3 +132,5 @@ dashboards:
     params: {project_id: alpha}
     widgets:
       - {id: total, type: metric, query: "SELECT SUM(total_cost)\nFROM cost_records WHERE project_id = $project_id\n"}
+recording_rules:
+  - { id: mail, tools: mail__*, except_tools: [mail__list], only: arguments, retention: 7d, bytes_max: 4096 }

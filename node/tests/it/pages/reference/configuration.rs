@@ -10,11 +10,12 @@ use super::{check_or_write, table};
 use crate::pages::fields;
 use crate::pages::page::root;
 
-const SOURCES: [&str; 5] = [
+const SOURCES: [&str; 6] = [
     "node/src/config.rs",
     "node/src/config/archive.rs",
     "node/src/config/cluster.rs",
     "node/src/config/console.rs",
+    "node/src/config/recordings.rs",
     "storage/keys/src/config.rs",
 ];
 
@@ -36,6 +37,7 @@ form: {}
 timing: { heartbeat_ms: 1, election_ms_min: 1, election_ms_max: 1 }
 traces: { url: x }
 archive: { url: x }
+recordings: {}
 keys: { aws_kms: { key_id: x, region: x, fallback: [{ region: x }] } }
 ";
 

@@ -26,6 +26,7 @@ pub(in crate::apply) mod price;
 pub(in crate::apply) mod principal;
 mod project;
 mod provider;
+mod recording_rule;
 mod residency;
 mod restriction;
 pub(in crate::apply) mod role;
@@ -61,7 +62,7 @@ use crate::model::{
     Role, ScimGroup, ScimUser, Sender, Sink, StatementPolicy, Tenant, ToolPin, ToolRestriction, Upstream,
     UpstreamLogin, VirtualServer, Webhook, for_all_kinds,
 };
-use crate::model::{Dashboard, Schedule, ScheduleState};
+use crate::model::{Dashboard, RecordingRule, Schedule, ScheduleState};
 use crate::price::{Currency, Discount, ExchangeRate, Metering, PriceEntry};
 use crate::row::{RowValue, Table};
 use crate::state::{State, Versioned};

@@ -69,6 +69,9 @@ impl Kind for Role {
     }
 
     fn since_level(&self) -> u32 {
+        if self.permissions.contains(&Permission::RecordingView) {
+            return limits::FEATURE_LEVEL_PROTECTION;
+        }
         if self.permissions.contains(&Permission::CostViewOwn) {
             return limits::FEATURE_LEVEL_ANALYTICS;
         }

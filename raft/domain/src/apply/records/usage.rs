@@ -116,6 +116,11 @@ mod tests {
     }
 
     #[test]
+    fn bound_of_recording_rules_holds_on_both_sides() {
+        assert_bound::<crate::model::RecordingRule>(1_000, 1_000);
+    }
+
+    #[test]
     fn settings_and_unbounded_kinds_are_not_reported() {
         let mut state = at_level(FEATURE_LEVEL_GROWTH);
         for kind in [LoginPolicy::NAME, Sender::NAME, Grant::NAME] {

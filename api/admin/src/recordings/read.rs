@@ -1,0 +1,148 @@
+//! Reads the recordings of one call.
+
+use only1mcp_cluster::{Opened, RecordedText, RecordingSearch};
+use only1mcp_domain::activity::AuditReadKind;
+use only1mcp_domain::audit::{Digested, EventOutcome};
+use only1mcp_domain::hash::Sha3;
+use only1mcp_domain::ids::{CallId, Digest, PrincipalId, TenantId};
+use only1mcp_domain::model::{CallPart, SlotPart};
+use only1mcp_domain::time::TimestampMs;
+use only1mcp_domain::{State, limits};
+use only1mcp_proto::admin as pb;
+
+use super::events::{CallSearch, IndexedEvent};
+use super::status::{Absence, Proof};
+use crate::audit::check_digest::is_digest_of;
+use crate::audit::read_record::record_read;
+use crate::call::AdminCall;
+use crate::core::Core;
+use crate::error::AdminError;
+use crate::wire;
+
+pub(crate) async fn read(
+    core: &Core,
+    call: &AdminCall,
+    message: pb::ReadRecordingRequest,
+) -> Result<pb::ReadRecordingResponse, AdminError> {
+    let tenant = call.tenant(&message.tenant)?;
+    let view = core.read(call, message.consistency, &tenant).await?;
+    let level = limits::FEATURE_LEVEL_PROTECTION;
+    if view.state.feature_level() < level {
+        return Err(AdminError::FeatureLevelLow { feature: "reading recordings", level });
+    }
+    let id = CallId::parse_hex(&message.call).ok_or_else(|| {
+        AdminError::invalid("call", "is not the id of a call, which has 32 hexadecimal digits")
+    })?;
+    record_read(core, call, AuditReadKind::Recording, (tenant.clone(), false), id.to_string(), 0)?;
+
+    let search = CallSearch {
+        core,
+        tenant: &tenant,
+        call: id,
+        head: view.state.chain.index.0,
+        deadline: call.deadline,
+    };
+    let admission = search.admission(message.admission_index).await?;
+    let records_result = admission.event.detail(CallPart::Result.detail()).is_some();
+    let completion = if records_result { search.completion(&admission).await? } else { None };
+    let actor = &admission.event.actor;
+    let caller = (wire::id("actor", &actor.tenant)?, wire::id("actor", &actor.id)?);
+    let recorded = RecordedCall { core, state: &view.state, id, caller, admission: &admission };
+    let (arguments, result) = tokio::join!(
+        recorded.content(CallPart::Arguments, Some(&admission)),
+        recorded.content(CallPart::Result, completion.as_ref()),
+    );
+    Ok(pb::ReadRecordingResponse {
+        read: core.read_info(&view),
+        call: id.to_string(),
+        item: admission.event.resource.id.clone(),
+        principal: actor.id.clone(),
+        principal_tenant: actor.tenant.clone(),
+        admitted_at_ms: admission.event.log_time.0,
+        arguments: Some(arguments),
+        result: Some(result),
+    })
+}
+
+struct RecordedCall<'a> {
+    core: &'a Core,
+    state: &'a State,
+    id: CallId,
+    caller: (TenantId, PrincipalId),
+    admission: &'a IndexedEvent,
+}
+
+impl RecordedCall<'_> {
+    /// `digested` is the event with the part's digest, if the trail has it.
+    async fn content(&self, part: CallPart, digested: Option<&IndexedEvent>) -> pb::RecordedContent {
+        let Some(expires_at_ms) = self.admission.event.detail(part.detail()).and_then(|at| at.parse().ok())
+        else {
+            return Absence::NotRecorded.describe();
+        };
+        let (what, name) = match part {
+            CallPart::Arguments => (Digested::Arguments, "argument_digest"),
+            CallPart::Result => (Digested::Result, "result_digest"),
+        };
+        let digest = digested.and_then(|one| one.event.detail(name));
+        let is_withheld = digested.is_some_and(|one| one.event.outcome == EventOutcome::Denied);
+        let is_empty = digest.and_then(Digest::parse_hex) == Some(Digest::default());
+        let found = if part == CallPart::Result && (is_withheld || is_empty) {
+            Err(Absence::NoResult)
+        } else {
+            self.decrypt(part, TimestampMs(expires_at_ms)).await
+        };
+        let content = match found {
+            Ok(recorded) => self.prove(&recorded, what, digest).describe(recorded.text, recorded.bytes),
+            Err(Absence::Missing) if digested.is_none() => Absence::Pending.describe(),
+            Err(absence) => absence.describe(),
+        };
+        pb::RecordedContent { expires_at_ms, audit_index: digested.map_or(0, |one| one.index), ..content }
+    }
+
+    async fn decrypt(&self, part: CallPart, expires_at: TimestampMs) -> Result<RecordedText, Absence> {
+        let (ports, state, admission) = (&self.core.ports, self.state, &self.admission.event);
+        if state.subjects.get(&self.caller).is_some_and(|subject| subject.erased.is_some()) {
+            return Err(Absence::Erased);
+        }
+        // Files are deleted later, and not at the same time on all nodes.
+        if !state.keeps_recording(&self.caller, expires_at) {
+            return Err(Absence::Expired);
+        }
+        // An operator's key is not bound to the region of the tenant whose tool was called.
+        if ports.personal.serves(state, &admission.tenant).is_err() {
+            let tenant = state.tenants.get(&admission.tenant);
+            return Err(Absence::Sealed(tenant.map(|tenant| tenant.value.data_region.clone())));
+        }
+        let slot = match ports.recordings.find(self.id, admission.observed_at, part).await {
+            RecordingSearch::Found(slot) => slot,
+            // The legal hold began after it was deleted.
+            RecordingSearch::Missing if state.log_time >= expires_at => return Err(Absence::Expired),
+            RecordingSearch::Missing => return Err(Absence::Missing),
+            RecordingSearch::Incomplete => return Err(Absence::Unavailable),
+        };
+        match ports.personal.open(state, SlotPart::Secrets, &slot) {
+            Opened::Open { fields, .. } => {
+                RecordedText::from_fields(self.id, part, fields).ok_or(Absence::Missing)
+            }
+            Opened::Erased => Err(Absence::Erased),
+            Opened::Elsewhere(region) => Err(Absence::Sealed(Some(region))),
+            Opened::Sealed => Err(Absence::Sealed(None)),
+        }
+    }
+
+    fn prove(&self, recorded: &RecordedText, what: Digested, digest: Option<&str>) -> Proof {
+        if recorded.is_truncated() {
+            return Proof::Truncated;
+        }
+        if recorded.is_masked {
+            return Proof::Masked;
+        }
+        let Some(digest) = digest else { return Proof::Unverified };
+        let plain = Sha3::digest(&recorded.text);
+        if is_digest_of(self.core, self.state, &self.caller, (what, plain), digest) {
+            Proof::Verified
+        } else {
+            Proof::Differs
+        }
+    }
+}

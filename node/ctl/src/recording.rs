@@ -1,0 +1,158 @@
+//! `ctl recording`, and the recordings in a person's export.
+
+use std::io::Write as _;
+
+use anyhow::{bail, ensure};
+use clap::{Args, Subcommand, ValueEnum};
+use only1mcp_client::audit::Event;
+use only1mcp_proto::admin as pb;
+use only1mcp_text::{Layout, visible, visible_json};
+use serde_json::{Value, json};
+use tonic::{Code, Status};
+
+use crate::client::session::Session;
+use crate::output::line;
+use crate::parse::time_text;
+
+const EXAMPLE: &str = "It needs the permission RecordingView, and each read is an audit event. The records `recording_rules` say which tools are
+recorded; `ctl audit query` finds the ids of calls.
+
+Examples:
+  only1mcp ctl recording show 690a90d3… --tenant acme
+  only1mcp ctl recording show 690a90d3… --tenant acme --raw arguments > arguments.json";
+
+#[derive(Subcommand, Debug)]
+pub(crate) enum Command {
+    /// Shows the arguments and the result of a call, and whether the audit chain confirms them.
+    #[command(after_help = EXAMPLE)]
+    Show(ShowArgs),
+}
+
+#[derive(ValueEnum, Clone, Copy, Debug)]
+enum Part {
+    Arguments,
+    Result,
+}
+
+#[derive(Args, Debug)]
+pub(crate) struct ShowArgs {
+    /// The id of the call, as in its receipt and its events.
+    call: String,
+    /// The tenant; your own by default.
+    #[arg(long, default_value = "")]
+    tenant: String,
+    /// The audit index of the call's admission, as in its receipt. It saves a search of the trail.
+    #[arg(long)]
+    index: Option<u64>,
+    /// Print only the exact bytes of one part. Nothing is escaped, so send them to a file or a program.
+    #[arg(long, value_enum, value_name = "PART")]
+    raw: Option<Part>,
+}
+
+pub(crate) async fn run(session: &Session, Command::Show(args): Command) -> anyhow::Result<()> {
+    let found = read(session, args.tenant, args.call, args.index.unwrap_or(0)).await?;
+    let (arguments, result) =
+        (found.arguments.clone().unwrap_or_default(), found.result.clone().unwrap_or_default());
+    match args.raw {
+        Some(Part::Arguments) => print_raw("arguments", &arguments)?,
+        Some(Part::Result) => print_raw("result", &result)?,
+        None if session.printer.is_table() => {
+            let (item, time) = (visible(&found.item), time_text(found.admitted_at_ms));
+            line(&format!("{}/{} called {item} at {time}", found.principal_tenant, found.principal))?;
+            line(&section("arguments", &arguments))?;
+            line(&section("result", &result))?;
+        }
+        None => session.printer.record(&to_json(&found))?,
+    }
+    ensure!(
+        arguments.proof != "differs" && result.proof != "differs",
+        "a recording of this call does not match the digest in the audit chain (DIGEST_DIFFERS)"
+    );
+    Ok(())
+}
+
+async fn read(
+    session: &Session,
+    tenant: String,
+    call: String,
+    admission_index: u64,
+) -> Result<pb::ReadRecordingResponse, Status> {
+    let request =
+        pb::ReadRecordingRequest { consistency: session.consistency(), tenant, call, admission_index };
+    session.repeat(|| async { session.recordings().read_recording(request.clone()).await }).await
+}
+
+fn section(name: &str, content: &pb::RecordedContent) -> String {
+    let pb::RecordedContent { status, text, bytes, proof, expires_at_ms, explanation, .. } = content;
+    if status != "recorded" {
+        return format!("\n{name}: {status}. {explanation}");
+    }
+    let shown = visible_json(text, Layout { indented: true, ascii: false });
+    format!("\n{name}: {proof}, {bytes} bytes, expires {}. {explanation}\n{shown}", time_text(*expires_at_ms))
+}
+
+fn print_raw(name: &str, content: &pb::RecordedContent) -> anyhow::Result<()> {
+    if content.status != "recorded" {
+        bail!("{name}: {}. {} (RECORDING_ABSENT)", content.status, content.explanation);
+    }
+    if content.proof != "verified" {
+        eprintln!("warning: {}", content.explanation);
+    }
+    let mut out = std::io::stdout();
+    match out.write_all(content.text.as_bytes()).and_then(|()| out.flush()) {
+        Err(error) if error.kind() == std::io::ErrorKind::BrokenPipe => Ok(()),
+        written => Ok(written?),
+    }
+}
+
+fn to_json(found: &pb::ReadRecordingResponse) -> Value {
+    let part = |content: &pb::RecordedContent| {
+        let is_recorded = content.status == "recorded";
+        json!({
+            "status": content.status,
+            "text": is_recorded.then_some(&content.text),
+            "bytes": is_recorded.then_some(content.bytes),
+            "proof": is_recorded.then_some(&content.proof),
+            "audit_index": (content.audit_index > 0).then_some(content.audit_index),
+            "expires_at": (content.expires_at_ms > 0).then(|| time_text(content.expires_at_ms)),
+            "explanation": content.explanation,
+        })
+    };
+    json!({
+        "call": found.call,
+        "item": found.item,
+        "principal": found.principal,
+        "principal_tenant": found.principal_tenant,
+        "admitted_at": time_text(found.admitted_at_ms),
+        "arguments": found.arguments.as_ref().map(part),
+        "result": found.result.as_ref().map(part),
+    })
+}
+
+/// Returns the recordings of the calls with these admissions; `None` if the caller may not read recordings.
+pub(crate) async fn of_admissions(
+    session: &Session,
+    admissions: &[Event],
+) -> anyhow::Result<Option<Vec<Value>>> {
+    let mut all = Vec::new();
+    for admission in admissions {
+        match read(session, admission.content.tenant.to_string(), admission.call(), admission.index).await {
+            Ok(found) => all.push(to_json(&found)),
+            Err(status) if status.code() == Code::PermissionDenied => return Ok(None),
+            Err(status) => return Err(status.into()),
+        }
+    }
+    Ok(Some(all))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn hidden_characters_are_escaped_for_the_terminal() {
+        let text = "{\"to\":\"a\u{202e}b\u{9b}\"}".to_owned();
+        let content = pb::RecordedContent { status: "recorded".into(), text, ..Default::default() };
+        assert!(section("arguments", &content).ends_with("{\n  \"to\": \"a\\u202eb\\u009b\"\n}"));
+    }
+}
