@@ -10,6 +10,7 @@ use only1mcp_domain::decide::{
 };
 use only1mcp_domain::ids::{ApiKeyId, PrincipalId, ProjectId, RecordId, RuleId, TenantId};
 use only1mcp_domain::limits;
+use only1mcp_domain::model::FlowLabels;
 use only1mcp_proto::admin as pb;
 use tokio::sync::Semaphore;
 use tokio::time::{Instant, sleep, timeout_at};
@@ -140,7 +141,13 @@ impl ExternalQuery<'_> {
                 project: project.as_ref(),
                 server: server.as_ref(),
                 zones: &*core.ports.zones,
-                call: CallContext { arguments: self.arguments, hints: self.hints, ..CallContext::default() },
+                call: CallContext {
+                    arguments: self.arguments,
+                    hints: self.hints,
+                    // Only the gateway knows what a caller has read, and it applies flow rules itself.
+                    exposure: through_gateway.then_some(FlowLabels::NONE),
+                    ..CallContext::default()
+                },
             },
         });
         let evidence = match decision {
@@ -157,7 +164,8 @@ impl ExternalQuery<'_> {
         if self.action.item().is_some_and(|item| split_item(item).is_none()) {
             return Err(Reason::UpstreamUnknown.into());
         }
-        if matches!(self.action, Action::Execute(_)) && !evidence.masks.is_empty() && !through_gateway {
+        let needs_gateway = !evidence.masks.is_empty() || !evidence.inspection_rules.is_empty();
+        if matches!(self.action, Action::Execute(_)) && needs_gateway && !through_gateway {
             return Err(Reason::MaskRequired.into());
         }
         Ok(())

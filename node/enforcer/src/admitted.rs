@@ -8,6 +8,7 @@ use only1mcp_domain::activity::{Admission, CallOutcome, Completion, Record};
 use only1mcp_domain::audit::{DigestKey, Digested};
 use only1mcp_domain::decide::Reason;
 use only1mcp_domain::ids::{AuditIndex, CallId, Digest};
+use only1mcp_domain::inspection::Finding;
 use only1mcp_domain::limits;
 use only1mcp_domain::model::{Mask, SealMode};
 use only1mcp_domain::price::Metering;
@@ -30,6 +31,7 @@ pub struct Admitted {
     masks: Vec<Arc<Mask>>,
     digest_key: Option<DigestKey>,
     taken_out: OnceLock<Vec<(String, u64)>>,
+    findings: OnceLock<Vec<Finding>>,
     progress: watch::Receiver<Progress>,
     started: Instant,
     completed: AtomicBool,
@@ -58,6 +60,7 @@ impl Admitted {
             masks,
             digest_key,
             taken_out: OnceLock::new(),
+            findings: OnceLock::new(),
             progress,
             started: Instant::now(),
             completed: AtomicBool::new(false),
@@ -90,6 +93,11 @@ impl Admitted {
         !self.admission.rules.approvals.is_empty()
     }
 
+    /// Whether a flow rule allowed it because of what its key had not read. `apply` checks that again.
+    pub fn depends_on_exposure(&self) -> bool {
+        self.admission.rules.flow.decided_on.is_some()
+    }
+
     /// Returns the masks that its response must pass.
     pub fn masks(&self) -> &[Arc<Mask>] {
         &self.masks
@@ -102,11 +110,18 @@ impl Admitted {
         let _ = self.taken_out.set(lines);
     }
 
-    /// Resolves when the call may be sent: immediately, except in `before_dispatch` mode or if it consumes an approval.
+    /// Records what inspection rules found in what the upstream sent, for the call's completion.
+    pub fn record_findings(&self, mut findings: Vec<Finding>) {
+        Finding::bound(&mut findings);
+        let _ = self.findings.set(findings);
+    }
+
+    /// Resolves when the call may be sent: immediately, except in `before_dispatch` mode, if it consumes an approval, or
+    /// if it depends on its key's exposure. INVARIANT: P9
     pub async fn may_dispatch(&self) -> Result<(), Refused> {
         match self.admission.mode {
             SealMode::BeforeDispatch => self.applied().await.map(drop),
-            _ if self.uses_approval() => self.applied().await.map(drop),
+            _ if self.uses_approval() || self.depends_on_exposure() => self.applied().await.map(drop),
             SealMode::Journaled | SealMode::Sealed | SealMode::Completion => Ok(()),
         }
     }
@@ -220,6 +235,7 @@ impl Admitted {
             charges,
             cost,
             taken_out: self.taken_out.get().cloned().unwrap_or_default(),
+            findings: self.findings.get().cloned().unwrap_or_default(),
         });
         // The permits are returned after the end has its timestamp. So by the records, no call begins on a permit that
         // is still in use.

@@ -27,6 +27,7 @@ mod metrics;
 #[cfg(feature = "mutants")]
 mod mutants;
 mod needs;
+mod objections;
 mod pace;
 mod ports;
 mod priced;
@@ -37,6 +38,7 @@ mod refuse;
 mod routes;
 #[cfg(test)]
 mod samples;
+mod seal_mode;
 mod service;
 mod session_permit;
 mod truncate;

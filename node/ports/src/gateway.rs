@@ -62,5 +62,6 @@ fn facts(caller: &CallerInfo) -> CallFacts {
         input_bytes: 0,
         arguments: None,
         hints: None,
+        inspected: None,
     }
 }

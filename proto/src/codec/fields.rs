@@ -7,10 +7,11 @@ use std::sync::Arc;
 use bytes::Bytes;
 use only1mcp_domain::command::Secret32;
 use only1mcp_domain::ids::{AuditIndex, Incarnation, NodeId, Revision};
-use only1mcp_domain::model::{Approvers, CallConditions};
+use only1mcp_domain::model::{Approvers, CallConditions, FlowLabels};
 use only1mcp_domain::time::TimestampMs;
 
 use super::error::DecodeError;
+use super::flow::{read_labels, write_labels};
 use super::model::call_conditions::{read_approvers, read_conditions, write_approvers, write_conditions};
 use super::parts::{self, Decoded, FromWire, Raw, Text};
 use crate::{log, model};
@@ -95,6 +96,9 @@ codecs! {
     optional_parsed[T: Display + FromStr<Err: Display>] Option<T> => Option<String>,
         |value| value.as_ref().map(T::to_string),
         |what, wire| wire.map(|text| parts::parsed(what, &text)).transpose();
+    parsed_list[T: Display + FromStr<Err: Display>] Vec<T> => Vec<String>,
+        |value| parts::display_list(value),
+        |what, wire| parts::parsed_list(what, &wire);
     optional_parsed_list[T: Display + FromStr<Err: Display>] Option<Vec<T>> => Option<model::TextList>,
         |value| value.as_ref().map(|list| model::TextList { items: parts::display_list(list) }),
         |what, wire| wire.map(|list| parts::parsed_list(what, &list.items)).transpose();
@@ -140,6 +144,9 @@ codecs! {
     conditions[] Option<Arc<CallConditions>> => Option<Box<model::CallConditions>>,
         |value| write_conditions(value.as_deref()),
         |_, wire| read_conditions(wire);
+    flow_labels[] FlowLabels => Vec<String>,
+        |value| write_labels(*value),
+        |what, wire| read_labels(what, &wire);
     approvers[] Approvers => Option<model::Approvers>,
         |value| write_approvers(value),
         |_, wire| read_approvers(wire);

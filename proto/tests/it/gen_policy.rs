@@ -43,9 +43,11 @@ impl Gen {
         };
         let mut commands: Vec<Command> = steps.into_iter().map(change).collect();
         let rules = RulesMet {
+            flow: CallFlow::default(),
             approvals: g.list(Gen::record_id),
             conditional: g.list(Gen::rule_id),
             observed: g.list(Gen::rule_id),
+            findings: Vec::new(),
             recording: None,
         };
         let records = vec![
@@ -137,6 +139,7 @@ impl Gen {
                 answer: g.text(),
                 grant: g.option(Gen::grant_id),
                 secrets: g.confidential(),
+                exposed_by: Vec::new(),
             }
             .into(),
         ];
@@ -174,6 +177,7 @@ impl Gen {
             destructive: self.option(Gen::flag),
             open_world: self.option(Gen::flag),
             arguments: self.list(argument),
+            ..CallConditions::default()
         }
         .shared()
     }

@@ -10,6 +10,7 @@
 )]
 
 mod attribution;
+mod checkers;
 mod descriptors;
 mod gen_activity;
 mod gen_alone;
@@ -39,6 +40,7 @@ mod golden;
 mod golden_file;
 mod invalid_input;
 mod model;
+mod network;
 mod random;
 mod released;
 mod round_trip;

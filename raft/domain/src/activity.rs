@@ -9,8 +9,9 @@ use crate::ids::{
     ApiKeyId, AuditIndex, CallId, DecisionId, Digest, GrantId, Incarnation, McpSessionId, NodeId,
     PrincipalId, ProjectId, RecordId, Revision, RoleId, RuleId, TenantId, UpstreamId,
 };
+use crate::inspection::Finding;
 use crate::ledger::{AccountKey, Ask, Charge};
-use crate::model::{EncryptedSlot, RecordingPlan, SealMode, Tags};
+use crate::model::{CallFlow, EncryptedSlot, RecordingPlan, SealMode, Tags};
 use crate::price::Quote;
 use crate::state::State;
 use crate::time::TimestampMs;
@@ -146,6 +147,10 @@ pub struct RulesMet {
     pub conditional: Vec<RuleId>,
     /// The rules that only observe, and would have refused it.
     pub observed: Vec<RuleId>,
+    /// Feature level 23.
+    pub flow: CallFlow,
+    /// What inspection rules found in its arguments. Feature level 23.
+    pub findings: Vec<Finding>,
     /// What recording rules ask the node to record of it. Feature level 23.
     pub recording: Option<Box<RecordingPlan>>,
 }
@@ -240,6 +245,8 @@ pub struct Completion {
     pub cost: Option<Box<Cost>>,
     /// What masks removed from the response, as their rules name it, with counts. Feature level 17.
     pub taken_out: Vec<(String, u64)>,
+    /// What inspection rules found in everything that the upstream sent. Feature level 23.
+    pub findings: Vec<Finding>,
 }
 
 /// One or several refusals of the same tenant, principal and reason. Several of one second may be combined.
@@ -256,6 +263,8 @@ pub struct Refusal {
     pub reason: Reason,
     /// The limit that was used up, and when its next period begins.
     pub limit: Option<(AccountKey, TimestampMs)>,
+    /// What inspection rules found in the arguments of the first refused call. Feature level 23.
+    pub findings: Vec<Finding>,
     pub revision: Revision,
     /// How many this record combines.
     pub count: u32,

@@ -1,10 +1,16 @@
 //! All bounds of the product. Whatever exceeds a bound is refused clearly, and nothing grows without one. Each constant
 //! has a test on both sides, named after it.
 
+mod checkers;
+mod inspection;
+mod network;
 mod raised;
 mod recording;
 mod sql;
 
+pub use checkers::*;
+pub use inspection::*;
+pub use network::*;
 pub use raised::*;
 pub use recording::*;
 pub use sql::*;
@@ -245,7 +251,7 @@ pub const HEARTBEAT_MS_MIN: u64 = 10;
 pub const ELECTION_MS_MAX: u64 = 60_000;
 pub const STALENESS_MS_MAX: u64 = 60_000;
 /// The newest feature level that this binary supports.
-pub const FEATURE_LEVEL_MAX: u32 = 22;
+pub const FEATURE_LEVEL_MAX: u32 = 23;
 /// The feature level from which nodes have signing keys, and events name the signers.
 pub const FEATURE_LEVEL_SIGNING: u32 = 3;
 /// The feature level from which the number of users is limited, and members report when a destroyed generation key is
@@ -316,6 +322,8 @@ pub const FEATURE_LEVEL_KEPT_PRICES: u32 = 20;
 pub const FEATURE_LEVEL_ANALYTICS: u32 = 21;
 /// The level from which users create their own API keys and disconnect upstreams, and a login policy has a logo.
 pub const FEATURE_LEVEL_CONSOLE: u32 = 22;
+/// The level from which calls are inspected, and the other protection rules exist.
+pub const FEATURE_LEVEL_PROTECTION: u32 = 23;
 /// The feature level from which an adopted key table never returns the key of an erased user.
 pub const FEATURE_LEVEL_FINAL_ERASURES: u32 = 8;
 /// A signed note: a checkpoint with all its signatures.
@@ -498,6 +506,13 @@ pub const APPROVAL_MS_MAX: u64 = 7 * APPROVAL_MS;
 /// The longest that a role, a tool or a standing approval is given for.
 pub const APPROVED_GRANT_MS_MAX: u64 = 90 * 24 * 3_600_000;
 pub const BREAK_GLASS_MS_MAX: u64 = 24 * 3_600_000;
+/// The default and the maximum time for which a call of a labeled tool exposes its key.
+pub const EXPOSURE_MS: u64 = 24 * 3_600_000;
+pub const EXPOSURE_MS_MAX: u64 = 30 * EXPOSURE_MS;
+/// The items that an exposure names for each label. Those that expire first make room.
+pub const EXPOSING_CALLS_MAX: usize = 8;
+/// The part of an item's name that an exposure keeps.
+pub const EXPOSING_ITEM_BYTES_MAX: usize = 256;
 
 /// How long a version is kept after it was replaced.
 pub const PAST_MS_MAX: u64 = 400 * 86_400_000;

@@ -85,6 +85,9 @@ impl Impact {
             AnyRecord::Mask(mask) if mask.tenant == self.tenant && !mask.except_roles.is_empty() => {
                 self.rules.push((mask.tools, DenySubject::Everyone));
             }
+            AnyRecord::ToolLabel(label) if label.tenant == self.tenant => {
+                self.rules.extend(label.tools.into_iter().map(|tools| (tools, DenySubject::Everyone)));
+            }
             // Roles and tenants are compared for each call.
             AnyRecord::Role(_) | AnyRecord::Tenant(_) => {}
             // None of these changes a decision unseen.
@@ -96,11 +99,15 @@ impl Impact {
             | AnyRecord::Approval(_)
             | AnyRecord::Attribution(_)
             | AnyRecord::Budget(_)
+            | AnyRecord::Checker(_)
             | AnyRecord::Dashboard(_)
             | AnyRecord::Discount(_)
             | AnyRecord::ExchangeRate(_)
+            | AnyRecord::Exposure(_)
+            | AnyRecord::InspectionRule(_)
             | AnyRecord::Link(_)
             | AnyRecord::Metering(_)
+            | AnyRecord::NetworkRule(_)
             | AnyRecord::Note(_)
             | AnyRecord::Price(_)
             | AnyRecord::RecordingRule(_)
@@ -109,6 +116,7 @@ impl Impact {
             | AnyRecord::Sender(_)
             | AnyRecord::Sink(_)
             | AnyRecord::StatementPolicy(_)
+            | AnyRecord::ToolLabel(_)
             | AnyRecord::VirtualServer(_)
             | AnyRecord::Webhook(_) => {}
             _ => self.everything = true,

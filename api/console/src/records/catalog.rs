@@ -94,6 +94,29 @@ const ACCESS: &[Entry] = &[
     kind("mask", "mask", "Removes or masks parts of tool results for some callers.")
         .columns("tools roles except_roles description")
         .main("id tools description remove mask roles except_roles"),
+    kind("tool_label", "tool label", "Which tools read untrusted content, read private data, or send outward.")
+        .columns("labels tools except_tools exposure")
+        .main("id labels tools except_tools exposure description")
+        .on_delete("Keys that its tools have exposed stay exposed until that expires."),
+    kind("exposure", "exposure", "The keys and logins that have read untrusted or private content.")
+        .columns("id calls")
+        .changes("Calls of labeled tools create it, and it expires by itself. Delete it to clear the key.")
+        .on_delete("Flow rules treat the key as if it had read nothing. Its agent should have started a new conversation.")
+        .not_replayed("Clearing a key affects only its future calls, so there is nothing to replay."),
+    kind(
+        "inspection_rule",
+        "inspection rule",
+        "Looks for patterns, secrets, personal data or invalid arguments in calls, and acts on what it finds.",
+    )
+    .columns("tools action places description")
+    .main("id tools action description detectors patterns input_schema places")
+    .presets("action=observe")
+    .not_replayed("The audit trail does not hold the content of calls, so this change cannot be replayed. Use the action observe to see what it finds."),
+    kind("checker", "checker", "An external service that inspection rules ask about the content of calls.")
+        .columns("type url timeout fail_open")
+        .main("id type url description secret timeout fail_open")
+        .presets("type=presidio")
+        .not_replayed("The audit trail does not hold the content of calls, so this change cannot be replayed."),
     kind("recording_rule", "recording rule", "Records the arguments and results of some tools' calls.")
         .columns("tools only retention description")
         .main("id tools description only retention")
@@ -256,6 +279,16 @@ const TENANT: &[Entry] = &[
     kind("tenant", "tenant", "The name, quotas, branding and network rules of a tenant.")
         .columns("tier status data_region")
         .main("id name tier cost_center"),
+    kind(
+        "network_rule",
+        "network rule",
+        "Blocks or throttles clients by address or country. Rules belong to the tenant system.",
+    )
+    .columns("block countries limits refuse_above observe")
+    .main("id description block networks countries exempt limits unauthenticated_only observe")
+    .not_replayed(
+        "Network rules act before a call is decided, so there is nothing to replay. Set observe to try one.",
+    ),
     kind("note", "note", "Free text for administrators, such as whom to contact.")
         .columns("description link")
         .not_replayed(NOT_ACCESS),

@@ -1,12 +1,16 @@
 //! The size of a record in a batch, estimated without encoding it.
 
 use only1mcp_domain::activity::{Caller, Record};
+use only1mcp_domain::inspection::Finding;
 use only1mcp_domain::limits;
+use only1mcp_domain::model::CallFlow;
 
 use crate::priced::{cost_bytes, quote_bytes, tags_bytes};
 
 /// Size of an encrypted slot without its content.
 const SLOT_BYTES: usize = 64;
+/// Size of the labels of an admission, and of the exposure that it was decided on.
+const FLOW_BYTES: usize = 96;
 
 /// Returns an upper bound of a record's encoded size, from the lengths of its texts.
 pub(crate) fn approximate_bytes(record: &Record) -> usize {
@@ -28,11 +32,13 @@ pub(crate) fn approximate_bytes(record: &Record) -> usize {
                     + (a.holds.len() + a.counts.len()) * ACCOUNT_BYTES
                     + a.quote.as_deref().map_or(0, quote_bytes)
                     + tags_bytes(&a.tags)
+                    + if a.rules.flow == CallFlow::default() { 0 } else { FLOW_BYTES }
+                    + findings_bytes(&a.rules.findings)
                     + a.owner.as_ref().map_or(0, |owner| owner.cost_center.len() + owner.team.len() + 16)
                     + (a.rules.approvals.len() + a.rules.conditional.len() + a.rules.observed.len())
                         * (limits::NAME_BYTES_MAX + 8)
             }
-            Record::Refusal(r) => caller(&r.caller) + r.item.len(),
+            Record::Refusal(r) => caller(&r.caller) + r.item.len() + findings_bytes(&r.findings),
             Record::SessionOpened(s) | Record::SessionClosed(s) => {
                 caller(&s.caller) + s.client_name.len() + s.client_version.len() + s.protocol_version.len()
             }
@@ -45,6 +51,7 @@ pub(crate) fn approximate_bytes(record: &Record) -> usize {
             Record::Completion(c) => {
                 c.taken_out.iter().map(|(what, _)| what.len() + 32).sum::<usize>()
                     + c.charges.len() * ACCOUNT_BYTES
+                    + findings_bytes(&c.findings)
                     + c.cost.as_deref().map_or(0, cost_bytes)
             }
             Record::Ask(ask) => ask.parts.len() * ACCOUNT_BYTES,
@@ -55,4 +62,8 @@ pub(crate) fn approximate_bytes(record: &Record) -> usize {
             | Record::KeyUsed { .. } => 0,
             Record::AuditRead(read) => caller(&read.caller) + read.asked.len(),
         }
+}
+
+fn findings_bytes(findings: &[Finding]) -> usize {
+    findings.iter().map(|one| one.rule.as_str().len() + one.kind.len() + one.pointer.len() + 64).sum()
 }

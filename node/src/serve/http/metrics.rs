@@ -6,6 +6,7 @@ mod by_name;
 mod capacity;
 mod history;
 mod members;
+mod network;
 mod recordings;
 
 use std::fmt;
@@ -59,6 +60,7 @@ pub struct Sources {
     pub followed: Arc<DirectoryStatus>,
     pub backup: Arc<LastBackup>,
     pub capacity: LatestCapacity,
+    pub network: Arc<only1mcp_network::Guard>,
     pub recorder: Arc<only1mcp_recordings::Recorder>,
 }
 
@@ -153,6 +155,7 @@ fn authorize(enforcer: &Enforcer, headers: &HeaderMap) -> Result<(), (StatusCode
         input_bytes: 0,
         arguments: None,
         hints: None,
+        inspected: None,
     };
     if enforcer.decide(&facts, Action::Administer(&Permission::GlobalRead)).is_allow() {
         Ok(())
@@ -243,6 +246,7 @@ impl Collector for Sources {
         recordings::write(&self.recorder, &mut writer)?;
         self.certificates(&mut writer)?;
         capacity::write(&self.capacity.get(), &mut writer)?;
+        network::write(&self.network.status(), &mut writer)?;
         let help = "Records that differ from the directory that the leader follows";
         let differences = self.followed.differences.load(Ordering::Relaxed);
         writer.gauge("folder_differences", help, None, to_f64(differences))?;

@@ -9,10 +9,12 @@ use crate::activity::{
 use crate::apply::audit::cut;
 use crate::apply::change::Change;
 use crate::apply::describe::seal_mode;
+use crate::apply::kinds::exposure;
 use crate::apply::people::run_as;
 use crate::audit::{AuditEvent, EventActor, EventKind, EventOutcome, EventResource, Severity};
 use crate::decide::Reason;
 use crate::ids::{NodeId, TenantId};
+use crate::inspection::Finding;
 use crate::ledger::{AccountKey, Forfeit, Level, ReachedLevel};
 use crate::limits;
 use crate::model::{CallPart, SlotPart};
@@ -47,6 +49,8 @@ pub(super) fn admission(
     details.extend(admission.holds.iter().map(|hold| amount("held", &hold.account, hold.amount)));
     let RulesMet { approvals, observed, .. } = &admission.rules;
     details.extend(joined("approval", approvals).into_iter().chain(joined("would_refuse", observed)));
+    details.extend(flow_details(change, admission));
+    details.extend(findings(&admission.rules.findings));
     if let Some(plan) = &admission.rules.recording {
         let until = |part: CallPart| Some(detail(part.detail(), plan.of(part)?.expires_at.0.to_string()));
         details.extend(CallPart::ALL.into_iter().filter_map(until));
@@ -113,9 +117,31 @@ pub(super) fn completion(
                 .iter()
                 .map(|(what, count)| (cut(&format!("taken_out {what}")), count.to_string())),
         )
+        .chain(findings(&completion.findings))
         .collect(),
         ..event_by_node(change, node, completion.observed_at)
     }
+}
+
+/// The labels of the item, and for a call that they concern, what its key was exposed to before it.
+fn flow_details(change: &Change<'_>, admission: &Admission) -> Vec<(String, String)> {
+    let flow = admission.rules.flow;
+    if flow.labels.is_empty() && flow.decided_on.is_none() {
+        return Vec::new();
+    }
+    let exposed_to = exposure::of_caller(change.state, admission);
+    let has_grown = exposure::has_grown(change.state, admission);
+    let details = [
+        joined("labels", &flow.labels.names()),
+        joined("exposed_to", &exposed_to.names()),
+        has_grown.then(|| detail("revoked_in_flight", "exposure")),
+    ];
+    details.into_iter().flatten().collect()
+}
+
+/// Findings exist only from feature level 23, because their rules do.
+fn findings(findings: &[Finding]) -> impl Iterator<Item = (String, String)> {
+    Finding::to_details(findings).map(|(name, value)| (name, cut(&value)))
 }
 
 /// A detail with space-separated ids. `None` if there are none.
@@ -256,6 +282,7 @@ pub(super) fn refusal(change: &Change<'_>, node: NodeId, refusal: &Refusal) -> A
         let known = (*resets_at != TimestampMs(u64::MAX)).then(|| resets_at.0.to_string());
         details.extend(known.map(|at| detail("resets_at_ms", at)));
     }
+    details.extend(findings(&refusal.findings));
     if refusal.kind == ItemKind::Administration {
         details.push(detail("permission", rpc(&refusal.item).1));
     }

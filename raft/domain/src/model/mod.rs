@@ -11,14 +11,19 @@ mod budget;
 mod call_conditions;
 mod catalogue;
 mod chargeback;
+mod checker;
 mod constraint;
 mod credential;
 mod dashboard;
+mod detector;
+mod exposure;
 mod grant;
+mod inspection_rule;
 mod link;
 mod login;
 mod login_policy;
 mod mask;
+mod network_rule;
 mod node;
 mod note;
 mod oauth;
@@ -47,6 +52,7 @@ pub(crate) mod sink_type;
 mod subject;
 mod tags;
 mod tenant;
+mod tool_label;
 mod tool_observation;
 mod tool_pin;
 mod upstream;
@@ -71,14 +77,19 @@ pub use chargeback::{
     CloseMonth, ClosedMonth, IssuedStatement, STATEMENT_ACTION, StatementPolicy, TEMPLATE_ACTION,
     statement_number,
 };
+pub use checker::{Checker, CheckerType};
 pub use constraint::{Constraints, TimeWindow, Weekdays};
 pub use credential::Credential;
 pub use dashboard::{Dashboard, Widget, WidgetType};
+pub use detector::Detector;
+pub use exposure::{ExposingCall, Exposure};
 pub use grant::Grant;
+pub use inspection_rule::{CustomDetector, InspectionAction, InspectionRule, Place};
 pub use link::Link;
 pub use login::{Login, NewLogin, Renewal};
 pub use login_policy::LoginPolicy;
 pub use mask::Mask;
+pub use network_rule::{NetworkRule, RequestRate, RequestRateError};
 pub use node::{NodeRecord, NodeRole};
 pub use note::Note;
 pub use oauth::{Flow, OAuth, TokenChange, TokenStep};
@@ -115,6 +126,7 @@ pub use tenant::{
     BillingAccount, Branding, IsolationMode, NetworkConfig, Quota, ResourceQuotas, Tenant, TenantStatus,
     TenantTier,
 };
+pub use tool_label::{CallFlow, FlowLabel, FlowLabels, ToolLabel};
 pub use tool_observation::{Look, ObservedTool, ToolObservation};
 pub use tool_pin::ToolPin;
 pub use upstream::{Handling, HeaderSecret, SessionMode, Transport, Upstream};

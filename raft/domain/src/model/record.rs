@@ -5,13 +5,16 @@ use std::sync::Arc;
 use imbl::OrdMap;
 
 use crate::ids::{RecordId, TenantId};
+use crate::model::Checker;
+use crate::model::InspectionRule;
 use crate::model::{
     AccessOffer, Alert, AlertInstance, ApiKey, Approval, Attribution, Budget, Catalogue, ClosedMonth,
     Credential, DenyRule, Grant, Link, LoginPolicy, Mask, Note, Principal, Project, Provider, Role,
     ScimGroup, ScimUser, Sender, Sink, StatementPolicy, Tenant, ToolPin, ToolRestriction, Upstream,
     UpstreamLogin, VirtualServer, Webhook,
 };
-use crate::model::{Dashboard, RecordingRule, Schedule, ScheduleState};
+use crate::model::{Dashboard, NetworkRule, RecordingRule, Schedule, ScheduleState};
+use crate::model::{Exposure, ToolLabel};
 use crate::price::{Discount, ExchangeRate, Metering, PriceEntry};
 use crate::state::Versioned;
 
@@ -50,12 +53,18 @@ macro_rules! for_all_kinds {
                 Attribution(Attribution) in attributions;
                 /// How a tenant's tools are presented to clients.
                 Catalogue(Catalogue) in catalogues;
+                /// Services that inspection rules ask about the content of calls.
+                Checker(Checker) in checkers;
                 /// Months whose statements are issued.
                 ClosedMonth(ClosedMonth) in closed_months;
                 /// A user's password and second factors.
                 Credential(Credential) in credentials;
                 /// Queries with the charts that show them.
                 Dashboard(Dashboard) in dashboards;
+                /// The labeled content that keys have received.
+                Exposure(Exposure) in exposures;
+                /// Rules on the content of calls.
+                InspectionRule(InspectionRule) in inspection_rules;
                 /// Which user a login at an identity provider belongs to.
                 Link(Link) in links;
                 /// How long a tenant's logins last, and who needs a second factor.
@@ -64,6 +73,8 @@ macro_rules! for_all_kinds {
                 Mask(Mask) in masks;
                 /// Alert instances.
                 Matter(AlertInstance) in alert_instances;
+                /// Rules on client addresses, all in the tenant `system`.
+                NetworkRule(NetworkRule) in network_rules;
                 /// Notes for administrators.
                 Note(Note) in notes;
                 /// The environments of projects.
@@ -84,6 +95,8 @@ macro_rules! for_all_kinds {
                 Sink(Sink) in sinks;
                 /// The terms of a tenant's chargeback statements.
                 StatementPolicy(StatementPolicy) in statement_policies;
+                /// What tools do with data, for flow rules.
+                ToolLabel(ToolLabel) in tool_labels;
                 /// The approved definitions of tools.
                 ToolPin(ToolPin) in tool_pins;
                 /// Users' tokens for upstreams.
