@@ -20,7 +20,7 @@ use only1mcp_domain::decide::Hints;
 use only1mcp_domain::ids::{
     ApiKeyId, CallId, Digest, McpSessionId, NodeId, PrincipalId, ProjectId, TenantId, UpstreamId,
 };
-use only1mcp_domain::model::{Mask, Tags, Upstream, VirtualServer};
+use only1mcp_domain::model::{CallPart, Mask, Tags, Upstream, VirtualServer};
 use only1mcp_domain::price::Metering;
 
 pub use self::admission::{Admission, Route};
@@ -156,6 +156,10 @@ pub trait AdmittedCall: Send + Sync {
 
     /// The inspection of its [`CallRequest`]. Its findings in the answer belong in the record of `complete`.
     fn inspection(&self) -> Option<&CallInspection>;
+
+    /// Hands over a part of the call, which is stored if a recording rule asks for that. It never waits or fails.
+    /// `is_masked`: masks rewrote the text after its digest was taken.
+    fn record_content(&self, _part: CallPart, _text: &str, _is_masked: bool) {}
 
     /// Records how the call ended. Only the first call counts. In `completion` mode the future resolves when that
     /// record is committed, otherwise immediately.

@@ -134,15 +134,12 @@ impl RecordedCall<'_> {
         if recorded.is_truncated() {
             return Proof::Truncated;
         }
-        if recorded.is_masked {
-            return Proof::Masked;
-        }
-        let Some(digest) = digest else { return Proof::Unverified };
         let plain = Sha3::digest(&recorded.text);
-        if is_digest_of(self.core, self.state, &self.caller, (what, plain), digest) {
-            Proof::Verified
-        } else {
-            Proof::Differs
+        match digest.map(|digest| is_digest_of(self.core, self.state, &self.caller, (what, plain), digest)) {
+            Some(true) => Proof::Verified,
+            Some(false) | None if recorded.is_masked => Proof::Masked,
+            Some(false) => Proof::Differs,
+            None => Proof::Unverified,
         }
     }
 }

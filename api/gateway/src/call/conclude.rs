@@ -7,7 +7,7 @@ use std::time::Duration;
 use only1mcp_domain::activity::CallOutcome;
 use only1mcp_domain::decide::Reason;
 use only1mcp_domain::ids::Digest;
-use only1mcp_domain::model::SealMode;
+use only1mcp_domain::model::{CallPart, SealMode};
 use serde_json::value::RawValue;
 use tokio::time::timeout;
 
@@ -149,6 +149,7 @@ impl GatewayCall {
         };
         let mut ending = CallCompletion { outcome, result_digest, result_bytes, used, masked: Vec::new() };
         let mut result = result.and_then(|(_, result)| result);
+        let mut is_masked = false;
         if !admitted.masks().is_empty() {
             let Masked { answer, taken_out } = if task.is_some() {
                 Masked::of_task()
@@ -166,7 +167,9 @@ impl GatewayCall {
             };
             ending.masked = taken_out;
             match answer {
-                Ok(Some(mut masked)) => (result, message.object) = (masked.take_object("result"), masked),
+                Ok(Some(mut masked)) => {
+                    (result, message.object, is_masked) = (masked.take_object("result"), masked, true);
+                }
                 Ok(None) => {}
                 Err(error) => {
                     ending.outcome = CallOutcome::Withheld;
@@ -177,7 +180,9 @@ impl GatewayCall {
         if let Some(inspection) = admitted.inspection() {
             let passed = Box::pin(inspect_answer(inspection, &message.object, outcome, task.is_some())).await;
             match passed {
-                Ok(Some(mut masked)) => (result, message.object) = (masked.take_object("result"), masked),
+                Ok(Some(mut masked)) => {
+                    (result, message.object, is_masked) = (masked.take_object("result"), masked, true);
+                }
                 Ok(None) => {}
                 Err(error) => {
                     ending.outcome = CallOutcome::Withheld;
@@ -189,6 +194,8 @@ impl GatewayCall {
             Ok(receipt) => receipt,
             Err(refused) => return self.conclude_withheld(dispatcher, admitted, ending, &refused).await,
         };
+        let body = message.object.source("result").or_else(|| message.object.source("error"));
+        admitted.record_content(CallPart::Result, body.unwrap_or_default(), is_masked);
         if let Err(refused) = self.complete(dispatcher, admitted, ending).await {
             return (self.refusal(dispatcher, &refused), CallOutcome::Withheld);
         }

@@ -7,7 +7,7 @@ use std::time::Duration;
 use bytestring::ByteString;
 use only1mcp_domain::activity::CallOutcome;
 use only1mcp_domain::decide::{Hints, Reason};
-use only1mcp_domain::model::{Handling, SessionMode, Upstream};
+use only1mcp_domain::model::{CallPart, Handling, SessionMode, Upstream};
 use serde_json::value::RawValue;
 use tokio::time::{Instant, timeout, timeout_at};
 
@@ -126,6 +126,7 @@ pub(crate) async fn attempt(dispatcher: &Arc<Dispatcher>, call: &GatewayCall) ->
             Ok(admitted) => admitted,
             Err(attempt) => return attempt,
         };
+    admitted.record_content(CallPart::Arguments, call.sent_arguments(&*admitted), false);
     let target = &call.target;
     let sent = SentTo::default();
     let end = tokio::select! {

@@ -5,17 +5,19 @@ use std::sync::Arc;
 use futures_util::future::BoxFuture;
 use only1mcp_domain::decide::ActiveRule;
 use only1mcp_domain::ids::{CallId, UpstreamId};
-use only1mcp_domain::model::Mask;
+use only1mcp_domain::model::{CallPart, Mask};
 use only1mcp_domain::price::Metering;
 use only1mcp_enforcer::{Admitted, CallFacts, RouteKey};
 use only1mcp_gateway::ports::{
     Admission, AdmittedCall, CallCompletion, CallInspection, CallRequest, CallerInfo, Identity, Receipt,
     Refused, Route, UpstreamDirectory as _,
 };
+use only1mcp_recordings::Recorder;
 
 use super::{GatewayPort, facts};
 
-struct EnforcedCall(Admitted, Option<Arc<CallInspection>>);
+/// It has the recorder only if its content is recorded.
+struct EnforcedCall(Admitted, Option<Arc<CallInspection>>, Option<Arc<Recorder>>);
 
 impl AdmittedCall for EnforcedCall {
     fn call(&self) -> CallId {
@@ -48,6 +50,12 @@ impl AdmittedCall for EnforcedCall {
 
     fn inspection(&self) -> Option<&CallInspection> {
         self.1.as_deref()
+    }
+
+    fn record_content(&self, part: CallPart, text: &str, is_masked: bool) {
+        if let Some(recorder) = &self.2 {
+            recorder.record(self.0.admission(), part, text, is_masked);
+        }
     }
 
     fn complete(&self, ending: CallCompletion) -> BoxFuture<'_, Result<(), Refused>> {
@@ -104,7 +112,8 @@ impl Admission for GatewayPort {
             .enforcer
             .admit_on(&route, &facts, request.kind, request.argument_digest, request.deadline)
             .await?;
-        let call: Arc<dyn AdmittedCall> = Arc::new(EnforcedCall(admitted, request.inspection));
+        let recorder = admitted.admission().rules.recording.is_some().then(|| self.recorder.clone());
+        let call: Arc<dyn AdmittedCall> = Arc::new(EnforcedCall(admitted, request.inspection, recorder));
         Ok(call)
     }
 }
