@@ -7,7 +7,7 @@ use only1mcp_domain::model::{
     LoginPolicy, Mask, NetworkRule, Note, Project, Provider, ScimGroup, ScimUser, Sender, Sink,
     StatementPolicy, ToolPin, UpstreamLogin, VirtualServer,
 };
-use only1mcp_domain::model::{Dashboard, Schedule, ScheduleState};
+use only1mcp_domain::model::{Dashboard, RecordingRule, Schedule, ScheduleState};
 use only1mcp_domain::model::{Exposure, ToolLabel};
 
 use super::error::DecodeError;
@@ -72,7 +72,7 @@ macro_rules! plain_records {
 }
 
 plain_records! {
-    [AccessOffer, Approval, ClosedMonth, Exposure, InspectionRule, Mask, NetworkRule, StatementPolicy, ToolLabel]
+    [AccessOffer, Approval, ClosedMonth, Exposure, InspectionRule, Mask, NetworkRule, RecordingRule, StatementPolicy, ToolLabel]
     Project in { tenant, id, environment } { description }
     Attribution in { tenant, id } { cost_center, team, cost_center_attribute, team_attribute }
     Note in { tenant, id } { title, description, link }
@@ -161,6 +161,7 @@ impl model::PlainRecord {
                 | Kind::InspectionRule(_)
                 | Kind::Project(_)
                 | Kind::NetworkRule(_)
+                | Kind::RecordingRule(_)
                 | Kind::Link(_)
                 | Kind::Credential(_)
                 | Kind::ScimUser(_)

@@ -12,6 +12,7 @@ mod node;
 mod policy;
 pub(crate) mod price;
 mod principal;
+mod recording;
 mod role;
 mod rule;
 mod settings;
