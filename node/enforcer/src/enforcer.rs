@@ -250,6 +250,9 @@ impl Enforcer {
         approvals: Vec<RecordId>,
     ) -> Admission {
         let mode = seal_mode(evidence, !approvals.is_empty());
+        let (view, facts) = (self.view(), call.facts);
+        let caller = (&facts.caller_tenant, &facts.principal);
+        let recording = view.state.recording_plan(&facts.tenant, caller, call.item, || view.now());
         Admission {
             call: call.id,
             caller: call.facts.caller(),
@@ -275,6 +278,7 @@ impl Enforcer {
                 conditional: evidence.conditional.clone(),
                 observed: evidence.observed.clone(),
                 findings: call.facts.findings(),
+                recording: recording.map(Box::new),
             },
         }
     }

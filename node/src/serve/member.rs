@@ -5,7 +5,7 @@ use std::sync::{Arc, OnceLock};
 
 use anyhow::Context as _;
 use futures_util::future::BoxFuture;
-use only1mcp_admin::ports::{ClientIdentity, Ports, SourceAddress};
+use only1mcp_admin::ports::Ports;
 use only1mcp_cluster::Background;
 use only1mcp_consensus::{
     Connector, Consensus, Handle, Handlers, Options, PeerIo, PeerTarget, StartError, Stores, Vitals,
@@ -18,28 +18,28 @@ use only1mcp_enforcer::{Enforcer, Parts, Service, SystemZones};
 use only1mcp_gateway::Gateway;
 use only1mcp_identity::{OwnTokens, Tokens};
 use only1mcp_keys::TenantKeys;
+use only1mcp_network::Guard;
 use only1mcp_ports::{
     ConsensusPort, DeferredRoutes, ForwardService, GatewayPort, JournalFile, LoginCluster, PeerHomes,
     Threads, run_on,
 };
 use only1mcp_proofs::SigningKey;
+use only1mcp_recordings::Recorder;
 use only1mcp_storage::{DataDirectory, Engine, FileSegments, Journal, Key32, RaftLog, Segments, free_bytes};
 use rustls::pki_types::CertificateDer;
 use tokio::net::TcpListener;
 use tokio::task::JoinSet;
 use tokio::time::{Duration, Instant, sleep};
 use tokio_util::sync::CancellationToken;
-use tonic::service::Routes;
 
 use crate::config::{NodeConfig, TlsFiles, TrustConfig};
 use crate::host::{HostClock, HostEntropy};
-use crate::pki::CertIdentity;
 use crate::serve::encryption::unused_keys::Stored;
 use crate::serve::erasure::{self, GenerationService, GenerationStore, PersonalKeys};
 use crate::serve::http::certificates::Certificates;
 use crate::serve::http::front::Front;
-use crate::serve::http::metrics;
 use crate::serve::http::readiness::Readiness;
+use crate::serve::http::{admin_port, metrics, network};
 use crate::serve::members::feature_level::{feature_level_max, test_setting};
 use crate::serve::members::identity::Identity;
 use crate::serve::members::join::MembershipService;
@@ -52,6 +52,7 @@ use crate::serve::members::timing_change;
 use crate::serve::ports::admin::{AdminCluster, AdminHost};
 use crate::serve::ports::backup::{LastBackup, NodeBackup};
 use crate::serve::ports::issuers::IssuerClient;
+use crate::serve::ports::recordings::{self, RecordingService};
 use crate::serve::ports::sinks::SinksNode;
 use crate::serve::ports::totals::TotalsBlobs;
 use crate::serve::ports::wall_clock::WallClock;
@@ -61,10 +62,7 @@ use crate::serve::watch::clock_watch;
 use crate::serve::watch::disk_watch;
 use crate::serve::watch::follow_directory::{DirectoryStatus, Follower};
 use crate::serve::watch::singleton_jobs;
-use crate::tls::{
-    self, AcceptLimits, CertificateStore, ClientCertificate, ConnectionInfo, ExpectedPeer, NodeConnector,
-    ServerTls,
-};
+use crate::tls::{self, CertificateStore, ExpectedPeer, NodeConnector};
 use only1mcp_storage::stores;
 
 /// A connection attempt to a peer fails after this, and is repeated later.
@@ -73,6 +71,8 @@ const CONNECT_MS_MAX: u64 = 2_000;
 const OUTBOUND_CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 const PROPOSE_TIMEOUT: Duration = Duration::from_secs(5);
 const RETRY_PAUSE: Duration = Duration::from_millis(100);
+/// How long a node that leaves waits for another member to copy its last recordings.
+const RECORDINGS_COPY_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Connects to peers under mutual TLS.
 pub struct TlsConnector(pub NodeConnector);
@@ -168,6 +168,7 @@ pub struct Member {
     pub enforcer: Arc<Enforcer>,
     service: Service,
     gateway: Gateway,
+    recorder: Arc<Recorder>,
     tasks: JoinSet<()>,
     ports_stop: CancellationToken,
 }
@@ -181,6 +182,7 @@ pub struct Joined {
     log: Arc<dyn RaftLog>,
     journal: Arc<dyn Journal>,
     forwarded: ForwardService,
+    recorder: Arc<Recorder>,
     threads: Threads,
     checkpoints: Arc<Checkpoints>,
     vitals: Arc<OnceLock<Arc<Enforcer>>>,
@@ -227,12 +229,14 @@ impl Joined {
         let forwarded = ForwardService::default();
         let (vitals, capacity) = (Arc::new(OnceLock::new()), LatestCapacity::default());
         let metrics = metrics::MetricsService::default();
+        let recorder = recordings::recorder(config, (&handle, &personal), segments.clone(), vitals.clone());
         let handlers = Handlers {
             metrics: Some(Arc::new(metrics.clone())),
             membership: Some(doorkeeper),
             forward: Some(Arc::new(forwarded.clone())),
             checkpoints: Some(checkpoints.clone()),
             recall: Some(Arc::new(RecallService(vitals.clone()))),
+            recordings: Some(Arc::new(RecordingService(recorder.clone()))),
             generations: Some(Arc::new(GenerationService(Arc::new(OnceLock::from(personal.clone()))))),
             vitals: Some(Arc::new(NodeVitals {
                 enforcer: vitals.clone(),
@@ -257,6 +261,7 @@ impl Joined {
             log,
             journal,
             forwarded,
+            recorder,
             threads: threads.clone(),
             checkpoints,
             vitals,
@@ -272,7 +277,7 @@ impl Joined {
         mut self,
         config: &NodeConfig,
         readiness: &Readiness,
-        later: &DeferredRoutes,
+        (later, guard): (&DeferredRoutes, &Arc<Guard>),
         admin_keeper: &Arc<CertificateStore>,
         authorities: Authorities,
     ) -> anyhow::Result<Member> {
@@ -299,6 +304,7 @@ impl Joined {
             });
         }
         readiness.watch(enforcer.clone());
+        network::enforce(guard, &enforcer, &mut self.tasks);
 
         let outside = only1mcp_gateway::Outbound::new(OUTBOUND_CONNECT_TIMEOUT, &authorities.webhooks);
         let (issuers, own) = (Arc::new(IssuerClient(outside.clone())), Arc::new(OwnTokens::default()));
@@ -323,6 +329,7 @@ impl Joined {
             self.personal.clone(),
             (tokens, own),
             logins,
+            self.recorder.clone(),
         ));
         let limits = only1mcp_gateway::Config {
             body_bytes_max: config.http.body_bytes_max,
@@ -377,12 +384,15 @@ impl Joined {
             followed: followed.clone(),
             capacity: self.capacity.clone(),
             backup: LastBackup::read(&config.data_dir),
+            network: guard.clone(),
+            recorder: self.recorder.clone(),
         };
         self.tasks.spawn(self.metrics.serve(sources.clone()));
         let scraped = metrics::router(sources.clone());
         let ports = Ports {
             cluster,
             sinks: Arc::new(runner.clone()),
+            recordings: Arc::new(RecordingService(self.recorder.clone())),
             backup: Arc::new(NodeBackup(self.handle.clone(), sources.backup.clone())),
             host: Arc::new(AdminHost {
                 enforcer: enforcer.clone(),
@@ -400,6 +410,7 @@ impl Joined {
             traffic: Arc::default(),
         };
         self.tasks.spawn(erasure::run(self.personal.clone()));
+        self.tasks.spawn(self.recorder.clone().run());
         let reports = Arc::new(only1mcp_admin::ScheduledReports::new(ports.clone()));
         self.tasks.spawn(runner.with_reports(reports).run());
         self.tasks.spawn(only1mcp_admin::maintain_cost_totals(ports.clone()));
@@ -414,7 +425,14 @@ impl Joined {
             self.tasks.spawn(Follower { config, handle, routes, status: followed }.run());
         }
         let routes = metrics::beside_administration(routes, sources);
-        serve_admin(config, (routes, console.admin), admin_keeper, &self.ports_stop, &mut self.tasks).await?;
+        admin_port::serve(
+            config,
+            (routes, console.admin),
+            (admin_keeper, guard),
+            &self.ports_stop,
+            &mut self.tasks,
+        )
+        .await?;
         let monitor = CapacityMonitor {
             handle: self.handle.clone(),
             enforcer: enforcer.clone(),
@@ -424,6 +442,8 @@ impl Joined {
             disk_low_bytes: config.disk_low_bytes,
             sessions_max: config.http.sessions_max,
             sessions_per_principal_max: config.http.sessions_per_principal_max,
+            recorder: self.recorder.clone(),
+            recordings: config.recordings.unwrap_or_default(),
             latest: self.capacity,
         };
         self.tasks.spawn(monitor.run());
@@ -445,6 +465,7 @@ impl Joined {
             enforcer,
             service,
             gateway,
+            recorder: self.recorder,
             tasks: self.tasks,
             ports_stop: self.ports_stop,
         })
@@ -473,8 +494,9 @@ impl Member {
 
     /// Stops the node: forwards new calls, drains running ones, flushes all activity, and transfers leadership.
     pub async fn stop(self, deadline: Instant, front: &Front) -> anyhow::Result<()> {
-        let Self { handle, enforcer, service, gateway, mut tasks, ports_stop, .. } = self;
+        let Self { handle, enforcer, service, gateway, recorder, mut tasks, ports_stop, .. } = self;
         gateway.leave(for_calls(deadline), front.close()).await;
+        recorder.close().await;
         let detail = format!("version {}", env!("CARGO_PKG_VERSION"));
         enforcer.notice(only1mcp_domain::activity::NoticeKind::Shutdown, detail);
         if let Err(why) = service.stop(deadline).await {
@@ -489,9 +511,19 @@ impl Member {
 
     /// Flushes the journal and permanently leaves the cluster. Also succeeds if the node was already removed.
     pub async fn leave(self, deadline: Instant, front: &Front) -> anyhow::Result<()> {
-        let Self { handle, service, gateway, ports_stop, personal, tasks: _tasks, .. } = self;
+        let Self { handle, service, gateway, recorder, ports_stop, personal, tasks: _tasks, .. } = self;
         leave::wait_for_key_holder(&handle, deadline).await?;
         gateway.leave(for_calls(deadline), front.close()).await;
+        recorder.close().await;
+        if !recorder
+            .wait_until_copied(for_calls(deadline).min(Instant::now() + RECORDINGS_COPY_TIMEOUT))
+            .await
+        {
+            tracing::warn!(
+                code = "RECORDINGS_NOT_COPIED",
+                "leaving with recordings that no other member has confirmed"
+            );
+        }
         let left = async {
             service.stop(deadline).await.map_err(|why| anyhow::anyhow!(why))?;
             leave::request_removal(&handle, deadline).await
@@ -577,41 +609,6 @@ fn refuse_lost_log(identity: &Identity, log: &dyn RaftLog) -> anyhow::Result<()>
         identity.node
     );
     Ok(())
-}
-
-async fn serve_admin(
-    config: &NodeConfig,
-    (routes, console): (Routes, axum::Router),
-    cert_store: &Arc<CertificateStore>,
-    stop: &CancellationToken,
-    tasks: &mut JoinSet<()>,
-) -> anyhow::Result<()> {
-    let listener = listen(config.admin.listen, "admin").await?;
-    let clients =
-        if config.admin.tls.ca.is_some() { ClientCertificate::Optional } else { ClientCertificate::None };
-    let server_tls = ServerTls::new(cert_store.clone(), clients, &["h2", "http/1.1"])?;
-    let incoming =
-        tls::accept(listener, Some(server_tls), Arc::new(|_| true), AcceptLimits::default(), stop.clone());
-    let routes = routes.into_axum_router().merge(console);
-    let second_factor = config.admin.certificates_are_second_factor;
-    let routes = routes.layer(axum::middleware::from_fn_with_state(second_factor, identify));
-    tasks.spawn(tls::serve_http(incoming, routes.into(), tls::HttpLimits::default(), stop.clone()));
-    Ok(())
-}
-
-/// Passes on the identity of an administrative client, in the types that administration expects.
-async fn identify(
-    axum::extract::State(second_factor): axum::extract::State<bool>,
-    mut request: axum::extract::Request,
-    next: axum::middleware::Next,
-) -> axum::response::Response {
-    if let Some(info) = request.extensions().get::<ConnectionInfo>().cloned() {
-        request.extensions_mut().insert(SourceAddress(info.remote.ip()));
-        if let Some(CertIdentity::Admin { tenant, principal }) = info.identity {
-            request.extensions_mut().insert(ClientIdentity { tenant, principal, second_factor });
-        }
-    }
-    next.run(request).await
 }
 
 pub async fn listen(address: std::net::SocketAddr, port: &str) -> anyhow::Result<TcpListener> {

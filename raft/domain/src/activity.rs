@@ -11,7 +11,7 @@ use crate::ids::{
 };
 use crate::inspection::Finding;
 use crate::ledger::{AccountKey, Ask, Charge};
-use crate::model::{CallFlow, EncryptedSlot, SealMode, Tags};
+use crate::model::{CallFlow, EncryptedSlot, RecordingPlan, SealMode, Tags};
 use crate::price::Quote;
 use crate::state::State;
 use crate::time::TimestampMs;
@@ -151,6 +151,8 @@ pub struct RulesMet {
     pub flow: CallFlow,
     /// What inspection rules found in its arguments. Feature level 23.
     pub findings: Vec<Finding>,
+    /// What recording rules ask the node to record of it. Feature level 23.
+    pub recording: Option<Box<RecordingPlan>>,
 }
 
 impl Admission {
@@ -290,6 +292,8 @@ pub enum AuditReadKind {
     /// A report of costs, not of the trail.
     CostReport,
     CostExport,
+    /// A read of one call's recorded content. Feature level 23.
+    Recording,
 }
 
 /// One or several reads of an audit trail or of costs. Queries, verifications and reports of one principal within a

@@ -117,6 +117,11 @@ const ACCESS: &[Entry] = &[
         .main("id type url description secret timeout fail_open")
         .presets("type=presidio")
         .not_replayed("The audit trail does not hold the content of calls, so this change cannot be replayed."),
+    kind("recording_rule", "recording rule", "Records the arguments and results of some tools' calls.")
+        .columns("tools only retention description")
+        .main("id tools description only retention")
+        .not_replayed(NOT_ACCESS)
+        .on_delete("Existing recordings are kept until they expire."),
     kind("access_offer", "access offer", "Roles and tools that people may request, and who approves.")
         .columns("roles tools for_max break_glass")
         .main("id for_max description roles tools askers approvers break_glass")

@@ -13,7 +13,7 @@ use crate::model::{
     ScimGroup, ScimUser, Sender, Sink, StatementPolicy, Tenant, ToolPin, ToolRestriction, Upstream,
     UpstreamLogin, VirtualServer, Webhook,
 };
-use crate::model::{Dashboard, NetworkRule, Schedule, ScheduleState};
+use crate::model::{Dashboard, NetworkRule, RecordingRule, Schedule, ScheduleState};
 use crate::model::{Exposure, ToolLabel};
 use crate::price::{Discount, ExchangeRate, Metering, PriceEntry};
 use crate::state::Versioned;
@@ -81,6 +81,8 @@ macro_rules! for_all_kinds {
                 Project(Project) in projects;
                 /// Identity providers.
                 Provider(Provider) in providers;
+                /// The tools whose arguments and results are recorded.
+                RecordingRule(RecordingRule) in recording_rules;
                 /// Reports that are delivered regularly, and the progress of each.
                 Schedule(Schedule) in schedules;
                 ScheduleState(ScheduleState) in schedule_states;

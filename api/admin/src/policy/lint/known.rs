@@ -106,6 +106,7 @@ impl<'r> Names<'r> {
             AnyRecord::Mask(mask) => names.rule(&mask.tools, None),
             AnyRecord::ToolLabel(label) => names.tools.extend(label.tools.iter().cloned()),
             AnyRecord::InspectionRule(rule) => names.rule(&rule.tools, None),
+            AnyRecord::RecordingRule(rule) => names.rule(&rule.tools, None),
             AnyRecord::AccessOffer(offer) => names.tools.extend(offer.tools.iter().cloned()),
             AnyRecord::VirtualServer(server) => {
                 names.tools.extend(server.items.iter().filter_map(|item| Glob::new(item).ok()));
