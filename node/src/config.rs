@@ -55,7 +55,7 @@ pub struct NodeConfig {
     /// Trust settings for HTTPS upstreams.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub upstreams: Option<TrustConfig>,
-    /// Trust settings for HTTPS webhooks, sinks, identity providers and token issuers.
+    /// Trust settings for HTTPS webhooks, checkers, sinks, identity providers and token issuers.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub webhooks: Option<TrustConfig>,
     /// External witnesses. The leader sends them each checkpoint of the audit chain.

@@ -4,8 +4,42 @@
 
 use std::ops::Range;
 
+use crate::matches::Match;
+
 /// How many levels of JSON inside JSON strings are decoded.
 pub(crate) const LEVELS_MAX: usize = 3;
+
+/// A text without its JSON escapes, for detectors that do not know about them.
+pub struct Unescaped<'t> {
+    source: &'t str,
+    /// The text after each round of decoding.
+    levels: Vec<String>,
+}
+
+impl<'t> Unescaped<'t> {
+    pub fn new(source: &'t str) -> Self {
+        let levels = std::iter::successors(unescape(source), |level| unescape(level)).take(LEVELS_MAX);
+        Self { source, levels: levels.collect() }
+    }
+
+    pub fn text(&self) -> &str {
+        self.levels.last().map_or(self.source, String::as_str)
+    }
+
+    /// Turns matches in [`Self::text`] into matches in the source.
+    pub fn map_to_source(&self, matches: &mut [Match<'_>]) {
+        let innermost_first = self.levels.iter().rev().map(String::as_str).chain([self.source]);
+        innermost_first.skip(1).for_each(|level| map_to_source(level, matches));
+    }
+}
+
+/// Turns matches in `unescape(source)` into matches in `source`.
+pub(crate) fn map_to_source(source: &str, matches: &mut [Match<'_>]) {
+    let offsets = OffsetMap::new(source);
+    for found in matches {
+        found.range = offsets.to_source(&found.range);
+    }
+}
 
 /// Returns the text with one level of escapes decoded, or `None` if it has none. Invalid escapes stay as they are.
 pub(crate) fn unescape(text: &str) -> Option<String> {

@@ -15,6 +15,7 @@ mod set;
 mod upstream_secrets;
 
 pub use error::CompileError;
+pub use escapes::Unescaped;
 pub use mask::mask;
 pub use matches::Match;
 pub use patterns::Pattern;

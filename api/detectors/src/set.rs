@@ -6,7 +6,7 @@ use std::sync::Arc;
 use only1mcp_domain::model::{Detector, Upstream};
 
 use crate::error::CompileError;
-use crate::escapes::{LEVELS_MAX, OffsetMap, unescape};
+use crate::escapes::{LEVELS_MAX, map_to_source, unescape};
 use crate::formats::Formats;
 use crate::matches::{Match, merge};
 use crate::numbers;
@@ -70,10 +70,7 @@ impl DetectorSet {
             None => self.find_built_in(text),
         };
         if decoded.is_some() && !found.is_empty() {
-            let offsets = OffsetMap::new(text);
-            for inner in &mut found {
-                inner.range = offsets.to_source(&inner.range);
-            }
+            map_to_source(text, &mut found);
         }
         self.patterns.find(text, &mut found);
         merge(&mut found);

@@ -81,6 +81,8 @@ pub struct Config {
     pub child_exit_ms: u64,
     /// Certificate authorities trusted for upstreams over https, in addition to the system's.
     pub upstream_authorities: Vec<CertificateDer<'static>>,
+    /// The same for external checkers.
+    pub checker_authorities: Vec<CertificateDer<'static>>,
     pub collector: Option<Collector>,
 }
 
@@ -135,6 +137,7 @@ impl Default for Config {
             reap_ms: 5_000,
             child_exit_ms: 500,
             upstream_authorities: Vec::new(),
+            checker_authorities: Vec::new(),
             collector: None,
         }
     }

@@ -13,6 +13,7 @@ use tokio::time::timeout;
 use crate::call::{Admitter, GatewayCall, Running, Target, run};
 use crate::catalogue::{CALL_TOOL, Catalogue, FIND_TOOLS, LOG_IN};
 use crate::config::{Config, ms};
+use crate::inspection::CheckerClient;
 use crate::json::{
     CANCELLED, Kind, Message, RawObject, RequestId, RpcError, code, response, string_of, tool_text,
 };
@@ -68,6 +69,7 @@ pub(crate) struct Dispatcher {
     pub(crate) waiters: Waiters,
     pub(crate) questions: Questions,
     pub(crate) results: Results,
+    pub(crate) checkers: Arc<CheckerClient>,
     pub(crate) config: Arc<Config>,
     pub(crate) metrics: Arc<Metrics>,
     pub(crate) lifecycle: Arc<Lifecycle>,
@@ -98,6 +100,7 @@ impl Dispatcher {
             waiters: Waiters::default(),
             questions: Questions::default(),
             results: Results::default(),
+            checkers: Arc::new(CheckerClient::new(shared.config.clone(), shared.metrics.clone())),
             config: shared.config.clone(),
             metrics: shared.metrics.clone(),
             lifecycle: shared.lifecycle.clone(),

@@ -83,6 +83,10 @@ impl Metrics {
         }
     }
 
+    pub(crate) fn checked(&self, tenant: &str, outcome: &'static str) {
+        self.by_name().checked(tenant, outcome);
+    }
+
     pub(crate) fn ended(&self, names: Names<'_>, outcome: CallOutcome, took: Duration) {
         self.by_name().ended(names, outcome, took);
         let at = OUTCOMES.iter().position(|(known, _)| *known == outcome);

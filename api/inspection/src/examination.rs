@@ -140,18 +140,19 @@ impl Examination {
     }
 
     fn objection(&self, rule: &InspectionRule) -> Option<Objection> {
+        // A checker's findings can have another action than their rule: a change masks, and a refusal cannot.
+        let objects = |one: &&Finding| one.kind != NOT_CHECKED && one.action != InspectionAction::Mask;
         let found: Vec<&Finding> =
-            self.findings.iter().filter(|one| one.rule == rule.id && one.kind != NOT_CHECKED).collect();
+            self.findings.iter().filter(|one| one.rule == rule.id).filter(objects).collect();
         let is_of_schema = |one: &&Finding| rule.input_schema && one.kind.starts_with(SCHEMA);
         let advice = self.advice.as_ref().filter(|_| found.iter().all(is_of_schema));
         let failure = self.failed.as_ref().filter(|(id, _)| *id == rule.id);
-        let reason = match rule.action {
+        let reason = match found.first().map(|one| one.action) {
             _ if failure.is_some() => Reason::InspectionFailed,
-            _ if found.is_empty() => return None,
-            InspectionAction::Observe | InspectionAction::Mask => return None,
-            InspectionAction::RequireApproval => Reason::ApprovalRequired,
-            InspectionAction::Refuse if advice.is_some() => Reason::InvalidArguments,
-            InspectionAction::Refuse => Reason::ContentNotAllowed,
+            None | Some(InspectionAction::Observe | InspectionAction::Mask) => return None,
+            Some(InspectionAction::RequireApproval) => Reason::ApprovalRequired,
+            Some(InspectionAction::Refuse) if advice.is_some() => Reason::InvalidArguments,
+            Some(InspectionAction::Refuse) => Reason::ContentNotAllowed,
         };
         let detail = failure.map(|(_, why)| why).or(advice).cloned().unwrap_or_else(|| describe(&found));
         Some(Objection { rule: InspectionRule::rule_id(&rule.id), reason, detail })

@@ -337,6 +337,7 @@ impl Joined {
             sessions_per_principal_max: config.http.sessions_per_principal_max,
             collector: config.traces.as_ref().map(crate::telemetry::collector).transpose()?,
             upstream_authorities: authorities.upstreams,
+            checker_authorities: authorities.webhooks.clone(),
             ..only1mcp_gateway::Config::default()
         };
         let homes = Arc::new(PeerHomes::new(self.handle.clone()));

@@ -7,6 +7,7 @@ use only1mcp_domain::inspection::ArgumentReport;
 use only1mcp_domain::model::{InspectionRule, Place, Upstream};
 use only1mcp_inspection::{Scanner, Schema};
 
+use super::checkers::CallCheckers;
 use super::examine::{CallInspection, on_other_thread};
 use crate::call::GatewayCall;
 use crate::crypto::digest_of;
@@ -44,6 +45,7 @@ pub(crate) async fn inspect_arguments(
         tenant: caller.tenant.clone(),
         scanners: scanners.clone(),
         schema: schema.clone().unwrap_or_default(),
+        checkers: CallCheckers::new(dispatcher, call, &scanners),
         report: Arc::default(),
         changed: None,
         answer_findings: Mutex::default(),

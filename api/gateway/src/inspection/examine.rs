@@ -11,6 +11,7 @@ use only1mcp_domain::model::{InspectionRule, Place};
 use only1mcp_inspection::{Examination, Scanner, Schema};
 use tokio::sync::Semaphore;
 
+use super::checkers::CallCheckers;
 use crate::metrics::Metrics;
 
 /// Up to these sizes, a search or a schema check takes less time than handing it to another thread.
@@ -29,6 +30,7 @@ pub struct CallInspection {
     pub(super) scanners: Arc<[Arc<Scanner>]>,
     /// The tool's input schema, if a rule asks for it and it is known.
     pub(super) schema: Option<Arc<Schema>>,
+    pub(super) checkers: Option<CallCheckers>,
     pub(super) report: Arc<ArgumentReport>,
     /// The arguments and their digest, if a rule has changed them.
     pub(crate) changed: Option<(ByteString, Digest)>,
@@ -64,7 +66,10 @@ impl CallInspection {
 
     /// Inspects one JSON value of the call.
     pub(super) async fn examine(&self, place: Place, json: &str) -> Examination {
-        let examination = self.examine_locally(place, json).await;
+        let mut examination = self.examine_locally(place, json).await;
+        if let Some(checkers) = &self.checkers {
+            examination = Box::pin(checkers.examine(self, place, json, examination)).await;
+        }
         self.metrics.found(self.tenant.as_str(), &examination.findings);
         examination
     }

@@ -36,6 +36,8 @@ pub struct TenantCalls {
     pub unavailable: u64,
     /// Findings of inspection rules, by action and place.
     pub findings: BTreeMap<(&'static str, &'static str), u64>,
+    /// Checks by external checkers, by outcome.
+    pub checks: BTreeMap<&'static str, u64>,
     pub upstreams: BTreeMap<String, UpstreamCalls>,
     tools: usize,
 }
@@ -117,6 +119,12 @@ impl CallsByName {
         for finding in findings {
             *tenant.findings.entry((finding.action.name(), finding.place.name())).or_default() += 1;
         }
+    }
+
+    pub(super) fn checked(&mut self, tenant: &str, outcome: &'static str) {
+        let has_room = self.tenants.len() < TENANTS_MAX;
+        let Some((tenant, _)) = slot(&mut self.tenants, tenant, || has_room) else { return };
+        *tenant.checks.entry(outcome).or_default() += 1;
     }
 
     pub(super) fn ended(&mut self, names: Names<'_>, outcome: CallOutcome, took: Duration) {

@@ -43,6 +43,7 @@ impl Sources {
         let (calls, state) = (self.gateway.calls_by_name(), self.handle.state());
         refusals(&calls, writer)?;
         findings(&calls, writer)?;
+        checks(&calls, writer)?;
         upstreams(&calls, writer)?;
         tools(&calls, writer)?;
         self.tenants_ready(&state, writer)?;
@@ -120,6 +121,15 @@ fn findings(calls: &CallsByName, writer: &mut Writer<'_>) -> fmt::Result {
         })
     });
     writer.series("tenant_findings", "Findings of inspection rules", MetricType::Counter, series)
+}
+
+fn checks(calls: &CallsByName, writer: &mut Writer<'_>) -> fmt::Result {
+    let series = calls.tenants.iter().flat_map(|(tenant, counts)| {
+        counts.checks.iter().map(move |(outcome, count)| {
+            ([("tenant", tenant.as_str()), ("outcome", *outcome)], ConstCounter::new(*count))
+        })
+    });
+    writer.series("tenant_checks", "Checks by external checkers", MetricType::Counter, series)
 }
 
 fn each_upstream(calls: &CallsByName) -> impl Iterator<Item = ([Label<'_>; 2], &UpstreamCalls)> {
