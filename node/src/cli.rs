@@ -57,7 +57,7 @@ enum Command {
     Cluster(ClusterCommand),
     /// Run the demo MCP server that `dev` puts behind the gateway.
     Demo(DemoCommand),
-    /// Limit this process's memory and CPUs, then execute a command in its place.
+    /// Limit this process's memory, CPUs, files and ports, then execute a command in its place.
     #[command(hide = true)]
     Confine(confine::ConfineArgs),
     /// Run one SQL query for the node that started this process.

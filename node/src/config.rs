@@ -13,6 +13,7 @@ use crate::keys::KeysConfig;
 mod archive;
 mod cluster;
 mod console;
+mod sandbox;
 
 pub use archive::ArchiveConfig;
 pub use cluster::ClusterConfig;
@@ -94,9 +95,16 @@ pub struct NodeConfig {
     #[serde(default)]
     pub keys: KeysConfig,
     /// The local socket for `init`, `leave`, `recover-admin` and `keys`; defaults to `DATA_DIR/control.sock`. Anyone
-    /// who can open it is an administrator of this host.
+    /// who can open it and read the file beside it, with `.secret` appended, is an administrator of this host.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub control_socket: Option<PathBuf>,
+    /// The directory for the home directories of sandboxed stdio upstreams; defaults to `DATA_DIR-sandbox`. It is not
+    /// encrypted.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub sandbox_dir: Option<PathBuf>,
+    /// The file that this was read from.
+    #[serde(skip)]
+    pub(crate) file: PathBuf,
 }
 
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
@@ -363,6 +371,7 @@ impl NodeConfig {
         let mut config: Self = from_yaml_or_json(&text)
             .map_err(|problem| ConfigError::Parse { path: path.to_owned(), problem })?;
         config.use_own_certificates();
+        path.clone_into(&mut config.file);
         if let Some(cluster) = &mut config.cluster {
             path.clone_into(&mut cluster.file);
         }
@@ -409,6 +418,7 @@ impl NodeConfig {
         self.http.domains_dir.as_mut().map(absolute);
         self.keys.resolve(absolute);
         self.control_socket.as_mut().map(absolute);
+        self.sandbox_dir.as_mut().map(absolute);
     }
 
     /// Returns an error for each field whose value cannot be used.

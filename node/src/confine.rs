@@ -1,6 +1,6 @@
-//! Limits the memory and CPUs of a tenant's child processes. The process sets the limits itself and then executes the
-//! command, because nothing can be set between fork and exec without `unsafe`. Stdio upstreams and SQL queries
-//! are started through it.
+//! Limits the memory and CPUs of a child process, and puts it into its sandbox. The process restricts itself and then
+//! executes the command, because nothing can be set between fork and exec without `unsafe`. Stdio upstreams and SQL
+//! queries are started through it.
 //!
 //! Memory is limited as data (heap, stacks, private writable mappings), not as address space: runtimes reserve far more
 //! address space than they use. Both limits hold for each process, and for each process that it starts.
@@ -9,6 +9,7 @@ use std::ffi::OsString;
 use std::os::unix::process::CommandExt as _;
 use std::process::{Command, ExitCode};
 
+use only1mcp_sandbox::Policy;
 use rustix::process::{Resource, Rlimit, getpid, setpriority_process, setrlimit};
 use rustix::thread::{CpuSet, sched_getaffinity, sched_setaffinity};
 
@@ -25,22 +26,42 @@ pub(crate) struct ConfineArgs {
     /// Number of CPUs that the command may use, at least one.
     #[arg(long)]
     cpus: Option<usize>,
+    /// What the command may access, as JSON.
+    #[arg(long, value_parser = parse_policy)]
+    sandbox: Option<Box<Policy>>,
     /// The command and its arguments.
     #[arg(required = true, last = true)]
     command: Vec<OsString>,
 }
 
-/// Sets the limits and executes the command. Returns only on failure, so the command never runs without its limits.
+fn parse_policy(text: &str) -> Result<Box<Policy>, serde_json::Error> {
+    serde_json::from_str(text)
+}
+
+/// Executes the command. Returns only on failure, so the command never runs without its limits and its sandbox.
 pub(crate) fn run(args: &ConfineArgs) -> ExitCode {
-    let why = match set_limits(args) {
+    let why = match restrict(args) {
         Ok(()) => match args.command.split_first() {
             Some((binary, rest)) => Command::new(binary).args(rest).exec().to_string(),
             None => "no command given".to_owned(),
         },
-        Err(error) => format!("cannot set resource limits: {error}"),
+        Err(why) => why,
     };
     eprintln!("{}: {why}", args.command.first().map(|binary| binary.to_string_lossy()).unwrap_or_default());
     ExitCode::from(NOT_RUN)
+}
+
+fn restrict(args: &ConfineArgs) -> Result<(), String> {
+    // A process without limits keeps its priority.
+    if args.memory_mib.is_some() || args.cpus.is_some() {
+        set_limits(args).map_err(|error| format!("cannot set resource limits: {error}"))?;
+    }
+    if let Some(policy) = &args.sandbox {
+        for path in policy.enter(&args.command).map_err(|error| error.to_string())? {
+            eprintln!("sandbox: the node's own directories are left out of {}", path.display());
+        }
+    }
+    Ok(())
 }
 
 fn set_limits(args: &ConfineArgs) -> rustix::io::Result<()> {

@@ -1,5 +1,6 @@
-//! The process that runs one SQL query. The node starts it through `confine`, which limits its memory and priority.
-//! Before it reads the query it gives up the ability to open files and sockets, and to write to any file.
+//! The process that runs one SQL query. The node starts it through `confine`, which limits its memory and priority
+//! and puts it into a sandbox. Before it reads the query it also gives up the ability to open files and sockets, and to
+//! write to any file, which needs no Landlock.
 
 use std::fs::File;
 use std::io;

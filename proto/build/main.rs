@@ -79,6 +79,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
         .boxed(".only1mcp.model.v1.DenyRule.when")
         .boxed(".only1mcp.model.v1.ToolRestriction.when")
         .boxed(".only1mcp.model.v1.Upstream.oauth")
+        .boxed(".only1mcp.model.v1.Upstream.sandbox")
         .skip_debug(SECRET)
         .compile_fds(set)?;
     Ok(())

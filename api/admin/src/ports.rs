@@ -355,6 +355,9 @@ pub trait HostPort: Send + Sync + 'static {
     /// `None` if this node's gateway has not observed the upstream.
     fn upstream_health(&self, tenant: &TenantId, upstream: &UpstreamId) -> Option<UpstreamHealth>;
 
+    /// The version of Landlock in this node's kernel.
+    fn landlock_abi(&self) -> only1mcp_domain::model::LandlockAbi;
+
     /// Returns the exposed names of an upstream's tools; `None` if this node has not seen its list.
     fn known_tools(&self, tenant: &TenantId, upstream: &UpstreamId) -> Option<Arc<[String]>>;
 

@@ -5,7 +5,7 @@ use std::cell::LazyCell;
 
 use only1mcp_domain::apply::{Required, required};
 use only1mcp_domain::command::{Command, RecordCommand};
-use only1mcp_domain::model::{Permission, ToolPin, Upstream};
+use only1mcp_domain::model::{LandlockAbi, Permission, SandboxMode, ToolPin, Transport, Upstream};
 use only1mcp_domain::redact::Secrets;
 use only1mcp_domain::state::Versioned;
 use only1mcp_proto::admin as pb;
@@ -64,6 +64,19 @@ impl RecordBuilder<'_> {
             pinned: state.is_pinned(upstream),
             pending_tools: u32::try_from(self.pending_tools(upstream)).unwrap_or(u32::MAX),
             may_change,
+            sandbox_support: matches!(upstream.transport, Transport::Stdio { .. })
+                .then(|| self.sandbox_support(upstream)),
+        }
+    }
+
+    fn sandbox_support(&self, upstream: &Upstream) -> pb::SandboxSupport {
+        let abi = self.core.ports.host.landlock_abi();
+        let effective = if upstream.sandbox_mode() == SandboxMode::Disabled { LandlockAbi(0) } else { abi };
+        let owned = |names: Vec<&str>| names.into_iter().map(str::to_owned).collect::<Vec<String>>();
+        pb::SandboxSupport {
+            landlock_abi: abi.0,
+            enforced: owned(effective.enforced()),
+            not_enforced: owned(effective.not_enforced()),
         }
     }
 

@@ -65,6 +65,11 @@ pub(crate) fn with_defaults(call: &AdminCall, mut upstream: m::Upstream) -> m::U
             silence => silence.max(LIVELY_CALL_TIMEOUT_MS_DEFAULT),
         };
     }
+    if let Some(sandbox) = &mut upstream.sandbox
+        && sandbox.mode == m::SandboxMode::Unspecified as i32
+    {
+        sandbox.mode = m::SandboxMode::Required.into();
+    }
     upstream
 }
 

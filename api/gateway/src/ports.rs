@@ -28,7 +28,7 @@ pub use self::authentication::{Authentication, LoginMetadata, TokenRefused};
 pub use self::cluster::ClusterView;
 pub use self::policy::CallPolicy;
 pub use self::sessions::{SessionControl, SessionPermit};
-pub use self::upstreams::{ProcessLimits, UpstreamAccess, UpstreamDirectory};
+pub use self::upstreams::{Confinement, UpstreamAccess, UpstreamDirectory};
 pub use crate::waiting::{ApprovalError, ApprovalRequest, Approvals, PendingApproval, Verdict};
 
 /// All ports to the local node. Each component of the gateway holds only those that it uses.

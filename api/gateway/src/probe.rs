@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use only1mcp_domain::model::{Transport, Upstream};
+use only1mcp_domain::model::{SandboxMode, Transport, Upstream};
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 
 use crate::catalogue::Catalogue;
@@ -90,6 +90,10 @@ fn advice(upstream: &Upstream, error: &UpstreamError) -> &'static str {
         }
         (Transport::Stdio { command, .. }, _) if command.trim().contains(char::is_whitespace) => {
             "give only the program as the command, and each argument separately: --command npx --arg=-y --arg=SERVER"
+        }
+        (Transport::Stdio { .. }, _) if upstream.sandbox_mode() != SandboxMode::Disabled => {
+            "start the program by hand, as the node's user, with the same arguments and variables. If it works there, \
+             its sandbox lacks a path or a port: see `upstream sandbox --help`"
         }
         (Transport::Stdio { .. }, _) => {
             "start the program by hand, as the node's user, with the same arguments and variables: it has to speak MCP \

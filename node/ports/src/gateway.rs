@@ -15,6 +15,7 @@ use only1mcp_enforcer::{CallFacts, ClusterPort, Enforcer};
 use only1mcp_gateway::ports::CallerInfo;
 use only1mcp_identity::{OwnTokens, Tokens};
 use only1mcp_login::Logins;
+use only1mcp_sandbox::Layout;
 use tokio::time::Duration;
 
 const PROPOSAL_DEADLINE: Duration = Duration::from_secs(5);
@@ -26,6 +27,7 @@ pub struct GatewayPort {
     tokens: Arc<Tokens>,
     own: Arc<OwnTokens>,
     logins: Logins,
+    sandbox: Arc<Layout>,
 }
 
 impl GatewayPort {
@@ -35,8 +37,9 @@ impl GatewayPort {
         personal: Arc<dyn PersonalPort>,
         (tokens, own): (Arc<Tokens>, Arc<OwnTokens>),
         logins: Logins,
+        sandbox: Arc<Layout>,
     ) -> Self {
-        Self { enforcer, cluster, personal, tokens, own, logins }
+        Self { enforcer, cluster, personal, tokens, own, logins, sandbox }
     }
 }
 

@@ -1,17 +1,25 @@
-//! The local control socket. A user who can open it counts as this host's administrator. One JSON line in, one JSON
-//! line out.
+//! The local control socket. One JSON line in, one JSON line out.
+//!
+//! A user who can open it and read the secret beside it counts as this host's administrator. The secret keeps out the
+//! node's sandboxed processes: they have the node's user, and before Linux 7.1 Landlock hides only files, not sockets.
 
 use std::collections::BTreeMap;
+use std::io::{self, Write as _};
+use std::os::unix::fs::{OpenOptionsExt as _, PermissionsExt as _};
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::Context as _;
 use serde::{Deserialize, Serialize};
+use subtle::ConstantTimeEq as _;
 use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, AsyncWriteExt as _, BufReader};
 use tokio::net::{UnixListener, UnixStream};
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::timeout;
+use zeroize::Zeroizing;
 
+use crate::host::HostEntropy;
 use crate::serve::encryption::progress::ReencryptionStatus;
 
 /// Requests are short; a longer line is refused.
@@ -37,6 +45,15 @@ pub enum ControlRequest {
     ShowKeys,
     /// Flushes the journal and permanently leaves the cluster.
     Leave,
+}
+
+/// A request as it is sent. Nodes without a secret ignore that field.
+#[derive(Serialize, Deserialize)]
+struct Envelope {
+    #[serde(flatten)]
+    request: ControlRequest,
+    #[serde(default)]
+    secret: String,
 }
 
 /// A description of a data key, without the key itself.
@@ -93,19 +110,20 @@ pub struct ControlSocket {
 
 impl ControlSocket {
     pub fn open(path: &Path, asked: mpsc::Sender<PendingRequest>) -> anyhow::Result<Self> {
-        use std::os::unix::fs::PermissionsExt as _;
         // This process holds the data directory's lock, so an existing socket was left by a process that has ended.
         if path.exists() {
             std::fs::remove_file(path)
                 .with_context(|| format!("cannot remove the stale socket {}", path.display()))?;
         }
+        // Written first, so that whoever has connected finds it.
+        let secret = Arc::new(write_secret(&secret_path(path))?);
         let listener = UnixListener::bind(path)
             .with_context(|| format!("cannot listen on {} (control_socket)", path.display()))?;
         std::fs::set_permissions(path, std::fs::Permissions::from_mode(0o600))?;
         let task = tokio::spawn(async move {
             loop {
                 match listener.accept().await {
-                    Ok((stream, _)) => drop(tokio::spawn(serve(stream, asked.clone()))),
+                    Ok((stream, _)) => drop(tokio::spawn(serve(stream, secret.clone(), asked.clone()))),
                     Err(error) => {
                         tracing::warn!(%error, "the control socket could not accept");
                         tokio::time::sleep(Duration::from_millis(100)).await;
@@ -121,17 +139,49 @@ impl Drop for ControlSocket {
     fn drop(&mut self) {
         self.task.abort();
         let _ = std::fs::remove_file(&self.path);
+        let _ = std::fs::remove_file(secret_path(&self.path));
     }
 }
 
-async fn serve(stream: UnixStream, asked: mpsc::Sender<PendingRequest>) {
+/// Returns the file with the secret of the socket at `socket`.
+pub fn secret_path(socket: &Path) -> PathBuf {
+    let mut path = socket.as_os_str().to_owned();
+    path.push(".secret");
+    path.into()
+}
+
+/// Makes a new secret, in a new file that only this user can read.
+fn write_secret(path: &Path) -> anyhow::Result<Zeroizing<String>> {
+    let secret = Zeroizing::new(only1mcp_proofs::hex(&HostEntropy.bytes::<32>()));
+    let _ = std::fs::remove_file(path);
+    let file = std::fs::OpenOptions::new().write(true).create_new(true).mode(0o600).open(path);
+    file.and_then(|mut file| file.write_all(secret.as_bytes()))
+        .with_context(|| format!("cannot write {} (control_socket)", path.display()))?;
+    Ok(secret)
+}
+
+/// A node of an older version, which may still run after its package was upgraded, has no secret.
+fn read_secret(path: &Path) -> anyhow::Result<String> {
+    match std::fs::read_to_string(path) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(String::new()),
+        read => read.with_context(|| format!("cannot read {}: run this as the node's user", path.display())),
+    }
+}
+
+async fn serve(stream: UnixStream, secret: Arc<Zeroizing<String>>, asked: mpsc::Sender<PendingRequest>) {
     let (read, mut write) = stream.into_split();
     let mut line = String::new();
     let mut reader = BufReader::new(read.take(LINE_BYTES_MAX));
     let read = timeout(READ_TIMEOUT, reader.read_line(&mut line)).await;
     let answer = match read {
-        Ok(Ok(_)) => match serde_json::from_str::<ControlRequest>(&line) {
-            Ok(request) => ask(request, &asked).await,
+        Ok(Ok(_)) => match serde_json::from_str::<Envelope>(&line) {
+            Ok(sent) if bool::from(sent.secret.as_bytes().ct_eq(secret.as_bytes())) => {
+                ask(sent.request, &asked).await
+            }
+            Ok(_) => {
+                let why = "the request lacks the control socket's secret: use the same version as the node";
+                failed("CONTROL_SECRET_WRONG", why.to_owned())
+            }
             Err(error) => failed("BAD_REQUEST", error.to_string()),
         },
         _ => failed("BAD_REQUEST", "no request arrived".to_owned()),
@@ -164,7 +214,8 @@ pub async fn request(path: &Path, request: &ControlRequest) -> anyhow::Result<Co
         format!("cannot reach a node on {}: is `only1mcp serve` running?", path.display())
     })?;
     let (read, mut write) = stream.into_split();
-    let mut text = serde_json::to_vec(request)?;
+    let secret = read_secret(&secret_path(path))?;
+    let mut text = serde_json::to_vec(&Envelope { request: request.clone(), secret })?;
     text.push(b'\n');
     write.write_all(&text).await?;
     let mut line = String::new();
@@ -173,4 +224,43 @@ pub async fn request(path: &Path, request: &ControlRequest) -> anyhow::Result<Co
         .await
         .context("the node does not answer")??;
     serde_json::from_str(&line).context("the node's answer is not readable")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn only_requests_with_the_secret_reach_the_node() {
+        let directory = tempfile::tempdir().unwrap();
+        let path = directory.path().join("control.sock");
+        let (sender, mut asked) = mpsc::channel::<PendingRequest>(1);
+        tokio::spawn(async move {
+            while let Some((_, answer)) = asked.recv().await {
+                answer.send(ControlAnswer::Left).unwrap();
+            }
+        });
+        let socket = ControlSocket::open(&path, sender).unwrap();
+        let file = secret_path(&path);
+        assert_eq!(file.metadata().unwrap().permissions().mode() & 0o777, 0o600);
+        assert!(matches!(request(&path, &ControlRequest::Leave).await.unwrap(), ControlAnswer::Left));
+        let is_refused = async || {
+            let answer = request(&path, &ControlRequest::Leave).await.unwrap();
+            matches!(answer, ControlAnswer::Failed { code, .. } if code == "CONTROL_SECRET_WRONG")
+        };
+        std::fs::remove_file(&file).unwrap();
+        assert!(is_refused().await);
+        std::fs::write(&file, "0".repeat(64)).unwrap();
+        assert!(is_refused().await);
+        drop(socket);
+        assert!(!file.exists());
+    }
+
+    #[test]
+    fn older_nodes_read_requests_with_a_secret() {
+        for request in [ControlRequest::Status, ControlRequest::Init { administrator: "root".to_owned() }] {
+            let sent = serde_json::to_string(&Envelope { request, secret: "s".to_owned() }).unwrap();
+            assert!(serde_json::from_str::<ControlRequest>(&sent).is_ok(), "{sent}");
+        }
+    }
 }

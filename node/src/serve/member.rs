@@ -317,12 +317,15 @@ impl Joined {
             only1mcp_login::HttpClients { providers: issuers.clone(), upstreams, untrusted: strangers };
         let logins = only1mcp_login::Logins::new(Arc::new(login), ways, (own.clone(), tokens.clone()));
         let (login, console_logins) = (logins.router(), logins.console());
+        let sandbox = Arc::new(config.sandbox_layout());
+        self.tasks.spawn(super::watch::sandbox_homes::run(self.handle.clone(), sandbox.clone()));
         let gateway_port = Arc::new(GatewayPort::new(
             enforcer.clone(),
             cluster,
             self.personal.clone(),
             (tokens, own),
             logins,
+            sandbox.clone(),
         ));
         let limits = only1mcp_gateway::Config {
             body_bytes_max: config.http.body_bytes_max,
@@ -394,7 +397,7 @@ impl Joined {
             totals,
             zones: Arc::new(SystemZones),
             personal: self.personal.clone(),
-            sql: super::ports::sql::engine(),
+            sql: super::ports::sql::engine(&sandbox),
             sql_slots: Arc::default(),
             gateway: Arc::new(super::ports::gateway::AdminGateway(gateway.clone())),
             traffic: Arc::default(),

@@ -28,6 +28,7 @@ mod gen_record;
 mod gen_resident;
 mod gen_retention;
 mod gen_row;
+mod gen_sandbox;
 mod gen_schedules;
 mod gen_sinks;
 mod gen_statements;

@@ -3,9 +3,10 @@
 
 use only1mcp_domain::apply::header_values;
 use only1mcp_domain::ids::TenantId;
+use only1mcp_domain::limits::FEATURE_LEVEL_PROTECTION;
 use only1mcp_domain::model::{
-    AnyRecord, Budget, Constraints, DenyRule, Grant, Principal, Role, Tenant, ToolRestriction, Upstream,
-    Webhook,
+    AnyRecord, Budget, Constraints, DenyRule, Grant, Principal, Role, Tenant, ToolRestriction, Transport,
+    Upstream, Webhook,
 };
 use only1mcp_domain::state::State;
 use only1mcp_domain::time::TimestampMs;
@@ -113,6 +114,12 @@ impl Complete for Upstream {
 
     fn complete(&mut self, context: &RecordContext<'_>, stored: Option<&Self>) -> Result<(), AdminError> {
         (self.created_at, self.updated_at) = context.timestamps(stored.map(|old| old.created_at));
+        // A process that was registered without a sandbox may depend on that, so only the operator turns it on.
+        let is_process = |upstream: &Self| matches!(upstream.transport, Transport::Stdio { .. });
+        let is_exempt = stored.is_some_and(|old| is_process(old) && old.handling.sandbox.is_none());
+        if is_process(self) && !is_exempt && context.view.state.feature_level() >= FEATURE_LEVEL_PROTECTION {
+            self.handling.sandbox.get_or_insert_default();
+        }
         // Checked here, because `apply` cannot read encrypted headers.
         header_values(self).map_err(AdminError::Rejected)
     }

@@ -345,6 +345,10 @@ impl HostPort for Memory {
         })
     }
 
+    fn landlock_abi(&self) -> only1mcp_domain::model::LandlockAbi {
+        only1mcp_domain::model::LandlockAbi(6)
+    }
+
     fn known_tools(&self, _: &TenantId, upstream: &UpstreamId) -> Option<Arc<[String]>> {
         (upstream.as_str() == "files").then(|| ["files__read".to_owned(), "files__write".to_owned()].into())
     }

@@ -21,15 +21,23 @@ pub struct Finding {
     pub advice: String,
 }
 
+/// A fact about some subjects that is no problem, and does not change the exit code.
+#[derive(Serialize)]
+pub struct Note {
+    pub subjects: Vec<String>,
+    pub detail: String,
+}
+
 pub struct Findings {
     pub heading: String,
     /// By the name of their runbook, the worst first.
     problems: BTreeMap<(Verdict, &'static str), Vec<Finding>>,
+    notes: Vec<Note>,
 }
 
 impl Findings {
     pub fn new(heading: String) -> Self {
-        Self { heading, problems: BTreeMap::new() }
+        Self { heading, problems: BTreeMap::new(), notes: Vec::new() }
     }
 
     pub fn wrong(&mut self, problem: &'static str, subject: &str, detail: impl Into<String>, advice: &str) {
@@ -48,6 +56,20 @@ impl Findings {
             Some(known) => known.subjects.push(subject),
             None => all.push(Finding { subjects: vec![subject], detail, advice: advice.to_owned() }),
         }
+    }
+
+    /// The same note about several subjects becomes one.
+    pub fn note(&mut self, subject: &str, detail: String) {
+        let subject = subject.to_owned();
+        match self.notes.iter_mut().find(|known| known.detail == detail) {
+            Some(known) if known.subjects.contains(&subject) => {}
+            Some(known) => known.subjects.push(subject),
+            None => self.notes.push(Note { subjects: vec![subject], detail }),
+        }
+    }
+
+    pub fn notes(&self) -> &[Note] {
+        &self.notes
     }
 
     /// A lost quorum comes first: it causes much of the rest.

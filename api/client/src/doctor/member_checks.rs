@@ -125,6 +125,7 @@ pub(super) fn check(member: &Member<'_>, has_quorum: bool, found: &mut Findings)
         }
         certificates(name, metrics, found);
         failing(name, metrics, found);
+        super::sandbox::check(name, metrics, found);
     }
 }
 

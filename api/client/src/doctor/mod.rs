@@ -6,10 +6,11 @@ mod collect;
 mod findings;
 mod member_checks;
 mod metrics;
+mod sandbox;
 
 pub use capacity::{capacity_warnings, check_capacity};
 pub use checks::{Member, check, pending_feature_level};
 pub use collect::Observation;
-pub use findings::{Finding, Findings, Verdict};
+pub use findings::{Finding, Findings, Note, Verdict};
 pub use member_checks::CERTIFICATE_DAYS_MIN;
 pub use metrics::{Metrics, MetricsUnread, Sample, milliseconds};

@@ -24,6 +24,7 @@ const SPELLINGS: &[&str] = &[
     "MiB",
     "Mbps",
     "HTTP",
+    "HTTPS",
     "IdP",
     "SQL",
     "SMS",

@@ -116,6 +116,7 @@ pub(super) async fn page(visit: &Visit, problem: Option<Markup>) -> Result<Page,
                 (health::by_node(visit, record))
                 @if let Some(traffic) = traffic { (traffic) }
                 (settings::card(visit, &subject))
+                (super::sandbox::card(upstream, record.sandbox_support.as_ref()))
             }
         }
     };

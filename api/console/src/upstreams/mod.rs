@@ -8,6 +8,7 @@ mod detail;
 mod health;
 mod list;
 mod playground;
+mod sandbox;
 mod settings;
 mod tool_picker;
 mod tools;

@@ -8,7 +8,7 @@ use only1mcp_text::visible;
 use super::detail::Subject;
 use crate::visit::Visit;
 
-fn names<'a>(names: impl Iterator<Item = &'a String>) -> Markup {
+pub(super) fn names<'a>(names: impl Iterator<Item = &'a String>) -> Markup {
     html! { @for (index, name) in names.enumerate() { @if index > 0 { ", " } code { (visible(name)) } } }
 }
 

@@ -9,14 +9,13 @@ use only1mcp_domain::model::{ToolObservation, Upstream};
 
 use super::{CallerInfo, NoToken, TokenRequest};
 
-/// The resource bounds of one process, and the binary that sets them. The process is started as `program confine
-/// [bounds] -- command args`.
+/// How a process gets its resource limits and its sandbox. It is started as `program args -- command`.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct ProcessLimits {
+pub struct Confinement {
     pub program: PathBuf,
-    pub memory_mib: Option<u64>,
-    /// The number of CPUs that it may run on.
-    pub cpus: Option<u64>,
+    pub args: Vec<String>,
+    /// They replace the node's variables, but not the upstream's.
+    pub variables: Vec<(&'static str, PathBuf)>,
 }
 
 /// Looks up upstreams and records their tools.
@@ -45,6 +44,7 @@ pub trait UpstreamAccess: Send + Sync + 'static {
     /// Signs a JWT that identifies the caller to this upstream.
     fn identity_token(&self, caller: &CallerInfo, upstream: &Upstream) -> Option<String>;
 
-    /// Returns the resource bounds for processes of the tenant's own upstreams.
-    fn confinement(&self, tenant: &TenantId) -> Option<ProcessLimits>;
+    /// Returns how the upstream's processes are confined; `None` if they have neither limits nor a sandbox.
+    /// Errors: why no process may start.
+    fn confinement(&self, upstream: &Upstream) -> Result<Option<Confinement>, String>;
 }

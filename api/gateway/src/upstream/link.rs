@@ -107,7 +107,10 @@ impl StartedLink {
             }
             Transport::Stdio { .. } => {
                 let exit = ms(connector.config.child_exit_ms);
-                let confined = connector.access.confinement(&upstream.tenant);
+                let confined = connector
+                    .access
+                    .confinement(upstream)
+                    .map_err(|why| UpstreamError::Program { why, stderr: None })?;
                 let options = StdioOptions { message_bytes_max, exit, tasks, closed, unsolicited, confined };
                 Channel::Stdio(StdioLink::start(upstream, options)?)
             }

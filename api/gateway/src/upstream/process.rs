@@ -7,7 +7,7 @@ use std::process::Stdio;
 use only1mcp_domain::model::{Transport, Upstream};
 use tokio::process::{Child, Command};
 
-use crate::ports::ProcessLimits;
+use crate::ports::Confinement;
 use crate::upstream::UpstreamError;
 
 /// The variables that a process gets from the node's environment. It gets no others, because they may hold secrets.
@@ -17,7 +17,7 @@ const NAME_CHARS_MAX: usize = 128;
 
 /// Starts the upstream's process.
 /// Errors: there is no such executable, or it cannot be started.
-pub(super) fn start(upstream: &Upstream, confined: Option<&ProcessLimits>) -> Result<Child, UpstreamError> {
+pub(super) fn start(upstream: &Upstream, confined: Option<&Confinement>) -> Result<Child, UpstreamError> {
     let Transport::Stdio { command: program, args, env } = &upstream.transport else {
         return Err(UpstreamError::Connect { why: "it is no process" });
     };
@@ -27,18 +27,15 @@ pub(super) fn start(upstream: &Upstream, confined: Option<&ProcessLimits>) -> Re
     }
     let mut child = match confined {
         None => Command::new(program),
-        Some(ProcessLimits { program: confine, memory_mib, cpus }) => {
-            let mut child = Command::new(confine);
-            child.arg("confine");
-            for (name, bound) in [("--memory-mib", memory_mib), ("--cpus", cpus)] {
-                child.args(bound.iter().flat_map(|bound| [name.to_owned(), bound.to_string()]));
-            }
-            child.arg("--").arg(program);
+        Some(confined) => {
+            let mut child = Command::new(&confined.program);
+            child.args(&confined.args).arg("--").arg(program);
             child
         }
     };
     child.args(args).env_clear();
     child.envs(ENVIRONMENT.iter().filter_map(|name| Some((name, std::env::var_os(name)?))));
+    child.envs(confined.into_iter().flat_map(|confined| confined.variables.clone()));
     child.envs(env).stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).kill_on_drop(true);
     // Its own process group, so that processes that it starts end with it.
     child.process_group(0);

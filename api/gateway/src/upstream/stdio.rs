@@ -14,7 +14,7 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
 use crate::json::{self, Message, RawObject};
-use crate::ports::ProcessLimits;
+use crate::ports::Confinement;
 use crate::upstream::exchange::{PendingExchanges, route};
 use crate::upstream::id_scanner::IdScanner;
 use crate::upstream::lines::{Lines, OutputLine};
@@ -40,7 +40,7 @@ pub(crate) struct StdioOptions {
     pub(crate) tasks: TaskTracker,
     pub(crate) closed: CancellationToken,
     pub(crate) unsolicited: mpsc::Sender<Message>,
-    pub(crate) confined: Option<ProcessLimits>,
+    pub(crate) confined: Option<Confinement>,
 }
 
 impl StdioLink {

@@ -451,8 +451,8 @@ impl UpstreamAccess for Fake {
         Some(format!("token-of-{}", caller.identity.principal))
     }
 
-    fn confinement(&self, _: &TenantId) -> Option<ProcessLimits> {
-        None
+    fn confinement(&self, _: &Upstream) -> Result<Option<Confinement>, String> {
+        Ok(None)
     }
 }
 

@@ -13,6 +13,7 @@ mod profile_tests;
 mod release;
 pub mod runtime;
 mod sbom;
+mod signature;
 mod tree;
 
 pub use release::{DistArgs, dist};

@@ -8,6 +8,7 @@ use anyhow::{Context, Result, anyhow, ensure};
 use clap::Args;
 
 use super::crates::Crates;
+use super::signature::SigningKey;
 use super::tree::{self, Tree};
 use super::{advisories, compile, deb, image, payload, runtime, sbom};
 use crate::run::{self, Cmd, say};
@@ -23,6 +24,7 @@ const TOOLS: [(&str, &str); 6] = [
     ("readelf", "binutils"),
 ];
 const SUMS: &str = "SHA256SUMS";
+const SIGNATURE: &str = "SHA256SUMS.sig";
 
 #[derive(Args)]
 pub struct DistArgs {
@@ -41,6 +43,9 @@ pub struct DistArgs {
     /// Packs this build of the checkout instead of making one.
     #[arg(long, value_name = "FILE")]
     binary: Option<PathBuf>,
+    /// Signs the checksums with this SSH private key, or with the key in ssh-agent that belongs to this public key.
+    #[arg(long, value_name = "FILE")]
+    sign_key: Option<PathBuf>,
     /// Compresses quickly, and badly.
     #[arg(long)]
     fast: bool,
@@ -89,6 +94,7 @@ pub fn dist(args: &DistArgs) -> Result<ExitCode> {
     if let Some(binary) = &args.binary {
         ensure!(binary.is_file(), "--binary: {} is no file", binary.display());
     }
+    let key = args.sign_key.as_deref().map(SigningKey::open).transpose()?;
     let crates = Crates::of_product()?;
     let out = std::path::absolute(args.out.clone().unwrap_or_else(|| crates.target.join("dist")))?;
     let work = out.join(".work");
@@ -103,7 +109,7 @@ pub fn dist(args: &DistArgs) -> Result<ExitCode> {
         epoch_s: epoch_s()?,
         is_fast: args.fast,
     };
-    let done = make(args, &release, &crates).and_then(|()| publish(&release, &out));
+    let done = make(args, &release, &crates).and_then(|()| publish(&release, &out, key.as_ref()));
     tree::remove(&release.work)?;
     done.map(|()| ExitCode::SUCCESS)
 }
@@ -133,12 +139,23 @@ fn make(args: &DistArgs, release: &Release, crates: &Crates) -> Result<()> {
     })
 }
 
-/// Writes the checksums, moves everything to `out`, and prints each file with its size.
-fn publish(release: &Release, out: &Path) -> Result<()> {
-    let files = tree::files(&release.made)?;
+/// Writes and signs the checksums, moves everything to `out`, and prints each file with its size.
+fn publish(release: &Release, out: &Path, key: Option<&SigningKey>) -> Result<()> {
+    let mut files = tree::files(&release.made)?;
     let sums = Cmd::new("sha256sum").dir(&release.made).args(&files).read()?;
+    let made = Tree::new(release.made.clone())?;
+    made.write(SUMS, sums + "\n")?;
+    match key {
+        Some(key) => {
+            key.sign(&made.root.join(SUMS))?;
+            files.push(SIGNATURE.to_owned());
+        }
+        None => say("NOT signed: pass --sign-key for packages that others get"),
+    }
+    files.push(SUMS.to_owned());
     // The list goes first and comes last, so that it never stands beside half a release.
     tree::remove(&out.join(SUMS))?;
+    tree::remove(&out.join(SIGNATURE))?;
     let out = Tree::new(out.to_owned())?;
     // Two versions of one package would make the directory useless for `--runtime`.
     let earlier = Tree::new(out.root.join("runtime"))?;
@@ -151,7 +168,7 @@ fn publish(release: &Release, out: &Path) -> Result<()> {
             .with_context(|| format!("cannot write {}", path.display()))?;
         println!("{:>11}  {}", fs::metadata(&path)?.len(), path.display());
     }
-    out.write(SUMS, sums + "\n")
+    Ok(())
 }
 
 fn architecture() -> Result<&'static str> {

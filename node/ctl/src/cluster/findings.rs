@@ -36,6 +36,9 @@ pub(super) fn in_words(found: &Findings) -> String {
             more(all.len()).map(|more| format!("{verdict:<8} {more}: see --output json ({problem})")),
         );
     }
+    for note in found.notes() {
+        lines.push(format!("{:<8} {}: {}", "note", note.subjects.join(", "), note.detail));
+    }
     lines.push(match [Verdict::Wrong, Verdict::Soon, Verdict::Unknown].map(|verdict| found.count(verdict)) {
             [0, 0, 0] => "Nothing is wrong, or about to be.".to_owned(),
             [wrong, soon, unknown] => {
@@ -54,7 +57,10 @@ pub(super) fn as_json(found: &Findings) -> Value {
             })
         })
     });
-    json!({"summary": found.heading, "sound": exit_code(found) == 0, "findings": findings.collect::<Value>()})
+    json!({
+        "summary": found.heading, "sound": exit_code(found) == 0, "findings": findings.collect::<Value>(),
+        "notes": found.notes(),
+    })
 }
 
 #[cfg(test)]

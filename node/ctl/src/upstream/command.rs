@@ -8,6 +8,7 @@ use serde_json::{Value, json};
 
 use super::oauth::{self, OAuthArgs};
 use super::registry::{self, Overrides, RegistryTarget};
+use super::sandbox::{self, SandboxArgs, SetSandboxArgs};
 use super::tools;
 use super::trial::try_upstream;
 use crate::client::session::{Connection, Session};
@@ -34,6 +35,12 @@ pub(crate) enum Command {
     },
     /// Shows one upstream, without its secrets. Only those who may change it see its full address and arguments.
     Show(UpstreamRef),
+    /// Turns on or replaces the sandbox of an upstream with a command, and restarts its processes.
+    ///
+    /// Without options, the process may read the system's files, its own installation and what its arguments name, write
+    /// its own home directory, and connect to port 443. No option opens the node's keys, data, configuration or control
+    /// socket. The options replace all earlier ones.
+    Sandbox(Box<SetSandboxArgs>),
     /// Pinned tools: see what an upstream has changed, and approve it.
     #[command(subcommand)]
     Tools(tools::Command),
@@ -161,11 +168,14 @@ pub(crate) struct AddArgs {
     write: ConditionalArgs,
     #[command(flatten)]
     oauth: OAuthArgs,
+    #[command(flatten)]
+    sandbox: SandboxArgs,
 }
 
 pub(crate) async fn run(connection: &Connection, session: &Session, command: Command) -> anyhow::Result<()> {
     match command {
         Command::Add(args) => add(session, args.completed(connection).await?).await,
+        Command::Sandbox(args) => sandbox::set(session, *args).await,
         Command::Tools(command) => tools::run(session, command).await,
         Command::List { tenant } => list(session, tenant).await,
         Command::Health { tenant } => super::health::list(session, tenant).await,
@@ -306,6 +316,7 @@ async fn add(session: &Session, args: AddArgs) -> anyhow::Result<()> {
         openapi: args.openapi()?,
         forward_headers: args.forward_header.clone(),
         identity_header: args.identity_header.clone().unwrap_or_default(),
+        sandbox: args.sandbox.message_if_given(),
         ..Default::default()
     };
     // Revision 0 means that no upstream with this id may exist yet.
@@ -438,6 +449,7 @@ fn to_json(record: &pb::UpstreamRecord) -> Value {
         "openapi": (!upstream.openapi.is_empty()).then_some(document),
         "forward_headers": upstream.forward_headers,
         "identity_header": Some(&upstream.identity_header).filter(|name| !name.is_empty()),
+        "sandbox": record.sandbox_support.as_ref().map(|support| sandbox::to_json(upstream, support)),
         "health_status": health.map(|health| health.status.clone()),
         "health_detail": health.map(|health| health.detail.clone()),
         "health_since": health.and_then(|health| health.since_ms).map(time_text),

@@ -5,6 +5,7 @@ mod command;
 mod health;
 mod oauth;
 mod registry;
+mod sandbox;
 mod tools;
 mod trial;
 

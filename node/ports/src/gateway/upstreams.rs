@@ -10,9 +10,7 @@ use only1mcp_domain::ids::{TenantId, UpstreamId};
 use only1mcp_domain::model::{Quota, ToolObservation, Upstream};
 use only1mcp_domain::outcome::Outcome;
 use only1mcp_domain::state::State;
-use only1mcp_gateway::ports::{
-    CallerInfo, ClusterView as _, ProcessLimits, UpstreamAccess, UpstreamDirectory,
-};
+use only1mcp_gateway::ports::{CallerInfo, ClusterView as _, Confinement, UpstreamAccess, UpstreamDirectory};
 use tokio::time::{Instant, timeout};
 
 use super::{GatewayPort, PROPOSAL_DEADLINE};
@@ -24,6 +22,22 @@ impl GatewayPort {
             None => Some(upstream.clone()),
             Some(_) => self.personal.upstream(state, upstream).map(Arc::new),
         }
+    }
+
+    /// Returns the flags of `only1mcp confine` for the tenant's process quotas. Shared upstreams have none.
+    fn limit_flags(&self, tenant: &TenantId) -> Vec<String> {
+        let view = self.enforcer.view();
+        let Some(record) = view.state.tenants.get(tenant).filter(|_| !tenant.is_system()) else {
+            return Vec::new();
+        };
+        let bound = |quota| match quota {
+            Quota::AtMost(max) => Some(max),
+            Quota::Unlimited => None,
+        };
+        let quotas = &record.value.quotas;
+        let memory = bound(quotas.memory_mib).map(|mib| format!("--memory-mib={mib}"));
+        let cpus = bound(quotas.cpu_millicores).map(|millicores| millicores.div_ceil(1_000).max(1));
+        memory.into_iter().chain(cpus.map(|cpus| format!("--cpus={cpus}"))).collect()
     }
 }
 
@@ -78,22 +92,19 @@ impl UpstreamAccess for GatewayPort {
         self.logins.identity_token((&caller.identity.tenant, &caller.identity.principal), upstream)
     }
 
-    fn confinement(&self, tenant: &TenantId) -> Option<ProcessLimits> {
-        let view = self.enforcer.view();
-        let quotas = view
-            .state
-            .tenants
-            .get(tenant)
-            .filter(|_| !tenant.is_system())
-            .map(|tenant| &tenant.value.quotas)?;
-        let bound = |quota| match quota {
-            Quota::AtMost(max) => Some(max),
-            Quota::Unlimited => None,
-        };
-        let (memory_mib, cpu) = (bound(quotas.memory_mib), bound(quotas.cpu_millicores));
-        let cpus = cpu.map(|millicores| millicores.div_ceil(1_000).max(1));
+    fn confinement(&self, upstream: &Upstream) -> Result<Option<Confinement>, String> {
+        let (mut flags, mut variables) = (self.limit_flags(&upstream.tenant), Vec::new());
+        if let Some(policy) = self.sandbox.upstream_policy(upstream) {
+            let text = serde_json::to_string(&policy);
+            let text = text.map_err(|error| format!("its sandbox cannot be set up: {error}"))?;
+            flags.push(format!("--sandbox={text}"));
+            variables = policy.variables();
+        }
+        if flags.is_empty() {
+            return Ok(None);
+        }
+        flags.insert(0, "confine".to_owned());
         // The running binary, even if its file was replaced.
-        let program = "/proc/self/exe".into();
-        (memory_mib.is_some() || cpus.is_some()).then_some(ProcessLimits { program, memory_mib, cpus })
+        Ok(Some(Confinement { program: "/proc/self/exe".into(), args: flags, variables }))
     }
 }

@@ -6,6 +6,7 @@ mod by_name;
 mod capacity;
 mod history;
 mod members;
+mod sandbox;
 
 use std::fmt;
 use std::path::PathBuf;
@@ -241,6 +242,7 @@ impl Collector for Sources {
         self.sinks(&mut writer)?;
         self.certificates(&mut writer)?;
         capacity::write(&self.capacity.get(), &mut writer)?;
+        sandbox::write(&self.handle.state(), &mut writer)?;
         let help = "Records that differ from the directory that the leader follows";
         let differences = self.followed.differences.load(Ordering::Relaxed);
         writer.gauge("folder_differences", help, None, to_f64(differences))?;

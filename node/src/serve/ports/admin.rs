@@ -17,7 +17,7 @@ use only1mcp_domain::command::{Command, Entry};
 use only1mcp_domain::cost::CostRecord;
 use only1mcp_domain::ids::{ApiKeyId, AuditIndex, NodeId, TenantId, UpstreamId};
 use only1mcp_domain::ledger::LimitId;
-use only1mcp_domain::model::{NodeRole, Provider, Sender, Upstream};
+use only1mcp_domain::model::{LandlockAbi, NodeRole, Provider, Sender, Upstream};
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_enforcer::Enforcer;
 use only1mcp_gateway::{Gateway, ProbeFailure};
@@ -457,6 +457,10 @@ impl HostPort for AdminHost {
         let health =
             found.into_iter().find(|health| health.tenant == *tenant && health.upstream == *upstream)?;
         Some(super::gateway::admin_health(health))
+    }
+
+    fn landlock_abi(&self) -> LandlockAbi {
+        only1mcp_sandbox::kernel_abi()
     }
 
     fn known_tools(&self, tenant: &TenantId, upstream: &UpstreamId) -> Option<Arc<[String]>> {

@@ -1,13 +1,16 @@
-//! Starts the process that runs an SQL query: this binary, through `confine`, with an empty environment.
+//! Starts the process that runs an SQL query: this binary, through `confine`, in a sandbox and with an empty
+//! environment.
 
 use std::io;
 use std::os::unix::process::ExitStatusExt as _;
+use std::path::Path;
 use std::process::Stdio;
 use std::sync::Arc;
 use std::time::Duration;
 
 use only1mcp_admin::ports::{EngineExit, EngineProcess, SqlPort};
 use only1mcp_domain::limits::SQL_MEMORY_BYTES_MAX;
+use only1mcp_sandbox::{Layout, Policy};
 use rustix::process::Signal;
 use tokio::io::AsyncReadExt as _;
 use tokio::process::{Child, Command};
@@ -17,17 +20,29 @@ const OWN_BINARY: &str = "/proc/self/exe";
 const STDERR_BYTES_MAX: u64 = 4 << 10;
 
 /// Returns the engine, if this binary has one.
-pub fn engine() -> Option<Arc<dyn SqlPort>> {
-    cfg!(feature = "sql").then(|| Arc::new(ChildProcesses) as Arc<dyn SqlPort>)
+pub fn engine(layout: &Layout) -> Option<Arc<dyn SqlPort>> {
+    let sandbox = layout.query_policy(Path::new(OWN_BINARY));
+    cfg!(feature = "sql").then(|| Arc::new(ChildProcesses { sandbox }) as Arc<dyn SqlPort>)
 }
 
-struct ChildProcesses;
+struct ChildProcesses {
+    sandbox: Policy,
+}
 
 impl SqlPort for ChildProcesses {
     fn start(&self, time_limit: Duration) -> io::Result<EngineProcess> {
         let (memory_mib, cpu_seconds) = (SQL_MEMORY_BYTES_MAX >> 20, time_limit.as_secs() + 2);
+        let sandbox = serde_json::to_string(&self.sandbox)?;
         let mut child = Command::new(OWN_BINARY)
-            .args(["confine", "--memory-mib", &memory_mib.to_string(), "--", OWN_BINARY])
+            .args([
+                "confine",
+                "--memory-mib",
+                &memory_mib.to_string(),
+                "--sandbox",
+                &sandbox,
+                "--",
+                OWN_BINARY,
+            ])
             .args(["sql-engine", "--cpu-seconds", &cpu_seconds.to_string()])
             .env_clear()
             // By default the allocator maps more at once than the process may have.

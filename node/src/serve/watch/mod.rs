@@ -5,4 +5,5 @@ pub mod clock_watch;
 pub mod disk_watch;
 pub mod follow_directory;
 pub mod retention;
+pub mod sandbox_homes;
 pub mod singleton_jobs;

@@ -2,7 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use only1mcp_domain::model::{Environment, Handling, HeaderSecret, OAuth, SessionMode, Transport, Upstream};
+use only1mcp_domain::model::{
+    Environment, Handling, HeaderSecret, OAuth, Sandbox, SandboxMode, SessionMode, Transport, Upstream,
+};
 use only1mcp_domain::time::TimestampMs;
 
 use crate::codec::error::DecodeError;
@@ -10,6 +12,7 @@ use crate::codec::parts::{Decoded, Text as _, enumeration, record, required, tex
 use crate::model;
 
 wire_enum!(SessionMode, model::SessionMode, "SessionMode", [PerSession, SharedStateless]);
+wire_enum!(SandboxMode, model::SandboxMode, "SandboxMode", [Required, BestEffort, Disabled]);
 
 fn write_transport(transport: &Transport) -> model::Transport {
     use model::transport::Kind;
@@ -96,6 +99,18 @@ fn read_oauth(wire: model::UpstreamOauth) -> Decoded<Box<OAuth>> {
     }))
 }
 
+fn write_sandbox(sandbox: &Sandbox) -> model::Sandbox {
+    let Sandbox { mode, read, write, connect_ports, listen_ports, deny_https } = sandbox.clone();
+    let mode = model::SandboxMode::from(mode).into();
+    model::Sandbox { mode, read, write, connect_ports, listen_ports, deny_https }
+}
+
+fn read_sandbox(wire: model::Sandbox) -> Decoded<Box<Sandbox>> {
+    let model::Sandbox { mode, read, write, connect_ports, listen_ports, deny_https } = wire;
+    let mode = enumeration::<model::SandboxMode, _>("Sandbox.mode", mode)?;
+    Ok(Box::new(Sandbox { mode, read, write, connect_ports, listen_ports, deny_https }))
+}
+
 impl model::Upstream {
     /// Returns the whole record with its secrets, for the log and the rows. It must never go into an answer of the API.
     pub fn with_secrets(upstream: &Upstream) -> Self {
@@ -124,6 +139,7 @@ impl model::Upstream {
             openapi: upstream.handling.openapi.clone(),
             forward_headers: upstream.handling.forward_headers.clone(),
             identity_header: upstream.handling.identity_header.clone(),
+            sandbox: upstream.handling.sandbox.as_deref().map(write_sandbox).map(Box::new),
             created_at_ms: upstream.created_at.0,
             updated_at_ms: upstream.updated_at.0,
             secrets: upstream.secrets.as_ref().map(Into::into),
@@ -239,6 +255,7 @@ impl TryFrom<model::Upstream> for Upstream {
                 openapi: wire.openapi,
                 forward_headers: wire.forward_headers,
                 identity_header: wire.identity_header,
+                sandbox: wire.sandbox.map(|sandbox| read_sandbox(*sandbox)).transpose()?,
             },
             created_at: TimestampMs(wire.created_at_ms),
             updated_at: TimestampMs(wire.updated_at_ms),

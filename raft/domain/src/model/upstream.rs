@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use crate::ids::{TenantId, UpstreamId};
-use crate::model::{EncryptedSlot, Environment, Flow, OAuth};
+use crate::model::{EncryptedSlot, Environment, Flow, OAuth, Sandbox, SandboxMode};
 use crate::time::TimestampMs;
 
 /// How the gateway reaches the server. `Debug` shows no secret, see [`crate::redact`].
@@ -53,6 +53,8 @@ pub struct Handling {
     pub forward_headers: Vec<String>,
     /// The header in which calls carry a signed JWT that identifies the caller; empty for none.
     pub identity_header: String,
+    /// What its process may access. `None` for a stdio upstream from before feature level 23, which runs unrestricted.
+    pub sandbox: Option<Box<Sandbox>>,
 }
 
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -104,6 +106,10 @@ impl Upstream {
     /// Whether each caller has its own token, so that one caller's data must not be shown to another.
     pub fn is_personal(&self) -> bool {
         self.handling.oauth.as_ref().is_some_and(|oauth| oauth.flow != Flow::ClientCredentials)
+    }
+
+    pub fn sandbox_mode(&self) -> SandboxMode {
+        self.handling.sandbox.as_ref().map_or(SandboxMode::Disabled, |sandbox| sandbox.mode)
     }
 
     /// The record as shown to users who may not change it.

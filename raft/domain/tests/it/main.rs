@@ -79,4 +79,5 @@ mod subjects;
 mod survey;
 mod sweep;
 mod token_keys;
+mod upstream_sandbox;
 mod webhooks;

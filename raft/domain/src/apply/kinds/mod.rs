@@ -45,6 +45,7 @@ pub(in crate::apply) mod tool_pin;
 pub(in crate::apply) mod upstream;
 pub(in crate::apply) mod upstream_login;
 mod upstream_oauth;
+mod upstream_sandbox;
 mod virtual_server;
 pub(in crate::apply) mod webhook;
 

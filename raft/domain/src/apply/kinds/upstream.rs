@@ -6,7 +6,7 @@ use crate::apply::change::Change;
 use crate::apply::describe::without_query;
 use crate::apply::json::Object;
 use crate::apply::kinds::tenant::{ensure_open, is_resident, not_found};
-use crate::apply::kinds::{caller_headers, tool_pin, upstream_login, upstream_oauth};
+use crate::apply::kinds::{caller_headers, tool_pin, upstream_login, upstream_oauth, upstream_sandbox};
 use crate::apply::records::{CountBound, Kind, WriteMode, fits_row, sum, texts};
 use crate::apply::validate::{
     Check, description, distinct, document, ensure, filled, invalid, list, list_of, url,
@@ -56,6 +56,7 @@ impl Kind for Upstream {
             self.handling.openapi.len(),
             texts(&self.handling.forward_headers),
             self.handling.identity_header.len(),
+            self.handling.sandbox.as_deref().map_or(0, upstream_sandbox::size_bytes),
         ])
     }
 
@@ -100,6 +101,9 @@ impl Kind for Upstream {
         if !openapi.is_empty() {
             described = described.text("openapi", self.handling.redacted_openapi());
         }
+        if let Some(sandbox) = &self.handling.sandbox {
+            described = described.object("sandbox", upstream_sandbox::describe(sandbox));
+        }
         let identity_header = Some(&self.handling.identity_header).filter(|name| !name.is_empty());
         described
             .some_texts("forward_headers", &self.handling.forward_headers)
@@ -108,6 +112,9 @@ impl Kind for Upstream {
     }
 
     fn since_level(&self) -> u32 {
+        if self.handling.sandbox.is_some() {
+            return limits::FEATURE_LEVEL_PROTECTION;
+        }
         if self.handling.has_caller_headers() {
             return limits::FEATURE_LEVEL_INTEROP;
         }
@@ -294,6 +301,9 @@ fn check_fields(upstream: &Upstream, level: u32) -> Check {
         .openapi_url()
         .map_or_else(|| document("openapi", openapi), |address| url("openapi", address))?;
     caller_headers::check(upstream)?;
+    if let Some(sandbox) = &upstream.handling.sandbox {
+        upstream_sandbox::check(upstream, sandbox)?;
+    }
     fits_row(upstream)
 }
 

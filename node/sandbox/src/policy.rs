@@ -1,0 +1,34 @@
+//! What one process may access.
+
+use std::path::PathBuf;
+
+use serde::{Deserialize, Serialize};
+
+/// The sandbox of one process. The node passes it to its own binary, so its serialized form need not stay stable.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+pub struct Policy {
+    /// Whether the process must not start on a kernel without Landlock.
+    pub(crate) is_required: bool,
+    pub(crate) read: Vec<PathBuf>,
+    pub(crate) write: Vec<PathBuf>,
+    pub(crate) connect_ports: Vec<u16>,
+    pub(crate) listen_ports: Vec<u16>,
+    /// The node's files, which no allowed path opens.
+    pub(crate) protected: Vec<PathBuf>,
+    /// The home directory of the node's user.
+    pub(crate) user_home: Option<PathBuf>,
+    /// An upstream's own directory. Only a process that has one may also read what its command line names.
+    pub(crate) home: Option<PathBuf>,
+}
+
+impl Policy {
+    /// Returns the environment variables that point the process to its own directories.
+    pub fn variables(&self) -> Vec<(&'static str, PathBuf)> {
+        let named = [("HOME", self.home.clone()), ("TMPDIR", self.temporary_directory())];
+        named.into_iter().filter_map(|(name, path)| Some((name, path?))).collect()
+    }
+
+    pub(crate) fn temporary_directory(&self) -> Option<PathBuf> {
+        self.home.as_ref().map(|home| home.join("tmp"))
+    }
+}

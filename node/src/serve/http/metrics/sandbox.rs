@@ -1,0 +1,25 @@
+//! The metrics of the sandbox for stdio upstreams.
+
+use std::fmt;
+
+use only1mcp_domain::State;
+use only1mcp_domain::model::{SandboxMode, Transport};
+use prometheus_client::metrics::MetricType;
+use prometheus_client::metrics::gauge::ConstGauge;
+
+use super::{Writer, count_to_f64};
+
+pub(super) fn write(state: &State, writer: &mut Writer<'_>) -> fmt::Result {
+    let help = "Version of Landlock in this node's kernel; 0: none";
+    writer.gauge("sandbox_landlock_abi", help, None, f64::from(only1mcp_sandbox::kernel_abi().0))?;
+    let upstreams = state.upstreams.values().map(|record| &record.value);
+    let modes: Vec<SandboxMode> = upstreams
+        .filter(|upstream| upstream.enabled && matches!(upstream.transport, Transport::Stdio { .. }))
+        .map(|upstream| upstream.sandbox_mode())
+        .collect();
+    let series = SandboxMode::ALL.into_iter().map(|mode| {
+        let count = modes.iter().filter(|other| **other == mode).count();
+        ([("mode", mode.name())], ConstGauge::new(count_to_f64(count)))
+    });
+    writer.series("sandbox_upstreams", "Enabled stdio upstreams by sandbox mode", MetricType::Gauge, series)
+}

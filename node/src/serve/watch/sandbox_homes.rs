@@ -1,0 +1,34 @@
+//! Deletes the home directories of sandboxed upstreams that were removed.
+
+use std::sync::Arc;
+
+use only1mcp_consensus::Handle;
+use only1mcp_sandbox::Layout;
+use tokio::task::spawn_blocking;
+use tokio::time::{Duration, sleep};
+
+const CHECK_INTERVAL: Duration = Duration::from_secs(10);
+
+pub async fn run(handle: Handle, layout: Arc<Layout>) {
+    let mut has_failed = false;
+    loop {
+        sleep(CHECK_INTERVAL).await;
+        let (handle, layout) = (handle.clone(), layout.clone());
+        let removed = spawn_blocking(move || {
+            // Listed before the state is read, so that the state has the upstream of every new directory.
+            let homes = layout.existing_homes();
+            if homes.is_empty() {
+                return Ok(());
+            }
+            let state = handle.state();
+            layout.remove_unused_homes(homes, state.upstreams.values().map(|record| &record.value))
+        });
+        let Ok(removed) = removed.await else { return };
+        if let Err(error) = &removed
+            && !has_failed
+        {
+            tracing::warn!(%error, "cannot delete the home directory of a removed upstream in sandbox_dir");
+        }
+        has_failed = removed.is_err();
+    }
+}

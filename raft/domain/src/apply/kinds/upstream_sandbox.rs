@@ -1,0 +1,52 @@
+//! Validates and describes the sandbox of a stdio upstream. Only a node knows where its secrets are, so it leaves them
+//! out when it starts the process.
+
+use crate::apply::json::Object;
+use crate::apply::records::{sum, texts};
+use crate::apply::validate::{Check, distinct, ensure, filled, list};
+use crate::limits;
+use crate::model::{Sandbox, Transport, Upstream};
+
+/// An upper bound on the stored size of a port number.
+const PORT_BYTES: usize = 5;
+
+pub(super) fn size_bytes(sandbox: &Sandbox) -> usize {
+    let ports = sum([sandbox.connect_ports.len(), sandbox.listen_ports.len()]);
+    sum([texts(&sandbox.read), texts(&sandbox.write), ports.saturating_mul(PORT_BYTES)])
+}
+
+pub(super) fn describe(sandbox: &Sandbox) -> Object {
+    Object::new()
+        .text("mode", sandbox.mode.name())
+        .some_texts("read", &sandbox.read)
+        .some_texts("write", &sandbox.write)
+        .some_texts("connect_ports", sandbox.connect_ports.iter().map(u32::to_string))
+        .some_texts("listen_ports", sandbox.listen_ports.iter().map(u32::to_string))
+        .set_flag("deny_https", sandbox.deny_https)
+}
+
+pub(super) fn check(upstream: &Upstream, sandbox: &Sandbox) -> Check {
+    let is_process = matches!(upstream.transport, Transport::Stdio { .. });
+    ensure(is_process, "sandbox", "applies only to an upstream with a command")?;
+    paths("sandbox.read", &sandbox.read)?;
+    paths("sandbox.write", &sandbox.write)?;
+    ports("sandbox.connect_ports", &sandbox.connect_ports, 1)?;
+    // 0 lets the kernel choose the port.
+    ports("sandbox.listen_ports", &sandbox.listen_ports, 0)
+}
+
+fn paths(field: &str, paths: &[String]) -> Check {
+    list(field, paths.len())?;
+    for path in paths {
+        filled(field, path, limits::ARGUMENT_BYTES_MAX)?;
+        ensure(path.starts_with('/'), field, "has a path that is not absolute")?;
+    }
+    distinct(field, paths)
+}
+
+fn ports(field: &str, ports: &[u32], min: u32) -> Check {
+    list(field, ports.len())?;
+    let is_valid = ports.iter().all(|port| (min..=u32::from(u16::MAX)).contains(port));
+    ensure(is_valid, field, &format!("has a port that is not from {min} to 65535"))?;
+    distinct(field, ports)
+}

@@ -1,0 +1,78 @@
+//! What the process of a stdio upstream may access, and how much of that a kernel can enforce.
+
+/// The port that a sandbox allows unless it denies HTTPS. Launchers such as `npx` download their server through it.
+const HTTPS_PORT: u16 = 443;
+
+/// Each restriction, with the first Landlock ABI that enforces it.
+const RESTRICTIONS: [(&str, u32); 7] = [
+    ("files", 1),
+    ("process_memory", 1),
+    ("file_truncation", 3),
+    ("tcp_ports", 4),
+    ("signals", 6),
+    ("unix_sockets", 9),
+    ("udp_ports", 10),
+];
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub enum SandboxMode {
+    /// The process does not start on a kernel without Landlock. INVARIANT: P5
+    #[default]
+    Required,
+    /// The process runs unrestricted on such a kernel.
+    BestEffort,
+    Disabled,
+}
+
+/// What a process may access besides the system's files, its own installation and its home directory. Needs feature
+/// level 23.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub struct Sandbox {
+    pub mode: SandboxMode,
+    /// Absolute paths that it may read and execute.
+    pub read: Vec<String>,
+    /// Absolute paths that it may also change.
+    pub write: Vec<String>,
+    pub connect_ports: Vec<u32>,
+    pub listen_ports: Vec<u32>,
+    pub deny_https: bool,
+}
+
+/// The version of a kernel's Landlock interface; 0 without Landlock.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct LandlockAbi(pub u32);
+
+impl SandboxMode {
+    pub const ALL: [Self; 3] = [Self::Required, Self::BestEffort, Self::Disabled];
+
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Required => "required",
+            Self::BestEffort => "best_effort",
+            Self::Disabled => "disabled",
+        }
+    }
+}
+
+impl Sandbox {
+    /// Returns the ports that the process may connect to, including the default one.
+    pub fn outbound_ports(&self) -> Vec<u16> {
+        let named = self.connect_ports.iter().filter_map(|port| u16::try_from(*port).ok());
+        named.chain((!self.deny_https).then_some(HTTPS_PORT)).collect()
+    }
+}
+
+impl LandlockAbi {
+    pub fn is_available(self) -> bool {
+        self.0 > 0
+    }
+
+    /// Returns the names of the restrictions that the kernel enforces.
+    pub fn enforced(self) -> Vec<&'static str> {
+        RESTRICTIONS.into_iter().filter(|(_, since)| *since <= self.0).map(|(name, _)| name).collect()
+    }
+
+    pub fn not_enforced(self) -> Vec<&'static str> {
+        RESTRICTIONS.into_iter().filter(|(_, since)| *since > self.0).map(|(name, _)| name).collect()
+    }
+}
