@@ -6,6 +6,7 @@ mod by_name;
 mod capacity;
 mod history;
 mod members;
+mod network;
 mod sandbox;
 
 use std::fmt;
@@ -59,6 +60,7 @@ pub struct Sources {
     pub followed: Arc<DirectoryStatus>,
     pub backup: Arc<LastBackup>,
     pub capacity: LatestCapacity,
+    pub network: Arc<only1mcp_network::Guard>,
 }
 
 impl fmt::Debug for Sources {
@@ -242,6 +244,7 @@ impl Collector for Sources {
         self.sinks(&mut writer)?;
         self.certificates(&mut writer)?;
         capacity::write(&self.capacity.get(), &mut writer)?;
+        network::write(&self.network.status(), &mut writer)?;
         sandbox::write(&self.handle.state(), &mut writer)?;
         let help = "Records that differ from the directory that the leader follows";
         let differences = self.followed.differences.load(Ordering::Relaxed);

@@ -11,10 +11,12 @@ mod budget;
 mod call_conditions;
 mod catalogue;
 mod chargeback;
+mod checker;
 mod constraint;
 mod credential;
 mod dashboard;
 mod detector;
+mod exposure;
 mod grant;
 mod inspection_rule;
 mod link;
@@ -50,6 +52,7 @@ pub(crate) mod sink_type;
 mod subject;
 mod tags;
 mod tenant;
+mod tool_label;
 mod tool_observation;
 mod tool_pin;
 mod upstream;
@@ -74,10 +77,12 @@ pub use chargeback::{
     CloseMonth, ClosedMonth, IssuedStatement, STATEMENT_ACTION, StatementPolicy, TEMPLATE_ACTION,
     statement_number,
 };
+pub use checker::{Checker, CheckerType};
 pub use constraint::{Constraints, TimeWindow, Weekdays};
 pub use credential::Credential;
 pub use dashboard::{Dashboard, Widget, WidgetType};
 pub use detector::Detector;
+pub use exposure::{ExposingCall, Exposure};
 pub use grant::Grant;
 pub use inspection_rule::{CustomDetector, InspectionAction, InspectionRule, Place};
 pub use link::Link;
@@ -121,6 +126,7 @@ pub use tenant::{
     BillingAccount, Branding, IsolationMode, NetworkConfig, Quota, ResourceQuotas, Tenant, TenantStatus,
     TenantTier,
 };
+pub use tool_label::{CallFlow, FlowLabel, FlowLabels, ToolLabel};
 pub use tool_observation::{Look, ObservedTool, ToolObservation};
 pub use tool_pin::ToolPin;
 pub use upstream::{Handling, HeaderSecret, SessionMode, Transport, Upstream};
