@@ -15,6 +15,7 @@ use only1mcp_enforcer::{CallFacts, ClusterPort, Enforcer};
 use only1mcp_gateway::ports::CallerInfo;
 use only1mcp_identity::{OwnTokens, Tokens};
 use only1mcp_login::Logins;
+use only1mcp_recordings::Recorder;
 use only1mcp_sandbox::Layout;
 use tokio::time::Duration;
 
@@ -27,6 +28,7 @@ pub struct GatewayPort {
     tokens: Arc<Tokens>,
     own: Arc<OwnTokens>,
     logins: Logins,
+    recorder: Arc<Recorder>,
     sandbox: Arc<Layout>,
 }
 
@@ -37,9 +39,10 @@ impl GatewayPort {
         personal: Arc<dyn PersonalPort>,
         (tokens, own): (Arc<Tokens>, Arc<OwnTokens>),
         logins: Logins,
+        recorder: Arc<Recorder>,
         sandbox: Arc<Layout>,
     ) -> Self {
-        Self { enforcer, cluster, personal, tokens, own, logins, sandbox }
+        Self { enforcer, cluster, personal, tokens, own, logins, recorder, sandbox }
     }
 }
 

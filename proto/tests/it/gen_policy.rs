@@ -48,6 +48,7 @@ impl Gen {
             conditional: g.list(Gen::rule_id),
             observed: g.list(Gen::rule_id),
             findings: Vec::new(),
+            recording: None,
         };
         let records = vec![
             Record::Admission(Box::new(Admission { rules, ..g.admission() })),

@@ -5,12 +5,14 @@ mod checkers;
 mod inspection;
 mod network;
 mod raised;
+mod recording;
 mod sql;
 
 pub use checkers::*;
 pub use inspection::*;
 pub use network::*;
 pub use raised::*;
+pub use recording::*;
 pub use sql::*;
 
 /// Slug identifiers (tenants, upstreams), in bytes.

@@ -139,7 +139,7 @@ impl Narrator {
             "login.create" => {
                 html! { (self.person(&self.tenant, id)) @if is_done { " logged in" } @else { " failed to log in" } }
             }
-            "tool_pin.see" => html! { "Upstream " (code(id)) " listed new or changed tools" },
+            "tool_pin.see" => html! { "Upstream " (code(id)) " listed new or changed definitions" },
             "alert.raise" => html! { "Alert " (code(id)) " fired" },
             "alert.repeat" => html! { "Alert " (code(id)) " is still firing" },
             "alert.resolve" => html! { "Alert " (code(id)) " resolved" },
@@ -178,6 +178,9 @@ impl Narrator {
             "approval.refuse" => return ("refused", "refuse a request", html! { (wanted()) (whom(" to ")) }),
             "approval.end" => {
                 return ("ended the approval of", "end an approval", html! { (wanted()) (whom(" for ")) });
+            }
+            _ if resource.kind == "recording" => {
+                return ("read the recording of call", "read the recording of call", code(&resource.id));
             }
             _ if resource.kind == "rpc" => return ("used", "use", code(&resource.id)),
             _ => {}

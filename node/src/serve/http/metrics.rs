@@ -7,6 +7,7 @@ mod capacity;
 mod history;
 mod members;
 mod network;
+mod recordings;
 mod sandbox;
 
 use std::fmt;
@@ -61,6 +62,7 @@ pub struct Sources {
     pub backup: Arc<LastBackup>,
     pub capacity: LatestCapacity,
     pub network: Arc<only1mcp_network::Guard>,
+    pub recorder: Arc<only1mcp_recordings::Recorder>,
 }
 
 impl fmt::Debug for Sources {
@@ -242,6 +244,7 @@ impl Collector for Sources {
         writer.gauge("backup_timestamp", help, Some(&Unit::Seconds), to_f64(self.backup.at_ms() / 1_000))?;
         self.webhooks(&mut writer)?;
         self.sinks(&mut writer)?;
+        recordings::write(&self.recorder, &mut writer)?;
         self.certificates(&mut writer)?;
         capacity::write(&self.capacity.get(), &mut writer)?;
         network::write(&self.network.status(), &mut writer)?;
