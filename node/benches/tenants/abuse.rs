@@ -67,7 +67,8 @@ impl Abuser {
         if abuse == Abuse::Processes {
             let busy = format!("timeout {} sh -c 'while :; do :; done' & ", lasts.as_secs_f64()).repeat(5);
             let script = format!("{busy}exec '{program}' demo --stdio");
-            let program = ["--command", "/bin/sh", "--arg=-c", "--arg", &script, "--wait"];
+            let program =
+                ["--command", "/bin/sh", "--arg=-c", "--arg", &script, "--allow-read", program, "--wait"];
             cluster.ctl(&[&["upstream", "add", "busy", "--tenant", tenant], program.as_slice()].concat());
             // Its trial has started them.
             sleep(lasts).await;

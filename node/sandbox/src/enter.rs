@@ -3,7 +3,6 @@
 use std::ffi::OsString;
 use std::fs::{self, DirBuilder};
 use std::io;
-use std::os::fd::OwnedFd;
 use std::os::unix::fs::DirBuilderExt as _;
 use std::path::{Path, PathBuf};
 
@@ -15,7 +14,7 @@ use only1mcp_domain::model::LandlockAbi;
 use rustix::thread::{CapabilitySet, CapabilitySets, set_capabilities};
 
 use crate::program::{Lookup, has_relative_path};
-use crate::protected::Protected;
+use crate::protected::{Part, Protected};
 use crate::{Policy, system};
 
 /// The newest restrictions that are requested. An older kernel enforces those that it knows.
@@ -105,8 +104,14 @@ impl Policy {
         command: &[OsString],
     ) -> Result<Vec<PathBuf>, RulesetError> {
         let protected = Protected::new(&self.protected);
-        let mut allow = |paths: &[PathBuf], access: BitFlags<AccessFs>| {
-            let mut add = |handle: OwnedFd| ruleset.add_rule(PathBeneath::new(handle, access)).map(drop);
+        let mut allow = |paths: &[PathBuf], access: BitFlags<AccessFs>, may_list_ancestors: bool| {
+            let mut add = |part: Part| match part {
+                Part::Whole(handle) => ruleset.add_rule(PathBeneath::new(handle, access)).map(drop),
+                Part::Ancestor(handle) if may_list_ancestors => {
+                    ruleset.add_rule(PathBeneath::new(handle, AccessFs::ReadDir)).map(drop)
+                }
+                Part::Ancestor(_) => Ok(()),
+            };
             let mut reduced = Vec::new();
             for path in paths {
                 if !protected.visit(path, &mut add)? {
@@ -116,14 +121,16 @@ impl Policy {
             Ok::<_, RulesetError>(reduced)
         };
         let read_access = AccessFs::from_read(REQUESTED);
-        allow(&system::readable(), read_access)?;
-        allow(&system::writable(), write_access())?;
+        allow(&system::readable(), read_access, false)?;
+        allow(&system::writable(), write_access(), false)?;
         if self.home.is_some() {
             let search_path = std::env::split_paths(&std::env::var_os("PATH").unwrap_or_default()).collect();
             let lookup = Lookup { search_path, user_home: self.user_home.as_deref() };
-            allow(&lookup.readable(command), read_access)?;
+            // Python lists a directory to import from it, and `only1mcp dev` keeps its nodes below the current one.
+            // This shows the names of their files, but no content.
+            allow(&lookup.readable(command), read_access, true)?;
         }
-        Ok([allow(&self.read, read_access)?, allow(&self.write, write_access())?].concat())
+        Ok([allow(&self.read, read_access, false)?, allow(&self.write, write_access(), false)?].concat())
     }
 
     fn allow_ports(&self, ruleset: &mut RulesetCreated) -> Result<(), RulesetError> {

@@ -10,6 +10,14 @@ use std::path::{Path, PathBuf};
 
 use rustix::fs::{Mode, OFlags};
 
+/// An open path that a rule may name.
+pub(crate) enum Part {
+    /// Nothing protected is below it.
+    Whole(OwnedFd),
+    /// A directory that was replaced by its entries. A right on it would also apply to the protected paths.
+    Ancestor(OwnedFd),
+}
+
 /// The protected paths, absolute and without links.
 pub(crate) struct Protected(Vec<PathBuf>);
 
@@ -25,13 +33,12 @@ impl Protected {
         Self(resolved)
     }
 
-    /// Passes `allow` an open handle of `path`, or of the parts of it that are not protected. Returns whether that was
-    /// all of it.
+    /// Passes `allow` `path`, or the parts of it that are not protected. Returns whether that was all of it.
     /// Errors: those of `allow`. A path that cannot be opened is skipped.
     pub(crate) fn visit<E>(
         &self,
         path: &Path,
-        allow: &mut impl FnMut(OwnedFd) -> Result<(), E>,
+        allow: &mut impl FnMut(Part) -> Result<(), E>,
     ) -> Result<bool, E> {
         self.visit_with(path, OFlags::empty(), allow)
     }
@@ -40,7 +47,7 @@ impl Protected {
         &self,
         path: &Path,
         flags: OFlags,
-        allow: &mut impl FnMut(OwnedFd) -> Result<(), E>,
+        allow: &mut impl FnMut(Part) -> Result<(), E>,
     ) -> Result<bool, E> {
         let Ok(handle) = rustix::fs::open(path, flags | OFlags::PATH | OFlags::CLOEXEC, Mode::empty()) else {
             return Ok(true);
@@ -57,8 +64,9 @@ impl Protected {
             return Ok(false);
         }
         if !self.0.iter().any(|protected| protected.starts_with(&real)) {
-            return allow(handle).map(|()| true);
+            return allow(Part::Whole(handle)).map(|()| true);
         }
+        allow(Part::Ancestor(handle))?;
         for entry in fs::read_dir(&real).into_iter().flatten().flatten() {
             if entry.file_type().is_ok_and(|kind| !kind.is_symlink()) {
                 self.visit_with(&entry.path(), OFlags::NOFOLLOW, allow)?;
@@ -98,7 +106,8 @@ mod tests {
         fs::create_dir(root.join("lib/later")).unwrap();
         let allowed = |path: &str| {
             let mut found = Vec::new();
-            let is_whole = protected.visit(&root.join(path), &mut |handle: OwnedFd| {
+            let is_whole = protected.visit(&root.join(path), &mut |part: Part| {
+                let Part::Whole(handle) = part else { return Ok(()) };
                 let real = fs::read_link(format!("/proc/self/fd/{}", handle.as_raw_fd()))?;
                 found.push(real.strip_prefix(&root).unwrap().display().to_string());
                 std::io::Result::Ok(())

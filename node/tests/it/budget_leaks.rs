@@ -133,7 +133,9 @@ async fn killed(world: &mut World<'_>) {
     let pids = world.cluster.path("children");
     let script = format!("echo $$ >> {}; exec {BINARY} demo --stdio", pids.display());
     let add = ["upstream", "add", "--tenant", "acme", "child", "--command", "/bin/sh"];
-    let add = [&add[..], &["--arg", "-c", "--arg", &script, "--wait"]].concat();
+    std::fs::write(&pids, "").unwrap();
+    let sandbox = ["--allow-read", BINARY, "--allow-write", pids.to_str().unwrap()];
+    let add = [&add[..], &sandbox, &["--arg", "-c", "--arg", &script, "--wait"]].concat();
     world.cluster.ctl(1, &add).await;
     for round in 0..ROUNDS {
         let node = round % NODES.len() + 1;

@@ -1,6 +1,8 @@
 //! Real software behind the gateway: masks on the answers of real MCP servers, and a JWT library that verifies the
 //! caller's identity.
 
+use std::path::Path;
+
 use axum::http::HeaderMap;
 use serde_json::{Value, json};
 
@@ -34,8 +36,7 @@ async fn apply(cluster: &Cluster, records: Value) {
 
 /// Registers a process as a shared upstream, and returns a developer's client. A tenant's own process would have the
 /// lowest priority, and hardly start on a busy machine.
-async fn add_process(cluster: &Cluster, id: &str, program: &str, args: &[&str]) -> Client {
-    let program = peer(program);
+async fn add_process(cluster: &Cluster, id: &str, program: &Path, args: &[&str]) -> Client {
     let add = ["upstream", "add", id, "--wait", "--no-try", "--command", program.to_str().unwrap()];
     let args = args.iter().flat_map(|arg| ["--arg", arg]);
     cluster.ctl(1, &add.into_iter().chain(args).collect::<Vec<_>>()).await;
@@ -64,7 +65,9 @@ async fn check_masked(client: &mut Client, tool: &str, arguments: Value, is_json
 }
 
 async fn masks_cover_a_python_server(cluster: &Cluster, library: &str, python: &str) {
-    let mut client = add_process(cluster, library, python, &[&format!("{SCRIPTS}/people.py"), library]).await;
+    let mut client =
+        add_process(cluster, library, &peers::python(python), &[&format!("{SCRIPTS}/people.py"), library])
+            .await;
     for form in ["text", "dict", "list", "untyped_list", "texts", "models", "optional", "prose"] {
         check_masked(&mut client, &format!("{library}__as_{form}"), json!({}), form != "prose").await;
     }
@@ -78,7 +81,8 @@ async fn masks_cover_the_filesystem_server(cluster: &Cluster) {
         .unwrap();
     std::fs::write(&note, "The number of Ann is SECRET-1.").unwrap();
     let mut client =
-        add_process(cluster, "files", "mcp-server-filesystem", &[directory.path().to_str().unwrap()]).await;
+        add_process(cluster, "files", &peer("mcp-server-filesystem"), &[directory.path().to_str().unwrap()])
+            .await;
     check_masked(&mut client, "files__read_text_file", json!({"path": people}), true).await;
     check_masked(&mut client, "files__read_text_file", json!({"path": note}), false).await;
     check_masked(&mut client, "files__read_text_file", json!({"path": people, "head": 5}), false).await;

@@ -62,6 +62,12 @@ async fn hybrid(cluster: &mut Cluster) {
         &script,
         "--wait",
     ];
+    let mut add = [&add[..], &["--allow-read", BINARY]].concat();
+    let outputs = ["parents", "nice"].map(|name| cluster.path(name));
+    for path in &outputs {
+        std::fs::write(path, "").unwrap();
+        add.extend(["--allow-write", path.to_str().unwrap()]);
+    }
     cluster.ctl(1, &add).await;
     for node in 1..=3 {
         let mut client = cluster.client(node, &acme).await;

@@ -84,6 +84,7 @@ mod residency;
 mod rolling;
 #[cfg(feature = "sql")]
 mod sample_data;
+mod sandbox;
 mod scripts;
 mod scripts_of_policy;
 mod scrub;

@@ -23,7 +23,7 @@ fn sh(dir: &Path, script: &str) -> String {
 }
 
 /// Packs into `dir/dist`, checked against `dir/advisories`. Returns whether that worked, and what it said.
-fn dist(dir: &Path, umask: &str) -> (bool, String) {
+fn dist(dir: &Path, umask: &str, more: &[&str]) -> (bool, String) {
     let xtask = Path::new(BINARY).with_file_name("xtask");
     assert!(xtask.exists(), "run `cargo xtask test`, which builds {}", xtask.display());
     let output = Command::new("sh")
@@ -41,6 +41,7 @@ fn dist(dir: &Path, umask: &str) -> (bool, String) {
             "--runtime",
         ])
         .arg(peer("umoci").ancestors().nth(2).unwrap().join("image-runtime"))
+        .args(more)
         .current_dir(dir)
         .output()
         .unwrap();
@@ -61,7 +62,8 @@ fn advise(dir: &Path, id: &str, name: &str, patched: &str) {
 fn packed(umask: &str) -> tempfile::TempDir {
     let directory = tempfile::tempdir().unwrap();
     advise(directory.path(), "RUSTSEC-2023-9001", "tokio", "1.0.0");
-    let (done, said) = dist(directory.path(), umask);
+    sh(directory.path(), "ssh-keygen -q -t ed25519 -N '' -f release-key");
+    let (done, said) = dist(directory.path(), umask, &["--sign-key", "release-key"]);
     assert!(done && said.contains("against 1 advisories"), "{said}");
     directory
 }
@@ -82,6 +84,7 @@ async fn extended_packages_are_whole_and_the_image_answers_a_call() {
                 .any(|line| line.starts_with("only1mcp") && line.ends_with(&format!("{ending}: OK")))
         );
     }
+    the_signature_covers_the_checksums(dir);
     let listed = sh(dir, "tar -tvzf dist/*.tar.gz & dpkg-deb --contents dist/*.deb > deb.txt; wait $!");
     let in_deb = fs::read_to_string(dir.join("deb.txt")).unwrap();
     let has = |list: &str, start: &str, file: &str| {
@@ -111,6 +114,15 @@ async fn extended_packages_are_whole_and_the_image_answers_a_call() {
     );
     the_bill_names_what_is_in_the_image(dir);
     the_image_answers_a_call(dir).await;
+}
+
+/// Verifies as the manual says.
+fn the_signature_covers_the_checksums(dir: &Path) {
+    sh(dir, r#"echo "release $(cat release-key.pub)" > allowed_signers"#);
+    let verify =
+        "ssh-keygen -Y verify -f allowed_signers -I release -n only1mcp-release -s dist/SHA256SUMS.sig";
+    assert!(sh(dir, &format!("{verify} < dist/SHA256SUMS")).starts_with("Good"));
+    sh(dir, &format!("if sed 1d dist/SHA256SUMS | {verify}; then exit 1; fi"));
 }
 
 fn the_bill_names_what_is_in_the_image(dir: &Path) {
@@ -179,17 +191,26 @@ fn a_known_vulnerability_stops_the_release() {
     let directory = tempfile::tempdir().unwrap();
     let dir = directory.path();
     fs::create_dir_all(dir.join("advisories/crates")).unwrap();
-    let (done, said) = dist(dir, "022");
+    let (done, said) = dist(dir, "022", &[]);
     assert!(!done && said.contains("holds no advisories"), "an empty database checks nothing: {said}");
 
     advise(dir, "RUSTSEC-2023-9001", "sled", "99.0.0");
     // One that `.deny.toml` excuses, and one in a crate of the tests.
     advise(dir, "RUSTSEC-2023-0071", "rsa", "99.0.0");
     advise(dir, "RUSTSEC-2023-9002", "turmoil", "99.0.0");
-    let (done, said) = dist(dir, "022");
+    let (done, said) = dist(dir, "022", &[]);
     assert!(!done && said.contains("RUSTSEC-2023-9001 in sled 0.34.7"), "{said}");
     assert_eq!(said.matches("RUSTSEC-").count(), 1, "{said}");
     assert_eq!(fs::read_dir(dir.join("dist")).unwrap().count(), 0);
+}
+
+#[test]
+fn an_unusable_signing_key_stops_the_release_before_the_build() {
+    let directory = tempfile::tempdir().unwrap();
+    fs::write(directory.path().join("release-key"), "no key\n").unwrap();
+    let (done, said) = dist(directory.path(), "022", &["--sign-key", "release-key"]);
+    assert!(!done && said.contains("is no SSH key"), "{said}");
+    assert!(!directory.path().join("dist").exists());
 }
 
 #[test]

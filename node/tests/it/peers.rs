@@ -21,6 +21,16 @@ pub fn peer(name: &str) -> PathBuf {
     path.canonicalize().unwrap()
 }
 
+/// The directory in which the peers are installed.
+pub fn kit() -> PathBuf {
+    peer("node").ancestors().nth(2).unwrap().to_owned()
+}
+
+/// The interpreter of a peer's virtual environment. A sandbox finds its installation, which the peer's script hides.
+pub fn python(name: &str) -> PathBuf {
+    peer(name).ancestors().nth(2).unwrap().join(name).join("bin/python")
+}
+
 /// Runs a peer to its end. Returns its output, and panics when it fails.
 pub async fn succeed(name: &str, args: &[&str]) -> String {
     run(name, args).await.unwrap_or_else(|output| panic!("{name} {args:?}:\n{output}"))

@@ -68,7 +68,10 @@ pub async fn tenant_quotas_limit_input_storage_and_processes(cluster: &Cluster) 
         limits_file.display()
     );
     let add = ["upstream", "add", "--tenant", "acme", "child", "--command", "/bin/sh"];
-    cluster.ctl(1, &[&add[..], &["--arg", "-c", "--arg", &script, "--wait"]].concat()).await;
+    std::fs::write(&limits_file, "").unwrap();
+    let sandbox =
+        ["--allow-read", BINARY, "--allow-read", "/proc", "--allow-write", limits_file.to_str().unwrap()];
+    cluster.ctl(1, &[&add[..], &sandbox, &["--arg", "-c", "--arg", &script, "--wait"]].concat()).await;
     let mut client = cluster.client(2, &cluster.key("developer")).await;
     let exchange = client.call("child__echo", json!({"text": "bounded"})).await;
     assert_eq!(exchange.text(), Some("bounded"), "{}", exchange.answer);

@@ -124,7 +124,10 @@ async fn process_is_confined_and_ends_with_its_query(cluster: &Cluster) {
     let is_confined = |process: &std::path::PathBuf| {
         let limits = std::fs::read_to_string(process.join("limits")).unwrap_or_default();
         let limits = limits.split_whitespace().collect::<Vec<_>>().join(" ");
-        expected.iter().all(|limit| limits.contains(limit))
+        // Entering the sandbox sets both.
+        let status = std::fs::read_to_string(process.join("status")).unwrap_or_default();
+        let is_sandboxed = status.contains("NoNewPrivs:\t1") && status.contains("CapPrm:\t0000000000000000");
+        is_sandboxed && expected.iter().all(|limit| limits.contains(limit))
     };
     // The caller goes away as soon as the process has been seen.
     let key = cluster.key("admin");

@@ -50,6 +50,7 @@ mod tenants;
 mod tools;
 mod traffic;
 mod transport;
+mod upstream_sandbox;
 mod upstreams;
 mod watch;
 mod webhooks;

@@ -101,6 +101,7 @@ fn awkward_values_survive_the_form() {
         "tenants: [{id: t, quotas: {}}]",
         "denies: [{id: d, when: {read_only: false, arguments: [{pointer: /a, one_of: [x, y], not: true}]}}]",
         "upstreams: [{id: u, enabled: false, headers: {Kept: ~}, transport: {stdio: {command: c, args: [a, a]}}}]",
+        "upstreams: [{id: u, transport: {stdio: {command: c}}, sandbox: {mode: best_effort, listen_ports: [0, 80]}}]",
         "providers: [{id: p, type: ldap, issuer: left-over, service_key: \"a\\nb\"}]",
     ] {
         let (kind, record) = record(yaml);

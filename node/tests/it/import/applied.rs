@@ -104,6 +104,14 @@ async fn every_import_is_applied_and_its_tools_are_called() {
     let again = apply(&desk, &cluster, "litellm", &GIVEN).unwrap();
     assert!(again.contains("nothing differs"), "{again}");
 
+    desk.write("started", "");
+    for id in ["claude-local", "cursor-local", "vscode-local", "lite-local", "agent-local", "metalocal"] {
+        let shown = cluster.ctl(1, &["upstream", "show", id, "--tenant", "acme"]).await;
+        assert_eq!(shown["sandbox"]["mode"], "required", "{id}");
+        let set = ["upstream", "sandbox", id, "--tenant", "acme", "--wait", "--allow-read", BINARY];
+        cluster.ctl(1, &[&set[..], &["--allow-write", started.to_str().unwrap()]].concat()).await;
+    }
+
     let key = cluster.key("developer");
     let mut client = cluster.client(1, &key).await;
     for (upstream, parts) in [

@@ -1,0 +1,51 @@
+//! Which stdio upstreams get a sandbox without asking for one.
+
+use only1mcp_domain::limits::{FEATURE_LEVEL_CONSOLE, FEATURE_LEVEL_PROTECTION};
+use only1mcp_proto::admin as pb;
+use only1mcp_proto::model as m;
+use tonic::Status;
+
+use crate::records::Nothing;
+use crate::retention::set_level;
+use crate::world::World;
+
+/// Applies a file with one stdio upstream. Returns whether that changed anything.
+async fn apply(world: &World, id: &str, more: &str) -> Result<bool, Status> {
+    let text = format!("upstreams: [{{id: {id}, transport: {{stdio: {{command: npx}}}}{more}}}]");
+    let request = only1mcp_files::read("f.yaml", &text, "acme", &Nothing).unwrap().request();
+    Ok(!world.records(&world.root_key).apply(request).await?.into_inner().differences.is_empty())
+}
+
+async fn get(world: &World, id: &str) -> (Option<m::SandboxMode>, pb::SandboxSupport) {
+    let request = pb::GetUpstreamRequest { tenant: "acme".into(), upstream: id.into(), ..Default::default() };
+    let answer = world.upstreams(&world.root_key).get_upstream(request).await.unwrap().into_inner();
+    let record = answer.record.unwrap();
+    (record.upstream.unwrap().sandbox.map(|sandbox| sandbox.mode()), record.sandbox_support.unwrap())
+}
+
+#[tokio::test]
+async fn only_new_upstreams_are_sandboxed_by_default() {
+    let world = World::new().await;
+    set_level(&world, FEATURE_LEVEL_CONSOLE);
+    assert!(apply(&world, "old", "").await.unwrap());
+    assert!(apply(&world, "early", ", sandbox: {}").await.is_err());
+
+    set_level(&world, FEATURE_LEVEL_PROTECTION);
+    assert!(!apply(&world, "old", "").await.unwrap());
+    assert!(apply(&world, "old", ", warm: true").await.unwrap());
+    let (mode, support) = get(&world, "old").await;
+    assert!(mode.is_none() && support.enforced.is_empty() && support.landlock_abi == 6, "{support:?}");
+
+    for (id, more) in [("new", ""), ("old", ", sandbox: {write: [/srv], connect_ports: [5432]}")] {
+        assert!(apply(&world, id, more).await.unwrap());
+        assert!(!apply(&world, id, more).await.unwrap());
+        let (mode, support) = get(&world, id).await;
+        assert_eq!(mode, Some(m::SandboxMode::Required));
+        assert_eq!(support.not_enforced, ["unix_sockets", "udp_ports"]);
+    }
+
+    // A file that no longer mentions the sandbox restores the default one.
+    assert!(apply(&world, "old", ", sandbox: {mode: disabled}").await.unwrap());
+    assert!(apply(&world, "old", "").await.unwrap());
+    assert_eq!(get(&world, "old").await.0, Some(m::SandboxMode::Required));
+}
