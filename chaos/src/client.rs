@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use only1mcp_domain::command::{Command, RecordCommand};
 use only1mcp_domain::ids::{GrantId, NodeId, TenantId};
-use only1mcp_domain::model::{Budget, TenantStatus};
+use only1mcp_domain::model::{Budget, SealMode, TenantStatus};
 use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader};
 use tokio::time::sleep;
 use turmoil::net::TcpStream;
@@ -49,6 +49,8 @@ pub enum Job {
     /// On a node that lags behind: calls as guests whose rights were revoked, and calls and reads as a permitted
     /// caller.
     Intrude,
+    /// Reads untrusted and private content, and then tries to send it out, in a tenant with this seal mode.
+    Mislead(SealMode),
     /// Reads and writes registers, and records the results.
     Register,
     /// Permanently removes one node and adds another.

@@ -93,7 +93,7 @@ pub fn key_of(tenant: &TenantId, principal: &str) -> Result<ApiKeyId, IdError> {
     ApiKeyId::new(format!("{tenant}-{principal}"))
 }
 
-fn key(tenant: &TenantId, owner: &str) -> Result<ApiKey, IdError> {
+pub fn key(tenant: &TenantId, owner: &str) -> Result<ApiKey, IdError> {
     Ok(ApiKey {
         id: key_of(tenant, owner)?,
         tenant: tenant.clone(),
@@ -131,7 +131,7 @@ pub fn grant(tenant: &TenantId, id: &str, principal: &str) -> Result<Grant, IdEr
     })
 }
 
-fn tenant(id: &TenantId, mode: SealMode) -> Tenant {
+pub fn tenant(id: &TenantId, mode: SealMode) -> Tenant {
     Tenant {
         id: id.clone(),
         name: id.to_string(),
@@ -162,7 +162,7 @@ fn tenant(id: &TenantId, mode: SealMode) -> Tenant {
     }
 }
 
-fn upstream(tenant: &TenantId) -> Result<Upstream, IdError> {
+pub fn upstream(tenant: &TenantId) -> Result<Upstream, IdError> {
     Ok(Upstream {
         tenant: tenant.clone(),
         id: upstream_id()?,

@@ -6,6 +6,7 @@
 //! driver), `invariants/` (one per file, with its source), `oracle.rs` (what clients were promised) and `bin/fuzz.rs`
 //! (running seeds). A process runs only one world: see `seeded.rs`.
 
+mod agent;
 mod client;
 mod coincidences;
 mod faults;

@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use only1mcp_domain::ids::{AuditIndex, CallId, DecisionId, Digest, GrantId, NodeId, TenantId};
 use only1mcp_domain::model::TenantStatus;
 
+use crate::agent::AgentProgress;
 use crate::coincidences::Partitions;
 
 /// One run of a node, from a start to a crash.
@@ -148,6 +149,7 @@ pub struct Oracle {
     /// Whether clients have to stop.
     pub clients_stop: bool,
     pub administrator_is_done: bool,
+    pub agent: AgentProgress,
 }
 
 impl Oracle {

@@ -11,6 +11,7 @@ pub mod cost_records;
 pub mod crossing;
 pub mod election;
 pub mod escrow;
+mod exposure;
 mod fencing;
 pub mod freshness;
 mod lending;

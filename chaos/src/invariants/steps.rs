@@ -8,7 +8,7 @@ use only1mcp_domain::cost::CostRecord;
 use only1mcp_domain::ids::NodeId;
 
 use super::{
-    conservation, cost_records, fencing, lending, log_time, node_holds, periods, phantom_refusals,
+    conservation, cost_records, exposure, fencing, lending, log_time, node_holds, periods, phantom_refusals,
     raised_bounds, revoked_in_flight, stranding,
 };
 use crate::coincidences;
@@ -43,6 +43,7 @@ pub fn check_entries(entries: &[(u64, Entry)], cut_off_at: impl Fn(u64) -> BTree
     let (mut local, mut fencing, mut periods) =
         (node_holds::NodeHolds::default(), fencing::Fencing::default(), periods::Periods::default());
     let mut log_time = log_time::LogTime::default();
+    let mut exposure = exposure::Exposure::default();
     let mut phantom = phantom_refusals::PhantomRefusals::default();
     let (mut usage, mut coincidences) = (Usage::default(), BTreeMap::new());
     let mut produced = Vec::new();
@@ -62,6 +63,7 @@ pub fn check_entries(entries: &[(u64, Entry)], cut_off_at: impl Fn(u64) -> BTree
             ("P1 raised bounds", raised_bounds::check(step)),
             ("log time", log_time.check(step)),
             ("P4 revoked in flight", revoked_in_flight::check(step)),
+            ("P9 flow rules", exposure.check(step)),
         ];
         for (name, result) in checks {
             if let Err(what) = result

@@ -15,7 +15,8 @@ use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader};
 use tokio::time::{Instant, sleep, timeout_at};
 use turmoil::net::{TcpListener, TcpStream};
 
-use super::{Answer, CallRequest, Request, SimHost};
+use super::{Answer, CallRequest, Request, SimHost, agent_call};
+use crate::agent;
 use crate::coincidences;
 use crate::fixtures;
 use crate::invariants::admin::has_grant;
@@ -25,7 +26,7 @@ use crate::prices;
 use crate::registrar::STALENESS_MS_MAX;
 use crate::shared::locked;
 
-const ADMIT_WITHIN: Duration = Duration::from_secs(8);
+pub(super) const ADMIT_WITHIN: Duration = Duration::from_secs(8);
 const PAUSE_LOOK: Duration = Duration::from_millis(5);
 const WRITE_WITHIN: Duration = Duration::from_secs(3);
 
@@ -65,6 +66,12 @@ impl ClientPort {
         let Some(request) = read.ok().and_then(|_| Request::parse(&line)) else { return };
         let answer = match request {
             Request::Call(request) => self.call(&request).await,
+            Request::AgentCall(item) => match Self::facts(agent::TENANT, agent::PRINCIPAL) {
+                Some(facts) => {
+                    agent_call::serve(&self.host.shared, self.life, &self.enforcer, &facts, &item).await
+                }
+                None => None,
+            },
             Request::Write(number) => self.write(number).await,
             Request::ReadGrant(grant) => self.read_grant(&grant).await,
             Request::ReadRegister { register, level, revision_min } => {

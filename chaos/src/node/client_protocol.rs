@@ -20,6 +20,8 @@ pub struct CallRequest {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Request {
     Call(CallRequest),
+    /// A call of this tool by the agent.
+    AgentCall(String),
     /// The administrative write of this number.
     Write(usize),
     /// Reads linearizably whether a grant exists.
@@ -71,6 +73,7 @@ impl fmt::Display for Request {
                 let used = used.map_or("?".to_owned(), |used| used.to_string());
                 write!(f, "call {tenant} {principal} {work_ms} {gives_up} {used}")
             }
+            Request::AgentCall(item) => write!(f, "agent {item}"),
             Request::Write(number) => write!(f, "write {number}"),
             Request::ReadGrant(grant) => write!(f, "read {grant}"),
             Request::ReadRegister { register, level, revision_min } => {
@@ -100,6 +103,7 @@ impl Request {
                 gives_up: words.next()?.parse().ok()?,
                 used: words.next()?.parse().ok(),
             })),
+            "agent" => Some(Self::AgentCall(words.next()?.to_owned())),
             "write" => Some(Self::Write(words.next()?.parse().ok()?)),
             "read" => Some(Self::ReadGrant(words.next()?.to_owned())),
             "look" => Some(Self::ReadRegister {

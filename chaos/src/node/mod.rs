@@ -1,5 +1,6 @@
 //! A simulated node: real consensus and enforcement over a disk, clock, network and randomness that a seed decides.
 
+mod agent_call;
 mod client_port;
 mod client_protocol;
 mod crash_points;

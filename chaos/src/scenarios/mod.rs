@@ -2,6 +2,7 @@
 
 mod alone;
 mod cut_off;
+mod flow;
 mod lease_clocks;
 mod leases;
 mod migration;
@@ -32,10 +33,11 @@ pub enum Scenario {
     Rot,
     Alone,
     Migration,
+    Flow,
 }
 
 impl Scenario {
-    const ALL: [(Self, &'static str); 10] = [
+    const ALL: [(Self, &'static str); 11] = [
         (Self::Storm, "storm"),
         (Self::VoteGate, "vote-gate"),
         (Self::LeaseDrift, "lease-drift"),
@@ -46,6 +48,7 @@ impl Scenario {
         (Self::Rot, "rot"),
         (Self::Alone, "alone"),
         (Self::Migration, "migration"),
+        (Self::Flow, "flow"),
     ];
 
     pub fn parse(text: &str) -> Option<Self> {
@@ -85,6 +88,7 @@ impl Scenario {
             "whole-lease" => Self::LeaseDrift,
             "sleep-not-counted" => Self::LeaseSleep,
             "freshness-at-receipt" | "no-revoked-in-flight" => Self::Staleness,
+            "exposure-not-rechecked" | "exposure-not-sealed" => Self::Flow,
             _ => Self::Storm,
         }
     }
@@ -101,6 +105,7 @@ impl Scenario {
             Self::Rot => rot::play(world),
             Self::Alone => alone::play(world),
             Self::Migration => migration::play(world),
+            Self::Flow => flow::play(world),
         }
     }
 }

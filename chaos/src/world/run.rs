@@ -273,6 +273,7 @@ impl World {
                     Job::Spend => client.spend().await,
                     Job::Administrate => client.administrate().await,
                     Job::Intrude => client.intrude().await,
+                    Job::Mislead(mode) => client.mislead(mode).await,
                     Job::Register => client.register().await,
                     Job::Replace { replaced_node, new } => client.replace(replaced_node, new).await,
                     Job::Change(new) => client.change(new).await,

@@ -50,6 +50,23 @@ fn extended_late_answer_does_not_make_a_node_fresh() {
     crate::must_hold("--seeds 1 --jobs 1 --scenario staleness");
 }
 
+/// A node that has not heard of an agent's reads yet must not send its outward call: one world for each seal mode.
+#[test]
+fn extended_misled_agent_sends_nothing_through_any_node() {
+    crate::must_hold("--seeds 3 --jobs 1 --scenario flow");
+}
+
+/// Trusting the admitting node, or releasing a response before its exposure is committed, must be found.
+#[cfg(feature = "mutants")]
+#[test]
+fn flow_rules_break_without_the_recheck_or_the_seal() {
+    for mutant in ["exposure-not-rechecked", "exposure-not-sealed"] {
+        let output = crate::fuzz(&format!("--reproduce 1 --scenario flow --mutant {mutant}"));
+        assert!(!output.status.success(), "{mutant}: nothing was sent:\n{}", crate::text(&output));
+        assert!(crate::text(&output).contains("P9 flow rules"), "{}", crate::text(&output));
+    }
+}
+
 /// A node that is cut off refuses after its bound: one world for each way in which its clocks can be wrong.
 #[test]
 fn node_cut_off_refuses_whatever_its_clocks_do() {
