@@ -17,6 +17,7 @@ use tokio::time::{Duration, timeout};
 use tokio_util::sync::CancellationToken;
 
 use super::DemoServer;
+use super::office::{OFFICE_PATH, OfficeServer};
 
 /// The path of the MCP endpoint.
 pub const DEMO_PATH: &str = "/mcp";
@@ -87,14 +88,19 @@ pub(super) async fn serve_http(
     shutdown: impl Future<Output = ()>,
 ) -> anyhow::Result<()> {
     let stop = CancellationToken::new();
-    let config = StreamableHttpServerConfig::default()
-        .with_legacy_session_mode(!stateless)
-        .enforce_origin_validation()
-        .with_cancellation_token(stop.child_token());
-    let sessions = Arc::new(LocalSessionManager::default());
-    let service = StreamableHttpService::new(|| Ok(DemoServer::default()), sessions, config);
+    let config = || {
+        StreamableHttpServerConfig::default()
+            .with_legacy_session_mode(!stateless)
+            .enforce_origin_validation()
+            .with_cancellation_token(stop.child_token())
+    };
+    let sessions = || Arc::new(LocalSessionManager::default());
+    let service = StreamableHttpService::new(|| Ok(DemoServer::default()), sessions(), config());
+    let server = OfficeServer::default();
+    let office = StreamableHttpService::new(move || Ok(server.clone()), sessions(), config());
     let people = super::people(listener.local_addr()?.port())?;
-    let router = axum::Router::new().nest_service(DEMO_PATH, service).merge(people);
+    let router =
+        axum::Router::new().nest_service(DEMO_PATH, service).nest_service(OFFICE_PATH, office).merge(people);
     // An answer is sent in several writes. The later ones must not wait until the first is acknowledged.
     let listener = listener.tap_io(|stream| {
         let _ = stream.set_nodelay(true);

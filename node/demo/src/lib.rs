@@ -1,14 +1,16 @@
 //! The demo MCP server. Each tool exercises one feature that a gateway must forward unchanged. It also serves an
-//! identity provider with example users.
+//! identity provider with example users, and a small office for flow rules.
 //!
 //! `dev` runs it behind the gateway, and tests use it. It is not part of a production cluster.
 
 mod arguments;
 mod command;
+mod office;
 mod people;
 mod server;
 
 pub use command::{DEMO_PATH, DemoArgs, run};
+pub use office::{OFFICE_PAGE, OFFICE_PATH};
 pub use people::{PEOPLE_PATH, people};
 pub use server::DemoServer;
 

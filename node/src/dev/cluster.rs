@@ -305,6 +305,10 @@ impl Cluster {
         Ok(text)
     }
 
+    pub(super) fn demo_port(&self) -> u16 {
+        self.ports.demo()
+    }
+
     fn file(&self) -> DevFile {
         DevFile {
             ca: self.ca.display().to_string(),

@@ -13,6 +13,7 @@ mod sample;
 mod seed;
 mod summary;
 mod tour;
+mod tour_flow;
 
 use std::path::PathBuf;
 use std::process::ExitCode;

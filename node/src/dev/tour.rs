@@ -58,10 +58,13 @@ pub(super) async fn play(cluster: &mut Cluster) -> anyhow::Result<()> {
     show(&exchange);
     self::receipt(&exchange)?;
 
-    step(5, "The leader is killed while calls continue");
+    step(5, "A web page tells an agent to mail out the customer list; a flow rule stops the mail");
+    Box::pin(super::tour_flow::play(cluster, &tenant)).await?;
+
+    step(6, "The leader is killed while calls continue");
     failover(cluster, &tenant.keys.developer).await?;
 
-    step(6, "The audit chain is verified, online and from an export without any server");
+    step(7, "The audit chain is verified, online and from an export without any server");
     let index = cluster.running_node().context("no node is left")?;
     print_lines(&cluster.ctl(index, &["audit", "verify"]).await?);
     let file = cluster.dir.join("audit-export.jsonl");
@@ -132,12 +135,12 @@ fn step(number: u8, title: &str) {
     println!("\n{number}. {title}");
 }
 
-fn show(exchange: &Exchange) {
+pub(super) fn show(exchange: &Exchange) {
     println!("  > {}", exchange.request);
     println!("  < {} {}", exchange.status, exchange.answer);
 }
 
-fn print_lines(text: &str) {
+pub(super) fn print_lines(text: &str) {
     for line in text.lines() {
         println!("  {line}");
     }
@@ -148,7 +151,7 @@ fn receipt(exchange: &Exchange) -> anyhow::Result<Value> {
     found.cloned().with_context(|| format!("the answer has no receipt: {}", exchange.answer))
 }
 
-fn refusal(exchange: &Exchange, reason: &str) -> anyhow::Result<()> {
+pub(super) fn refusal(exchange: &Exchange, reason: &str) -> anyhow::Result<()> {
     let found = exchange.answer.pointer("/error/data/code").and_then(Value::as_str);
     if found != Some(reason) {
         bail!("expected a refusal with reason {reason}, got {}", exchange.answer);
