@@ -16,6 +16,7 @@ use only1mcp_gateway::ports::CallerInfo;
 use only1mcp_identity::{OwnTokens, Tokens};
 use only1mcp_login::Logins;
 use only1mcp_recordings::Recorder;
+use only1mcp_sandbox::Layout;
 use tokio::time::Duration;
 
 const PROPOSAL_DEADLINE: Duration = Duration::from_secs(5);
@@ -28,6 +29,7 @@ pub struct GatewayPort {
     own: Arc<OwnTokens>,
     logins: Logins,
     recorder: Arc<Recorder>,
+    sandbox: Arc<Layout>,
 }
 
 impl GatewayPort {
@@ -38,8 +40,9 @@ impl GatewayPort {
         (tokens, own): (Arc<Tokens>, Arc<OwnTokens>),
         logins: Logins,
         recorder: Arc<Recorder>,
+        sandbox: Arc<Layout>,
     ) -> Self {
-        Self { enforcer, cluster, personal, tokens, own, logins, recorder }
+        Self { enforcer, cluster, personal, tokens, own, logins, recorder, sandbox }
     }
 }
 
