@@ -20,6 +20,12 @@ fn is_writable(path: &str) -> bool {
 }
 
 #[test]
+fn unit_lets_the_node_sandbox_its_processes() {
+    assert!(is_writable("/var/lib/only1mcp/data-sandbox"));
+    assert_eq!(values_of("SystemCallFilter").count(), 0, "a filter must allow Landlock and capset");
+}
+
+#[test]
 fn unit_allows_writing_only_the_nodes_files() {
     assert!(values_of("ProtectSystem").eq(["strict"]), "otherwise every file could be written");
     let documented = PAGE.lines().filter_map(|line| line.split_once("{ file: ")?.1.split_once(' '));

@@ -121,6 +121,8 @@ pub async fn upstreams(cluster: &Cluster, demo_port: u16, named: &[NamedUpstream
         }),
     };
     for upstream in std::iter::once(&demo).chain(named) {
+        let is_process = matches!(upstream.transport, model::transport::Kind::Stdio(_));
+        let sandbox = if is_process { stored_sandbox(&mut client, &upstream.name).await? } else { None };
         let record = model::Upstream {
             tenant: "system".to_owned(),
             id: upstream.name.clone(),
@@ -130,11 +132,26 @@ pub async fn upstreams(cluster: &Cluster, demo_port: u16, named: &[NamedUpstream
             enabled: true,
             concurrency_max: CONCURRENCY,
             call_timeout_ms: CALL_TIMEOUT_MS,
+            sandbox,
             ..model::Upstream::default()
         };
         client.put_upstream(pb::PutUpstreamRequest { options: None, upstream: Some(record) }).await?;
     }
     Ok(())
+}
+
+/// Returns the sandbox from an earlier start. It stays, because the command line of `dev` cannot set one.
+async fn stored_sandbox(
+    client: &mut UpstreamsClient<Api>,
+    id: &str,
+) -> Result<Option<Box<model::Sandbox>>, Status> {
+    let request =
+        pb::GetUpstreamRequest { tenant: "system".to_owned(), upstream: id.to_owned(), ..Default::default() };
+    match client.get_upstream(request).await {
+        Ok(answer) => Ok(answer.into_inner().record.and_then(|record| record.upstream?.sandbox)),
+        Err(status) if status.code() == Code::NotFound => Ok(None),
+        Err(status) => Err(status),
+    }
 }
 
 /// Enables login to the first tenant for the demo provider's users, and lets them create their own keys.
