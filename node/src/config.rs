@@ -14,11 +14,14 @@ mod archive;
 mod cluster;
 mod console;
 mod proxies;
+mod recordings;
+mod sandbox;
 
 pub use archive::ArchiveConfig;
 pub use cluster::ClusterConfig;
 pub use console::{ConsoleConfig, ConsolePortName};
 pub use proxies::ProxiesConfig;
+pub use recordings::RecordingsConfig;
 
 /// Why a configuration cannot be used.
 #[derive(Debug, thiserror::Error)]
@@ -53,7 +56,7 @@ pub struct NodeConfig {
     /// Trust settings for HTTPS upstreams.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub upstreams: Option<TrustConfig>,
-    /// Trust settings for HTTPS webhooks, sinks, identity providers and token issuers.
+    /// Trust settings for HTTPS webhooks, checkers, sinks, identity providers and token issuers.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub webhooks: Option<TrustConfig>,
     /// External witnesses. The leader sends them each checkpoint of the audit chain.
@@ -82,6 +85,9 @@ pub struct NodeConfig {
     /// Moves old segments to object storage. Without it they stay on disk.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub archive: Option<ArchiveConfig>,
+    /// Limits the disk space for the recorded content of calls. Without this section, its defaults apply.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub recordings: Option<RecordingsConfig>,
     /// The rate at which the node continuously reads its data directory to detect corruption; 0 disables scrubbing.
     #[serde(default = "default_scrub_bytes_per_second")]
     pub scrub_bytes_per_second: u64,
@@ -96,9 +102,16 @@ pub struct NodeConfig {
     #[serde(default)]
     pub keys: KeysConfig,
     /// The local socket for `init`, `leave`, `recover-admin` and `keys`; defaults to `DATA_DIR/control.sock`. Anyone
-    /// who can open it is an administrator of this host.
+    /// who can open it and read the file beside it, with `.secret` appended, is an administrator of this host.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub control_socket: Option<PathBuf>,
+    /// The directory for the home directories of sandboxed stdio upstreams; defaults to `DATA_DIR-sandbox`. It is not
+    /// encrypted.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub sandbox_dir: Option<PathBuf>,
+    /// The file that this was read from.
+    #[serde(skip)]
+    pub(crate) file: PathBuf,
 }
 
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
@@ -375,6 +388,7 @@ impl NodeConfig {
         let mut config: Self = from_yaml_or_json(&text)
             .map_err(|problem| ConfigError::Parse { path: path.to_owned(), problem })?;
         config.use_own_certificates();
+        path.clone_into(&mut config.file);
         if let Some(cluster) = &mut config.cluster {
             path.clone_into(&mut cluster.file);
         }
@@ -422,6 +436,7 @@ impl NodeConfig {
         self.http.country_database.as_mut().map(absolute);
         self.keys.resolve(absolute);
         self.control_socket.as_mut().map(absolute);
+        self.sandbox_dir.as_mut().map(absolute);
     }
 
     /// Returns an error for each field whose value cannot be used.
@@ -473,6 +488,9 @@ impl NodeConfig {
         }
         if let Some(proxies) = &self.admin.trusted_proxies {
             proxies.check("admin.trusted_proxies", &mut refuse);
+        }
+        if let Some(recordings) = &self.recordings {
+            recordings.check(&mut refuse);
         }
         refuse(self.http.sessions_max == 0, "http.sessions_max", "must be at least 1");
         refuse(

@@ -355,6 +355,9 @@ pub trait HostPort: Send + Sync + 'static {
     /// `None` if this node's gateway has not observed the upstream.
     fn upstream_health(&self, tenant: &TenantId, upstream: &UpstreamId) -> Option<UpstreamHealth>;
 
+    /// The version of Landlock in this node's kernel.
+    fn landlock_abi(&self) -> only1mcp_domain::model::LandlockAbi;
+
     /// Returns the exposed names of an upstream's tools; `None` if this node has not seen its list.
     fn known_tools(&self, tenant: &TenantId, upstream: &UpstreamId) -> Option<Arc<[String]>>;
 
@@ -461,6 +464,7 @@ pub struct Ports {
     pub zones: Arc<dyn Zones>,
     pub personal: Arc<dyn PersonalPort>,
     pub sinks: Arc<dyn only1mcp_cluster::SinksPort>,
+    pub recordings: Arc<dyn only1mcp_cluster::RecordingsPort>,
     /// `None` in a binary without the SQL engine.
     pub sql: Option<Arc<dyn SqlPort>>,
     /// Shared by the queries of requests and of schedules.

@@ -18,7 +18,9 @@ pub fn schema() -> String {
     properties.insert("rbac".into(), rbac());
     properties.insert("authentication".into(), authentication());
     properties.insert("tests".into(), crate::cases::schema());
-    for section in ["integrations", "audit_storage", "cost_reporting", "waf"] {
+    let waf = "Inspection rules and network rules, in the specification's form.";
+    properties.insert("waf".into(), json!({"type": "object", "description": waf}));
+    for section in ["integrations", "audit_storage", "cost_reporting"] {
         properties.insert(
             section.into(),
             json!({"type": "object", "description": "Sinks, in the specification's form."}),

@@ -110,6 +110,7 @@ impl Impact {
             | AnyRecord::NetworkRule(_)
             | AnyRecord::Note(_)
             | AnyRecord::Price(_)
+            | AnyRecord::RecordingRule(_)
             | AnyRecord::Schedule(_)
             | AnyRecord::ScheduleState(_)
             | AnyRecord::Sender(_)

@@ -5,7 +5,7 @@ use std::ops::Bound;
 
 use only1mcp_domain::decide::{split_item, upstream_in};
 use only1mcp_domain::ids::{RecordId, TenantId};
-use only1mcp_domain::model::{AnyRecord, CallConditions, Constraints, Glob, Permission};
+use only1mcp_domain::model::{AnyRecord, CallConditions, Constraints, Glob, Permission, PinKind};
 use only1mcp_domain::price::PriceSubject;
 use only1mcp_domain::state::State;
 
@@ -31,7 +31,9 @@ impl KnownTargets {
                 known.tools.extend(seen.iter().flat_map(|tools| tools.iter().cloned()));
             }
             let pins = of_tenant(&state.plain.tool_pins, owner);
-            for pin in pins.filter(|pin| !pin.tool.is_empty() && is_meant(&pin.upstream)) {
+            for pin in pins
+                .filter(|pin| pin.kind == PinKind::Tool && !pin.tool.is_empty() && is_meant(&pin.upstream))
+            {
                 known.upstreams.insert(pin.upstream.to_string(), true);
                 known.tools.insert(format!("{}__{}", pin.upstream, pin.tool));
             }
@@ -105,6 +107,7 @@ impl<'r> Names<'r> {
             AnyRecord::ToolLabel(label) => names.tools.extend(label.tools.iter().cloned()),
             // A new tenant has a rule for all tools before it has any.
             AnyRecord::InspectionRule(rule) if rule.tools.as_str() != "*" => names.rule(&rule.tools, None),
+            AnyRecord::RecordingRule(rule) => names.rule(&rule.tools, None),
             AnyRecord::AccessOffer(offer) => names.tools.extend(offer.tools.iter().cloned()),
             AnyRecord::VirtualServer(server) => {
                 names.tools.extend(server.items.iter().filter_map(|item| Glob::new(item).ok()));

@@ -148,3 +148,5 @@ inspection_rules:
     action: require_approval
     approvers: { roles: [admin] }
     approval: 2h
+recording_rules:
+  - { id: mail, tools: mail__*, except_tools: [mail__list], only: arguments, retention: 7d, bytes_max: 4096 }
