@@ -15,8 +15,8 @@ pub struct SessionAccepted;
 pub(crate) enum Credentials {
     /// An API key or token, for MCP, SCIM or metrics.
     Bearer,
-    /// A cookie, for a page of the console.
-    Cookie,
+    /// A cookie or key, for a page of the console.
+    Console,
 }
 
 impl Credentials {
@@ -25,7 +25,8 @@ impl Credentials {
         let (path, headers) = (request.uri().path(), request.headers());
         if path.strip_prefix("/console/").is_some_and(|page| !page.trim_start_matches('/').starts_with("-/"))
         {
-            return headers.contains_key(COOKIE).then_some(Self::Cookie);
+            return (headers.contains_key(COOKIE) || headers.contains_key(AUTHORIZATION))
+                .then_some(Self::Console);
         }
         let below_tenant = path.strip_prefix("/t/").and_then(|rest| rest.split_once('/'));
         let checks_keys = (is_mcp(path)
@@ -39,7 +40,7 @@ impl Credentials {
     pub(crate) fn were_accepted(self, response: &Response) -> bool {
         match self {
             Self::Bearer => response.status() != StatusCode::UNAUTHORIZED,
-            Self::Cookie => response.extensions().get::<SessionAccepted>().is_some(),
+            Self::Console => response.extensions().get::<SessionAccepted>().is_some(),
         }
     }
 }
@@ -57,7 +58,7 @@ mod tests {
             ("GET", "/mcp", "x-api-key", Some(Credentials::Bearer)),
             ("PATCH", "/t/acme/scim/okta/Users/1", "authorization", Some(Credentials::Bearer)),
             ("GET", "/metrics", "authorization", Some(Credentials::Bearer)),
-            ("GET", "/console/acme/overview", "cookie", Some(Credentials::Cookie)),
+            ("GET", "/console/acme/overview", "cookie", Some(Credentials::Console)),
             ("POST", "/mcp", "cookie", None),
             ("OPTIONS", "/mcp", "authorization", None),
             ("POST", "/t/acme/password", "authorization", None),

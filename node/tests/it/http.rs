@@ -38,8 +38,23 @@ pub async fn open(
     headers: &[(&str, &str)],
     body: impl Into<Bytes>,
 ) -> anyhow::Result<Response<Incoming>> {
+    open_on(TcpStream::connect(host_of(url)).await?, method, url, headers, body).await
+}
+
+/// Returns the host and port of a URL.
+pub fn host_of(url: &str) -> &str {
+    url.strip_prefix("http://").unwrap().split_once('/').unwrap().0
+}
+
+/// Like [`open`], on a connection that the caller has made.
+pub async fn open_on(
+    stream: TcpStream,
+    method: Method,
+    url: &str,
+    headers: &[(&str, &str)],
+    body: impl Into<Bytes>,
+) -> anyhow::Result<Response<Incoming>> {
     let (host, path) = url.strip_prefix("http://").unwrap().split_once('/').unwrap();
-    let stream = TcpStream::connect(host).await?;
     let (mut sender, connection) = hyper::client::conn::http1::handshake(TokioIo::new(stream)).await?;
     tokio::spawn(connection);
     let mut request = Request::builder().method(method).uri(format!("/{path}"));
@@ -59,7 +74,11 @@ pub async fn send(
     headers: &[(&str, &str)],
     body: impl Into<Bytes>,
 ) -> anyhow::Result<Answer> {
-    let (parts, body) = open(method, url, headers, body).await?.into_parts();
+    read(open(method, url, headers, body).await?).await
+}
+
+pub async fn read(response: Response<Incoming>) -> anyhow::Result<Answer> {
+    let (parts, body) = response.into_parts();
     let body = timeout(PATIENCE, body.collect()).await??.to_bytes();
     Ok(Answer { status: parts.status.as_u16(), headers: parts.headers, body })
 }

@@ -68,6 +68,8 @@ mod monitoring;
 #[path = "../../../storage/keys/tests/it/moto.rs"]
 #[expect(dead_code, reason = "only the tests of the key providers use all of it")]
 mod moto;
+#[cfg(target_os = "linux")]
+mod network;
 mod packages;
 mod pages;
 mod peers;

@@ -125,3 +125,41 @@ async fn client_without_complete_headers_is_disconnected() {
     let ended = tokio::time::timeout(Duration::from_secs(5), stream.read_to_end(&mut rest)).await;
     assert!(ended.is_ok(), "the connection was left open");
 }
+
+/// Allows each connection two requests.
+struct TwoRequests;
+
+impl Screen for TwoRequests {
+    fn screen<'a>(&'a self, _stream: &'a mut TcpStream, peer: SocketAddr) -> Screening<'a> {
+        Box::pin(async move { Ok(Screened { requests_max: Some(2), ..Screened::unlimited(peer) }) })
+    }
+}
+
+#[tokio::test]
+async fn http2_connection_ends_after_its_last_request_or_at_once() {
+    let cluster = Cluster::new();
+    let files = cluster.node("n1");
+    let tls = ServerTls::new(cert_store(&files), ClientCertificate::None, &["h2"]).unwrap();
+    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let (address, stop, open) =
+        (listener.local_addr().unwrap(), CancellationToken::new(), Arc::new(Notify::new()));
+    let incoming =
+        accept_screened(listener, Some(tls), Arc::new(TwoRequests), AcceptLimits::default(), stop.clone());
+    let routes =
+        router(Arc::clone(&open)).route("/disconnect", get(async || (Extension(Disconnect), "unsent")));
+    let served = tokio::spawn(serve_http(incoming, routes.into(), HttpLimits::default(), stop.clone()));
+    let site = Site { address, stop, served, open };
+    for requests in [&[("/who", true), ("/slow", true)][..], &[("/disconnect", false)][..]] {
+        let stream = TokioIo::new(tls_stream(&site, &files, &files, "h2").await);
+        let executor = hyper_util::rt::TokioExecutor::new();
+        let (mut sender, connection) = hyper::client::conn::http2::handshake(executor, stream).await.unwrap();
+        let connection = tokio::spawn(connection);
+        for (path, is_answered) in requests {
+            let request = hyper::Request::get(format!("https://localhost{path}"));
+            let answer = sender.send_request(request.body(axum::body::Body::empty()).unwrap()).await;
+            assert_eq!(answer.is_ok(), *is_answered, "{path}");
+        }
+        let ended = tokio::time::timeout(Duration::from_secs(60), connection).await;
+        assert!(ended.is_ok(), "the connection was left open");
+    }
+}
