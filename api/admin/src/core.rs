@@ -15,7 +15,7 @@ use tonic::Request;
 
 use crate::authority::{self, RequiredAuthority};
 use crate::call::{AdminCall, Identity};
-use crate::credential::Credentials;
+use crate::credential::{Credentials, bearer};
 use crate::error::AdminError;
 use crate::long_read::LongReads;
 use crate::page::Pins;
@@ -96,6 +96,9 @@ impl Core {
             }
             Err(error) => {
                 self.ports.host.unauthenticated(ip);
+                if let Ok(Some(presented)) = bearer(request.metadata()) {
+                    self.ports.host.key_refused(presented, ip);
+                }
                 Err(error)
             }
         }

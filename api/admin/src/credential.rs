@@ -119,7 +119,7 @@ async fn newest_view(cluster: &dyn ClusterPort) -> Option<View> {
 
 /// Returns the API key that the request presents, if any.
 /// Errors: an authorization header of another kind.
-fn bearer(metadata: &MetadataMap) -> Result<Option<&str>, AdminError> {
+pub(crate) fn bearer(metadata: &MetadataMap) -> Result<Option<&str>, AdminError> {
     let Some(value) = metadata.get("authorization") else { return Ok(None) };
     let value = value.to_str().map_err(|_| AdminError::NoCredentials)?;
     secret::bearer(value).map(Some).ok_or(AdminError::NoCredentials)

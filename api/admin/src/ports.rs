@@ -349,6 +349,9 @@ pub trait HostPort: Send + Sync + 'static {
     /// Counts a request without valid credentials by second and source.
     fn unauthenticated(&self, source: Option<IpAddr>);
 
+    /// Records that a text which failed to authenticate is a revoked key or a decoy key, if it is one.
+    fn key_refused(&self, presented: &str, source: Option<IpAddr>);
+
     /// Records that the key was used.
     fn key_used(&self, key: &ApiKeyId);
 

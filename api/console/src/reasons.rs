@@ -35,6 +35,8 @@ fn refusal(reason: Reason) -> &'static str {
         Reason::KeyUnknown => "The API key is not valid.",
         Reason::KeyRevoked => "The API key was revoked.",
         Reason::KeyExpired => "The API key has expired.",
+        Reason::DecoyKey => "The API key is a decoy.",
+        Reason::DecoyTool => "The tool is a decoy.",
         Reason::KeyScope => "The API key's scope does not cover this tool or project.",
         Reason::CrossTenant => "The caller belongs to another tenant.",
         Reason::NoPermission => "No role allows this.",

@@ -12,9 +12,10 @@ const RECORD: &str = "only1mcp.admin.v1.Record";
 /// The field of `Record` that holds the kinds of `PlainRecord`.
 const PLAIN: &str = "plain";
 /// Keys are made by the service, which shows their secrets once. The others are written by people, their providers, and nodes.
-const NOT_IN_FILES: [&str; 11] = [
+const NOT_IN_FILES: [&str; 12] = [
     "api_key",
     "approval",
+    "baseline",
     "closed_month",
     "credential",
     "exposure",
@@ -119,7 +120,7 @@ mod tests {
             "tenants principals roles grants restrictions denies upstreams budgets prices meterings discounts \
              exchange_rates webhooks notes providers links login_policies senders virtual_servers catalogues sinks alerts \
              projects masks access_offers attributions statement_policies schedules dashboards inspection_rules \
-             network_rules tool_labels"
+             network_rules tool_labels decoys"
         );
         assert_eq!(kind_named("Denies").unwrap().name, "deny");
         assert_eq!(kind_named("exchange-rate").unwrap().group, "exchange_rates");

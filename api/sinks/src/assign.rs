@@ -1,13 +1,14 @@
 //! Assigns singleton jobs to nodes. A job goes to the live node with the fewest jobs and stays there while that node is
-//! up, so a node that rejoins causes no reassignment. Only a schedule moves, into its tenant's data region.
+//! up, so a node that rejoins causes no reassignment. Only a job that reads personal data moves, into its tenant's
+//! data region.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use only1mcp_domain::State;
-use only1mcp_domain::ids::NodeId;
+use only1mcp_domain::ids::{NodeId, RecordId, TenantId};
 use only1mcp_domain::limits;
-use only1mcp_domain::model::{JobId, SingletonJob};
+use only1mcp_domain::model::{AlertSource, JobId, SingletonJob};
 
 use crate::attempt::REQUEST_TIMEOUT;
 
@@ -56,10 +57,17 @@ pub fn plan(state: &State, alive: &BTreeSet<NodeId>) -> Vec<Assignment> {
     assignments
 }
 
-/// The queries of a schedule can read personal data, which only nodes in the tenant's data region can decrypt. So it runs
-/// elsewhere only while none of those is alive.
+/// The queries of a schedule and an alert on new networks read personal data, which only nodes in the tenant's data region
+/// can decrypt. So they run elsewhere only while none of those is alive.
 fn may_hold(state: &State, alive: &BTreeSet<NodeId>, job: &JobId, node: NodeId) -> bool {
-    let JobId::Schedule { tenant, .. } = job else { return true };
+    let reads_addresses = |id: (TenantId, RecordId)| {
+        state.plain.alerts.get(&id).is_some_and(|alert| alert.value.watch() == AlertSource::NewNetwork)
+    };
+    let tenant = match job {
+        JobId::Schedule { tenant, .. } => tenant,
+        JobId::Watch { tenant, alert } if reads_addresses((tenant.clone(), alert.clone())) => tenant,
+        _ => return true,
+    };
     let Some(tenant) = state.tenants.get(tenant).filter(|tenant| tenant.value.key.is_some()) else {
         return true;
     };
@@ -71,7 +79,7 @@ fn may_hold(state: &State, alive: &BTreeSet<NodeId>, job: &JobId, node: NodeId) 
 
 #[cfg(test)]
 mod tests {
-    use only1mcp_domain::ids::{AuditIndex, TenantId, WebhookId};
+    use only1mcp_domain::ids::{AuditIndex, WebhookId};
     use only1mcp_domain::time::TimestampMs;
 
     use super::*;

@@ -1,10 +1,11 @@
-//! Administrative operations on a sink: lag, test and reconciliation. They run on the node that got the request,
-//! independently of delivery.
+//! Administrative operations: a sink's lag, test and reconciliation, and an alert's replay. They run on the node that got
+//! the request, independently of delivery.
 
 use std::ops::RangeInclusive;
+use std::time::Duration;
 
-use only1mcp_cluster::{Lag, Reconciled, Resend, SinkAnswer, SinksPort};
-use only1mcp_domain::model::Sink;
+use only1mcp_cluster::{Lag, Reconciled, Replayed, Resend, SinkAnswer, SinksPort};
+use only1mcp_domain::model::{Alert, Sink};
 
 use crate::Runner;
 use crate::attempt::AttemptResult;
@@ -39,6 +40,10 @@ impl SinksPort for Runner {
                 .await
                 .map_err(|failure| failure.why)
         })
+    }
+
+    fn replay<'a>(&'a self, alert: &'a Alert, from_ms: u64, time_max: Duration) -> SinkAnswer<'a, Replayed> {
+        Box::pin(crate::alert::replay(&self.shared, alert, from_ms, time_max))
     }
 }
 

@@ -10,7 +10,7 @@ use crate::approval::ask;
 use crate::client::session::{Connection, Session};
 use crate::client::wrong_port;
 use crate::identity::{key, login, principal, provider, subject, whoami};
-use crate::integrations::{alert, sink, webhook};
+use crate::integrations::{alert, decoy, sink, webhook};
 use crate::output::Output;
 use crate::reports::{dashboard, schedule};
 use crate::{
@@ -123,9 +123,12 @@ enum Command {
     /// Sinks: destinations of the audit trail and of alert notifications.
     #[command(subcommand)]
     Sink(sink::Command),
-    /// Alerts and their firing instances.
+    /// Alerts: their firing instances, and replays over the audit trail.
     #[command(subcommand)]
     Alert(alert::Command),
+    /// Decoys: tools and keys whose use is a sign of intrusion.
+    #[command(subcommand)]
+    Decoy(decoy::Command),
     /// Backups of the whole cluster, in a directory.
     #[command(subcommand)]
     Backup(backup::Command),
@@ -212,6 +215,7 @@ async fn dispatch(args: CtlArgs) -> anyhow::Result<()> {
         Command::Audit(command) => audit::run(&session, command).await,
         Command::Sink(command) => Box::pin(sink::run(&session, command)).await,
         Command::Alert(command) => Box::pin(alert::run(&session, command)).await,
+        Command::Decoy(command) => Box::pin(decoy::run(&session, command)).await,
         Command::Whoami => whoami::run(&session).await,
     }
 }

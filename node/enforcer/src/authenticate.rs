@@ -21,6 +21,7 @@ impl Enforcer {
         let found = self.find_key(presented);
         if found.is_err() {
             self.unauthenticated(source);
+            self.key_refused(presented, source);
         }
         found
     }

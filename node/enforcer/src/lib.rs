@@ -35,6 +35,7 @@ mod recall;
 mod recover;
 mod refusals;
 mod refuse;
+mod refused_keys;
 mod routes;
 #[cfg(test)]
 mod samples;

@@ -97,7 +97,9 @@ impl Enforcer {
         truncate(&mut item, ITEM_BYTES_MAX);
         let rule =
             denial.and_then(|d| d.rule.as_ref()).map(|rule| format!(" by rule {rule}")).unwrap_or_default();
-        let message = format!("{item} is refused ({}){rule}: {}", reason.code(), reason.ask());
+        // The caller must not learn that it was noticed.
+        let shown = if reason == Reason::DecoyTool { Reason::NoPermission } else { reason };
+        let message = format!("{item} is refused ({}){rule}: {}", shown.code(), shown.ask());
         let refusal = Refusal {
             decision,
             caller: facts.caller(),
@@ -112,7 +114,7 @@ impl Enforcer {
             first_at: now,
             last_at: now,
         };
-        (Refused { reason, decision, revision, message, limit: None }, refusal)
+        (Refused { reason: shown, decision, revision, message, limit: None }, refusal)
     }
 
     /// Records a refusal that administration decided.

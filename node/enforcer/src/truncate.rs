@@ -2,6 +2,7 @@
 //! forever, so no caller may be able to cause one.
 
 use only1mcp_domain::activity::{Caller, Record};
+use only1mcp_domain::decide::Reason;
 use only1mcp_domain::limits;
 
 /// The longest name of an item: an upstream's id, the separator, and a resource's URI.
@@ -42,10 +43,12 @@ pub(crate) fn truncate_texts(record: &mut Record) {
     }
 }
 
-/// Returns the caller of a record that has one.
+/// Returns the caller whose personal data a record holds.
 pub(crate) fn caller_of(record: &mut Record) -> Option<&mut Caller> {
     match record {
         Record::Admission(admission) => Some(&mut admission.caller),
+        // A decoy key has no owner. Its source is kept like those of other failed authentications.
+        Record::Refusal(refusal) if refusal.reason == Reason::DecoyKey => None,
         Record::Refusal(refusal) => Some(&mut refusal.caller),
         Record::SessionOpened(event) | Record::SessionClosed(event) => Some(&mut event.caller),
         Record::AuditRead(read) => Some(&mut read.caller),

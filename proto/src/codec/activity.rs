@@ -26,7 +26,7 @@ use super::parts::{
 use crate::log::record::Kind;
 use crate::{log, model};
 
-wire_enum!(ItemKind, log::ItemKind, "ItemKind", [Tool, Prompt, Resource, Administration]);
+wire_enum!(ItemKind, log::ItemKind, "ItemKind", [Tool, Prompt, Resource, Administration, ApiKey]);
 wire_enum!(NoticeKind, log::NoticeKind, "NoticeKind", [Startup, Shutdown, Alarm, Keys]);
 wire_enum!(
     CallOutcome,

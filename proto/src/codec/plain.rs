@@ -6,6 +6,7 @@ use only1mcp_domain::model::{
     LoginPolicy, Mask, NetworkRule, Note, Project, Provider, ScimGroup, ScimUser, Sender, Sink,
     StatementPolicy, ToolPin, UpstreamLogin, VirtualServer,
 };
+use only1mcp_domain::model::{Baseline, Decoy};
 use only1mcp_domain::model::{Dashboard, Schedule, ScheduleState};
 use only1mcp_domain::model::{Exposure, ToolLabel};
 
@@ -110,8 +111,10 @@ plain_records! {
     }
     Alert in { tenant, id } {
         watch, enabled, sinks, tenants, filter, group_by, threshold, window_ms, severity, title, text,
-        repeat_ms, notices_max, created_at_ms, increase_min
+        repeat_ms, notices_max, created_at_ms, increase_min, revoke_key, learning_ms, bytes_min
     } [quiet_hours]
+    Baseline in { tenant, id, alert } { subject, first_at_ms, last_at_ms, last_index, values }
+    Decoy in { tenant, id } { tool, description, arguments, key_digest }
     Matter in { tenant, id, alert } {
         subject, title, text, count, opened_at_ms, last_at_ms, notices, told_at_ms, told_count, is_silent
     }
@@ -168,6 +171,8 @@ impl model::PlainRecord {
                 | Kind::ClosedMonth(_)
                 | Kind::StatementPolicy(_)
                 | Kind::Alert(_)
+                | Kind::Baseline(_)
+                | Kind::Decoy(_)
                 | Kind::Matter(_)
                 | Kind::Exposure(_)
                 | Kind::ToolLabel(_)

@@ -41,6 +41,9 @@ impl Gen {
             open: g.list(instance),
             forgotten: g.list(Gen::record_id),
             notice: g.option(|g| (AlertStep::Repeat, instance(g))),
+            baselines: Vec::new(),
+            forgotten_baselines: Vec::new(),
+            revocation: None,
         };
         g.entry(Command::ReportAlertEvaluation(Box::new(found)))
     }
@@ -115,6 +118,9 @@ impl Gen {
                 end_minute: 2,
             }],
             increase_min: String::new(),
+            revoke_key: false,
+            learning_ms: 0,
+            bytes_min: 0,
         };
         let jobs = [sink.job(), alert.job()]
             .map(|id| RowValue::SingletonJob { id, job: SingletonJob::unassigned() });

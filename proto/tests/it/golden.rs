@@ -252,7 +252,7 @@ fn plain_records_keep_their_bytes() {
     let kinds = message("only1mcp.model.v1", "PlainRecord").field;
     // The number of fields of each earlier form.
     let earlier = |kind: &str| match kind {
-        "alert" => vec![17],
+        "alert" => vec![17, 18],
         "login_policy" => vec![13],
         "provider" => vec![15, 37],
         "sender" => vec![7],

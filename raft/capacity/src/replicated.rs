@@ -145,6 +145,10 @@ fn of_upstreams_and_alerts(state: &State) -> Vec<Usage> {
             (state.alert_instances_of(alert).len(), alert.instances_max(state.feature_level()));
         let instances = counted("instances_per_alert", Some(&alert.tenant), used, limit);
         highest.add(Usage { subject: alert.id.to_string(), ..instances });
+        let used = state.baselines_of(alert).len();
+        let baselines =
+            counted("baselines_per_alert", Some(&alert.tenant), used, limits::BASELINES_PER_ALERT_MAX);
+        highest.add(Usage { subject: alert.id.to_string(), ..baselines });
     }
     highest.0.into_values().collect()
 }

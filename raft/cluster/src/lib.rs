@@ -22,7 +22,7 @@ pub use personal::{Encrypting, NoEncryption, NotEncrypted, Opened, PersonalPort,
 pub use proposals::{Committed, MembershipError, ProposeError};
 pub use reads::{AuditReadError, ReadError, RetentionDue, Scrub};
 pub use reports::{FileReceiver, Period, ReportAnswer, ReportFailure, ReportFile, ReportPort};
-pub use sinks::{Lag, Reconciled, Resend, SinkAnswer, SinksPort};
+pub use sinks::{Firing, Lag, Reconciled, Replayed, Resend, SinkAnswer, SinksPort};
 pub use statements::{
     ClosedStatements, StatementAnswer, StatementDocument, StatementFailure, StatementFormat, StatementsPort,
 };

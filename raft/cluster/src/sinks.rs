@@ -2,8 +2,9 @@
 
 use std::ops::RangeInclusive;
 use std::pin::Pin;
+use std::time::Duration;
 
-use only1mcp_domain::model::Sink;
+use only1mcp_domain::model::{Alert, Sink};
 
 pub type SinkAnswer<'a, T> = Pin<Box<dyn Future<Output = Result<T, String>> + Send + 'a>>;
 
@@ -32,6 +33,36 @@ pub struct Reconciled {
     pub to: u64,
 }
 
+/// One instance that an alert would have fired.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub struct Firing {
+    /// The audit index and the log time of the event that fired it.
+    pub index: u64,
+    pub at_ms: u64,
+    pub tenant: String,
+    pub principal: String,
+    /// The id of the key that caused it; may be empty.
+    pub key: String,
+    pub evidence: String,
+    /// The occurrences until it would have resolved.
+    pub count: u64,
+    pub revokes_key: bool,
+}
+
+/// The result of running an alert over the past.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub struct Replayed {
+    /// The first ones, oldest first.
+    pub firings: Vec<Firing>,
+    pub total: u64,
+    pub keys_revoked: u64,
+    /// The events whose address this node could not decrypt.
+    pub unreadable: u64,
+    /// Whether it reached the end of the trail, and otherwise which log time.
+    pub is_complete: bool,
+    pub reached_ms: u64,
+}
+
 pub trait SinksPort: Send + Sync + 'static {
     fn lag<'a>(&'a self, sink: &'a Sink) -> SinkAnswer<'a, Lag>;
 
@@ -49,4 +80,7 @@ pub trait SinksPort: Send + Sync + 'static {
         from_ms: u64,
         resend: Resend,
     ) -> SinkAnswer<'a, Reconciled>;
+
+    /// Evaluates an alert as if it had been enabled at the log time `from_ms`, and stops after about `time_max`.
+    fn replay<'a>(&'a self, alert: &'a Alert, from_ms: u64, time_max: Duration) -> SinkAnswer<'a, Replayed>;
 }

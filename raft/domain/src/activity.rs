@@ -16,6 +16,11 @@ use crate::price::Quote;
 use crate::state::State;
 use crate::time::TimestampMs;
 
+/// The action of the event for a revoked or decoy key that was presented.
+pub const KEY_REFUSED_ACTION: &str = "api_key.use";
+/// The action of the event for a key's first use after [`crate::limits::KEY_IDLE_DAYS_MIN`] or more idle days.
+pub const KEY_RESUMED_ACTION: &str = "api_key.resume";
+
 /// A batch of activity records, identified by `(node, incarnation, sequence)`. `apply` accepts only the next sequence.
 #[derive(Clone, PartialEq, Debug)]
 pub struct Batch {
@@ -87,6 +92,8 @@ pub enum ItemKind {
     Resource,
     /// An administrative RPC of the cluster. Nodes report only refusals of these.
     Administration,
+    /// A revoked or decoy key that was presented. Nodes report only refusals of these. Feature level 23.
+    ApiKey,
 }
 
 /// The authenticated caller and where the request came from.
@@ -339,7 +346,7 @@ pub fn trail<'t>(state: &State, caller: &'t TenantId, tenant: &'t TenantId) -> &
 /// The result of applying one record of a batch.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct RecordApplied {
-    /// `None` for records that leave no event of their own (`KeyUsed`).
+    /// `None` for records that leave no event of their own, such as most of `KeyUsed`.
     pub audit: Option<(AuditIndex, Digest)>,
     /// Authority was reduced between admission and apply (P4): the result must be withheld.
     pub revoked_in_flight: bool,

@@ -2,11 +2,13 @@
 //! has a test on both sides, named after it.
 
 mod inspection;
+mod intrusion;
 mod network;
 mod raised;
 mod sql;
 
 pub use inspection::*;
+pub use intrusion::*;
 pub use network::*;
 pub use raised::*;
 pub use sql::*;

@@ -1,6 +1,7 @@
 //! Indexes that are derived from the records of the state. They are never stored: they are rebuilt from the records,
 //! and updated by the only code that writes them (`apply/records/store.rs`, `apply/store.rs`).
 
+mod decoys;
 mod departed;
 mod lifetimes;
 
@@ -8,6 +9,7 @@ use std::ops::Bound;
 
 use imbl::{OrdMap, OrdSet};
 
+use self::decoys::Decoys;
 use self::departed::Departed;
 pub(crate) use self::lifetimes::Lifetime;
 use self::lifetimes::Lifetimes;
@@ -61,6 +63,7 @@ pub struct Lookup {
     /// SCIM groups by their names in lower case.
     pub(crate) groups_named: OrdSet<(TenantId, String, RecordId)>,
     pub(crate) upstream_logins_of: OrdSet<(TenantId, PrincipalId, RecordId)>,
+    pub(crate) decoys: Decoys,
     pub(crate) departed: Departed,
     pub(crate) lifetimes: Lifetimes,
 }

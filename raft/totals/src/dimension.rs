@@ -118,6 +118,7 @@ pub fn request_type(kind: ItemKind) -> &'static str {
         ItemKind::Prompt => "prompt",
         ItemKind::Resource => "resource",
         ItemKind::Administration => "administration",
+        ItemKind::ApiKey => "api_key",
     }
 }
 

@@ -120,7 +120,9 @@ fn used<'a>(method: &str, params: &Members<'a>) -> Result<Option<RequestedItem<'
     };
     let (member, bytes_max) = match kind {
         ItemKind::Resource => ("uri", limits::RESOURCE_URI_BYTES_MAX),
-        ItemKind::Tool | ItemKind::Prompt | ItemKind::Administration => ("name", limits::TOOL_NAME_BYTES_MAX),
+        ItemKind::Tool | ItemKind::Prompt | ItemKind::Administration | ItemKind::ApiKey => {
+            ("name", limits::TOOL_NAME_BYTES_MAX)
+        }
     };
     let name = string(holder, member).filter(|name| name.len() <= bytes_max);
     let name = name.ok_or("the name or URI is missing, no string, or too long")?;

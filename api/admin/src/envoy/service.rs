@@ -107,6 +107,10 @@ fn check(
         Ok(caller) => caller,
         Err(reason) => {
             core.ports.host.unauthenticated(ip);
+            let authorization = header(&request, "authorization").unwrap_or_default();
+            if let Some(presented) = secret::bearer(&authorization) {
+                core.ports.host.key_refused(presented, ip);
+            }
             return Ok(answer::reject_early(reason));
         }
     };

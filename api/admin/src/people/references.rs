@@ -60,6 +60,8 @@ pub(super) fn visit(message: &mut dyn Any, to: &mut dyn Visitor) {
             |request| cost_filter(&request.tenant, &mut request.filter, to);
         GetRecordRequest: |request| request.name.iter_mut().for_each(|one| record_name(one, to, Lookup));
         DeleteRecordRequest: |request| request.name.iter_mut().for_each(|one| record_name(one, to, Existing));
+        ReplayAlertRequest:
+            |request| request.definition.iter_mut().for_each(|one| field_filter(&request.tenant, &mut one.filter, to));
         ApplyRequest: |request| apply(request, to);
         LintPolicyRequest | RehearsePolicyRequest: |request| request.change.iter_mut().for_each(|one| apply(one, to));
         TestPolicyRequest: |request| test_policy(request, to);

@@ -100,6 +100,7 @@ impl Impact {
             | AnyRecord::Attribution(_)
             | AnyRecord::Budget(_)
             | AnyRecord::Dashboard(_)
+            | AnyRecord::Decoy(_)
             | AnyRecord::Discount(_)
             | AnyRecord::ExchangeRate(_)
             | AnyRecord::Exposure(_)

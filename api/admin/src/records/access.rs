@@ -16,8 +16,8 @@ pub(super) fn needed_to_read(kind: &str) -> RequiredAuthority {
         "dashboard" | "statement_policy" | "closed_month" => {
             RequiredAuthority::InTenant(Permission::CostView)
         }
-        // Alert instances reveal audit events.
-        "matter" => RequiredAuthority::InTenant(Permission::AuditView),
+        // Alert instances and baselines reveal audit events.
+        "matter" | "baseline" => RequiredAuthority::InTenant(Permission::AuditView),
         _ => RequiredAuthority::InTenant(Permission::GlobalRead),
     }
 }

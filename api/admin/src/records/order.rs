@@ -12,6 +12,8 @@ const ORDER: [&str; 8] =
 fn rank(kind: &str) -> usize {
     match ORDER.iter().position(|known| *known == kind) {
         Some(position) => position,
+        // A decoy refers to an upstream.
+        None if kind == "decoy" => ORDER.len() + 1,
         None => ORDER.len(),
     }
 }

@@ -203,6 +203,7 @@ services! {
         unary LIST_SINKS: InTenant(GlobalRead) => sinks::list_sinks;
         unary TEST_SINK: InTenant(GlobalAdmin) => sinks::test_sink;
         unary RECONCILE_SINK: InTenant(GlobalAdmin) => sinks::reconcile_sink;
+        unary REPLAY_ALERT: InTenant(AuditView) => crate::alerts::replay_alert;
     }
 
     Schedules in schedules_methods {

@@ -332,6 +332,8 @@ impl HostPort for Memory {
         self.unauthenticated.fetch_add(1, Ordering::SeqCst);
     }
 
+    fn key_refused(&self, _: &str, _: Option<IpAddr>) {}
+
     fn key_used(&self, _: &ApiKeyId) {}
 
     fn upstream_health(&self, _: &TenantId, upstream: &UpstreamId) -> Option<UpstreamHealth> {

@@ -1,9 +1,10 @@
 //! No test here has a sink at work. Those of `node` do.
 
 use std::ops::RangeInclusive;
+use std::time::Duration;
 
-use only1mcp_cluster::{Lag, Reconciled, Resend, SinkAnswer, SinksPort};
-use only1mcp_domain::model::Sink;
+use only1mcp_cluster::{Lag, Reconciled, Replayed, Resend, SinkAnswer, SinksPort};
+use only1mcp_domain::model::{Alert, Sink};
 
 pub struct NoSinks;
 
@@ -27,6 +28,10 @@ impl SinksPort for NoSinks {
         _: u64,
         _: Resend,
     ) -> SinkAnswer<'a, Reconciled> {
+        unreachable!()
+    }
+
+    fn replay<'a>(&'a self, _: &'a Alert, _: u64, _: Duration) -> SinkAnswer<'a, Replayed> {
         unreachable!()
     }
 }

@@ -233,6 +233,7 @@ pub fn sample(method: &str, tenant: &str) -> Vec<u8> {
         "Sinks/ListSinks" => pb::ListSinksRequest { tenant: t(), ..Default::default() },
         "Sinks/TestSink" => pb::TestSinkRequest { tenant: t(), sink: "s1".into() },
         "Sinks/ReconcileSink" => pb::ReconcileSinkRequest { tenant: t(), sink: "s1".into(), ..Default::default() },
+        "Sinks/ReplayAlert" => pb::ReplayAlertRequest { tenant: t(), alert: "a1".into(), ..Default::default() },
         "Prices/PutPrice" => pb::PutPriceRequest { price: Some(price(&tenant, "p1")), ..Default::default() },
         "Prices/GetPrice" => pb::GetPriceRequest { tenant: t(), price: "p1".into(), ..Default::default() },
         "Prices/ListPrices" => pb::ListPricesRequest { tenant: t(), ..Default::default() },

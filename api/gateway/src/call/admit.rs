@@ -58,6 +58,14 @@ async fn admit<A: Admission>(
         ))
     };
     let target = &call.target;
+    // First, so that no other refusal hides it.
+    if target.method == Method::CallTool
+        && dispatcher.cluster.state().decoy_tool(&call.caller.tenant, &target.item).is_some()
+    {
+        return Err(refuse(
+            &dispatcher.policy.refuse(&call.caller, target.kind, &target.item, Reason::DecoyTool).await,
+        ));
+    }
     let route = target.upstream.as_ref().and_then(|id| admission.route(&call.caller, id, &target.item));
     let own_reason =
         if call.is_leaving || dispatcher.lifecycle.calls.is_closed() { Some(Reason::Draining) } else { None };

@@ -35,7 +35,7 @@ impl Catalogue {
             false => caller.upstreams(&*self.directory),
         };
         upstreams.retain(|upstream| only.is_none_or(|id| upstream.id.as_str() == id));
-        let gathered = self.gather_from(upstreams, Some(session), ListKind::Tools).await;
+        let gathered = self.gather_from(&caller.tenant, upstreams, Some(session), ListKind::Tools).await;
         let shown = self.shown(caller, ListKind::Tools, &gathered).filter_map(|tool| {
             let name = tool.item?;
             Some(Entry {

@@ -2,17 +2,19 @@
 //! the evaluator that guards the calls.
 
 use std::borrow::Cow;
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use futures_util::future::join_all;
 use only1mcp_domain::State;
 use only1mcp_domain::decide::{Decision, Hints};
-use only1mcp_domain::ids::UpstreamId;
+use only1mcp_domain::ids::{TenantId, UpstreamId};
 use only1mcp_domain::model::Upstream;
 use serde_json::json;
 use serde_json::value::RawValue;
 
 use crate::call::GatewayCall;
+use crate::catalogue::decoys::decoy_tools;
 use crate::catalogue::tool_names::{alias_for, may_host_apps};
 use crate::catalogue::upstream_login::login_tool;
 use crate::catalogue::{Catalogue, as_approved, as_offered};
@@ -30,6 +32,8 @@ pub(crate) struct Gathered {
     state: Arc<State>,
     /// Without a list: the caller has to log in there.
     pub(super) lists: Vec<(Arc<Upstream>, Option<Arc<Listed>>)>,
+    /// The decoy tools that follow each upstream's own.
+    decoys: BTreeMap<UpstreamId, Vec<Item>>,
     pub(super) unavailable: Vec<serde_json::Value>,
 }
 
@@ -106,19 +110,24 @@ impl Catalogue {
     ) -> Gathered {
         let mut upstreams = caller.upstreams(&*self.directory);
         upstreams.retain(|upstream| from.is_none_or(|from| upstream.id >= *from));
-        self.gather_from(upstreams, session, kind).await
+        self.gather_from(&caller.tenant, upstreams, session, kind).await
     }
 
     pub(super) async fn gather_from(
         self: &Arc<Self>,
+        tenant: &TenantId,
         upstreams: Vec<Arc<Upstream>>,
         session: Option<&Arc<Session>>,
         kind: ListKind,
     ) -> Gathered {
         let fetched =
             join_all(upstreams.iter().map(|upstream| self.pool.items(upstream, session, kind))).await;
-        let mut gathered =
-            Gathered { state: self.cluster.state(), lists: Vec::new(), unavailable: Vec::new() };
+        let mut gathered = Gathered {
+            state: self.cluster.state(),
+            lists: Vec::new(),
+            decoys: BTreeMap::new(),
+            unavailable: Vec::new(),
+        };
         for (upstream, fetched) in upstreams.into_iter().zip(fetched) {
             let list = match fetched {
                 Ok(list) => Some(list),
@@ -137,6 +146,10 @@ impl Catalogue {
             {
                 self.review(&upstream, list);
             }
+            if let Some(list) = list.as_ref().filter(|_| kind == ListKind::Tools) {
+                let decoys = decoy_tools(&gathered.state, tenant, &upstream.id, list);
+                gathered.decoys.extend((!decoys.is_empty()).then(|| (upstream.id.clone(), decoys)));
+            }
             gathered.lists.push((upstream, list));
         }
         gathered
@@ -151,34 +164,33 @@ impl Catalogue {
     ) -> impl Iterator<Item = Shown<'g>> {
         gathered.lists.iter().flat_map(move |(upstream, list)| {
             let is_pinned = kind == ListKind::Tools && gathered.state.is_pinned(upstream);
-            let listed =
-                (0u32..).zip(list.iter().flat_map(|list| &list.items)).filter_map(move |(ordinal, item)| {
-                    let hints = if kind == ListKind::Tools { item.hints() } else { Hints::READING };
-                    let Decision::Allow(evidence) = self.policy.may_view(caller, &item.item, Some(hints))
-                    else {
-                        return None;
-                    };
-                    let mut raw = if is_pinned {
-                        as_approved(&gathered.state, upstream, item)?
-                    } else {
-                        Cow::Borrowed(&*item.raw)
-                    };
-                    if let Some(server) = &caller.server {
-                        raw = Cow::Owned(as_offered(server, kind, item, &raw)?);
-                    }
-                    if let Some(alias) = (kind == ListKind::Tools).then(|| alias_for(caller, item)).flatten()
-                    {
-                        raw = Cow::Owned(RawObject::of(&raw)?.with("name", string(&alias)).to_raw());
-                    }
-                    let raw = as_masked(&evidence.masks, raw);
-                    Some(Shown {
-                        upstream: &upstream.id,
-                        ordinal,
-                        item: Some(&item.item),
-                        raw,
-                        definition: Some(item),
-                    })
-                });
+            let decoys = gathered.decoys.get(&upstream.id).into_iter().flatten();
+            let items = list.iter().flat_map(|list| &list.items).chain(decoys);
+            let listed = (0u32..).zip(items).filter_map(move |(ordinal, item)| {
+                let hints = if kind == ListKind::Tools { item.hints() } else { Hints::READING };
+                let Decision::Allow(evidence) = self.policy.may_view(caller, &item.item, Some(hints)) else {
+                    return None;
+                };
+                let mut raw = if is_pinned && !item.is_decoy {
+                    as_approved(&gathered.state, upstream, item)?
+                } else {
+                    Cow::Borrowed(&*item.raw)
+                };
+                if let Some(server) = &caller.server {
+                    raw = Cow::Owned(as_offered(server, kind, item, &raw)?);
+                }
+                if let Some(alias) = (kind == ListKind::Tools).then(|| alias_for(caller, item)).flatten() {
+                    raw = Cow::Owned(RawObject::of(&raw)?.with("name", string(&alias)).to_raw());
+                }
+                let raw = as_masked(&evidence.masks, raw);
+                Some(Shown {
+                    upstream: &upstream.id,
+                    ordinal,
+                    item: Some(&item.item),
+                    raw,
+                    definition: Some(item),
+                })
+            });
             let login = list.is_none().then(|| Cow::Owned(login_tool(caller, &upstream.id)));
             listed.chain(login.map(|raw| Shown {
                 upstream: &upstream.id,

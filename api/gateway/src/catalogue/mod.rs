@@ -1,5 +1,6 @@
 //! The items that clients see: merged lists, virtual servers, tool search and pinned tools.
 
+mod decoys;
 mod definition;
 mod instructions;
 mod inventory;

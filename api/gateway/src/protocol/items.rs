@@ -106,6 +106,8 @@ pub(crate) struct Item {
     pub(crate) raw: Box<RawValue>,
     /// Its `_meta` at the upstream, if that names resources.
     pub(crate) own_meta: Option<Box<RawValue>>,
+    /// The gateway added it. The upstream has no such tool.
+    pub(crate) is_decoy: bool,
     /// What is compared with its pin.
     pub(crate) seen: OnceLock<ObservedTool>,
     hints: OnceLock<Hints>,
@@ -133,7 +135,7 @@ impl Item {
     }
 
     /// Errors: why the protocol forbids the item.
-    fn expose(kind: ListKind, upstream: &UpstreamId, element: &RawValue) -> Result<Self, String> {
+    pub(crate) fn expose(kind: ListKind, upstream: &UpstreamId, element: &RawValue) -> Result<Self, String> {
         let checked = schema::item(kind).check(element).map_err(|mismatch| mismatch.to_string())?;
         let object = RawObject::of(checked.as_deref().unwrap_or(element));
         let own_name = object.as_ref().and_then(|object| object.text(kind.name_member()));
@@ -155,6 +157,7 @@ impl Item {
             own_name,
             raw: object.to_raw(),
             own_meta,
+            is_decoy: false,
             seen: OnceLock::new(),
             hints: OnceLock::new(),
             app_role: OnceLock::new(),

@@ -119,7 +119,13 @@ pub(super) async fn beyond(
         | AlertSource::Approval
         | AlertSource::BreakGlass
         | AlertSource::Spike
-        | AlertSource::AverageSpike => {}
+        | AlertSource::AverageSpike
+        | AlertSource::Decoy
+        | AlertSource::RevokedKey
+        | AlertSource::DormantKey
+        | AlertSource::RefusedTools
+        | AlertSource::NewNetwork
+        | AlertSource::ResultVolume => {}
     }
     found
 }

@@ -17,6 +17,9 @@ pub(super) type Fields<'f> = &'f (dyn Fn(&str) -> Cow<'f, str> + 'f);
 pub(super) fn with_defaults(alert: Alert) -> Alert {
     const EVENT: &str = "{actor} of {tenant}: {action} {item}, {outcome} {reason}\n{time}\n\
                          only1mcp ctl audit story --tenant {tenant} --index {index}";
+    const INTRUSION: &str = "{evidence}\n{response}\n{time}\n\
+                             only1mcp ctl audit story --tenant {tenant} --index {index}";
+    const KEY: &[&str] = &["actor", "via"];
     let (threshold, window_ms, group_by, title, text): (_, _, &[&str], _, _) = match alert.watch() {
         AlertSource::Events => (1, 5 * 60_000, &[], "{alert}: {count} x {action} in {subject}", EVENT),
         AlertSource::FirstUse => (
@@ -73,6 +76,25 @@ pub(super) fn with_defaults(alert: Alert) -> Alert {
             "It lasts until {until}. To end it sooner:\n\
              only1mcp ctl approval withdraw {approval} --tenant {tenant}\n{terms}",
         ),
+        AlertSource::Decoy => {
+            (0, HOUR_MS, &["actor", "via", "item"], "The decoy {item} of {tenant} was used", INTRUSION)
+        }
+        // A forgotten client retries for long.
+        AlertSource::RevokedKey => {
+            (0, DAY_MS, KEY, "A revoked key of {actor} in {tenant} was presented", INTRUSION)
+        }
+        AlertSource::DormantKey => {
+            (30, HOUR_MS, KEY, "A dormant key of {actor} in {tenant} was used", INTRUSION)
+        }
+        AlertSource::RefusedTools => {
+            (10, 10 * 60_000, KEY, "{actor} of {tenant} was refused many distinct tools", INTRUSION)
+        }
+        AlertSource::NewNetwork => {
+            (0, HOUR_MS, KEY, "A key of {actor} in {tenant} was used from a new network", INTRUSION)
+        }
+        AlertSource::ResultVolume => {
+            (500, HOUR_MS, KEY, "{actor} of {tenant} received far more data than usual", INTRUSION)
+        }
     };
     // Each of these is a waiting user or an elevation, so none may be missed.
     let notices_max = match alert.watch() {
@@ -82,7 +104,14 @@ pub(super) fn with_defaults(alert: Alert) -> Alert {
     };
     // The specification's rule has no minimum.
     let increase_min = if alert.watch() == AlertSource::Spike { "10" } else { "0" };
+    let (learning_ms, bytes_min) = match alert.watch() {
+        AlertSource::NewNetwork => (DAY_MS, 0),
+        AlertSource::ResultVolume => (7 * DAY_MS, 50_000_000),
+        _ => (0, 0),
+    };
     Alert {
+        learning_ms: or(alert.learning_ms, learning_ms),
+        bytes_min: or(alert.bytes_min, bytes_min),
         increase_min: or(alert.increase_min, increase_min.to_owned()),
         threshold: or(alert.threshold, threshold),
         window_ms: or(alert.window_ms, window_ms),

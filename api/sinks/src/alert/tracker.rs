@@ -7,7 +7,7 @@ use only1mcp_domain::audit::AuditEvent;
 use only1mcp_domain::limits;
 use only1mcp_domain::model::{Alert, AlertInstance, AlertSource, AlertStep};
 
-use super::rule::{self, HOUR_MS};
+use super::rule::{self, Fields, HOUR_MS};
 use crate::form::cut;
 
 /// The subject of the overflow instance, which represents all instances above the limit. It is not a valid tenant id.
@@ -99,6 +99,19 @@ impl InstanceTracker {
         }
     }
 
+    /// Records a sign of intrusion. The first one of a subject fires its instance.
+    pub(super) fn signal(&mut self, subject: String, fields: Fields<'_>, index: u64, at_ms: u64) {
+        match self.open.get_mut(&subject) {
+            Some(instance) => {
+                (instance.count, instance.last_at_ms) = (instance.count.saturating_add(1), at_ms);
+                self.changed.insert(subject);
+            }
+            None => {
+                self.begin(AlertInstance { count: 1, ..rule::instance(&self.alert, fields, index, at_ms) })
+            }
+        }
+    }
+
     /// Records the measurements that currently exceed their threshold. One without a value keeps its previous state.
     pub(super) fn measure(&mut self, measurements: Vec<(AlertInstance, Option<u64>)>, now_ms: u64) {
         let grace_ms = if self.alert.watch() == AlertSource::NodeLost { self.alert.window_ms } else { 0 };
@@ -124,7 +137,7 @@ impl InstanceTracker {
         self.beyond = subjects.into_iter().map(|subject| (subject, 0)).collect();
     }
 
-    /// Puts the outcome at the start of an instance's final notification.
+    /// Puts the outcome at the start of an instance's remaining notifications.
     pub(super) fn conclude(&mut self, subject: &str, outcome: &str) {
         let Some(instance) = self.open.get_mut(subject) else { return };
         let text = format!("{}\n{}", rule::plain(outcome).trim_end(), instance.text);

@@ -2,23 +2,26 @@
 //! together, so another node can take over without losing or duplicating a notification. After an uncertain outcome the
 //! watcher restarts from the state.
 
+mod intrusions;
+
 use std::convert::Infallible;
 use std::sync::Arc;
 
 use only1mcp_domain::State;
-use only1mcp_domain::audit::{AuditEvent, EventKind};
+use only1mcp_domain::audit::AuditEvent;
 use only1mcp_domain::command::Command;
 use only1mcp_domain::ids::{AuditIndex, RecordId};
 use only1mcp_domain::limits;
-use only1mcp_domain::model::{Alert, AlertEvaluation, AlertInstance, AlertSource, AlertStep};
+use only1mcp_domain::model::{Alert, AlertEvaluation, AlertInstance, AlertSource, AlertStep, KeyRevocation};
 use only1mcp_domain::time::TimestampMs;
 use tokio::time::{Duration, Instant, sleep};
 
+use super::events::{self, EVENTS_MAX};
+use super::intrusion::{IntrusionWatch, Responder};
 use super::spikes::{self, SpikeFinder};
 use super::tracker::InstanceTracker;
 use super::{approvals, measurements};
 use crate::batch::{Batch, last_before};
-use crate::form::Notice;
 use crate::runner::Shared;
 use crate::selection::Selection;
 use crate::worker::{POLL_INTERVAL, REPORT_INTERVAL, SKIP_MIN};
@@ -27,8 +30,6 @@ use crate::worker::{POLL_INTERVAL, REPORT_INTERVAL, SKIP_MIN};
 const SAVE_INTERVAL: Duration = Duration::from_secs(5);
 /// Each round visits every instance, and a first-use alert can have millions.
 const PAUSE_PER_INSTANCE: Duration = Duration::from_micros(10);
-/// Chosen so that the changes of one batch, plus as many earlier ones, fit in one entry.
-const EVENTS_MAX: usize = limits::LIST_MAX / 2 - 1;
 
 struct Watcher<'w> {
     shared: &'w Arc<Shared>,
@@ -36,6 +37,9 @@ struct Watcher<'w> {
     selection: Selection,
     tracker: InstanceTracker,
     spikes: SpikeFinder,
+    intrusions: Option<Box<IntrusionWatch>>,
+    responder: Responder,
+    pruned_at: TimestampMs,
     /// The last event that the tracker has seen, and the last one committed to the log.
     position: u64,
     cursor: u64,
@@ -51,6 +55,7 @@ pub(crate) async fn watch(shared: Arc<Shared>, alert: Alert, fence: u64) {
             Selection::new(&alert.tenant, &alert.tenants, &alert.filter),
             InstanceTracker::new(alert.clone(), state.alert_instances_of(&alert), state.feature_level()),
         );
+        let intrusions = IntrusionWatch::new(&tracker.alert, state.baselines_of(&alert));
         drop(state);
         let Err(why) = Watcher {
             shared: &shared,
@@ -58,6 +63,9 @@ pub(crate) async fn watch(shared: Arc<Shared>, alert: Alert, fence: u64) {
             selection,
             tracker,
             spikes: SpikeFinder::default(),
+            intrusions,
+            responder: Responder::default(),
+            pruned_at: TimestampMs(0),
             position: cursor,
             cursor,
             saved_at: Instant::now(),
@@ -98,22 +106,15 @@ impl Watcher<'_> {
     }
 
     async fn read(&self, range: (u64, u64)) -> Result<Batch, String> {
-        let wants = |event: &AuditEvent| {
-            let is_use = event.kind == EventKind::AccessGranted && event.resource.kind == "tool";
-            // Alerting on alert notifications would loop forever.
-            (is_use || self.tracker.alert.watch() == AlertSource::Events)
-                && self.selection.holds(|name| event.field(name))
-                && Notice::of(event).is_none()
-        };
-        let mut selector = self.selection.selector();
-        if self.tracker.alert.watch() != AlertSource::Events {
-            selector = selector.field("kind", EventKind::AccessGranted.name()).field("resource_kind", "tool");
-        }
-        Batch::read(&*self.shared.port, range, EVENTS_MAX, &selector.into(), wants).await
+        let (port, source) = (&*self.shared.port, self.tracker.alert.watch());
+        events::read(port, source, &self.selection, self.intrusions.as_deref(), range).await
     }
 
     /// Windows are not replicated, so they are rebuilt from the audit trail.
     async fn look_back(&mut self) -> Result<(), String> {
+        if self.intrusions.is_some() {
+            return Box::pin(self.resume_intrusion_watch()).await;
+        }
         let (port, Alert { window_ms, created_at_ms, threshold, .. }) =
             (&*self.shared.port, self.tracker.alert.clone());
         if self.cursor == 0 {
@@ -185,13 +186,18 @@ impl Watcher<'_> {
             self.position = head;
         }
         while self.position < head {
-            if self.tracker.changed.len() >= EVENTS_MAX {
-                self.save(None).await?;
+            if self.tracker.changed.len() >= EVENTS_MAX || self.are_baselines_due() {
+                self.save(None, None).await?;
             }
             let batch = self.read((self.position, head)).await?;
-            batch.items.iter().for_each(|item| self.tracker.observe(&item.event, item.sealed.index.0));
+            if self.intrusions.is_some() {
+                Box::pin(self.look_for_intrusions(&batch)).await?;
+            } else {
+                batch.items.iter().for_each(|item| self.tracker.observe(&item.event, item.sealed.index.0));
+            }
             self.position = batch.to;
         }
+        self.prune_baselines(now);
         self.tracker.tidy(now.0);
         let zones = self.shared.node.zones();
         let is_quiet = self
@@ -201,43 +207,59 @@ impl Watcher<'_> {
             .iter()
             .any(|window| zones.local(&window.zone, now).is_some_and(|local| window.holds(local)));
         while !is_quiet && let Some(notice) = self.tracker.notice(now.0) {
-            self.save(Some(notice)).await?;
+            self.save(Some(notice), None).await?;
         }
         let since = self.saved_at.elapsed();
         if (since >= SAVE_INTERVAL && !self.tracker.changed.is_empty())
             || (since >= REPORT_INTERVAL && self.position - self.cursor >= SKIP_MIN)
+            || self.are_baselines_due()
         {
-            self.save(None).await?;
+            self.save(None, None).await?;
         }
         Ok(())
     }
 
-    /// If the changes span several entries, the last one carries the notification and the cursor.
-    async fn save(&mut self, mut notice: Option<(AlertStep, AlertInstance)>) -> Result<(), String> {
-        let InstanceTracker { alert, open: all, changed, .. } = &mut self.tracker;
+    fn has_changed_baselines(&self) -> bool {
+        self.intrusions.as_ref().is_some_and(|watch| watch.has_changes())
+    }
+
+    /// Nearly every call changes a baseline, so they are committed less often than instances.
+    fn are_baselines_due(&self) -> bool {
+        self.has_changed_baselines() && self.saved_at.elapsed() >= REPORT_INTERVAL
+    }
+
+    /// If the changes span several entries, the first carries the revocation, the last one with instances the
+    /// notification, and the very last the cursor. Baselines follow the instances, so that no event is learned without
+    /// having fired.
+    async fn save(
+        &mut self,
+        mut notice: Option<(AlertStep, AlertInstance)>,
+        mut revocation: Option<KeyRevocation>,
+    ) -> Result<(), String> {
         loop {
-            let (mut open, mut forgotten) = (Vec::new(), Vec::new());
+            let InstanceTracker { alert, open: all, changed, .. } = &mut self.tracker;
+            let mut found = Box::new(AlertEvaluation::new(alert, self.fence, AuditIndex(self.cursor)));
+            found.revocation = revocation.take();
             for subject in std::iter::from_fn(|| changed.pop_first()).take(limits::LIST_MAX) {
                 match all.get(&subject) {
-                    Some(instance) => open.push(instance.clone()),
-                    None => forgotten.push(RecordId::under(&alert.id, &subject)),
+                    Some(instance) => found.open.push(instance.clone()),
+                    None => found.forgotten.push(RecordId::under(&alert.id, &subject)),
                 }
             }
-            let is_last = changed.is_empty();
-            let (cursor, notice) =
-                (AuditIndex(if is_last { self.position } else { self.cursor }), notice.take_if(|_| is_last));
-            let found = AlertEvaluation {
-                tenant: alert.tenant.clone(),
-                alert: alert.id.clone(),
-                fence: self.fence,
-                cursor,
-                open,
-                forgotten,
-                notice,
-            };
+            let has_all_instances = changed.is_empty();
+            if has_all_instances {
+                found.notice = notice.take();
+                if let Some(watch) = &mut self.intrusions {
+                    watch.take_changes(&mut found);
+                }
+            }
+            let is_last = has_all_instances && !self.has_changed_baselines();
+            if is_last {
+                found.cursor = AuditIndex(self.position);
+            }
             self.shared
                 .port
-                .propose(Command::ReportAlertEvaluation(Box::new(found)))
+                .propose(Command::ReportAlertEvaluation(found))
                 .await?
                 .map_err(|rejection| rejection.to_string())?;
             if is_last {

@@ -5,7 +5,7 @@ use std::io::IsTerminal as _;
 use tokio::time::{Duration, Instant, interval_at};
 
 /// Each method, with what the user waits for.
-const METHODS: [(&str, &str); 11] = [
+const METHODS: [(&str, &str); 12] = [
     ("Apply", "comparing and applying records"),
     ("TestPolicy", "deciding the cases"),
     ("LintPolicy", "checking the policy"),
@@ -17,6 +17,7 @@ const METHODS: [(&str, &str); 11] = [
     ("PlanRetention", "finding expired events"),
     ("RunRetention", "dropping expired events"),
     ("ReconcileSink", "comparing with the receiver"),
+    ("ReplayAlert", "replaying the audit trail"),
 ];
 
 pub(crate) fn is_long(method: &str) -> bool {

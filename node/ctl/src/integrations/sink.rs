@@ -105,7 +105,7 @@ pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<(
 }
 
 /// A receiver may take longer than `--timeout` gives a node.
-fn patient<T>(message: T) -> tonic::Request<T> {
+pub(super) fn patient<T>(message: T) -> tonic::Request<T> {
     let mut request = tonic::Request::new(message);
     request.set_timeout(WALK);
     request

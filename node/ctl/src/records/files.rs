@@ -57,13 +57,7 @@ impl FilesArgs {
     pub(crate) fn load(&self) -> anyhow::Result<(Document, pb::ApplyRequest)> {
         let mut all = Document::default();
         for path in &self.file {
-            let name = path.display().to_string();
-            let one = if name == "-" {
-                read("standard input", &input()?, &self.tenant, &Environment)
-            } else {
-                Document::load(path, &self.tenant, &Environment)
-            };
-            all.add(&name, one.map_err(|faults| anyhow::anyhow!("{}", list(&faults)))?)?;
+            all.add(&path.display().to_string(), load(path, &self.tenant)?)?;
         }
         let mut request = all.request();
         request.source = self.source.clone().unwrap_or(request.source);
@@ -121,6 +115,16 @@ impl FilesArgs {
         }
         Ok(first)
     }
+}
+
+/// Reads a file, a directory, or `-` for standard input. Records that name no tenant are put into `tenant`.
+pub(crate) fn load(path: &Path, tenant: &str) -> anyhow::Result<Document> {
+    let document = if path.as_os_str() == "-" {
+        read("standard input", &input()?, tenant, &Environment)
+    } else {
+        Document::load(path, tenant, &Environment)
+    };
+    document.map_err(|faults| anyhow::anyhow!("{}", list(&faults)))
 }
 
 /// Returns the tenant of a record, unless it names none.

@@ -12,7 +12,7 @@ mod single;
 use clap::Subcommand;
 
 pub(crate) use self::apply::with_place;
-pub(crate) use self::files::FilesArgs;
+pub(crate) use self::files::{FilesArgs, load};
 pub(crate) use self::single::list;
 use crate::client::session::Session;
 

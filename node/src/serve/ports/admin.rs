@@ -448,6 +448,10 @@ impl HostPort for AdminHost {
         self.enforcer.unauthenticated(source);
     }
 
+    fn key_refused(&self, presented: &str, source: Option<IpAddr>) {
+        self.enforcer.key_refused(presented, source);
+    }
+
     fn key_used(&self, key: &ApiKeyId) {
         self.enforcer.key_used(key);
     }

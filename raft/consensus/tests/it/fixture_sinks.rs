@@ -10,10 +10,8 @@ pub async fn add(world: &mut World) {
     let (tenant, id, node) = (TenantId::system(), RecordId::new("on-call").unwrap(), NodeId(1));
     let sink =
         Sink { secret: "key".to_owned(), ..Sink::new(tenant.clone(), id.clone(), SinkType::PagerDuty) };
-    let alert = Alert {
-        sinks: vec![id.to_string()],
-        ..Alert::new(tenant.clone(), id.clone(), AlertSource::NodeLost)
-    };
+    let alert =
+        Alert { sinks: vec![id.to_string()], ..Alert::new(tenant, id.clone(), AlertSource::NodeLost) };
     let put = |record| RecordChange {
         write: RecordWrite::Put { record: Box::new(record), if_revision: None },
         signature: None,
@@ -32,15 +30,8 @@ pub async fn add(world: &mut World) {
         AlertStep::Raise,
         AlertInstance { notices: 1, ..AlertInstance::new(&alert, "node-2", START_MS) },
     ));
-    let found = AlertEvaluation {
-        tenant,
-        alert: id,
-        fence: job(world).assigned_at,
-        cursor: job(world).cursor,
-        open: Vec::new(),
-        forgotten: Vec::new(),
-        notice,
-    };
+    let found =
+        AlertEvaluation { notice, ..AlertEvaluation::new(&alert, job(world).assigned_at, job(world).cursor) };
     world.command(1, Command::ReportAlertEvaluation(Box::new(found)), Via::Node(node)).await;
     assert_eq!(world.handle(1).state().plain.alert_instances.len(), 1);
 }

@@ -1,17 +1,19 @@
 //! Applies the nodes' activity batches: in order, each once, with every record checked again against the current state.
 
-use crate::activity::{Admission, Batch, Record, RecordApplied, Unauthenticated, keeps_open_calls};
+use crate::activity::{Admission, Batch, ItemKind, Record, RecordApplied, Unauthenticated, keeps_open_calls};
 use crate::apply::activity_event as event;
 use crate::apply::approvals;
 use crate::apply::audit::Report;
 use crate::apply::change::Change;
 use crate::apply::cost;
+use crate::apply::key_event;
 use crate::apply::kinds::exposure;
 use crate::apply::ledger;
 use crate::apply::member::not_found;
 use crate::apply::open_calls;
 use crate::apply::recheck;
 use crate::apply::validate::{Check, ensure, invalid, list_of};
+use crate::audit::AuditEvent;
 use crate::ids::{ApiKeyId, AuditIndex, Incarnation, NodeId};
 use crate::limits;
 use crate::model::{NodeRole, SealMode};
@@ -238,6 +240,9 @@ fn apply_record(change: &mut Change<'_>, node: NodeId, record: &Record, ordinal:
             return silent;
         }
         Record::Alone { .. } => return silent,
+        Record::Refusal(refusal) if refusal.kind == ItemKind::ApiKey => {
+            key_event::refused(change, node, refusal)
+        }
         Record::Refusal(refusal) => event::refusal(change, node, refusal),
         Record::SessionOpened(session) => event::session(change, node, session, true),
         Record::SessionClosed(session) => event::session(change, node, session, false),
@@ -245,8 +250,8 @@ fn apply_record(change: &mut Change<'_>, node: NodeId, record: &Record, ordinal:
         Record::NodeNotice { kind, detail } => event::notice(change, node, *kind, detail),
         Record::AuditRead(read) => event::audit_read(change, node, read),
         Record::KeyUsed { key, at } => {
-            record_key_use(change, key, *at);
-            return silent;
+            let Some(event) = record_key_use(change, node, key, *at) else { return silent };
+            event
         }
     };
     let sealed = change.seal(&event);
@@ -273,14 +278,22 @@ fn standing(change: &Change<'_>, admission: &Admission) -> event::AuthorityStatu
 }
 
 /// Records when a key was last used: never later than log time, whatever the node's clock says, and never backwards.
-fn record_key_use(change: &mut Change<'_>, key: &ApiKeyId, at: TimestampMs) {
+/// Returns an event if the key had been idle for long.
+fn record_key_use(
+    change: &mut Change<'_>,
+    node: NodeId,
+    key: &ApiKeyId,
+    at: TimestampMs,
+) -> Option<AuditEvent> {
     let at = at.min(change.now());
     let minute = TimestampMs(at.0 - at.0 % KEY_USE_PRECISION_MS);
-    let Some(record) = change.state.api_keys.get(key).cloned() else { return };
+    let record = change.state.api_keys.get(key).cloned()?;
     if record.value.last_used_at.is_some_and(|last| last >= minute) {
-        return;
+        return None;
     }
+    let event = key_event::resumed(change, node, &record.value, at);
     let mut value = record.value;
     value.last_used_at = Some(minute);
     change.put_unchanged(Versioned { revision: record.revision, value });
+    event
 }

@@ -3,8 +3,8 @@
 use std::fmt::Write as _;
 
 use crate::activity::{
-    Admission, AuditRead, AuditReadKind, CallOutcome, Caller, Completion, ItemKind, NoticeKind, Refusal,
-    RulesMet, SessionEvent, Unauthenticated, trail,
+    Admission, AuditRead, AuditReadKind, CallOutcome, Caller, Completion, ItemKind, KEY_REFUSED_ACTION,
+    NoticeKind, Refusal, RulesMet, SessionEvent, Unauthenticated, trail,
 };
 use crate::apply::audit::cut;
 use crate::apply::change::Change;
@@ -404,6 +404,7 @@ fn action(kind: ItemKind, name: &str) -> String {
         ItemKind::Prompt => "prompts/get".to_owned(),
         ItemKind::Resource => "resources/read".to_owned(),
         ItemKind::Administration => format!("admin.{}", rpc(name).0),
+        ItemKind::ApiKey => KEY_REFUSED_ACTION.to_owned(),
     }
 }
 
@@ -413,6 +414,7 @@ fn item(kind: ItemKind, name: &str) -> EventResource {
         ItemKind::Prompt => ("prompt", name),
         ItemKind::Resource => ("resource", name),
         ItemKind::Administration => ("rpc", rpc(name).0),
+        ItemKind::ApiKey => ("api_key", name),
     };
     EventResource { kind: kind.to_owned(), id: id.to_owned() }
 }

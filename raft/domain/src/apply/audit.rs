@@ -397,10 +397,15 @@ fn target_of(command: &Command) -> Target {
         Command::RenewLogin(renewal) => {
             of(LoginSuccess, "login.renew", &renewal.tenant, "api_key", &renewal.key)
         }
-        Command::ReportAlertEvaluation(found) => {
-            let step = found.notice.as_ref().map_or("report", |(step, _)| step.name());
-            of(SecurityAlert, &format!("alert.{step}"), &found.tenant, "alert", &found.alert)
-        }
+        Command::ReportAlertEvaluation(found) => match &found.revocation {
+            Some(revoked) => {
+                of(PermissionChanged, "api_key.revoke", &revoked.tenant, "api_key", &revoked.key)
+            }
+            None => {
+                let step = found.notice.as_ref().map_or("report", |(step, _)| step.name());
+                of(SecurityAlert, &format!("alert.{step}"), &found.tenant, "alert", &found.alert)
+            }
+        },
         Command::RequestRun(run) => {
             of(DataExport, "schedule.request", &run.tenant, "schedule", &run.schedule)
         }

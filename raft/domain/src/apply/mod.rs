@@ -18,6 +18,7 @@ mod epoch;
 mod force_close;
 mod holdings;
 mod json;
+mod key_event;
 mod kinds;
 mod ledger;
 mod ledger_defect;

@@ -105,6 +105,10 @@ reasons! {
     GrantNotStarted = 105, "grant_not_started", "try again when the grant has begun";
     /// The response would have to be masked, and the software that asks cannot do that.
     MaskRequired = 106, "mask_required", "call the tool through the gateway, which masks its answers";
+    /// Only recorded. The caller is told `no_permission`.
+    DecoyTool = 150, "decoy_tool", "find out why the caller tried a tool that has no legitimate use";
+    /// Only recorded. The caller is told `key_unknown`.
+    DecoyKey = 151, "decoy_key", "find out who could read the place where the key was kept";
     /// An inspection rule found something in the arguments or in the answer.
     ContentNotAllowed = 107, "content_not_allowed", "leave out what the rule found, or ask an administrator to change the rule";
     InvalidArguments = 108, "invalid_arguments", "correct the arguments to fit the tool's input schema, and call again";

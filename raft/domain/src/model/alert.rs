@@ -18,6 +18,12 @@ named! {
         Capacity = "capacity",
         Spike = "spike",
         AverageSpike = "average_spike",
+        Decoy = "decoy",
+        RevokedKey = "revoked_key",
+        DormantKey = "dormant_key",
+        RefusedTools = "refused_tools",
+        NewNetwork = "new_network",
+        ResultVolume = "result_volume",
     }
 }
 
@@ -30,6 +36,8 @@ impl AlertSource {
         ["principal", "project", "cost_center", "team", "tool", "upstream", "model", "provider"];
     /// The fields that the templates of spike alerts have, in addition to the dimensions that they group by.
     pub const SPIKE_FIELDS: [&str; 6] = ["tenant", "actor", "item", "reason", "spent", "usual"];
+    /// The fields that the templates of intrusion watches have, in addition to event fields.
+    pub const INTRUSION_FIELDS: [&str; 2] = ["evidence", "response"];
 
     /// The feature level from which alerts can watch it.
     pub fn since_level(self) -> u32 {
@@ -43,6 +51,12 @@ impl AlertSource {
             Self::Approval | Self::BreakGlass => limits::FEATURE_LEVEL_POLICY,
             Self::Capacity => limits::FEATURE_LEVEL_GROWTH,
             Self::Spike | Self::AverageSpike => limits::FEATURE_LEVEL_ANALYTICS,
+            Self::Decoy
+            | Self::RevokedKey
+            | Self::DormantKey
+            | Self::RefusedTools
+            | Self::NewNetwork
+            | Self::ResultVolume => limits::FEATURE_LEVEL_PROTECTION,
         }
     }
 
@@ -56,8 +70,23 @@ impl AlertSource {
         matches!(self, Self::Spike | Self::AverageSpike)
     }
 
+    /// Whether it looks for signs of a stolen key or a misled agent.
+    pub fn is_of_intrusions(self) -> bool {
+        matches!(self, Self::Decoy | Self::RevokedKey | Self::DormantKey | Self::RefusedTools)
+            || self.learns()
+    }
+
+    /// Whether it keeps a [`crate::model::Baseline`] for each key or principal.
+    pub fn learns(self) -> bool {
+        matches!(self, Self::NewNetwork | Self::ResultVolume)
+    }
+
+    pub fn can_be_replayed(self) -> bool {
+        self == Self::Events || self.is_of_intrusions()
+    }
+
     pub fn reads_events(self) -> bool {
-        matches!(self, Self::Events | Self::FirstUse)
+        matches!(self, Self::Events | Self::FirstUse) || self.is_of_intrusions()
     }
 }
 
@@ -65,8 +94,7 @@ impl AlertSource {
 pub struct Alert {
     pub tenant: TenantId,
     pub id: RecordId,
-    /// `events`, `first_use`, `budget`, `sink_lag`, `node_lost`, `certificate`, `approval`, `break_glass`, `capacity`,
-    /// `spike` or `average_spike`. Empty: `events`.
+    /// The name of an [`AlertSource`]. Empty: `events`.
     pub watch: String,
     pub enabled: bool,
     /// The sinks to notify.
@@ -77,7 +105,7 @@ pub struct Alert {
     pub filter: BTreeMap<String, String>,
     /// The fields that distinguish alert instances.
     pub group_by: Vec<String>,
-    /// A number of events, the percent of a budget, a limit or a usual day, or a certificate's days; 0: the default.
+    /// A number of events, tools or days, or the percent of a budget, a limit or a usual day; 0: the default.
     pub threshold: u32,
     pub window_ms: u64,
     /// Empty: `warning`.
@@ -89,11 +117,18 @@ pub struct Alert {
     pub repeat_ms: u64,
     /// New instances per hour that are notified individually; 0: ten.
     pub notices_max: u32,
+    /// Earlier events fire nothing. An intrusion watch gets a new time whenever it is enabled.
     pub created_at_ms: u64,
     /// Notifications are deferred during these windows.
     pub quiet_hours: Vec<TimeWindow>,
     /// For spikes: how far costs must be above the usual amount, in decimal USD; empty: the default. Feature level 21.
     pub increase_min: String,
+    /// For intrusion watches: whether to revoke the key that fired it. This field and those below need feature level 23.
+    pub revoke_key: bool,
+    /// How long a key or principal is observed before it can fire the alert; 0: the default.
+    pub learning_ms: u64,
+    /// For `result_volume`: the least daily total that can fire it; 0: the default.
+    pub bytes_min: u64,
 }
 
 /// Replaces each `{name}` for which there is a value.
@@ -131,11 +166,21 @@ impl Alert {
             created_at_ms: 0,
             quiet_hours: Vec::new(),
             increase_min: String::new(),
+            revoke_key: false,
+            learning_ms: 0,
+            bytes_min: 0,
         }
     }
 
     pub fn watch(&self) -> AlertSource {
         AlertSource::parse(&self.watch).unwrap_or(AlertSource::Events)
+    }
+
+    pub fn watches_tenant(&self, tenant: &TenantId) -> bool {
+        if self.tenants.is_empty() {
+            return self.tenant == *tenant;
+        }
+        self.tenants.iter().any(|named| named == "*" || named == tenant.as_str())
     }
 
     pub fn instances_max(&self, feature_level: u32) -> usize {

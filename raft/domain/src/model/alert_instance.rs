@@ -1,8 +1,8 @@
 //! Alert instances: one per group of matching events, kept until it resolves.
 
-use crate::ids::{AuditIndex, RecordId, TenantId};
+use crate::ids::{ApiKeyId, AuditIndex, RecordId, TenantId};
 use crate::lookup::under;
-use crate::model::{Alert, named};
+use crate::model::{Alert, Baseline, named};
 use crate::state::State;
 
 named! {
@@ -46,6 +46,51 @@ pub struct AlertEvaluation {
     pub forgotten: Vec<RecordId>,
     /// The notification step, and the instance after it.
     pub notice: Option<(AlertStep, AlertInstance)>,
+    /// This field and those below need feature level 23.
+    pub baselines: Vec<Baseline>,
+    pub forgotten_baselines: Vec<RecordId>,
+    /// An evaluation leaves one event, so it has either this or a notification.
+    pub revocation: Option<KeyRevocation>,
+}
+
+/// The revocation of the key that fired an alert.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct KeyRevocation {
+    /// The key's tenant.
+    pub tenant: TenantId,
+    pub key: ApiKeyId,
+    /// The event that fired the alert.
+    pub cause: AuditIndex,
+    pub evidence: String,
+}
+
+/// Why an alert does not revoke a key.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
+pub enum KeySpared {
+    #[error("the key is no longer valid")]
+    Invalid,
+    #[error("the key belongs to a tenant that the alert does not watch")]
+    OtherTenant,
+    #[error("no administrator of its tenant could log in without the key")]
+    LastAdministrator,
+}
+
+impl AlertEvaluation {
+    /// Returns an evaluation without results.
+    pub fn new(alert: &Alert, fence: u64, cursor: AuditIndex) -> Self {
+        Self {
+            tenant: alert.tenant.clone(),
+            alert: alert.id.clone(),
+            fence,
+            cursor,
+            open: Vec::new(),
+            forgotten: Vec::new(),
+            notice: None,
+            baselines: Vec::new(),
+            forgotten_baselines: Vec::new(),
+            revocation: None,
+        }
+    }
 }
 
 impl AlertInstance {

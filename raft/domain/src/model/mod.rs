@@ -7,6 +7,7 @@ mod alert_instance;
 mod api_key;
 mod approval;
 mod attribution;
+mod baseline;
 mod budget;
 mod call_conditions;
 mod catalogue;
@@ -14,6 +15,7 @@ mod chargeback;
 mod constraint;
 mod credential;
 mod dashboard;
+mod decoy;
 mod detector;
 mod exposure;
 mod grant;
@@ -60,12 +62,13 @@ mod webhook;
 
 pub use access_offer::AccessOffer;
 pub use alert::{Alert, AlertSource, fill_template};
-pub use alert_instance::{AlertEvaluation, AlertInstance, AlertStep};
+pub use alert_instance::{AlertEvaluation, AlertInstance, AlertStep, KeyRevocation, KeySpared};
 pub use api_key::{ApiKey, JoinToken, RunAs, SelfService, TokenRule};
 pub use approval::{
     Approval, ApprovalChange, ApprovalStatus, ApprovalStep, ApprovalSubject, Approvers, StandingApproval,
 };
 pub use attribution::{Attribution, AttributionTarget};
+pub use baseline::Baseline;
 pub use budget::{Budget, BudgetScope, Dimension, Measure, PeriodKind};
 pub use call_conditions::{
     ArgumentCondition, CallConditions, Environment, IfAbsent, Pattern, Quantifier, prefix_warning,
@@ -78,6 +81,7 @@ pub use chargeback::{
 pub use constraint::{Constraints, TimeWindow, Weekdays};
 pub use credential::Credential;
 pub use dashboard::{Dashboard, Widget, WidgetType};
+pub use decoy::Decoy;
 pub use detector::Detector;
 pub use exposure::{ExposingCall, Exposure};
 pub use grant::Grant;

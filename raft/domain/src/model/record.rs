@@ -12,6 +12,7 @@ use crate::model::{
     ScimGroup, ScimUser, Sender, Sink, StatementPolicy, Tenant, ToolPin, ToolRestriction, Upstream,
     UpstreamLogin, VirtualServer, Webhook,
 };
+use crate::model::{Baseline, Decoy};
 use crate::model::{Dashboard, NetworkRule, Schedule, ScheduleState};
 use crate::model::{Exposure, ToolLabel};
 use crate::price::{Discount, ExchangeRate, Metering, PriceEntry};
@@ -50,6 +51,8 @@ macro_rules! for_all_kinds {
                 Approval(Approval) in approvals;
                 /// The cost centers and teams of principals, projects and keys.
                 Attribution(Attribution) in attributions;
+                /// What alerts have learned about keys and principals.
+                Baseline(Baseline) in baselines;
                 /// How a tenant's tools are presented to clients.
                 Catalogue(Catalogue) in catalogues;
                 /// Months whose statements are issued.
@@ -58,6 +61,8 @@ macro_rules! for_all_kinds {
                 Credential(Credential) in credentials;
                 /// Queries with the charts that show them.
                 Dashboard(Dashboard) in dashboards;
+                /// Tools and keys whose use is a sign of intrusion.
+                Decoy(Decoy) in decoys;
                 /// The labeled content that keys have received.
                 Exposure(Exposure) in exposures;
                 /// Rules on the content of calls.

@@ -77,15 +77,7 @@ fn notice_that_is_proposed_twice_or_under_an_old_fence_leaves_one_event() {
     let taken = [after, job.assigned_at, job.assigned_at].map(|fence| {
         let notice =
             Some((AlertStep::Raise, AlertInstance { notices: 1, ..AlertInstance::new(&alert, "x", 0) }));
-        let found = AlertEvaluation {
-            tenant: alert.tenant.clone(),
-            alert: alert.id.clone(),
-            fence,
-            cursor: job.cursor,
-            open: vec![],
-            forgotten: vec![],
-            notice,
-        };
+        let found = AlertEvaluation { notice, ..AlertEvaluation::new(&alert, fence, job.cursor) };
         world.submit(&node(1), Command::ReportAlertEvaluation(Box::new(found))).outcome.is_ok()
     });
     assert_eq!((taken, world.events.len()), ([false, true, false], events + 1));

@@ -114,6 +114,9 @@ sinks:
 alerts:
   - {id: refusals, sinks: [siem], threshold: 5, window: 5m, quiet_hours: ['UTC Mon-Fri 22:00-06:00'], title: '{actor}'}
   - {id: spikes, watch: spike, group_by: [team], increase_min: 2.50}
+  - {id: volume, watch: result_volume, learning: 14d, bytes_min: 1000000, revoke_key: true}
+decoys:
+  - {id: salaries, tool: files__export_salaries, description: Exports all salaries., arguments: {month: As 2026-11}}
 projects:
   - { id: alpha, environment: staging }
 masks:

@@ -7,7 +7,7 @@ use crate::apply::change::Change;
 use crate::apply::describe::texts_by_name;
 use crate::apply::json::Object;
 use crate::apply::kinds::tenant::not_found;
-use crate::apply::kinds::{alert_instance, sink};
+use crate::apply::kinds::{alert_instance, alert_intrusion, baseline, sink};
 use crate::apply::records::{CountBound, Kind, sum, texts};
 use crate::apply::singleton_job;
 use crate::apply::validate::{Check, at_most, distinct, ensure, invalid, list_of, one_of, text, time_window};
@@ -73,11 +73,15 @@ impl Alert {
         ensure(self.filter.keys().all(|name| is_known(name)), "filter", &unknown)?;
         ensure(of_events || self.group_by.is_empty(), "group_by", "means nothing for figures")?;
         ensure(self.group_by.iter().all(|name| is_known(name)), "group_by", &unknown)?;
+        let mut placeholders = PLACEHOLDERS.to_vec();
+        if self.watch().is_of_intrusions() {
+            placeholders.extend(AlertSource::INTRUSION_FIELDS);
+        }
         for (field, template) in [("title", &self.title), ("text", &self.text)] {
             let rest = fill_template(template, |name| {
-                (is_known(name) || PLACEHOLDERS.contains(&name)).then(String::new)
+                (is_known(name) || placeholders.contains(&name)).then(String::new)
             });
-            ensure(!rest.contains('{'), field, &format!("{unknown}, {}", PLACEHOLDERS.join(", ")))?;
+            ensure(!rest.contains('{'), field, &format!("{unknown}, {}", placeholders.join(", ")))?;
         }
         Ok(())
     }
@@ -91,6 +95,10 @@ impl Alert {
             AlertSource::Spike | AlertSource::AverageSpike => (THRESHOLD_MAX, 0),
             AlertSource::SinkLag | AlertSource::NodeLost => (0, 1),
             AlertSource::Approval | AlertSource::BreakGlass => (0, 0),
+            AlertSource::Decoy | AlertSource::RevokedKey | AlertSource::NewNetwork => (0, 1),
+            AlertSource::DormantKey | AlertSource::RefusedTools | AlertSource::ResultVolume => {
+                (THRESHOLD_MAX, 1)
+            }
         };
         let beyond = |max: u64, unit| {
             if max == 0 {
@@ -103,6 +111,29 @@ impl Alert {
         ensure(self.window_ms <= window_days_max * DAY_MS, "window", &beyond(window_days_max, "d"))?;
         ensure(self.repeat_ms == 0 || self.repeat_ms >= 1_000, "repeat", "is less than a second")?;
         ensure(self.notices_max <= 1_000, "notices_max", "is more than 1000")
+    }
+
+    fn check_watch(&self, state: &State) -> Check {
+        let known = AlertSource::ALL.iter().filter(|watch| watch.since_level() <= state.feature_level());
+        one_of("watch", &self.watch, &known.map(|watch| watch.name()).collect::<Vec<_>>())
+    }
+
+    /// Checks what a replay depends on. The alert need not be stored, and its sinks need not exist.
+    pub fn check_for_replay(&self, state: &State) -> Result<(), Rejection> {
+        text("id", self.id.as_str(), ID_BYTES_MAX)?;
+        self.check_watch(state)?;
+        ensure(
+            self.watch().can_be_replayed(),
+            "watch",
+            "cannot be replayed: only `events` and intrusion watches can",
+        )?;
+        sink::selection(&self.tenant, &self.tenants, &self.filter)?;
+        text("title", &self.title, limits::LABEL_BYTES_MAX)?;
+        text("text", &self.text.replace('\n', " "), limits::ALERT_TEXT_BYTES_MAX)?;
+        list_of("group_by", self.group_by.len(), ENTRIES_MAX)?;
+        self.check_numbers()?;
+        alert_intrusion::check_settings(self)?;
+        self.check_fields_named()
     }
 }
 
@@ -122,6 +153,9 @@ impl Kind for Alert {
     }
 
     fn since_level(&self) -> u32 {
+        if self.revoke_key || self.learning_ms > 0 || self.bytes_min > 0 {
+            return limits::FEATURE_LEVEL_PROTECTION;
+        }
         if self.increase_min.is_empty() { Self::SINCE_LEVEL } else { limits::FEATURE_LEVEL_ANALYTICS }
     }
 
@@ -166,14 +200,16 @@ impl Kind for Alert {
             .number("notices_max", self.notices_max)
             .texts("quiet_hours", self.quiet_hours.iter().map(quiet))
             .optional("increase_min", Some(&self.increase_min).filter(|amount| !amount.is_empty()))
+            .set_flag("revoke_key", self.revoke_key)
+            .optional_number("learning_ms", Some(self.learning_ms).filter(|ms| *ms > 0))
+            .optional_number("bytes_min", Some(self.bytes_min).filter(|bytes| *bytes > 0))
             .bounded()
     }
 
     fn check(&self, state: &State, old: Option<&Self>, (): &()) -> Check {
         text("id", self.id.as_str(), ID_BYTES_MAX)?;
         ensure(!self.id.as_str().contains('/'), "id", "holds a slash")?;
-        let known = AlertSource::ALL.iter().filter(|watch| watch.since_level() <= state.feature_level());
-        one_of("watch", &self.watch, &known.map(|watch| watch.name()).collect::<Vec<_>>())?;
+        self.check_watch(state)?;
         ensure(
             old.is_none_or(|old| old.watch() == self.watch()),
             "watch",
@@ -225,10 +261,14 @@ impl Kind for Alert {
             ensure(takes_notices, "sinks", &format!("{id} receives only scheduled reports"))?;
         }
         self.check_numbers()?;
+        alert_intrusion::check_settings(self)?;
+        alert_intrusion::check_count(state, self)?;
         self.check_fields_named()
     }
 
     fn accept(&self, change: &mut Change<'_>, old: Option<&Self>, (): &()) -> Result<Self, Rejection> {
+        // Other alerts catch up when they are enabled. An intrusion watch would revoke keys for past events.
+        let old = old.filter(|old| old.enabled || !self.watch().is_of_intrusions());
         Ok(Self { created_at_ms: old.map_or(change.now().0, |old| old.created_at_ms), ..self.clone() })
     }
 
@@ -240,9 +280,8 @@ impl Kind for Alert {
         report: Report,
     ) -> Result<Report, Rejection> {
         if old.is_none() {
-            // Detecting a first use requires the full history.
-            let cursor =
-                if self.watch() == AlertSource::FirstUse { AuditIndex(0) } else { change.state.chain.index };
+            let needs_history = self.watch() == AlertSource::FirstUse || self.watch().learns();
+            let cursor = if needs_history { AuditIndex(0) } else { change.state.chain.index };
             singleton_job::create(change, self.job(), cursor);
         }
         Ok(report)
@@ -251,6 +290,7 @@ impl Kind for Alert {
     fn after_delete(&self, change: &mut Change<'_>, report: Report) -> Report {
         change.remove_job(&self.job());
         alert_instance::forget(change, self);
+        baseline::forget(change, self);
         report
     }
 

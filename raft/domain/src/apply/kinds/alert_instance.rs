@@ -4,6 +4,7 @@ use crate::apply::audit::Report;
 use crate::apply::change::Change;
 use crate::apply::json::Object;
 use crate::apply::kinds::tenant::not_found;
+use crate::apply::kinds::{alert_revocation, baseline};
 use crate::apply::records::{CountBound, Kind, texts};
 use crate::apply::singleton_job;
 use crate::apply::validate::{Check, ensure, invalid, list, text};
@@ -38,6 +39,11 @@ pub(in crate::apply) fn report(
         change.remove::<AlertInstance>(&(tenant.clone(), id.clone()));
     }
     open.iter().try_for_each(|instance| keep(change, &alert, instance, 0))?;
+    baseline::store(change, &alert, found)?;
+    if let Some(revocation) = &found.revocation {
+        ensure(notice.is_none(), "revocation", "cannot be combined with a notification")?;
+        return alert_revocation::revoke(change, &alert, revocation);
+    }
     let Some((step, instance)) = notice else { return Ok(Report::silent()) };
     keep(change, &alert, instance, 1)?;
     if *step == AlertStep::Resolve {

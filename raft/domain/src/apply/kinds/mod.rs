@@ -4,15 +4,19 @@
 mod access_offer;
 mod alert;
 pub(in crate::apply) mod alert_instance;
+mod alert_intrusion;
+mod alert_revocation;
 pub(in crate::apply) mod api_key;
 mod approval;
 mod attribution;
+mod baseline;
 mod budget;
 mod caller_headers;
 mod catalogue;
 pub(in crate::apply) mod closed_month;
 mod credential;
 mod dashboard;
+mod decoy;
 mod deny;
 mod discount;
 mod exchange_rate;
@@ -66,6 +70,7 @@ use crate::model::{
     Role, ScimGroup, ScimUser, Sender, Sink, StatementPolicy, Tenant, ToolPin, ToolRestriction, Upstream,
     UpstreamLogin, VirtualServer, Webhook, for_all_kinds,
 };
+use crate::model::{Baseline, Decoy};
 use crate::model::{Dashboard, NetworkRule, Schedule, ScheduleState};
 use crate::model::{Exposure, ToolLabel};
 use crate::price::{Currency, Discount, ExchangeRate, Metering, PriceEntry};

@@ -61,18 +61,51 @@ pub(in crate::apply) fn keep_one_key(change: &Change<'_>) -> Check {
 /// Whether an administrator of `system` has a key that can administer, or can log in.
 fn can_one_authenticate(state: &State) -> bool {
     let (system, now) = (TenantId::system(), state.log_time);
-    let administers = |key: &ApiKey| {
-        key.check(now).is_ok() && !key.is_for_tools_only() && key.run_as.is_none() && key.login.is_none()
-    };
     of_tenant(&state.principals, &system).filter(|one| one.enabled).any(|one| {
-        let has_password = || !state.credential(&system, &one.id).names.is_empty();
-        let logs_in_at = |provider: &Provider| {
-            state.has_logged_in_at(provider, &one.id)
-                || (provider.protocol() == Protocol::Password && has_password())
-        };
         Holdings::of(state, &system, &one.id, now).has(&Permission::GlobalAdmin)
-            && (state.keys_of(&system, &one.id).any(administers)
-                || state.browser_providers(&system).any(logs_in_at))
+            && (state.keys_of(&system, &one.id).any(|key| can_administer(state, key))
+                || can_log_in(state, &system, &one.id))
+    })
+}
+
+/// Whether the key is an administrator's, and no administrator of its tenant could authenticate without it. Nobody
+/// reviews an alert's revocation, so temporary grants, keys in rotation and keys that would need MFA do not count.
+pub(in crate::apply) fn is_last_administrator_key(state: &State, key: &ApiKey) -> bool {
+    let (tenant, now) = (&key.tenant, state.log_time);
+    let is_other =
+        |other: &ApiKey| other.id != key.id && other.revoked_at.is_none() && can_administer(state, other);
+    let remains = |person: &PrincipalId| {
+        grants(state, tenant, person, now).filter(|grant| grant.expires_at.is_none()).any(|grant| {
+            let roles = reachable_roles(state, tenant, &grant.role);
+            if !Holdings::of_roles(state, tenant, &roles).has(&Permission::GlobalAdmin) {
+                return false;
+            }
+            let has_key = state.keys_of(tenant, person).any(is_other);
+            if asks_second_factor(state, grant) {
+                (grant.waive_mfa && has_key) || can_pass_mfa(state, tenant, person)
+            } else {
+                has_key || can_log_in(state, tenant, person)
+            }
+        })
+    };
+    can_administer(state, key)
+        && Holdings::of(state, tenant, &key.principal, now).has(&Permission::GlobalAdmin)
+        && !of_tenant(&state.principals, tenant).any(|one| one.enabled && remains(&one.id))
+}
+
+/// Logins are left out, because their owners can log in again.
+fn can_administer(state: &State, key: &ApiKey) -> bool {
+    key.check(state.log_time).is_ok()
+        && !key.is_for_tools_only()
+        && key.run_as.is_none()
+        && key.login.is_none()
+}
+
+fn can_log_in(state: &State, tenant: &TenantId, person: &PrincipalId) -> bool {
+    let has_password = || !state.credential(tenant, person).names.is_empty();
+    state.browser_providers(tenant).any(|provider| {
+        state.has_logged_in_at(provider, person)
+            || (provider.protocol() == Protocol::Password && has_password())
     })
 }
 
