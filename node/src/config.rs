@@ -13,10 +13,15 @@ use crate::keys::KeysConfig;
 mod archive;
 mod cluster;
 mod console;
+mod proxies;
+mod recordings;
+mod sandbox;
 
 pub use archive::ArchiveConfig;
 pub use cluster::ClusterConfig;
 pub use console::{ConsoleConfig, ConsolePortName};
+pub use proxies::ProxiesConfig;
+pub use recordings::RecordingsConfig;
 
 /// Why a configuration cannot be used.
 #[derive(Debug, thiserror::Error)]
@@ -51,7 +56,7 @@ pub struct NodeConfig {
     /// Trust settings for HTTPS upstreams.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub upstreams: Option<TrustConfig>,
-    /// Trust settings for HTTPS webhooks, sinks, identity providers and token issuers.
+    /// Trust settings for HTTPS webhooks, checkers, sinks, identity providers and token issuers.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub webhooks: Option<TrustConfig>,
     /// External witnesses. The leader sends them each checkpoint of the audit chain.
@@ -80,6 +85,9 @@ pub struct NodeConfig {
     /// Moves old segments to object storage. Without it they stay on disk.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub archive: Option<ArchiveConfig>,
+    /// Limits the disk space for the recorded content of calls. Without this section, its defaults apply.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub recordings: Option<RecordingsConfig>,
     /// The rate at which the node continuously reads its data directory to detect corruption; 0 disables scrubbing.
     #[serde(default = "default_scrub_bytes_per_second")]
     pub scrub_bytes_per_second: u64,
@@ -94,9 +102,16 @@ pub struct NodeConfig {
     #[serde(default)]
     pub keys: KeysConfig,
     /// The local socket for `init`, `leave`, `recover-admin` and `keys`; defaults to `DATA_DIR/control.sock`. Anyone
-    /// who can open it is an administrator of this host.
+    /// who can open it and read the file beside it, with `.secret` appended, is an administrator of this host.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub control_socket: Option<PathBuf>,
+    /// The directory for the home directories of sandboxed stdio upstreams; defaults to `DATA_DIR-sandbox`. It is not
+    /// encrypted.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub sandbox_dir: Option<PathBuf>,
+    /// The file that this was read from.
+    #[serde(skip)]
+    pub(crate) file: PathBuf,
 }
 
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
@@ -140,6 +155,9 @@ pub struct AdminConfig {
     /// a PIN.
     #[serde(default)]
     pub certificates_are_second_factor: bool,
+    /// The proxies that may name a client's address on this port. Without it, no header is trusted.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub trusted_proxies: Option<ProxiesConfig>,
 }
 
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -176,6 +194,13 @@ pub struct HttpConfig {
     /// so then allow only the balancer to reach the port.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub idle_timeout_ms: Option<std::num::NonZeroU32>,
+    /// The proxies that may name a client's address on this port. Without it, no header is trusted.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub trusted_proxies: Option<ProxiesConfig>,
+    /// A country database in MaxMind's format, such as `GeoLite2-Country.mmdb`, for network rules with `countries`.
+    /// Reloaded when the file changes.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub country_database: Option<PathBuf>,
 }
 
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -363,6 +388,7 @@ impl NodeConfig {
         let mut config: Self = from_yaml_or_json(&text)
             .map_err(|problem| ConfigError::Parse { path: path.to_owned(), problem })?;
         config.use_own_certificates();
+        path.clone_into(&mut config.file);
         if let Some(cluster) = &mut config.cluster {
             path.clone_into(&mut cluster.file);
         }
@@ -407,8 +433,10 @@ impl NodeConfig {
         }
         self.cluster.iter_mut().flat_map(ClusterConfig::paths).for_each(absolute);
         self.http.domains_dir.as_mut().map(absolute);
+        self.http.country_database.as_mut().map(absolute);
         self.keys.resolve(absolute);
         self.control_socket.as_mut().map(absolute);
+        self.sandbox_dir.as_mut().map(absolute);
     }
 
     /// Returns an error for each field whose value cannot be used.
@@ -454,6 +482,15 @@ impl NodeConfig {
         }
         if let Some(archive) = &self.archive {
             archive.check(&mut refuse);
+        }
+        if let Some(proxies) = &self.http.trusted_proxies {
+            proxies.check("http.trusted_proxies", &mut refuse);
+        }
+        if let Some(proxies) = &self.admin.trusted_proxies {
+            proxies.check("admin.trusted_proxies", &mut refuse);
+        }
+        if let Some(recordings) = &self.recordings {
+            recordings.check(&mut refuse);
         }
         refuse(self.http.sessions_max == 0, "http.sessions_max", "must be at least 1");
         refuse(
@@ -571,6 +608,11 @@ keys: { file: node.keys }
             (GOOD.to_owned() + "webhooks: { cas: x.pem }\n", "cas"),
             (GOOD.to_owned() + "console: { port: off }\n", "expected one of `http`, `admin`, `none`"),
             (GOOD.to_owned() + "console: { url: mcp.example.com }\n", "console.url"),
+            (
+                GOOD.replace("7301'", "7301', trusted_proxies: { x_forwarded_for: [lb] }"),
+                "http.trusted_proxies",
+            ),
+            (GOOD.replace("7201'", "7201', trusted_proxies: { proxy_protocol: ['::/0'] }"), "every client"),
             (GOOD.to_owned() + "disk_low_bytes: 4194303\n", "disk_low_bytes"),
             (GOOD.to_owned() + "form: { heartbeat_ms: 400 }\n", "heartbeat_ms"),
             (GOOD.replace("keys: { file: node.keys }", ""), "plaintext: true"),

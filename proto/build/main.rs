@@ -16,6 +16,7 @@ const SECRET: &[&str] = &[
     ".only1mcp.admin.v1.GetApprovalResponse",
     ".only1mcp.admin.v1.PutWebhookResponse",
     ".only1mcp.admin.v1.RecordDifference",
+    ".only1mcp.admin.v1.RecordedContent",
     ".only1mcp.admin.v1.ResetCredentialResponse",
     ".only1mcp.admin.v1.RotateKeyResponse",
     ".only1mcp.admin.v1.RunAsResponse",
@@ -30,6 +31,7 @@ const SECRET: &[&str] = &[
     ".only1mcp.log.v1.StoredApiKey",
     ".only1mcp.log.v1.StoredJoinToken",
     ".only1mcp.log.v1.StoredWebhook",
+    ".only1mcp.model.v1.Checker",
     ".only1mcp.model.v1.Confidential",
     ".only1mcp.model.v1.Credential",
     ".only1mcp.model.v1.EnvironmentVariable",
@@ -79,6 +81,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
         .boxed(".only1mcp.model.v1.DenyRule.when")
         .boxed(".only1mcp.model.v1.ToolRestriction.when")
         .boxed(".only1mcp.model.v1.Upstream.oauth")
+        .boxed(".only1mcp.model.v1.Upstream.sandbox")
         .skip_debug(SECRET)
         .compile_fds(set)?;
     Ok(())

@@ -22,6 +22,7 @@ redacted! {
     admin::GetApprovalResponse { read, approval, arguments_status }
     admin::PutWebhookResponse { result }
     admin::RecordDifference { action, name, position, forbidden }
+    admin::RecordedContent { status, bytes, proof }
     admin::ResetCredentialResponse { result }
     admin::RotateKeyResponse { result, key_id, expires_at_ms }
     admin::RunAsResponse { result, key_id, expires_at_ms }
@@ -38,6 +39,7 @@ redacted! {
     log::StoredApiKey { info }
     log::StoredJoinToken { info }
     log::StoredWebhook { tenant, id, events, enabled }
+    model::Checker { tenant, id }
     model::Confidential { }
     model::Credential { tenant, id, methods }
     model::EnvironmentVariable { name }

@@ -1,5 +1,6 @@
 //! The kinds of records without a table of their own, and their secrets.
 
+use only1mcp_domain::model::Checker;
 use only1mcp_domain::model::InspectionRule;
 use only1mcp_domain::model::{
     AccessOffer, Alert, AnyRecord, Approval, Attribution, Catalogue, ClosedMonth, Credential, Link,
@@ -7,7 +8,7 @@ use only1mcp_domain::model::{
     StatementPolicy, ToolPin, UpstreamLogin, VirtualServer,
 };
 use only1mcp_domain::model::{Baseline, Decoy};
-use only1mcp_domain::model::{Dashboard, Schedule, ScheduleState};
+use only1mcp_domain::model::{Dashboard, RecordingRule, Schedule, ScheduleState};
 use only1mcp_domain::model::{Exposure, ToolLabel};
 
 use super::error::DecodeError;
@@ -72,7 +73,7 @@ macro_rules! plain_records {
 }
 
 plain_records! {
-    [AccessOffer, Approval, ClosedMonth, Exposure, InspectionRule, Mask, NetworkRule, StatementPolicy, ToolLabel]
+    [AccessOffer, Approval, ClosedMonth, Exposure, InspectionRule, Mask, NetworkRule, RecordingRule, StatementPolicy, ToolLabel]
     Project in { tenant, id, environment } { description }
     Attribution in { tenant, id } { cost_center, team, cost_center_attribute, team_attribute }
     Note in { tenant, id } { title, description, link }
@@ -89,12 +90,15 @@ plain_records! {
         mfa_methods, backup_codes, colour, client_documents, logo, own_keys_max, own_key_lifetime_ms
     }
     Sender in { tenant, id } { url, certificate_authority, user, password, from, token_url, client_id, scope }
+    Checker in { tenant, id } {
+        r#type, url, secret, timeout_ms, fail_open, language, entities, score_percent_min, description
+    }
     Credential in { tenant, id } { methods, names, version, invitation, invited_at_ms, failures, locked_until } + secrets
     ScimUser in { tenant, id, provider } { names, groups, active, deleted } + profile
     ScimGroup in { tenant, id, provider } { name, external_id, created_at_ms, updated_at_ms }
     VirtualServer in { tenant, id } { title, description, upstream, items, names, descriptions, tools_max, most_used }
     Catalogue in { tenant, id } { address, namespace, published, tools_max, most_used, pin_tools, unpinned, sessions_only }
-    ToolPin in { tenant, id, upstream } { tool, approved, seen, marks }
+    ToolPin in { tenant, id, upstream, kind } { tool, approved, seen, marks, holds_marked }
     UpstreamLogin in { tenant, id, principal, upstream } { claimed_at_ms } + secrets
     Schedule in { tenant, id } {
         enabled, frequency, day, at, zone, start_at_ms, period, sinks, run_as, run_as_tenant, report, title, format, by,
@@ -149,6 +153,7 @@ impl model::PlainRecord {
                     (&mut of.query_secret, place.into_iter().chain([&of.query_url]).collect()),
                 ]
             }
+            Some(Kind::Checker(of)) => vec![(&mut of.secret, vec![&of.url])],
             Some(Kind::LoginPolicy(of)) => vec![(&mut of.jwt_secret, Vec::new())],
             Some(
                 Kind::Note(_)
@@ -159,6 +164,7 @@ impl model::PlainRecord {
                 | Kind::InspectionRule(_)
                 | Kind::Project(_)
                 | Kind::NetworkRule(_)
+                | Kind::RecordingRule(_)
                 | Kind::Link(_)
                 | Kind::Credential(_)
                 | Kind::ScimUser(_)

@@ -10,6 +10,7 @@
 )]
 
 mod attribution;
+mod checkers;
 mod descriptors;
 mod gen_activity;
 mod gen_alone;
@@ -28,6 +29,7 @@ mod gen_record;
 mod gen_resident;
 mod gen_retention;
 mod gen_row;
+mod gen_sandbox;
 mod gen_schedules;
 mod gen_sinks;
 mod gen_statements;

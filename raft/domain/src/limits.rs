@@ -1,16 +1,20 @@
 //! All bounds of the product. Whatever exceeds a bound is refused clearly, and nothing grows without one. Each constant
 //! has a test on both sides, named after it.
 
+mod checkers;
 mod inspection;
 mod intrusion;
 mod network;
 mod raised;
+mod recording;
 mod sql;
 
+pub use checkers::*;
 pub use inspection::*;
 pub use intrusion::*;
 pub use network::*;
 pub use raised::*;
+pub use recording::*;
 pub use sql::*;
 
 /// Slug identifiers (tenants, upstreams), in bytes.

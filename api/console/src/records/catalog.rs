@@ -112,6 +112,16 @@ const ACCESS: &[Entry] = &[
     .main("id tools action description detectors patterns input_schema places")
     .presets("action=observe")
     .not_replayed("The audit trail does not hold the content of calls, so this change cannot be replayed. Use the action observe to see what it finds."),
+    kind("checker", "checker", "An external service that inspection rules ask about the content of calls.")
+        .columns("type url timeout fail_open")
+        .main("id type url description secret timeout fail_open")
+        .presets("type=presidio")
+        .not_replayed("The audit trail does not hold the content of calls, so this change cannot be replayed."),
+    kind("recording_rule", "recording rule", "Records the arguments and results of some tools' calls.")
+        .columns("tools only retention description")
+        .main("id tools description only retention")
+        .not_replayed(NOT_ACCESS)
+        .on_delete("Existing recordings are kept until they expire."),
     kind("access_offer", "access offer", "Roles and tools that people may request, and who approves.")
         .columns("roles tools for_max break_glass")
         .main("id for_max description roles tools askers approvers break_glass")
@@ -178,7 +188,7 @@ const UPSTREAMS: &[Entry] = &[
     kind(
         "tool_pin",
         "tool pin",
-        "The approved definition of each tool, and any change that awaits approval.",
+        "The approved definition of each tool and prompt, a server's instructions, and any change that awaits approval.",
     )
     .columns("upstream marks")
     .changes("Nodes pin a tool when they first see it. Approve a changed definition on its upstream's page.")

@@ -7,7 +7,7 @@ use std::time::Duration;
 use only1mcp_domain::activity::CallOutcome;
 use only1mcp_domain::decide::Reason;
 use only1mcp_domain::ids::Digest;
-use only1mcp_domain::model::SealMode;
+use only1mcp_domain::model::{CallPart, SealMode};
 use serde_json::value::RawValue;
 use tokio::time::timeout;
 
@@ -16,6 +16,7 @@ use crate::call::usage;
 use crate::config::ms;
 use crate::crypto::digest_of;
 use crate::dispatch::Dispatcher;
+use crate::inspection::{guards_answers, inspect_answer};
 use crate::json::{CANCELLED, Line, Message, RawObject, RpcError, code, notification, number, raw, string};
 use crate::mask::{Masked, hides_data, mask_answer};
 use crate::pool::{expose_error, expose_result};
@@ -59,6 +60,10 @@ impl GatewayCall {
                     && hides_data(admitted.masks())
                 {
                     "its text is withheld because a mask applies".clone_into(message);
+                } else if let UpstreamError::Refused { message, .. } = &mut error
+                    && guards_answers(admitted)
+                {
+                    "its text is withheld because an inspection rule applies".clone_into(message);
                 }
                 let outcome = match error {
                     UpstreamError::TimedOut => CallOutcome::TimedOut,
@@ -144,6 +149,7 @@ impl GatewayCall {
         };
         let mut ending = CallCompletion { outcome, result_digest, result_bytes, used, masked: Vec::new() };
         let mut result = result.and_then(|(_, result)| result);
+        let mut is_masked = false;
         if !admitted.masks().is_empty() {
             let Masked { answer, taken_out } = if task.is_some() {
                 Masked::of_task()
@@ -161,7 +167,22 @@ impl GatewayCall {
             };
             ending.masked = taken_out;
             match answer {
-                Ok(Some(mut masked)) => (result, message.object) = (masked.take_object("result"), masked),
+                Ok(Some(mut masked)) => {
+                    (result, message.object, is_masked) = (masked.take_object("result"), masked, true);
+                }
+                Ok(None) => {}
+                Err(error) => {
+                    ending.outcome = CallOutcome::Withheld;
+                    return self.conclude_failure(dispatcher, admitted, ending, &error).await;
+                }
+            }
+        }
+        if let Some(inspection) = admitted.inspection() {
+            let passed = Box::pin(inspect_answer(inspection, &message.object, outcome, task.is_some())).await;
+            match passed {
+                Ok(Some(mut masked)) => {
+                    (result, message.object, is_masked) = (masked.take_object("result"), masked, true);
+                }
                 Ok(None) => {}
                 Err(error) => {
                     ending.outcome = CallOutcome::Withheld;
@@ -173,6 +194,8 @@ impl GatewayCall {
             Ok(receipt) => receipt,
             Err(refused) => return self.conclude_withheld(dispatcher, admitted, ending, &refused).await,
         };
+        let body = message.object.source("result").or_else(|| message.object.source("error"));
+        admitted.record_content(CallPart::Result, body.unwrap_or_default(), is_masked);
         if let Err(refused) = self.complete(dispatcher, admitted, ending).await {
             return (self.refusal(dispatcher, &refused), CallOutcome::Withheld);
         }

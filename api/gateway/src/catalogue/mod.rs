@@ -1,4 +1,4 @@
-//! The items that clients see: merged lists, virtual servers, tool search and pinned tools.
+//! The items that clients see: merged lists, virtual servers, tool search and pins.
 
 mod decoys;
 mod definition;
@@ -7,6 +7,7 @@ mod inventory;
 mod lists;
 mod marks;
 mod pins;
+mod review;
 mod search;
 mod state;
 mod tool_names;

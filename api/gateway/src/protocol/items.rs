@@ -6,7 +6,8 @@ use std::sync::{Arc, OnceLock};
 
 use only1mcp_domain::decide::Hints;
 use only1mcp_domain::ids::UpstreamId;
-use only1mcp_domain::model::ObservedTool;
+use only1mcp_domain::model::{ObservedTool, PinKind};
+use only1mcp_inspection::Schema;
 use serde_json::value::RawValue;
 
 use crate::config::Config;
@@ -76,6 +77,15 @@ impl ListKind {
         }
     }
 
+    /// Returns the kind of the pins of such items; `None` if they are never pinned.
+    pub(crate) fn pin_kind(self) -> Option<PinKind> {
+        match self {
+            Self::Tools => Some(PinKind::Tool),
+            Self::Prompts => Some(PinKind::Prompt),
+            Self::Resources | Self::Templates => None,
+        }
+    }
+
     /// Returns the word for one item.
     fn noun(self) -> &'static str {
         match self {
@@ -112,6 +122,7 @@ pub(crate) struct Item {
     pub(crate) seen: OnceLock<ObservedTool>,
     hints: OnceLock<Hints>,
     app_role: OnceLock<AppRole>,
+    input_schema: OnceLock<Option<Arc<Schema>>>,
 }
 
 /// One upstream's list of one kind.
@@ -122,12 +133,20 @@ pub(crate) struct Listed {
     pub(crate) left_out: Vec<String>,
     /// What differs from the pins was reported.
     pub(crate) is_reviewed: AtomicBool,
+    /// Keeps equal lists of tools and of prompts apart, because each is compared with its own pins.
+    pub(crate) pin_kind: Option<PinKind>,
 }
 
 impl Item {
     /// The annotations of a tool.
     pub(crate) fn hints(&self) -> Hints {
         *self.hints.get_or_init(|| Hints::of_definition(self.raw.get()))
+    }
+
+    /// `None` if the tool declares none.
+    pub(crate) fn input_schema(&self) -> Option<Arc<Schema>> {
+        let read = || Some(Arc::new(Schema::new(RawObject::of(&self.raw)?.source("inputSchema")?)));
+        self.input_schema.get_or_init(read).clone()
     }
 
     pub(crate) fn app_role(&self) -> AppRole {
@@ -161,6 +180,7 @@ impl Item {
             seen: OnceLock::new(),
             hints: OnceLock::new(),
             app_role: OnceLock::new(),
+            input_schema: OnceLock::new(),
         })
     }
 }

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use imbl::OrdMap;
 
 use crate::ids::{RecordId, TenantId};
+use crate::model::Checker;
 use crate::model::InspectionRule;
 use crate::model::{
     AccessOffer, Alert, AlertInstance, ApiKey, Approval, Attribution, Budget, Catalogue, ClosedMonth,
@@ -13,7 +14,7 @@ use crate::model::{
     UpstreamLogin, VirtualServer, Webhook,
 };
 use crate::model::{Baseline, Decoy};
-use crate::model::{Dashboard, NetworkRule, Schedule, ScheduleState};
+use crate::model::{Dashboard, NetworkRule, RecordingRule, Schedule, ScheduleState};
 use crate::model::{Exposure, ToolLabel};
 use crate::price::{Discount, ExchangeRate, Metering, PriceEntry};
 use crate::state::Versioned;
@@ -55,6 +56,8 @@ macro_rules! for_all_kinds {
                 Baseline(Baseline) in baselines;
                 /// How a tenant's tools are presented to clients.
                 Catalogue(Catalogue) in catalogues;
+                /// Services that inspection rules ask about the content of calls.
+                Checker(Checker) in checkers;
                 /// Months whose statements are issued.
                 ClosedMonth(ClosedMonth) in closed_months;
                 /// A user's password and second factors.
@@ -83,6 +86,8 @@ macro_rules! for_all_kinds {
                 Project(Project) in projects;
                 /// Identity providers.
                 Provider(Provider) in providers;
+                /// The tools whose arguments and results are recorded.
+                RecordingRule(RecordingRule) in recording_rules;
                 /// Reports that are delivered regularly, and the progress of each.
                 Schedule(Schedule) in schedules;
                 ScheduleState(ScheduleState) in schedule_states;

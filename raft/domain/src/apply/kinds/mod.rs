@@ -13,6 +13,7 @@ mod baseline;
 mod budget;
 mod caller_headers;
 mod catalogue;
+mod checker;
 pub(in crate::apply) mod closed_month;
 mod credential;
 mod dashboard;
@@ -33,6 +34,7 @@ pub(in crate::apply) mod price;
 pub(in crate::apply) mod principal;
 mod project;
 mod provider;
+mod recording_rule;
 mod residency;
 mod restriction;
 pub(in crate::apply) mod role;
@@ -51,6 +53,7 @@ pub(in crate::apply) mod tool_pin;
 pub(in crate::apply) mod upstream;
 pub(in crate::apply) mod upstream_login;
 mod upstream_oauth;
+mod upstream_sandbox;
 mod virtual_server;
 pub(in crate::apply) mod webhook;
 
@@ -63,6 +66,7 @@ use crate::ids::{
     ApiKeyId, BudgetId, DiscountId, GrantId, MeteringId, PriceId, PrincipalId, RecordId, RoleId, RuleId,
     TenantId, UpstreamId, WebhookId,
 };
+use crate::model::Checker;
 use crate::model::InspectionRule;
 use crate::model::{
     AccessOffer, Alert, AlertInstance, AnyRecord, ApiKey, Approval, Attribution, Budget, Catalogue,
@@ -71,7 +75,7 @@ use crate::model::{
     UpstreamLogin, VirtualServer, Webhook, for_all_kinds,
 };
 use crate::model::{Baseline, Decoy};
-use crate::model::{Dashboard, NetworkRule, Schedule, ScheduleState};
+use crate::model::{Dashboard, NetworkRule, RecordingRule, Schedule, ScheduleState};
 use crate::model::{Exposure, ToolLabel};
 use crate::price::{Currency, Discount, ExchangeRate, Metering, PriceEntry};
 use crate::row::{RowValue, Table};
