@@ -349,11 +349,17 @@ pub trait HostPort: Send + Sync + 'static {
     /// Counts a request without valid credentials by second and source.
     fn unauthenticated(&self, source: Option<IpAddr>);
 
+    /// Records that a text which failed to authenticate is a revoked key or a decoy key, if it is one.
+    fn key_refused(&self, presented: &str, source: Option<IpAddr>);
+
     /// Records that the key was used.
     fn key_used(&self, key: &ApiKeyId);
 
     /// `None` if this node's gateway has not observed the upstream.
     fn upstream_health(&self, tenant: &TenantId, upstream: &UpstreamId) -> Option<UpstreamHealth>;
+
+    /// The version of Landlock in this node's kernel.
+    fn landlock_abi(&self) -> only1mcp_domain::model::LandlockAbi;
 
     /// Returns the exposed names of an upstream's tools; `None` if this node has not seen its list.
     fn known_tools(&self, tenant: &TenantId, upstream: &UpstreamId) -> Option<Arc<[String]>>;

@@ -86,6 +86,7 @@ mod residency;
 mod rolling;
 #[cfg(feature = "sql")]
 mod sample_data;
+mod sandbox;
 mod scripts;
 mod scripts_of_policy;
 mod scrub;

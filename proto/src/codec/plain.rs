@@ -7,6 +7,7 @@ use only1mcp_domain::model::{
     LoginPolicy, Mask, NetworkRule, Note, Project, Provider, ScimGroup, ScimUser, Sender, Sink,
     StatementPolicy, ToolPin, UpstreamLogin, VirtualServer,
 };
+use only1mcp_domain::model::{Baseline, Decoy};
 use only1mcp_domain::model::{Dashboard, RecordingRule, Schedule, ScheduleState};
 use only1mcp_domain::model::{Exposure, ToolLabel};
 
@@ -97,7 +98,7 @@ plain_records! {
     ScimGroup in { tenant, id, provider } { name, external_id, created_at_ms, updated_at_ms }
     VirtualServer in { tenant, id } { title, description, upstream, items, names, descriptions, tools_max, most_used }
     Catalogue in { tenant, id } { address, namespace, published, tools_max, most_used, pin_tools, unpinned, sessions_only }
-    ToolPin in { tenant, id, upstream } { tool, approved, seen, marks }
+    ToolPin in { tenant, id, upstream, kind } { tool, approved, seen, marks, holds_marked }
     UpstreamLogin in { tenant, id, principal, upstream } { claimed_at_ms } + secrets
     Schedule in { tenant, id } {
         enabled, frequency, day, at, zone, start_at_ms, period, sinks, run_as, run_as_tenant, report, title, format, by,
@@ -114,8 +115,10 @@ plain_records! {
     }
     Alert in { tenant, id } {
         watch, enabled, sinks, tenants, filter, group_by, threshold, window_ms, severity, title, text,
-        repeat_ms, notices_max, created_at_ms, increase_min
+        repeat_ms, notices_max, created_at_ms, increase_min, revoke_key, learning_ms, bytes_min
     } [quiet_hours]
+    Baseline in { tenant, id, alert } { subject, first_at_ms, last_at_ms, last_index, values }
+    Decoy in { tenant, id } { tool, description, arguments, key_digest }
     Matter in { tenant, id, alert } {
         subject, title, text, count, opened_at_ms, last_at_ms, notices, told_at_ms, told_count, is_silent
     }
@@ -174,6 +177,8 @@ impl model::PlainRecord {
                 | Kind::ClosedMonth(_)
                 | Kind::StatementPolicy(_)
                 | Kind::Alert(_)
+                | Kind::Baseline(_)
+                | Kind::Decoy(_)
                 | Kind::Matter(_)
                 | Kind::Exposure(_)
                 | Kind::ToolLabel(_)

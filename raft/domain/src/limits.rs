@@ -3,6 +3,7 @@
 
 mod checkers;
 mod inspection;
+mod intrusion;
 mod network;
 mod raised;
 mod recording;
@@ -10,6 +11,7 @@ mod sql;
 
 pub use checkers::*;
 pub use inspection::*;
+pub use intrusion::*;
 pub use network::*;
 pub use raised::*;
 pub use recording::*;

@@ -332,6 +332,8 @@ impl HostPort for Memory {
         self.unauthenticated.fetch_add(1, Ordering::SeqCst);
     }
 
+    fn key_refused(&self, _: &str, _: Option<IpAddr>) {}
+
     fn key_used(&self, _: &ApiKeyId) {}
 
     fn upstream_health(&self, _: &TenantId, upstream: &UpstreamId) -> Option<UpstreamHealth> {
@@ -343,6 +345,10 @@ impl HostPort for Memory {
             in_flight: 0,
             since: None,
         })
+    }
+
+    fn landlock_abi(&self) -> only1mcp_domain::model::LandlockAbi {
+        only1mcp_domain::model::LandlockAbi(6)
     }
 
     fn known_tools(&self, _: &TenantId, upstream: &UpstreamId) -> Option<Arc<[String]>> {

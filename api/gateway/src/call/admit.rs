@@ -60,6 +60,14 @@ async fn admit<A: Admission>(
         Attempt::Over((answer, Err(refused.reason)))
     };
     let target = &call.target;
+    // First, so that no other refusal hides it.
+    if target.method == Method::CallTool
+        && dispatcher.cluster.state().decoy_tool(&call.caller.tenant, &target.item).is_some()
+    {
+        return Err(refuse(
+            &dispatcher.policy.refuse(&call.caller, target.kind, &target.item, Reason::DecoyTool).await,
+        ));
+    }
     let route = target.upstream.as_ref().and_then(|id| admission.route(&call.caller, id, &target.item));
     let own_reason =
         if call.is_leaving || dispatcher.lifecycle.calls.is_closed() { Some(Reason::Draining) } else { None };
@@ -67,9 +75,8 @@ async fn admit<A: Admission>(
         let reason = own_reason.unwrap_or(Reason::UpstreamUnknown);
         return Err(refuse(&dispatcher.policy.refuse(&call.caller, target.kind, &target.item, reason).await));
     };
-    if target.method == Method::CallTool
-        && dispatcher.cluster.state().is_pinned(&upstream)
-        && Box::pin(dispatcher.catalogue.awaits_pin_approval(call, &upstream)).await
+    if let Some(list) = dispatcher.catalogue.pinned_list(target.method, &upstream)
+        && Box::pin(dispatcher.catalogue.awaits_pin_approval(call, &upstream, list)).await
     {
         return Err(refuse(
             &dispatcher.policy.refuse(&call.caller, target.kind, &target.item, Reason::ToolChanged).await,

@@ -4,9 +4,12 @@
 mod access_offer;
 mod alert;
 pub(in crate::apply) mod alert_instance;
+mod alert_intrusion;
+mod alert_revocation;
 pub(in crate::apply) mod api_key;
 mod approval;
 mod attribution;
+mod baseline;
 mod budget;
 mod caller_headers;
 mod catalogue;
@@ -14,6 +17,7 @@ mod checker;
 pub(in crate::apply) mod closed_month;
 mod credential;
 mod dashboard;
+mod decoy;
 mod deny;
 mod discount;
 mod exchange_rate;
@@ -49,6 +53,7 @@ pub(in crate::apply) mod tool_pin;
 pub(in crate::apply) mod upstream;
 pub(in crate::apply) mod upstream_login;
 mod upstream_oauth;
+mod upstream_sandbox;
 mod virtual_server;
 pub(in crate::apply) mod webhook;
 
@@ -69,6 +74,7 @@ use crate::model::{
     Role, ScimGroup, ScimUser, Sender, Sink, StatementPolicy, Tenant, ToolPin, ToolRestriction, Upstream,
     UpstreamLogin, VirtualServer, Webhook, for_all_kinds,
 };
+use crate::model::{Baseline, Decoy};
 use crate::model::{Dashboard, NetworkRule, RecordingRule, Schedule, ScheduleState};
 use crate::model::{Exposure, ToolLabel};
 use crate::price::{Currency, Discount, ExchangeRate, Metering, PriceEntry};
