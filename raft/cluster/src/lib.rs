@@ -24,7 +24,7 @@ pub use proposals::{Committed, MembershipError, ProposeError};
 pub use reads::{AuditReadError, ReadError, RetentionDue, Scrub};
 pub use recordings::{RecordedText, RecordingSearch, RecordingsPort};
 pub use reports::{FileReceiver, Period, ReportAnswer, ReportFailure, ReportFile, ReportPort};
-pub use sinks::{Lag, Reconciled, Resend, SinkAnswer, SinksPort};
+pub use sinks::{Firing, Lag, Reconciled, Replayed, Resend, SinkAnswer, SinksPort};
 pub use statements::{
     ClosedStatements, StatementAnswer, StatementDocument, StatementFailure, StatementFormat, StatementsPort,
 };

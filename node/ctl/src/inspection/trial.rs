@@ -87,7 +87,7 @@ pub(super) async fn run(connection: &Connection, output: Output, args: TryArgs) 
 }
 
 fn of_file(path: &Path) -> anyhow::Result<Vec<InspectionRule>> {
-    let document = crate::records::load_file(path)?;
+    let document = crate::records::load(path, "")?;
     let rules = document.records.into_iter().filter_map(|wanted| decode_rule(wanted.record));
     rules.collect::<Result<_, _>>().map_err(|why| anyhow!("{}: {why}", path.display()))
 }
