@@ -35,6 +35,7 @@ pub(super) fn referenced_kind(owner: &str, field: &str) -> Option<&'static str> 
         (_, "project" | "projects" | "allowed_projects") => "project",
         (_, "sink" | "sinks") => "sink",
         (_, "alert") => "alert",
+        ("inspection_rule", "checker") => "checker",
         (_, "dashboard") => "dashboard",
         (_, "permissions") => PERMISSION,
         _ => return None,

@@ -180,7 +180,7 @@ impl<'v> Values<'v> {
                 id => self.names.link(self.visit, id),
             },
             Some("role") if self.kind.name() != "api_key" => link(format!("roles/{}", segment(text))),
-            Some(kind @ ("sink" | "provider" | "dashboard" | "alert")) => {
+            Some(kind @ ("sink" | "provider" | "dashboard" | "alert" | "checker")) => {
                 link(format!("records/{kind}/{}", segment(text)))
             }
             _ if (self.kind.name(), name) == ("exposure", "call") => {

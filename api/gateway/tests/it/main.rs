@@ -19,6 +19,7 @@ mod browsers;
 mod caller_headers;
 mod calls;
 mod capabilities;
+mod checkers;
 mod client;
 mod cursors;
 mod endless;

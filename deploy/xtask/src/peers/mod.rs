@@ -18,6 +18,7 @@ mod monitoring;
 mod node;
 mod packaging;
 mod planning;
+mod presidio;
 mod promtool;
 mod python;
 mod receivers;
@@ -91,6 +92,7 @@ pub fn ensure_extended() -> Result<Vec<Peer>> {
         lake::ensure(&kit).context("DuckDB and ClickHouse")?,
         grpc::ensure_python(&kit).context("gRPC and OpenAPI tools in Python")?,
         grpc::ensure_grpcurl(&kit).context("grpcurl")?,
+        presidio::ensure(&kit).context("Presidio")?,
     ])
 }
 

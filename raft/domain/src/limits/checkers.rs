@@ -7,4 +7,4 @@ pub const CHECKER_TIMEOUT_MS: u64 = 5_000;
 /// The longest timeout of a checker.
 pub const CHECKER_TIMEOUT_MS_MAX: u64 = 60_000;
 /// The requests that one node has open to one tenant's checkers. Further ones wait, which counts toward their timeout.
-pub const CHECKER_REQUESTS_PER_TENANT_MAX: usize = 256;
+pub const CHECKER_REQUESTS_PER_TENANT_MAX: usize = 128;
