@@ -22,7 +22,7 @@ pub(super) fn always(_: &[u8]) -> bool {
 }
 
 pub(super) fn is_key(value: &[u8]) -> bool {
-    let seen = value.iter().fold(0_u128, |seen, byte| seen | (1 << (byte % 128)));
+    let seen = value.iter().fold(0_u128, |seen, byte| seen | (1_u128 << (*byte % 128)));
     seen.count_ones() as usize >= DISTINCT_BYTES_MIN && !contains_any(value, &PLACEHOLDERS)
 }
 

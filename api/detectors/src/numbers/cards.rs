@@ -78,7 +78,7 @@ fn digit_values(number: &[u8]) -> impl DoubleEndedIterator<Item = u32> {
 }
 
 fn has_network_prefix(number: &[u8]) -> bool {
-    let prefix = digit_values(number).take(4).fold(0, |prefix, digit| prefix * 10 + digit);
+    let prefix = digit_values(number).take(4).fold(0_u32, |prefix, digit| prefix * 10 + digit);
     let length = digit_values(number).count();
     match prefix {
         // Mastercard
@@ -96,7 +96,7 @@ fn has_network_prefix(number: &[u8]) -> bool {
 /// Checks the last digit of a number. Separators are ignored.
 /// Source: ISO/IEC 7812-1, annex B.
 pub(crate) fn passes_luhn(number: &[u8]) -> bool {
-    let weighted = digit_values(number).rev().zip([1, 2].into_iter().cycle());
+    let weighted = digit_values(number).rev().zip([1_u32, 2].into_iter().cycle());
     let sum: u32 = weighted.map(|(digit, weight)| digit * weight / 10 + digit * weight % 10).sum();
     sum > 0 && sum.is_multiple_of(10)
 }

@@ -30,7 +30,8 @@ pub(super) fn around(text: &[u8], digits_start: usize) -> Option<Range<usize>> {
 fn passes_mod_97(iban: &[u8]) -> bool {
     let rotated = iban.iter().skip(4).chain(iban.iter().take(4));
     let values = rotated.filter_map(|byte| char::from(*byte).to_digit(36));
-    values.fold(0, |rest, value| (rest * if value < 10 { 10 } else { 100 } + value) % 97) == 1
+    let append = |rest: u32, value: u32| if value < 10 { rest * 10 + value } else { rest * 100 + value };
+    values.fold(0, |rest, value| append(rest, value) % 97) == 1
 }
 
 /// Returns the number of characters of a country's IBANs.
