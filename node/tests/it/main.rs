@@ -78,6 +78,7 @@ mod policy;
 mod proofs;
 mod provisioning;
 mod quotas;
+mod recordings;
 mod records;
 mod regions;
 mod residency;

@@ -141,6 +141,16 @@ async fn resident_data_is_read_only_in_its_region() {
     let there = statuses(&cluster, 3).await;
     assert!(!there.is_empty() && there.iter().all(|status| status == "sealed:eu"), "{there:?}");
 
+    let rules = cluster.path("recording.json");
+    std::fs::write(&rules, json!({"recording_rules": [{"id": "all", "tools": "*"}]}).to_string()).unwrap();
+    cluster.ctl(1, &["apply", "--wait", "-f", rules.to_str().unwrap(), "--tenant", "resident"]).await;
+    let recorded = cluster.client(1, &edel).await.call_until_sealed("own__echo", json!({"text": "x"})).await;
+    let call = recorded.receipt().unwrap().call;
+    for (node, status) in [(2, "recorded"), (3, "sealed")] {
+        let shown = cluster.ctl(node, &["recording", "show", &call, "--tenant", "resident"]).await;
+        assert_eq!(shown["arguments"]["status"], status, "{shown}");
+    }
+
     // A tenant that comes in one file with its first records.
     let records = json!({
         "tenants": [{"id": "at-once", "data_region": "eu", "encryption_key_id": key}],

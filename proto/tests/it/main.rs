@@ -42,6 +42,7 @@ mod invalid_input;
 mod model;
 mod network;
 mod random;
+mod recording;
 mod released;
 mod round_trip;
 mod secrets;

@@ -65,7 +65,8 @@ impl CallSearch<'_> {
                 let problem = "is needed, because the search of the trail for the call took too long";
                 return Err(AdminError::invalid("admission_index", problem));
             }
-            for sealed in scan_matching(self.core, &probe, &mut left, reverse).await?.events {
+            let candidates = scan_matching(self.core, &probe, &mut left, reverse).await?;
+            for sealed in candidates.events {
                 left = left.after(sealed.index.0, reverse);
                 let is_of_call =
                     |event: &AuditEvent| event.call == Some(self.call) && event.tenant == *self.tenant;

@@ -198,7 +198,8 @@ async fn export(session: &Session, tenant: String, id: String, file: &Path) -> a
                 if kind.is_none() {
                     let own = Event::decode(record.clone())?;
                     // The filter also matches calls that the person made while acting as somebody else.
-                    let is_caller = own.content.actor.id == id;
+                    let is_caller =
+                        own.content.actor.id == id && own.content.actor.tenant == own.content.tenant.as_str();
                     let is_kept = own.recorded_until_ms().is_some_and(|until_ms| until_ms > kept_after_ms);
                     recorded.extend((is_caller && is_kept).then_some(own));
                 }

@@ -1,6 +1,6 @@
 //! The console over plain HTTP: who can open what, that text stays text, sessions, and the port that serves it.
 
-mod browser;
+pub mod browser;
 mod markup;
 mod matrix;
 mod ports;

@@ -1,12 +1,8 @@
 //! Rules that have the content of calls recorded. The content itself is never in the state or the log: a call's
 //! admission only says what is to be recorded, so that a missing recording can be told from one that was never due.
 
-use std::cell::OnceCell;
-
-use crate::apply::Holdings;
 use crate::ids::{PrincipalId, RecordId, RoleId, TenantId};
 use crate::limits;
-use crate::lookup::of_tenant;
 use crate::model::Glob;
 use crate::state::State;
 use crate::time::TimestampMs;
@@ -80,12 +76,17 @@ impl RecordingPlan {
 }
 
 impl RecordingRule {
-    fn covers(&self, item: &str) -> bool {
+    pub(crate) fn covers(&self, item: &str) -> bool {
         self.tools.matches(item) && !self.except_tools.iter().any(|except| except.matches(item))
     }
 
     /// Returns `plan`, extended to what this rule asks for `part`.
-    fn extend(&self, plan: Option<PartPlan>, part: CallPart, now: TimestampMs) -> Option<PartPlan> {
+    pub(crate) fn extend(
+        &self,
+        plan: Option<PartPlan>,
+        part: CallPart,
+        now: TimestampMs,
+    ) -> Option<PartPlan> {
         if !self.only.is_empty() && self.only != part.name() {
             return plan;
         }
@@ -102,34 +103,6 @@ impl RecordingRule {
 }
 
 impl State {
-    /// Returns what is recorded of a call of `item` in `tenant`; `None` if nothing is. Each part gets the longest
-    /// retention and the largest size of the rules that record it. Operators hold no role of the tenant, so a rule's
-    /// roles do not exempt them.
-    pub fn recording_plan(
-        &self,
-        tenant: &TenantId,
-        (caller_tenant, principal): (&TenantId, &PrincipalId),
-        item: &str,
-        now: impl Fn() -> TimestampMs,
-    ) -> Option<RecordingPlan> {
-        if self.plain.recording_rules.is_empty() {
-            return None;
-        }
-        let held = OnceCell::new();
-        let is_member = |role: &RoleId| {
-            held.get_or_init(|| Holdings::roles(self, tenant, principal, now())).contains(role)
-        };
-        let mut found: Option<(RecordingPlan, TimestampMs)> = None;
-        for rule in of_tenant(&self.plain.recording_rules, tenant).filter(|rule| rule.covers(item)) {
-            if rule.roles.is_empty() || caller_tenant != tenant || rule.roles.iter().any(&is_member) {
-                let (plan, at) = found.get_or_insert_with(|| (RecordingPlan::default(), now()));
-                plan.arguments = rule.extend(plan.arguments, CallPart::Arguments, *at);
-                plan.result = rule.extend(plan.result, CallPart::Result, *at);
-            }
-        }
-        found.map(|(plan, _)| plan)
-    }
-
     /// Whether a caller's recording that expires at `expires_at` is still kept. A legal hold keeps it beyond that.
     pub fn keeps_recording(&self, caller: &(TenantId, PrincipalId), expires_at: TimestampMs) -> bool {
         self.log_time < expires_at

@@ -69,6 +69,7 @@ mod placement;
 mod policy_bounds;
 mod prices;
 mod quotas;
+mod recording;
 mod residency;
 mod retention;
 mod run_as;

@@ -1,13 +1,18 @@
-//! Validation and event descriptions of recording rules.
+//! Validation and event descriptions of recording rules, and what they ask of a call.
+
+use std::cell::OnceCell;
 
 use crate::apply::call_conditions::known_roles;
+use crate::apply::holdings::Holdings;
 use crate::apply::json::Object;
 use crate::apply::records::{CountBound, Kind, sum, texts};
 use crate::apply::validate::{Check, description, ensure, list, one_of};
-use crate::ids::{RecordId, TenantId};
+use crate::ids::{PrincipalId, RecordId, RoleId, TenantId};
 use crate::limits;
-use crate::model::{CallPart, Permission, RecordingRule};
+use crate::lookup::of_tenant;
+use crate::model::{CallPart, Permission, RecordingPlan, RecordingRule};
 use crate::state::State;
+use crate::time::TimestampMs;
 
 impl Kind for RecordingRule {
     const NAME: &'static str = "recording_rule";
@@ -64,5 +69,35 @@ impl Kind for RecordingRule {
         )?;
         ensure(self.bytes_max <= limits::RECORDING_BYTES_MAX, "bytes_max", "is more than 1048576")?;
         description(&self.description)
+    }
+}
+
+impl State {
+    /// Returns what is recorded of a call of `item` in `tenant`; `None` if nothing is. Each part gets the longest
+    /// retention and the largest size of the rules that record it. Operators hold no role of the tenant, so a rule's
+    /// roles do not exempt them.
+    pub fn recording_plan(
+        &self,
+        tenant: &TenantId,
+        (caller_tenant, principal): (&TenantId, &PrincipalId),
+        item: &str,
+        now: impl Fn() -> TimestampMs,
+    ) -> Option<RecordingPlan> {
+        if self.plain.recording_rules.is_empty() {
+            return None;
+        }
+        let held = OnceCell::new();
+        let is_member = |role: &RoleId| {
+            held.get_or_init(|| Holdings::roles(self, tenant, principal, now())).contains(role)
+        };
+        let mut found: Option<(RecordingPlan, TimestampMs)> = None;
+        for rule in of_tenant(&self.plain.recording_rules, tenant).filter(|rule| rule.covers(item)) {
+            if rule.roles.is_empty() || caller_tenant != tenant || rule.roles.iter().any(is_member) {
+                let (plan, at) = found.get_or_insert_with(|| (RecordingPlan::default(), now()));
+                plan.arguments = rule.extend(plan.arguments, CallPart::Arguments, *at);
+                plan.result = rule.extend(plan.result, CallPart::Result, *at);
+            }
+        }
+        found.map(|(plan, _)| plan)
     }
 }
