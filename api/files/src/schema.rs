@@ -18,6 +18,8 @@ pub fn schema() -> String {
     properties.insert("rbac".into(), rbac());
     properties.insert("authentication".into(), authentication());
     properties.insert("tests".into(), crate::cases::schema());
+    let waf = "Inspection rules and network rules, in the specification's form.";
+    properties.insert("waf".into(), json!({"type": "object", "description": waf}));
     for section in ["integrations", "audit_storage", "cost_reporting"] {
         properties.insert(
             section.into(),

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use only1mcp_domain::model::{Transport, Upstream};
+use only1mcp_domain::model::{SandboxMode, Transport, Upstream};
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 
 use crate::catalogue::Catalogue;
@@ -69,7 +69,8 @@ async fn tools(catalogue: &Arc<Catalogue>, slot: &Arc<Slot>) -> Result<Vec<Strin
         timeout(ms(catalogue.config.list_ms_max), fetch(&connection, ListKind::Tools, &catalogue.config));
     let listed = listed.await.map_err(|_| UpstreamError::TimedOut)??;
     if catalogue.cluster.state().is_pinned(&slot.state.upstream) {
-        catalogue.review_tools(&slot.state.upstream, Some(listed.clone())).await;
+        connection.drop_cached_list(ListKind::Prompts);
+        Box::pin(catalogue.review_upstream(&connection)).await;
     }
     Ok(listed.items.iter().map(|tool| tool.own_name.clone()).collect())
 }
@@ -90,6 +91,10 @@ fn advice(upstream: &Upstream, error: &UpstreamError) -> &'static str {
         }
         (Transport::Stdio { command, .. }, _) if command.trim().contains(char::is_whitespace) => {
             "give only the program as the command, and each argument separately: --command npx --arg=-y --arg=SERVER"
+        }
+        (Transport::Stdio { .. }, _) if upstream.sandbox_mode() != SandboxMode::Disabled => {
+            "start the program by hand, as the node's user, with the same arguments and variables. If it works there, \
+             its sandbox lacks a path or a port: see `upstream sandbox --help`"
         }
         (Transport::Stdio { .. }, _) => {
             "start the program by hand, as the node's user, with the same arguments and variables: it has to speak MCP \

@@ -10,7 +10,7 @@ use crate::approval::ask;
 use crate::client::session::{Connection, Session};
 use crate::client::wrong_port;
 use crate::identity::{key, login, principal, provider, subject, whoami};
-use crate::integrations::{alert, sink, webhook};
+use crate::integrations::{alert, decoy, sink, webhook};
 use crate::output::Output;
 use crate::reports::{dashboard, schedule};
 use crate::{
@@ -69,6 +69,9 @@ enum Command {
     /// Explicit denies, which win over everything.
     #[command(subcommand)]
     Deny(deny::Command),
+    /// Inspection rules: find patterns, secrets and invalid arguments in calls. Try rules, and list their findings.
+    #[command(subcommand, after_help = crate::inspection::EXAMPLE)]
+    Inspection(crate::inspection::Command),
     /// Flow rules: label tools, and see which keys have read untrusted or private content.
     #[command(subcommand, after_help = crate::flow::EXAMPLE)]
     Flow(crate::flow::Command),
@@ -126,9 +129,12 @@ enum Command {
     /// Sinks: destinations of the audit trail and of alert notifications.
     #[command(subcommand)]
     Sink(sink::Command),
-    /// Alerts and their firing instances.
+    /// Alerts: their firing instances, and replays over the audit trail.
     #[command(subcommand)]
     Alert(alert::Command),
+    /// Decoys: tools and keys whose use is a sign of intrusion.
+    #[command(subcommand)]
+    Decoy(decoy::Command),
     /// Backups of the whole cluster, in a directory.
     #[command(subcommand)]
     Backup(backup::Command),
@@ -174,6 +180,9 @@ async fn dispatch(args: CtlArgs) -> anyhow::Result<()> {
         Command::Connect(client) => {
             return Box::pin(connect::run(&args.connection, args.output, client)).await;
         }
+        Command::Inspection(command) => {
+            return Box::pin(crate::inspection::run(&args.connection, args.output, command)).await;
+        }
         command => command,
     };
     let session = Session::open(&args.connection, args.output).await?;
@@ -181,6 +190,7 @@ async fn dispatch(args: CtlArgs) -> anyhow::Result<()> {
         Command::Backup(_)
         | Command::Connect(_)
         | Command::Import(_)
+        | Command::Inspection(_)
         | Command::Login(_)
         | Command::Logout => Ok(()),
         Command::Records(command) => Box::pin(records::run(&session, command)).await,
@@ -216,6 +226,7 @@ async fn dispatch(args: CtlArgs) -> anyhow::Result<()> {
         Command::Recording(command) => Box::pin(crate::recording::run(&session, command)).await,
         Command::Sink(command) => Box::pin(sink::run(&session, command)).await,
         Command::Alert(command) => Box::pin(alert::run(&session, command)).await,
+        Command::Decoy(command) => Box::pin(decoy::run(&session, command)).await,
         Command::Whoami => whoami::run(&session).await,
     }
 }

@@ -134,7 +134,8 @@ fn of_principals(state: &State) -> Vec<Usage> {
 fn of_upstreams_and_alerts(state: &State) -> Vec<Usage> {
     let mut highest = Highest::default();
     let pins = state.plain.tool_pins.values().map(|record| &record.value).filter(|pin| !pin.tool.is_empty());
-    let pins = pins.map(|pin| (&pin.tenant, pin.upstream.as_str()));
+    // The bound holds for each kind of pin, which is part of the id.
+    let pins = pins.filter_map(|pin| Some((&pin.tenant, pin.id.as_str().split_once('/')?.0)));
     highest.add_counts("pins_per_upstream", limits::PINS_PER_UPSTREAM_MAX, pins);
 
     let discounts = state.discounts.keys().map(|(tenant, _)| (tenant, ""));
@@ -145,6 +146,10 @@ fn of_upstreams_and_alerts(state: &State) -> Vec<Usage> {
             (state.alert_instances_of(alert).len(), alert.instances_max(state.feature_level()));
         let instances = counted("instances_per_alert", Some(&alert.tenant), used, limit);
         highest.add(Usage { subject: alert.id.to_string(), ..instances });
+        let used = state.baselines_of(alert).len();
+        let baselines =
+            counted("baselines_per_alert", Some(&alert.tenant), used, limits::BASELINES_PER_ALERT_MAX);
+        highest.add(Usage { subject: alert.id.to_string(), ..baselines });
     }
     highest.0.into_values().collect()
 }

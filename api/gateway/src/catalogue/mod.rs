@@ -1,11 +1,13 @@
-//! The items that clients see: merged lists, virtual servers, tool search and pinned tools.
+//! The items that clients see: merged lists, virtual servers, tool search and pins.
 
+mod decoys;
 mod definition;
 mod instructions;
 mod inventory;
 mod lists;
 mod marks;
 mod pins;
+mod review;
 mod search;
 mod state;
 mod tool_names;

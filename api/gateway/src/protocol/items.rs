@@ -6,7 +6,7 @@ use std::sync::{Arc, OnceLock};
 
 use only1mcp_domain::decide::Hints;
 use only1mcp_domain::ids::UpstreamId;
-use only1mcp_domain::model::ObservedTool;
+use only1mcp_domain::model::{ObservedTool, PinKind};
 use only1mcp_inspection::Schema;
 use serde_json::value::RawValue;
 
@@ -77,6 +77,15 @@ impl ListKind {
         }
     }
 
+    /// Returns the kind of the pins of such items; `None` if they are never pinned.
+    pub(crate) fn pin_kind(self) -> Option<PinKind> {
+        match self {
+            Self::Tools => Some(PinKind::Tool),
+            Self::Prompts => Some(PinKind::Prompt),
+            Self::Resources | Self::Templates => None,
+        }
+    }
+
     /// Returns the word for one item.
     fn noun(self) -> &'static str {
         match self {
@@ -107,6 +116,8 @@ pub(crate) struct Item {
     pub(crate) raw: Box<RawValue>,
     /// Its `_meta` at the upstream, if that names resources.
     pub(crate) own_meta: Option<Box<RawValue>>,
+    /// The gateway added it. The upstream has no such tool.
+    pub(crate) is_decoy: bool,
     /// What is compared with its pin.
     pub(crate) seen: OnceLock<ObservedTool>,
     hints: OnceLock<Hints>,
@@ -122,6 +133,8 @@ pub(crate) struct Listed {
     pub(crate) left_out: Vec<String>,
     /// What differs from the pins was reported.
     pub(crate) is_reviewed: AtomicBool,
+    /// Keeps equal lists of tools and of prompts apart, because each is compared with its own pins.
+    pub(crate) pin_kind: Option<PinKind>,
 }
 
 impl Item {
@@ -141,7 +154,7 @@ impl Item {
     }
 
     /// Errors: why the protocol forbids the item.
-    fn expose(kind: ListKind, upstream: &UpstreamId, element: &RawValue) -> Result<Self, String> {
+    pub(crate) fn expose(kind: ListKind, upstream: &UpstreamId, element: &RawValue) -> Result<Self, String> {
         let checked = schema::item(kind).check(element).map_err(|mismatch| mismatch.to_string())?;
         let object = RawObject::of(checked.as_deref().unwrap_or(element));
         let own_name = object.as_ref().and_then(|object| object.text(kind.name_member()));
@@ -163,6 +176,7 @@ impl Item {
             own_name,
             raw: object.to_raw(),
             own_meta,
+            is_decoy: false,
             seen: OnceLock::new(),
             hints: OnceLock::new(),
             app_role: OnceLock::new(),

@@ -8,6 +8,7 @@ mod history;
 mod members;
 mod network;
 mod recordings;
+mod sandbox;
 
 use std::fmt;
 use std::path::PathBuf;
@@ -247,6 +248,7 @@ impl Collector for Sources {
         self.certificates(&mut writer)?;
         capacity::write(&self.capacity.get(), &mut writer)?;
         network::write(&self.network.status(), &mut writer)?;
+        sandbox::write(&self.handle.state(), &mut writer)?;
         let help = "Records that differ from the directory that the leader follows";
         let differences = self.followed.differences.load(Ordering::Relaxed);
         writer.gauge("folder_differences", help, None, to_f64(differences))?;

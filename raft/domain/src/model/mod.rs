@@ -7,6 +7,7 @@ mod alert_instance;
 mod api_key;
 mod approval;
 mod attribution;
+mod baseline;
 mod budget;
 mod call_conditions;
 mod catalogue;
@@ -15,6 +16,7 @@ mod checker;
 mod constraint;
 mod credential;
 mod dashboard;
+mod decoy;
 mod detector;
 mod exposure;
 mod grant;
@@ -41,6 +43,7 @@ mod retention;
 mod rewind;
 mod role;
 mod rule;
+mod sandbox;
 mod schedule;
 mod scim_group;
 mod scim_user;
@@ -62,12 +65,13 @@ mod webhook;
 
 pub use access_offer::AccessOffer;
 pub use alert::{Alert, AlertSource, fill_template};
-pub use alert_instance::{AlertEvaluation, AlertInstance, AlertStep};
+pub use alert_instance::{AlertEvaluation, AlertInstance, AlertStep, KeyRevocation, KeySpared};
 pub use api_key::{ApiKey, JoinToken, RunAs, SelfService, TokenRule};
 pub use approval::{
     Approval, ApprovalChange, ApprovalStatus, ApprovalStep, ApprovalSubject, Approvers, StandingApproval,
 };
 pub use attribution::{Attribution, AttributionTarget};
+pub use baseline::Baseline;
 pub use budget::{Budget, BudgetScope, Dimension, Measure, PeriodKind};
 pub use call_conditions::{
     ArgumentCondition, CallConditions, Environment, IfAbsent, Pattern, Quantifier, prefix_warning,
@@ -81,6 +85,7 @@ pub use checker::{Checker, CheckerType};
 pub use constraint::{Constraints, TimeWindow, Weekdays};
 pub use credential::Credential;
 pub use dashboard::{Dashboard, Widget, WidgetType};
+pub use decoy::Decoy;
 pub use detector::Detector;
 pub use exposure::{ExposingCall, Exposure};
 pub use grant::Grant;
@@ -109,6 +114,7 @@ pub use retention::{AppliedDrop, PayloadDrop, Retention, RetentionDays};
 pub use rewind::{HistoryUnavailable, Rewind};
 pub use role::{BUILT_IN_ROLES, Role, built_in_roles};
 pub use rule::{DenyRule, DenySubject, RateLimit, RatePeriod, ToolRestriction};
+pub use sandbox::{LandlockAbi, Sandbox, SandboxMode};
 pub use schedule::{Delivery, Frequency, ReportKind, RunRequest, RunResult, Schedule, ScheduleState};
 pub use scim_group::ScimGroup;
 pub use scim_user::ScimUser;
@@ -128,7 +134,7 @@ pub use tenant::{
 };
 pub use tool_label::{CallFlow, FlowLabel, FlowLabels, ToolLabel};
 pub use tool_observation::{Look, ObservedTool, ToolObservation};
-pub use tool_pin::ToolPin;
+pub use tool_pin::{PinKind, ToolPin};
 pub use upstream::{Handling, HeaderSecret, SessionMode, Transport, Upstream};
 pub use upstream_login::UpstreamLogin;
 pub use virtual_server::VirtualServer;
