@@ -6,7 +6,12 @@ use crate::scripts::run;
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn conditions_masks_questions_and_rehearsals() {
     let cluster = Cluster::start_at(15_000, &[], &[]).await;
-    run(&cluster, "policy", &["conditions", "masks", "checkers", "questions", "rehearse", "authzen"]).await;
+    run(
+        &cluster,
+        "policy",
+        &["conditions", "masks", "inspection", "checkers", "questions", "rehearse", "authzen"],
+    )
+    .await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

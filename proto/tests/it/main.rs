@@ -39,6 +39,7 @@ mod gen_token;
 mod gen_webhook;
 mod golden;
 mod golden_file;
+mod inspection;
 mod invalid_input;
 mod model;
 mod network;

@@ -34,6 +34,7 @@ mod credentials;
 mod fuzz_conditions;
 mod fuzz_kit;
 mod hash;
+mod inspection_rules;
 mod interop;
 mod layering;
 mod ledger;

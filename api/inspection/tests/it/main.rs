@@ -1,0 +1,7 @@
+//! Tests of inspection rules on JSON values, in one binary so that it links once.
+
+#![allow(clippy::unwrap_used, clippy::indexing_slicing, reason = "tests may fail loudly")]
+
+mod patterns;
+mod rules;
+mod schemas;
