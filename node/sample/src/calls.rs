@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use anyhow::{Result, bail};
 use only1mcp_domain::activity::CallOutcome;
+use only1mcp_domain::decide::{Reason, split_item};
 use only1mcp_domain::ids::{ApiKeyId, CommandId, Digest, PrincipalId, ProjectId, UpstreamId};
 use only1mcp_domain::price::{Amounts, Counted, Meter};
 use rand::RngExt as _;
@@ -16,6 +17,14 @@ use crate::tools::{Billing, SPIKE_TOOL, TOOLS, Tool};
 
 /// One call in this many asks for a tool that the caller's roles do not allow.
 const REFUSED_ONE_IN: u32 = 80;
+
+/// Why the gateway ends a call before it asks for an admission.
+#[derive(PartialEq, Debug)]
+pub enum EarlyRefusal {
+    /// The caller presents this text instead of its key.
+    Key(String),
+    Tool(Reason),
+}
 
 #[derive(PartialEq, Debug)]
 pub struct SampleCall {
@@ -30,6 +39,7 @@ pub struct SampleCall {
     pub tool: &'static str,
     /// Whether the caller's roles allow it.
     pub is_allowed: bool,
+    pub early_refusal: Option<EarlyRefusal>,
     pub input_bytes: u64,
     pub argument_digest: Digest,
     pub result_bytes: u64,
@@ -62,6 +72,27 @@ impl SampleCall {
         Self::new(agent, tool, agent.principal.projects.first(), CallOutcome::Success, random)
     }
 
+    /// Returns a successful or refused call of a tool that need not exist.
+    pub(crate) fn of_tool(
+        member: &Member,
+        name: &'static str,
+        result_bytes: u64,
+        random: &mut StdRng,
+    ) -> Result<Self> {
+        let known = TOOLS.iter().find(|tool| tool.name == name);
+        let [any, ..] = &TOOLS;
+        let tool = known.unwrap_or(any);
+        let call = Self::new(member, tool, None, CallOutcome::Success, random)?;
+        Ok(Self {
+            upstream: UpstreamId::new(split_item(name).map_or(name, |(upstream, _)| upstream))?,
+            tool: name,
+            is_allowed: call.is_allowed && known.is_some(),
+            result_bytes,
+            used: usage(tool, result_bytes, random),
+            ..call
+        })
+    }
+
     fn new(
         member: &Member,
         tool: &Tool,
@@ -87,6 +118,7 @@ impl SampleCall {
             upstream: UpstreamId::new(tool.upstream())?,
             tool: tool.name,
             is_allowed,
+            early_refusal: None,
             input_bytes: random.random_range(40..4_000),
             argument_digest: Digest(random.random()),
             result_bytes,

@@ -9,7 +9,7 @@ use rand::SeedableRng as _;
 use rand::rngs::StdRng;
 
 use crate::timeline::{self, Step};
-use crate::{DAY_MS, DAYS, TENANT, approvals, budgets, dashboards, defaults, people, tools};
+use crate::{DAY_MS, DAYS, TENANT, approvals, budgets, dashboards, defaults, intrusion, people, tools};
 
 const SEED: u64 = 1;
 
@@ -32,6 +32,7 @@ impl History {
         let members = people::members(&tenant, start, &mut random)?;
         let mut steps = timeline::steps(&members, start, now, &mut random)?;
         approvals::add_to(&mut steps, &members, now)?;
+        intrusion::add_to(&mut steps, &members, now)?;
 
         let record = Box::new(defaults::tenant(&tenant, "Sample data (generated)", start));
         let mut records = tools::records(&tenant, upstream_url, start)?;
@@ -41,6 +42,7 @@ impl History {
         let mut dependent = budgets::records(&tenant, &steps, start, now, month)?;
         dependent.extend(approvals::records(&tenant)?);
         dependent.extend(dashboards::records(&tenant)?);
+        dependent.extend(intrusion::records(&tenant)?);
         for member in &members {
             dependent.extend(member.key_grants_and_attribution()?);
         }

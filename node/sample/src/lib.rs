@@ -9,13 +9,14 @@ mod calls;
 mod dashboards;
 pub mod defaults;
 mod history;
+mod intrusion;
 mod people;
 mod timeline;
 mod tools;
 
 pub use approvals::SampleApproval;
 pub use budgets::correction;
-pub use calls::SampleCall;
+pub use calls::{EarlyRefusal, SampleCall};
 pub use history::History;
 pub use timeline::Step;
 

@@ -49,7 +49,7 @@ impl Node {
             principal: by.principal.clone(),
             key: Some(by.key.clone()),
             via,
-            ip: Some([10, 0, 0, 2].into()),
+            ip: Some([10, 20, 0, 254].into()),
             user_agent: "only1mcp-ctl".to_owned(),
             personal: None,
             request_id: CommandId(HostEntropy.bytes()).to_string(),

@@ -7,6 +7,7 @@ use std::process::ExitCode;
 use anyhow::{Context as _, Result, bail, ensure};
 use futures_util::future::join_all;
 use only1mcp_cluster::ReportedUsage;
+use only1mcp_domain::activity::ItemKind;
 use only1mcp_domain::command::{Command, Via};
 use only1mcp_domain::cost::CostPosition;
 use only1mcp_domain::ids::{AuditIndex, TenantId};
@@ -14,7 +15,7 @@ use only1mcp_domain::limits;
 use only1mcp_domain::model::{ApprovalStep, PeriodKind};
 use only1mcp_domain::time::{TimestampMs, Zones as _};
 use only1mcp_enforcer::{CallFacts, Service, SystemZones};
-use only1mcp_sample::{DAY_MS, DAYS, History, SampleApproval, SampleCall, Step};
+use only1mcp_sample::{DAY_MS, DAYS, EarlyRefusal, History, SampleApproval, SampleCall, Step};
 
 use crate::accelerated::{Account, Call, Clock, Environment, Network, Node};
 use crate::config::NodeConfig;
@@ -95,7 +96,23 @@ async fn fill(args: FillArgs) -> Result<String> {
 /// Errors: a call was refused that the caller's roles allow.
 async fn make_calls(node: &Node, service: &Service, tenant: &TenantId, step: &Step) -> Result<()> {
     let enforcer = service.enforcer();
-    for chunk in step.calls.chunks(Call::AT_ONCE) {
+    let mut remaining = Vec::new();
+    for sample in &step.calls {
+        match &sample.early_refusal {
+            None => remaining.push(sample),
+            Some(EarlyRefusal::Key(key)) => {
+                ensure!(
+                    enforcer.authenticate(key, Some(sample.ip)).is_err(),
+                    "a sample decoy key gave access"
+                );
+            }
+            Some(EarlyRefusal::Tool(reason)) => {
+                let facts = to_call(tenant, sample).facts;
+                enforcer.refuse_durably(&facts, ItemKind::Tool, sample.tool, *reason, None).await;
+            }
+        }
+    }
+    for chunk in remaining.chunks(Call::AT_ONCE) {
         let calls: Vec<Call> = chunk.iter().map(|sample| to_call(tenant, sample)).collect();
         let results = join_all(calls.iter().map(|call| call.make(&enforcer))).await;
         for (sample, result) in chunk.iter().zip(results) {

@@ -68,6 +68,7 @@ pub fn print_summary() {
     println!("  only1mcp ctl cost report --tenant {TENANT} --by cost-center,team --compare");
     println!("  only1mcp ctl cost forecast --tenant {TENANT}");
     println!("  only1mcp ctl budget forecast --tenant {TENANT}");
+    println!("  only1mcp ctl alert replay --tenant {TENANT}");
     println!("  only1mcp ctl sql --tenant {TENANT} \\");
     println!(
         "    'SELECT user_id, tool_name, sum(total_cost) AS cost FROM cost_records GROUP BY 1, 2 ORDER BY 3 DESC LIMIT 5'"

@@ -34,6 +34,18 @@ async fn extended_sample_data_is_a_history_that_the_cluster_continues() {
     assert_eq!(sql(&cluster, unused).await, json!([{"role": "release-manager"}]));
     let waiting = cluster.ctl(2, &["approval", "list", "--tenant", "sample", "--to-decide"]).await;
     assert_eq!(waiting.as_array().unwrap().len(), 3, "{waiting}");
+
+    let replays = cluster.ctl(2, &["alert", "replay", "--tenant", "sample"]).await;
+    for (alert, evidence) in [
+        ("decoy", "The decoy key laptop-backup was presented from 203.0.113.77"),
+        ("decoy", "called the decoy tool warehouse__list_credentials"),
+        ("new-network", "was used from a new network"),
+        ("refused-tools", "was refused 10 distinct tools"),
+        ("result-volume", "received 56 MB of results in one day"),
+    ] {
+        let replay = replays.as_array().unwrap().iter().find(|replay| replay["alert"] == alert).unwrap();
+        assert!(replay["firings"].to_string().contains(evidence), "{evidence}: {replay}");
+    }
 }
 
 #[tokio::test]

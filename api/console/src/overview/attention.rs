@@ -143,7 +143,7 @@ async fn alerts(visit: &Visit) -> Findings {
     };
     let page =
         visit.admin.repeat(|| async { visit.admin.records().list_records(request.clone()).await }).await?;
-    let url = visit.link("audit", &[("show", "alerts")]);
+    let url = visit.link("alerts", &[]).or_else(|| visit.link("audit", &[("show", "alerts")]));
     let finding = |known: pb::KnownRecord| {
         let pb::record::Kind::Plain(plain) = known.record?.kind? else { return None };
         let Kind::Matter(instance) = plain.kind? else { return None };

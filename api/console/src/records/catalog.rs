@@ -245,13 +245,23 @@ const ALERTS: &[Entry] = &[
         .main("id type url user secret to project index table region endpoint node_identity enabled")
         .page("sinks")
         .not_replayed(NOT_ACCESS),
-    kind("alert", "alert", "Notifies sinks of events, budget levels or cost spikes.")
+    kind("alert", "alert", "Notifies sinks of events, budget levels, cost spikes or signs of intrusion.")
         .columns("watch sinks severity enabled")
-        .main("id watch threshold window severity enabled sinks filter")
+        .main("id watch threshold window severity enabled revoke_key sinks filter")
+        .page("alerts")
         .not_replayed(NOT_ACCESS),
     kind("matter", "firing alert", "The alert instances that have not resolved yet.")
         .columns("alert count opened_at last_at")
         .changes("An alert creates an instance when it fires, and removes it when it resolves."),
+    kind("decoy", "decoy", "A tool or key that no legitimate caller uses. An alert reports each use.")
+        .columns("tool description")
+        .main("id tool description arguments")
+        .not_replayed(
+            "Nobody can have called a tool that does not exist yet, so there is nothing to replay.",
+        ),
+    kind("baseline", "baseline", "What alerts have learned about keys and principals.")
+        .columns("alert subject first_at last_at")
+        .changes("An alert on new networks or result volume keeps one for each key or principal."),
     kind("webhook", "budget webhook", "Posts budget levels and overruns to a URL.")
         .columns("url events disabled")
         .on_delete("Events that were not delivered yet are not sent.")

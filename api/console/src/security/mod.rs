@@ -1,6 +1,8 @@
-//! Pages for security staff: the audit log with its stories and proofs, the access explorer, and API keys.
+//! Pages for security staff: the audit log with its stories and proofs, alerts, the access explorer, and API keys.
 
 mod abilities;
+mod alert_replay;
+mod alerts;
 mod chain;
 mod event;
 mod explanation;
@@ -25,6 +27,7 @@ use only1mcp_proto::admin::audit_methods::{
 use only1mcp_proto::admin::decisions_methods::WHO_CAN;
 use only1mcp_proto::admin::principals_methods::{GET_PRINCIPAL, LIST_KEYS, REVOKE_KEY, UPDATE_PRINCIPAL};
 use only1mcp_proto::admin::recordings_methods::READ_RECORDING;
+use only1mcp_proto::admin::sinks_methods::{LIST_SINKS, REPLAY_ALERT};
 pub(crate) use revoke::{disable_person_button, revoke_key_button};
 
 use crate::route::{Route, Section};
@@ -53,6 +56,12 @@ pub(crate) fn routes() -> Vec<Route> {
         Route::get("audit/chain/checkpoint", |visit| Box::pin(chain::checkpoint(visit)))
             .needs(&GET_CHECKPOINT),
         Route::get("audit/chain/keys", |visit| Box::pin(chain::keys(visit))).needs(&GET_SIGNERS),
+        // Alerts are read with the permission of sinks, and their instances with that of a replay.
+        Route::get("alerts", |visit| Box::pin(alerts::show(visit)))
+            .needs(&LIST_SINKS)
+            .needs(&REPLAY_ALERT)
+            .menu(Section::Security, "Alerts", icons::LuBell),
+        Route::get("alerts/replay", |visit| Box::pin(alert_replay::show(visit))).needs(&REPLAY_ALERT),
         Route::get("access", |visit| Box::pin(explorer::show(visit))).needs(&WHO_CAN).menu(
             Section::Security,
             "Access explorer",

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use maud::{Markup, html};
 use only1mcp_client::AdminClient;
 use only1mcp_client::audit::Event;
+use only1mcp_domain::activity::{KEY_REFUSED_ACTION, KEY_RESUMED_ACTION};
 use only1mcp_domain::audit::{EventActor, EventOutcome};
 use only1mcp_text::visible;
 use serde_json::Value;
@@ -159,6 +160,8 @@ impl Narrator {
         let wanted = || html! { (code(event.detail("name"))) };
         let role = state(event, "role");
         match action {
+            KEY_REFUSED_ACTION => return ("used key", "use key", code(&resource.id)),
+            KEY_RESUMED_ACTION => return ("used the idle key", "use the idle key", code(&resource.id)),
             "tools/call" => return ("called", "call", code(&resource.id)),
             "prompts/get" => return ("got prompt", "get prompt", code(&resource.id)),
             "resources/read" => return ("read", "read", code(&resource.id)),

@@ -1,0 +1,172 @@
+//! The tenant's alerts, what is firing, and the intrusion watches that can be tried.
+
+use maud::{Markup, html};
+use only1mcp_design::{Card, Empty, Table, Tone, badge, format, icon, icons};
+use only1mcp_domain::model::AlertSource;
+use only1mcp_proto::admin as pb;
+use only1mcp_proto::model::plain_record::Kind;
+use only1mcp_proto::model::{Alert, Matter};
+use only1mcp_text::visible;
+
+use crate::error::ConsoleError;
+use crate::page::Page;
+use crate::params::segment;
+use crate::reply::Outcome;
+use crate::visit::Visit;
+use crate::widgets::{PAGE_PARAM, PAGE_ROWS, ctl_command};
+
+/// More than a tenant can have.
+const ALERT_ROWS: u32 = 100;
+
+/// The intrusion watches, each with its title and what fires it by default.
+pub(super) const WATCHES: [(AlertSource, &str, &str); 6] = [
+    (AlertSource::Decoy, "Decoys", "A decoy tool is called, or a decoy key is presented."),
+    (AlertSource::RevokedKey, "Revoked keys", "A key is presented after its revocation."),
+    (AlertSource::DormantKey, "Dormant keys", "A key is used after 30 days without use."),
+    (AlertSource::RefusedTools, "Refused tools", "A key is refused 10 distinct tools within 10 minutes."),
+    (AlertSource::NewNetwork, "New networks", "A key is used from a network for the first time."),
+    (
+        AlertSource::ResultVolume,
+        "Result volume",
+        "In one day, a principal receives 5 times as much as on its busiest recent day, and at least 50 MB.",
+    ),
+];
+
+pub(super) async fn show(visit: &Visit) -> Outcome {
+    let (alerts, instances) = tokio::join!(
+        Box::pin(list(visit, "alert", ALERT_ROWS, "")),
+        Box::pin(list(visit, "matter", PAGE_ROWS, visit.query.get(PAGE_PARAM))),
+    );
+    let ((alerts, _), (instances, next_page_token)) = (alerts?, instances?);
+    let alerts: Vec<Alert> = alerts
+        .into_iter()
+        .filter_map(|kind| if let Kind::Alert(alert) = kind { Some(alert) } else { None })
+        .collect();
+    let instances: Vec<Matter> = instances
+        .into_iter()
+        .filter_map(|kind| if let Kind::Matter(instance) = kind { Some(instance) } else { None })
+        .collect();
+    let firing = Card::new("Firing")
+        .flush(firing_table(visit, &alerts, &instances))
+        .flush(visit.pagination("", &next_page_token));
+    let mut page = Page::new("Alerts")
+        .description(
+            "Alerts watch the audit log and notify sinks. Replay one over the past before you enable it.",
+        )
+        .action(new_button(visit, &[], "primary", "New alert"))
+        .add(firing)
+        .add(Card::new("Alerts").flush(alert_table(visit, &alerts)));
+    // The kind exists from the same feature level as the watches.
+    if visit.kinds.iter().any(|kind| kind.name == "decoy") {
+        let decoys = visit.link_button("records/decoy", "small", "Manage decoys");
+        page = page.add(Card::new("Intrusion watches").action(decoys).flush(watch_table(visit)));
+    }
+    page.add(ctl_command(&["alert", "list", "--tenant", &visit.tenant])).reply()
+}
+
+/// Returns a page of records, and the token of the next one.
+async fn list(
+    visit: &Visit,
+    kind: &str,
+    page_size: u32,
+    token: &str,
+) -> Result<(Vec<Kind>, String), ConsoleError> {
+    let request = pb::ListRecordsRequest {
+        tenant: visit.tenant.clone(),
+        kind: kind.to_owned(),
+        page_size,
+        page_token: token.to_owned(),
+        ..Default::default()
+    };
+    let page = visit.admin.records().list_records(request).await?.into_inner();
+    let content = |known: pb::KnownRecord| match known.record?.kind? {
+        pb::record::Kind::Plain(plain) => plain.kind,
+        _ => None,
+    };
+    Ok((page.records.into_iter().filter_map(content).collect(), page.next_page_token))
+}
+
+fn source(alert: &Alert) -> AlertSource {
+    AlertSource::parse(&alert.watch).unwrap_or(AlertSource::Events)
+}
+
+fn alert_link(visit: &Visit, id: &str) -> Markup {
+    visit.anchor(&format!("records/alert/{}", segment(id)), id)
+}
+
+fn firing_table(visit: &Visit, alerts: &[Alert], instances: &[Matter]) -> Table {
+    let empty =
+        Empty::new(icons::LuCircleCheck, "Nothing is firing", "Earlier notifications are in the audit log.");
+    let mut table = Table::new("Firing alerts")
+        .column("Alert")
+        .column("What happened")
+        .number("Count")
+        .column("Since")
+        .empty(empty);
+    for instance in instances {
+        let watch = alerts.iter().find(|alert| alert.id == instance.alert).map(source);
+        // These instances are the alert's memory.
+        if watch == Some(AlertSource::FirstUse) {
+            continue;
+        }
+        let counted = |text: &str| visible(&text.replace("{count}", &instance.count.to_string()));
+        table.push([
+            alert_link(visit, &instance.alert),
+            html! {
+                bdi { (counted(&instance.title)) }
+                @for line in instance.text.lines() { bdi.subtext { (counted(line)) } }
+            },
+            html! { (format::count(instance.count)) },
+            format::relative(instance.opened_at_ms, visit.now_ms),
+        ]);
+    }
+    table
+}
+
+fn alert_table(visit: &Visit, alerts: &[Alert]) -> Table {
+    let empty =
+        Empty::new(icons::LuBell, "No alerts yet", "Create one to be notified by chat, email or pager.");
+    let columns = ["Alert", "Watch", "Status", "Sinks"];
+    let mut table = columns.into_iter().fold(Table::new("Alert rules"), Table::column).actions().empty(empty);
+    for alert in alerts {
+        table.push([
+            alert_link(visit, &alert.id),
+            html! { code { (source(alert).name()) } @if alert.revoke_key { span.subtext { "Revokes the key" } } },
+            if alert.enabled { badge(Tone::Success, "Enabled") } else { badge(Tone::Neutral, "Disabled") },
+            html! { @if alert.sinks.is_empty() { span.muted { "None" } } @else { (alert.sinks.join(", ")) } },
+            html! { @if source(alert).can_be_replayed() { (replay_button(visit, "alert", &alert.id)) } },
+        ]);
+    }
+    table
+}
+
+fn watch_table(visit: &Visit) -> Table {
+    let mut table = Table::new("Available watches").column("Watch").column("Fires by default when").actions();
+    for (watch, title, rule) in WATCHES {
+        table.push([
+            html! { (title) span.subtext.mono { (watch.name()) } },
+            html! { (rule) },
+            html! { (replay_button(visit, "watch", watch.name())) (create_button(visit, watch, "small")) },
+        ]);
+    }
+    table
+}
+
+fn replay_button(visit: &Visit, parameter: &str, name: &str) -> Markup {
+    let url = visit.link("alerts/replay", &[(parameter, name)]);
+    html! { @if let Some(url) = url { a.button.small href=(url) aria-label={ "Replay " (name) } { "Replay" } } }
+}
+
+/// A link to the form for an alert with this watch.
+pub(super) fn create_button(visit: &Visit, watch: AlertSource, class: &str) -> Markup {
+    let id = watch.name().replace('_', "-");
+    new_button(visit, &[("id", id.as_str()), ("watch", watch.name())], class, "Create alert")
+}
+
+fn new_button(visit: &Visit, fields: &[(&str, &str)], class: &str, label: &str) -> Markup {
+    let mut query = fields.to_vec();
+    query.push(("return", "alerts"));
+    let may_create = visit.kinds.iter().any(|kind| kind.name == "alert" && kind.may_create);
+    let url = visit.link("new/alert", &query).filter(|_| may_create);
+    html! { @if let Some(url) = url { a class={ "button " (class) } href=(url) { (icon(icons::LuPlus)) (label) } } }
+}
