@@ -45,8 +45,8 @@ pub struct Status {
     pub invalid_proxy_headers: u64,
     /// A rule names countries, and the node has no database.
     pub lacks_countries: bool,
-    /// A rule asks for SYN cookies, and the kernel does not use them.
-    pub lacks_syn_cookies: bool,
+    /// Whether the kernel uses SYN cookies; `None` unless a rule asks for them.
+    pub syn_cookies: Option<bool>,
 }
 
 impl Guard {
@@ -83,8 +83,7 @@ impl Guard {
             addresses: set.rules.iter().map(|rule| rule.addresses()).sum(),
             invalid_proxy_headers: self.invalid_proxy_headers.load(Ordering::Relaxed),
             lacks_countries: self.countries.is_none() && set.needs_countries(),
-            lacks_syn_cookies: set.rules.iter().any(|rule| rule.record.syn_cookies)
-                && !kernel::has_syn_cookies(),
+            syn_cookies: set.rules.iter().any(|rule| rule.record.syn_cookies).then(kernel::has_syn_cookies),
         }
     }
 

@@ -32,6 +32,7 @@ impl Observation {
         let mut names: Vec<String> = bounded_metrics().chain(METRICS).map(str::to_owned).collect();
         names.extend(super::sandbox::METRICS.map(str::to_owned));
         names.extend(more_metrics.iter().map(|name| (*name).to_owned()));
+        names.extend(super::network::METRICS.map(str::to_owned));
         let (mut first, mut second) = (admin.cluster(), admin.cluster());
         let (status, metrics) = tokio::try_join!(
             first.status(pb::StatusRequest {}),

@@ -86,20 +86,6 @@ const BOUNDS: &[Bound] = &[
         advice: "check the key provider: the next start needs it",
     },
     Bound {
-        metric: "country_database_missing",
-        max: 0.0,
-        problem: (Verdict::Wrong, "NetworkRuleIneffective"),
-        detail: "a network rule names countries, and the node has no country database",
-        advice: "set http.country_database in its node.yaml, and restart it",
-    },
-    Bound {
-        metric: "syn_cookies_off",
-        max: 0.0,
-        problem: (Verdict::Wrong, "NetworkRuleIneffective"),
-        detail: "a network rule asks for SYN cookies, and the kernel does not report them as on",
-        advice: "only the kernel can stop a SYN flood: `sysctl -w net.ipv4.tcp_syncookies=1`",
-    },
-    Bound {
         metric: "sink_lag",
         max: 100_000.0,
         problem: (Verdict::Soon, "SinkBehind"),
@@ -138,6 +124,7 @@ pub(super) fn check(member: &Member<'_>, has_quorum: bool, found: &mut Findings)
             found.put(bound.problem, name, bound.detail.to_owned(), bound.advice);
         }
         certificates(name, metrics, found);
+        super::network::check(name, metrics, found);
         failing(name, metrics, found);
         super::sandbox::check(name, metrics, found);
     }

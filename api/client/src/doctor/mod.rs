@@ -6,6 +6,7 @@ mod collect;
 mod findings;
 mod member_checks;
 mod metrics;
+mod network;
 mod sandbox;
 
 pub use capacity::{capacity_warnings, check_capacity};

@@ -180,8 +180,8 @@ async fn connection_ends_after_its_last_request() {
 #[tokio::test]
 async fn syn_cookies_are_reported_only_if_a_rule_asks_for_them() {
     let site = Site::with_rules([limit(1)]).await;
-    assert!(!site.guard.status().lacks_syn_cookies);
+    assert_eq!(site.guard.status().syn_cookies, None);
     site.put(NetworkRule { syn_cookies: true, ..rule("kernel") });
     let setting = std::fs::read_to_string("/proc/sys/net/ipv4/tcp_syncookies").unwrap_or_else(|_| "0".into());
-    assert_eq!(site.guard.status().lacks_syn_cookies, setting.trim() == "0");
+    assert_eq!(site.guard.status().syn_cookies, Some(setting.trim() != "0"));
 }

@@ -67,7 +67,7 @@ pub async fn specification_has_its_effects(cluster: &Cluster, proxies: &Proxies)
     let missing = "only1mcp_country_database_missing";
     assert_eq!((cluster.metric(1, missing).await, cluster.metric(3, missing).await), (1.0, 0.0));
     let findings = doctor(cluster).await;
-    assert!(findings.contains("country_database"), "{findings}");
+    assert!(findings.contains("country_database") && findings.contains("SYN cookies"), "{findings}");
 }
 
 pub async fn flood_leaves_one_event(cluster: &Cluster) {

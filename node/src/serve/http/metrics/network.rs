@@ -3,8 +3,10 @@
 use std::fmt;
 
 use only1mcp_network::Status;
+use prometheus_client::encoding::EncodeMetric as _;
 use prometheus_client::metrics::MetricType;
 use prometheus_client::metrics::counter::ConstCounter;
+use prometheus_client::metrics::gauge::ConstGauge;
 
 use super::{Writer, count_to_f64};
 
@@ -22,6 +24,9 @@ pub(super) fn write(status: &Status, writer: &mut Writer<'_>) -> fmt::Result {
     writer.counter("proxy_headers_invalid", help, status.invalid_proxy_headers)?;
     let help = "1 while a network rule names countries and this node has no country database";
     writer.gauge("country_database_missing", help, None, f64::from(status.lacks_countries))?;
-    let help = "1 while a network rule asks for SYN cookies and the kernel does not report them as on";
-    writer.gauge("syn_cookies_off", help, None, f64::from(status.lacks_syn_cookies))
+    let help = "Whether the kernel reports SYN cookies as on; only while a network rule asks for them";
+    writer.family("syn_cookies", help, None, MetricType::Gauge, |encoder| match status.syn_cookies {
+        Some(is_on) => ConstGauge::new(f64::from(is_on)).encode(encoder),
+        None => Ok(()),
+    })
 }
