@@ -71,7 +71,8 @@ async fn catalogue_tokens_and_tasks() {
     cluster.wait_ended(3).await;
     cluster.restart(3).await;
     // The last one stops a node.
-    run(&cluster, "mcp", &["catalogue", "pins", "openapi", "tokens", "traces", "tasks"]).await;
+    run(&cluster, "mcp", &["catalogue", "pins", "pinned_texts", "openapi", "tokens", "traces", "tasks"])
+        .await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

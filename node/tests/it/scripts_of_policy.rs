@@ -13,5 +13,5 @@ async fn conditions_masks_questions_and_rehearsals() {
 async fn approvals_for_approvers_and_for_callers() {
     let cluster = Cluster::start_at(15_100, &[], &[]).await;
     // The last one kills a node.
-    run(&cluster, "policy", &["approvals", "notices", "wait"]).await;
+    run(&cluster, "policy", &["approvals", "notices", "flow", "wait"]).await;
 }

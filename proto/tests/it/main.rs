@@ -12,6 +12,7 @@
 mod attribution;
 mod checkers;
 mod descriptors;
+mod flow;
 mod gen_activity;
 mod gen_alone;
 mod gen_catalogue;
