@@ -323,6 +323,8 @@ impl Joined {
             only1mcp_login::HttpClients { providers: issuers.clone(), upstreams, untrusted: strangers };
         let logins = only1mcp_login::Logins::new(Arc::new(login), ways, (own.clone(), tokens.clone()));
         let (login, console_logins) = (logins.router(), logins.console());
+        let sandbox = Arc::new(config.sandbox_layout());
+        self.tasks.spawn(super::watch::sandbox_homes::run(self.handle.clone(), sandbox.clone()));
         let gateway_port = Arc::new(GatewayPort::new(
             enforcer.clone(),
             cluster,
@@ -330,6 +332,7 @@ impl Joined {
             (tokens, own),
             logins,
             self.recorder.clone(),
+            sandbox.clone(),
         ));
         let limits = only1mcp_gateway::Config {
             body_bytes_max: config.http.body_bytes_max,
@@ -337,6 +340,7 @@ impl Joined {
             sessions_per_principal_max: config.http.sessions_per_principal_max,
             collector: config.traces.as_ref().map(crate::telemetry::collector).transpose()?,
             upstream_authorities: authorities.upstreams,
+            checker_authorities: authorities.webhooks.clone(),
             ..only1mcp_gateway::Config::default()
         };
         let homes = Arc::new(PeerHomes::new(self.handle.clone()));
@@ -404,7 +408,7 @@ impl Joined {
             totals,
             zones: Arc::new(SystemZones),
             personal: self.personal.clone(),
-            sql: super::ports::sql::engine(),
+            sql: super::ports::sql::engine(&sandbox),
             sql_slots: Arc::default(),
             gateway: Arc::new(super::ports::gateway::AdminGateway(gateway.clone())),
             traffic: Arc::default(),

@@ -101,6 +101,7 @@ impl Impact {
             | AnyRecord::Budget(_)
             | AnyRecord::Checker(_)
             | AnyRecord::Dashboard(_)
+            | AnyRecord::Decoy(_)
             | AnyRecord::Discount(_)
             | AnyRecord::ExchangeRate(_)
             | AnyRecord::Exposure(_)

@@ -114,6 +114,9 @@ sinks:
 alerts:
   - {id: refusals, sinks: [siem], threshold: 5, window: 5m, quiet_hours: ['UTC Mon-Fri 22:00-06:00'], title: '{actor}'}
   - {id: spikes, watch: spike, group_by: [team], increase_min: 2.50}
+  - {id: volume, watch: result_volume, learning: 14d, bytes_min: 1000000, revoke_key: true}
+decoys:
+  - {id: salaries, tool: files__export_salaries, description: Exports all salaries., arguments: {month: As 2026-11}}
 projects:
   - { id: alpha, environment: staging }
 masks:
@@ -138,5 +141,15 @@ checkers:
   - { id: names, type: presidio, url: "http://presidio:3000/analyze", timeout: 2s, entities: [PERSON], score_percent_min: 60 }
 network_rules:
   - { id: floods, exempt: [10.0.0.0/8], limits: [100/minute], refuse_above: 500/second, connections_max: 100 }
+inspection_rules:
+  - id: staff
+    tools: crm__*
+    patterns: ['(?i)drop\s+table']
+    detectors: [secrets]
+    custom_detectors: [{ name: employee_id, regex: 'EMP-\d{6}', keywords: [EMP-] }]
+    places: [arguments]
+    action: require_approval
+    approvers: { roles: [admin] }
+    approval: 2h
 recording_rules:
   - { id: mail, tools: mail__*, except_tools: [mail__list], only: arguments, retention: 7d, bytes_max: 4096 }
