@@ -3,7 +3,7 @@
 use only1mcp_proto::admin::record::Kind;
 use only1mcp_proto::model as m;
 
-use crate::world::{faults, kinds};
+use crate::world::{document, faults, kinds};
 
 const WAF: &str = include_str!("files/waf-rules.yaml");
 
@@ -43,4 +43,38 @@ fn nothing_is_weakened_silently() {
         faults("waf: {rules: [{id: a, action: block, pattern: [x]}]}").contains("did you mean \"patterns\"")
     );
     assert!(faults("waf: {rule: []}").contains("did you mean \"rules\""));
+}
+
+#[test]
+fn rules_on_addresses_become_network_rules_of_the_cluster() {
+    let records = "
+tenant: system
+network_rules:
+  - {id: rate_limit_ip, priority: 10, limits: [100/minute, 1000/hour, 10000/day]}
+  - {id: geo_block, priority: 20, block: true, countries: [KP, IR], exempt: [10.0.0.0/8, 172.16.0.0/12, 192.168.0.0/16]}
+  - id: ddos_protection
+    delay_above: 100/second
+    refuse_above: 500/second
+    close_above: 1000/second
+    syn_cookies: true
+    connection_rate: 1000/second
+    connections_max: 100
+    requests_per_connection_max: 1000
+";
+    assert_eq!(kinds(WAF)[3..], kinds(records)[..]);
+    let remarks = document(WAF).remarks.join("\n");
+    for hint in ["all tenants", "unauthenticated_only", "http.country_database", "get 429", "SYN cookies"] {
+        assert_eq!(remarks.matches(hint).count(), 1, "{hint}: {remarks}");
+    }
+}
+
+#[test]
+fn rule_on_addresses_takes_fields_of_the_record_but_no_other_action() {
+    let observing = "waf: {rules: [{id: a, action: observe, limits: [1/day], unauthenticated_only: true}]}";
+    let record = "network_rules: [{tenant: system, id: a, observe: true, limits: [1/day], unauthenticated_only: true}]";
+    assert_eq!(kinds(observing), kinds(record));
+    assert_eq!(document(observing).remarks.len(), 1);
+    assert!(faults("waf: {rules: [{id: a, action: block, limits: [1/day]}]}").contains("action: throttle"));
+    assert!(faults("waf: {rules: [{id: a, countries: [KP]}]}").contains("action: block"));
+    assert!(faults("waf: {ddos_protection: {syn_cookie: true}}").contains("did you mean \"syn_cookies\""));
 }

@@ -32,7 +32,7 @@ async fn reconfigure(cluster: &mut Cluster, number: usize, settings: &[(&str, &s
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn clients_are_known_and_limited_behind_haproxy_and_nginx() {
+async fn extended_clients_are_known_and_limited_behind_haproxy_and_nginx() {
     let mut cluster = Cluster::start_at(17_600, &[], &[]).await;
     let database = country_database::bytes(&[(format!("{ABROAD}/32").as_str(), "country", "KP")]);
     std::fs::write(cluster.path("countries.mmdb"), database).unwrap();
