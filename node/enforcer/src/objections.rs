@@ -1,4 +1,4 @@
-//! Decides on what rules outside the evaluator object to in a call, such as inspection rules. INVARIANT: P5
+//! Decides on the objections of inspection rules to a call. INVARIANT: P5
 
 use std::sync::Arc;
 
@@ -18,9 +18,8 @@ impl<'a> Evaluator<'a> {
         if matches!(&decision, Decision::Deny(denial) if denial.reason != Reason::ApprovalRequired) {
             return decision;
         }
-        let (approvals, refusals): (Vec<Objection>, Vec<Objection>) =
-            self.objections(item).into_iter().partition(|one| one.reason == Reason::ApprovalRequired);
-        if let Some(refusal) = refusals.into_iter().next() {
+        let objections = self.facts.inspected.as_ref().map_or(&[][..], |report| report.objections.as_slice());
+        if let Some(refusal) = objections.iter().find(|one| one.reason != Reason::ApprovalRequired) {
             return self.deny(refusal);
         }
         let Decision::Allow(evidence) = &decision else { return decision };
@@ -37,12 +36,8 @@ impl<'a> Evaluator<'a> {
             });
         }
         let is_open =
-            |one: &Objection| !self.view.policy.is_approved(&self.request(Action::Execute(item)), &one.rule);
-        approvals.into_iter().find(is_open).map_or(decision, |open| self.deny(open))
-    }
-
-    fn objections(&self, _item: &str) -> Vec<Objection> {
-        self.facts.inspected.as_ref().map(|report| report.objections.clone()).unwrap_or_default()
+            |one: &&Objection| !self.view.policy.is_approved(&self.request(Action::Execute(item)), &one.rule);
+        objections.iter().find(is_open).map_or(decision, |open| self.deny(open))
     }
 
     fn has_passed(&self, rule: &ActiveRule) -> bool {
@@ -50,7 +45,8 @@ impl<'a> Evaluator<'a> {
         passed.any(|(id, revision)| *id == rule.record.id && *revision == rule.revision)
     }
 
-    fn deny(&self, Objection { rule, reason, detail }: Objection) -> Decision {
+    fn deny(&self, objection: &Objection) -> Decision {
+        let Objection { rule, reason, detail } = objection.clone();
         let revision = self.view.policy.revision();
         Decision::Deny(Denial { reason, revision, rule: Some(rule), path: None, clause: Some(detail) })
     }
