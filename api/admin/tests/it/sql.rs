@@ -3,8 +3,10 @@
 use std::sync::atomic::Ordering;
 
 use only1mcp_domain::activity::{AuditReadKind, CallOutcome, Record};
-use only1mcp_domain::ids::CallId;
+use only1mcp_domain::ids::{CallId, RecordId};
+use only1mcp_domain::inspection::Finding;
 use only1mcp_domain::limits::*;
+use only1mcp_domain::model::{InspectionAction, Place};
 use only1mcp_proto::admin as pb;
 use only1mcp_proto::model as m;
 use pb::run_query_response::{Footer, Part};
@@ -73,6 +75,28 @@ async fn tables_hold_only_the_tenant() {
     assert_eq!(run(&world, acme, principals).await.unwrap(), ["admin", "developer", "only-here", "viewer"]);
     assert_eq!(run(&world, other, principals).await.unwrap(), ["admin", "developer", "viewer"]);
     assert_eq!(run(&world, other, "scan grants role 0 end").await.unwrap().len(), 3);
+}
+
+#[tokio::test]
+async fn findings_in_answers_name_the_caller_of_their_call() {
+    let world = World::new().await;
+    set_level(&world, FEATURE_LEVEL_PROTECTION);
+    let found = |place| {
+        let (rule, kind, pointer) = (RecordId::new("cards").unwrap(), "iban".into(), "/note".into());
+        vec![Finding { rule, action: InspectionAction::Mask, place, kind, pointer, count: 2 }]
+    };
+    let Record::Admission(mut admission) = admitted(1, "developer", "files__read") else { unreachable!() };
+    let Record::Completion(mut completion) = ended(1, CallOutcome::Success) else { unreachable!() };
+    (admission.rules.findings, completion.findings) = (found(Place::Arguments), found(Place::Results));
+    let plain = admitted(2, "admin", "files__write");
+    Journal::open(&world).post(vec![Record::Admission(admission), plain, Record::Completion(completion)]);
+    let query = "scan findings user_id,tool_name,rule_id,place,matches 0 end";
+    assert_eq!(
+        run(&world, world.key("acme/admin"), query).await.unwrap(),
+        ["developer files__read cards arguments 2", "developer files__read cards results 2"]
+    );
+    assert!(run(&world, world.key("other/admin"), query).await.unwrap().is_empty());
+    assert_eq!(code(&run(&world, world.key("acme/developer"), query).await.unwrap_err()), "NO_PERMISSION");
 }
 
 #[tokio::test]
