@@ -53,6 +53,7 @@ mod health;
 mod http;
 mod import;
 mod interop;
+mod intrusion;
 mod isolation;
 mod joiner;
 mod joining;

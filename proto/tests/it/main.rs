@@ -40,6 +40,7 @@ mod gen_token;
 mod gen_webhook;
 mod golden;
 mod golden_file;
+mod intrusion;
 mod invalid_input;
 mod model;
 mod network;

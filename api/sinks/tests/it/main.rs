@@ -11,6 +11,7 @@
 mod alerts;
 mod buckets;
 mod delivery;
+mod intrusions;
 mod mail;
 mod memory;
 mod node;

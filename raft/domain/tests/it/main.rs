@@ -36,6 +36,7 @@ mod fuzz_conditions;
 mod fuzz_kit;
 mod hash;
 mod interop;
+mod intrusion;
 mod layering;
 mod ledger;
 mod ledger_age;

@@ -126,6 +126,12 @@ mod tests {
     }
 
     #[test]
+    fn bounds_of_intrusion_detection_hold_on_both_sides() {
+        assert_bound::<crate::model::Decoy>(100_000, 100_000);
+        assert_bound::<crate::model::Baseline>(4_000_000, 4_000_000);
+    }
+
+    #[test]
     fn settings_and_unbounded_kinds_are_not_reported() {
         let mut state = at_level(FEATURE_LEVEL_GROWTH);
         for kind in [LoginPolicy::NAME, Sender::NAME, Grant::NAME] {
