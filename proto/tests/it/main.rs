@@ -41,6 +41,7 @@ mod gen_webhook;
 mod golden;
 mod golden_file;
 mod inspection;
+mod intrusion;
 mod invalid_input;
 mod model;
 mod network;

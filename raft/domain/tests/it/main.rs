@@ -37,6 +37,7 @@ mod fuzz_kit;
 mod hash;
 mod inspection_rules;
 mod interop;
+mod intrusion;
 mod layering;
 mod ledger;
 mod ledger_age;
