@@ -40,7 +40,7 @@ use crate::spender::read_costs;
 use crate::world::{PlainConnector, START_MS, World, name, soon};
 
 /// If retention had dropped payloads, the fourth line of a fixture's `state.txt` is their number.
-const VERSIONS: [&str; 18] = [
+const VERSIONS: [&str; 19] = [
     "version-1",
     "version-2",
     "version-3",
@@ -59,6 +59,7 @@ const VERSIONS: [&str; 18] = [
     "version-16",
     "version-17",
     "version-18",
+    "version-19",
 ];
 
 fn directory_of(version: &str) -> PathBuf {
