@@ -76,7 +76,7 @@ fn admin_protos(directory: &Path) -> Result<BTreeMap<String, String>> {
     let mut files = BTreeMap::<String, String>::new();
     while let Some(name) = left.pop() {
         let text = tree::read(&directory.join(&name))?;
-        let imports = text.lines().filter_map(|line| line.strip_prefix("import \"")?.strip_suffix("\";"));
+        let imports = text.lines().filter_map(|line| line.strip_prefix("import ")?.split('"').nth(1));
         left.extend(imports.filter(|import| !files.contains_key(*import)).map(str::to_owned));
         files.insert(name, text);
     }
@@ -137,7 +137,7 @@ mod tests {
     fn shipped_protos_include_their_imports_and_no_internal_service() {
         let files = admin_protos(&Path::new(env!("CARGO_MANIFEST_DIR")).join("../../proto/proto")).unwrap();
         assert!(
-            ["admin_roles.proto", "model.proto", "conditions.proto"]
+            ["admin_roles.proto", "model.proto", "conditions.proto", "budgets.proto"]
                 .iter()
                 .all(|name| files.contains_key(*name))
         );
