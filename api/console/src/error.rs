@@ -65,7 +65,7 @@ impl ConsoleError {
     pub(crate) fn code(&self) -> String {
         match self {
             Self::Api(status) => only1mcp_client::error_code(status),
-            Self::Invalid(_) => "INVALID_ARGUMENT".to_owned(),
+            Self::Invalid(_) => "INVALID".to_owned(),
             Self::NotFound => "NOT_FOUND".to_owned(),
             Self::Forbidden => "NO_PERMISSION".to_owned(),
             Self::NoSession => "NO_CREDENTIALS".to_owned(),

@@ -113,5 +113,5 @@ async fn extended_parquet_export_has_our_totals_in_duckdb_and_clickhouse() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn extended_admin_api_guide_works_with_grpcurl_and_python() {
-    run(&start(57).await, "api", &["grpc"]).await;
+    run(&start(54).await, "api", &["grpc"]).await;
 }

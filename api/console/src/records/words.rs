@@ -54,7 +54,7 @@ const LABELS: &[(&str, &str)] = &[
     ("for_max", "Maximum duration"),
     ("form", "Format"),
     ("gather", "Batch interval"),
-    ("http", "Remote server (HTTP)"),
+    ("http", "Remote server over HTTP"),
     ("idle", "Idle timeout"),
     ("administrator_idle", "Idle timeout of administrators"),
     ("approval", "Approval validity"),
