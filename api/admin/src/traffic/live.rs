@@ -2,6 +2,7 @@
 //! before it that requests have added up.
 
 use std::collections::VecDeque;
+use std::ops::Range;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use only1mcp_domain::ids::TenantId;
@@ -22,8 +23,8 @@ const SUMS_KEPT_MAX: usize = 8;
 pub(super) struct SumKey {
     pub(super) tenant: TenantId,
     pub(super) days: u64,
-    /// The first hour that is not included.
-    pub(super) end_hour: u64,
+    /// A request that an hour's end overtakes has the same last hour as the next ones, but an earlier first hour.
+    pub(super) hours: Range<u64>,
     pub(super) has_previous: bool,
 }
 
@@ -114,11 +115,12 @@ mod tests {
         let key = |days: usize| SumKey {
             tenant: TenantId::system(),
             days: days as u64,
-            end_hour: 0,
+            hours: 0..24,
             has_previous: true,
         };
         (0..SUMS_KEPT_MAX).for_each(|days| live.keep_sum(key(days), Arc::default()));
         assert!(live.kept_sum(&key(0)).is_some());
+        assert!(live.kept_sum(&SumKey { hours: 1..24, ..key(0) }).is_none());
         live.keep_sum(key(SUMS_KEPT_MAX), Arc::default());
         assert!(live.kept_sum(&key(0)).is_none() && live.kept_sum(&key(1)).is_some());
     }

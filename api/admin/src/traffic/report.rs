@@ -62,7 +62,7 @@ pub(crate) async fn summarize(
     let live = traffic.summary(hour, &tenant);
     // The hour may have ended since the state was read. Then it is stored.
     let end_hour = hour + u64::from(is_counted && live.is_none());
-    let key = SumKey { tenant: tenant.clone(), days, end_hour, has_previous };
+    let key = SumKey { tenant: tenant.clone(), days, hours: first_hour..end_hour, has_previous };
     let stored = if let Some(stored) = traffic.kept_sum(&key) {
         stored
     } else {
