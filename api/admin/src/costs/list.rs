@@ -1,4 +1,4 @@
-//! Lists the cost records behind a report. Records never change, so the page token is the id of the next one.
+//! Lists the cost records behind a report. Records never change, so the page token needs only the next one's position.
 
 use only1mcp_domain::activity::AuditReadKind;
 use only1mcp_domain::time::TimestampMs;
@@ -7,7 +7,7 @@ use only1mcp_totals::{CostHistory, Selection, first_position};
 
 use super::scope::Scope;
 use super::source::PortSource;
-use super::{cost_record, id, period};
+use super::{cost_record, page_token, period};
 use crate::audit::read_record::record_cost_read;
 use crate::budgets::accounts::optional_limit;
 use crate::call::AdminCall;
@@ -27,7 +27,9 @@ pub(crate) async fn list(
     period::check(start.at, to)?;
     let from = match message.page_token.as_str() {
         "" => start,
-        token => id::parse(token).filter(|next| *next >= start).ok_or(AdminError::PageTokenInvalid)?,
+        token => page_token::open(&view, token)
+            .filter(|next| *next >= start)
+            .ok_or(AdminError::PageTokenInvalid)?,
     };
     let (filter, limit) = (scope.conditions()?, optional_limit("limit", &message.limit)?);
     let selection = Selection { from, to, filter: &filter, limit, unpriced_only: message.unpriced_only };
@@ -42,6 +44,6 @@ pub(crate) async fn list(
     for (record, amount) in &page.records {
         records.push(cost_record::with_corrected(&history, record, *amount).await?);
     }
-    let next_page_token = page.next.map(id::format).unwrap_or_default();
+    let next_page_token = page.next.and_then(|next| page_token::seal(&view, next)).unwrap_or_default();
     Ok(pb::ListCostRecordsResponse { read: core.read_info(&view), records, next_page_token })
 }

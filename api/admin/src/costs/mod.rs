@@ -10,6 +10,7 @@ pub(crate) mod forecast;
 mod id;
 pub(crate) mod list;
 pub(crate) mod maintain;
+mod page_token;
 pub(crate) mod period;
 pub(crate) mod report;
 mod scope;

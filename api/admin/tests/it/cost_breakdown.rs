@@ -161,13 +161,18 @@ async fn pages_hold_the_records_behind_a_report() {
     };
     let (records, page_token) = list(first.clone()).await.unwrap();
     assert_eq!(records, [(700, false), (50, false), (-700, false)]);
+    let next_at_ms = START + 43 * 3_600_000;
+    assert!(
+        !page_token.contains(&next_at_ms.to_string()) && !page_token.contains(&format!("{next_at_ms:x}"))
+    );
+    let altered = format!("{page_token}00");
     let last = (vec![(0, true)], String::new());
     assert_eq!(list(pb::ListCostRecordsRequest { page_token, ..first.clone() }).await.unwrap(), last);
     assert_eq!(
         list(pb::ListCostRecordsRequest { unpriced_only: true, ..first.clone() }).await.unwrap(),
         last
     );
-    for page_token in ["x".to_owned(), format!("{}-1", START - 1)] {
+    for page_token in ["x".to_owned(), format!("{next_at_ms}-7"), altered] {
         let refused = list(pb::ListCostRecordsRequest { page_token, ..first.clone() }).await.unwrap_err();
         assert_eq!(refused.code(), Code::InvalidArgument);
     }
