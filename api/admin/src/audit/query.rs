@@ -28,6 +28,8 @@ const LOOKED_AT_MAX: usize = 20_000;
 const PAGE_BYTES_MAX: usize = 3 << 20;
 /// The longest search that a request can ask for.
 const SEARCH_MS_MAX: u32 = 5_000;
+/// A longer search is a long read. A shorter one stays possible while exports and backups take all places.
+const SHORT_SEARCH_MS_MAX: u32 = 250;
 
 pub(crate) async fn query(
     core: &Core,
@@ -45,6 +47,7 @@ pub(crate) async fn query(
         let need = RequiredAuthority::InTenant(Permission::AuditExport);
         core.authorize_need(call, &view, &filter.trail.authority(), &need)?;
     }
+    let _walk = (message.search_ms > SHORT_SEARCH_MS_MAX).then(|| core.long_reads.begin()).transpose()?;
     let digest =
         filter_digest(call, &[&hex::encode(&requested.encode_to_vec()), &message.oldest_first.to_string()]);
     let reverse = !message.oldest_first;

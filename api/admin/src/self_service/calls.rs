@@ -49,6 +49,7 @@ pub(crate) async fn list(
         found: Vec::new(),
         results: BTreeMap::new(),
     };
+    let _walk = core.long_reads.begin()?;
     let left = search.find_calls(core, Span { from: 1, to: to.min(head) }, size).await?;
     search.find_results(core, head).await?;
     let calls = search.finish();

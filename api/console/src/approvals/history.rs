@@ -72,7 +72,7 @@ async fn query(
     visit: &Visit,
     request: pb::QueryAuditRequest,
 ) -> Result<pb::QueryAuditResponse, ConsoleError> {
-    Ok(visit.admin.audit().query_audit(request).await?.into_inner())
+    Ok(visit.admin.repeat(|| async { visit.admin.audit().query_audit(request.clone()).await }).await?)
 }
 
 pub(super) async fn show(visit: &Visit) -> Outcome {

@@ -46,7 +46,8 @@ async fn results(visit: &Visit, principal: &str) -> Result<Markup, ConsoleError>
         search_ms: if visit.is_fragment() { DEFERRED_SEARCH_MS } else { SEARCH_MS },
         ..Default::default()
     };
-    let response = visit.admin.audit().query_audit(request).await?.into_inner();
+    let response =
+        visit.admin.repeat(|| async { visit.admin.audit().query_audit(request.clone()).await }).await?;
     let events = rows::decode(response.records)?;
     let narrator = Narrator::new(&visit.admin, &visit.tenant, &events).await;
     let next = match response.next_page_token.as_str() {
