@@ -3,6 +3,7 @@
 use std::cmp::Reverse;
 
 use maud::{Markup, html};
+use only1mcp_client::PAGE_SIZE;
 use only1mcp_design::{Empty, Icon, Tone, format, icon, icons};
 use only1mcp_domain::ids::PrincipalId;
 use only1mcp_domain::model::Permission;
@@ -16,7 +17,7 @@ use crate::names::Names;
 use crate::upstreams::{self, Health};
 use crate::visit::Visit;
 
-/// The most rows that a check reads.
+/// The most upstreams, alerts or requests that a check reads.
 const ROWS_MAX: u32 = 100;
 /// A check with more findings shows one line for the rest.
 const NAMED_MAX: usize = 3;
@@ -68,11 +69,6 @@ fn row(finding: &Finding) -> Markup {
         span.attention-text { (finding.title) bdi.subtext.clamp { (finding.detail) } }
     };
     html! { @if let Some(url) = &finding.url { a href=(url) { (content) (icon(icons::LuChevronRight)) } } @else { div { (content) } } }
-}
-
-/// Returns the number of rows, as `3 keys` or `100+ keys`.
-fn counted(rows: usize, has_more: bool, singular: &str, plural: &str) -> String {
-    if has_more { format!("{rows}+ {plural}") } else { format::quantity(rows as u64, singular, plural) }
 }
 
 /// Replaces the findings after the first few by one that leads to their list.
@@ -186,13 +182,17 @@ async fn budgets(visit: &Visit) -> Findings {
     let request = pb::ListAccountsRequest {
         tenant: visit.tenant.clone(),
         budget_percent_min: BUDGET_PERCENT_MIN,
-        page_size: ROWS_MAX,
+        page_size: PAGE_SIZE,
         ..Default::default()
     };
-    let mut page =
-        visit.admin.repeat(|| async { visit.admin.budgets().list_accounts(request.clone()).await }).await?;
-    page.accounts.sort_by_key(|account| Reverse(used_percent(account)));
-    let subjects = page.accounts.iter().take(NAMED_MAX + 1).filter_map(|account| account.name.as_ref());
+    // A request examines a limited number of accounts, so the first page may be empty.
+    let fetch = |page_token: String| {
+        let request = pb::ListAccountsRequest { page_token, ..request.clone() };
+        async move { visit.admin.budgets().list_accounts(request).await }
+    };
+    let mut accounts = Box::pin(visit.admin.pages(fetch)).await?;
+    accounts.sort_by_key(|account| Reverse(used_percent(account)));
+    let subjects = accounts.iter().take(NAMED_MAX + 1).filter_map(|account| account.name.as_ref());
     let subjects =
         subjects.map(|name| name.subject.clone()).filter(|id| PrincipalId::new(id).is_ok()).collect();
     let (names, url) = (Names::load(visit, subjects).await, visit.link("budgets", &[]));
@@ -215,8 +215,8 @@ async fn budgets(visit: &Visit) -> Findings {
             url: url.clone(),
         })
     };
-    let findings = page.accounts.iter().filter_map(finding).collect();
-    Ok(shortened(findings, !page.next_page_token.is_empty(), "budgets near their limit", url))
+    let findings = accounts.iter().filter_map(finding).collect();
+    Ok(shortened(findings, false, "budgets near their limit", url))
 }
 
 async fn approvals(visit: &Visit) -> Findings {
@@ -237,12 +237,11 @@ async fn approvals(visit: &Visit) -> Findings {
     let finding = oldest_ms.map(|oldest_ms| Finding {
         tone: Tone::Info,
         icon: icons::LuInbox,
-        title: format!(
-            "{} for approval",
-            counted(page.approvals.len(), !page.next_page_token.is_empty(), "request waits", "requests wait")
-        ),
+        title: format!("{} for approval", format::quantity(page.total, "request waits", "requests wait")),
+        // The oldest may be on a later page.
         detail: format!(
-            "The oldest has waited {}.",
+            "The oldest has waited {}{}.",
+            if page.next_page_token.is_empty() { "" } else { "at least " },
             format::duration(visit.now_ms.saturating_sub(oldest_ms))
         ),
         url: visit.link("approvals", &[]),
@@ -259,20 +258,23 @@ async fn keys(visit: &Visit) -> Findings {
         statuses: vec!["active".to_owned()],
         logins: Some(false),
         expires_before_ms: visit.now_ms + KEY_EXPIRY_DAYS * 86_400_000,
-        page_size: ROWS_MAX,
+        page_size: PAGE_SIZE,
         ..Default::default()
     };
-    let page =
-        visit.admin.repeat(|| async { visit.admin.principals().list_keys(request.clone()).await }).await?;
-    let keys =
-        page.records.iter().filter_map(|record| record.key.as_ref()).filter(|key| key.run_as.is_none());
+    // A request examines a limited number of keys, including logins and those of other tenants.
+    let fetch = |page_token: String| {
+        let request = pb::ListKeysRequest { page_token, ..request.clone() };
+        async move { visit.admin.principals().list_keys(request).await }
+    };
+    let records = Box::pin(visit.admin.pages(fetch)).await?;
+    let keys = records.iter().filter_map(|record| record.key.as_ref()).filter(|key| key.run_as.is_none());
     let expiries: Vec<u64> = keys.filter_map(|key| key.expires_at_ms).collect();
     let finding = expiries.iter().min().map(|first_ms| Finding {
         tone: Tone::Info,
         icon: icons::LuKeyRound,
         title: format!(
             "{} within {KEY_EXPIRY_DAYS} days",
-            counted(expiries.len(), !page.next_page_token.is_empty(), "API key expires", "API keys expire")
+            format::quantity(expiries.len() as u64, "API key expires", "API keys expire")
         ),
         detail: format!("The next expiry is in {}.", format::duration(first_ms.saturating_sub(visit.now_ms))),
         url: visit.link("keys", &[]),
