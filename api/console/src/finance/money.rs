@@ -12,7 +12,7 @@ pub(super) fn pico(usd: &str) -> PicoUsd {
 }
 
 /// Whether an amount says nothing about its calls, because all that is known of them is unpriced usage.
-pub(super) fn is_unknown(usd: &str, unpriced_calls: u64) -> bool {
+pub(crate) fn is_unknown(usd: &str, unpriced_calls: u64) -> bool {
     unpriced_calls > 0 && pico(usd) == PicoUsd::ZERO
 }
 

@@ -7,6 +7,7 @@ use only1mcp_proto::admin as pb;
 use rust_decimal::Decimal;
 
 use super::period::{Period, audit_link, url_time};
+use crate::finance::money::{is_unknown, total_text};
 use crate::visit::{FRAGMENT_PARAM, Visit};
 use crate::widgets::deferred;
 
@@ -92,13 +93,8 @@ pub(super) async fn spend(visit: &Visit) -> Markup {
     };
     let report =
         visit.admin.repeat(|| async { visit.admin.costs().report_costs(request.clone()).await }).await;
-    let stat = match report.map(|report| report.total.unwrap_or_default()) {
-        Ok(total) => {
-            let [now, before] =
-                [&total.cost, &total.previous_cost].map(|usd| usd.parse::<Decimal>().unwrap_or_default());
-            let (tone, note) = change(now, before, &money_text(&before.to_string()), Rise::Neutral);
-            Stat::new("Spend", money_text(&now.to_string())).note(tone, note)
-        }
+    let stat = match report {
+        Ok(report) => spend_stat(report),
         Err(status) => Stat::new("Spend", "–")
             .note(Tone::Danger, format!("Not available ({})", only1mcp_client::error_code(&status))),
     };
@@ -106,9 +102,40 @@ pub(super) async fn spend(visit: &Visit) -> Markup {
     stats([stat.link(visit.link("costs", &[("period", &period)]))])
 }
 
+/// A change is shown only between known amounts.
+fn spend_stat(report: pb::ReportCostsResponse) -> Stat {
+    let total = report.total.unwrap_or_default();
+    let [now, before] =
+        [&total.cost, &total.previous_cost].map(|usd| usd.parse::<Decimal>().unwrap_or_default());
+    let stat = Stat::new("Spend", total_text(&now.to_string(), total.unpriced_calls));
+    if report.expired_before_ms > 0 || is_unknown(&total.cost, total.unpriced_calls) {
+        return stat;
+    }
+    let (tone, note) = change(now, before, &money_text(&before.to_string()), Rise::Neutral);
+    stat.note(tone, note)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn unpriced_or_expired_costs_are_not_shown_as_zero() {
+        let shown = |cost: &str, unpriced_calls, expired_before_ms| {
+            let total = pb::CostGroup {
+                cost: cost.into(),
+                previous_cost: "0".into(),
+                unpriced_calls,
+                ..Default::default()
+            };
+            let report =
+                pb::ReportCostsResponse { total: Some(total), expired_before_ms, ..Default::default() };
+            stats([spend_stat(report)]).into_string()
+        };
+        assert!(shown("2", 0, 0).contains("from $0.00"));
+        assert!(!shown("2", 0, 1).contains("$0.00"));
+        assert!(shown("0", 3, 0).contains("Unpriced"));
+    }
 
     #[test]
     fn a_change_is_colored_only_if_it_is_notable_and_has_a_meaning() {

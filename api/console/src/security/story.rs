@@ -179,6 +179,10 @@ async fn around_person(visit: &Visit, story: Story<'_>, ended: Ended) -> Outcome
         return Ok(Reply::Fragment(html! { (warning) (Card::new("").flush(empty)) }));
     }
     let is_call = |event: &Event| event.content.kind == EventKind::AccessGranted;
+    // One event can stand for several refusals. Those in the other parts were of somebody else's requests.
+    let own = parts.iter().zip(&events).filter(|(part, _)| *part == "did").map(|(_, event)| event);
+    let refused = own.filter(|event| event.content.outcome == EventOutcome::Denied);
+    let refusals: usize = refused.map(|event| event.detail("count").parse::<usize>().unwrap_or(1)).sum();
     let figure = |label: &str, count: usize| Stat::new(label, format::count(count));
     let figures = stats([
         figure("Calls", events.iter().filter(|event| is_call(event)).count()),
@@ -186,10 +190,7 @@ async fn around_person(visit: &Visit, story: Story<'_>, ended: Ended) -> Outcome
             "Failed calls",
             results.values().filter(|result| result.content.outcome == EventOutcome::Failure).count(),
         ),
-        figure(
-            "Refusals",
-            events.iter().filter(|event| event.content.outcome == EventOutcome::Denied).count(),
-        ),
+        figure("Refusals", refusals),
         figure("Events about the account", parts.iter().filter(|part| *part == "done to them").count()),
     ]);
     let steps = html! {
