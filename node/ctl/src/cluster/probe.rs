@@ -18,7 +18,8 @@ const HEALTH_WITHIN: Duration = Duration::from_secs(2);
 
 pub(super) async fn read_metrics(connection: &Connection) -> anyhow::Result<Metrics> {
     let request = http::Request::get("/metrics").body(tonic::body::Body::empty())?;
-    let answer = connection.api().await?.oneshot(request).await.map_err(|error| anyhow!(error))?;
+    let answer =
+        connection.api().await?.oneshot(request).await.map_err(|status| anyhow!("{}", status.message()))?;
     ensure!(answer.status().is_success(), "it answers {}", answer.status());
     let body = Limited::new(answer.into_body(), METRICS_BYTES_MAX).collect().await;
     let metrics = Metrics(String::from_utf8(body.map_err(|error| anyhow!(error))?.to_bytes().into())?);
