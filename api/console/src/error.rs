@@ -8,6 +8,7 @@ use only1mcp_login::SessionError;
 use tonic::Status;
 
 use crate::page::Page;
+use crate::text::as_sentence;
 use crate::visit::Visit;
 
 #[derive(Debug, thiserror::Error)]
@@ -75,9 +76,7 @@ impl ConsoleError {
 
     /// Returns the message as a sentence.
     pub(crate) fn sentence(&self) -> String {
-        let message = self.to_string();
-        let mut letters = message.trim_end_matches('.').chars();
-        letters.next().into_iter().flat_map(char::to_uppercase).chain(letters).chain(['.']).collect()
+        as_sentence(&self.to_string())
     }
 
     /// Returns the error for a place within a page, such as above the form that caused it.

@@ -20,6 +20,8 @@ mod rejection;
 mod reply;
 mod route;
 mod session;
+mod text;
+mod time;
 mod visit;
 mod widgets;
 

@@ -2,6 +2,8 @@
 
 use only1mcp_domain::decide::Reason;
 
+use crate::text::as_sentence;
+
 /// Returns what a reason code means, for any reader. An unknown code is turned into words.
 pub(crate) fn sentence(code: &str) -> String {
     match find(code).map(refusal).or_else(|| result(code)) {
@@ -19,11 +21,6 @@ pub(crate) fn advice(code: &str) -> String {
 
 fn find(code: &str) -> Option<Reason> {
     Reason::ALL.iter().copied().find(|reason| reason.code().eq_ignore_ascii_case(code))
-}
-
-fn as_sentence(words: &str) -> String {
-    let mut letters = words.trim_end_matches('.').chars();
-    letters.next().into_iter().flat_map(char::to_uppercase).chain(letters).chain(['.']).collect()
 }
 
 fn refusal(reason: Reason) -> &'static str {

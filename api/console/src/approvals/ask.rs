@@ -9,12 +9,13 @@ use pb::ask_for_access_request::Wanted as Named;
 use tonic::{Code, Status};
 
 use super::offers;
-use super::words::{self, DAY_MS, HOUR_MS, MINUTE_MS};
+use super::words;
 use crate::error::ConsoleError;
 use crate::params::{Params, segment};
 use crate::people::permission_list;
 use crate::rejection::Rejection;
 use crate::reply::{Outcome, Reply};
+use crate::time::{DAY_MS, HOUR_MS, MINUTE_MS};
 use crate::visit::Visit;
 use crate::widgets::ctl_command;
 

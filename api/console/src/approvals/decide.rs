@@ -8,9 +8,10 @@ use pb::decide_approval_request::Verdict;
 
 use super::inbox::View;
 use super::request::{self, Request};
-use super::words::{self, HOUR_MS};
+use super::words;
 use crate::rejection::Rejection;
 use crate::reply::{Outcome, Reply};
+use crate::time::HOUR_MS;
 use crate::visit::Visit;
 use crate::widgets::ctl_command;
 

@@ -9,10 +9,11 @@ use only1mcp_proto::model as m;
 use only1mcp_text::visible;
 
 use super::inbox;
-use super::words::{self, DAY_MS};
+use super::words;
 use crate::error::ConsoleError;
 use crate::names::Names;
 use crate::reply::{Outcome, Reply};
+use crate::time::DAY_MS;
 use crate::visit::Visit;
 use crate::widgets::{PAGE_PARAM, PAGE_ROWS, panel};
 

@@ -8,11 +8,8 @@ use only1mcp_proto::admin as pb;
 use only1mcp_text::visible;
 
 use crate::params::segment;
+use crate::time::{DAY_MS, HOUR_MS, MINUTE_MS};
 use crate::visit::Visit;
-
-pub(super) const MINUTE_MS: u64 = 60_000;
-pub(super) const HOUR_MS: u64 = 60 * MINUTE_MS;
-pub(super) const DAY_MS: u64 = 24 * HOUR_MS;
 
 /// Returns a duration without rounding it, as `1 hour 30 minutes`: it says how long access lasts.
 pub(super) fn lasting(mut ms: u64) -> String {

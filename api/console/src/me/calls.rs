@@ -13,11 +13,12 @@ use super::tools::request_access;
 use crate::error::ConsoleError;
 use crate::reasons;
 use crate::reply::{Outcome, Reply};
+use crate::time::DAY_MS;
 use crate::visit::{FRAGMENT_PARAM, Visit};
 use crate::widgets::{PAGE_PARAM, deferred, panel};
 
 pub(super) const DESCRIPTION: &str = "What your clients called, and what it cost. Times are UTC.";
-const PERIOD_MS: u64 = 30 * 24 * 3_600_000;
+const PERIOD_MS: u64 = 30 * DAY_MS;
 /// Fewer than in other lists: each call may lie in another part of the audit trail.
 const ROWS: u32 = 25;
 /// The refusals that another role or grant can lift.
@@ -46,7 +47,7 @@ async fn list(visit: &Visit, refused_only: bool) -> Result<pb::ListOwnCallsRespo
 }
 
 pub(super) async fn show(visit: &Visit) -> Outcome {
-    if !visit.query.get(FRAGMENT_PARAM).is_empty() {
+    if visit.is_fragment() {
         return Ok(Reply::Fragment(card(visit).await?));
     }
     let outcomes = Field::select("outcome", "Show", [("", "All calls"), ("refused", "Refused calls")]);

@@ -9,6 +9,7 @@ use super::frame::TOOLS;
 use super::tools::DESCRIPTION;
 use crate::error::ConsoleError;
 use crate::reply::Outcome;
+use crate::text::with_code;
 use crate::visit::Visit;
 use crate::widgets::ctl_command;
 
@@ -43,7 +44,7 @@ pub(super) fn address(visit: &Visit, configured: &str) -> (String, Markup) {
 pub(super) fn instructions(client: McpClient, endpoint: &Endpoint<'_>) -> Markup {
     let advice = client.advice(endpoint.login_tenant.is_some());
     html! {
-        p { @for (position, part) in advice.split('`').enumerate() { @if position % 2 == 1 { code { (part) } } @else { (part) } } }
+        p { (with_code(&advice)) }
         (code_block(&format!("Configuration of {}", client.title()), &client.block(endpoint)))
     }
 }

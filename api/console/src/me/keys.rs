@@ -11,6 +11,7 @@ use super::frame::KEYS;
 use crate::error::ConsoleError;
 use crate::params::segment;
 use crate::reply::{Outcome, Reply};
+use crate::time::relative_or_never;
 use crate::visit::Visit;
 use crate::widgets::{ctl_command, panel};
 
@@ -32,8 +33,7 @@ pub(super) fn name(key: &ApiKeyInfo) -> String {
 }
 
 pub(super) fn last_used(visit: &Visit, key: &ApiKeyInfo) -> Markup {
-    key.last_used_at_ms
-        .map_or_else(|| html! { span.muted { "Never" } }, |at| format::relative(at, visit.now_ms))
+    relative_or_never(key.last_used_at_ms, visit.now_ms)
 }
 
 /// Says why the caller cannot create a key now; `None` if it can.

@@ -7,6 +7,7 @@ use only1mcp_proto::admin as pb;
 
 use crate::error::ConsoleError;
 use crate::finance::money::share;
+use crate::time::relative_or_never;
 use crate::visit::Visit;
 
 pub(super) async fn list(visit: &Visit) -> Result<Vec<pb::OwnLimit>, ConsoleError> {
@@ -35,9 +36,7 @@ pub(super) fn card(visit: &Visit, limits: &[pb::OwnLimit]) -> Card {
             html! { (amount(limit, &limit.used)) },
             html! { (amount(limit, &limit.amount)) " " span.muted { (period) } },
             meter(&name, share_used(limit)),
-            limit
-                .resets_at_ms
-                .map_or_else(|| html! { span.muted { "Never" } }, |at| format::relative(at, visit.now_ms)),
+            relative_or_never(limit.resets_at_ms, visit.now_ms),
         ]);
     }
     let note = "Limits that you share with your team or organization also apply, and are not listed.";

@@ -12,11 +12,11 @@ use super::keys::{obstacle, own_keys};
 use crate::error::ConsoleError;
 use crate::page::Page;
 use crate::reply::Outcome;
+use crate::time::HOUR_MS;
 use crate::visit::Visit;
 use crate::widgets::{ctl_command, panel};
 
 const TITLE: &str = "Create a key";
-const HOUR_MS: u64 = 3_600_000;
 /// The lifetimes to choose from, as far as the policy allows them.
 const LIFETIMES: [(u64, &str); 5] =
     [(1, "1 hour"), (24, "1 day"), (7 * 24, "7 days"), (30 * 24, "30 days"), (90 * 24, "90 days")];

@@ -17,16 +17,16 @@ use super::limits;
 use crate::error::ConsoleError;
 use crate::finance::money::{amount, total_text};
 use crate::reply::{Outcome, Reply};
+use crate::time::DAY_MS;
 use crate::visit::{FRAGMENT_PARAM, Visit};
 use crate::widgets::deferred;
 
-const DAY_MS: u64 = 24 * 3_600_000;
 const CHART_DAYS: u64 = 30;
 const TOOLS_MAX: u32 = 10;
 
 pub(super) async fn show(visit: &Visit) -> Outcome {
     let may_see_costs = visit.has(&Permission::CostViewOwn) || visit.has(&Permission::CostView);
-    if may_see_costs && !visit.query.get(FRAGMENT_PARAM).is_empty() {
+    if may_see_costs && visit.is_fragment() {
         return Ok(Reply::Fragment(Box::pin(spend(visit)).await?));
     }
     let spend = if may_see_costs {

@@ -78,7 +78,7 @@ pub(super) fn request_access(visit: &Visit, tool: &str, class: &str) -> Markup {
 }
 
 pub(super) async fn show(visit: &Visit) -> Outcome {
-    if !visit.query.get(FRAGMENT_PARAM).is_empty() {
+    if visit.is_fragment() {
         return Ok(Reply::Fragment(list(visit).await?));
     }
     let search = Field::input("search", "q", "Search").placeholder("Name or description");

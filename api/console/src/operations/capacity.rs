@@ -8,9 +8,9 @@ use only1mcp_proto::admin as pb;
 use only1mcp_proto::model::CapacityUsage;
 
 use super::cluster::frame;
-use super::findings::capitalized;
 use super::quotas;
 use crate::reply::Outcome;
+use crate::text::capitalized;
 use crate::visit::Visit;
 
 /// The limits of tenants that the page shows.

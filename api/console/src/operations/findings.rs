@@ -4,6 +4,8 @@ use maud::{Markup, html};
 use only1mcp_client::doctor::{Findings, Verdict};
 use only1mcp_design::{Card, Table, Tone, badge};
 
+use crate::text::{capitalized, with_code};
+
 /// The subjects that one row names.
 const SUBJECTS_MAX: usize = 5;
 const ROWS_MAX: usize = 50;
@@ -47,16 +49,7 @@ fn title(runbook: &str) -> String {
 pub(super) fn sentence(text: &str) -> Markup {
     let is_word = text.split(' ').next().is_some_and(|word| !word.contains(['_', '/']));
     let text = if is_word { capitalized(text) } else { text.to_owned() };
-    html! {
-        @for (index, part) in text.split('`').enumerate() {
-            @if index.is_multiple_of(2) { (part) } @else { code { (part) } }
-        }
-    }
-}
-
-pub(super) fn capitalized(name: &str) -> String {
-    let mut letters = name.chars();
-    letters.next().into_iter().flat_map(char::to_uppercase).chain(letters).collect()
+    with_code(&text)
 }
 
 #[cfg(test)]

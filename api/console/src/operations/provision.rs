@@ -12,17 +12,18 @@ use only1mcp_client::provisioning::{
 use only1mcp_design::{Card, Tone, callout, code_block, copyable, facts};
 use only1mcp_proto::admin as pb;
 
-use super::findings::capitalized;
 use super::provision_form::{Choices, Errors, NewTenant, PATH, frame};
 use super::tenant::{create_invitation, invitation, invite_button, shown_once};
 use super::tenants::{console_url, isolation_text, path};
 use super::{nodes, quotas};
 use crate::error::ConsoleError;
 use crate::reply::Outcome;
+use crate::text::capitalized;
+use crate::time::DAY_MS;
 use crate::visit::Visit;
 use crate::widgets::ctl_command;
 
-const KEY_LIFETIME_MS: u64 = 7 * 86_400_000;
+const KEY_LIFETIME_MS: u64 = 7 * DAY_MS;
 /// The built-in actions that need a hook or a mail server.
 const SKIPPED_ACTIONS: &str = "allocate_ip_range,send_welcome_email,schedule_onboarding_call";
 /// The name of the review's buttons.

@@ -11,12 +11,12 @@ use only1mcp_proto::admin as pb;
 use only1mcp_proto::model::isolation_mode::Mode;
 use only1mcp_proto::model::{IsolationMode, Tenant};
 
-use super::findings::capitalized;
 use super::quotas::QUOTAS;
 use super::tenants::isolation_text;
 use crate::error::ConsoleError;
 use crate::page::Page;
 use crate::params::Params;
+use crate::text::capitalized;
 use crate::visit::Visit;
 
 pub(super) const PATH: &str = "tenants/-/new";

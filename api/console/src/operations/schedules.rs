@@ -9,6 +9,7 @@ use super::findings::sentence;
 use super::sinks::{frame, new_button};
 use crate::params::segment;
 use crate::reply::{Outcome, Reply};
+use crate::time::relative_or_never;
 use crate::visit::Visit;
 use crate::widgets::{ctl_command, panel};
 
@@ -40,7 +41,7 @@ pub(super) async fn list(visit: &Visit) -> Outcome {
             state(&schedule, &progress, &status.problem),
             sentence(&schedule.frequency.replace('_', " ")),
             html! { @if schedule.sinks.is_empty() { span.muted { "None" } } @else { (schedule.sinks.join(", ")) } },
-            last_run_ms.map_or_else(|| html! { span.muted { "Never" } }, |ms| format::relative(ms, visit.now_ms)),
+            relative_or_never(last_run_ms, visit.now_ms),
             html! { @if status.next_run_at_ms > 0 { (format::time(status.next_run_at_ms)) } @else { span.muted { "Not planned" } } },
             run_button(visit, &schedule.id),
         ]);

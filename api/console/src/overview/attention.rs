@@ -14,6 +14,7 @@ use rust_decimal::Decimal;
 use tonic::Status;
 
 use crate::names::Names;
+use crate::time::DAY_MS;
 use crate::upstreams::{self, Health};
 use crate::visit::Visit;
 
@@ -257,7 +258,7 @@ async fn keys(visit: &Visit) -> Findings {
         tenant: visit.tenant.clone(),
         statuses: vec!["active".to_owned()],
         logins: Some(false),
-        expires_before_ms: visit.now_ms + KEY_EXPIRY_DAYS * 86_400_000,
+        expires_before_ms: visit.now_ms + KEY_EXPIRY_DAYS * DAY_MS,
         page_size: PAGE_SIZE,
         ..Default::default()
     };

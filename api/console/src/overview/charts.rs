@@ -5,10 +5,8 @@ use only1mcp_design::{Card, Empty, format, icons};
 use only1mcp_proto::admin as pb;
 
 use super::period::audit_link;
+use crate::time::{DAY_MS, HOUR_MS};
 use crate::visit::Visit;
-
-const HOUR_MS: u64 = 3_600_000;
-const DAY_MS: u64 = 24 * HOUR_MS;
 
 fn step_ms(summary: &pb::SummarizeCallsResponse) -> u64 {
     summary.steps.first().map_or(HOUR_MS, |step| step.to_ms - step.from_ms)

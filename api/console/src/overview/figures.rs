@@ -8,10 +8,10 @@ use rust_decimal::Decimal;
 
 use super::period::{Period, audit_link, url_time};
 use crate::finance::money::{is_unknown, total_text};
+use crate::time::DAY_MS;
 use crate::visit::{FRAGMENT_PARAM, Visit};
 use crate::widgets::deferred;
 
-const DAY_MS: u64 = 86_400_000;
 /// A smaller change in either direction is not colored.
 const NOTABLE_PERCENT: i64 = 10;
 

@@ -1,7 +1,7 @@
 //! The API keys and logins of one account that can still be used.
 
 use maud::{Markup, html};
-use only1mcp_design::{Card, Empty, Table, Tone, badge, format, icon, icons};
+use only1mcp_design::{Card, Empty, Table, Tone, badge, icon, icons};
 use only1mcp_proto::admin as pb;
 use only1mcp_proto::model as m;
 use only1mcp_text::visible;
@@ -9,6 +9,7 @@ use only1mcp_text::visible;
 use super::person;
 use crate::error::ConsoleError;
 use crate::security;
+use crate::time::relative_or_never;
 use crate::visit::Visit;
 
 const ROWS: u32 = 20;
@@ -45,9 +46,7 @@ fn with_table(visit: &Visit, card: Card, mut table: Table, list: &pb::ListKeysRe
     table = table.column("Created").column("Last used").column("Expires").actions();
     for record in &list.records {
         let Some(key) = &record.key else { continue };
-        let time = |at: Option<u64>| {
-            at.map_or_else(|| html! { span.muted { "Never" } }, |at| format::relative(at, visit.now_ms))
-        };
+        let time = |at| relative_or_never(at, visit.now_ms);
         let end = key.revoked_at_ms.into_iter().chain(key.expires_at_ms).min();
         table.push([
             describe(key),

@@ -10,10 +10,10 @@ use crate::page::Page;
 use crate::params::Params;
 use crate::rejection::Rejection;
 use crate::reply::Outcome;
+use crate::time::DAY_MS;
 use crate::visit::Visit;
 use crate::widgets::ctl_command;
 
-const DAY_MS: u64 = 86_400_000;
 /// In days. The first is the default.
 const LIFETIMES: [(&str, &str); 5] =
     [("90", "90 days"), ("7", "7 days"), ("30", "30 days"), ("365", "1 year"), ("0", "Never")];

@@ -8,9 +8,10 @@ use only1mcp_files::editor::{Draft, Problems, RecordFile, Secrets, read_record};
 use only1mcp_proto::admin as pb;
 
 use super::kind::RecordKind;
-use super::words::{capitalized, problem_sentence};
+use super::words::problem_sentence;
 use crate::error::ConsoleError;
 use crate::params::Params;
+use crate::text::capitalized;
 
 pub(super) const YAML_FIELD: &str = "_yaml";
 const SECRET_PREFIX: &str = "_secret.";

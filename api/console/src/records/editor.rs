@@ -12,11 +12,12 @@ use super::kind::RecordKind;
 use super::references::{PRINCIPAL, Suggestions, referenced_kind};
 use super::submit::{OPERATION_FIELD, REVIEW, SHOWN_TYPE_FIELD, TO_FORM, TO_YAML};
 use super::target::Target;
-use super::words::{hint, with_code};
+use super::words::hint;
 use crate::error::ConsoleError;
 use crate::names::Names;
 use crate::params::Params;
 use crate::reply::Outcome;
+use crate::text::with_code;
 use crate::visit::Visit;
 
 pub(super) const ONLY_YAML: &str =

@@ -5,9 +5,9 @@ use only1mcp_design::{Card, format};
 
 use super::catalog::GROUPS;
 use super::kind::RecordKind;
-use super::words::with_code;
 use crate::page::Page;
 use crate::reply::Outcome;
+use crate::text::with_code;
 use crate::visit::Visit;
 
 pub(super) fn show(visit: &Visit) -> Outcome {

@@ -8,6 +8,7 @@ use super::words::label;
 use crate::error::ConsoleError;
 use crate::page::Page;
 use crate::params::{Params, segment};
+use crate::text::capitalized;
 use crate::visit::Visit;
 
 #[derive(Clone, Copy)]
@@ -52,7 +53,7 @@ impl RecordKind {
 
     /// For a heading, as `Deny rules`.
     pub(super) fn plural(self) -> String {
-        super::words::capitalized(&self.plural_noun())
+        capitalized(&self.plural_noun())
     }
 
     pub(super) fn summary(self) -> String {

@@ -10,10 +10,11 @@ use serde_json::Value;
 
 use super::kind::RecordKind;
 use super::values::Values;
-use super::words::{label, page_link, with_code};
+use super::words::{label, page_link};
 use crate::error::ConsoleError;
 use crate::page::Page;
 use crate::reply::Outcome;
+use crate::text::with_code;
 use crate::visit::Visit;
 use crate::widgets::{PAGE_PARAM, PAGE_ROWS, ctl_command, panel};
 

@@ -15,9 +15,10 @@ use crate::error::ConsoleError;
 use crate::names::Names;
 use crate::reasons;
 use crate::reply::{Outcome, Reply};
+use crate::time::DAY_MS;
 use crate::visit::Visit;
 
-const PERIOD_MS: u64 = 7 * 24 * 3_600_000;
+const PERIOD_MS: u64 = 7 * DAY_MS;
 /// How long a node replays for one review, newest calls first.
 const DURATION_MS_MAX: u64 = 5_000;
 const ROWS: usize = 20;

@@ -12,8 +12,8 @@ use super::save::NAME_FIELD;
 use super::submit::{BACK, OPERATION_FIELD, SAVE};
 use super::target::Target;
 use super::values::Values;
-use super::words::capitalized;
 use crate::reply::Outcome;
+use crate::text::capitalized;
 use crate::widgets::{ctl_command, panel};
 
 /// Reviews writing a record, or without `edit` deleting the target. `is_rebased`: the person has chosen to replace a

@@ -5,9 +5,9 @@ use only1mcp_design::{Card, Tone, callout, code_block};
 use only1mcp_proto::admin as pb;
 
 use super::target::Target;
-use super::words::capitalized;
 use crate::dispatch::ROOT;
 use crate::reply::{Outcome, Reply};
+use crate::text::capitalized;
 
 /// The name that the dry run gave the record. The answer to a repeated save does not say it.
 pub(super) const NAME_FIELD: &str = "_name";

@@ -9,9 +9,10 @@ use super::kind::RecordKind;
 use super::list::how_it_changes;
 use super::target::fetch;
 use super::values::Values;
-use super::words::{capitalized, label, page_link};
+use super::words::{label, page_link};
 use crate::params::segment;
 use crate::reply::Outcome;
+use crate::text::capitalized;
 use crate::visit::Visit;
 use crate::widgets::ctl_command;
 

@@ -1,6 +1,8 @@
 //! Labels from the names of fields, and hints from their comments in the API.
 
-use maud::{Markup, html};
+use maud::Markup;
+
+use crate::text::{capitalized, with_code};
 
 /// Words and values with a spelling of their own.
 const SPELLINGS: &[&str] = &[
@@ -96,11 +98,6 @@ const UNSET: [(&str, &str); 5] = [
     ("; Empty:", "; empty:"),
 ];
 
-pub(super) fn capitalized(text: &str) -> String {
-    let mut letters = text.chars();
-    letters.next().into_iter().flat_map(char::to_uppercase).chain(letters).collect()
-}
-
 /// Returns the label of a field: `max_requests_per_hour` becomes `Maximum requests per hour`.
 pub(super) fn label(name: &str) -> String {
     if let Some((_, label)) = LABELS.iter().find(|(known, _)| *known == name) {
@@ -142,11 +139,6 @@ pub(super) fn hint(comment: &str) -> Markup {
         comment.split_inclusive(". ").filter(|text| !API_NOTES.iter().any(|note| text.contains(note)));
     let text = format!(" {}", sentences.collect::<String>());
     with_code(&capitalized(UNSET.iter().fold(text, |text, (from, to)| text.replace(from, to)).trim()))
-}
-
-/// Renders what stands in backticks as code.
-pub(super) fn with_code(text: &str) -> Markup {
-    html! { @for (index, part) in text.split('`').enumerate() { @if index % 2 == 1 { code { (part) } } @else { (part) } } }
 }
 
 /// Turns a problem, which the API words to follow the field's name, into a sentence.

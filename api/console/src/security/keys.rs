@@ -13,6 +13,7 @@ use crate::error::ConsoleError;
 use crate::names::Names;
 use crate::page::Page;
 use crate::reply::Outcome;
+use crate::time::relative_or_never;
 use crate::visit::Visit;
 use crate::widgets::{PAGE_PARAM, PAGE_ROWS, ctl_command, panel};
 
@@ -139,9 +140,7 @@ async fn list(visit: &Visit, principal: &str) -> Result<Markup, ConsoleError> {
 }
 
 fn cells(visit: &Visit, names: &Names, record: &pb::KeyRecord, key: &m::ApiKeyInfo) -> [Markup; 8] {
-    let time = |ms: Option<u64>| {
-        ms.map_or_else(|| html! { span.muted { "Never" } }, |ms| format::relative(ms, visit.now_ms))
-    };
+    let time = |ms| relative_or_never(ms, visit.now_ms);
     let name = html! { bdi { (visible(&label(record))) } };
     let ends_at_ms = [key.expires_at_ms, key.revoked_at_ms].into_iter().flatten().min();
     [

@@ -27,7 +27,7 @@ pub(super) fn login_tool(upstream: &pb::UnavailableUpstream) -> Option<pb::Liste
 }
 
 pub(super) async fn show(visit: &Visit) -> Outcome {
-    if !visit.query.get(FRAGMENT_PARAM).is_empty() {
+    if visit.is_fragment() {
         return Ok(Reply::Fragment(list(visit).await?));
     }
     Page::new("Playground")

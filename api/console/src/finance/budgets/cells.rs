@@ -10,9 +10,9 @@ use only1mcp_text::visible;
 use crate::error::ConsoleError;
 use crate::finance::money::share;
 use crate::names::Names;
+use crate::time::DAY_MS;
 use crate::visit::Visit;
 
-const DAY_MS: u64 = 86_400_000;
 /// The most accounts that a forecast returns.
 const FORECASTS_MAX: u32 = 1_000;
 

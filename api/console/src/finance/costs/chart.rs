@@ -11,9 +11,10 @@ use pb::CostDimension as By;
 
 use super::breakdown::GROUPS_MAX;
 use super::dimension::Dimension;
-use super::period::{DAY_MS, month_of};
+use super::period::month_of;
 use super::scope::Scope;
 use crate::finance::money::total_text;
+use crate::time::DAY_MS;
 use crate::visit::Visit;
 
 /// A longer period is shown by month.

@@ -5,12 +5,13 @@ use maud::{Markup, html};
 use only1mcp_design::{Field, format, icon, icons, tabs};
 use only1mcp_proto::admin::CostDimension as By;
 
-use super::period::{CUSTOM, DAY_MS, PRESETS, Period, THIS_MONTH, date_text, month_of};
+use super::period::{CUSTOM, PRESETS, Period, THIS_MONTH, date_text, month_of};
 use super::scope::Scope;
 use super::{OVERVIEW, RECORDS};
 use crate::names::Names;
 use crate::page::Page;
 use crate::reply::Outcome;
+use crate::time::DAY_MS;
 use crate::visit::Visit;
 
 /// The months before the last one that the list of periods offers.

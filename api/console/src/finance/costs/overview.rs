@@ -43,7 +43,7 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
         Err(error) => return invalid_period(visit, &error),
     };
     let by = dimension(visit, &scope);
-    if !visit.query.get(FRAGMENT_PARAM).is_empty() {
+    if visit.is_fragment() {
         return Ok(Reply::Fragment(Box::pin(content(visit, &scope, &by)).await?));
     }
     // A filter needs the totals of every combination of values, which take longer to read.

@@ -6,10 +6,9 @@ use only1mcp_client::period::{TimeRange, range};
 use only1mcp_design::format;
 use only1mcp_files::values::time_text;
 
+use crate::time::{DAY_MS, MINUTE_MS};
 use crate::visit::Visit;
 
-pub(super) const DAY_MS: u64 = 86_400_000;
-const MINUTE_MS: u64 = 60_000;
 pub(super) const THIS_MONTH: &str = "this-month";
 /// Stands for the days from the parameter `from` up to and including `to`.
 pub(super) const CUSTOM: &str = "custom";

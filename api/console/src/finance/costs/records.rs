@@ -30,7 +30,7 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
         Ok(period) => Scope::filtered_as(visit, period),
         Err(error) => return invalid_period(visit, &error),
     };
-    if !visit.query.get(FRAGMENT_PARAM).is_empty() {
+    if visit.is_fragment() {
         return Ok(Reply::Fragment(Box::pin(content(visit, &scope)).await?));
     }
     // Records that match a filter may be far apart.

@@ -25,7 +25,7 @@ const PAGE_STATEMENTS: usize = 200;
 
 pub(super) async fn show(visit: &Visit) -> Outcome {
     let (month, ledger) = (month_of_request(visit)?, Box::pin(Ledger::load(visit)).await?);
-    if !visit.query.get(FRAGMENT_PARAM).is_empty() {
+    if visit.is_fragment() {
         return Ok(Reply::Fragment(Box::pin(content(visit, &ledger, month)).await?));
     }
     let page = || Page::new(&month.name()).parent("Statements", visit.url("statements"));
