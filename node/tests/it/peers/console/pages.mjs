@@ -26,8 +26,8 @@ for (const credential of [key, dev.root_key]) {
     if (!response.ok() || response.headers()['content-disposition']) continue;
     await page.goto(url);
     await check(page, routeOf(url).replace(/\W+/g, '-')).catch((error) => failures.push(error.message));
-    for (const link of await page.locator('a[href]').evaluateAll((links) => links.map((one) => one.href))) {
-      const route = link.startsWith(root) && routeOf(link);
+    for (const href of await page.locator('a[href]').evaluateAll((links) => links.map((one) => one.getAttribute('href')))) {
+      const link = new URL(href, url).href, route = link.startsWith(root) && routeOf(link);
       if (route && !seen.has(route)) queue.push(link);
       seen.add(route);
     }
