@@ -24,7 +24,7 @@ use crate::site::Site;
 
 /// There is no `form-action`, because it also applies to the redirects that lead on to providers and clients.
 const POLICY: &str =
-    "default-src 'none'; style-src 'self'; img-src 'self'; frame-ancestors 'none'; base-uri 'none'";
+    "default-src 'none'; style-src 'self'; img-src 'self' data:; frame-ancestors 'none'; base-uri 'none'";
 
 pub(crate) fn time_text(at: TimestampMs) -> String {
     format::text(at.0, "%Y-%m-%d %H:%M UTC")
