@@ -201,7 +201,7 @@ async fn run(command: Command, restart: &Cell<bool>) -> anyhow::Result<ExitCode>
             } else {
                 Box::pin(serve::signals::ended())
             };
-            demo::run(args.demo, ended).await.map(|()| ExitCode::SUCCESS)
+            demo::run(args.demo, dev::sample_tools(), ended).await.map(|()| ExitCode::SUCCESS)
         }
         Command::Confine(args) => Ok(confine::run(&args)),
         #[cfg(feature = "sql")]

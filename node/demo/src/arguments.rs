@@ -62,6 +62,13 @@ pub struct Greet {
     pub name: String,
 }
 
+#[derive(JsonSchema)]
+#[expect(dead_code, reason = "only its schema is used")]
+pub struct SampleInput {
+    /// What to look for or work on.
+    pub text: String,
+}
+
 /// Returns `value`, or an error if it is greater than `max`.
 pub fn at_most<T: PartialOrd + std::fmt::Display>(name: &str, value: T, max: T) -> Result<T, ErrorData> {
     if value > max {

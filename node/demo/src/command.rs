@@ -17,6 +17,7 @@ use tokio::time::{Duration, timeout};
 use tokio_util::sync::CancellationToken;
 
 use super::DemoServer;
+use super::sample::{self, SAMPLE_PATH, SampleTool};
 
 /// The path of the MCP endpoint.
 pub const DEMO_PATH: &str = "/mcp";
@@ -43,6 +44,7 @@ pub struct DemoArgs {
 /// this crate.
 pub fn run(
     args: DemoArgs,
+    sample_tools: Vec<SampleTool>,
     shutdown: Pin<Box<dyn Future<Output = ()> + Send>>,
 ) -> Pin<Box<dyn Future<Output = anyhow::Result<()>> + Send>> {
     Box::pin(async move {
@@ -53,7 +55,7 @@ pub fn run(
         let listener =
             TcpListener::bind(address).await.with_context(|| format!("cannot listen on {address}"))?;
         println!("http://{}{DEMO_PATH}", listener.local_addr()?);
-        serve_http(listener, args.stateless, shutdown).await
+        serve_http(listener, args.stateless, sample_tools, shutdown).await
     })
 }
 
@@ -84,6 +86,7 @@ where
 pub(super) async fn serve_http(
     listener: TcpListener,
     stateless: bool,
+    sample_tools: Vec<SampleTool>,
     shutdown: impl Future<Output = ()>,
 ) -> anyhow::Result<()> {
     let stop = CancellationToken::new();
@@ -92,9 +95,14 @@ pub(super) async fn serve_http(
         .enforce_origin_validation()
         .with_cancellation_token(stop.child_token());
     let sessions = Arc::new(LocalSessionManager::default());
-    let service = StreamableHttpService::new(|| Ok(DemoServer::default()), sessions, config);
+    let service = StreamableHttpService::new(|| Ok(DemoServer::default()), sessions, config.clone());
     let people = super::people(listener.local_addr()?.port())?;
-    let router = axum::Router::new().nest_service(DEMO_PATH, service).merge(people);
+    let mut router = axum::Router::new().nest_service(DEMO_PATH, service).merge(people);
+    for (upstream, server) in sample::servers(&sample_tools) {
+        let sessions = Arc::new(LocalSessionManager::default());
+        let service = StreamableHttpService::new(move || Ok(server.clone()), sessions, config.clone());
+        router = router.nest_service(&format!("{SAMPLE_PATH}/{upstream}"), service);
+    }
     // An answer is sent in several writes. The later ones must not wait until the first is acknowledged.
     let listener = listener.tap_io(|stream| {
         let _ = stream.set_nodelay(true);

@@ -6,10 +6,12 @@
 mod arguments;
 mod command;
 mod people;
+mod sample;
 mod server;
 
 pub use command::{DEMO_PATH, DemoArgs, run};
 pub use people::{PEOPLE_PATH, people};
+pub use sample::{SAMPLE_PATH, SampleTool};
 pub use server::DemoServer;
 
 #[cfg(test)]

@@ -47,7 +47,7 @@ impl Session {
         let port = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let url = format!("http://{}/mcp", port.local_addr().unwrap());
         let stop = CancellationToken::new();
-        tokio::spawn(serve_http(port, stateless, stop.clone().cancelled_owned()));
+        tokio::spawn(serve_http(port, stateless, Vec::new(), stop.clone().cancelled_owned()));
         let listener = Listener::default();
         let client = listener.clone().serve(StreamableHttpClientTransport::from_uri(url)).await.unwrap();
         Self { client, listener, _stop: stop.drop_guard() }
@@ -172,7 +172,7 @@ async fn web_pages_of_other_origins_are_refused() {
     let port = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let address = port.local_addr().unwrap();
     let stop = CancellationToken::new();
-    tokio::spawn(serve_http(port, false, stop.clone().cancelled_owned()));
+    tokio::spawn(serve_http(port, false, Vec::new(), stop.clone().cancelled_owned()));
     let mut stream = tokio::net::TcpStream::connect(address).await.unwrap();
     let head = format!(
         "POST /mcp HTTP/1.1\r\nhost: {address}\r\norigin: https://evil.example\r\ncontent-length: 2\r\n\

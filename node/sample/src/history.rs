@@ -33,7 +33,7 @@ impl History {
         let mut steps = timeline::steps(&members, start, now, &mut random)?;
         approvals::add_to(&mut steps, &members, now)?;
 
-        let record = Box::new(defaults::tenant(&tenant, "Sample data (generated)", start));
+        let record = Box::new(defaults::tenant(&tenant, "Sample data", start));
         let mut records = tools::records(&tenant, upstream_url, start)?;
         records.extend(people::roles_and_projects(&tenant, start)?);
         records.push(people::login_policy(&tenant)?);

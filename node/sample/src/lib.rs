@@ -18,6 +18,7 @@ pub use budgets::correction;
 pub use calls::SampleCall;
 pub use history::History;
 pub use timeline::Step;
+pub use tools::TOOLS;
 
 pub const TENANT: &str = "sample";
 pub const PEOPLE: usize = 200;

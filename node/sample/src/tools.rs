@@ -17,9 +17,9 @@ use crate::defaults;
 const MILLION: u64 = 1_000_000;
 /// The meters of models, and where a response reports each.
 const TOKEN_METERS: [(Meter, &str); 3] = [
-    (Meter::UncachedInput, "/usage/input"),
-    (Meter::CacheRead, "/usage/cached"),
-    (Meter::Output, "/usage/output"),
+    (Meter::UncachedInput, "/structuredContent/usage/input"),
+    (Meter::CacheRead, "/structuredContent/usage/cached"),
+    (Meter::Output, "/structuredContent/usage/output"),
 ];
 /// The declared maximum of each kind of token in one call.
 const TOKENS_MAX: u64 = 200_000;
@@ -27,6 +27,7 @@ const TOKENS_MAX: u64 = 200_000;
 pub struct Tool {
     /// The exposed name.
     pub name: &'static str,
+    pub description: &'static str,
     /// The role that allows it.
     pub role: &'static str,
     /// How often it is called, relative to the others.
@@ -49,12 +50,24 @@ pub struct Model {
     prices: Option<[u64; 3]>,
 }
 
-const fn per_call(name: &'static str, role: &'static str, weight: u32, micro_usd: u64) -> Tool {
-    Tool { name, role, weight, billing: Billing::PerCall(micro_usd) }
+const fn per_call(
+    name: &'static str,
+    description: &'static str,
+    role: &'static str,
+    weight: u32,
+    micro_usd: u64,
+) -> Tool {
+    Tool { name, description, role, weight, billing: Billing::PerCall(micro_usd) }
 }
 
-const fn by_tokens(name: &'static str, role: &'static str, weight: u32, model: Model) -> Tool {
-    Tool { name, role, weight, billing: Billing::Tokens(model) }
+const fn by_tokens(
+    name: &'static str,
+    description: &'static str,
+    role: &'static str,
+    weight: u32,
+    model: Model,
+) -> Tool {
+    Tool { name, description, role, weight, billing: Billing::Tokens(model) }
 }
 
 const fn model(
@@ -76,27 +89,32 @@ const PREVIEW: Model = model("sample-labs", "sample-preview", 8_000, None);
 pub const SPIKE_TOOL: &str = "assistant__research";
 
 pub static TOOLS: [Tool; 16] = [
-    by_tokens(SPIKE_TOOL, "employee", 9, LARGE),
-    by_tokens("assistant__draft", "employee", 16, MEDIUM),
-    by_tokens("assistant__summarize", "employee", 18, SMALL),
-    by_tokens("assistant__translate", "employee", 1, PREVIEW),
-    per_call("search__web", "employee", 14, 10_000),
-    per_call("wiki__search", "employee", 12, 2_000),
-    per_call("wiki__read_page", "employee", 8, 500),
-    per_call("tickets__search", "employee", 7, 2_000),
-    per_call("tickets__create", "employee", 3, 5_000),
-    by_tokens("code__review", "engineer", 18, CODER),
-    per_call("code__search", "engineer", 24, 4_000),
-    per_call("warehouse__query", "analyst", 30, 120_000),
-    per_call("warehouse__export", "analyst", 3, 750_000),
-    per_call("crm__find_account", "account-manager", 25, 15_000),
-    per_call("crm__enrich_contact", "account-manager", 10, 250_000),
-    per_call("deploy__roll_back", "release-manager", 0, 50_000),
+    by_tokens(SPIKE_TOOL, "Researches a question in depth", "employee", 9, LARGE),
+    by_tokens("assistant__draft", "Drafts a document or an email", "employee", 16, MEDIUM),
+    by_tokens("assistant__summarize", "Summarizes a long text", "employee", 18, SMALL),
+    by_tokens("assistant__translate", "Translates a text", "employee", 1, PREVIEW),
+    per_call("search__web", "Searches the web", "employee", 14, 10_000),
+    per_call("wiki__search", "Searches the company wiki", "employee", 12, 2_000),
+    per_call("wiki__read_page", "Reads a page of the wiki", "employee", 8, 500),
+    per_call("tickets__search", "Finds support tickets", "employee", 7, 2_000),
+    per_call("tickets__create", "Opens a support ticket", "employee", 3, 5_000),
+    by_tokens("code__review", "Reviews a code change", "engineer", 18, CODER),
+    per_call("code__search", "Searches all repositories", "engineer", 24, 4_000),
+    per_call("warehouse__query", "Runs a query in the data warehouse", "analyst", 30, 120_000),
+    per_call("warehouse__export", "Exports a table of the data warehouse", "analyst", 3, 750_000),
+    per_call("crm__find_account", "Finds a customer account", "account-manager", 25, 15_000),
+    per_call("crm__enrich_contact", "Adds company details to a contact", "account-manager", 10, 250_000),
+    per_call("deploy__roll_back", "Rolls a service back to an earlier version", "release-manager", 0, 50_000),
 ];
 
 impl Tool {
     pub fn upstream(&self) -> &'static str {
         self.name.split_once("__").map_or(self.name, |(upstream, _)| upstream)
+    }
+
+    /// Returns the name without the upstream's prefix.
+    pub fn short_name(&self) -> &'static str {
+        self.name.split_once("__").map_or(self.name, |(_, name)| name)
     }
 
     /// Returns what a call costs, to size budgets with. Units: micro-USD.
@@ -112,11 +130,16 @@ impl Tool {
     }
 }
 
-/// Returns the commands that create the upstreams, prices and meterings.
+/// Returns the commands that create the upstreams, which are served below `url`, and the prices and meterings.
 pub fn records(tenant: &TenantId, url: &str, now: TimestampMs) -> Result<Vec<Command>> {
     let mut commands = Vec::new();
     for upstream in TOOLS.iter().map(Tool::upstream).collect::<BTreeSet<_>>() {
-        commands.push(defaults::upstream(tenant, &UpstreamId::new(upstream)?, url, now));
+        commands.push(defaults::upstream(
+            tenant,
+            &UpstreamId::new(upstream)?,
+            &format!("{url}/{upstream}"),
+            now,
+        ));
     }
     for tool in &TOOLS {
         let (id, tools) = (tool.name.replace("__", "-").replace('_', "-"), Glob::new(tool.name)?);

@@ -19,6 +19,7 @@ use std::process::ExitCode;
 
 pub use cluster::Cluster;
 pub use fill::{FillArgs, run as fill_sample_data};
+pub use sample::tools as sample_tools;
 
 use crate::{print, serve};
 

@@ -37,7 +37,7 @@ pub async fn create(dir: &Path, demo_port: u16) -> anyhow::Result<SavedKeys> {
         .arg("--data-dir")
         .arg(&partial)
         .arg("--upstream-url")
-        .arg(format!("http://127.0.0.1:{demo_port}{}", demo::DEMO_PATH))
+        .arg(format!("http://127.0.0.1:{demo_port}{}", demo::SAMPLE_PATH))
         .stdin(Stdio::piped())
         .stdout(Stdio::piped())
         .process_group(0)
@@ -58,6 +58,16 @@ pub async fn create(dir: &Path, demo_port: u16) -> anyhow::Result<SavedKeys> {
     }
     std::fs::rename(&partial, plan::data(dir, 1))?;
     Ok(keys)
+}
+
+/// Returns the tools that the demo server offers as the company's upstreams.
+pub fn tools() -> Vec<demo::SampleTool> {
+    let tools = only1mcp_sample::TOOLS.iter().map(|tool| demo::SampleTool {
+        upstream: tool.upstream(),
+        name: tool.short_name(),
+        description: tool.description,
+    });
+    tools.collect()
 }
 
 pub fn print_summary() {

@@ -32,6 +32,14 @@ async fn extended_sample_data_is_a_history_that_the_cluster_continues() {
     assert_eq!(sql(&cluster, top).await, json!([{"user_id": "sample-agent"}]));
     let unused = "SELECT role FROM user_access_summary GROUP BY 1 HAVING sum(calls) = 0";
     assert_eq!(sql(&cluster, unused).await, json!([{"role": "release-manager"}]));
+
+    // The tools of the history exist, and report the usage that their meterings read.
+    let create = ["key", "create", "--tenant", "sample", "--principal", "sample-user-001", "--wait"];
+    let key = cluster.ctl(2, &create).await["key"].as_str().unwrap().to_owned();
+    let answer = cluster.client(2, &key).await.call("assistant__draft", json!({"text": "x"})).await.answer;
+    assert_eq!(answer["result"]["structuredContent"]["usage"]["output"], 300, "{answer}");
+    let metered = "cost_records WHERE input_tokens = 1200 AND output_tokens = 300";
+    eventually("the call is charged", async || count(&cluster, "*", metered).await == 1).await;
     let waiting = cluster.ctl(2, &["approval", "list", "--tenant", "sample", "--to-decide"]).await;
     assert_eq!(waiting.as_array().unwrap().len(), 3, "{waiting}");
 }
