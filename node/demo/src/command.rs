@@ -18,6 +18,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::DemoServer;
 use super::office::{OFFICE_PATH, OfficeServer};
+use super::sample::{self, SAMPLE_PATH, SampleTool};
 
 /// The path of the MCP endpoint.
 pub const DEMO_PATH: &str = "/mcp";
@@ -44,6 +45,7 @@ pub struct DemoArgs {
 /// this crate.
 pub fn run(
     args: DemoArgs,
+    sample_tools: Vec<SampleTool>,
     shutdown: Pin<Box<dyn Future<Output = ()> + Send>>,
 ) -> Pin<Box<dyn Future<Output = anyhow::Result<()>> + Send>> {
     Box::pin(async move {
@@ -54,7 +56,7 @@ pub fn run(
         let listener =
             TcpListener::bind(address).await.with_context(|| format!("cannot listen on {address}"))?;
         println!("http://{}{DEMO_PATH}", listener.local_addr()?);
-        serve_http(listener, args.stateless, shutdown).await
+        serve_http(listener, args.stateless, sample_tools, shutdown).await
     })
 }
 
@@ -85,6 +87,7 @@ where
 pub(super) async fn serve_http(
     listener: TcpListener,
     stateless: bool,
+    sample_tools: Vec<SampleTool>,
     shutdown: impl Future<Output = ()>,
 ) -> anyhow::Result<()> {
     let stop = CancellationToken::new();
@@ -99,8 +102,12 @@ pub(super) async fn serve_http(
     let server = OfficeServer::default();
     let office = StreamableHttpService::new(move || Ok(server.clone()), sessions(), config());
     let people = super::people(listener.local_addr()?.port())?;
-    let router =
+    let mut router =
         axum::Router::new().nest_service(DEMO_PATH, service).nest_service(OFFICE_PATH, office).merge(people);
+    for (upstream, server) in sample::servers(&sample_tools) {
+        let service = StreamableHttpService::new(move || Ok(server.clone()), sessions(), config());
+        router = router.nest_service(&format!("{SAMPLE_PATH}/{upstream}"), service);
+    }
     // An answer is sent in several writes. The later ones must not wait until the first is acknowledged.
     let listener = listener.tap_io(|stream| {
         let _ = stream.set_nodelay(true);

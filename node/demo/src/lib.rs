@@ -7,11 +7,13 @@ mod arguments;
 mod command;
 mod office;
 mod people;
+mod sample;
 mod server;
 
 pub use command::{DEMO_PATH, DemoArgs, run};
 pub use office::{OFFICE_PAGE, OFFICE_PATH};
 pub use people::{PEOPLE_PATH, people};
+pub use sample::{SAMPLE_PATH, SampleTool};
 pub use server::DemoServer;
 
 #[cfg(test)]

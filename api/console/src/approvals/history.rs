@@ -9,10 +9,11 @@ use only1mcp_proto::model as m;
 use only1mcp_text::visible;
 
 use super::inbox;
-use super::words::{self, DAY_MS};
+use super::words;
 use crate::error::ConsoleError;
 use crate::names::Names;
 use crate::reply::{Outcome, Reply};
+use crate::time::DAY_MS;
 use crate::visit::Visit;
 use crate::widgets::{PAGE_PARAM, PAGE_ROWS, panel};
 
@@ -72,7 +73,7 @@ async fn query(
     visit: &Visit,
     request: pb::QueryAuditRequest,
 ) -> Result<pb::QueryAuditResponse, ConsoleError> {
-    Ok(visit.admin.audit().query_audit(request).await?.into_inner())
+    Ok(visit.admin.repeat(|| async { visit.admin.audit().query_audit(request.clone()).await }).await?)
 }
 
 pub(super) async fn show(visit: &Visit) -> Outcome {
