@@ -10,6 +10,7 @@ use only1mcp_domain::model::Permission;
 use only1mcp_domain::standing::CallerId;
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_proto::admin as pb;
+use only1mcp_totals::ReportCache;
 use tokio::sync::Semaphore;
 use tonic::Request;
 
@@ -34,6 +35,7 @@ pub struct Core {
     pub(crate) ports: Ports,
     pub(crate) pins: Pins,
     pub(crate) long_reads: LongReads,
+    pub(crate) cost_reports: ReportCache,
     pub(crate) watches: std::sync::Arc<Semaphore>,
     pub(crate) sink_checks: Semaphore,
     pub(crate) mail_index: MailIndex,
@@ -49,6 +51,7 @@ impl Core {
             mail_index: MailIndex::new(salt),
             pins: Pins::new(),
             long_reads: LongReads::new(),
+            cost_reports: ReportCache::default(),
             watches: std::sync::Arc::new(Semaphore::new(WATCHES_MAX)),
             sink_checks: Semaphore::new(SINK_CHECKS_MAX),
             credentials: Credentials::new(),

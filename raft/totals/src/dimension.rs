@@ -29,6 +29,17 @@ pub enum Dimension<'a> {
 }
 
 impl Dimension<'_> {
+    /// Returns a text that no other dimension has.
+    pub(crate) fn describe(self) -> String {
+        match self {
+            Self::None => "none".to_owned(),
+            Self::Kind => "kind".to_owned(),
+            Self::Period { zone, kind, .. } => format!("{kind:?} in {zone}"),
+            Self::Attribute(attribute) => attribute.name().to_owned(),
+            Self::Tag(tag) => format!("tag {tag}"),
+        }
+    }
+
     /// Returns the key of the record's group. `cost` is the cost of the call that the record is about.
     pub(crate) fn key<'r>(
         self,

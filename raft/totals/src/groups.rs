@@ -8,6 +8,7 @@ use crate::sums::{Sums, TotalsError};
 
 /// The sums of one report. The groups that appear first are kept apart, so each of them is exact. The group with the
 /// empty key is always kept apart.
+#[derive(Clone)]
 pub struct Groups {
     bounds: Bounds,
     separate: IndexMap<String, Sums>,
@@ -50,6 +51,11 @@ impl Groups {
         self.key_bytes += key.len();
         self.separate.insert(key.to_owned(), *sums);
         Ok(())
+    }
+
+    /// Returns about how much memory the groups take.
+    pub(crate) fn bytes(&self) -> usize {
+        self.separate.len() * (size_of::<(String, Sums)>() + 24) + self.key_bytes
     }
 
     /// Returns the cost of a group; `None` if it may be among those that were not kept apart.

@@ -7,6 +7,7 @@ use only1mcp_domain::limits;
 use only1mcp_domain::state::State;
 use only1mcp_domain::time::TimestampMs;
 
+use crate::cache::ReportCache;
 use crate::key::TotalsKey;
 use crate::span::first_position;
 use crate::sums::TotalsError;
@@ -74,6 +75,7 @@ pub struct CostHistory<'a, S> {
     /// About when the cluster was formed. It only paces the search for records.
     pub(crate) formed_at: TimestampMs,
     pub(crate) bounds: Bounds,
+    pub(crate) cache: Option<&'a ReportCache>,
     newest: AuditIndex,
 }
 
@@ -91,12 +93,18 @@ impl<'a, S: Source> CostHistory<'a, S> {
                 .get(&TenantId::system())
                 .map_or(state.log_time, |system| system.value.created_at),
             bounds: Bounds::default(),
+            cache: None,
             newest: state.chain.index,
         }
     }
 
     pub fn with_bounds(self, bounds: Bounds) -> Self {
         Self { bounds, ..self }
+    }
+
+    /// Lets reports continue those in `cache`, and adds them to it.
+    pub fn with_cache(self, cache: &'a ReportCache) -> Self {
+        Self { cache: Some(cache), ..self }
     }
 
     pub fn source(&self) -> &S {

@@ -131,6 +131,22 @@ impl<'a> Columns<'a> {
         })
     }
 
+    /// Returns the only condition and the key of the only group, if the span has no other. The table of the condition's
+    /// dimension then has the result, and is much smaller than the joint one.
+    pub(crate) fn single_group(&self, filter: &[Condition<'a>]) -> Option<(Condition<'a>, String)> {
+        let [condition] = filter else { return None };
+        if matches!(condition.dimension, Dimension::None | Dimension::Period { .. }) {
+            return None;
+        }
+        let values = self.by.iter().map(|column| match column {
+            Column::Fixed(value) => Some(value.as_str()),
+            Column::Kind | Column::Attribute(_) | Column::Tag(_) => None,
+        });
+        let mut key = String::new();
+        write_key(&mut key, values.collect::<Option<Vec<_>>>()?.into_iter());
+        Some((*condition, key))
+    }
+
     /// Returns the keys and sums that count in a report; `None` if a row is malformed.
     pub(crate) fn select(
         &self,

@@ -56,6 +56,11 @@ impl<S> CostHistory<'_, S> {
         self.key(0, CURSOR, name)
     }
 
+    /// Returns the key of a report in memory. `description` names its start, groups and filter.
+    pub(crate) fn report_key(&self, description: &str) -> TotalsKey {
+        self.key(0, CURSOR, &format!("report {} {description}", self.expired_before.0))
+    }
+
     /// Returns the key of a file that an SQL table derives from the records from `from` on. Returns `None` if its
     /// lifetime is already over.
     pub fn table_key(&self, from: CostPosition, lifetime: Lifetime, name: &str) -> Option<TotalsKey> {

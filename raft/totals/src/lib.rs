@@ -7,12 +7,13 @@
 //! This crate does no I/O and reads no clock: records and stored totals come from a [`Source`]. Start at `report.rs`.
 //! `builder.rs` computes totals, `part.rs` is their stored form, and `ahead.rs` builds them before a report needs them.
 //! `breakdown.rs` and `joint.rs` serve reports by several dimensions, and `accounts.rs` forecasts of budgets.
-//! `page.rs` lists the records behind a report.
+//! `page.rs` lists the records behind a report, and `cache.rs` lets a report continue an earlier one.
 
 mod accounts;
 mod ahead;
 mod breakdown;
 mod builder;
+mod cache;
 mod dimension;
 mod groups;
 mod history;
@@ -27,6 +28,7 @@ mod sums;
 pub use accounts::account_key;
 pub use ahead::Lane;
 pub use breakdown::{Breakdown, Condition, key_values};
+pub use cache::ReportCache;
 pub use dimension::{Attribute, Dimension, principal_key, request_type};
 pub use groups::{Groups, Listing};
 pub use history::{Bounds, CostHistory, Scan, Source};

@@ -11,7 +11,7 @@ use crate::groups::Groups;
 use crate::history::{CostHistory, Source};
 use crate::joint::Columns;
 use crate::part::{Layer, Part};
-use crate::span::{HOUR_MS, Span, first_position, round_down};
+use crate::span::{DAY_MS, HOUR_MS, Span, first_position, has_hourly_totals, round_down};
 use crate::sums::{Sums, TotalsError, amount};
 
 #[derive(Clone)]
@@ -32,6 +32,7 @@ pub(crate) enum Grouping<'a> {
     Accounts,
 }
 
+#[derive(Clone)]
 pub struct Report {
     pub groups: Groups,
     /// The records of the period, including those that the query's limit or filter leaves out.
@@ -61,13 +62,44 @@ impl<S: Source> CostHistory<'_, S> {
         grouping: Grouping<'_>,
         limit: Option<&LimitId>,
     ) -> Result<Report, S::Error> {
-        let report = Report { groups: Groups::new(self.bounds), records: 0 };
+        let (start, ended) = (from.max(self.expired_before), to.min(self.now));
+        let cache = self.cache.map(|cache| {
+            let limit = limit.map(ToString::to_string);
+            (cache, self.report_key(&format!("{} {limit:?} {}", start.0, grouping.describe())))
+        });
+        // To continue within a day without hourly totals, the rest of its records would have to be read.
+        let earlier = cache.and_then(|(cache, key)| cache.find(key, ended)).filter(|earlier| {
+            earlier.until >= round_down(ended, DAY_MS) || has_hourly_totals(earlier.until, self.now)
+        });
+        let resumed_at = earlier.as_ref().map_or(start, |earlier| earlier.until);
         let dimensions = if let Grouping::Joint { by, .. } = grouping { by.len() } else { 1 };
-        let mut tally = Tally { grouping, limit, report, calendars: vec![Calendar::default(); dimensions] };
-        let ended = to.min(self.now);
-        let mut at = from.max(self.expired_before);
-        while at < to {
-            let unbroken = if at < ended { grouping.unbroken_until(at, ended)? } else { ended };
+        let mut tally = Tally {
+            grouping,
+            limit,
+            report: match earlier {
+                Some(earlier) => Report::clone(&earlier.report),
+                None => Report { groups: Groups::new(self.bounds), records: 0 },
+            },
+            calendars: vec![Calendar::default(); dimensions],
+        };
+        let at = self.add_ended(&mut tally, resumed_at, ended).await?;
+        if let Some((cache, key)) = cache.filter(|_| resumed_at < ended) {
+            cache.keep(key, ended, &tally.report);
+        }
+        // More records may still be posted at the current log time, so these are not cached.
+        self.add_records(&mut tally, at, to).await?;
+        Ok(tally.report)
+    }
+
+    /// Adds the records of `at..ended`, to which no more can be posted. Returns the time at which the report continues.
+    async fn add_ended(
+        &self,
+        tally: &mut Tally<'_>,
+        mut at: TimestampMs,
+        ended: TimestampMs,
+    ) -> Result<TimestampMs, S::Error> {
+        while at < ended {
+            let unbroken = tally.grouping.unbroken_until(at, ended)?;
             if let Some(day @ Span::Day(_)) = Span::longest(at, ended, self.now)
                 && day.end() > unbroken
                 && let Some(next) = self.skip_empty_days(day, ended).await?
@@ -76,21 +108,30 @@ impl<S: Source> CostHistory<'_, S> {
                 continue;
             }
             if let Some(span) = Span::longest(at, unbroken, self.now) {
-                at = self.add_totals(&mut tally, span, ended).await?;
+                at = self.add_totals(tally, span, ended).await?;
                 continue;
             }
-            let next_hour = round_down(at, HOUR_MS).plus_ms(HOUR_MS);
-            let until = if next_hour < ended { next_hour } else { to };
-            let mut scan = self.scan(at, until);
-            while let Some(records) = scan.page().await? {
-                for record in &records {
-                    let original = self.original(record).await?;
-                    tally.add_record(record, original.as_ref().unwrap_or(record).cost.as_deref())?;
-                }
-            }
+            let until = round_down(at, HOUR_MS).plus_ms(HOUR_MS).min(ended);
+            self.add_records(tally, at, until).await?;
             at = until;
         }
-        Ok(tally.report)
+        Ok(at)
+    }
+
+    async fn add_records(
+        &self,
+        tally: &mut Tally<'_>,
+        from: TimestampMs,
+        to: TimestampMs,
+    ) -> Result<(), S::Error> {
+        let mut scan = self.scan(from, to);
+        while let Some(records) = scan.page().await? {
+            for record in &records {
+                let original = self.original(record).await?;
+                tally.add_record(record, original.as_ref().unwrap_or(record).cost.as_deref())?;
+            }
+        }
+        Ok(())
     }
 
     /// If a day has no records, returns the time up to which there are none. Otherwise a long period would be searched
@@ -112,14 +153,26 @@ impl<S: Source> CostHistory<'_, S> {
         ended: TimestampMs,
     ) -> Result<TimestampMs, S::Error> {
         let (grouping, limit) = (tally.grouping, tally.limit.map(ToString::to_string).unwrap_or_default());
-        let (layer, columns) = match grouping {
-            Grouping::Joint { by, filter } => (Layer::Joint, Some(Columns::of(by, filter, span.start())?)),
-            Grouping::Single(_) | Grouping::Accounts => (Layer::Single, None),
+        let (columns, single_group) = match grouping {
+            Grouping::Joint { by, filter } => {
+                let columns = Columns::of(by, filter, span.start())?;
+                let single_group = columns.single_group(filter);
+                (Some(columns), single_group)
+            }
+            Grouping::Single(_) | Grouping::Accounts => (None, None),
         };
+        let layer = if columns.is_some() && single_group.is_none() { Layer::Joint } else { Layer::Single };
         let select = |part: Part| {
             let rows = match grouping {
                 Grouping::Single(by) => part.select(by, &limit, self.expired_before),
-                Grouping::Joint { .. } => columns.as_ref()?.select(&part, &limit, self.expired_before),
+                Grouping::Joint { .. } => match &single_group {
+                    Some((condition, key)) => {
+                        let rows = part.select(condition.dimension, &limit, self.expired_before)?;
+                        let matching = rows.into_iter().filter(|(value, _)| value == condition.value);
+                        Some(matching.map(|(_, sums)| (key.clone(), sums)).collect())
+                    }
+                    None => columns.as_ref()?.select(&part, &limit, self.expired_before),
+                },
                 Grouping::Accounts => part.accounts(),
             };
             Some((rows?, part.records, part.next()))
@@ -140,6 +193,19 @@ impl<S: Source> CostHistory<'_, S> {
 }
 
 impl Grouping<'_> {
+    /// Returns a text that no other grouping has.
+    fn describe(self) -> String {
+        match self {
+            Self::Single(by) => format!("single {}", by.describe()),
+            Self::Joint { by, filter } => {
+                let by: Vec<_> = by.iter().map(|by| by.describe()).collect();
+                let filter: Vec<_> = filter.iter().map(|one| (one.dimension.describe(), one.value)).collect();
+                format!("joint {by:?} {filter:?}")
+            }
+            Self::Accounts => "accounts".to_owned(),
+        }
+    }
+
     /// Returns the time, at most `until`, up to which one span that begins at `at` may reach. Joint totals have no
     /// times, so their span must lie within one day or month of the report.
     fn unbroken_until(self, at: TimestampMs, mut until: TimestampMs) -> Result<TimestampMs, TotalsError> {

@@ -10,8 +10,9 @@ pub const HOUR_MS: u64 = 3_600_000;
 pub const DAY_MS: u64 = 24 * HOUR_MS;
 /// Every time zone's days begin at a multiple of this.
 pub(crate) const QUARTER_HOUR_MS: u64 = HOUR_MS / 4;
-/// How many days before today have hourly totals.
-const HOURLY_DAYS: u64 = 8;
+/// How many days before today have hourly totals. A running month is compared with the last one up to the same time, which
+/// lies as many as 31 days back.
+const HOURLY_DAYS: u64 = 32;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Span {
@@ -76,8 +77,8 @@ mod tests {
 
     #[test]
     fn recent_days_and_the_edges_of_months_have_hourly_totals() {
-        let hourly: Vec<u64> = (0..=50).filter(|number| has_hourly_totals(day(*number), day(50))).collect();
-        assert_eq!(hourly, [0, 30, 31, 42, 43, 44, 45, 46, 47, 48, 49, 50]);
+        let hourly: Vec<u64> = (0..=80).filter(|number| has_hourly_totals(day(*number), day(80))).collect();
+        assert_eq!(hourly, Vec::from_iter([0, 30, 31].into_iter().chain(48..=80)));
     }
 
     #[test]

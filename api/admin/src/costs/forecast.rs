@@ -35,7 +35,7 @@ pub(crate) async fn costs(
         period::containing(&*core.ports.zones, period::zone_or_utc(&message.zone), PeriodKind::Month, now)?;
     let _walk = core.long_reads.begin()?;
     let source = PortSource { ports: &core.ports, deadline: Some(call.deadline) };
-    let history = CostHistory::new(&source, &view.state, &scope.tenant);
+    let history = CostHistory::new(&source, &view.state, &scope.tenant).with_cache(&core.cost_reports);
     let forecast = forecast_costs(&history, &filter, month, now).await?;
     let text = format!("forecast=month{}", scope.text());
     record_cost_read(core, call, AuditReadKind::CostReport, &scope.tenant, text, forecast.records)?;
@@ -72,7 +72,7 @@ pub(crate) async fn budgets(
     }
     let _walk = core.long_reads.begin()?;
     let source = PortSource { ports: &core.ports, deadline: Some(call.deadline) };
-    let history = CostHistory::new(&source, &view.state, &tenant);
+    let history = CostHistory::new(&source, &view.state, &tenant).with_cache(&core.cost_reports);
     let all = forecast_budgets(&history, &view.state, &*core.ports.zones, &tenant, only.as_ref()).await?;
     record_cost_read(core, call, AuditReadKind::CostReport, &tenant, "forecast=budgets".to_owned(), 0)?;
     let accounts = select(&all, &message, accounts_max);

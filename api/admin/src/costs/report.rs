@@ -34,7 +34,7 @@ pub(crate) async fn report(
     let groups_max = rows_max("groups_max", message.groups_max)?;
     let _walk = core.long_reads.begin()?;
     let source = PortSource { ports: &core.ports, deadline: Some(call.deadline) };
-    let history = CostHistory::new(&source, &view.state, &scope.tenant);
+    let history = CostHistory::new(&source, &view.state, &scope.tenant).with_cache(&core.cost_reports);
     let mut report = history.breakdown(&query).await?;
     let mut previous = None;
     if let Some(compared) = &compared {

@@ -10,8 +10,8 @@ use only1mcp_domain::ledger::Period;
 use only1mcp_domain::model::{Measure, PeriodKind};
 use only1mcp_domain::time::{LocalTime, TimestampMs, Zones};
 use only1mcp_totals::{
-    Attribute, Bounds, Breakdown, Condition, DAY_MS, Dimension, HOUR_MS, Lane, Listing, Query, Sums,
-    is_obsolete,
+    Attribute, Bounds, Breakdown, Condition, DAY_MS, Dimension, HOUR_MS, Lane, Listing, Query, ReportCache,
+    Sums, is_obsolete,
 };
 use proptest::prelude::*;
 
@@ -170,15 +170,17 @@ fn bounds() -> impl Strategy<Value = Bounds> {
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(64))]
 
-    /// Time passes and records expire between the reports, so later ones use totals that were saved in another state.
+    /// Time passes and records expire between the reports, so later ones use totals and reports from another state.
     #[test]
     fn report_from_totals_equals_report_from_records(
         records in records(),
         bounds in bounds(),
+        has_cache in any::<bool>(),
         combination in prop::collection::vec(any::<prop::sample::Index>(), 0..5),
         steps in prop::collection::vec((0..5 * DAY_MS, time(), time(), 0..ZONES.len(), 0..LIMITS.len(), 0..6), 1..5),
     ) {
-        let mut world = World { bounds, ..World::new(records, APRIL - DAY_MS) };
+        let cache = has_cache.then(|| ReportCache::new(0));
+        let mut world = World { bounds, cache, ..World::new(records, APRIL - DAY_MS) };
         for (elapsed_ms, one, other, zone, limit, event) in steps {
             world.set_time(world.state.log_time.0 + elapsed_ms);
             let (mut from, mut to) = (TimestampMs(one.min(other)), TimestampMs(one.max(other) + 1));
@@ -204,7 +206,7 @@ proptest! {
             let by: Vec<_> = combination.iter().map(|index| *index.get(&all)).collect();
             let team = Condition { dimension: Dimension::Attribute(Attribute::Team), value: "ads" };
             let untagged = Condition { dimension: Dimension::Tag("team"), value: "" };
-            for filter in [&[][..], &[team], &[untagged, team]] {
+            for filter in [&[][..], &[team], &[untagged], &[untagged, team]] {
                 let query = Breakdown { by: &by, filter, ..whole.clone() };
                 let expected = naive_report(&world, &query);
                 let (listed, total) = (world.list(&query, false), expected.0.total);
@@ -234,7 +236,7 @@ fn list_reads_only_the_days_that_have_its_records() {
 #[test]
 fn days_of_another_zone_are_combined_without_searching_empty_years() {
     let records = (0..96).map(|hour| call(APRIL + hour * HOUR_MS, hour + 1, hour * 7_919)).collect();
-    let world = World::new(records, APRIL + 30 * DAY_MS);
+    let world = World::new(records, APRIL + 60 * DAY_MS);
     let day = Dimension::Period { zones: &Iana, zone: "Asia/Kathmandu", kind: PeriodKind::Day };
     let by = [day, Dimension::Attribute(Attribute::Team)];
     let query =

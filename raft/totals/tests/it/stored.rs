@@ -4,7 +4,7 @@ use only1mcp_domain::cost::{CostKind, CostPosition, CostRecord};
 use only1mcp_domain::ids::TenantId;
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_totals::{
-    Attribute, Breakdown, Condition, DAY_MS, Dimension, HOUR_MS, Lane, Query, is_obsolete,
+    Attribute, Breakdown, Condition, DAY_MS, Dimension, HOUR_MS, Lane, Query, ReportCache, is_obsolete,
 };
 
 use crate::world::{APRIL, Failure, World, call};
@@ -58,6 +58,35 @@ fn report_by_several_dimensions_reads_no_records_of_recent_days() {
     let (listing, records) = world.breakdown(&Breakdown { from, to, by: &by, filter: &filter, limit: None });
     assert!(listing.groups.len() > 5 && listing.total.records < records);
     assert_eq!((records, world.take_reads()), (30 * 24, 0));
+}
+
+#[test]
+fn report_with_one_condition_needs_no_joint_totals() {
+    let world = busy(APRIL, APRIL + DAY_MS, HOUR_MS);
+    let Query { from, to, by, .. } = by_principal(APRIL, APRIL + DAY_MS);
+    let (all, _) = world.report(&by_principal(APRIL, APRIL + DAY_MS)).unwrap();
+    world.take_reads();
+    let (name, sums) = &all.groups[0];
+    let filter = [Condition { dimension: by, value: name }];
+    let (one, _) = world.breakdown(&Breakdown { from, to, by: &[], filter: &filter, limit: None });
+    assert_eq!((one.total, world.take_reads(), stored(&world)), (*sums, 0, 1));
+}
+
+#[test]
+fn cached_report_reads_only_what_was_posted_since() {
+    let end = APRIL + DAY_MS + 50 * MINUTE_MS;
+    let query = by_principal(APRIL, u64::MAX);
+    let mut world = busy(APRIL, end, MINUTE_MS);
+    let expected = world.report(&query).unwrap();
+    world.cache = Some(ReportCache::new(0));
+    world.set_time(end - 10 * MINUTE_MS);
+    world.report(&query).unwrap();
+    world.stored.lock().unwrap().clear();
+    world.take_reads();
+    world.set_time(end);
+    assert_eq!((world.report(&query).unwrap(), world.take_reads()), (expected, 11));
+    assert_eq!(world.report_for(&TenantId::new("other").unwrap(), &query).unwrap().1, 0);
+    assert_eq!(world.report(&by_principal(APRIL, APRIL + MINUTE_MS)).unwrap().1, 1, "a shorter period");
 }
 
 #[test]
@@ -177,7 +206,7 @@ fn expired_days_and_old_hours_are_obsolete() {
         world.stored.lock().unwrap().keys().filter(|key| !is_obsolete(key, &world.state)).count()
     };
     assert_eq!(kept(&world), 2 * 3 * 25 + 1, "two layers and the cursor");
-    world.set_time(APRIL + 20 * DAY_MS);
+    world.set_time(APRIL + 40 * DAY_MS);
     assert_eq!(kept(&world), 2 * (3 + 24) + 1, "the first day of a month keeps its hours");
     world.state.retention.costs_expired_before = TimestampMs(APRIL + DAY_MS);
     assert_eq!(kept(&world), 2 * 2 + 1);

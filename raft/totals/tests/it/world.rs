@@ -16,8 +16,8 @@ use only1mcp_domain::price::Meter;
 use only1mcp_domain::state::State;
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_totals::{
-    Bounds, Breakdown, CostHistory, DAY_MS, Lane, Listing, Query, Selection, Source, TotalsError, TotalsKey,
-    first_position,
+    Bounds, Breakdown, CostHistory, DAY_MS, Lane, Listing, Query, ReportCache, Selection, Source,
+    TotalsError, TotalsKey, first_position,
 };
 
 /// 2027-04-01T00:00:00Z. Europe changes its clocks four days before, and Lord Howe Island three days after.
@@ -38,6 +38,7 @@ impl From<TotalsError> for Failure {
 pub struct World {
     pub state: State,
     pub bounds: Bounds,
+    pub cache: Option<ReportCache>,
     /// In the order of their positions.
     pub records: Vec<CostRecord>,
     pub stored: Mutex<BTreeMap<TotalsKey, Vec<u8>>>,
@@ -85,6 +86,7 @@ impl World {
         let mut world = Self {
             state,
             bounds,
+            cache: None,
             records,
             stored,
             records_read,
@@ -102,8 +104,16 @@ impl World {
         self.state.chain.index = newest.map_or(AuditIndex(0), |record| record.audit_index);
     }
 
-    pub fn report_for(&self, tenant: &TenantId, query: &Query<'_>) -> Result<(Listing, u64), Failure> {
+    fn history<'a>(&'a self, tenant: &'a TenantId) -> CostHistory<'a, Self> {
         let history = CostHistory::new(self, &self.state, tenant).with_bounds(self.bounds);
+        match &self.cache {
+            Some(cache) => history.with_cache(cache),
+            None => history,
+        }
+    }
+
+    pub fn report_for(&self, tenant: &TenantId, query: &Query<'_>) -> Result<(Listing, u64), Failure> {
+        let history = self.history(tenant);
         let report = history.report(query).now_or_never().unwrap()?;
         Ok((report.groups.list(usize::MAX, true)?, report.records))
     }
@@ -115,7 +125,7 @@ impl World {
 
     pub fn breakdown(&self, query: &Breakdown<'_>) -> (Listing, u64) {
         let tenant = acme();
-        let history = CostHistory::new(self, &self.state, &tenant).with_bounds(self.bounds);
+        let history = self.history(&tenant);
         let report = history.breakdown(query).now_or_never().unwrap().unwrap();
         (report.groups.list(usize::MAX, true).unwrap(), report.records)
     }
@@ -123,7 +133,7 @@ impl World {
     /// Returns the amounts of the records behind a report, which it reads in pages of three.
     pub fn list(&self, query: &Breakdown<'_>, unpriced_only: bool) -> Vec<i128> {
         let tenant = acme();
-        let history = CostHistory::new(self, &self.state, &tenant).with_bounds(self.bounds);
+        let history = self.history(&tenant);
         let (mut next, mut amounts) = (Some(first_position(query.from)), Vec::new());
         while let Some(from) = next {
             let limit = query.limit.clone();
@@ -138,7 +148,7 @@ impl World {
 
     pub fn build_ahead(&self, lane: Lane) -> Result<(), Failure> {
         let tenant = acme();
-        let history = CostHistory::new(self, &self.state, &tenant).with_bounds(self.bounds);
+        let history = self.history(&tenant);
         while history.build_ahead(lane, self.archived_until).now_or_never().unwrap()? {}
         Ok(())
     }
