@@ -25,6 +25,8 @@ use crate::time::TimestampMs;
 pub struct Lookup {
     pub(crate) grants_of: OrdSet<(TenantId, PrincipalId, GrantId)>,
     pub(crate) grants_to: OrdSet<(TenantId, RoleId, GrantId)>,
+    /// The number of grants that give each role.
+    pub(crate) grants_per_role: OrdMap<(TenantId, RoleId), usize>,
     pub(crate) keys_of: OrdSet<(TenantId, PrincipalId, ApiKeyId)>,
     /// Keys that are used with tokens, by tenant and issuer.
     pub(crate) keys_by_issuer: OrdSet<(TenantId, String, ApiKeyId)>,
@@ -85,6 +87,11 @@ impl Lookup {
         role: &'a RoleId,
     ) -> impl Iterator<Item = &'a GrantId> {
         of(&self.grants_to, tenant, role)
+    }
+
+    /// Returns the number of grants that give a role.
+    pub fn grant_count(&self, tenant: &TenantId, role: &RoleId) -> usize {
+        self.grants_per_role.get(&(tenant.clone(), role.clone())).copied().unwrap_or(0)
     }
 
     /// Ids of a principal's keys, ascending.
@@ -288,13 +295,13 @@ pub(crate) fn set_member<T: Ord + Clone>(set: &mut OrdSet<T>, member: T, is_in: 
 }
 
 /// Changes a count by one. A count of zero has no entry.
-pub(crate) fn count(counts: &mut OrdMap<TenantId, usize>, tenant: &TenantId, more: bool) {
-    let before = counts.get(tenant).copied().unwrap_or(0);
+pub(crate) fn count<K: Ord + Clone>(counts: &mut OrdMap<K, usize>, key: &K, more: bool) {
+    let before = counts.get(key).copied().unwrap_or(0);
     let after = if more { before.saturating_add(1) } else { before.saturating_sub(1) };
     if after == 0 {
-        counts.remove(tenant);
+        counts.remove(key);
     } else {
-        counts.insert(tenant.clone(), after);
+        counts.insert(key.clone(), after);
     }
 }
 

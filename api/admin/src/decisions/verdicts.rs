@@ -51,7 +51,7 @@ pub(super) fn explain(view: &View, asked: &AccessQuery) -> pb::ExplainResponse {
         let verdict = verdict(view, &given);
         // Nothing can be granted in the past, and nothing should be for want of knowing the arguments.
         let is_settled = asked.as_of.is_none() && verdict.depends_on.is_empty();
-        let grant = is_settled.then(|| decide::smallest_grant(&view.state, &request)).flatten();
+        let grant = is_settled.then(|| decide::smallest_grant(&view.policy, &view.state, &request)).flatten();
         pb::ExplainResponse {
             read: None,
             verdict: Some(verdict),

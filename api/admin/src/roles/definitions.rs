@@ -47,7 +47,7 @@ pub(crate) fn with_ancestors(state: &State, tenant: &TenantId, role: &RoleId) ->
 
 fn to_wire(state: &State, tenant: &TenantId, record: &Versioned<Role>) -> pb::RoleRecord {
     pb::RoleRecord {
-        grants: state.lookup.grants_to(tenant, &record.value.id).count() as u64,
+        grants: state.lookup.grant_count(tenant, &record.value.id) as u64,
         role: Some((&record.value).into()),
         revision: record.revision,
         built_in: BUILT_IN_ROLES.contains(&record.value.id.as_str()),

@@ -44,9 +44,13 @@ enum Obstacle {
 
 /// Returns `None` if the request is allowed, if it only lacks an approval, or if no grant helps. A role that exists is
 /// preferred, the one with the fewest permissions; a new one comes before those that give every tool, or administration
-/// that was not asked for.
-pub fn smallest_grant(state: &State, request: &Request<'_>) -> Option<SmallestGrant> {
-    let trial = GrantSimulation::new(state, request);
+/// that was not asked for. `policy` is compiled from `state`.
+pub fn smallest_grant(
+    policy: &CompiledPolicy,
+    state: &State,
+    request: &Request<'_>,
+) -> Option<SmallestGrant> {
+    let trial = GrantSimulation::new(policy, state, request);
     let mut roles: Vec<RoleId> = Vec::new();
     let mut obstacle = trial.with(&roles);
     while !matches!(obstacle, Obstacle::None { .. }) {
@@ -83,7 +87,7 @@ struct GrantSimulation<'t> {
 }
 
 impl<'t> GrantSimulation<'t> {
-    fn new(whole: &State, request: &'t Request<'t>) -> Self {
+    fn new(policy: &CompiledPolicy, whole: &State, request: &'t Request<'t>) -> Self {
         let (home, caller) = (request.caller_tenant, request.principal);
         let mut state = whole.clone();
         let tenants = [home.clone(), request.tenant.clone(), TenantId::system()].into_iter();
@@ -91,9 +95,10 @@ impl<'t> GrantSimulation<'t> {
             tenants.filter_map(|id| Some((id.clone(), whole.tenants.get(&id)?.clone()))).collect();
         let principal = whole.principals.get_key_value(&(home.clone(), caller.clone()));
         state.principals = principal.map(|(key, record)| (key.clone(), record.clone())).into_iter().collect();
-        let grants = of_tenant(&whole.grants, home).filter(|(_, grant)| grant.principal == *caller);
-        state.grants =
-            grants.map(|(id, grant)| ((home.clone(), id.clone()), unrevised(grant.clone()))).collect();
+        let compiled = policy.tenant(home).and_then(|tenant| tenant.principals.get(caller.as_str()));
+        let keys = compiled.into_iter().flat_map(|principal| principal.grants.iter());
+        let keys = keys.map(|grant| (home.clone(), grant.id.clone()));
+        state.grants = keys.filter_map(|key| Some((key.clone(), whole.grants.get(&key)?.clone()))).collect();
         let key = request.key.and_then(|id| whole.api_keys.get_key_value(id));
         state.api_keys = key.map(|(id, record)| (id.clone(), record.clone())).into_iter().collect();
         let new_role = new_role(whole, request);

@@ -26,6 +26,7 @@ pub struct CompiledTenant {
     pub(super) domain: Option<String>,
     pub(super) demands: TenantConditions,
     pub(super) principals: Arc<Principals>,
+    orphans: OrphanGrants,
     role_cache: RoleCache,
     pub(super) rules: Arc<ToolRules>,
     pub(super) inspections: Arc<InspectionRules>,
@@ -137,8 +138,8 @@ impl CompiledGrant {
 impl CompiledTenant {
     pub(super) fn compile(state: &State, tenant: &Tenant) -> Self {
         let mut compiler = RoleCompiler::new(state, &tenant.id, RoleCache::default());
-        let principals = compile_principals(state, tenant, &mut compiler);
-        Self::assemble(state, tenant, Arc::new(principals), compiler.finish(), None)
+        let (principals, orphans) = compile_principals(state, tenant, &mut compiler);
+        Self::assemble(state, tenant, (Arc::new(principals), orphans), compiler.finish(), None)
     }
 
     /// Like [`CompiledTenant::compile`], but reuses everything that `changes` does not name.
@@ -154,29 +155,29 @@ impl CompiledTenant {
         let mut touched: BTreeMap<&PrincipalId, &BTreeSet<GrantId>> =
             holders.map(|(id, _)| (id, &no_grants)).collect();
         touched.extend(changes.principals_of(&tenant.id));
-        // A principal that is new here may have older grants. Only a scan of all grants finds them.
-        let new = |id: &PrincipalId| touched.contains_key(id) && !self.principals.contains(id.as_str());
-        let mut older_grants: BTreeMap<&PrincipalId, Vec<&GrantId>> = BTreeMap::new();
-        if touched.keys().any(|id| new(id)) {
-            let all = of_tenant(&state.grants, &tenant.id).filter(|(_, grant)| new(&grant.principal));
-            all.for_each(|(id, grant)| older_grants.entry(&grant.principal).or_default().push(id));
-        }
+        let mut orphans = self.orphans.clone();
         let renewed: Vec<_> = touched
             .into_iter()
             .map(|(id, grants)| {
                 let known = self.principals.get(id.as_str()).map(|known| known.grants.iter());
                 let known = known.into_iter().flatten().map(|grant| &grant.id);
-                let older_grants = older_grants.remove(id).unwrap_or_default();
-                let ids: BTreeSet<&GrantId> = known.chain(grants).chain(older_grants).collect();
-                let records = ids.into_iter().filter_map(|grant| grant_of(state, tenant, id, grant));
-                (id, compile_principal(state, tenant, id, records, &mut compiler))
+                orphans.remove(id);
+                let orphaned = self.orphans.get(id).into_iter().flatten();
+                let ids: BTreeSet<&GrantId> = known.chain(grants).chain(orphaned).collect();
+                let records: Vec<_> =
+                    ids.into_iter().filter_map(|grant| grant_of(state, tenant, id, grant)).collect();
+                let compiled = compile_principal(state, tenant, id, records.iter().copied(), &mut compiler);
+                if compiled.is_none() && !records.is_empty() {
+                    orphans.insert(id.clone(), records.into_iter().map(|(grant, _)| grant.clone()).collect());
+                }
+                (id, compiled)
             })
             .collect();
         let principals = match renewed.is_empty() {
             true => self.principals.clone(),
             false => Arc::new(self.principals.with(renewed)),
         };
-        Self::assemble(state, tenant, principals, compiler.finish(), Some((self, changes)))
+        Self::assemble(state, tenant, (principals, orphans), compiler.finish(), Some((self, changes)))
     }
 
     /// Builds the rest of the tenant around its principals and roles. Unchanged parts are shared with `earlier`, so
@@ -184,7 +185,7 @@ impl CompiledTenant {
     fn assemble(
         state: &State,
         tenant: &Tenant,
-        principals: Arc<Principals>,
+        (principals, orphans): (Arc<Principals>, OrphanGrants),
         role_cache: RoleCache,
         earlier: Option<(&Self, &PolicyDiff)>,
     ) -> Self {
@@ -200,6 +201,7 @@ impl CompiledTenant {
             domain: tenant.custom_domain.as_ref().map(|domain| domain.to_ascii_lowercase()),
             demands: TenantConditions::new(tenant),
             principals,
+            orphans,
             role_cache,
             rules: unchanged(|changes| changes.same_rules)
                 .map_or_else(|| Arc::new(ToolRules::of(state, &tenant.id)), |old| old.rules.clone()),
@@ -228,16 +230,27 @@ impl CompiledTenant {
 
 type Principals = Index<PrincipalId, Arc<CompiledPrincipal>>;
 
-fn compile_principals(state: &State, tenant: &Tenant, compiler: &mut RoleCompiler<'_>) -> Principals {
+/// The grants whose principal does not exist. They take effect if it is created. `apply` leaves none.
+type OrphanGrants = BTreeMap<PrincipalId, Vec<GrantId>>;
+
+fn compile_principals(
+    state: &State,
+    tenant: &Tenant,
+    compiler: &mut RoleCompiler<'_>,
+) -> (Principals, OrphanGrants) {
     let mut held: BTreeMap<&PrincipalId, Vec<(&GrantId, &Grant)>> = BTreeMap::new();
     for (id, grant) in of_tenant(&state.grants, &tenant.id) {
         held.entry(&grant.principal).or_default().push((id, grant));
     }
     let records = of_tenant(&state.principals, &tenant.id);
-    Index::new(records.filter_map(|(id, _)| {
+    let principals = Index::new(records.filter_map(|(id, _)| {
         let grants = held.remove(id).unwrap_or_default();
         Some((id.clone(), compile_principal(state, tenant, id, grants, compiler)?))
-    }))
+    }));
+    let orphans = held
+        .into_iter()
+        .map(|(holder, grants)| (holder.clone(), grants.into_iter().map(|(id, _)| id.clone()).collect()));
+    (principals, orphans.collect())
 }
 
 /// Compiles a principal. `grants` are all its grants, in the order of their ids.

@@ -173,7 +173,8 @@ fn refusal_names_its_clause_and_what_it_depends_on() {
 
 /// Returns the roles that are suggested for `bot`, after they were seen to do what is said.
 fn suggested(world: &World) -> Option<String> {
-    let found = exact(Some("{}"), |request| smallest_grant(&world.state, request))?;
+    let policy = CompiledPolicy::build(&world.state);
+    let found = exact(Some("{}"), |request| smallest_grant(&policy, &world.state, request))?;
     let mut world = world.clone();
     if let Some((id, permission)) = &found.new_role {
         world.must(put(role("acme", id.as_str(), &[&permission.text()], &[])));

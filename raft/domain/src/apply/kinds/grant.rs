@@ -14,7 +14,7 @@ use crate::apply::validate::{Check, at_most, constraints, distinct, ensure, list
 use crate::audit::{EventKind, Severity};
 use crate::ids::{GrantId, PrincipalId, TenantId};
 use crate::limits;
-use crate::lookup::{Lifetime, Lookup};
+use crate::lookup::{Lifetime, Lookup, count};
 use crate::model::{CallConditions, Grant, Permission, PrincipalKind, RecordName};
 use crate::outcome::Rejection;
 use crate::state::State;
@@ -134,10 +134,12 @@ impl Kind for Grant {
         if let Some(old) = old {
             lookup.grants_of.remove(&by_holder(old));
             lookup.grants_to.remove(&by_role(old));
+            count(&mut lookup.grants_per_role, &(old.tenant.clone(), old.role.clone()), false);
         }
         if let Some(new) = new {
             lookup.grants_of.insert(by_holder(new));
             lookup.grants_to.insert(by_role(new));
+            count(&mut lookup.grants_per_role, &(new.tenant.clone(), new.role.clone()), true);
         }
     }
 }

@@ -1,6 +1,7 @@
 //! Reads records of any kind from the state, and runs changes as a dry run.
 
 use std::collections::BTreeMap;
+use std::ops::Bound;
 
 use imbl::ordmap::DiffItem;
 
@@ -119,13 +120,18 @@ impl State {
 
             fn visit<T: Kind>(self) -> Self::Output {
                 let Self(state, tenant, after, count) = self;
-                let after = after.and_then(|name| T::Key::parse(tenant, name));
+                let map = T::records(state);
+                let records: Box<dyn Iterator<Item = (&T::Key, &Versioned<T>)> + '_> =
+                    match after.and_then(|name| T::Key::parse(tenant, name)) {
+                        Some(after) => Box::new(map.range((Bound::Excluded(after), Bound::Unbounded))),
+                        None => T::Key::of_tenant(map, tenant),
+                    };
                 let mut page = Vec::new();
-                for (key, record) in T::Key::of_tenant(T::records(state), tenant) {
-                    if page.len() == count {
+                for (key, record) in records {
+                    if page.len() == count || key.tenant().is_some_and(|owner| owner != tenant) {
                         break;
                     }
-                    if after.as_ref().is_none_or(|after| key > after) && record.value.tenant() == tenant {
+                    if record.value.tenant() == tenant {
                         page.push((key.name(), any(record)));
                     }
                 }
