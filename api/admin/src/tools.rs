@@ -50,9 +50,34 @@ struct Inventory {
 #[derive(Deserialize)]
 struct InventoryEntry {
     name: String,
-    definition: Value,
+    /// Only the definitions on the requested page are parsed in full.
+    definition: Box<RawValue>,
     callable: bool,
     hidden: bool,
+}
+
+/// The members of a definition that a search covers.
+#[derive(Deserialize, Default)]
+#[serde(default)]
+struct SearchedMembers {
+    title: Value,
+    description: Value,
+    annotations: Value,
+}
+
+impl InventoryEntry {
+    /// `words` are in lower case.
+    fn has_words(&self, words: &[&str]) -> bool {
+        if words.is_empty() {
+            return true;
+        }
+        let SearchedMembers { title, description, annotations } =
+            serde_json::from_str(self.definition.get()).unwrap_or_default();
+        let texts =
+            [self.name.clone(), text(&title, ""), text(&annotations, "/title"), text(&description, "")];
+        let searched = texts.join(" ").to_lowercase();
+        words.iter().all(|word| searched.contains(word))
+    }
 }
 
 fn parse<T: DeserializeOwned>(response: &[u8]) -> Result<Response<T>, AdminError> {
@@ -117,16 +142,15 @@ pub(crate) async fn list(
     let Inventory { tools, unavailable } = result.ok_or_else(refused)?;
 
     let query = message.query.to_lowercase();
-    let matches = |tool: &pb::ListedTool| {
-        let searched = format!("{} {} {}", tool.name, tool.title, tool.description).to_lowercase();
-        (message.name.is_empty() || tool.name == message.name)
-            && query.split_whitespace().all(|word| searched.contains(word))
+    let words: Vec<&str> = query.split_whitespace().collect();
+    let matches = |tool: &InventoryEntry| {
+        (message.name.is_empty() || tool.name == message.name) && tool.has_words(&words)
     };
     let by_name: BTreeMap<_, _> =
-        tools.into_iter().map(listed_tool).filter(matches).map(|tool| (tool.name.clone(), tool)).collect();
+        tools.into_iter().filter(matches).map(|tool| (tool.name.clone(), tool)).collect();
     let total = u32::try_from(by_name.len()).unwrap_or(u32::MAX);
     let mut rest = by_name.into_values().skip_while(|tool| tool.name <= after);
-    let tools: Vec<_> = rest.by_ref().take(size).collect();
+    let tools: Vec<_> = rest.by_ref().take(size).map(listed_tool).collect();
     let cursor = rest.next().and(tools.last()).map(|last| Cursor { log_index: 0, after: last.name.clone() });
     let unavailable = unavailable.iter().map(|one| pb::UnavailableUpstream {
         upstream: text(one, "/upstream"),
@@ -142,6 +166,7 @@ pub(crate) async fn list(
 }
 
 fn listed_tool(InventoryEntry { name, definition, callable, hidden }: InventoryEntry) -> pb::ListedTool {
+    let definition: Value = serde_json::from_str(definition.get()).unwrap_or_default();
     let hint = |name: &str| definition.get("annotations")?.get(name)?.as_bool();
     let (upstream, own_name) = split_item(&name).unwrap_or_default();
     let titles = ["/title", "/annotations/title"].map(|pointer| text(&definition, pointer));

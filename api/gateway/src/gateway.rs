@@ -122,6 +122,11 @@ impl Gateway {
         self.pool.upstream_states().iter().map(|state| state.report(now_ms)).collect()
     }
 
+    /// Returns the last known health of one upstream; `None` if this node has not used it.
+    pub fn health_of(&self, tenant: &TenantId, upstream: &UpstreamId) -> Option<UpstreamHealth> {
+        Some(self.pool.find_state(tenant, upstream)?.report(self.shared.cluster.now_ms()))
+    }
+
     /// Returns what each member knows of the tenant's and the shared upstreams; `None` for one that does not answer.
     pub fn upstream_health_by_node<'a>(
         &'a self,
@@ -160,10 +165,7 @@ impl Gateway {
 
     /// Returns the exposed names in an upstream's last list of tools; `None` before the first list.
     pub fn known_tools(&self, tenant: &TenantId, upstream: &UpstreamId) -> Option<Arc<[String]>> {
-        let states = self.pool.upstream_states();
-        let found =
-            states.iter().find(|state| state.upstream.tenant == *tenant && state.upstream.id == *upstream);
-        found.and_then(|state| state.tools())
+        self.pool.find_state(tenant, upstream)?.tools()
     }
 
     /// Connects once to `upstream`, whose secrets must be filled in, and lists its tools. The result also counts

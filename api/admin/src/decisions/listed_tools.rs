@@ -40,24 +40,41 @@ pub(super) async fn of_unpinned_upstreams(
             && holdings.sees_some_item_of(&upstream.id, is_elsewhere)
     });
     let deadline = call.deadline.min(Instant::now() + TIMEOUT);
-    let lists: Vec<_> = upstreams.iter().map(|upstream| list(core, view, upstream, deadline)).collect();
+    // A connection to each of hundreds of upstreams would take seconds for every page.
+    let reuses_lists = upstreams.len() > CONCURRENCY;
+    let lists: Vec<_> =
+        upstreams.iter().map(|upstream| list(core, view, upstream, reuses_lists, deadline)).collect();
     let lists: Vec<_> = stream::iter(lists).buffered(CONCURRENCY).collect().await;
     let mut listed = ToolListing::default();
     for (upstream, names) in upstreams.iter().zip(lists) {
         match names {
-            Some(names) => listed.tools.extend(names.iter().map(|name| format!("{}__{name}", upstream.id))),
+            Some(names) => listed.tools.extend(names),
             None => listed.failed.push(upstream.id.to_string()),
         }
     }
     listed
 }
 
-async fn list(core: &Core, view: &View, upstream: &Upstream, deadline: Instant) -> Option<Vec<String>> {
+/// Returns the exposed names of the upstream's tools. With `reuses_list`, the last list that this node saw is enough.
+async fn list(
+    core: &Core,
+    view: &View,
+    upstream: &Upstream,
+    reuses_list: bool,
+    deadline: Instant,
+) -> Option<Vec<String>> {
+    if reuses_list
+        && !upstream.is_personal()
+        && let Some(names) = core.ports.host.known_tools(&upstream.tenant, &upstream.id)
+    {
+        return Some(names.to_vec());
+    }
     // A trial starts the upstream's process, which only the tenant's own nodes may do. INVARIANT: P7
     let place = view.state.places().remove(&upstream.tenant).filter(|_| !upstream.tenant.is_system());
     if upstream.is_personal() || place.is_some_and(|place| !place.includes(core.ports.cluster.node())) {
         return None;
     }
-    let upstream = core.ports.personal.upstream(&view.state, upstream)?;
-    core.ports.host.try_upstream(upstream, deadline).await.tools.ok()
+    let with_secrets = core.ports.personal.upstream(&view.state, upstream)?;
+    let names = core.ports.host.try_upstream(with_secrets, deadline).await.tools.ok()?;
+    Some(names.iter().map(|name| format!("{}__{name}", upstream.id)).collect())
 }

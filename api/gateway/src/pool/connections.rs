@@ -225,6 +225,11 @@ impl UpstreamPool {
         upstreams.trials.retain(stays);
     }
 
+    /// Returns `None` if this node has not used the upstream.
+    pub(crate) fn find_state(&self, tenant: &TenantId, id: &UpstreamId) -> Option<Arc<UpstreamState>> {
+        self.lock().upstream_states.get(&(tenant.clone(), id.clone())).cloned()
+    }
+
     pub(crate) fn upstream_states(&self) -> Vec<Arc<UpstreamState>> {
         let mut all: Vec<_> = self.lock().upstream_states.values().cloned().collect();
         all.sort_by_key(|state| upstream_key(&state.upstream));

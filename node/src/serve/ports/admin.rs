@@ -457,10 +457,7 @@ impl HostPort for AdminHost {
     }
 
     fn upstream_health(&self, tenant: &TenantId, upstream: &UpstreamId) -> Option<UpstreamHealth> {
-        let found = self.gateway.upstream_health();
-        let health =
-            found.into_iter().find(|health| health.tenant == *tenant && health.upstream == *upstream)?;
-        Some(super::gateway::admin_health(health))
+        self.gateway.health_of(tenant, upstream).map(super::gateway::admin_health)
     }
 
     fn landlock_abi(&self) -> LandlockAbi {
