@@ -18,6 +18,7 @@ use crate::authority::{self, RequiredAuthority};
 use crate::call::{AdminCall, Identity};
 use crate::credential::{Credentials, bearer};
 use crate::error::AdminError;
+use crate::large_requests::LargeRequests;
 use crate::long_read::LongReads;
 use crate::page::Pins;
 use crate::people::MailIndex;
@@ -34,6 +35,7 @@ const SINK_CHECKS_MAX: usize = 16;
 pub struct Core {
     pub(crate) ports: Ports,
     pub(crate) pins: Pins,
+    pub(crate) large_requests: LargeRequests,
     pub(crate) long_reads: LongReads,
     pub(crate) cost_reports: ReportCache,
     pub(crate) watches: std::sync::Arc<Semaphore>,
@@ -50,6 +52,7 @@ impl Core {
             ports,
             mail_index: MailIndex::new(salt),
             pins: Pins::new(),
+            large_requests: LargeRequests::new(),
             long_reads: LongReads::new(),
             cost_reports: ReportCache::default(),
             watches: std::sync::Arc::new(Semaphore::new(WATCHES_MAX)),

@@ -4,10 +4,12 @@ use std::sync::Arc;
 
 use futures_util::future::BoxFuture;
 use only1mcp_connect::AdminHost;
+use only1mcp_proto::grpc::Permit;
 use tonic::{Request, Status};
 
 use crate::authority::{self, RequiredAuthority};
 use crate::core::Core;
+use crate::large_requests;
 
 pub(crate) struct JsonHost(pub(crate) Arc<Core>);
 
@@ -17,6 +19,10 @@ impl AdminHost for JsonHost {
         Box::pin(async move {
             self.0.authenticate(authority::REFLECTION, &head).await.map(drop).map_err(Status::from)
         })
+    }
+
+    fn admit_large(&self, head: Request<()>) -> BoxFuture<'_, Result<Permit, Status>> {
+        Box::pin(async move { large_requests::admit(&self.0, head).await.map_err(Status::from) })
     }
 
     fn openapi(&self) -> String {

@@ -28,6 +28,7 @@ mod guard;
 mod health;
 mod hex;
 mod json_transport;
+mod large_requests;
 mod long_read;
 mod not_enforced;
 mod page;

@@ -15,6 +15,7 @@ use crate::external::ExternalAuthorizer;
 use crate::guard::Guarded;
 use crate::health::HealthService;
 use crate::json_transport::JsonHost;
+use crate::large_requests::grpc_gate;
 use crate::ports::Ports;
 use crate::rpc::{self, SERVICES};
 
@@ -37,9 +38,9 @@ pub fn routes(ports: Ports) -> Result<Routes, tonic_reflection::server::Error> {
     let health = HealthService::new(core.ports.host.clone(), SERVICES);
     let external = Arc::new(ExternalAuthorizer::new(core.clone()));
     let mut router = Routes::default().into_axum_router().merge(crate::authzen::router(external.clone()));
-    let servers = rpc::servers(&core);
+    let (servers, gate) = (rpc::servers(&core), grpc_gate(core.clone()));
     for server in &servers {
-        router = router.route_service(&format!("/{}/{{*rest}}", server.name()), server.clone());
+        router = router.route_service(&format!("/{}/{{*rest}}", server.name()), server.with_gate(&gate));
     }
     let grpc = Routes::from(router)
         .add_service(AuthorizationServer::new(EnvoyService(external)))

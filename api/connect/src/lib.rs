@@ -7,6 +7,7 @@
 //! Source: Connect Protocol Reference, "Unary (Request-Response) RPCs"; Protocol Buffers, "ProtoJSON Format".
 
 mod descriptors;
+mod entries;
 mod error;
 mod events;
 mod json;
@@ -14,6 +15,7 @@ mod openapi;
 mod request;
 mod server;
 
+pub use entries::{TooManyEntries, check_entries};
 pub use error::http_status;
 pub use openapi::document as openapi_document;
 pub use server::{AdminHost, add_json_transport};

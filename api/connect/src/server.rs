@@ -15,10 +15,11 @@ use http::header::{CACHE_CONTROL, CONTENT_TYPE, X_CONTENT_TYPE_OPTIONS};
 use http::request::Parts;
 use http::{HeaderValue, Method};
 use only1mcp_files::did_you_mean;
-use only1mcp_proto::grpc::Server;
+use only1mcp_proto::grpc::{Permit, SMALL_REQUEST_BYTES_MAX, Server};
 use prost_reflect::{DynamicMessage, MethodDescriptor};
 use tonic::Status;
 
+use crate::entries::check_entries;
 use crate::error::RequestError;
 use crate::request::{self, Encoding, JSON, PROTOBUF};
 use crate::{descriptors, events, json};
@@ -29,6 +30,9 @@ const OPENAPI_PATH: &str = "/openapi.json";
 pub trait AdminHost: Send + Sync + 'static {
     /// Checks the credentials of a request.
     fn authenticate(&self, head: tonic::Request<()>) -> BoxFuture<'_, Result<(), Status>>;
+
+    /// Waits until a large request may be decoded. gRPC requests share the permits.
+    fn admit_large(&self, head: tonic::Request<()>) -> BoxFuture<'_, Result<Permit, Status>>;
 
     /// Returns the OpenAPI document.
     fn openapi(&self) -> String;
@@ -121,7 +125,24 @@ impl Transport {
             return Err(RequestError::UnsupportedContent);
         }
         request::convert_timeout(&mut head.headers)?;
-        let message = read_message(&method, encoding, body, server.request_bytes_max()).await?;
+        let bytes_max = server.request_bytes_max();
+        let body =
+            axum::body::to_bytes(body, bytes_max).await.map_err(|_| RequestError::TooLarge { bytes_max })?;
+        let permit = match body.len() > SMALL_REQUEST_BYTES_MAX {
+            true => Some(self.host.admit_large(request::to_grpc(&head, ())).await?),
+            false => None,
+        };
+        let converted = method.clone();
+        // Thousands of records take a while, in which other requests must go on. The work keeps the permit, because it
+        // continues if the client disconnects.
+        let conversion =
+            tokio::task::spawn_blocking(move || (to_protobuf(&converted, encoding, body), permit));
+        let (message, _permit) = conversion.await.map_err(|_| RequestError::Internal)?;
+        let message = message?;
+        // The limit holds for both forms.
+        if message.len() > bytes_max {
+            return Err(RequestError::TooLarge { bytes_max });
+        }
         let pending = server.dispatch(head.uri.path(), request::to_grpc(&head, message));
         let mut responses = pending.ok_or(RequestError::Internal)?.await?.into_inner();
         if method.is_server_streaming() {
@@ -135,27 +156,19 @@ impl Transport {
     }
 }
 
-/// Returns the request's message as protobuf. The limit holds for both forms.
-async fn read_message(
-    method: &MethodDescriptor,
-    encoding: Encoding,
-    body: Body,
-    bytes_max: usize,
-) -> Result<Bytes, RequestError> {
-    let body =
-        axum::body::to_bytes(body, bytes_max).await.map_err(|_| RequestError::TooLarge { bytes_max })?;
-    let input = method.input();
-    let convert = move || match encoding {
-        Encoding::Json => json::read(&input, &body).map(Bytes::from),
-        Encoding::Protobuf => match DynamicMessage::decode(input, body.clone()) {
-            Ok(_) => Ok(body),
-            Err(error) => Err(RequestError::invalid("", error.to_string())),
-        },
+/// Checks the request's message, and returns it as protobuf.
+fn to_protobuf(method: &MethodDescriptor, encoding: Encoding, body: Bytes) -> Result<Bytes, RequestError> {
+    let invalid = |problem: String| RequestError::invalid("", problem);
+    let message = match encoding {
+        Encoding::Json => Bytes::from(json::read(&method.input(), &body)?),
+        Encoding::Protobuf => body,
     };
-    // Thousands of records take a while, in which other requests must go on.
-    let message = tokio::task::spawn_blocking(convert).await.map_err(|_| RequestError::Internal)??;
-    if message.len() > bytes_max {
-        return Err(RequestError::TooLarge { bytes_max });
+    if message.len() > SMALL_REQUEST_BYTES_MAX {
+        check_entries(&descriptors::path(method), &message).map_err(|error| invalid(error.to_string()))?;
+    }
+    if encoding == Encoding::Protobuf {
+        DynamicMessage::decode(method.input(), message.clone())
+            .map_err(|error| invalid(error.to_string()))?;
     }
     Ok(message)
 }

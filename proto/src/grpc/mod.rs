@@ -11,4 +11,4 @@ mod server;
 
 pub use client::{Client, Transport, UnaryResponse};
 pub use method::{Method, Pending};
-pub use server::{Responses, Server};
+pub use server::{Gate, Permit, Responses, SMALL_REQUEST_BYTES_MAX, Server};

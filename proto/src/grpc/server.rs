@@ -19,6 +19,15 @@ use super::codec::BytesCodec;
 use super::method::{Method, Pending};
 
 const REQUEST_BYTES_MAX_DEFAULT: usize = 4 << 20;
+/// A request of more bytes is large. Decoding can multiply its size by several hundred.
+pub const SMALL_REQUEST_BYTES_MAX: usize = 256 << 10;
+
+/// What a large request holds until its handler returns.
+pub type Permit = Box<dyn Send>;
+
+/// Admits a large request before it is decoded. It gets the method's path and a copy of the request.
+pub type Gate =
+    Arc<dyn Fn(&'static str, Request<Bytes>) -> BoxFuture<'static, Result<Permit, Status>> + Send + Sync>;
 
 /// The encoded responses to one request. On the wire, a unary response is a stream of one message.
 pub type Responses = BoxStream<'static, Result<Vec<u8>, Status>>;
@@ -28,6 +37,23 @@ type MethodFn<S, Q, R> = for<'a> fn(&'a S, Request<Q>) -> Pending<'a, R>;
 
 #[derive(Clone)]
 struct Handler(Arc<dyn Fn(Request<Bytes>) -> Pending<'static, Responses> + Send + Sync>);
+
+impl Handler {
+    fn behind(self, gate: Gate, path: &'static str) -> Self {
+        Self(Arc::new(move |request: Request<Bytes>| -> Pending<'static, Responses> {
+            if request.get_ref().len() <= SMALL_REQUEST_BYTES_MAX {
+                return (self.0)(request);
+            }
+            let (metadata, extensions) = (request.metadata().clone(), request.extensions().clone());
+            let admitted = gate(path, Request::from_parts(metadata, extensions, request.get_ref().clone()));
+            let handler = self.clone();
+            Box::pin(async move {
+                let _permit = admitted.await?;
+                (handler.0)(request).await
+            })
+        }))
+    }
+}
 
 impl ServerStreamingService<Bytes> for Handler {
     type Response = Vec<u8>;
@@ -61,6 +87,13 @@ impl Server {
     /// Limits the size of a request. Units: bytes. The default is 4 MiB.
     pub fn max_decoding_message_size(self, limit: usize) -> Self {
         Self { request_bytes_max: limit, ..self }
+    }
+
+    /// Returns a server whose large requests pass `gate` first.
+    pub fn with_gate(&self, gate: &Gate) -> Self {
+        let handlers = self.handlers.iter();
+        let handlers = handlers.map(|(path, handler)| (*path, handler.clone().behind(gate.clone(), path)));
+        Self { handlers: Arc::new(handlers.collect()), ..*self }
     }
 
     /// The size of the largest request.

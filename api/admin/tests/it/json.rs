@@ -142,6 +142,15 @@ async fn request_size_is_limited_as_over_grpc() {
 }
 
 #[tokio::test]
+async fn entries_are_limited_as_over_grpc() {
+    let world = World::new().await;
+    let one = pb::ApplyRequest { records: vec![Default::default()], ..Default::default() }.encode_to_vec();
+    let head = post(Some(world.root_key.as_str()), "Records/Apply", "application/proto");
+    let (status, error) = parse(JsonApi::new(&world).send(head, one.repeat(8 * MIB / one.len())).await).await;
+    assert!(status == 400 && error["message"].as_str().unwrap().contains("entries"), "{error}");
+}
+
+#[tokio::test]
 async fn a_web_page_cannot_use_a_client_certificate() {
     let world = World::new().await;
     let http = JsonApi::new(&world);

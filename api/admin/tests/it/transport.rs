@@ -1,5 +1,7 @@
 //! What the gRPC server answers before a request reaches its service.
 
+use only1mcp_proto::admin as pb;
+use prost::Message as _;
 use tonic::Code;
 
 use crate::raw::call;
@@ -45,4 +47,14 @@ async fn request_size_is_limited_per_service() {
         assert_eq!(code_of(&world, method, message_of(limit)).await, Code::Unauthenticated, "{method}");
         assert_eq!(code_of(&world, method, message_of(limit + 1)).await, Code::OutOfRange, "{method}");
     }
+}
+
+#[tokio::test]
+async fn request_with_too_many_entries_is_refused_before_it_is_decoded() {
+    let world = World::new().await;
+    let one = pb::ApplyRequest { records: vec![Default::default()], ..Default::default() }.encode_to_vec();
+    let (key, message) = (Some(world.root_key.as_str()), one.repeat(8 * MIB / one.len()));
+    assert_eq!(code_of(&world, "Records/Apply", message.clone()).await, Code::Unauthenticated);
+    let refused = call(&world, key, "/only1mcp.admin.v1.Records/Apply", message).await.unwrap_err();
+    assert!(refused.code() == Code::InvalidArgument && refused.message().contains("entries"), "{refused}");
 }

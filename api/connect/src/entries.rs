@@ -1,0 +1,96 @@
+//! Counts the messages in the lists of an encoded request. An empty one takes two bytes, and up to about a kilobyte when
+//! it is decoded, so the size of a request does not bound its memory.
+
+use prost::encoding::{DecodeContext, WireType, decode_key, decode_varint, skip_field};
+use prost_reflect::{Kind, MessageDescriptor};
+
+use crate::descriptors;
+
+/// `Apply` takes 200,000 records, and some of them have lists of their own.
+const ENTRIES_MAX: usize = 500_000;
+/// The decoder refuses deeper messages.
+const DEPTH_MAX: usize = 100;
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
+#[error("has more than {ENTRIES_MAX} entries in its lists; split it")]
+pub struct TooManyEntries;
+
+/// Checks an encoded request of the method at `path`. What is malformed is left to the decoder to report.
+pub fn check_entries(path: &str, request: &[u8]) -> Result<(), TooManyEntries> {
+    let method = descriptors::methods().into_iter().find(|method| descriptors::path(method) == path);
+    let mut left = ENTRIES_MAX;
+    method.map_or(Ok(()), |method| count(&method.input(), request, DEPTH_MAX, &mut left))
+}
+
+/// Subtracts the message's entries from `left`.
+fn count(
+    message: &MessageDescriptor,
+    mut bytes: &[u8],
+    depth_left: usize,
+    left: &mut usize,
+) -> Result<(), TooManyEntries> {
+    while let Some((number, content)) = next_delimited(&mut bytes) {
+        let Some(field) = message.get_field(number) else { continue };
+        let Kind::Message(inner) = field.kind() else { continue };
+        if field.is_list() {
+            *left = left.checked_sub(1).ok_or(TooManyEntries)?;
+        }
+        if let Some(depth_left) = depth_left.checked_sub(1) {
+            count(&inner, content, depth_left, left)?;
+        }
+    }
+    Ok(())
+}
+
+/// Returns the number and content of the next length-delimited field; `None` at the end, or at a malformed field.
+fn next_delimited<'b>(bytes: &mut &'b [u8]) -> Option<(u32, &'b [u8])> {
+    while !bytes.is_empty() {
+        let (number, wire_type) = decode_key(bytes).ok()?;
+        if wire_type == WireType::LengthDelimited {
+            let length = usize::try_from(decode_varint(bytes).ok()?).ok()?;
+            let (content, rest) = bytes.split_at_checked(length)?;
+            *bytes = rest;
+            return Some((number, content));
+        }
+        skip_field(wire_type, number, bytes, DecodeContext::default()).ok()?;
+    }
+    None
+}
+
+#[cfg(test)]
+mod tests {
+    use only1mcp_proto::admin as pb;
+    use prost::Message as _;
+
+    use super::*;
+
+    const APPLY: &str = "/only1mcp.admin.v1.Records/Apply";
+
+    fn one_record() -> Vec<u8> {
+        pb::ApplyRequest { records: vec![Default::default()], ..Default::default() }.encode_to_vec()
+    }
+
+    #[test]
+    fn entries_max() {
+        let flag = pb::ApplyRequest { dry_run: true, ..Default::default() }.encode_to_vec();
+        for (entries, expected) in [(ENTRIES_MAX, Ok(())), (ENTRIES_MAX + 1, Err(TooManyEntries))] {
+            let request = [flag.clone(), one_record().repeat(entries)].concat();
+            assert_eq!(check_entries(APPLY, &request), expected);
+        }
+        assert_eq!(check_entries(APPLY, &[0xff]), Ok(()));
+    }
+
+    #[test]
+    fn lists_of_nested_messages_count_too() {
+        let methods = descriptors::methods();
+        let mut fields = methods.iter().flat_map(|method| method.input().fields().collect::<Vec<_>>());
+        let holds_apply = |field: &prost_reflect::FieldDescriptor| {
+            field.kind().as_message().is_some_and(|inner| inner.name() == "ApplyRequest")
+        };
+        let field = fields.find(holds_apply).unwrap();
+        let mut request = Vec::new();
+        prost::encoding::bytes::encode(field.number(), &one_record().repeat(3), &mut request);
+        assert_eq!(count(field.parent_message(), &request, DEPTH_MAX, &mut 2), Err(TooManyEntries));
+        assert_eq!(count(field.parent_message(), &request, DEPTH_MAX, &mut 4), Ok(()));
+    }
+}
