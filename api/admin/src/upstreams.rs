@@ -126,7 +126,11 @@ pub(crate) async fn list_upstreams(
     let asks_nodes = message.all_nodes || message.needing_attention;
     let nodes = if asks_nodes { core.ports.gateway.health_by_node(&tenant).await } else { Vec::new() };
     let search = message.search.to_lowercase();
-    let filters = [tenant.as_str(), &search, if message.needing_attention { "attention" } else { "" }];
+    let mut filters = vec![tenant.as_str()];
+    // The tokens of an unfiltered list stay valid on nodes of older versions.
+    if !search.is_empty() || message.needing_attention {
+        filters.extend([search.as_str(), if message.needing_attention { "attention" } else { "" }]);
+    }
     // Later pages come from an older state, but the newest one decides what the caller may see.
     let newest = view.clone();
     let list = Listing::start(&core.pins, call, view, message.page_size, &message.page_token, &filters)?;

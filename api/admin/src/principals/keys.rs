@@ -190,7 +190,15 @@ pub(crate) async fn list(
     let key_id = secret::without_secret(&message.key_id);
     let narrowed =
         format!("{:?} {:?} {key_id} {}", message.statuses, message.logins, message.expires_before_ms);
-    let filters = [tenant.as_str(), &message.principal, &narrowed];
+    let mut filters = vec![tenant.as_str(), &message.principal];
+    // Without the newer filters, tokens stay valid on nodes of older versions.
+    if !message.statuses.is_empty()
+        || message.logins.is_some()
+        || !key_id.is_empty()
+        || message.expires_before_ms > 0
+    {
+        filters.push(&narrowed);
+    }
     let list = Listing::start(&core.pins, call, view, message.page_size, &message.page_token, &filters)?;
     let start = match &list.after {
         None => Bound::Unbounded,

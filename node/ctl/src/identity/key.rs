@@ -18,7 +18,7 @@ pub(crate) enum Command {
     Create {
         /// The principal that uses the key. Without it, you create a self-service key for yourself, if your tenant's
         /// login policy allows that. Such a key needs a label, only calls tools, and always expires.
-        #[arg(long)]
+        #[arg(long, required_unless_present = "label")]
         principal: Option<String>,
         /// The tenant; your own by default.
         #[arg(long, default_value = "", requires = "principal")]
@@ -310,4 +310,20 @@ fn to_json(record: &pb::KeyRecord) -> Value {
         "self_service": key.self_service.is_some(),
         "revision": record.revision,
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn create_without_principal_or_label_is_a_usage_error() {
+        let exit_code = |line: &str| {
+            let command = Command::augment_subcommands(clap::Command::new("key"));
+            command.try_get_matches_from(line.split(' ')).err().map(|error| error.exit_code())
+        };
+        assert_eq!(exit_code("key create"), Some(2));
+        assert_eq!(exit_code("key create --label laptop"), None);
+        assert_eq!(exit_code("key create --principal ann"), None);
+    }
 }
