@@ -48,3 +48,8 @@ impl Names {
         visit.anchor(&format!("people/{}", segment(id)), html! { bdi title=(id) { (self.text(id)) } })
     }
 }
+
+/// Names an actor of another tenant, which is given as `tenant/id`.
+pub(crate) fn foreign_actor(actor: &str) -> String {
+    actor.strip_prefix("system/").map_or_else(|| actor.to_owned(), |id| format!("Operator {id}"))
+}

@@ -11,10 +11,11 @@ use only1mcp_text::visible;
 use super::inbox;
 use super::words;
 use crate::error::ConsoleError;
-use crate::names::Names;
+use crate::names::{Names, foreign_actor};
 use crate::reply::{Outcome, Reply};
+use crate::security::unfinished_search;
 use crate::time::DAY_MS;
-use crate::visit::Visit;
+use crate::visit::{FRAGMENT_PARAM, Visit};
 use crate::widgets::{PAGE_PARAM, PAGE_ROWS, panel};
 
 const REQUESTER_DAYS: u64 = 90;
@@ -77,27 +78,41 @@ async fn query(
 }
 
 pub(super) async fn show(visit: &Visit) -> Outcome {
+    if visit.is_fragment() {
+        return Ok(Reply::Fragment(Box::pin(list(visit)).await?));
+    }
+    let (counts, list) = tokio::try_join!(Box::pin(inbox::counts(visit)), Box::pin(list(visit)))?;
+    inbox::frame(visit, &counts, None).add(list).reply()
+}
+
+async fn list(visit: &Visit) -> Result<Markup, ConsoleError> {
+    // A page is named by the index of its newest event, and by the token of a search that it continues.
+    let (to_index, page_token) = visit.query.get(PAGE_PARAM).split_once('.').unwrap_or_default();
+    let to_index: u64 = to_index.parse().unwrap_or_default();
     let request = pb::QueryAuditRequest {
-        filter: Some(filter(visit)),
-        page_size: PAGE_ROWS,
-        page_token: visit.query.get(PAGE_PARAM).to_owned(),
-        search_ms: PAGE_SEARCH_MS,
+        filter: Some(pb::AuditFilter { to_index, ..filter(visit) }),
+        // One more shows whether there is a next page. A token only says that older events were not searched.
+        page_size: PAGE_ROWS + 1,
+        page_token: page_token.to_owned(),
+        search_ms: if visit.is_fragment() { DEFERRED_SEARCH_MS } else { PAGE_SEARCH_MS },
         ..Default::default()
     };
-    let (counts, response) =
-        tokio::try_join!(Box::pin(inbox::counts(visit)), Box::pin(query(visit, request)))?;
-    let decisions = Decision::all(&response);
+    let response = query(visit, request).await?;
+    let mut decisions = Decision::all(&response);
+    let next = decisions.get(PAGE_ROWS as usize).map(|first| format!("{}.", first.index)).unwrap_or_default();
+    decisions.truncate(PAGE_ROWS as usize);
+    let is_unfinished = next.is_empty() && !response.next_page_token.is_empty();
     let people =
         decisions.iter().flat_map(|one| [Some(one.detail("principal")), one.approver_in(&visit.tenant)]);
     let ids = people.flatten().map(str::to_owned).collect();
     let names = Names::load(visit, ids).await;
-    let empty = match response.next_page_token.is_empty() {
-        true => Empty::new(
+    let empty = match is_unfinished {
+        false => Empty::new(
             icons::LuHistory,
             "No decisions",
             "Every approval, rejection and use of break-glass is listed here.",
         ),
-        false => Empty::new(icons::LuHistory, "No recent decisions", "Select Next to search older events."),
+        true => Empty::new(icons::LuHistory, "No recent decisions", "There may be older ones."),
     };
     let mut table = Table::new("Decisions")
         .column("Request")
@@ -113,14 +128,20 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
             decision.badge(),
             match decision.approver_in(&visit.tenant) {
                 Some(id) => names.link(visit, id),
-                None => html! { (decision.detail("approver")) },
+                None => html! { (foreign_actor(decision.detail("approver"))) },
             },
             format::time(decision.event.log_time_ms),
         ]);
     }
-    inbox::frame(visit, &counts, None)
-        .add(panel(table).flush(visit.pagination("", &response.next_page_token)))
-        .reply()
+    let longer =
+        (is_unfinished && !visit.is_fragment()).then(|| visit.here_with(&[(FRAGMENT_PARAM, "decisions")]));
+    let rest = format!("{to_index}.{}", response.next_page_token);
+    Ok(html! {
+        div.stack data-load=[&longer] {
+            @if is_unfinished { (unfinished_search(visit, response.reached_ms, &rest, longer.is_some(), "")) }
+            (panel(table).flush(visit.pagination("", &next)))
+        }
+    })
 }
 
 /// The recent decisions on one person's requests, for the page of a request.

@@ -11,7 +11,7 @@ use only1mcp_text::visible;
 
 use super::{conditions, person, roles};
 use crate::error::ConsoleError;
-use crate::names::Names;
+use crate::names::{Names, foreign_actor};
 use crate::params::segment;
 use crate::visit::Visit;
 use crate::widgets::{PAGE_PARAM, PAGE_ROWS};
@@ -111,9 +111,7 @@ impl<'a> Grants<'a> {
             }
             (_, Some(("provider", id))) => html! { "A group at " (id) ", at each login" },
             (_, Some(("scim", id))) => html! { "A SCIM group of " (id) },
-            _ => {
-                html! { @if let Some(id) = grant.created_by.strip_prefix("system/") { "Operator " (id) } @else { (grant.created_by) } }
-            }
+            _ => html! { (foreign_actor(&grant.created_by)) },
         }
     }
 }

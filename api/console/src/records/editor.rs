@@ -4,6 +4,7 @@ use http::StatusCode;
 use maud::{Markup, html};
 use only1mcp_design::{Card, Field as InputField, Tone, callout, format, icon, icons};
 use only1mcp_files::editor::{Control, Draft, Field, Input, Problems, Secrets};
+use only1mcp_proto::admin::tenants_methods::CREATE_TENANT;
 
 use super::draft_state::{DraftState, YAML_FIELD, secret_fields};
 use super::form::Form;
@@ -150,6 +151,7 @@ async fn form(target: &Target<'_>, draft: &Draft, feedback: &Feedback) -> Markup
         problems: &feedback.problems,
         focus: &feedback.focus,
         is_new: target.name.is_none(),
+        is_operator: visit.may(&CREATE_TENANT),
         suggestions: &suggestions,
         names: &names,
     };

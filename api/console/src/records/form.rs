@@ -13,6 +13,8 @@ use crate::names::Names;
 
 /// Only the last rows of a list get suggestions, because each repeats all of them.
 const SUGGESTED_ROWS: usize = 5;
+/// The fields and variants of an upstream that only operators may set.
+const OPERATOR_FIELDS: [&str; 3] = ["stdio", "sandbox", "openapi"];
 
 pub(super) struct Form<'f> {
     pub(super) kind: RecordKind,
@@ -21,13 +23,18 @@ pub(super) struct Form<'f> {
     /// The path of the control, row or list that has the focus.
     pub(super) focus: &'f str,
     pub(super) is_new: bool,
+    pub(super) is_operator: bool,
     pub(super) suggestions: &'f Suggestions,
     pub(super) names: &'f Names,
 }
 
 impl Form<'_> {
     pub(super) fn render(&self) -> Markup {
-        let FormLayout { main, groups, more } = FormLayout::new(self.kind, self.draft, self.problems);
+        let FormLayout { mut main, mut groups, mut more } =
+            FormLayout::new(self.kind, self.draft, self.problems);
+        for fields in [&mut main, &mut groups, &mut more] {
+            fields.retain(|field| self.is_offered(field) || self.is_in_use(field, &field.name));
+        }
         html! {
             div.card-body { div.record-fields { @for field in main { (self.field(field, "", true)) } } }
             @for field in groups { (self.field(field, "", false)) }
@@ -38,6 +45,10 @@ impl Form<'_> {
                 }
             }
         }
+    }
+
+    fn is_offered(&self, field: &Field) -> bool {
+        self.is_operator || self.kind.name() != "upstream" || !OPERATOR_FIELDS.contains(&field.name.as_str())
     }
 
     /// Whether a fold around the field must be open.
@@ -78,8 +89,9 @@ impl Form<'_> {
 
     /// The style sheet shows only the fields of the chosen variant.
     fn one_of(&self, variants: &[Field], path: &str) -> Markup {
+        let is_shown = |variant: &&Field| self.is_offered(variant) || self.draft.text(path) == variant.name;
         html! {
-            @for variant in variants {
+            @for variant in variants.iter().filter(is_shown) {
                 @let (inner, title) = (join(path, &variant.name), label(&variant.name));
                 div.record-variant {
                     label {

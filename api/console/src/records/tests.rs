@@ -31,6 +31,10 @@ fn record(yaml: &str) -> (RecordKind, pb::Record) {
 }
 
 fn render(kind: RecordKind, draft: &Draft) -> String {
+    render_as(kind, draft, true)
+}
+
+fn render_as(kind: RecordKind, draft: &Draft, is_operator: bool) -> String {
     let (problems, suggestions, names) = (Problems::new(), Suggestions::default(), Names::default());
     Form {
         kind,
@@ -38,6 +42,7 @@ fn render(kind: RecordKind, draft: &Draft) -> String {
         problems: &problems,
         focus: "",
         is_new: false,
+        is_operator,
         suggestions: &suggestions,
         names: &names,
     }
@@ -241,4 +246,16 @@ fn the_catalog_and_the_comments_agree_with_the_api() {
         types("provider"),
         Input::Choice(Protocol::ALL.iter().map(|one| one.name().to_owned()).collect())
     );
+}
+
+#[test]
+fn only_operators_are_offered_processes_and_openapi_documents() {
+    let kind = RecordKind::named("upstream").unwrap();
+    let draft = editor::prefilled(kind, &Params::default());
+    for is_operator in [true, false] {
+        let html = render_as(kind, &draft, is_operator);
+        let offered =
+            ["value=\"stdio\"", "name=\"openapi\"", "value=\"http\""].map(|part| html.contains(part));
+        assert_eq!(offered, [is_operator, is_operator, true]);
+    }
 }

@@ -10,7 +10,7 @@ use only1mcp_text::visible;
 
 use super::inspection_rules::{action_badge, page, pointer, rule_link};
 use super::person::{self, Person};
-use super::search::{DEFERRED_SEARCH_MS, SEARCH_MS, unfinished};
+use super::search::{DEFERRED_SEARCH_MS, NARROW_ADVICE, SEARCH_MS, unfinished};
 use super::{period, rows};
 use crate::error::ConsoleError;
 use crate::names::Names;
@@ -111,7 +111,7 @@ async fn results(visit: &Visit, principal: &str) -> Result<Markup, ConsoleError>
         (is_unfinished && !visit.is_fragment()).then(|| visit.here_with(&[(FRAGMENT_PARAM, "results")]));
     Ok(html! {
         div.stack data-load=[&longer] {
-            @if is_unfinished { (unfinished(visit, response.reached_ms, &next, longer.is_some())) }
+            @if is_unfinished { (unfinished(visit, response.reached_ms, &next, longer.is_some(), NARROW_ADVICE)) }
             (panel(table).flush(visit.pagination(&summary, if is_unfinished { "" } else { &next })))
         }
     })

@@ -33,6 +33,7 @@ use only1mcp_proto::admin::principals_methods::{GET_PRINCIPAL, LIST_KEYS, REVOKE
 use only1mcp_proto::admin::recordings_methods::READ_RECORDING;
 use only1mcp_proto::admin::sinks_methods::{LIST_SINKS, REPLAY_ALERT};
 pub(crate) use revoke::{disable_person_button, revoke_key_button};
+pub(crate) use search::unfinished as unfinished_search;
 
 use crate::route::{Route, Section};
 

@@ -16,6 +16,7 @@ use crate::widgets::{PAGE_PARAM, PAGE_ROWS, panel};
 pub(super) const SEARCH_MS: u32 = 120;
 /// How long the script then lets it search again, before the user has to choose to continue.
 pub(super) const DEFERRED_SEARCH_MS: u32 = 3_000;
+pub(super) const NARROW_ADVICE: &str = "An exact person or tool is faster.";
 
 pub(super) async fn show(visit: &Visit) -> Outcome {
     let page = filter::page(visit).add(filter::form(visit, true));
@@ -70,7 +71,7 @@ async fn results(visit: &Visit, principal: &str) -> Result<Markup, ConsoleError>
         (is_unfinished && !visit.is_fragment()).then(|| visit.here_with(&[(FRAGMENT_PARAM, "results")]));
     Ok(html! {
         div.stack.events data-load=[&longer] {
-            @if is_unfinished { (unfinished(visit, response.reached_ms, &next, longer.is_some())) }
+            @if is_unfinished { (unfinished(visit, response.reached_ms, &next, longer.is_some(), NARROW_ADVICE)) }
             (panel(table).flush(visit.pagination(&summary, if is_unfinished { "" } else { &next })))
             (hidden_note(visit))
         }
@@ -78,7 +79,13 @@ async fn results(visit: &Visit, principal: &str) -> Result<Markup, ConsoleError>
 }
 
 /// `is_running`: the script is loading the results of a longer search.
-pub(super) fn unfinished(visit: &Visit, reached_ms: u64, next: &str, is_running: bool) -> Markup {
+pub(crate) fn unfinished(
+    visit: &Visit,
+    reached_ms: u64,
+    next: &str,
+    is_running: bool,
+    advice: &str,
+) -> Markup {
     let button = html! {
         a.button.small rel="next" href=(visit.here_with(&[(PAGE_PARAM, next)])) { (icon(icons::LuSearch)) "Continue search" }
     };
@@ -88,7 +95,7 @@ pub(super) fn unfinished(visit: &Visit, reached_ms: u64, next: &str, is_running:
                 strong { @if is_running { "Still searching…" } @else { "This search is not finished." } } " "
                 @if reached_ms == 0 { "Older events were" } @else { "Events before " (format::time(reached_ms)) " UTC were" }
                 " not searched yet."
-                @if !is_running { " An exact person or tool is faster." }
+                @if !is_running { " " (advice) }
             }
             @if is_running { noscript { (button) } } @else { (button) }
         }
