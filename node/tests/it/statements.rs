@@ -4,6 +4,7 @@
 use serde_json::json;
 
 use crate::cluster::{Cluster, eventually, run};
+use crate::console::browser::{is_page, values};
 
 const LATER: [(&str, &str); 1] = [("ONLY1MCP_TEST_DAYS_AHEAD", "130")];
 const FORMATS: [&str; 3] = ["pdf", "html", "csv"];
@@ -27,6 +28,22 @@ async fn fetch(cluster: &Cluster, node: usize, month: &str, directory: &str) -> 
         documents.push(std::fs::read(file).unwrap());
     }
     documents
+}
+
+/// Downloads the month's only statement by the links on its page in the console, and checks that it has a proof.
+async fn download(cluster: &Cluster, month: &str) -> Vec<Vec<u8>> {
+    let (key, page) = (cluster.root_key(), format!("/console/acme/statements/{month}?_fragment=statements"));
+    let html = cluster.get(2, &page, Some(&key)).await.text();
+    let mut files = Vec::new();
+    for format in FORMATS.into_iter().chain(["proof"]) {
+        let link = values(&html, "href=\"").find(|link| link.ends_with(&format!("format={format}")));
+        let link = link.unwrap_or_else(|| panic!("no link to the {format} in {html}"));
+        let answer = cluster.get(2, &link, Some(&key)).await;
+        assert!(answer.status == 200 && !is_page(&answer), "{link}: {}", answer.text());
+        files.push(answer.body.to_vec());
+    }
+    assert!(serde_json::from_slice::<serde_json::Value>(&files.pop().unwrap()).unwrap().is_object());
+    files
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -54,6 +71,7 @@ async fn extended_statement_is_the_same_everywhere_and_outlives_its_records() {
     assert_eq!(closed["cost_usd"], report["total"]["cost_usd"], "{report}");
     let documents = fetch(&cluster, 1, &month, "first").await;
     assert_eq!(fetch(&cluster, 3, &month, "second").await, documents);
+    assert_eq!(download(&cluster, &month).await, documents);
 
     let (file, keys) =
         (path(&cluster, &format!("first/acme-{month}-0001.html")), path(&cluster, "keys.json"));

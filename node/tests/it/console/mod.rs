@@ -4,6 +4,7 @@ pub mod browser;
 mod markup;
 mod matrix;
 mod ports;
+mod revocation;
 mod sessions;
 
 use crate::cluster::Cluster;
