@@ -24,8 +24,7 @@ const CLUSTER_WIDE: &str = "rules on addresses apply to all tenants, so only ope
                             balancer, set http.trusted_proxies first, or all clients count as one address";
 const SHARED_ADDRESSES: &str = "these limits also count logged-in clients, and offices and hosted clients share an \
                                 address. Add `unauthenticated_only: true` to count only the others";
-const NEEDS_DATABASE: &str =
-    "countries match only on nodes with http.country_database; `only1mcp doctor` lists those without";
+const NEEDS_DATABASE: &str = "a node without http.country_database applies this rule to EVERY public address. Set that on all nodes first";
 const NO_CHALLENGES: &str = "agents cannot solve challenges, so requests above challenge_threshold are delayed, those \
                              above captcha_threshold get 429, and above block_threshold connections are closed";
 const KERNEL: &str = "only the kernel sees SYN floods: `only1mcp doctor` reports nodes without SYN cookies, and \

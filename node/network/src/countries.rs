@@ -26,6 +26,32 @@ pub enum CountriesError {
     NoCountries { path: PathBuf, kind: String },
 }
 
+/// Where an address is.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Country {
+    /// An ISO 3166 code.
+    Code([u8; 2]),
+    /// The address is internal, or the database does not list it.
+    Unlisted,
+    /// The node cannot look it up, so every rule on countries applies. INVARIANT: P5
+    Unknown,
+}
+
+impl Country {
+    /// Returns what is known about an address without a database.
+    pub(crate) fn without_database(ip: IpAddr) -> Self {
+        let is_internal = match ip {
+            IpAddr::V4(ip) => {
+                // 100.64.0.0/10, which overlay networks and carriers use.
+                let is_shared = matches!(ip.octets(), [100, 64..=127, _, _]);
+                ip.is_loopback() || ip.is_private() || ip.is_link_local() || is_shared
+            }
+            IpAddr::V6(ip) => ip.is_loopback() || ip.is_unique_local() || ip.is_unicast_link_local(),
+        };
+        if is_internal { Self::Unlisted } else { Self::Unknown }
+    }
+}
+
 /// The countries of IP addresses.
 pub struct Countries {
     path: PathBuf,
@@ -65,11 +91,11 @@ impl Countries {
         Ok(Self { path: path.to_owned(), database: ArcSwap::from_pointee(read(path)?), last_read })
     }
 
-    /// Returns the ISO 3166 code; `None` for an address that the database does not have, such as a private one.
-    pub fn of(&self, ip: IpAddr) -> Option<[u8; 2]> {
+    /// The lookup fails for an IPv6 address in a database of IPv4 alone.
+    pub fn of(&self, ip: IpAddr) -> Country {
         let database = self.database.load();
-        let found = database.lookup(ip).ok()?;
-        country(&found)
+        let Ok(found) = database.lookup(ip) else { return Country::without_database(ip) };
+        country(&found).map_or(Country::Unlisted, Country::Code)
     }
 
     /// Reads the file if it has changed since the last attempt. After an error the previous database stays in use.

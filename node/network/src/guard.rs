@@ -10,7 +10,7 @@ use only1mcp_domain::ids::RecordId;
 use tokio::time::Instant;
 
 use crate::activity::Action;
-use crate::countries::Countries;
+use crate::countries::{Countries, Country};
 use crate::kernel;
 use crate::rule::Client;
 use crate::rule_set::RuleSet;
@@ -103,7 +103,7 @@ impl Guard {
 
     pub(crate) fn client(&self, rules: &RuleSet, ip: IpAddr) -> Client {
         let countries = self.countries.as_ref().filter(|_| rules.needs_countries());
-        Client::new(ip, countries.and_then(|countries| countries.of(ip)))
+        Client::new(ip, countries.map_or_else(|| Country::without_database(ip), |countries| countries.of(ip)))
     }
 
     /// Returns the monotonic time since the node started.

@@ -19,7 +19,7 @@ mod table;
 mod window;
 
 pub use activity::{Action, report};
-pub use countries::{Countries, CountriesError};
+pub use countries::{Countries, CountriesError, Country};
 pub use credentials::SessionAccepted;
 pub use guard::{Guard, RuleCount, Status};
 pub use port::Port;

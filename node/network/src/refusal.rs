@@ -20,6 +20,8 @@ pub(crate) struct Refusal {
     pub(crate) rule: RecordId,
     pub(crate) action: Action,
     pub(crate) retry_in_ms: u64,
+    /// The rule applies only because this node cannot look up the client's country.
+    pub(crate) lacks_country: bool,
 }
 
 impl Refusal {
@@ -28,7 +30,11 @@ impl Refusal {
     pub(crate) fn into_response(self, is_behind_proxy: bool) -> Response {
         let rule = self.rule.as_str();
         if self.action == Action::Blocked {
-            let ask = "connect from another network, or ask an operator to exempt yours";
+            let ask = if self.lacks_country {
+                "this node cannot look up your country; ask an operator to check http.country_database"
+            } else {
+                "connect from another network, or ask an operator to exempt yours"
+            };
             let data = json!({"code": "address_blocked", "rule": rule, "ask": ask, "retry": false});
             return error(
                 StatusCode::FORBIDDEN,

@@ -9,6 +9,7 @@ use only1mcp_domain::limits::{NETWORK_RULE_ADDRESSES_MAX, NETWORK_RULE_LIMITS_MA
 use only1mcp_domain::model::{NetworkRule, RequestRate};
 
 use crate::activity::Action;
+use crate::countries::Country;
 use crate::proxies::contains;
 use crate::table::{Table, source_of};
 use crate::window::Window;
@@ -19,13 +20,13 @@ const DELAY_MS_MAX: u64 = 1_000;
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Client {
     ip: IpAddr,
-    country: Option<[u8; 2]>,
+    country: Country,
     /// What is counted as one address.
     pub(crate) source: IpNet,
 }
 
 impl Client {
-    pub(crate) fn new(ip: IpAddr, country: Option<[u8; 2]>) -> Self {
+    pub(crate) fn new(ip: IpAddr, country: Country) -> Self {
         Self { ip, country, source: source_of(ip) }
     }
 }
@@ -73,11 +74,20 @@ impl Rule {
 
     pub(crate) fn applies_to(&self, client: &Client) -> bool {
         let NetworkRule { networks, countries, exempt, .. } = &self.record;
-        let is_listed = |country: [u8; 2]| countries.iter().any(|code| code.as_bytes() == country.as_slice());
-        let is_selected = (networks.is_empty() && countries.is_empty())
-            || contains(networks, client.ip)
-            || client.country.is_some_and(is_listed);
+        let is_in_countries = match client.country {
+            Country::Code(country) => countries.iter().any(|code| code.as_bytes() == country.as_slice()),
+            Country::Unlisted => false,
+            Country::Unknown => !countries.is_empty(),
+        };
+        let is_selected =
+            (networks.is_empty() && countries.is_empty()) || contains(networks, client.ip) || is_in_countries;
         is_selected && !contains(exempt, client.ip)
+    }
+
+    /// Whether the rule, if it applies, does so only because the client's country is unknown.
+    pub(crate) fn lacks_country_of(&self, client: &Client) -> bool {
+        let NetworkRule { networks, countries, .. } = &self.record;
+        client.country == Country::Unknown && !countries.is_empty() && !contains(networks, client.ip)
     }
 
     /// Counts a new connection. Returns whether it is to be closed for its address's rates.
@@ -170,7 +180,7 @@ mod tests {
     }
 
     fn client(ip: &str) -> Client {
-        Client::new(ip.parse().unwrap(), None)
+        Client::new(ip.parse().unwrap(), Country::Unlisted)
     }
 
     #[test]
@@ -181,7 +191,7 @@ mod tests {
             exempt: vec!["192.0.2.9/32".parse().unwrap(), "10.0.0.0/8".parse().unwrap()],
             ..empty()
         });
-        let from = |ip: &str, country: &[u8; 2]| Client::new(ip.parse().unwrap(), Some(*country));
+        let from = |ip: &str, country: &[u8; 2]| Client::new(ip.parse().unwrap(), Country::Code(*country));
         assert!(rule.applies_to(&client("192.0.2.1")) && rule.applies_to(&from("198.51.100.1", b"KP")));
         assert!(!rule.applies_to(&client("198.51.100.1")) && !rule.applies_to(&from("198.51.100.1", b"SE")));
         assert!(!rule.applies_to(&client("192.0.2.9")) && !rule.applies_to(&from("10.1.1.1", b"KP")));

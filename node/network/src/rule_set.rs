@@ -63,8 +63,12 @@ impl RuleSet {
     }
 
     fn refusal(&self, rule: &Rule, verdict: Verdict, client: &Client) -> Option<Refusal> {
-        let refusal =
-            || Refusal { rule: rule.record.id.clone(), action: verdict.action, retry_in_ms: verdict.ms };
+        let refusal = || Refusal {
+            rule: rule.record.id.clone(),
+            action: verdict.action,
+            retry_in_ms: verdict.ms,
+            lacks_country: rule.lacks_country_of(client),
+        };
         self.enforces(rule, verdict.action, client).then(refusal)
     }
 

@@ -8,7 +8,8 @@ const PROBLEM: &str = "NetworkRuleIneffective";
 
 pub(super) fn check(name: &str, metrics: &Metrics, found: &mut Findings) {
     if metrics.value("country_database_missing") == Some(1.0) {
-        let detail = "a network rule names countries, and the node has no country database";
+        let detail =
+            "the node has no country database, so it applies rules on countries to every public address";
         found.wrong(PROBLEM, name, detail, "set http.country_database in its node.yaml, and restart it");
     }
     // The metric has a sample only while a rule asks for SYN cookies.

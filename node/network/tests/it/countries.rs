@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use only1mcp_domain::model::NetworkRule;
-use only1mcp_network::{Countries, CountriesError};
+use only1mcp_network::{Countries, CountriesError, Country};
 
 use crate::country_database::bytes;
 use crate::site::{Site, rule};
@@ -46,12 +46,23 @@ async fn listed_countries_are_blocked_except_for_exempt_networks() {
 }
 
 #[tokio::test]
-async fn missing_database_is_reported_and_blocks_nobody() {
+async fn without_a_database_countries_match_every_public_address() {
     let site = Site::with_rules([]).await;
     assert!(!site.guard.status().lacks_countries);
     site.put(geo_block());
     assert!(site.guard.status().lacks_countries);
-    assert_eq!(site.status("192.0.2.7", "/", &[]).await, Some(200));
+    for client in ["198.51.100.7", "100.128.0.1", "2001:db8::7"] {
+        let refused = site.connect(client).await.get("/", &[]).await.unwrap();
+        assert!(
+            refused.status == 403 && refused.text.contains("country_database"),
+            "{client}: {}",
+            refused.text
+        );
+    }
+    for client in ["192.0.2.200", "127.0.0.1", "10.1.1.1", "100.127.0.1", "fd00::7"] {
+        assert_eq!(site.status(client, "/", &[]).await, Some(200), "{client}");
+    }
+    assert_eq!(site.status("198.51.100.7", "/health/ready", &[]).await, Some(200));
 }
 
 #[test]
@@ -62,10 +73,10 @@ fn changed_file_is_reloaded_and_a_broken_one_is_not() {
     std::fs::write(&file, "half a download").unwrap();
     assert!(matches!(countries.reload(), Err(CountriesError::Unreadable { .. })));
     assert!(countries.reload().is_ok(), "the same file is reported once");
-    assert_eq!(countries.of(ip), Some(*b"KP"));
+    assert_eq!(countries.of(ip), Country::Code(*b"KP"));
     std::fs::write(&file, bytes(&[("192.0.2.0/24", "country", "SE")])).unwrap();
     countries.reload().unwrap();
-    assert_eq!(countries.of(ip), Some(*b"SE"));
+    assert_eq!(countries.of(ip), Country::Code(*b"SE"));
 }
 
 #[test]
