@@ -22,11 +22,16 @@ locals {
       var.networks[region].public_subnets, var.networks[region].balancer_subnets, values(var.networks[region].subnets)
     ) if var.health_check != null
   }
+  # Not the nodes' subnets: every other host in them could claim any address.
+  trusted_subnets = {
+    for region, ids in local.balancer_subnets : region => ids
+    if var.networks[region].public_subnets != null || var.networks[region].balancer_subnets != null
+  }
 }
 
 # A load balancer changes its addresses within its subnets, so nodes trust those as a whole.
 data "aws_subnet" "balancer" {
-  for_each = merge([for region, ids in local.balancer_subnets : { for id in ids : id => region }]...)
+  for_each = merge([for region, ids in local.trusted_subnets : { for id in ids : id => region }]...)
 
   region = each.value
   id     = each.key
@@ -48,7 +53,7 @@ module "nodes" {
   history        = one(module.history[*].access)
 
   trusted_proxies = setunion(
-    var.trusted_proxies, [for id in lookup(local.balancer_subnets, each.key, []) : data.aws_subnet.balancer[id].cidr_block]
+    var.trusted_proxies, [for id in lookup(local.trusted_subnets, each.key, []) : data.aws_subnet.balancer[id].cidr_block]
   )
 }
 

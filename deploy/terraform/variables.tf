@@ -31,7 +31,7 @@ variable "archive" {
 }
 
 variable "trusted_proxies" {
-  description = "The networks of your own HTTP proxies. The subnets of the load balancers are added."
+  description = "The networks of your own HTTP proxies. public_subnets or balancer_subnets are added."
   type        = set(string)
   default     = []
 }
@@ -47,7 +47,7 @@ variable "networks" {
     key_name         = optional(string)       # for SSH
     certificate_arn  = optional(string)       # of the load balancer
     public_subnets   = optional(list(string)) # without them the load balancer is internal
-    balancer_subnets = optional(list(string)) # of an internal load balancer; default: the nodes' subnets
+    balancer_subnets = optional(list(string)) # of an internal load balancer; default: the nodes' subnets, and nodes see its address
   }))
 
   validation {

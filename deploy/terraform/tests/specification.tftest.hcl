@@ -35,6 +35,8 @@ variables {
     ami             = "ami-${number}"
     join_secret_arn = "arn:aws:secretsmanager:${region}:111122223333:secret:join"
     certificate_arn = "arn:aws:acm:${region}:111122223333:certificate/1"
+
+    balancer_subnets = number == 0 ? ["subnet-x", "subnet-y"] : null
   } }
 }
 
@@ -54,6 +56,10 @@ run "with_own_proxies" {
   assert {
     condition     = output.trusted_proxies["us-east-1"] == toset(["10.0.1.0/24", "10.0.9.0/28"])
     error_message = "Nodes trust the load balancer's subnets and the given networks."
+  }
+  assert {
+    condition     = output.trusted_proxies["eu-west-1"] == toset(["10.0.9.0/28"])
+    error_message = "Subnets that the load balancer shares with the nodes are not trusted."
   }
 }
 

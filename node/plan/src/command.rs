@@ -46,7 +46,7 @@ pub struct PlanArgs {
     #[arg(long, default_value = "http", value_parser = ["http", "admin", "none"], value_name = "PORT")]
     pub(crate) console: String,
     /// The network of HAProxy or another HTTP proxy, whose X-Forwarded-For names the client. Every host in it can claim
-    /// any address. Repeatable. Terraform adds the subnets of its own load balancers.
+    /// any address. Repeatable. Terraform adds `public_subnets` or `balancer_subnets`.
     #[arg(long = "trusted-proxy", value_name = "CIDR", value_parser = proxy_network)]
     pub(crate) trusted_proxies: Vec<String>,
     /// Output format.

@@ -136,7 +136,7 @@ fn notes(plan: &Plan<'_>, losses: &[Loss]) -> Vec<String> {
     {
         notes.push(
             "Network rules and the audit trail see the load balancer's address, not the caller's, unless Terraform \
-             creates it or you give its network as --trusted-proxy."
+             creates it in subnets of its own or you give its network as --trusted-proxy."
                 .into(),
         );
     }

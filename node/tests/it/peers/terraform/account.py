@@ -76,10 +76,15 @@ def network(number, region):
     for third, zone in enumerate(region + letter for letter in "abc"):
         subnet = ec2.create_subnet(VpcId=vpc, CidrBlock=f"10.{number}.{third}.0/24", AvailabilityZone=zone)
         subnets[zone] = subnet["Subnet"]["SubnetId"]
+    balancer_subnets = [
+        ec2.create_subnet(VpcId=vpc, CidrBlock=f"10.{number}.{third}.0/24", AvailabilityZone=zone)["Subnet"]["SubnetId"]
+        for third, zone in enumerate(subnets, start=3)
+    ]
     return {
         "vpc_id": vpc,
         "cidr": cidr,
         "subnets": subnets,
+        "balancer_subnets": balancer_subnets,
         "ami": next(one["ImageId"] for one in ec2.describe_images()["Images"] if one["RootDeviceType"] == "ebs"),
         "join_secret_arn": aws("secretsmanager", region).create_secret(Name="join", SecretString="x")["ARN"],
         "certificate_arn": aws("acm", region).request_certificate(DomainName="mcp.example.com")["CertificateArn"],
@@ -111,7 +116,7 @@ def check_region(region, nodes, health_check, history: str):
         configuration = base64.b64decode(re.search(r"echo '(\S+)' \| base64", script)[1]).decode()
         planned, section = configuration.split("\narchive: ")
         proxies = re.search(r"  trusted_proxies: (.*)\n", planned)
-        assert json.loads(proxies[1]) == {"x_forwarded_for": [f"10.{REGIONS.index(region)}.{third}.0/24" for third in range(3)]}
+        assert json.loads(proxies[1]) == {"x_forwarded_for": [f"10.{REGIONS.index(region)}.{third}.0/24" for third in (3, 4, 5)]}
         assert f"{planned}\n".replace(proxies[0], "") == node["configuration"]
         assert json.loads(section) == {"url": f"s3://{history}/segments", "after_days": 30, "keep_replaced_days": 35}
         assert f"AWS_REGION={REGIONS[0]}" in script
