@@ -5,10 +5,11 @@
 //! Memory is limited as data (heap, stacks, private writable mappings), not as address space: runtimes reserve far more
 //! address space than they use. Both limits hold for each process, and for each process that it starts.
 
-use std::ffi::OsString;
+use std::ffi::{OsStr, OsString};
 use std::os::unix::process::CommandExt as _;
 use std::process::{Command, ExitCode};
 
+use only1mcp_gateway::ports::Confinement;
 use only1mcp_sandbox::Policy;
 use rustix::process::{Resource, Rlimit, getpid, setpriority_process, setrlimit};
 use rustix::thread::{CpuSet, sched_getaffinity, sched_setaffinity};
@@ -42,13 +43,24 @@ fn parse_policy(text: &str) -> Result<Box<Policy>, serde_json::Error> {
 pub(crate) fn run(args: &ConfineArgs) -> ExitCode {
     let why = match restrict(args) {
         Ok(()) => match args.command.split_first() {
-            Some((binary, rest)) => Command::new(binary).args(rest).exec().to_string(),
+            Some((binary, rest)) => with_deferred_variables(binary).args(rest).exec().to_string(),
             None => "no command given".to_owned(),
         },
         Err(why) => why,
     };
     eprintln!("{}: {why}", args.command.first().map(|binary| binary.to_string_lossy()).unwrap_or_default());
     ExitCode::from(NOT_RUN)
+}
+
+fn with_deferred_variables(binary: &OsStr) -> Command {
+    let mut command = Command::new(binary);
+    for (deferred, value) in std::env::vars_os() {
+        if let Some(name) = deferred.to_str().and_then(|name| name.strip_prefix(Confinement::DEFERRED_PREFIX))
+        {
+            command.env_remove(&deferred).env(name, value);
+        }
+    }
+    command
 }
 
 fn restrict(args: &ConfineArgs) -> Result<(), String> {

@@ -29,9 +29,11 @@ async fn new_upstreams_are_sandboxed_until_the_operator_allows_more() {
     assert_eq!(shown(&cluster, "demo").await, Value::Null);
 
     // The shell may not read the binary, because no argument names it alone.
-    let script = format!("test \"$TOKEN\" = kept && exec {BINARY} demo --stdio");
+    let script = format!("test \"$TOKEN $LD_LIBRARY_PATH\" = 'kept /srv/lib' && exec {BINARY} demo --stdio");
     let add = ["upstream", "add", "shell", "--command", "/bin/sh", "--arg=-c", "--arg", &script];
-    let added = cluster.ctl(1, &[&add[..], &["--env", "TOKEN=kept", "--wait"]].concat()).await;
+    let added = cluster
+        .ctl(1, &[&add[..], &["--env", "TOKEN=kept", "--env", "LD_LIBRARY_PATH=/srv/lib", "--wait"]].concat())
+        .await;
     let trial = added["trial"].to_string();
     assert!(trial.contains("Permission denied") && trial.contains("upstream sandbox --help"), "{trial}");
     cluster.ctl(1, &["upstream", "sandbox", "shell", "--allow-read", BINARY, "--wait"]).await;

@@ -18,6 +18,12 @@ pub struct Confinement {
     pub variables: Vec<(&'static str, PathBuf)>,
 }
 
+impl Confinement {
+    /// `program` gets the upstream's `LD_` variables with this prefix, and removes it for the command. It starts
+    /// unrestricted, so it must not load a library from a directory that the upstream can write.
+    pub const DEFERRED_PREFIX: &str = "ONLY1MCP_DEFERRED_";
+}
+
 /// Looks up upstreams and records their tools.
 pub trait UpstreamDirectory: Send + Sync + 'static {
     /// Returns the enabled upstreams that the tenant can use, its own and the shared ones, ordered by id.

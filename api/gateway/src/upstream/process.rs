@@ -36,7 +36,12 @@ pub(super) fn start(upstream: &Upstream, confined: Option<&Confinement>) -> Resu
     child.args(args).env_clear();
     child.envs(ENVIRONMENT.iter().filter_map(|name| Some((name, std::env::var_os(name)?))));
     child.envs(confined.into_iter().flat_map(|confined| confined.variables.clone()));
-    child.envs(env).stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).kill_on_drop(true);
+    for (name, value) in env {
+        let prefix =
+            if confined.is_some() && name.starts_with("LD_") { Confinement::DEFERRED_PREFIX } else { "" };
+        child.env(format!("{prefix}{name}"), value);
+    }
+    child.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).kill_on_drop(true);
     // Its own process group, so that processes that it starts end with it.
     child.process_group(0);
     child.spawn().map_err(|error| {
@@ -82,6 +87,21 @@ mod tests {
         assert!(program_exists("/bin/sh", None) && program_exists("sh", Some(OsStr::new("/no/such:/bin"))));
         assert!(program_exists("sh", None));
         assert!(!program_exists("/no/such", None) && !program_exists("sh", Some(OsStr::new("/no/such"))));
+    }
+
+    #[tokio::test]
+    async fn loader_variables_do_not_reach_the_confining_process() {
+        let env = [("LD_LIBRARY_PATH", "/srv/lib"), ("TOKEN", "kept")]
+            .map(|(name, value)| (name.to_owned(), value.to_owned()));
+        let transport = Transport::Stdio { command: "/bin/sh".into(), args: Vec::new(), env: env.into() };
+        let script = "echo \"$LD_LIBRARY_PATH,$ONLY1MCP_DEFERRED_LD_LIBRARY_PATH,$TOKEN\"";
+        let confined = Confinement {
+            program: "/bin/sh".into(),
+            args: vec!["-c".into(), script.into()],
+            variables: Vec::new(),
+        };
+        let child = start(&crate::upstream::state::tests::upstream(transport), Some(&confined)).unwrap();
+        assert_eq!(child.wait_with_output().await.unwrap().stdout, b",/srv/lib,kept\n");
     }
 
     #[test]
