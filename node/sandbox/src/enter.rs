@@ -130,7 +130,15 @@ impl Policy {
             // This shows the names of their files, but no content.
             allow(&lookup.readable(command), read_access, true)?;
         }
-        Ok([allow(&self.read, read_access, false)?, allow(&self.write, write_access(), false)?].concat())
+        // A path below a writable directory needs no rule, and an earlier process may have replaced it with a link.
+        let writable = protected.opened_by(&self.write);
+        let is_fixed = |path: &&PathBuf| {
+            let mut parents = path.ancestors().skip(1).flat_map(fs::canonicalize);
+            !parents.any(|parent| writable.iter().any(|directory| parent.starts_with(directory)))
+        };
+        let read: Vec<PathBuf> = self.read.iter().filter(is_fixed).cloned().collect();
+        let write: Vec<PathBuf> = self.write.iter().filter(is_fixed).cloned().collect();
+        Ok([allow(&read, read_access, false)?, allow(&write, write_access(), false)?].concat())
     }
 
     fn allow_ports(&self, ruleset: &mut RulesetCreated) -> Result<(), RulesetError> {
@@ -175,6 +183,24 @@ mod tests {
         let required = Policy { is_required: true, ..Policy::default() };
         assert!(matches!(required.enter_on(LandlockAbi(0), &[]), Err(SandboxError::Unavailable)));
         assert!(Policy::default().enter_on(LandlockAbi(0), &[]).is_ok());
+    }
+
+    #[test]
+    fn link_below_a_writable_directory_opens_nothing_else() {
+        let directory = tempfile::tempdir().unwrap();
+        let [own, other] = ["own", "other"].map(|name| directory.path().join(name));
+        fs::create_dir_all(own.join("real")).unwrap();
+        fs::create_dir(&other).unwrap();
+        std::os::unix::fs::symlink(&other, own.join("link")).unwrap();
+        let write = vec![own.join("link"), own.join("real"), own.clone()];
+        let policy = Policy { is_required: true, read: vec![own.join("link")], write, ..Policy::default() };
+        let restricted = std::thread::spawn(move || {
+            policy.enter(&[]).unwrap();
+            fs::write(own.join("real/new"), "").unwrap();
+            assert_eq!(fs::write(other.join("new"), "").unwrap_err().kind(), io::ErrorKind::PermissionDenied);
+            assert_eq!(fs::read_dir(&other).unwrap_err().kind(), io::ErrorKind::PermissionDenied);
+        });
+        restricted.join().unwrap();
     }
 
     /// Landlock restricts only the calling thread.

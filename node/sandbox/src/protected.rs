@@ -4,6 +4,7 @@
 //! further down is replaced by its other entries. The directory that directly contains a protected path is not: it also
 //! holds that file's backups and replacements. Only a path inside it can be allowed.
 
+use std::convert::Infallible;
 use std::fs;
 use std::os::fd::{AsRawFd as _, OwnedFd};
 use std::path::{Path, PathBuf};
@@ -43,6 +44,20 @@ impl Protected {
         self.visit_with(path, OFlags::empty(), allow)
     }
 
+    /// Returns the files and directories that allowing `paths` opens, without links.
+    pub(crate) fn opened_by(&self, paths: &[PathBuf]) -> Vec<PathBuf> {
+        let mut opened = Vec::new();
+        for path in paths {
+            let Ok(_) = self.visit(path, &mut |part: Part| {
+                if let Part::Whole(handle) = part {
+                    opened.extend(real_path(&handle));
+                }
+                Ok::<(), Infallible>(())
+            });
+        }
+        opened
+    }
+
     fn visit_with<E>(
         &self,
         path: &Path,
@@ -53,7 +68,7 @@ impl Protected {
             return Ok(true);
         };
         // The handle is checked, not the path: a running process could replace a part of that with a link.
-        let Ok(real) = fs::read_link(format!("/proc/self/fd/{}", handle.as_raw_fd())) else {
+        let Some(real) = real_path(&handle) else {
             return Ok(false);
         };
         if self
@@ -74,6 +89,10 @@ impl Protected {
         }
         Ok(false)
     }
+}
+
+fn real_path(handle: &OwnedFd) -> Option<PathBuf> {
+    fs::read_link(format!("/proc/self/fd/{}", handle.as_raw_fd())).ok()
 }
 
 /// Resolves the links in the part of an absolute path that exists.
