@@ -246,6 +246,21 @@ async fn replay_changes_nothing_and_enabling_does_not_act_on_the_past() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn wider_filter_revokes_no_key_for_earlier_events() {
+    let everyone = Alert { revoke_key: true, ..alert(AlertSource::Decoy) };
+    let mut office =
+        Office::watched_by(Alert { filter: [("actor".into(), "bob".into())].into(), ..everyone.clone() });
+    office.refuse_tool("ann", "hr__salaries", Reason::DecoyTool);
+    office.expect_nothing().await;
+    office.memory.advance_clock(DAY_MS);
+    office.memory.keep(everyone);
+    office.expect_nothing().await;
+    office.refuse_tool("cy", "hr__salaries", Reason::DecoyTool);
+    office.expect("cy called the decoy tool").await;
+    assert_eq!((office.revocations("ann"), office.revocations("cy")), (0, 1));
+}
+
+#[tokio::test(start_paused = true)]
 async fn replay_of_an_alert_on_events_applies_its_threshold() {
     let of_words = Alert {
         enabled: false,

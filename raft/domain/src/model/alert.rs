@@ -117,7 +117,8 @@ pub struct Alert {
     pub repeat_ms: u64,
     /// New instances per hour that are notified individually; 0: ten.
     pub notices_max: u32,
-    /// Earlier events fire nothing. An intrusion watch gets a new time whenever it is enabled.
+    /// Earlier events fire nothing. An intrusion watch gets a new time when it is enabled, and one that revokes keys also
+    /// when its rule changes.
     pub created_at_ms: u64,
     /// Notifications are deferred during these windows.
     pub quiet_hours: Vec<TimeWindow>,

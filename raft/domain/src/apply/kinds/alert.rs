@@ -267,8 +267,7 @@ impl Kind for Alert {
     }
 
     fn accept(&self, change: &mut Change<'_>, old: Option<&Self>, (): &()) -> Result<Self, Rejection> {
-        // Other alerts catch up when they are enabled. An intrusion watch would revoke keys for past events.
-        let old = old.filter(|old| old.enabled || !self.watch().is_of_intrusions());
+        let old = old.filter(|old| !alert_intrusion::starts_anew(old, self));
         Ok(Self { created_at_ms: old.map_or(change.now().0, |old| old.created_at_ms), ..self.clone() })
     }
 

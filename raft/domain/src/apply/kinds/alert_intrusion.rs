@@ -45,6 +45,15 @@ pub(super) fn check_settings(alert: &Alert) -> Check {
     )
 }
 
+/// Whether the changed alert fires only for later events. Other alerts catch up from their cursor, which can be days old on
+/// a quiet cluster. An intrusion watch would then revoke keys for what was no sign when it happened.
+pub(super) fn starts_anew(old: &Alert, new: &Alert) -> bool {
+    let numbers = |alert: &Alert| (alert.threshold, alert.window_ms, alert.learning_ms, alert.bytes_min);
+    let has_other_rule =
+        old.filter != new.filter || old.tenants != new.tenants || numbers(old) != numbers(new);
+    new.watch().is_of_intrusions() && (!old.enabled || (new.revoke_key && has_other_rule))
+}
+
 pub(super) fn check_count(state: &State, alert: &Alert) -> Check {
     let all =
         of_tenant(&state.plain.alerts, &alert.tenant).filter(|other| other.id != alert.id).chain([alert]);
