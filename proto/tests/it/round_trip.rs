@@ -88,8 +88,8 @@ fn redacted_upstreams_get_their_secrets_back() {
     }
 }
 
-/// The generators produce every kind that `log.proto` and `rows.proto` declare, so that the tests above cover all of
-/// them.
+/// The generators produce every kind that `log.proto`, `outcomes.proto` and `rows.proto` declare, so that the tests above
+/// cover all of them.
 #[test]
 fn every_kind_is_generated() {
     let mut g = Gen::full();
