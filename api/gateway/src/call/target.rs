@@ -18,6 +18,9 @@ pub(crate) const TAGS: &str = "only1mcp/tags";
 /// Marks the parameters of a call that was unwrapped from `call_tool`. It only restricts, so a client may set it too.
 pub(crate) const WRAPPED: &str = "only1mcp/wrapped";
 
+/// The members of `params` and of `ref` that decisions depend on.
+const DECIDING: [&str; 7] = ["name", "uri", "arguments", "argument", "ref", "type", "task"];
+
 #[derive(Clone)]
 pub(crate) struct Target {
     pub(crate) method: Method,
@@ -51,6 +54,9 @@ impl Target {
         let is_wrapped = params.source(WRAPPED).is_some();
         params.remove(WRAPPED);
         let reference = params.object("ref");
+        if params.names().chain(reference.iter().flat_map(RawObject::names)).any(differs_in_case) {
+            return Err(invalid("a parameter differs from a known one only in case"));
+        }
         let of_resource = match method {
             Method::ReadResource | Method::Subscribe | Method::Unsubscribe => true,
             Method::CallTool | Method::GetPrompt => false,
@@ -154,6 +160,13 @@ impl Target {
     }
 }
 
+/// Some parsers ignore the case of names, Go's for one. Their servers would read a member that no rule has seen.
+/// INVARIANT: P5
+fn differs_in_case(name: &str) -> bool {
+    let folded = || name.chars().flat_map(char::to_uppercase).flat_map(char::to_lowercase);
+    !DECIDING.contains(&name) && DECIDING.iter().any(|known| folded().eq(known.chars()))
+}
+
 fn tags_of(sent_tags: &RawObject) -> Tags {
     let named = sent_tags.names().filter(|key| is_tag_key(key)).take(limits::LIST_MAX);
     let pair = |key: &str| Some((key.to_owned(), sent_tags.text(key).filter(|value| is_tag_value(value))?));
@@ -177,6 +190,17 @@ mod tests {
             target.params_for_upstream(7, false).to_raw().get(),
             r#"{"x":1.0,"name":"echo","arguments":{"n":1e3, "a":[ ]},"_meta":{"k":0,"progressToken":7,"z":{}}}"#
         );
+    }
+
+    #[test]
+    fn deciding_members_in_another_case_are_refused() {
+        for member in ["Arguments", "NAME", "argument\u{17f}", "Task"] {
+            let read = target(Method::CallTool, &format!(r#"{{"name":"up__echo","{member}":{{}}}}"#));
+            assert_eq!(read.err().map(|error| error.code), Some(code::INVALID_PARAMS), "{member}");
+        }
+        let completion = r#"{"ref":{"type":"ref/prompt","name":"up__p","Name":"other"}}"#;
+        assert!(target(Method::Complete, completion).is_err());
+        assert!(target(Method::CallTool, r#"{"name":"up__echo","Other":1,"arguments":{"Name":1}}"#).is_ok());
     }
 
     #[test]
