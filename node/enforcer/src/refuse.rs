@@ -5,10 +5,11 @@ use std::time::Duration;
 
 use only1mcp_cluster::Refused;
 use only1mcp_domain::activity::{ItemKind, Refusal, trail};
-use only1mcp_domain::decide::{Denial, Reason};
+use only1mcp_domain::decide::{Denial, Reason, split_item};
 use only1mcp_domain::ids::DecisionId;
+use only1mcp_domain::inspection::Finding;
 use only1mcp_domain::limits::{EVENT_TEXT_BYTES_MAX, FEATURE_LEVEL_INTEROP, FEATURE_LEVEL_PEOPLE};
-use only1mcp_domain::model::Provider;
+use only1mcp_domain::model::{InspectionAction, Provider};
 
 use crate::batcher::Progress;
 use crate::call::{CallFacts, NotAdmitted};
@@ -93,7 +94,8 @@ impl Enforcer {
         let decision = DecisionId(self.random());
         let revision = denial.map_or_else(|| self.view().policy.revision(), |denial| denial.revision);
         let now = self.now();
-        let mut item = item.to_owned();
+        let findings = facts.findings();
+        let mut item = recorded_item(kind, item, &findings);
         truncate(&mut item, ITEM_BYTES_MAX);
         let rule =
             denial.and_then(|d| d.rule.as_ref()).map(|rule| format!(" by rule {rule}")).unwrap_or_default();
@@ -108,7 +110,7 @@ impl Enforcer {
             item,
             reason,
             limit: None,
-            findings: facts.findings(),
+            findings,
             revision,
             count: 1,
             first_at: now,
@@ -145,6 +147,20 @@ impl Enforcer {
         let cause = (level >= FEATURE_LEVEL_INTEROP && !cause.is_empty()).then(|| without_addresses(cause));
         self.metrics.unauthenticated();
         self.fold.login_failed(at, source, cause, self.now());
+    }
+}
+
+/// A resource is named by its URI, so the name would put into the trail what a rule has masked or refused in it.
+fn recorded_item(kind: ItemKind, item: &str, findings: &[Finding]) -> String {
+    let hides_uri = |finding: &Finding| {
+        finding.pointer.is_empty()
+            && matches!(finding.action, InspectionAction::Mask | InspectionAction::Refuse)
+    };
+    match split_item(item) {
+        Some((upstream, _)) if kind == ItemKind::Resource && findings.iter().any(hides_uri) => {
+            format!("{upstream}__[masked]")
+        }
+        Some(_) | None => item.to_owned(),
     }
 }
 

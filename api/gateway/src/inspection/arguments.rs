@@ -6,13 +6,14 @@ use only1mcp_domain::decide::ActiveRule;
 use only1mcp_domain::inspection::ArgumentReport;
 use only1mcp_domain::model::{InspectionRule, Place, Upstream};
 use only1mcp_inspection::{Scanner, Schema};
+use serde_json::value::RawValue;
 
 use super::checkers::CallCheckers;
 use super::examine::{CallInspection, on_other_thread};
 use crate::call::GatewayCall;
 use crate::crypto::digest_of;
 use crate::dispatch::Dispatcher;
-use crate::json::{Line, RawObject, RpcError, raw, response, tool_text};
+use crate::json::{Line, RawObject, RpcError, raw, response, string, tool_text};
 use crate::ports::Refused;
 use crate::protocol::{ListKind, Method};
 
@@ -51,14 +52,17 @@ pub(crate) async fn inspect_arguments(
         answer_findings: Mutex::default(),
         metrics: dispatcher.metrics.clone(),
     };
-    let mut examination = inspection.examine(Place::Arguments, &target.arguments).await;
+    // The client's URI begins with the upstream's id, which would defeat anchored patterns.
+    let names_resource = !matches!(target.method, Method::CallTool | Method::GetPrompt | Method::Complete);
+    let own_uri = names_resource.then(|| string(&target.own_name));
+    let json = own_uri.as_deref().map_or(&*target.arguments, RawValue::get);
+    let mut examination = inspection.examine(Place::Arguments, json).await;
     if let Err(why) = schema {
         validating()
             .filter(|rule| rule.enforces())
             .for_each(|rule| examination.fail_at(rule, Place::Arguments, why));
     }
     // The upstream gets the URI of a resource from its name, so changing it here would have no effect.
-    let names_resource = !matches!(target.method, Method::CallTool | Method::GetPrompt | Method::Complete);
     if names_resource && examination.changed.take().is_some() {
         let masking = inspection.rules().filter(|rule| rule.enforces() && rule.inspects(Place::Arguments));
         let masking: Vec<_> =

@@ -28,6 +28,7 @@ mod fake;
 mod handshake;
 mod homes;
 mod ids;
+mod inspection;
 mod invalid_items;
 mod kept_connections;
 mod layers;

@@ -65,6 +65,8 @@ for (const version of [OLD, NEW]) {
   await client.close();
 }
 assert.match(said(await call('up__leak', {}, exempt)), /HUSH-2/);
+// A URI cannot be masked, and its refusal must not record it.
+await assert.rejects(ask(at(1, '/mcp'), 'resources/read', { uri: 'up+test://HUSH-4' }, { key }), coded('inspection_failed'));
 
 // The approver sees the masked arguments, and the approval is good for one call with them.
 const risky = { note: 'DROP TABLE HUSH-8' };

@@ -1,0 +1,44 @@
+//! Tests that nothing passes inspection rules by another route than a tool's arguments and result.
+
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+
+use only1mcp_domain::decide::{ActiveRule, Reason};
+use only1mcp_domain::ids::{RecordId, TenantId};
+use only1mcp_domain::model::{Glob, InspectionAction, InspectionRule, Place};
+use serde_json::json;
+
+use crate::scripted::{Scripted, always, text_result};
+use crate::world::{World, http};
+
+/// Starts an upstream and a gateway that has one rule for all its items.
+async fn with_rule(action: InspectionAction, place: Place, pattern: &str) -> (World, Scripted) {
+    let upstream = always(text_result("done")).await;
+    upstream.listens.store(true, Ordering::SeqCst);
+    let world = World::new(vec![http("up", upstream.addr)]).await;
+    let (tenant, id) = (TenantId::new("acme").unwrap(), RecordId::new("r").unwrap());
+    let rule = InspectionRule {
+        action,
+        places: vec![place],
+        patterns: vec![pattern.to_owned()],
+        ..InspectionRule::new(tenant, id, Glob::new("*").unwrap())
+    };
+    *world.fake.inspection_rules.lock().unwrap() = vec![Arc::new(ActiveRule::new(rule, 1))];
+    (world, upstream)
+}
+
+#[tokio::test]
+async fn patterns_see_the_uri_that_the_upstream_gets() {
+    let (world, _upstream) = with_rule(InspectionAction::Refuse, Place::Arguments, "^file:///private/").await;
+    let client = world.ann().await;
+    for (uri, reasons) in [
+        ("up+file:///private/a", vec![Reason::ContentNotAllowed]),
+        ("u.up+file:///private/a", vec![Reason::ContentNotAllowed]),
+        ("up+file:///public/a", Vec::new()),
+    ] {
+        client.ask(1, "resources/read", json!({"uri": uri})).await;
+        let request = world.fake.admitted.lock().unwrap().pop().unwrap();
+        let report = request.inspection.as_ref().unwrap().report();
+        assert_eq!(report.objections.iter().map(|one| one.reason).collect::<Vec<_>>(), reasons, "{uri}");
+    }
+}
