@@ -38,8 +38,15 @@ fn guards_answers(evidence: &Evidence) -> bool {
 }
 
 /// Errors: the task began before its tool was masked for the caller, who would get its result past the masks.
-pub(crate) fn check_task(dispatcher: &Dispatcher, caller: &CallerInfo, item: &str) -> Result<(), RpcError> {
+/// `is_parked`: the gateway runs the task's call itself, so its result passes the inspection rules.
+pub(crate) fn check_task(
+    dispatcher: &Dispatcher,
+    caller: &CallerInfo,
+    item: &str,
+    is_parked: bool,
+) -> Result<(), RpcError> {
     match dispatcher.policy.may_view(caller, item, None) {
+        Decision::Allow(evidence) if is_parked && evidence.masks.is_empty() => Ok(()),
         Decision::Allow(evidence) if !guards_answers(&evidence) => Ok(()),
         Decision::Allow(_) | Decision::Deny(_) => Masked::of_task().answer.map(drop),
     }

@@ -42,3 +42,11 @@ async fn patterns_see_the_uri_that_the_upstream_gets() {
         assert_eq!(report.objections.iter().map(|one| one.reason).collect::<Vec<_>>(), reasons, "{uri}");
     }
 }
+
+#[tokio::test]
+async fn task_is_no_way_around_a_rule_on_progress() {
+    let (world, upstream) = with_rule(InspectionAction::Mask, Place::Progress, "SECRET").await;
+    let answer = world.ann().await.ask(1, "tools/call", json!({"name": "up__t", "task": {}})).await;
+    assert!(answer.to_string().contains("does not run as a task"), "{answer}");
+    assert!(upstream.texts("tools/call").is_empty());
+}

@@ -111,9 +111,9 @@ impl InspectionRule {
         self.action != InspectionAction::Observe
     }
 
-    /// Whether it can change or withhold an answer.
+    /// Whether it can change or withhold anything that the upstream sends for a call.
     pub fn guards_answers(&self) -> bool {
-        self.enforces() && (self.inspects(Place::Results) || self.inspects(Place::Errors))
+        self.enforces() && Place::ALL.iter().any(|place| *place != Place::Arguments && self.inspects(*place))
     }
 
     /// Returns the name of the rule `id` in approvals and refusals. `apply` refuses ids that are too long for it.

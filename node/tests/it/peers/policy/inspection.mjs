@@ -1,7 +1,7 @@
 // Inspection rules as a client, the upstream, an approver and an analyst see them.
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
-import { NEW, OLD, apply, ask, at, binary, coded, connect, ctl, ctlText, folder, port, run, said, until } from '../mcp/kit.mjs';
+import { IO, NEW, OLD, apply, ask, at, binary, coded, connect, ctl, ctlText, folder, port, run, said, until } from '../mcp/kit.mjs';
 import { serve, text, tool } from '../mcp/server.mjs';
 
 const tenant = 'inspection', reached = [];
@@ -77,7 +77,16 @@ assert.match(await asApprover('show', id), /DROP TABLE \[masked:pattern\.1\]/);
 await asApprover('approve', id, '--wait');
 assert.equal(said(await call('up__save', risky)), 'done');
 await assert.rejects(call('up__save', risky), coded('approval_required'));
-assert.deepEqual(reached, [{ note: 'DROP TABLE [masked:pattern.1]' }]);
+assert.deepEqual(reached.splice(0), [{ note: 'DROP TABLE [masked:pattern.1]' }]);
+
+// A call can wait for its approval as a task, although rules guard its answer.
+const withTasks = (method, params) => ask(at(1, '/mcp'), method, params, { key, capabilities: { extensions: { [`${IO}tasks`]: {} } } });
+const { taskId, _meta } = await withTasks('tools/call', { name: 'up__save', arguments: { note: 'DROP TABLE HUSH-9 later' } });
+const status = async () => (await withTasks('tasks/get', { taskId })).status;
+assert.equal(await status(), 'working');
+await asApprover('approve', _meta['only1mcp/approval'].id, '--wait');
+await until(async () => (await status()) === 'completed');
+assert.deepEqual(reached, [{ note: 'DROP TABLE [masked:pattern.1] later' }]);
 
 await found('--rule sql', /sql +refuse +arguments +pattern\.1 +\/note/);
 await found('--rule embargo', /embargo +refuse +results +pattern\.1 +\/content\/\*\/text/);
