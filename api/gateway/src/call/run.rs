@@ -321,7 +321,9 @@ async fn forward_interim(
     let Some(message) = without_data(hides_data(admitted.masks()), connection, message).await else {
         return Ok(());
     };
-    let Some(message) = inspect_interim(&**admitted, connection, message).await else { return Ok(()) };
+    let Some(message) = inspect_interim(admitted.inspection(), connection, message).await else {
+        return Ok(());
+    };
     let progress = call.target.progress.as_deref();
     let outgoing = match &message.kind {
         Kind::Request { .. } => request_out(session, connection, message, Some(call.sink.stream)).await,

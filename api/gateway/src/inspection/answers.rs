@@ -39,12 +39,11 @@ pub(crate) async fn inspect_answer(
 
 /// Returns what the client may get of an upstream's request or notification. A request that is held back is declined.
 pub(crate) async fn inspect_interim(
-    admitted: &dyn AdmittedCall,
+    inspection: Option<&CallInspection>,
     connection: &Connection,
     message: Message,
 ) -> Option<Message> {
-    let Some(inspection) = admitted.inspection().filter(|inspection| inspection.inspects(Place::Progress))
-    else {
+    let Some(inspection) = inspection.filter(|inspection| inspection.inspects(Place::Progress)) else {
         return Some(message);
     };
     let passed = Box::pin(inspection.pass(Place::Progress, &message.object, "params")).await;

@@ -43,6 +43,16 @@ impl CallCheckers {
         })
     }
 
+    /// Returns the same for one of the rules.
+    pub(super) fn with_only(&self, scanner: &Arc<Scanner>) -> Self {
+        Self {
+            client: self.client.clone(),
+            principal: self.principal.clone(),
+            item: self.item.clone(),
+            rules: self.rules.iter().filter(|(one, _)| Arc::ptr_eq(one, scanner)).cloned().collect(),
+        }
+    }
+
     /// Continues `examination` of `original` with each checker in turn.
     pub(super) async fn examine(
         &self,

@@ -5,9 +5,11 @@ mod answers;
 mod arguments;
 mod checker_client;
 mod checkers;
+mod earlier;
 mod examine;
 
 pub(crate) use answers::{guards_answers, inspect_answer, inspect_interim};
 pub(crate) use arguments::{inspect_arguments, invalid_arguments};
 pub(crate) use checker_client::CheckerClient;
+pub(crate) use earlier::EarlierRules;
 pub use examine::CallInspection;

@@ -12,6 +12,7 @@ use tokio::sync::mpsc;
 use tokio_util::sync::CancellationToken;
 
 use crate::call::IdleTimeout;
+use crate::inspection::EarlierRules;
 use crate::json::{Line, Message};
 use crate::mask::hides_data;
 use crate::pool::backoff::Backoff;
@@ -65,6 +66,8 @@ pub(crate) struct Slot {
     had_masked_call: AtomicBool,
     /// The masked calls that the upstream has not answered. It may still work on an abandoned one.
     masked_unanswered: AtomicU64,
+    /// The inspection rules of a session's calls so far.
+    pub(super) earlier_rules: EarlierRules,
     /// The session's policy version at the last admission through this slot. 0 before the first.
     admitted_version: AtomicU64,
     subscriptions: Mutex<BTreeSet<String>>,
@@ -95,6 +98,7 @@ impl Slot {
             entered: AtomicU64::new(0),
             had_masked_call: AtomicBool::new(false),
             masked_unanswered: AtomicU64::new(0),
+            earlier_rules: EarlierRules::default(),
             admitted_version: AtomicU64::new(0),
             subscriptions: Mutex::default(),
             held_question: Mutex::default(),
@@ -221,6 +225,9 @@ impl Slot {
         if hides_data(active.admitted.masks()) {
             self.had_masked_call.store(true, Ordering::SeqCst);
             self.masked_unanswered.fetch_add(1, Ordering::SeqCst);
+        }
+        if let Some(inspection) = active.admitted.inspection().filter(|_| self.owner().is_some()) {
+            self.earlier_rules.keep(inspection);
         }
         lock(&self.active).insert(id, active);
         ActiveCallGuard { slot: self.clone(), id }

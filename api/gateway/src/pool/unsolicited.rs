@@ -10,7 +10,7 @@ use tokio::sync::mpsc;
 use tokio::time::timeout;
 
 use crate::config::ms;
-use crate::inspection::inspect_interim;
+use crate::inspection::{CallInspection, inspect_interim};
 use crate::json::{Kind, Message, RawObject, notification, string};
 use crate::mask::{hides_data, without_data};
 use crate::pool::relay::{Outgoing, notification_out, reject_server_request, request_out};
@@ -96,7 +96,7 @@ async fn handle_message(
         // INVARIANT: P2
         if all_sealed(pool, std::slice::from_ref(&call)).await
             && let Some(message) = without_data(hides_data(call.admitted.masks()), connection, message).await
-            && let Some(message) = inspect_interim(&*call.admitted, connection, message).await
+            && let Some(message) = inspect_interim(call.admitted.inspection(), connection, message).await
             && let Some(message) =
                 notification_out(pool, session, connection, message, call.progress.as_deref())
         {
@@ -104,14 +104,8 @@ async fn handle_message(
         }
         return;
     }
-    let Some(mut message) = without_data(slot.may_be_masked(&message), connection, message).await else {
-        return;
-    };
-    // It may belong to any call in flight. What a shared upstream sends reaches no client.
-    for call in session.map(|_| slot.active()).unwrap_or_default() {
-        let Some(passed) = inspect_interim(&*call.admitted, connection, message).await else { return };
-        message = passed;
-    }
+    let Some(message) = without_data(slot.may_be_masked(&message), connection, message).await else { return };
+    let Some(message) = inspect_unattributed(slot, connection, message).await else { return };
     let asks_for_roots = message.method() == "roots/list";
     let outgoing = match &message.kind {
         Kind::Request { method, .. } if slot.is_listing && method != "ping" => {
@@ -156,6 +150,24 @@ async fn handle_message(
         Some(number) => reject_server_request(session, number).await,
         None => session.notify_client(outgoing.message),
     }
+}
+
+/// A message that names no call may belong to any call so far, so it passes the inspection rules of them all.
+async fn inspect_unattributed(slot: &Slot, connection: &Connection, mut message: Message) -> Option<Message> {
+    // What a shared upstream sends reaches no client.
+    if slot.owner().is_none() {
+        return Some(message);
+    }
+    let active = slot.active();
+    let running: Vec<&CallInspection> = active.iter().filter_map(|call| call.admitted.inspection()).collect();
+    let earlier = slot.earlier_rules.besides(&running);
+    for inspection in running {
+        message = inspect_interim(Some(inspection), connection, message).await?;
+    }
+    for inspection in earlier {
+        message = inspect_interim(Some(&*inspection), connection, message).await?;
+    }
+    Some(message)
 }
 
 /// Returns the call to which a progress notification belongs. Some servers report progress on their listening stream.

@@ -50,3 +50,16 @@ async fn task_is_no_way_around_a_rule_on_progress() {
     assert!(answer.to_string().contains("does not run as a task"), "{answer}");
     assert!(upstream.texts("tools/call").is_empty());
 }
+
+#[tokio::test]
+async fn log_that_is_read_after_its_answer_is_inspected() {
+    let (world, upstream) = with_rule(InspectionAction::Mask, Place::Progress, "SECRET").await;
+    let client = world.ann().await;
+    let mut stream = client.get().await;
+    assert_eq!(client.call(1, "up__t", json!({})).await["result"]["content"][0]["text"], "done");
+    let params = json!({"level": "info", "data": "used SECRET"});
+    upstream
+        .say(&json!({"jsonrpc": "2.0", "method": "notifications/message", "params": params}).to_string())
+        .await;
+    assert_eq!(stream.message().await["params"]["data"], "used [masked:pattern.1]");
+}
