@@ -1,5 +1,6 @@
 //! The result of inspecting one JSON value with several rules, and what follows from it.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use only1mcp_detectors::mask;
@@ -9,10 +10,10 @@ use only1mcp_domain::inspection::{Finding, Objection};
 use only1mcp_domain::limits;
 use only1mcp_domain::model::{InspectionAction, InspectionRule, Place};
 
-use crate::pointer::bounded;
+use crate::pointer::{bounded, without_names};
 use crate::scanner::Scanner;
 use crate::schema::{Schema, Verdict};
-use crate::walk::{Value, rewrite};
+use crate::walk::{Part, Value, rewrite};
 
 /// The kind of the finding of a rule that could not do its check.
 const NOT_CHECKED: &str = "not_checked";
@@ -89,11 +90,14 @@ impl Examination {
         if searching.is_empty() {
             return;
         }
-        let before = self.changed.take();
+        let (before, mut found_names) = (self.changed.take(), BTreeSet::new());
         let mut visit = |value: Value<'_>| {
             let mut masked = Vec::new();
             for scanner in &searching {
                 let found = scanner.find(value);
+                if value.part == Part::Name && !found.is_empty() {
+                    found_names.insert(value.text.to_owned());
+                }
                 for same in found.chunk_by(|a, b| a.kind == b.kind) {
                     let kind = same.first().map_or("", |one| one.kind);
                     self.add(&scanner.rule, place, kind, value.pointer, same.len() as u64);
@@ -109,6 +113,20 @@ impl Examination {
             searching.iter().for_each(|scanner| self.fail_at(&scanner.rule, place, &why.to_string()));
         }
         self.changed = rewritten.unwrap_or_default().or(before);
+        if !found_names.is_empty() {
+            self.hide_names(&found_names);
+        }
+    }
+
+    /// Takes member names in which something was found out of all pointers, however much they look like fields.
+    fn hide_names(&mut self, names: &BTreeSet<String>) {
+        for finding in std::mem::take(&mut self.findings) {
+            let finding = Finding { pointer: without_names(&finding.pointer, names), ..finding };
+            match self.findings.iter_mut().find(|known| known.is_like(&finding)) {
+                Some(known) => known.count = known.count.saturating_add(finding.count),
+                None => self.findings.push(finding),
+            }
+        }
     }
 
     /// Checks `arguments` for the rules that ask for the input schema. Empty arguments are an empty object.

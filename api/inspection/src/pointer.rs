@@ -1,6 +1,8 @@
 //! Builds the pointers of findings. Callers and upstreams choose member names, which can be data themselves, such as a
 //! mail address or a token. So a pointer has only names that look like those of fields.
 
+use std::collections::BTreeSet;
+
 use only1mcp_domain::limits;
 
 /// Stands for a list index, or for a name that is left out.
@@ -37,6 +39,11 @@ fn is_field_name(name: &str) -> bool {
     }
     let is_upper_case = lower == 0 && digits == 0 && name.len() <= UPPER_CASE_NAME_BYTES_MAX;
     is_upper_case || (capitals <= CAPITALS_MAX && digits <= DIGITS_MAX)
+}
+
+/// Returns `pointer` with `*` in place of these member names.
+pub(crate) fn without_names(pointer: &str, names: &BTreeSet<String>) -> String {
+    pointer.split('/').map(|step| if names.contains(step) { "*" } else { step }).collect::<Vec<_>>().join("/")
 }
 
 /// Returns the longest ancestor of `pointer` that fits into a finding.

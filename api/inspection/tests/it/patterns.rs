@@ -2,7 +2,7 @@
 
 use only1mcp_domain::limits::FINDINGS_MAX;
 use only1mcp_domain::model::InspectionAction::{Mask, Observe, Refuse, RequireApproval};
-use only1mcp_domain::model::{InspectionRule, Place};
+use only1mcp_domain::model::{CustomDetector, InspectionRule, Place};
 use only1mcp_inspection::{Examination, ordinary_matches};
 use serde_json::{Map, Value, json};
 
@@ -86,6 +86,16 @@ fn many_pointers_are_counted_in_few_findings() {
     let (examination, _) = scan(&[rule("r", Observe, &["hush"])], Place::Results, &json);
     assert!(examination.findings.len() <= FINDINGS_MAX);
     assert_eq!(examination.findings.iter().map(|one| one.count).sum::<u64>(), 100);
+}
+
+#[test]
+fn detected_member_names_are_in_no_pointer() {
+    let detector = CustomDetector { name: "code".into(), regex: "hush-[a-z]".into(), keywords: Vec::new() };
+    let rules = [InspectionRule { custom_detectors: vec![detector], ..rule("r", Refuse, &["late"]) }];
+    let json = r#"{"by": {"hush-a": {"state": "late"}, "hush-b": 1}}"#;
+    let (examination, objections) = scan(&rules, Place::Results, json);
+    assert_eq!(findings(&examination), ["r code 2 /by/*", "r pattern.1 1 /by/*/state"]);
+    assert!(!objections.concat().contains("hush"), "{objections:?}");
 }
 
 #[test]
