@@ -10,6 +10,7 @@ use only1mcp_domain::inspection::{Finding, Objection};
 use only1mcp_domain::limits;
 use only1mcp_domain::model::{InspectionAction, InspectionRule, Place};
 
+use crate::duplicates::has_duplicate_member;
 use crate::pointer::{bounded, without_names};
 use crate::scanner::Scanner;
 use crate::schema::{Schema, Verdict};
@@ -19,6 +20,7 @@ use crate::walk::{Part, Value, rewrite};
 const NOT_CHECKED: &str = "not_checked";
 /// Begins the kinds of findings of the input schema.
 const SCHEMA: &str = "schema.";
+const DUPLICATE: &str = "schema.duplicate";
 /// The findings that one objection names.
 const NAMED_MAX: usize = 5;
 
@@ -133,6 +135,13 @@ impl Examination {
     pub fn validate(&mut self, scanners: &[Arc<Scanner>], schema: &Schema, arguments: &str) {
         let rules = scanners.iter().map(|scanner| &scanner.rule).filter(|rule| rule.input_schema);
         match schema.check(if matches!(arguments, "" | "null") { "{}" } else { arguments }) {
+            // This reads the arguments again, which rules that only observe are spared.
+            Verdict::Valid
+                if rules.clone().any(InspectionRule::enforces) && has_duplicate_member(arguments) =>
+            {
+                rules.for_each(|rule| self.add(rule, Place::Arguments, DUPLICATE, "", 1));
+                self.advice = Some("an object in the arguments has the same member twice".to_owned());
+            }
             Verdict::Valid => {}
             Verdict::Breaks(violation) => {
                 let kind = format!("{SCHEMA}{}", violation.keyword);

@@ -5,6 +5,7 @@
 //! reports never contains a value that was found. Start at [`Examination`].
 
 mod decode;
+mod duplicates;
 mod examination;
 mod ordinary;
 mod pointer;

@@ -53,6 +53,17 @@ fn advice_says_what_to_change() {
 }
 
 #[test]
+fn valid_member_does_not_cover_for_an_earlier_one() {
+    let arguments = r#"{"path": "/a", "limit": "all", "l\u0069mit": 1}"#;
+    let (findings, objections) = validate(InspectionAction::Refuse, SCHEMA, arguments);
+    assert_eq!(findings, ["r schema.duplicate 1 "]);
+    assert_eq!(
+        objections,
+        ["inspection:r invalid_arguments: an object in the arguments has the same member twice"]
+    );
+}
+
+#[test]
 fn undecidable_schema_fails_closed() {
     let (findings, objections) = validate(InspectionAction::Refuse, r#"{"$ref": "other.json"}"#, "{}");
     assert_eq!(findings, ["r not_checked 1 "]);
