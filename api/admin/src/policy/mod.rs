@@ -4,6 +4,7 @@
 pub(crate) mod cases;
 mod decided;
 mod impact;
+mod inspected;
 pub(crate) mod lint;
 pub(crate) mod observed;
 mod recorded;

@@ -12,6 +12,7 @@ use pb::rehearse_policy_response::Part;
 
 use super::decided::{Outcome, PartialDecision, is_same};
 use super::impact::Impact;
+use super::inspected::inspection_differs;
 use super::recorded::RecordedCall;
 use super::scan::{AuditScan, EventConsumer};
 use super::shared::{changed_view, off_thread};
@@ -150,15 +151,18 @@ impl Replay {
         });
         let [old, new] = self.views.each_ref().map(|view| view.policy.clone());
         let (today, changed) = (PartialDecision::of(&old, &as_today), PartialDecision::of(&new, &as_changed));
-        let lacking = match compare(call.outcome, &today, &changed, || {
-            self.is_affected(call, Some(call.item))
-        }) {
-            Finding::Unchanged => return None,
-            Finding::Altered => BTreeSet::new(),
-            Finding::Undecidable => {
-                today.lacking(&old, &as_today).into_iter().chain(changed.lacking(&new, &as_changed)).collect()
-            }
-        };
+        let may_run = *changed.range().end() != Outcome::Deny;
+        let content = (may_run && inspection_differs(&self.views, &as_changed)).then_some("content");
+        let lacking =
+            match compare(call.outcome, &today, &changed, || self.is_affected(call, Some(call.item))) {
+                Finding::Unchanged => BTreeSet::from([content?]),
+                Finding::Altered => BTreeSet::new(),
+                Finding::Undecidable => {
+                    let of_policy =
+                        today.lacking(&old, &as_today).into_iter().chain(changed.lacking(&new, &as_changed));
+                    of_policy.chain(content).collect()
+                }
+            };
         Some(pb::RehearsedDecision {
             item: call.item.to_owned(),
             count: 1,

@@ -3,7 +3,7 @@
 use only1mcp_domain::activity::{Record, Refusal};
 use only1mcp_domain::decide::Reason;
 use only1mcp_domain::ids::{RuleId, TenantId};
-use only1mcp_domain::limits::{CHANGES_MAX, FEATURE_LEVEL_POLICY};
+use only1mcp_domain::limits::{CHANGES_MAX, FEATURE_LEVEL_POLICY, FEATURE_LEVEL_PROTECTION};
 use only1mcp_files::{Document, read};
 use only1mcp_proto::admin as pb;
 use pb::policy_client::PolicyClient;
@@ -245,6 +245,30 @@ async fn rehearsal_reports_only_decisions_that_the_change_alters() {
     assert_eq!(before, world.memory.state());
     let reads = world.memory.audit_reads.lock().unwrap();
     assert_eq!((reads.len(), reads[0].asked.as_str()), (cases.len(), "policy rehearse from_ms=0"));
+}
+
+#[tokio::test]
+async fn rehearsal_cannot_decide_calls_whose_inspection_changes() {
+    let world = world().await;
+    set_level(&world, FEATURE_LEVEL_PROTECTION);
+    let rule = |more: &str| format!("inspection_rules: [{{id: r, tools: files__read, {more}}}]");
+    apply(&world, &rule("patterns: [first], action: refuse")).await;
+    Journal::open(&world).post(vec![
+        call("ann", "files__read", |_| {}),
+        call("developer", "files__write", |_| {}),
+        refused("bob", "files__read", Reason::NoPermission, 1),
+    ]);
+    let cases: [(String, &[&str]); 5] = [
+        (rule("patterns: [second], action: refuse"), &["ann files__read 1 content"]),
+        (rule("patterns: [first], action: observe"), &["ann files__read 1 content"]),
+        (rule("patterns: [first], action: refuse, except_roles: [reader]"), &["ann files__read 1 content"]),
+        (rule("patterns: [first], action: refuse, description: reworded"), &[]),
+        ("inspection_rules: [{id: s, tools: '*', patterns: [second], action: observe}]".into(), &[]),
+    ];
+    for (change, expected) in &cases {
+        let (lines, _) = rehearse_in(&world, world.key("acme/admin"), period(0, 0), change).await.unwrap();
+        assert_eq!(lines, *expected, "{change}");
+    }
 }
 
 #[tokio::test]
