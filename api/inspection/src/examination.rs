@@ -1,5 +1,6 @@
 //! The result of inspecting one JSON value with several rules, and what follows from it.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use only1mcp_detectors::mask;
@@ -9,15 +10,17 @@ use only1mcp_domain::inspection::{Finding, Objection};
 use only1mcp_domain::limits;
 use only1mcp_domain::model::{InspectionAction, InspectionRule, Place};
 
-use crate::pointer::bounded;
+use crate::duplicates::has_duplicate_member;
+use crate::pointer::{bounded, without_names};
 use crate::scanner::Scanner;
 use crate::schema::{Schema, Verdict};
-use crate::walk::{Value, rewrite};
+use crate::walk::{Part, Value, rewrite};
 
 /// The kind of the finding of a rule that could not do its check.
 const NOT_CHECKED: &str = "not_checked";
 /// Begins the kinds of findings of the input schema.
 const SCHEMA: &str = "schema.";
+const DUPLICATE: &str = "schema.duplicate";
 /// The findings that one objection names.
 const NAMED_MAX: usize = 5;
 
@@ -89,11 +92,14 @@ impl Examination {
         if searching.is_empty() {
             return;
         }
-        let before = self.changed.take();
+        let (before, mut found_names) = (self.changed.take(), BTreeSet::new());
         let mut visit = |value: Value<'_>| {
             let mut masked = Vec::new();
             for scanner in &searching {
                 let found = scanner.find(value);
+                if value.part == Part::Name && !found.is_empty() {
+                    found_names.insert(value.text.to_owned());
+                }
                 for same in found.chunk_by(|a, b| a.kind == b.kind) {
                     let kind = same.first().map_or("", |one| one.kind);
                     self.add(&scanner.rule, place, kind, value.pointer, same.len() as u64);
@@ -109,12 +115,33 @@ impl Examination {
             searching.iter().for_each(|scanner| self.fail_at(&scanner.rule, place, &why.to_string()));
         }
         self.changed = rewritten.unwrap_or_default().or(before);
+        if !found_names.is_empty() {
+            self.hide_names(&found_names);
+        }
+    }
+
+    /// Takes member names in which something was found out of all pointers, however much they look like fields.
+    fn hide_names(&mut self, names: &BTreeSet<String>) {
+        for finding in std::mem::take(&mut self.findings) {
+            let finding = Finding { pointer: without_names(&finding.pointer, names), ..finding };
+            match self.findings.iter_mut().find(|known| known.is_like(&finding)) {
+                Some(known) => known.count = known.count.saturating_add(finding.count),
+                None => self.findings.push(finding),
+            }
+        }
     }
 
     /// Checks `arguments` for the rules that ask for the input schema. Empty arguments are an empty object.
     pub fn validate(&mut self, scanners: &[Arc<Scanner>], schema: &Schema, arguments: &str) {
         let rules = scanners.iter().map(|scanner| &scanner.rule).filter(|rule| rule.input_schema);
         match schema.check(if matches!(arguments, "" | "null") { "{}" } else { arguments }) {
+            // This reads the arguments again, which rules that only observe are spared.
+            Verdict::Valid
+                if rules.clone().any(InspectionRule::enforces) && has_duplicate_member(arguments) =>
+            {
+                rules.for_each(|rule| self.add(rule, Place::Arguments, DUPLICATE, "", 1));
+                self.advice = Some("an object in the arguments has the same member twice".to_owned());
+            }
             Verdict::Valid => {}
             Verdict::Breaks(violation) => {
                 let kind = format!("{SCHEMA}{}", violation.keyword);
