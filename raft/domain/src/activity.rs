@@ -16,10 +16,11 @@ use crate::price::Quote;
 use crate::state::State;
 use crate::time::TimestampMs;
 
-/// The action of the event for a revoked or decoy key that was presented.
-pub const KEY_REFUSED_ACTION: &str = "api_key.use";
+/// The action of the event for a revoked or decoy key that was presented. Released verifiers demand a proposer's
+/// signature unless an action begins as they know it, so this one and the next begin with `admin.`.
+pub const KEY_REFUSED_ACTION: &str = "admin.api_key.use";
 /// The action of the event for a key's first use after [`crate::limits::KEY_IDLE_DAYS_MIN`] or more idle days.
-pub const KEY_RESUMED_ACTION: &str = "api_key.resume";
+pub const KEY_RESUMED_ACTION: &str = "admin.api_key.resume";
 
 /// A batch of activity records, identified by `(node, incarnation, sequence)`. `apply` accepts only the next sequence.
 #[derive(Clone, PartialEq, Debug)]

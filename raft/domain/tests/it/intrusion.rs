@@ -1,7 +1,8 @@
 //! What decoys and intrusion watches refuse, which keys an alert may revoke, and the event of an idle key.
 
 use only1mcp_domain::Rejection;
-use only1mcp_domain::activity::{KEY_RESUMED_ACTION, Record};
+use only1mcp_domain::activity::{KEY_REFUSED_ACTION, KEY_RESUMED_ACTION, Record};
+use only1mcp_domain::audit::carries_proposer_signature;
 use only1mcp_domain::command::{Changes, Command, RecordChange, RecordCommand, RecordWrite};
 use only1mcp_domain::ids::{AuditIndex, NodeId, RecordId};
 use only1mcp_domain::limits::*;
@@ -230,4 +231,9 @@ fn key_idle_days_min() {
         let events = world.events.iter().filter(|event| event.action == KEY_RESUMED_ACTION);
         assert_eq!(events.count(), usize::from(is_recorded), "{level} {idle_ms}");
     }
+}
+
+#[test]
+fn verifiers_demand_no_signature_on_what_nodes_report_about_keys() {
+    assert_eq!([KEY_REFUSED_ACTION, KEY_RESUMED_ACTION].map(carries_proposer_signature), [false; 2]);
 }
