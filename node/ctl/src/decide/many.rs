@@ -32,6 +32,8 @@ struct QuestionLine {
     permission: Option<String>,
     arguments: Option<Map<String, Value>>,
     annotations: Option<Map<String, Value>>,
+    #[serde(alias = "exposed-to")]
+    exposed_to: Option<Vec<String>>,
     project: Option<String>,
     server: Option<String>,
     ip: Option<String>,
@@ -72,6 +74,7 @@ impl QuestionLine {
                 .arguments
                 .map_or(defaults.arguments_json, |all| Value::Object(all).to_string()),
             annotations: self.annotations.as_ref().map(hints).transpose()?.or(defaults.annotations),
+            exposed_to: self.exposed_to.unwrap_or(defaults.exposed_to),
         })
     }
 }
