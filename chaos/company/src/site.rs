@@ -61,6 +61,11 @@ impl Site {
         self.root.join(format!("node-{number}.yaml"))
     }
 
+    /// Returns the socket at the upstreams' address, for a benchmark that answers there.
+    pub fn upstream_listener(&self) -> Result<TcpListener> {
+        Ok(self.outside.try_clone()?)
+    }
+
     pub(crate) fn outside_url(&self) -> Result<String> {
         Ok(format!("http://{}", self.outside.local_addr()?))
     }

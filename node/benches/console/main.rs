@@ -20,11 +20,12 @@ mod crawl;
 mod filled;
 #[path = "../history/server.rs"]
 mod server;
+mod upstreams;
 
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
-use common::{Args, Latencies, Table, temp_dir};
+use common::{Args, Latencies, Table, cpu, temp_dir};
 use crawl::Crawl;
 use filled::History;
 use only1mcp_company::{Site, TENANT, Workload};
@@ -39,6 +40,11 @@ const REPETITIONS: usize = 20;
 /// A slow page is requested fewer times.
 const TIME_PER_PAGE_MAX: Duration = Duration::from_secs(5);
 const GOAL_MS: f64 = 200.0;
+/// The node's background work starts a minute after the node.
+const BACKGROUND_DELAY: Duration = Duration::from_secs(65);
+/// The node is idle if it uses less than a twentieth of this time.
+const IDLE_WINDOW: Duration = Duration::from_secs(10);
+const IDLE_WAIT_MAX: Duration = Duration::from_secs(3_600);
 
 fn main() {
     let args = Args::parse(
@@ -50,32 +56,49 @@ fn main() {
         ],
     );
     let is_quick = args.measured.as_secs() == 0;
-    let (calls, people, upstreams) = if is_quick { (3_000, 50, 20) } else { (10_000_000, 5_000, 500) };
+    let (calls, people, servers) = if is_quick { (3_000, 50, 20) } else { (10_000_000, 5_000, 500) };
     let calls: usize = args.own.get("--calls").map_or(Ok(calls), |text| text.parse()).unwrap_or_else(|_| {
         eprintln!("error: --calls takes a whole number");
         std::process::exit(2)
     });
     let sessions_per_day = calls.div_ceil(DAYS * CALLS_PER_SESSION);
-    let workload = Workload { people, upstreams, sessions_per_day, calls_per_session: CALLS_PER_SESSION };
+    let workload =
+        Workload { people, upstreams: servers, sessions_per_day, calls_per_session: CALLS_PER_SESSION };
     let program =
         PathBuf::from(args.own.get("--program").map_or(env!("CARGO_BIN_EXE_only1mcp"), String::as_str));
     let (directory, cache) = (temp_dir(), args.own.get("--cache").map(Path::new));
     let History { site, filled, .. } = History::prepare(directory.path(), cache, workload, DAYS as u64);
-    let server = Server::start(&program, &site, 1, &filled.operator_key).unwrap();
+    let _upstreams = upstreams::serve(site.upstream_listener().unwrap());
+    // By default the console is on the admin port.
+    let config = std::fs::read_to_string(site.config_file(1)).unwrap();
+    std::fs::write(site.config_file(1), config + "console: { port: http }\n").unwrap();
+    let mut server = Server::start(&program, &site, 1, &filled.operator_key).unwrap();
     // A cached directory may have an earlier feature level. Otherwise there is nothing to finish.
     let _ = server.ctl("cluster upgrade finish");
     let (grants, administrator_key) = add_grants(&server, &site);
-    // A node that has been running has its totals. This one would build them during the measurements.
-    server.ctl(&format!("cost report --tenant {TENANT} --by project,principal --period 40d")).unwrap();
+    // A node that has been running has its summaries and totals. This one would build them during the measurements.
+    let traffic = format!("traffic --tenant {TENANT} --days {DAYS}");
+    let is_summarized = |server: &Server<'_>| {
+        std::thread::sleep(Duration::from_secs(1));
+        server.ctl(&traffic).is_ok()
+    };
+    server.wait_until("its calls are summarized", is_summarized).unwrap();
+    for by in ["tool", "project,principal"] {
+        server.ctl(&format!("cost report --tenant {TENANT} --by {by} --period 40d")).unwrap();
+    }
+    if !is_quick {
+        wait_until_idle(&server);
+    }
 
     let mut table = Table::new(&["page", "first, ms", "p50, ms", "p95, ms", "KiB"]);
-    let (mut crawl, mut pages, mut missed) = (Crawl::new(TENANT), 0, 0);
+    let (mut crawl, mut pages, mut missed, mut failed) = (Crawl::new(TENANT), 0, 0, 0);
     for key in [&administrator_key, &filled.operator_key] {
         crawl.start();
         while let Some((name, url)) = crawl.next_page() {
             let began = Instant::now();
             let Some(html) = server.get_as(key, &url) else {
                 eprintln!("{url} has no page");
+                failed += 1;
                 continue;
             };
             let first_ms = began.elapsed().as_secs_f64() * 1e3;
@@ -90,7 +113,22 @@ fn main() {
     }
     println!("{} calls in {DAYS} days, {people} people, {grants} more grants; one node\n", filled.calls);
     table.print();
-    println!("\n{missed} of {pages} pages missed the goal of {GOAL_MS} ms at p95.");
+    println!("\n{missed} of {pages} pages missed the goal of {GOAL_MS} ms at p95. {failed} links failed.");
+    assert!(pages > 0, "the node serves no console");
+}
+
+/// Waits until the node has built its cost totals and indexes, which it does in the background.
+fn wait_until_idle(server: &Server<'_>) {
+    std::thread::sleep(BACKGROUND_DELAY);
+    let until = Instant::now() + IDLE_WAIT_MAX;
+    while Instant::now() < until {
+        let before = cpu(&[server.pid()]);
+        std::thread::sleep(IDLE_WINDOW);
+        if cpu(&[server.pid()]).saturating_sub(before) < IDLE_WINDOW / 20 {
+            return;
+        }
+    }
+    eprintln!("the node is still busy, which slows the pages down");
 }
 
 fn measure(server: &Server<'_>, key: &str, url: &str) -> Latencies {
