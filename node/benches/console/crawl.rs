@@ -54,7 +54,8 @@ impl Crawl {
     }
 }
 
-/// Returns the route of a URL with the names of its first two query parameters, and the part that it loads. `None` for downloads.
+/// Returns the route of a URL, the names of its first two query parameters, and the part that it loads. `None` for
+/// downloads.
 fn name(url: &str) -> Option<String> {
     let (path, query) = url.split_once('?').unwrap_or((url, ""));
     let matches = |pattern: &&str| {
