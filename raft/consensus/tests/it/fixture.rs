@@ -40,7 +40,7 @@ use crate::spender::read_costs;
 use crate::world::{PlainConnector, START_MS, World, name, soon};
 
 /// If retention had dropped payloads, the fourth line of a fixture's `state.txt` is their number.
-const VERSIONS: [&str; 19] = [
+const VERSIONS: [&str; 20] = [
     "version-1",
     "version-2",
     "version-3",
@@ -60,6 +60,7 @@ const VERSIONS: [&str; 19] = [
     "version-17",
     "version-18",
     "version-19",
+    "version-20",
 ];
 
 fn directory_of(version: &str) -> PathBuf {
@@ -170,6 +171,9 @@ async fn open_fixture(version: &str, with_rows: bool) {
     }
     assert_eq!(verifier.head(), handle.state().chain);
     assert_eq!(hex(&handle.state().chain.hash.0), expected[2]);
+    if handle.state().feature_level() >= limits::FEATURE_LEVEL_PROTECTION {
+        crate::fixture_protection::assert_present(&handle);
+    }
     // The node can go on from there.
     let read = handle.read_index(soon()).await.unwrap();
     assert!(read >= index);
@@ -653,11 +657,13 @@ async fn write() {
     crate::fixture_growth::add(&mut world).await;
     crate::fixture_analytics::add(&mut world).await;
     crate::fixture_console::add(&mut world).await;
+    crate::fixture_protection::add(&mut world).await;
     let index = world.tick(1).await;
     let handle = world.handle(1);
     handle.wait_applied(index, soon()).await.unwrap();
     retention::until("dropped", || handle.payloads_dropped() == dropped).await;
     retention::wait_until_closed(&world, 1).await;
+    crate::fixture_protection::assert_present(&handle);
     let (digest, chain) = (handle.state_digest().digest, handle.state().chain);
     drop(handle);
     world.kill(1).await;

@@ -21,6 +21,7 @@ mod fixture_growth;
 mod fixture_interop;
 mod fixture_listed;
 mod fixture_policy;
+mod fixture_protection;
 mod fixture_sinks;
 mod fixture_upstreams;
 mod indexes;
