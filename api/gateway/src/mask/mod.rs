@@ -10,4 +10,4 @@ mod walk;
 
 pub(crate) use answer::{Masked, mask_answer};
 pub(crate) use plan::hides_data;
-pub(crate) use side_channels::{as_masked, check_task, without_data};
+pub(crate) use side_channels::{as_masked, check_task, has_masks, without_data};

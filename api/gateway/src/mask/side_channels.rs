@@ -14,6 +14,7 @@ use crate::ports::CallerInfo;
 use crate::protocol::ListKind;
 use crate::protocol::modern::ALL_QUESTIONS;
 use crate::upstream::Connection;
+use crate::waiting::ParkedTask;
 
 /// Returns a tool as it is listed for a caller with this evidence. Clients refuse answers that do not meet the output
 /// schema, and masked ones need not.
@@ -37,16 +38,28 @@ fn guards_answers(evidence: &Evidence) -> bool {
     !evidence.masks.is_empty() || evidence.inspection_rules.iter().any(|rule| rule.record.guards_answers())
 }
 
+/// Whether a mask applies to the caller's answers from this tool.
+pub(crate) fn has_masks(dispatcher: &Dispatcher, caller: &CallerInfo, item: &str) -> bool {
+    match dispatcher.policy.may_view(caller, item, None) {
+        Decision::Allow(evidence) => !evidence.masks.is_empty(),
+        Decision::Deny(_) => false,
+    }
+}
+
 /// Errors: the task began before its tool was masked for the caller, who would get its result past the masks.
-/// `is_parked`: the gateway runs the task's call itself, so its result passes the inspection rules.
+/// The gateway runs the call of a `parked` task itself, so its result passes the masks and inspection rules.
 pub(crate) fn check_task(
     dispatcher: &Dispatcher,
     caller: &CallerInfo,
     item: &str,
-    is_parked: bool,
+    parked: Option<&ParkedTask>,
 ) -> Result<(), RpcError> {
     match dispatcher.policy.may_view(caller, item, None) {
-        Decision::Allow(evidence) if is_parked && evidence.masks.is_empty() => Ok(()),
+        Decision::Allow(evidence)
+            if parked.is_some_and(|task| task.is_masked || evidence.masks.is_empty()) =>
+        {
+            Ok(())
+        }
         Decision::Allow(evidence) if !guards_answers(&evidence) => Ok(()),
         Decision::Allow(_) | Decision::Deny(_) => Masked::of_task().answer.map(drop),
     }

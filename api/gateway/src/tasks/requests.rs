@@ -89,7 +89,7 @@ impl Dispatcher {
             if self.policy.may_call(caller, &task.item)
                 && caller.server.as_ref().is_none_or(|server| server.offers(&task.item))
             {
-                return crate::mask::check_task(self, caller, &task.item, task.parked.is_some());
+                return crate::mask::check_task(self, caller, &task.item, task.parked.as_ref());
             }
             Err(RpcError::refused(
                 &self.policy.refuse(caller, ItemKind::Tool, &task.item, Reason::NoPermission).await,

@@ -19,6 +19,7 @@ use super::{PendingApproval, Verdict};
 use crate::call::GatewayCall;
 use crate::dispatch::Dispatcher;
 use crate::json::{Message, RawObject, RpcError, code, number, raw, string, string_of};
+use crate::mask::has_masks;
 use crate::pool::server_request_number;
 use crate::protocol::modern::ALL_QUESTIONS;
 use crate::tasks::{RELATED, Task, TaskRequest};
@@ -35,6 +36,9 @@ pub(crate) struct ParkedTask {
     pub(super) tags: Tags,
     created_at_ms: u64,
     ttl_ms: u64,
+    /// Whether a mask applied when the task began. Without one, its result may have been kept unmasked.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) is_masked: bool,
 }
 
 enum TaskStatus {
@@ -70,6 +74,7 @@ impl Dispatcher {
             tags: target.tags.clone(),
             created_at_ms,
             ttl_ms: pending.ends_at.0.saturating_sub(created_at_ms) + KEPT.as_secs() * 1_000,
+            is_masked: has_masks(self, &call.caller, &target.item),
         };
         let shown =
             self.show_task(call, &Task::parked(&target.item, &pending.id, &upstream, parked.clone()))?;

@@ -1,6 +1,6 @@
 // Masks from a file, as the official clients of both eras and the audit trail show them.
 import assert from 'node:assert/strict';
-import { NEW, OLD, apply, ask, at, coded, connect, ctl, ctlText, said, until } from '../mcp/kit.mjs';
+import { NEW, OLD, apply, ask, at, binary, coded, connect, ctl, ctlText, folder, port, run, said, until } from '../mcp/kit.mjs';
 import { form, serve, text, tool } from '../mcp/server.mjs';
 
 const tenant = 'masks';
@@ -12,6 +12,7 @@ const structured = (value) => ({ ...text(JSON.stringify(value, null, 2)), struct
 const tools = {
   find: tool({ outputSchema }, (_, { notify }) => (notify('message', { level: 'info', data: 'SECRET' }), structured({ customers }))),
   drifted: tool({ outputSchema }, () => structured({ customers: [{ id: 1, social: 'SECRET' }] })),
+  guarded: () => structured({ customers }),
   prose: () => text('Her number is SECRET.'),
   large: () => structured({ note: 'x'.repeat(20000) }),
   asks: async (_, { ask }) => text(JSON.stringify(await ask({ who: form({ SECRET: { type: 'string' } }) }))),
@@ -24,6 +25,7 @@ await apply({
   roles: [{ id: 'privacy', permissions: ['ToolAll'] }],
   grants: [{ principal: 'ann', role: 'developer' }, { principal: 'dpo', role: 'developer' }, { principal: 'dpo', role: 'privacy' }],
   upstreams: [{ id: 'old', transport: { http: old.url } }, { id: 'new', transport: { http: modern.url } }],
+  restrictions: [{ id: 'ask', tools: '*__guarded', everyone: true, require_approval: true, approvers: { roles: ['privacy'] } }],
 }, tenant);
 const keyOf = async (who) => (await ctl(`key create --tenant ${tenant} --wait --principal ${who}`)).key;
 const [key, spared] = await Promise.all(['ann', 'dpo'].map(keyOf));
@@ -31,6 +33,7 @@ const capabilities = { extensions: { 'io.modelcontextprotocol/tasks': {} } };
 const withTasks = (method, params) => ask(at(1, '/mcp'), method, params, { key, capabilities });
 const { taskId } = await withTasks('tools/call', { name: 'new__slow' });
 assert(taskId);
+const earlier = await withTasks('tools/call', { name: 'old__guarded' });
 
 await apply({
   masks: [{
@@ -40,6 +43,16 @@ await apply({
 }, tenant);
 await assert.rejects(withTasks('tasks/get', { taskId }), coded('answer_not_checked'));
 assert.deepEqual((await withTasks('tools/call', { name: 'new__slow' })).structuredContent, left);
+
+// A call that waits for its approval as a task gets a masked result, unless the task predates the mask.
+await assert.rejects(withTasks('tasks/get', { taskId: earlier.taskId }), coded('answer_not_checked'));
+const parked = await withTasks('tools/call', { name: 'new__guarded' });
+const poll = () => withTasks('tasks/get', { taskId: parked.taskId });
+assert.equal((await poll()).status, 'working');
+const env = { ONLY1MCP_ENDPOINT: `https://127.0.0.1:${port(1) + 2}`, ONLY1MCP_CA: `${folder}/pki/ca.pem`, ONLY1MCP_KEY: spared };
+await run(binary, ['ctl', 'approval', 'approve', parked._meta['only1mcp/approval'].id, '--wait'], { env });
+await until(async () => (await poll()).status === 'completed');
+assert.deepEqual((await poll()).result.structuredContent, left);
 
 const takenOut = { 'mask /customers/*/age': 2, 'remove /customers/*/ssn': 2, 'rows /customers': 1 };
 for (const version of [OLD, NEW]) {
