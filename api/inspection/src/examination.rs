@@ -17,7 +17,7 @@ use crate::schema::{Schema, Verdict};
 use crate::walk::{Part, Value, rewrite};
 
 /// The kind of the finding of a rule that could not do its check.
-const NOT_CHECKED: &str = "not_checked";
+pub(crate) const NOT_CHECKED: &str = "not_checked";
 /// Begins the kinds of findings of the input schema.
 const SCHEMA: &str = "schema.";
 const DUPLICATE: &str = "schema.duplicate";

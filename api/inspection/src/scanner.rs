@@ -6,6 +6,7 @@ use only1mcp_detectors::{DetectorSet, Match, Pattern};
 use only1mcp_domain::model::{Detector, InspectionAction, InspectionRule, Upstream};
 use regex::{Regex, RegexBuilder};
 
+use crate::examination::NOT_CHECKED;
 use crate::walk::{Part, Value};
 
 /// The memory for the patterns of one rule together.
@@ -94,6 +95,10 @@ fn compile(rule: &InspectionRule, upstreams: &[Arc<Upstream>]) -> Result<Compile
     }
     built_in.sort_unstable();
     built_in.dedup();
+    // Findings of this kind raise no objection.
+    if rule.custom_detectors.iter().any(|one| one.name == NOT_CHECKED) {
+        return Err(format!("the name {NOT_CHECKED} is reserved: rename the custom detector"));
+    }
     let custom = rule.custom_detectors.iter().cloned();
     let custom: Vec<Pattern> =
         custom.map(|one| Pattern { name: one.name, regex: one.regex, keywords: one.keywords }).collect();

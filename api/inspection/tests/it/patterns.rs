@@ -99,6 +99,15 @@ fn detected_member_names_are_in_no_pointer() {
 }
 
 #[test]
+fn custom_detector_with_the_reserved_name_does_not_compile() {
+    let detector = CustomDetector { name: "not_checked".into(), regex: "hush".into(), keywords: Vec::new() };
+    let rules = [InspectionRule { custom_detectors: vec![detector], ..rule("r", Refuse, &[]) }];
+    assert!(compile(&rules)[0].error().unwrap().contains("is reserved"));
+    let (_, objections) = scan(&rules, Place::Arguments, r#"{"a": "hush"}"#);
+    assert!(objections[0].starts_with("inspection:r inspection_failed"), "{objections:?}");
+}
+
+#[test]
 fn broad_patterns_are_reported_with_examples() {
     let found = ordinary_matches(&rule("r", Refuse, &["(?i)exec", "/etc/passwd"]));
     assert_eq!(found.len(), 1);
