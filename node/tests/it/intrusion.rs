@@ -74,5 +74,9 @@ async fn decoys_and_revoked_keys_are_reported_and_replayed() {
         let page = browser.get(&format!("/console/acme/{path}")).await.text();
         assert!(page.contains(&format!("called the decoy tool {DECOY_TOOL}")), "{path}: {page}");
     }
+
+    let created = as_admin(&cluster, &["decoy", "create-key", "scraper"]).await;
+    assert_eq!(cluster.get(1, "/metrics", created["key"].as_str()).await.status, 401);
+    fires(&cluster, "decoys", "The decoy key scraper was presented from 127.0.0.1").await;
     cluster.ctl(1, &["audit", "verify"]).await;
 }

@@ -11,12 +11,14 @@ mod recordings;
 mod sandbox;
 
 use std::fmt;
+use std::net::{IpAddr, SocketAddr};
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use axum::Router;
-use axum::extract::State;
+use axum::extract::{ConnectInfo, State};
+use axum::http::request::Parts;
 use axum::http::{HeaderMap, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
@@ -105,8 +107,9 @@ pub fn router(sources: Sources) -> Router {
     Router::new().route("/metrics", get(scrape)).with_state(Exposition::new(sources))
 }
 
-async fn scrape(State(exposition): State<Exposition>, headers: HeaderMap) -> Response {
-    if let Err(refusal) = authorize(&exposition.sources.enforcer, &headers) {
+async fn scrape(State(exposition): State<Exposition>, caller: Parts) -> Response {
+    let source = caller.extensions.get::<ConnectInfo<SocketAddr>>().map(|info| info.0.ip().to_canonical());
+    if let Err(refusal) = authorize(&exposition.sources.enforcer, &caller.headers, source) {
         return refusal.into_response();
     }
     exposition.answer()
@@ -135,11 +138,15 @@ fn prometheus_text(open_metrics: &str) -> String {
     text
 }
 
-fn authorize(enforcer: &Enforcer, headers: &HeaderMap) -> Result<(), (StatusCode, &'static str)> {
+fn authorize(
+    enforcer: &Enforcer,
+    headers: &HeaderMap,
+    source: Option<IpAddr>,
+) -> Result<(), (StatusCode, &'static str)> {
     let bearer = headers.get(header::AUTHORIZATION).and_then(|value| secret::bearer(value.to_str().ok()?));
     let unauthenticated = (StatusCode::UNAUTHORIZED, "an API key is needed: Authorization: Bearer …\n");
     let (tenant, principal, key) =
-        bearer.and_then(|key| enforcer.authenticate(key, None).ok()).ok_or(unauthenticated)?;
+        bearer.and_then(|key| enforcer.authenticate(key, source).ok()).ok_or(unauthenticated)?;
     let facts = CallFacts {
         tenant: TenantId::system(),
         caller_tenant: tenant,
