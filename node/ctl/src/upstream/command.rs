@@ -319,6 +319,9 @@ async fn add(session: &Session, args: AddArgs) -> anyhow::Result<()> {
         sandbox: args.sandbox.message_if_given(),
         ..Default::default()
     };
+    if upstream.sandbox.is_some() && args.url.is_none() {
+        sandbox::require_support(session).await?;
+    }
     // Revision 0 means that no upstream with this id may exist yet.
     let must_be_new = !args.replace && !args.write.has_condition();
     let options = if must_be_new { args.write.options_or(0) } else { args.write.options() };

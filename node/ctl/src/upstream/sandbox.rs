@@ -2,6 +2,7 @@
 
 use anyhow::{Context as _, ensure};
 use clap::{Args, ValueEnum};
+use only1mcp_domain::limits::FEATURE_LEVEL_PROTECTION;
 use only1mcp_proto::admin as pb;
 use only1mcp_proto::model as m;
 use serde_json::{Value, json};
@@ -78,6 +79,19 @@ impl SandboxArgs {
     }
 }
 
+/// Fails unless every node applies sandboxes. An older one would ignore the field, and start the process without it.
+pub(super) async fn require_support(session: &Session) -> anyhow::Result<()> {
+    check_level(session.cluster().status(pb::StatusRequest {}).await?.into_inner().feature_level)
+}
+
+fn check_level(level: u32) -> anyhow::Result<()> {
+    ensure!(
+        level >= FEATURE_LEVEL_PROTECTION,
+        "sandbox options need feature level {FEATURE_LEVEL_PROTECTION}, and the cluster is at {level}: upgrade it first"
+    );
+    Ok(())
+}
+
 pub(super) async fn set(session: &Session, args: SetSandboxArgs) -> anyhow::Result<()> {
     let UpstreamRef { id, tenant } = args.which;
     let request = pb::GetUpstreamRequest {
@@ -134,4 +148,16 @@ pub(super) fn to_json(upstream: &m::Upstream, support: &pb::SandboxSupport) -> V
         "enforced": support.enforced,
         "not_enforced": support.not_enforced,
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn sandbox_options_need_their_feature_level() {
+        check_level(FEATURE_LEVEL_PROTECTION).unwrap();
+        let error = check_level(FEATURE_LEVEL_PROTECTION - 1).unwrap_err().to_string();
+        assert!(error.contains("is at 22: upgrade it first"), "{error}");
+    }
 }
