@@ -26,5 +26,5 @@ async fn extended_every_page_is_accessible_in_both_themes() {
     let pages = only1mcp_console::routes().filter(|route| route.method == "GET").map(|route| route.path);
     std::fs::write(cluster.path("routes.json"), serde_json::json!(pages.collect::<Vec<_>>()).to_string())
         .unwrap();
-    run(&cluster, "console", &["pages"]).await;
+    run(&cluster, "console", &["pages", "protection"]).await;
 }
