@@ -1,15 +1,19 @@
 //! Shows what changed between two texts, line by line.
 
+use std::time::Duration;
+
 use maud::{Markup, html};
 use only1mcp_text::visible;
 use similar::{ChangeTag, TextDiff};
 
 /// Unchanged lines around each change.
 const CONTEXT_LINES: usize = 6;
+/// The shortest diff can take quadratic time, and upstreams choose the texts. After this time, a longer one is shown.
+const SEARCH_TIMEOUT: Duration = Duration::from_millis(100);
 
 /// Renders a unified diff. Control and invisible characters are shown as escapes, so that no change can hide.
 pub fn diff(label: &str, before: &str, after: &str) -> Markup {
-    let lines = TextDiff::from_lines(before, after);
+    let lines = TextDiff::configure().timeout(SEARCH_TIMEOUT).diff_lines(before, after);
     html! {
         pre.diff tabindex="0" role="group" aria-label=(label) {
             @for (index, group) in lines.grouped_ops(CONTEXT_LINES).iter().enumerate() {
@@ -24,5 +28,16 @@ pub fn diff(label: &str, before: &str, after: &str) -> Markup {
                 }
             }
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn changed_lines_stay_visible_text() {
+        let html = diff("Changes", "same\nold\n", "same\n<b>\u{202e}\n").into_string();
+        assert!(html.contains("<del>- old</del><ins>+ &lt;b&gt;\\u202e</ins>"), "{html}");
     }
 }

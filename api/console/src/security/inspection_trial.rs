@@ -6,6 +6,7 @@ use only1mcp_client::inspection::{Trial, TrialOutcome, TrialResult};
 use only1mcp_design::{Card, Field, Tone, callout, code_block};
 use only1mcp_domain::model::{InspectionRule, Place};
 use only1mcp_text::visible;
+use tokio::sync::Semaphore;
 
 use super::findings;
 use super::inspection_rules::{fetch, page};
@@ -13,6 +14,12 @@ use crate::error::ConsoleError;
 use crate::reply::Outcome;
 use crate::visit::Visit;
 use crate::widgets::ctl_command;
+
+/// Of the sample and the schema together.
+const INPUT_BYTES_MAX: usize = 1 << 20;
+
+/// Whoever may read rules can start a trial, and it shares the node's CPUs with calls.
+static TRIALS: Semaphore = Semaphore::const_new(2);
 
 pub(super) async fn show(visit: &Visit) -> Outcome {
     let (mut rules, mut next) = fetch(visit, PAGE_SIZE, "").await?;
@@ -71,8 +78,15 @@ async fn run(
             place.name()
         )));
     }
+    if sample.len() + schema.len() > INPUT_BYTES_MAX {
+        let advice = "The sample and the schema have more than 1 MiB. Shorten them, or use the command line.";
+        return Err(ConsoleError::Invalid(advice.to_owned()));
+    }
     let (sample, schema) = (sample.replace("\r\n", "\n"), schema.to_owned());
+    let permit = TRIALS.acquire().await.ok();
     let work = move || {
+        // The work continues if the browser disconnects, so it holds the permit.
+        let _permit = permit;
         let trial = Trial::new(rules, place, Some(schema.as_str()).filter(|schema| !schema.is_empty()))?;
         Ok::<_, String>((trial.run(&sample), trial.omissions()))
     };
@@ -99,4 +113,24 @@ fn verdict(result: &TrialResult, place: Place, omissions: &[String]) -> Markup {
     };
     let masked = result.masked.as_ref().filter(|_| result.outcome != TrialOutcome::Refused);
     html! { div.stack { (callout(tone, text)) @if let Some(masked) = masked { (code_block("After masking", masked)) } } }
+}
+
+#[cfg(test)]
+mod tests {
+    use only1mcp_domain::ids::{RecordId, TenantId};
+    use only1mcp_domain::model::Glob;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn sample_is_bounded() {
+        let rule = InspectionRule {
+            patterns: vec!["hush".to_owned()],
+            ..InspectionRule::new(TenantId::system(), RecordId::new("r").unwrap(), Glob::new("*").unwrap())
+        };
+        for (bytes, is_tried) in [(INPUT_BYTES_MAX, true), (INPUT_BYTES_MAX + 1, false)] {
+            let tried = run(vec![rule.clone()], Place::Arguments, &"a".repeat(bytes), "").await;
+            assert_eq!(tried.is_ok(), is_tried, "{bytes}");
+        }
+    }
 }
