@@ -71,7 +71,9 @@ async function load(placeholder) {
     placeholder.replaceWith(...Array.from(body.childNodes));
     nested.forEach(load);
   } catch {
-    placeholder.textContent = 'This could not be loaded. Reload the page to try again.';
+    // A search that continues has its first results in the placeholder.
+    if (placeholder.querySelector('table')) placeholder.prepend('The search could not continue. Reload the page to try again.');
+    else placeholder.textContent = 'This could not be loaded. Reload the page to try again.';
   }
 }
 

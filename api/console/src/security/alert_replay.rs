@@ -75,7 +75,11 @@ async fn result(
     let replay = visit.admin.sinks().replay_alert(request).await?.into_inner();
     let own = replay.firings.iter().filter(|firing| firing.tenant == visit.tenant);
     let names = Names::load(visit, own.map(|firing| firing.principal.clone()).collect()).await;
-    let empty = Empty::new(icons::LuCircleCheck, "It would not have fired", "Try a longer period.");
+    let empty = if replay.complete && replay.unreadable == 0 {
+        Empty::new(icons::LuCircleCheck, "It would not have fired", "Try a longer period.")
+    } else {
+        Empty::new(icons::LuBell, "No firing found", "Some events of the period were not evaluated.")
+    };
     let mut table = Table::new("Firings")
         .column("Time (UTC)")
         .column("Principal")

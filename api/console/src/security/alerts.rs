@@ -1,6 +1,7 @@
 //! The tenant's alerts, what is firing, and the intrusion watches that can be tried.
 
 use maud::{Markup, html};
+use only1mcp_client::PAGE_SIZE;
 use only1mcp_design::{Card, Empty, Table, Tone, badge, format, icon, icons};
 use only1mcp_domain::model::AlertSource;
 use only1mcp_proto::admin as pb;
@@ -17,6 +18,8 @@ use crate::widgets::{PAGE_PARAM, PAGE_ROWS, ctl_command};
 
 /// More than a tenant can have.
 const ALERT_ROWS: u32 = 100;
+/// The pages of instances that one request reads to get past the memory of `first_use` alerts.
+const READS_MAX: usize = 20;
 
 /// The intrusion watches, each with its title and what fires it by default.
 pub(super) const WATCHES: [(AlertSource, &str, &str); 6] = [
@@ -33,21 +36,14 @@ pub(super) const WATCHES: [(AlertSource, &str, &str); 6] = [
 ];
 
 pub(super) async fn show(visit: &Visit) -> Outcome {
-    let (alerts, instances) = tokio::join!(
-        Box::pin(list(visit, "alert", ALERT_ROWS, "")),
-        Box::pin(list(visit, "matter", PAGE_ROWS, visit.query.get(PAGE_PARAM))),
-    );
-    let ((alerts, _), (instances, next_page_token)) = (alerts?, instances?);
+    let (alerts, _) = Box::pin(list(visit, "alert", ALERT_ROWS, "")).await?;
     let alerts: Vec<Alert> = alerts
         .into_iter()
         .filter_map(|kind| if let Kind::Alert(alert) = kind { Some(alert) } else { None })
         .collect();
-    let instances: Vec<Matter> = instances
-        .into_iter()
-        .filter_map(|kind| if let Kind::Matter(instance) = kind { Some(instance) } else { None })
-        .collect();
+    let (instances, next_page_token) = Box::pin(firing_instances(visit, &alerts)).await?;
     let firing = Card::new("Firing")
-        .flush(firing_table(visit, &alerts, &instances))
+        .flush(firing_table(visit, &instances, !next_page_token.is_empty()))
         .flush(visit.pagination("", &next_page_token));
     let mut page = Page::new("Alerts")
         .description(
@@ -62,6 +58,29 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
         page = page.add(Card::new("Intrusion watches").action(decoys).flush(watch_table(visit)));
     }
     page.add(ctl_command(&["alert", "list", "--tenant", &visit.tenant])).reply()
+}
+
+/// Returns a page of instances, and the token of the next one. Those of `first_use` alerts are only their memory.
+async fn firing_instances(visit: &Visit, alerts: &[Alert]) -> Result<(Vec<Matter>, String), ConsoleError> {
+    let first_uses: Vec<&String> =
+        alerts.iter().filter(|alert| source(alert) == AlertSource::FirstUse).map(|alert| &alert.id).collect();
+    let page_size = if first_uses.is_empty() { PAGE_ROWS } else { PAGE_SIZE };
+    let (mut firing, mut token) = (Vec::new(), visit.query.get(PAGE_PARAM).to_owned());
+    for _ in 0..READS_MAX {
+        let (records, next) = Box::pin(list(visit, "matter", page_size, &token)).await?;
+        token = next;
+        for record in records {
+            if let Kind::Matter(instance) = record
+                && !first_uses.contains(&&instance.alert)
+            {
+                firing.push(instance);
+            }
+        }
+        if token.is_empty() || firing.len() >= PAGE_ROWS as usize {
+            break;
+        }
+    }
+    Ok((firing, token))
 }
 
 /// Returns a page of records, and the token of the next one.
@@ -94,9 +113,12 @@ fn alert_link(visit: &Visit, id: &str) -> Markup {
     visit.anchor(&format!("records/alert/{}", segment(id)), id)
 }
 
-fn firing_table(visit: &Visit, alerts: &[Alert], instances: &[Matter]) -> Table {
-    let empty =
-        Empty::new(icons::LuCircleCheck, "Nothing is firing", "Earlier notifications are in the audit log.");
+fn firing_table(visit: &Visit, instances: &[Matter], has_more: bool) -> Table {
+    let empty = if has_more {
+        Empty::new(icons::LuBell, "None found so far", "Select Next to look at the remaining alerts.")
+    } else {
+        Empty::new(icons::LuCircleCheck, "Nothing is firing", "Earlier notifications are in the audit log.")
+    };
     let mut table = Table::new("Firing alerts")
         .column("Alert")
         .column("What happened")
@@ -104,11 +126,6 @@ fn firing_table(visit: &Visit, alerts: &[Alert], instances: &[Matter]) -> Table 
         .column("Since")
         .empty(empty);
     for instance in instances {
-        let watch = alerts.iter().find(|alert| alert.id == instance.alert).map(source);
-        // These instances are the alert's memory.
-        if watch == Some(AlertSource::FirstUse) {
-            continue;
-        }
         let counted = |text: &str| visible(&text.replace("{count}", &instance.count.to_string()));
         table.push([
             alert_link(visit, &instance.alert),

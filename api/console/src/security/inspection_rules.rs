@@ -80,7 +80,7 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
     let (rules, next) = fetch(visit, PAGE_ROWS, visit.query.get(PAGE_PARAM)).await?;
     let new =
         visit.link_button(&format!("new/{KIND}"), "primary", html! { (icon(icons::LuPlus)) "New rule" });
-    let text = "No call is inspected. Create a rule, or apply the file that `only1mcp ctl inspection recommended` prints.";
+    let text = "No call is inspected. Create a rule, or apply the file that “only1mcp ctl inspection recommended” prints.";
     let mut table = Table::new("Inspection rules")
         .column("Rule")
         .column("Action")

@@ -67,7 +67,10 @@ pub(super) async fn run(session: &Session, args: ReplayArgs) -> anyhow::Result<(
     let mut replays = Vec::new();
     for request in requests(session, args).await? {
         let name = request.definition.as_ref().map_or(&request.alert, |alert| &alert.id).clone();
-        replays.push((name, session.sinks().replay_alert(patient(request)).await?.into_inner()));
+        let answer = session.sinks().replay_alert(patient(request)).await;
+        // The server's error names a field, but not which of several alerts has it.
+        let replay = answer.inspect_err(|_| eprintln!("cannot replay the alert {name}"))?.into_inner();
+        replays.push((name, replay));
     }
     let firings = |(name, replay): &(String, pb::ReplayAlertResponse)| -> Vec<Value> {
         replay.firings.iter().map(|firing| firing_json(name, firing)).collect()
@@ -142,6 +145,9 @@ fn summary(name: &str, replay: &pb::ReplayAlertResponse) -> String {
         1 => format!("{name} would have fired once"),
         total => format!("{name} would have fired {total} times"),
     };
+    if !replay.complete {
+        text += &format!(" before {}", time_text(replay.reached_ms));
+    }
     if replay.total > replay.firings.len() as u64 {
         text += &format!(" (the first {} are shown)", replay.firings.len());
     }
@@ -155,4 +161,17 @@ fn summary(name: &str, replay: &pb::ReplayAlertResponse) -> String {
         );
     }
     text
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn incomplete_replay_says_how_far_it_got() {
+        let mut replay = pb::ReplayAlertResponse { reached_ms: 1_000, ..Default::default() };
+        assert_eq!(summary("a", &replay), format!("a would not have fired before {}", time_text(1_000)));
+        replay.complete = true;
+        assert_eq!(summary("a", &replay), "a would not have fired");
+    }
 }
