@@ -64,7 +64,7 @@ static KINDS: LazyLock<Vec<Kind>> = LazyLock::new(|| {
 fn kind(path: Vec<FieldDescriptor>) -> Option<Kind> {
     let last = path.last()?;
     let name = last.name().to_owned();
-    let group = match name.strip_suffix('y').filter(|stem| !stem.ends_with('e')) {
+    let group = match name.strip_suffix('y').filter(|stem| !stem.ends_with(['a', 'e', 'o', 'u'])) {
         Some(stem) => format!("{stem}ies"),
         None => format!("{name}s"),
     };

@@ -418,8 +418,8 @@ impl Reader<'_> {
             }
             Form::Duration => Wire::U64(values::duration(&text).map_err(invalid)?),
             Form::Time => Wire::U64(values::time_ms(&text).map_err(invalid)?),
-            Form::Number => match field.default_value() {
-                Wire::U32(_) => {
+            Form::Number => match field.kind() {
+                prost_reflect::Kind::Uint32 => {
                     let number = u32::try_from(number(&text)?);
                     Wire::U32(number.map_err(|_| invalid(format!("{text:?} is too large")))?)
                 }
