@@ -60,7 +60,7 @@ impl Cluster {
             name: leader.name().to_owned(),
             peer_address: self.node.config.peer_address(),
         };
-        let new = Node::start(config, id, vec![seed], self.environment.clone()).await?;
+        let new = Box::pin(Node::start(config, id, vec![seed], self.environment.clone())).await?;
         leader.add_learner(id, deadline()).await?;
         let index = leader.read_index(deadline()).await?;
         new.handle.wait_applied(index, deadline()).await?;

@@ -65,7 +65,7 @@ impl Node {
     /// Starts the first node and forms a cluster, as `only1mcp init` does. Also returns the operator's API key.
     pub async fn form(config: NodeConfig, environment: Environment) -> Result<(Self, String)> {
         let mut identity = serve::first_identity(&config);
-        let node = Self::start(config, NodeId(identity.node), Vec::new(), environment).await?;
+        let node = Box::pin(Self::start(config, NodeId(identity.node), Vec::new(), environment)).await?;
         let (operator_key, _) = serve::form(&node.config, &node.handle, OPERATOR).await?;
         identity.belong_to(&node.config.name, &node.directory)?;
         identity.took_part = true;
