@@ -257,6 +257,7 @@ fn plain_records_keep_their_bytes() {
         "provider" => vec![15, 37],
         "sender" => vec![7],
         "sink" => vec![39],
+        "tool_pin" => vec![7],
         _ => Vec::new(),
     };
     let forms = kinds.iter().flat_map(|kind| {
