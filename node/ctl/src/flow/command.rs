@@ -50,7 +50,7 @@ pub(crate) enum Command {
 #[derive(Args, Debug)]
 pub(crate) struct KeyArgs {
     /// The id of the key or login, as `ctl flow list` shows it.
-    #[arg(value_name = "KEY_ID")]
+    #[arg(value_name = "KEY")]
     pub(super) id: String,
     /// The tenant; your own by default.
     #[arg(long, default_value = "")]

@@ -38,9 +38,10 @@ fn inspection_rules_wait_for_their_feature_level() {
 
 #[test]
 fn new_tenants_observe_input_schemas() {
-    let create = || Command::Record(RecordCommand::CreateTenant(Box::new(tenant("new"))));
+    let new = || only1mcp_domain::model::Tenant { data_region: String::new(), ..tenant("new") };
+    let create = || Command::Record(RecordCommand::CreateTenant(Box::new(new())));
     for (level, expected) in [(FEATURE_LEVEL_PROTECTION - 1, 0), (FEATURE_LEVEL_PROTECTION, 1)] {
-        for command in [create(), put(tenant("new"))] {
+        for command in [create(), put(new())] {
             let mut world = at_level(level);
             world.must(command);
             world.assert_mirrored();

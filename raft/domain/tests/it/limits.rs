@@ -17,6 +17,10 @@ pub fn assert_maximum(world: &World, max: usize, command: impl Fn(usize) -> Comm
     let at = world.clone().submit(&operator(), command(max)).outcome;
     assert!(at.is_ok(), "{max}: {at:?}");
     let over = world.clone().submit(&operator(), command(max + 1)).outcome;
+    let over = over.map_err(|rejection| match rejection {
+        Rejection::PartRefused { by, .. } => *by,
+        other => other,
+    });
     let refused = matches!(over, Err(Rejection::Invalid { .. } | Rejection::LimitReached { .. }));
     assert!(refused, "{}: {over:?}", max + 1);
 }
