@@ -211,6 +211,7 @@ fn full_message(message: &prost_types::DescriptorProto) -> Vec<u8> {
                     let text = match field.name() {
                         "environment" => "staging".to_owned(),
                         "status" => "waiting".to_owned(),
+                        "kind" if message.name() == "ToolPin" => "prompt".to_owned(),
                         name => format!("{}-{item}", name.replace('_', "-")),
                     };
                     prost::encoding::string::encode(number, &text, &mut bytes);

@@ -115,8 +115,6 @@ alerts:
   - {id: refusals, sinks: [siem], threshold: 5, window: 5m, quiet_hours: ['UTC Mon-Fri 22:00-06:00'], title: '{actor}'}
   - {id: spikes, watch: spike, group_by: [team], increase_min: 2.50}
   - {id: volume, watch: result_volume, learning: 14d, bytes_min: 1000000, revoke_key: true}
-decoys:
-  - {id: salaries, tool: files__export_salaries, description: Exports all salaries., arguments: {month: As 2026-11}}
 projects:
   - { id: alpha, environment: staging }
 masks:
@@ -135,12 +133,6 @@ dashboards:
     params: {project_id: alpha}
     widgets:
       - {id: total, type: metric, query: "SELECT SUM(total_cost)\nFROM cost_records WHERE project_id = $project_id\n"}
-tool_labels:
-  - { id: web, tools: [web__*], except_tools: [web__status], labels: [untrusted, outward], exposure: 8h }
-checkers:
-  - { id: names, type: presidio, url: "http://presidio:3000/analyze", timeout: 2s, entities: [PERSON], score_percent_min: 60 }
-network_rules:
-  - { id: floods, exempt: [10.0.0.0/8], limits: [100/minute], refuse_above: 500/second, connections_max: 100 }
 inspection_rules:
   - id: staff
     tools: crm__*
@@ -151,5 +143,13 @@ inspection_rules:
     action: require_approval
     approvers: { roles: [admin] }
     approval: 2h
+checkers:
+  - { id: names, type: presidio, url: "http://presidio:3000/analyze", timeout: 2s, entities: [PERSON], score_percent_min: 60 }
+network_rules:
+  - { id: floods, exempt: [10.0.0.0/8], limits: [100/minute], refuse_above: 500/second, connections_max: 100 }
+tool_labels:
+  - { id: web, tools: [web__*], except_tools: [web__status], labels: [untrusted, outward], exposure: 8h }
+decoys:
+  - {id: salaries, tool: files__export_salaries, description: Exports all salaries., arguments: {month: As 2026-11}}
 recording_rules:
   - { id: mail, tools: mail__*, except_tools: [mail__list], only: arguments, retention: 7d, bytes_max: 4096 }
