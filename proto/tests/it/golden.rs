@@ -247,10 +247,13 @@ fn full_message(message: &prost_types::DescriptorProto) -> Vec<u8> {
     bytes
 }
 
-/// Covers every kind of record that shares the table of plain records, so that a new kind needs only its file.
+/// Covers the kinds of record that share the table of plain records, so that a new kind needs only its file.
 #[test]
 fn plain_records_keep_their_bytes() {
-    let kinds = message("only1mcp.model.v1", "PlainRecord").field;
+    // Their texts are parsed, so tests of their own build them, as `row.KIND.v1.hex`.
+    let typed = ["inspection_rule", "checker", "network_rule", "tool_label", "exposure", "recording_rule"];
+    let mut kinds = message("only1mcp.model.v1", "PlainRecord").field;
+    kinds.retain(|kind| !typed.contains(&kind.name()));
     // The number of fields of each earlier form.
     let earlier = |kind: &str| match kind {
         "alert" => vec![17, 18],
