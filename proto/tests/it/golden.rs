@@ -257,6 +257,7 @@ fn plain_records_keep_their_bytes() {
     // The number of fields of each earlier form.
     let earlier = |kind: &str| match kind {
         "alert" => vec![17, 18],
+        "approval" => vec![15],
         "login_policy" => vec![13],
         "provider" => vec![15, 37],
         "sender" => vec![7],
@@ -267,6 +268,8 @@ fn plain_records_keep_their_bytes() {
     let forms = kinds.iter().flat_map(|kind| {
         (1..).zip(earlier(kind.name()).into_iter().chain([usize::MAX])).map(move |form| (kind, form))
     });
+    // The second form of an approval has labels; it is `row.flow_approval.v1.hex`.
+    let forms = forms.filter(|(kind, (version, _))| (kind.name(), *version) != ("approval", 2));
     for (kind, (version, fields)) in forms {
         let name = kind.type_name().rsplit('.').next().unwrap();
         let (mut record, mut row) = (Vec::new(), Vec::new());
