@@ -82,8 +82,9 @@ impl Client {
         if let Some(session) = answer.headers.get("mcp-session-id") {
             self.session = Some(session.to_str().unwrap().to_owned());
             let notified = self.post(r#"{"jsonrpc":"2.0","method":"notifications/initialized"}"#).await?;
-            // The key may have expired between the two requests. Then this refusal is the answer.
-            if notified.status == 401 || (notified.status == 403 && notified.text().contains("key_expired")) {
+            // The key may have ended between the two requests. Then this refusal is the answer.
+            let has_ended = ["key_expired", "key_revoked"].iter().any(|code| notified.text().contains(code));
+            if notified.status == 401 || (notified.status == 403 && has_ended) {
                 return Ok(notified);
             }
             assert_eq!(notified.status, 202, "{}", notified.text());
