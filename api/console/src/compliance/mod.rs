@@ -1,0 +1,11 @@
+//! Pages for auditors and compliance staff. Each feature has a module with its routes.
+
+mod reports;
+
+use crate::route::Route;
+
+pub(crate) fn routes() -> Vec<Route> {
+    let mut routes = Vec::new();
+    routes.extend(reports::routes());
+    routes
+}

@@ -1,0 +1,18 @@
+//! The subcommands of `ctl compliance`.
+
+use clap::Subcommand;
+
+use crate::client::session::Session;
+
+#[derive(Subcommand, Debug)]
+pub(crate) enum Command {
+    /// List and run the SQL reports of the tenant's frameworks.
+    #[command(subcommand)]
+    Report(super::report::Command),
+}
+
+pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<()> {
+    match command {
+        Command::Report(command) => Box::pin(super::report::run(session, command)).await,
+    }
+}

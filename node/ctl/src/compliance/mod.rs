@@ -1,0 +1,6 @@
+//! `ctl compliance`: evidence for auditors. `command.rs` lists the subcommands, and each feature has a module.
+
+mod command;
+mod report;
+
+pub(crate) use command::{Command, run};
