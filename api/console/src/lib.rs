@@ -27,6 +27,8 @@ mod widgets;
 
 mod approvals;
 
+mod compliance;
+
 mod finance;
 
 mod me;

@@ -10,7 +10,9 @@ use only1mcp_proto::grpc;
 use crate::params::{Params, decode_segment};
 use crate::reply::Outcome;
 use crate::visit::Visit;
-use crate::{approvals, finance, me, operations, overview, people, records, search, security, upstreams};
+use crate::{
+    approvals, compliance, finance, me, operations, overview, people, records, search, security, upstreams,
+};
 
 pub(crate) type Handler = for<'a> fn(&'a Visit) -> BoxFuture<'a, Outcome>;
 /// Decides from the parameters of a path whether the caller may request it.
@@ -22,15 +24,17 @@ pub(crate) enum Section {
     Me,
     Administration,
     Security,
+    Compliance,
     Finance,
     Operations,
 }
 
 impl Section {
-    pub(crate) const ALL: [(Self, &'static str); 5] = [
+    pub(crate) const ALL: [(Self, &'static str); 6] = [
         (Self::Me, "My workspace"),
         (Self::Administration, "Administration"),
         (Self::Security, "Security"),
+        (Self::Compliance, "Compliance"),
         (Self::Finance, "Finance"),
         (Self::Operations, "Operations"),
     ];
@@ -127,6 +131,7 @@ pub(crate) static ROUTES: LazyLock<Vec<Route>> = LazyLock::new(|| {
         people::routes,
         records::routes,
         security::routes,
+        compliance::routes,
         finance::routes,
         operations::routes,
         search::routes,

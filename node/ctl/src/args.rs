@@ -126,6 +126,9 @@ enum Command {
     /// The recorded arguments and results of calls.
     #[command(subcommand)]
     Recording(crate::recording::Command),
+    /// Evidence for auditors: controls, reports, evidence packs, access reviews, personal data and incidents.
+    #[command(subcommand)]
+    Compliance(Box<crate::compliance::Command>),
     /// Sinks: destinations of the audit trail and of alert notifications.
     #[command(subcommand)]
     Sink(sink::Command),
@@ -224,6 +227,7 @@ async fn dispatch(args: CtlArgs) -> anyhow::Result<()> {
         Command::Policy(command) => Box::pin(crate::policy::run(&args.connection, &session, *command)).await,
         Command::Audit(command) => audit::run(&session, command).await,
         Command::Recording(command) => Box::pin(crate::recording::run(&session, command)).await,
+        Command::Compliance(command) => Box::pin(crate::compliance::run(&session, *command)).await,
         Command::Sink(command) => Box::pin(sink::run(&session, command)).await,
         Command::Alert(command) => Box::pin(alert::run(&session, command)).await,
         Command::Decoy(command) => Box::pin(decoy::run(&session, command)).await,

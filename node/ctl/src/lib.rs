@@ -11,6 +11,7 @@ pub mod backup;
 mod budget;
 mod client;
 mod cluster;
+mod compliance;
 mod connect;
 mod cost;
 mod decide;
