@@ -2,17 +2,13 @@
 
 use only1mcp_chargeback::Statement;
 use only1mcp_cluster::StatementFormat;
+use only1mcp_documents::RenderError;
 
 use crate::template::Template;
 use crate::view::View;
 use crate::{csv, pdf};
 
 pub const FORMATS: [StatementFormat; 3] = [StatementFormat::Csv, StatementFormat::Html, StatementFormat::Pdf];
-
-/// A fault of the built-in fonts, which the tests rule out.
-#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
-#[error("the font cannot be embedded: {0}")]
-pub struct RenderError(pub(crate) String);
 
 #[derive(Clone, Copy)]
 pub struct Document<'a> {

@@ -1,5 +1,7 @@
 //! Fills a template with a statement.
 
+use only1mcp_documents::escape;
+
 use crate::template_syntax::{Node, TemplateError, parse};
 use crate::view::{Row, View};
 
@@ -60,18 +62,4 @@ fn fill(nodes: &[Node], view: &View, row: Option<&Row>, page: &mut String) -> Op
         }
     }
     Some(())
-}
-
-fn escape(text: &str, page: &mut String) {
-    for c in text.chars() {
-        match c {
-            '&' => page.push_str("&amp;"),
-            '<' => page.push_str("&lt;"),
-            '>' => page.push_str("&gt;"),
-            '"' => page.push_str("&quot;"),
-            '\'' => page.push_str("&#39;"),
-            '\n' => page.push_str("<br>"),
-            c => page.push(c),
-        }
-    }
 }

@@ -1,6 +1,7 @@
 //! A statement in the words and numbers that people read, the same in HTML and PDF.
 
 use only1mcp_chargeback::{Line, LineKind, Month, Statement, utc_text};
+use only1mcp_documents::plain;
 use only1mcp_text::grouped;
 
 const UNPRICED: &str = "unpriced";
@@ -149,21 +150,6 @@ pub(crate) fn has_markup(statement: &Statement) -> bool {
 }
 
 /// Returns the visible stand-in for a character.
-pub(crate) fn code_point(c: char) -> String {
-    format!("[U+{:04X}]", u32::from(c))
-}
-
-/// Replaces the characters with which a name could reorder or hide the text around it.
-fn plain(text: &str) -> String {
-    let shown = |c: char| match c {
-        '\n' => c.to_string(),
-        '\t' => " ".to_owned(),
-        '\u{2028}'..='\u{202e}' | '\u{2066}'..='\u{2069}' => code_point(c),
-        _ if c.is_control() => code_point(c),
-        _ => c.to_string(),
-    };
-    text.chars().map(shown).collect()
-}
 
 fn month_name(month: &str) -> String {
     Month::parse(month).map(Month::name).unwrap_or_default()

@@ -14,6 +14,11 @@ pub fn csv_field(text: &str) -> String {
     }
 }
 
+/// Returns one line of a table, with its line feed.
+pub fn csv_line(cells: impl IntoIterator<Item = impl AsRef<str>>) -> String {
+    cells.into_iter().map(|cell| csv_field(cell.as_ref())).collect::<Vec<_>>().join(",") + "\n"
+}
+
 fn is_formula(text: &str) -> bool {
     let is_number = text.bytes().all(|byte| byte.is_ascii_digit() || matches!(byte, b'-' | b'.'));
     !is_number && text.starts_with(['=', '+', '-', '@', '\t', '\r'])

@@ -12,13 +12,17 @@ use read_fonts::tables::hmtx::Hmtx;
 use subsetter::GlyphRemapper;
 use unicode_bidi::ParagraphBidiInfo;
 
-use crate::document::RenderError;
-use crate::view::code_point;
+use crate::text::code_point;
 
 /// The units of both built-in fonts in one em.
 pub(super) const UNITS_PER_EM: f32 = 2_048.0;
 const IDENTITY: SystemInfo<'static> =
     SystemInfo { registry: Str(b"Adobe"), ordering: Str(b"Identity"), supplement: 0 };
+
+/// A fault of the built-in fonts, which the tests rule out.
+#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
+#[error("the font cannot be embedded: {0}")]
+pub struct RenderError(String);
 
 /// A glyph in a line. Units: those of the font.
 pub(super) struct Glyph {

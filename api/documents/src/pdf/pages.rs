@@ -4,8 +4,7 @@
 
 use pdf_writer::{Content, Finish as _, Name, Pdf, Rect, Ref, Str, TextStr};
 
-use super::font::{Font, UNITS_PER_EM};
-use crate::document::RenderError;
+use super::font::{Font, RenderError, UNITS_PER_EM};
 
 pub(super) const WIDTH: f32 = 595.0;
 pub(super) const HEIGHT: f32 = 842.0;
@@ -13,34 +12,34 @@ const REGULAR: Name<'static> = Name(b"R");
 const BOLD: Name<'static> = Name(b"B");
 
 #[derive(Clone, Copy)]
-pub(super) struct Style {
-    pub(super) size: f32,
-    pub(super) is_bold: bool,
+pub struct Style {
+    pub size: f32,
+    pub is_bold: bool,
     /// 0 is black.
-    pub(super) gray: f32,
+    pub gray: f32,
 }
 
 impl Style {
-    pub(super) fn line_height(self) -> f32 {
+    pub fn line_height(self) -> f32 {
         self.size * 1.375
     }
 }
 
 /// Where a line begins, or where it ends.
 #[derive(Clone, Copy)]
-pub(super) enum Anchor {
+pub enum Anchor {
     Left(f32),
     Right(f32),
 }
 
-pub(super) struct Pages {
+pub struct Pages {
     regular: Font,
     bold: Font,
     pages: Vec<Content>,
     /// The page that is drawn on, from 0.
     pub(super) current: usize,
     /// Whether a character was replaced by its code point.
-    pub(super) has_replaced: bool,
+    pub has_replaced: bool,
 }
 
 impl Pages {
@@ -124,7 +123,7 @@ impl Pages {
         page.end_text();
     }
 
-    pub(super) fn rule(&mut self, left: f32, right: f32, top: f32, gray: f32) {
+    pub fn rule(&mut self, left: f32, right: f32, top: f32, gray: f32) {
         if let Some(page) = self.pages.get_mut(self.current) {
             page.set_fill_gray(gray).rect(left, HEIGHT - top - 0.5, right - left, 0.5).fill_nonzero();
         }
