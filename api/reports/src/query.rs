@@ -6,7 +6,7 @@ use only1mcp_cluster::{FileReceiver, Period, ReportFailure, ReportFile};
 use only1mcp_dashboards::{Column, DashboardView, Row};
 use only1mcp_domain::model::Schedule;
 use only1mcp_files::values::time_text;
-use only1mcp_text::csv_field;
+use only1mcp_text::csv_line;
 use serde_json::{Map, Value};
 
 use crate::parts::{Parts, media_type};
@@ -28,10 +28,6 @@ pub struct QueryFiles<'f> {
     names: Vec<String>,
     is_csv: bool,
     rows: u64,
-}
-
-fn csv_line<'c>(cells: impl Iterator<Item = &'c str>) -> String {
-    cells.map(csv_field).collect::<Vec<_>>().join(",") + "\n"
 }
 
 impl<'f> QueryFiles<'f> {

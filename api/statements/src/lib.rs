@@ -14,7 +14,7 @@ mod template;
 mod template_syntax;
 mod view;
 
-pub use document::{Document, FORMATS, RenderError};
+pub use document::{Document, FORMATS};
 pub use only1mcp_cluster::StatementFormat;
 pub use proof::{PROOF_EXTENSION, StatementProof, Verified};
 pub use template::{BUILT_IN_TEMPLATE, Template};

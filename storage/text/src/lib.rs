@@ -17,7 +17,7 @@ mod visible;
 mod yaml;
 
 pub use aliases::{YAML_EXPANSION_BYTES_MAX, YAML_TOO_LARGE, YAML_VALUE_BYTES, check_yaml_aliases};
-pub use csv::{csv_field, quoted_csv_field};
+pub use csv::{csv_field, csv_line, quoted_csv_field};
 pub use decode::{TextDefect, decode, skip_byte_order_mark};
 pub use file::{LONG_TEXT_BYTES_MAX, TEXT_BYTES_MAX, TextError, read, read_large_file, read_pem};
 pub use json::{looks_like_json, next_json_token, whole_number, with_whole_numbers};

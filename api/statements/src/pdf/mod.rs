@@ -1,8 +1,5 @@
-//! A statement as a PDF on A4 pages. `layout.rs` places its parts, `pages.rs` draws text and rules, and `font.rs` shapes
-//! text and embeds the glyphs.
+//! A statement as a PDF on A4 pages, drawn by `only1mcp-documents`.
 
-mod font;
 mod layout;
-mod pages;
 
 pub(crate) use layout::render;
