@@ -1,6 +1,7 @@
 //! The kinds of records without a table of their own, and their secrets.
 
 use only1mcp_domain::model::Checker;
+use only1mcp_domain::model::Incident;
 use only1mcp_domain::model::InspectionRule;
 use only1mcp_domain::model::{
     AccessOffer, Alert, AnyRecord, Approval, Attribution, Catalogue, ClosedMonth, Credential, Link,
@@ -119,6 +120,10 @@ plain_records! {
     } [quiet_hours]
     Baseline in { tenant, id, alert } { subject, first_at_ms, last_at_ms, last_index, values }
     Decoy in { tenant, id } { tool, description, arguments, key_digest }
+    Incident in { tenant, id } {
+        title, description, api_key, principal, upstream, since_ms, until_ms, aware_at_ms, notified_at_ms,
+        closed_at_ms, resolution, legal_holds, sinks, created_at_ms
+    }
     Matter in { tenant, id, alert } {
         subject, title, text, count, opened_at_ms, last_at_ms, notices, told_at_ms, told_count, is_silent
     }
@@ -161,6 +166,7 @@ impl model::PlainRecord {
                 | Kind::Approval(_)
                 | Kind::Attribution(_)
                 | Kind::Mask(_)
+                | Kind::Incident(_)
                 | Kind::InspectionRule(_)
                 | Kind::Project(_)
                 | Kind::NetworkRule(_)

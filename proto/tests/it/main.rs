@@ -40,6 +40,7 @@ mod gen_token;
 mod gen_webhook;
 mod golden;
 mod golden_file;
+mod incidents;
 mod inspection;
 mod intrusion;
 mod invalid_input;

@@ -2,6 +2,7 @@
 //! has a test on both sides, named after it.
 
 mod checkers;
+mod incidents;
 mod inspection;
 mod intrusion;
 mod network;
@@ -10,6 +11,7 @@ mod recording;
 mod sql;
 
 pub use checkers::*;
+pub use incidents::*;
 pub use inspection::*;
 pub use intrusion::*;
 pub use network::*;

@@ -115,6 +115,10 @@ fn plain(record: &mut m::PlainRecord, to: &mut dyn Visitor) {
             let names = rule.approvers.iter_mut().flat_map(|approvers| &mut approvers.principals);
             names.for_each(|name| to.name(&rule.tenant, name, Lookup));
         }
+        Some(Kind::Incident(incident)) => {
+            let names = std::iter::once(&mut incident.principal).chain(&mut incident.legal_holds);
+            names.for_each(|name| to.name(&incident.tenant, name, Lookup));
+        }
         Some(Kind::Attribution(one)) => attribution_id(&one.tenant, &mut one.id, to),
         Some(Kind::Sink(sink)) => field_filter(&sink.tenant, &mut sink.filter, to),
         Some(Kind::Alert(alert)) => field_filter(&alert.tenant, &mut alert.filter, to),

@@ -105,6 +105,7 @@ impl Impact {
             | AnyRecord::Discount(_)
             | AnyRecord::ExchangeRate(_)
             | AnyRecord::Exposure(_)
+            | AnyRecord::Incident(_)
             | AnyRecord::InspectionRule(_)
             | AnyRecord::Link(_)
             | AnyRecord::Metering(_)

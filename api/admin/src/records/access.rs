@@ -16,6 +16,7 @@ pub(super) fn needed_to_read(kind: &str) -> RequiredAuthority {
         "dashboard" | "statement_policy" | "closed_month" => {
             RequiredAuthority::InTenant(Permission::CostView)
         }
+        "incident" => RequiredAuthority::InTenant(Permission::AuditView),
         // Alert instances and baselines reveal audit events.
         "matter" | "baseline" => RequiredAuthority::InTenant(Permission::AuditView),
         _ => RequiredAuthority::InTenant(Permission::GlobalRead),

@@ -253,6 +253,11 @@ const ALERTS: &[Entry] = &[
     kind("matter", "firing alert", "The alert instances that have not resolved yet.")
         .columns("alert count opened_at last_at")
         .changes("An alert creates an instance when it fires, and removes it when it resolves."),
+    kind("incident", "incident", "A security incident, with its legal holds, tickets and notification deadline.")
+        .columns("title aware_at notified_at closed_at")
+        .main("id title aware_at api_key principal upstream since until notified_at legal_holds sinks")
+        .page("compliance/incidents")
+        .not_replayed(NOT_ACCESS),
     kind("decoy", "decoy", "A tool or key that no legitimate caller uses. An alert reports each use.")
         .columns("tool description")
         .main("id tool description arguments")

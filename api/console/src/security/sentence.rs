@@ -161,6 +161,12 @@ impl Narrator {
         let role = state(event, "role");
         match action {
             KEY_REFUSED_ACTION => return ("used key", "use key", code(&resource.id)),
+            "incident.put" if event.detail("step") == "open" => {
+                return ("opened incident", "open incident", code(&resource.id));
+            }
+            "incident.put" if event.detail("step") == "close" => {
+                return ("closed incident", "close incident", code(&resource.id));
+            }
             KEY_RESUMED_ACTION => return ("used the idle key", "use the idle key", code(&resource.id)),
             "tools/call" => return ("called", "call", code(&resource.id)),
             "prompts/get" => return ("got prompt", "get prompt", code(&resource.id)),

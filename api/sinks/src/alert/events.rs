@@ -29,7 +29,7 @@ pub(super) async fn read(
         // Alerting on alert notifications would loop forever.
         (is_use || source == AlertSource::Events)
             && selection.holds(|name| event.field(name))
-            && Notice::of(event).is_none()
+            && Notice::of_alert(event).is_none()
     };
     let mut selector = selection.selector();
     if source != AlertSource::Events {

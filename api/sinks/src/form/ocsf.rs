@@ -27,6 +27,11 @@ pub(crate) fn class(event: &AuditEvent) -> (u32, u32) {
         }
         DataExport | AuditLogAccess | AuditLogExport | BackupCreated => (API, 2),
         SecurityAlert | PolicyViolation | AnomalyDetected => match event.action.as_str() {
+            "incident.put" => match event.detail("step") {
+                Some("open") => (FINDING, 1),
+                Some("close" | "amend") => (FINDING, 3),
+                _ => (FINDING, 2),
+            },
             "alert.repeat" => (FINDING, 2),
             "alert.resolve" => (FINDING, 3),
             _ => (FINDING, 1),

@@ -83,7 +83,7 @@ impl Connector {
 
     /// Covers every event that [`Connector::wants`] accepts.
     fn probe(&self) -> Probe {
-        let named = Selector::tenants([&self.sink.tenant]).field("action", "alert.*");
+        let named = Selector::tenants([&self.sink.tenant]).field("action", Notice::ACTIONS);
         let severity_min = Severity::parse(&self.sink.severity_min);
         let severities = Severity::ALL.into_iter().filter(|severity| Some(*severity) >= severity_min);
         let severities = severities.map(Severity::name).collect::<Vec<_>>().join("|");

@@ -2,8 +2,9 @@
 
 use std::sync::{Arc, Mutex};
 
-use only1mcp_domain::ids::PrincipalId;
-use only1mcp_domain::model::{Principal, Sink, SinkType};
+use only1mcp_domain::ids::{PrincipalId, RecordId, TenantId};
+use only1mcp_domain::limits::FEATURE_LEVEL_COMPLIANCE;
+use only1mcp_domain::model::{Incident, Principal, Sink, SinkType};
 use serde_json::json;
 
 use crate::memory::{Memory, eventually};
@@ -123,6 +124,30 @@ async fn temporary_failure_keeps_the_order() {
     let pager = Pager::start(move |_| statuses.next().unwrap_or(202)).await;
     pager.deliver(&["a", "b"]).await;
     assert_eq!(pager.accepted(), ["a", "b"]);
+}
+
+#[tokio::test]
+async fn incident_opens_updates_and_closes_one_ticket() {
+    let receiver = Receiver::with(|_| Answer::Status(202)).await;
+    let sink = Sink { url: receiver.origin.clone(), secret: "key".into(), ..sink(SinkType::PagerDuty) };
+    let memory = Memory::with_sink(&sink);
+    memory.set_level(FEATURE_LEVEL_COMPLIANCE);
+    let open = Incident {
+        upstream: "crm".into(),
+        sinks: vec![sink.id.to_string()],
+        ..Incident::new(TenantId::system(), RecordId::new("leak").unwrap(), HOUR_MS)
+    };
+    memory.keep(open.clone());
+    memory.keep(Incident { notified_at_ms: 2 * HOUR_MS, ..open.clone() });
+    memory.keep(Incident { closed_at_ms: memory.state().log_time.0, ..open });
+    assert_eq!(memory.deliver(&sink).await, "");
+    let sent: Vec<_> = receiver.received().into_iter().map(|request| request.json()).collect();
+    let actions: Vec<_> = sent.iter().map(|body| body["event_action"].as_str().unwrap()).collect();
+    assert_eq!(actions, ["trigger", "trigger", "resolve"]);
+    assert!(sent.iter().all(|body| body["dedup_key"] == sent[0]["dedup_key"]));
+    assert_eq!(sent[0]["payload"]["summary"], "Incident: leak");
+    let text = sent[0]["payload"]["custom_details"]["text"].as_str().unwrap();
+    assert!(text.contains("upstream crm") && text.contains("72-hour deadline: 1970-01-04 01:00"), "{text}");
 }
 
 /// A webhook gets one event in each request, as a sink of notices does.

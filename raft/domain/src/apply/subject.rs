@@ -7,6 +7,7 @@
 
 use crate::apply::audit::Report;
 use crate::apply::change::Change;
+use crate::apply::kinds::incident_holds;
 use crate::apply::kinds::principal;
 use crate::apply::kinds::tenant::{ensure_open, is_resident, not_found};
 use crate::apply::member;
@@ -207,6 +208,9 @@ pub(super) fn hold(
 ) -> Result<Report, Rejection> {
     ensure_open(change.state, tenant)?;
     text("hold", hold, limits::LABEL_BYTES_MAX)?;
+    if hold.is_empty() {
+        incident_holds::check_release(change.state, tenant, id)?;
+    }
     let person = (tenant.clone(), id.clone());
     let known = find(change.state, &person)?;
     ensure(known.erased.is_none(), "principal", "is erased already")?;

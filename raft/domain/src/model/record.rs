@@ -6,6 +6,7 @@ use imbl::OrdMap;
 
 use crate::ids::{RecordId, TenantId};
 use crate::model::Checker;
+use crate::model::Incident;
 use crate::model::InspectionRule;
 use crate::model::{
     AccessOffer, Alert, AlertInstance, ApiKey, Approval, Attribution, Budget, Catalogue, ClosedMonth,
@@ -68,6 +69,8 @@ macro_rules! for_all_kinds {
                 Decoy(Decoy) in decoys;
                 /// The labeled content that keys have received.
                 Exposure(Exposure) in exposures;
+                /// Security incidents, with their legal holds.
+                Incident(Incident) in incidents;
                 /// Rules on the content of calls.
                 InspectionRule(InspectionRule) in inspection_rules;
                 /// Which user a login at an identity provider belongs to.

@@ -35,6 +35,7 @@ mod flow;
 mod fuzz_conditions;
 mod fuzz_kit;
 mod hash;
+mod incidents;
 mod inspection_rules;
 mod interop;
 mod intrusion;

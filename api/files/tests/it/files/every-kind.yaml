@@ -151,5 +151,7 @@ tool_labels:
   - { id: web, tools: [web__*], except_tools: [web__status], labels: [untrusted, outward], exposure: 8h }
 decoys:
   - {id: salaries, tool: files__export_salaries, description: Exports all salaries., arguments: {month: As 2026-11}}
+incidents:
+  - { id: leak, title: Leaked key, api_key: k0123456789abcdef, since: 2026-01-01, aware_at: 2026-01-03, legal_holds: [ann], sinks: [siem] }
 recording_rules:
   - { id: mail, tools: mail__*, except_tools: [mail__list], only: arguments, retention: 7d, bytes_max: 4096 }

@@ -23,6 +23,8 @@ mod discount;
 mod exchange_rate;
 pub(in crate::apply) mod exposure;
 pub(in crate::apply) mod grant;
+mod incident;
+pub(in crate::apply) mod incident_holds;
 pub(in crate::apply) mod inspection_rule;
 mod link;
 mod login_policy;
@@ -67,6 +69,7 @@ use crate::ids::{
     TenantId, UpstreamId, WebhookId,
 };
 use crate::model::Checker;
+use crate::model::Incident;
 use crate::model::InspectionRule;
 use crate::model::{
     AccessOffer, Alert, AlertInstance, AnyRecord, ApiKey, Approval, Attribution, Budget, Catalogue,

@@ -121,6 +121,11 @@ mod tests {
     }
 
     #[test]
+    fn bound_of_incidents_holds_on_both_sides() {
+        assert_bound::<crate::model::Incident>(1_000, 1_000);
+    }
+
+    #[test]
     fn bound_of_recording_rules_holds_on_both_sides() {
         assert_bound::<crate::model::RecordingRule>(1_000, 1_000);
     }
