@@ -3,6 +3,7 @@
 use only1mcp_domain::model::Checker;
 use only1mcp_domain::model::Incident;
 use only1mcp_domain::model::InspectionRule;
+use only1mcp_domain::model::ProcessingActivity;
 use only1mcp_domain::model::{
     AccessOffer, Alert, AnyRecord, Approval, Attribution, Catalogue, ClosedMonth, Credential, Link,
     LoginPolicy, Mask, NetworkRule, Note, Project, Provider, ScimGroup, ScimUser, Sender, Sink,
@@ -78,6 +79,10 @@ plain_records! {
     Project in { tenant, id, environment } { description }
     Attribution in { tenant, id } { cost_center, team, cost_center_attribute, team_attribute }
     Note in { tenant, id } { title, description, link }
+    ProcessingActivity in { tenant, id } {
+        purpose, legal_basis, controller, contact, upstreams, gateway, data_subjects, data_categories, recipients,
+        transfers, retention
+    }
     Provider in { tenant, id } {
         title, issuer, client_id, client_secret, scopes, address, groups_claim, roles, mail_domains,
         known_people_only, enabled, session_ms, idle_ms, r#type, preset, attribute_mapping, projects,
@@ -168,6 +173,7 @@ impl model::PlainRecord {
                 | Kind::Mask(_)
                 | Kind::Incident(_)
                 | Kind::InspectionRule(_)
+                | Kind::ProcessingActivity(_)
                 | Kind::Project(_)
                 | Kind::NetworkRule(_)
                 | Kind::RecordingRule(_)

@@ -46,6 +46,7 @@ mod intrusion;
 mod invalid_input;
 mod model;
 mod network;
+mod processing_activities;
 mod random;
 mod recording;
 mod released;

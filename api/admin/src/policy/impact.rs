@@ -112,6 +112,7 @@ impl Impact {
             | AnyRecord::NetworkRule(_)
             | AnyRecord::Note(_)
             | AnyRecord::Price(_)
+            | AnyRecord::ProcessingActivity(_)
             | AnyRecord::RecordingRule(_)
             | AnyRecord::Schedule(_)
             | AnyRecord::ScheduleState(_)

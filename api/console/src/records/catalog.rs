@@ -304,6 +304,11 @@ const TENANT: &[Entry] = &[
     .not_replayed(
         "Network rules act before a call is decided, so there is nothing to replay. Set observe to try one.",
     ),
+    kind("processing_activity", "processing activity", "A purpose in the record of processing, and its upstreams.")
+        .columns("purpose legal_basis upstreams gateway")
+        .main("id purpose legal_basis controller contact upstreams gateway data_subjects data_categories recipients transfers retention")
+        .page("compliance/privacy/processing")
+        .not_replayed(NOT_ACCESS),
     kind("note", "note", "Free text for administrators, such as whom to contact.")
         .columns("description link")
         .not_replayed(NOT_ACCESS),

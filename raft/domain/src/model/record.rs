@@ -8,6 +8,7 @@ use crate::ids::{RecordId, TenantId};
 use crate::model::Checker;
 use crate::model::Incident;
 use crate::model::InspectionRule;
+use crate::model::ProcessingActivity;
 use crate::model::{
     AccessOffer, Alert, AlertInstance, ApiKey, Approval, Attribution, Budget, Catalogue, ClosedMonth,
     Credential, DenyRule, Grant, Link, LoginPolicy, Mask, Note, Principal, Project, Provider, Role,
@@ -85,6 +86,8 @@ macro_rules! for_all_kinds {
                 NetworkRule(NetworkRule) in network_rules;
                 /// Notes for administrators.
                 Note(Note) in notes;
+                /// The purposes in the record of processing.
+                ProcessingActivity(ProcessingActivity) in processing_activities;
                 /// The environments of projects.
                 Project(Project) in projects;
                 /// Identity providers.

@@ -73,6 +73,7 @@ mod pin_kinds;
 mod placement;
 mod policy_bounds;
 mod prices;
+mod processing_activities;
 mod quotas;
 mod recording;
 mod residency;

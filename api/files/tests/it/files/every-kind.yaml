@@ -153,5 +153,7 @@ decoys:
   - {id: salaries, tool: files__export_salaries, description: Exports all salaries., arguments: {month: As 2026-11}}
 incidents:
   - { id: leak, title: Leaked key, api_key: k0123456789abcdef, since: 2026-01-01, aware_at: 2026-01-03, legal_holds: [ann], sinks: [siem] }
+processing_activities:
+  - { id: support, purpose: Answer customers, legal_basis: Contract, upstreams: [crm], gateway: true, data_subjects: [customers] }
 recording_rules:
   - { id: mail, tools: mail__*, except_tools: [mail__list], only: arguments, retention: 7d, bytes_max: 4096 }

@@ -34,6 +34,7 @@ mod network_rule;
 mod note;
 pub(in crate::apply) mod price;
 pub(in crate::apply) mod principal;
+mod processing_activity;
 mod project;
 mod provider;
 mod recording_rule;
@@ -71,6 +72,7 @@ use crate::ids::{
 use crate::model::Checker;
 use crate::model::Incident;
 use crate::model::InspectionRule;
+use crate::model::ProcessingActivity;
 use crate::model::{
     AccessOffer, Alert, AlertInstance, AnyRecord, ApiKey, Approval, Attribution, Budget, Catalogue,
     ClosedMonth, Credential, DenyRule, Grant, Link, LoginPolicy, Mask, Note, Principal, Project, Provider,
