@@ -1,0 +1,75 @@
+//! The recorded results of a tenant's control checks. A singleton job computes them, and `apply` turns their changes into
+//! audit events.
+
+use crate::ids::{RecordId, TenantId};
+use crate::lookup::of_tenant;
+use crate::model::named;
+use crate::state::State;
+
+const DAY_MS: u64 = 24 * 3_600_000;
+
+named! {
+    /// The status of a check, or of a control.
+    CheckStatus {
+        Met = "met",
+        NotMet = "not_met",
+        /// Something other than the gateway is responsible.
+        Outside = "outside",
+        /// The facts could not be read. This status is never recorded.
+        Unknown = "unknown",
+    }
+}
+
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct CheckResult {
+    pub tenant: TenantId,
+    /// The name of a built-in check, or [`crate::model::EvidenceDocument::check_id`].
+    pub id: RecordId,
+    /// The name of a [`CheckStatus`].
+    pub status: String,
+    pub finding: String,
+    /// Empty unless the check is not met.
+    pub remedy: String,
+    /// The controls that depend on the check, each as `STANDARD:ID`.
+    pub controls: Vec<String>,
+    /// For backups: the time of the newest one, which outlives the node that took it.
+    pub observed_at_ms: u64,
+    /// When the check got this status. `apply` sets this field and the next.
+    pub since_ms: u64,
+    /// The time of the tenant's last daily summary.
+    pub summarized_at_ms: u64,
+}
+
+impl CheckResult {
+    /// The action of the event for a changed status. Like the next two, it is reported by a node and has no signature.
+    pub const CHANGE_ACTION: &'static str = "admin.control.change";
+    /// The action of the daily event that shows that a tenant's checks run.
+    pub const SUMMARY_ACTION: &'static str = "admin.control.summary";
+    /// The action of the daily event for each check that is still not met.
+    pub const UNMET_ACTION: &'static str = "admin.control.unmet";
+
+    pub fn status(&self) -> CheckStatus {
+        CheckStatus::parse(&self.status).unwrap_or(CheckStatus::Unknown)
+    }
+}
+
+/// All results of one tenant. They replace the recorded ones, so none end its monitoring.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct CheckReport {
+    pub tenant: TenantId,
+    /// The assignment by which the proposer holds [`crate::model::JobId::Controls`].
+    pub fence: u64,
+    pub results: Vec<CheckResult>,
+}
+
+impl State {
+    /// Returns the recorded results of a tenant, in the order of their ids.
+    pub fn check_results<'s>(&'s self, tenant: &'s TenantId) -> impl Iterator<Item = &'s CheckResult> {
+        of_tenant(&self.plain.check_results, tenant)
+    }
+
+    /// Whether the tenant's checks have had no summary on this UTC day.
+    pub fn is_check_summary_due(&self, tenant: &TenantId) -> bool {
+        self.check_results(tenant).all(|result| result.summarized_at_ms / DAY_MS < self.log_time.0 / DAY_MS)
+    }
+}
