@@ -212,7 +212,7 @@ where
 }
 
 /// Returns the records of one tenant, in the order of their ids.
-pub(crate) fn of_tenant<'m, I, V>(
+pub fn of_tenant<'m, I, V>(
     map: &'m OrdMap<(TenantId, I), Versioned<V>>,
     tenant: &'m TenantId,
 ) -> impl Iterator<Item = &'m V>
