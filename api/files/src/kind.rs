@@ -16,6 +16,7 @@ const NOT_IN_FILES: [&str; 12] = [
     "api_key",
     "approval",
     "baseline",
+    "check_result",
     "closed_month",
     "credential",
     "exposure",

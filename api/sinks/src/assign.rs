@@ -34,11 +34,14 @@ pub fn silence(staleness_ms_max: u64) -> Duration {
 pub fn plan(state: &State, alive: &BTreeSet<NodeId>) -> Vec<Assignment> {
     let mut load: BTreeMap<NodeId, usize> = alive.iter().map(|node| (*node, 0)).collect();
     let mut unassigned = Vec::new();
-    let (retention, new_job) = (JobId::Retention, SingletonJob::unassigned());
+    let (retention, controls, new_job) = (JobId::Retention, JobId::Controls, SingletonJob::unassigned());
     let level = state.feature_level();
     // No request creates the retention job. It exists from the feature level at which every node supports it.
     if level >= limits::FEATURE_LEVEL_RETENTION && !state.singleton_jobs.contains_key(&retention) {
         unassigned.push((&retention, &new_job));
+    }
+    if !state.plain.frameworks.is_empty() && !state.singleton_jobs.contains_key(&controls) {
+        unassigned.push((&controls, &new_job));
     }
     for (id, job) in &state.singleton_jobs {
         let holder = job.node.filter(|node| may_hold(state, alive, id, *node));

@@ -200,6 +200,6 @@ fn work_of<'s>(state: &'s State, id: &JobId) -> Option<(u64, Work<'s>)> {
             let found = state.plain.schedules.get(&(tenant, schedule))?;
             Some((found.revision, Work::Schedule(&found.value)))
         }
-        JobId::Retention => None,
+        JobId::Controls | JobId::Retention => None,
     }
 }

@@ -10,6 +10,7 @@ mod alert_evaluation;
 mod approval;
 mod audit_read;
 mod command;
+mod controls;
 mod cost;
 mod entry;
 mod epoch;

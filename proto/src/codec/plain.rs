@@ -3,6 +3,7 @@
 use only1mcp_domain::model::Checker;
 use only1mcp_domain::model::Incident;
 use only1mcp_domain::model::InspectionRule;
+use only1mcp_domain::model::{CheckResult, EvidenceDocument};
 use only1mcp_domain::model::ProcessingActivity;
 use only1mcp_domain::model::{
     AccessOffer, Alert, AnyRecord, Approval, Attribution, Catalogue, ClosedMonth, Credential, Link,
@@ -75,9 +76,10 @@ macro_rules! plain_records {
 }
 
 plain_records! {
-    [AccessOffer, Approval, ClosedMonth, Exposure, InspectionRule, Mask, NetworkRule, RecordingRule, StatementPolicy, ToolLabel]
+    [AccessOffer, CheckResult, Approval, ClosedMonth, Exposure, InspectionRule, Mask, NetworkRule, RecordingRule, StatementPolicy, ToolLabel]
     Project in { tenant, id, environment } { description }
     Attribution in { tenant, id } { cost_center, team, cost_center_attribute, team_attribute }
+    EvidenceDocument in { tenant, id } { title, controls, reference, sha256, issuer, expires_at_ms }
     Note in { tenant, id } { title, description, link }
     ProcessingActivity in { tenant, id } {
         purpose, legal_basis, controller, contact, upstreams, gateway, data_subjects, data_categories, recipients,
@@ -170,6 +172,8 @@ impl model::PlainRecord {
                 | Kind::AccessOffer(_)
                 | Kind::Approval(_)
                 | Kind::Attribution(_)
+                | Kind::CheckResult(_)
+                | Kind::EvidenceDocument(_)
                 | Kind::Mask(_)
                 | Kind::Incident(_)
                 | Kind::InspectionRule(_)

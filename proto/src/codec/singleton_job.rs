@@ -18,6 +18,7 @@ impl From<&JobId> for log::DutyId {
             JobId::Webhook { tenant, webhook } => {
                 Kind::Webhook(log::WebhookDuty { tenant: tenant.to_wire(), webhook: webhook.to_wire() })
             }
+            JobId::Controls => Kind::Controls(log::ControlsJob {}),
             JobId::Retention => Kind::Retention(log::RetentionDuty {}),
             JobId::Schedule { tenant, schedule } => {
                 Kind::Schedule(log::RecordDuty { tenant: tenant.to_wire(), id: schedule.to_wire() })
@@ -42,6 +43,7 @@ impl TryFrom<log::DutyId> for JobId {
                 tenant: text("WebhookDuty.tenant", &job.tenant)?,
                 webhook: text("WebhookDuty.webhook", &job.webhook)?,
             },
+            Kind::Controls(_) => Self::Controls,
             Kind::Retention(_) => Self::Retention,
             Kind::Schedule(job) => Self::Schedule {
                 tenant: text("RecordDuty.tenant", &job.tenant)?,

@@ -18,6 +18,7 @@ mod gen_alone;
 mod gen_catalogue;
 mod gen_command;
 mod gen_cost;
+mod gen_controls;
 mod gen_epoch;
 mod gen_handling;
 mod gen_interop;

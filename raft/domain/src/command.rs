@@ -224,6 +224,9 @@ pub enum Command {
     RequestRun(crate::model::RunRequest),
     RecordRun(Box<crate::model::RunResult>),
 
+    // apply/kinds/check_result.rs; feature level 24
+    RecordChecks(Box<crate::model::CheckReport>),
+
     // apply/approvals/; feature level 17
     Approval(Box<crate::model::ApprovalChange>),
     // apply/force_close.rs

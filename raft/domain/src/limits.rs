@@ -3,6 +3,7 @@
 
 mod checkers;
 mod incidents;
+mod controls;
 mod inspection;
 mod intrusion;
 mod network;
@@ -12,6 +13,7 @@ mod sql;
 
 pub use checkers::*;
 pub use incidents::*;
+pub use controls::*;
 pub use inspection::*;
 pub use intrusion::*;
 pub use network::*;

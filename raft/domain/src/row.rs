@@ -248,6 +248,7 @@ impl RowKey {
                 Self::of(Table::SingletonJobs).text("webhook").text(tenant).text(webhook)
             }
             // Sorts after the singleton jobs of webhooks, in the order of the kinds.
+            JobId::Controls => Self::of(Table::SingletonJobs).text("work").text("controls"),
             JobId::Retention => Self::of(Table::SingletonJobs).text("work").text("retention"),
             JobId::Schedule { tenant, schedule } => {
                 Self::of(Table::SingletonJobs).text("work").text("schedule").text(tenant).text(schedule)

@@ -100,6 +100,8 @@ impl Impact {
             | AnyRecord::Attribution(_)
             | AnyRecord::Budget(_)
             | AnyRecord::Checker(_)
+            | AnyRecord::CheckResult(_)
+            | AnyRecord::EvidenceDocument(_)
             | AnyRecord::Dashboard(_)
             | AnyRecord::Decoy(_)
             | AnyRecord::Discount(_)

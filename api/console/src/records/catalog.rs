@@ -284,6 +284,15 @@ const ALERTS: &[Entry] = &[
     kind("schedule_state", "schedule state", "How far each schedule has delivered, and its last error.")
         .columns("requested_at")
         .changes("The runs of a schedule update its state."),
+    kind("evidence_document", "evidence document", "The reference and hash of evidence from outside the gateway.")
+        .columns("title controls expires_at")
+        .main("id title controls reference sha256 issuer expires_at")
+        .page("compliance")
+        .not_replayed(NOT_ACCESS),
+    kind("check_result", "check result", "The last recorded result of each control check.")
+        .columns("status since finding")
+        .changes("The checks of a tenant with a framework run every minute, and record what has changed.")
+        .page("compliance"),
     kind("dashboard", "dashboard", "A page of charts and tables, each from a SQL query.")
         .columns("params")
         .page("dashboards")

@@ -192,6 +192,7 @@ fn leaves_no_event(command: &Command) -> bool {
             | Command::OpenIncarnation { .. }
             | Command::Activity(_)
             | Command::AdvanceJob(_)
+            | Command::RecordChecks(_)
     )
 }
 
@@ -454,6 +455,7 @@ fn target_of(command: &Command) -> Target {
         Command::DisableWebhook { tenant, webhook, .. } => {
             of(ConfigurationChange, "webhook.disable", tenant, "webhook", webhook)
         }
+        Command::RecordChecks(report) => of(EventKind::ComplianceCheck, "check.record", &report.tenant, "check", &"all"),
         Command::AssignJob { job, .. } => cluster("duty.assign", "duty", job),
         Command::AdvanceJob(progress) => cluster("duty.advance", "duty", &progress.job),
         Command::AddSubjectKeys(_) => cluster("subject.add_keys", "cluster", &"erasure"),

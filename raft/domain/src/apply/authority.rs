@@ -108,6 +108,7 @@ pub fn required(state: &State, command: &Command, actor: &Actor) -> Required {
         | Command::AdmitListed { .. }
         | Command::ReportAlertEvaluation(_)
         | Command::RecordRun(_)
+        | Command::RecordChecks(_)
         | Command::RecordTools(_)
         | Command::KeepTokens(_)
         | Command::Prove(_)

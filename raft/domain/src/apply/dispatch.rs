@@ -4,6 +4,7 @@
 use crate::apply::audit::{self, Report};
 use crate::apply::change::Change;
 use crate::apply::holdings::has_administrator;
+use crate::apply::kinds::check_result;
 use crate::apply::kinds::{
     alert_instance, api_key, closed_month, exposure, schedule_state, tenant, tool_pin, upstream,
     upstream_login, webhook,
@@ -82,6 +83,10 @@ fn run_or_roll_back(change: &mut Change<'_>) -> Result<Report, Rejection> {
         // The same holds here. No quota applies, because a tenant cannot delete closed months.
         return closed_month::close(change, close);
     }
+    if let Command::RecordChecks(report) = command {
+        // It appends events too, and no quota may hide that a control has failed.
+        return check_result::record(change, report);
+    }
     let guarded = may_remove_administrators(command) && has_administrator(change.state);
     let savepoint = change.savepoint();
     let tenant = audit::tenant_of(command);
@@ -145,6 +150,7 @@ fn run(change: &mut Change<'_>, command: &Command) -> Result<Report, Rejection> 
         Command::ReportAlertEvaluation(found) => alert_instance::report(change, found),
         Command::RequestRun(request) => schedule_state::request_run(change, request),
         Command::RecordRun(result) => schedule_state::record_result(change, result),
+        Command::RecordChecks(report) => check_result::record(change, report),
         Command::Approval(request) => approvals::take_step(change, request),
         Command::RecordTools(sighting) => tool_pin::see(change, sighting),
         Command::KeepTokens(request) => upstream_login::keep(change, request),

@@ -12,12 +12,14 @@ mod budget;
 mod call_conditions;
 mod catalogue;
 mod chargeback;
+mod check_result;
 mod checker;
 mod constraint;
 mod credential;
 mod dashboard;
 mod decoy;
 mod detector;
+mod evidence_document;
 mod exposure;
 mod grant;
 mod incident;
@@ -83,12 +85,14 @@ pub use chargeback::{
     CloseMonth, ClosedMonth, IssuedStatement, STATEMENT_ACTION, StatementPolicy, TEMPLATE_ACTION,
     statement_number,
 };
+pub use check_result::{CheckReport, CheckResult, CheckStatus};
 pub use checker::{Checker, CheckerType};
 pub use constraint::{Constraints, TimeWindow, Weekdays};
 pub use credential::Credential;
 pub use dashboard::{Dashboard, Widget, WidgetType};
 pub use decoy::Decoy;
 pub use detector::Detector;
+pub use evidence_document::EvidenceDocument;
 pub use exposure::{ExposingCall, Exposure};
 pub use grant::Grant;
 pub use incident::{Incident, IncidentStep};

@@ -8,6 +8,7 @@ use crate::ids::{RecordId, TenantId};
 use crate::model::Checker;
 use crate::model::Incident;
 use crate::model::InspectionRule;
+use crate::model::{CheckResult, EvidenceDocument};
 use crate::model::ProcessingActivity;
 use crate::model::{
     AccessOffer, Alert, AlertInstance, ApiKey, Approval, Attribution, Budget, Catalogue, ClosedMonth,
@@ -58,6 +59,8 @@ macro_rules! for_all_kinds {
                 Baseline(Baseline) in baselines;
                 /// How a tenant's tools are presented to clients.
                 Catalogue(Catalogue) in catalogues;
+                /// The recorded results of control checks.
+                CheckResult(CheckResult) in check_results;
                 /// Services that inspection rules ask about the content of calls.
                 Checker(Checker) in checkers;
                 /// Months whose statements are issued.
@@ -68,6 +71,8 @@ macro_rules! for_all_kinds {
                 Dashboard(Dashboard) in dashboards;
                 /// Tools and keys whose use is a sign of intrusion.
                 Decoy(Decoy) in decoys;
+                /// References to evidence from outside the gateway.
+                EvidenceDocument(EvidenceDocument) in evidence_documents;
                 /// The labeled content that keys have received.
                 Exposure(Exposure) in exposures;
                 /// Security incidents, with their legal holds.

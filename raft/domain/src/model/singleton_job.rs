@@ -8,6 +8,8 @@ use crate::time::TimestampMs;
 pub enum JobId {
     /// Delivering events to a webhook.
     Webhook { tenant: TenantId, webhook: WebhookId },
+    /// Checking the controls of all tenants that have a framework, and verifying the chain. Feature level 24.
+    Controls,
     /// Dropping payloads of audit events after their retention time. Feature level 5.
     Retention,
     /// Running the reports of a schedule. Feature level 21.
@@ -22,6 +24,7 @@ impl std::fmt::Display for JobId {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match self {
             Self::Webhook { tenant, webhook } => write!(f, "webhook {tenant}/{webhook}"),
+            Self::Controls => f.write_str("controls"),
             Self::Retention => f.write_str("retention"),
             Self::Schedule { tenant, schedule } => write!(f, "schedule {tenant}/{schedule}"),
             Self::Sink { tenant, sink } => write!(f, "sink {tenant}/{sink}"),

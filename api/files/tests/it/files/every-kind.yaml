@@ -143,6 +143,13 @@ inspection_rules:
     action: require_approval
     approvers: { roles: [admin] }
     approval: 2h
+evidence_documents:
+  - id: pentest
+    title: Penetration test
+    controls: ["soc2:CC4.1"]
+    reference: https://docs.example.com/pentest.pdf
+    sha256: 9f86d081884c7d659a2feaa0c55ad015a3bf4f1b2b0b822cd15d6c15b0f00a08
+    expires_at: 2030-01-01T00:00:00Z
 checkers:
   - { id: names, type: presidio, url: "http://presidio:3000/analyze", timeout: 2s, entities: [PERSON], score_percent_min: 60 }
 network_rules:

@@ -95,7 +95,7 @@ fn failing_deliveries(state: &State, writer: &mut Writer<'_>) -> fmt::Result {
                 let record = state.plain.schedules.get(&(tenant.clone(), schedule.clone()))?;
                 ("schedule", tenant, schedule.as_str(), record.value.enabled)
             }
-            JobId::Retention | JobId::Watch { .. } => return None,
+            JobId::Controls | JobId::Retention | JobId::Watch { .. } => return None,
         };
         let is_due = is_enabled && state.tenants.get(tenant)?.value.status != TenantStatus::Closed;
         is_due.then(|| {

@@ -13,6 +13,7 @@ mod baseline;
 mod budget;
 mod caller_headers;
 mod catalogue;
+pub(in crate::apply) mod check_result;
 mod checker;
 pub(in crate::apply) mod closed_month;
 mod credential;
@@ -20,6 +21,7 @@ mod dashboard;
 mod decoy;
 mod deny;
 mod discount;
+mod evidence_document;
 mod exchange_rate;
 pub(in crate::apply) mod exposure;
 pub(in crate::apply) mod grant;
@@ -72,6 +74,7 @@ use crate::ids::{
 use crate::model::Checker;
 use crate::model::Incident;
 use crate::model::InspectionRule;
+use crate::model::{CheckResult, EvidenceDocument};
 use crate::model::ProcessingActivity;
 use crate::model::{
     AccessOffer, Alert, AlertInstance, AnyRecord, ApiKey, Approval, Attribution, Budget, Catalogue,
