@@ -1,0 +1,59 @@
+//! Data declarations, agreements, and what a call records of declared data.
+
+use std::collections::BTreeMap;
+
+use bytes::Bytes;
+use only1mcp_domain::data_access::{DataAccess, SubjectHash};
+use only1mcp_domain::model::{Agreement, DataClass, DataDeclaration};
+
+use super::error::DecodeError;
+use super::messages::messages;
+use super::parts::{Decoded, Text, fixed, text};
+use crate::model;
+
+impl Text for DataClass {
+    fn read(name: &str) -> Result<Self, String> {
+        Self::parse(name).ok_or_else(|| "is none of phi_data, personal_data".to_owned())
+    }
+
+    fn to_wire(&self) -> String {
+        self.name().to_owned()
+    }
+}
+
+impl From<&DataAccess> for model::DataAccess {
+    fn from(access: &DataAccess) -> Self {
+        let classes = access.classes.iter().map(|(class, subjects)| model::data_access::OfClass {
+            data_class: class.to_wire(),
+            subjects: subjects.iter().map(|hash| Bytes::copy_from_slice(&hash.0)).collect(),
+        });
+        Self { classes: classes.collect(), purpose: access.purpose.clone() }
+    }
+}
+
+impl TryFrom<model::DataAccess> for DataAccess {
+    type Error = DecodeError;
+
+    fn try_from(wire: model::DataAccess) -> Decoded<Self> {
+        let mut classes = BTreeMap::new();
+        for one in wire.classes {
+            let class: DataClass = text("DataAccess.data_class", &one.data_class)?;
+            let subjects =
+                one.subjects.iter().map(|hash| fixed("DataAccess.subjects", hash).map(SubjectHash));
+            classes.insert(class, subjects.collect::<Decoded<_>>()?);
+        }
+        Ok(Self { classes, purpose: wire.purpose })
+    }
+}
+
+messages! {
+    DataDeclaration <=> model::DataDeclaration {
+        tenant: text, id: text, tools: text_list, except_tools: text_list, data_class: text, arguments, results,
+        subject_arguments, subject_results, purposes, require_purpose, description,
+    }
+    Agreement <=> model::Agreement {
+        tenant: text, id: text, party, reference, upstreams, sinks, checkers,
+        starts_at as starts_at_ms: optional_number, expires_at as expires_at_ms: optional_number, remind_before_ms,
+        description,
+    }
+}

@@ -1,0 +1,14 @@
+//! Access to declared health data and personal data: what a call needs, and what the audit trail keeps of it. The id of
+//! a patient or customer never leaves this module except as a keyed hash.
+//!
+//! Start at `declared.rs`.
+
+mod declared;
+mod record;
+mod select;
+mod subjects;
+
+pub use crate::ids::SubjectHash;
+pub use declared::DeclaredData;
+pub use record::{DataAccess, omit_patients, resource_type};
+pub use subjects::{SubjectFinder, SubjectKey, TooManySubjects};

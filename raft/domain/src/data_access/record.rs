@@ -1,0 +1,118 @@
+//! What the admission and the completion of a call record of its declared data, and its form in their audit events.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::audit::AuditEvent;
+use crate::ids::SubjectHash;
+use crate::limits;
+use crate::model::DataClass;
+
+const CLASSES_DETAIL: &str = "data_class";
+const PURPOSE_DETAIL: &str = "purpose";
+/// Followed by the class and a number.
+const SUBJECTS_DETAIL: &str = "subjects ";
+/// A hash has 32 digits, and a space separates it from the next.
+const SUBJECTS_PER_DETAIL: usize = limits::EVENT_TEXT_BYTES_MAX / 33;
+
+/// The declared data in the arguments of a call, or in its result.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub struct DataAccess {
+    /// Every declared class, with the subjects that were found.
+    pub classes: BTreeMap<DataClass, BTreeSet<SubjectHash>>,
+    /// Empty if the caller stated none that is declared.
+    pub purpose: String,
+}
+
+impl DataAccess {
+    pub fn subject_count(&self) -> usize {
+        self.classes.values().map(BTreeSet::len).sum()
+    }
+
+    /// Returns what the call's completion records if no subject is found in its result.
+    pub fn without_subjects(&self) -> Self {
+        let classes = self.classes.keys().map(|class| (*class, BTreeSet::new())).collect();
+        Self { classes, purpose: self.purpose.clone() }
+    }
+
+    /// Returns the details of an audit event. Their form is frozen.
+    pub fn to_details(&self) -> Vec<(String, String)> {
+        let names: Vec<&str> = self.classes.keys().map(|class| class.name()).collect();
+        let mut details = vec![(CLASSES_DETAIL.to_owned(), names.join(" "))];
+        if !self.purpose.is_empty() {
+            details.push((PURPOSE_DETAIL.to_owned(), self.purpose.clone()));
+        }
+        for (class, subjects) in &self.classes {
+            let hashes: Vec<String> = subjects.iter().map(ToString::to_string).collect();
+            for (number, chunk) in (1u32..).zip(hashes.chunks(SUBJECTS_PER_DETAIL)) {
+                details.push((format!("{SUBJECTS_DETAIL}{} {number}", class.name()), chunk.join(" ")));
+            }
+        }
+        details
+    }
+
+    /// Reads the details of an audit event. `None` if it is not about declared data.
+    pub fn of_details(details: &[(String, String)]) -> Option<Self> {
+        let value_of = |wanted: &str| details.iter().find(|(name, _)| name == wanted).map(|(_, value)| value);
+        let classes = value_of(CLASSES_DETAIL)?.split(' ').filter_map(DataClass::parse);
+        let mut access = Self {
+            classes: classes.map(|class| (class, BTreeSet::new())).collect(),
+            purpose: value_of(PURPOSE_DETAIL).cloned().unwrap_or_default(),
+        };
+        for (name, value) in details {
+            if let Some(class) = class_of_subjects(name) {
+                access
+                    .classes
+                    .entry(class)
+                    .or_default()
+                    .extend(value.split(' ').filter_map(SubjectHash::parse_hex));
+            }
+        }
+        Some(access)
+    }
+
+    /// Returns the hashes among the details of an audit event, as text.
+    pub fn hashes_in(details: &[(String, String)]) -> impl Iterator<Item = &str> {
+        details
+            .iter()
+            .filter(|(name, _)| class_of_subjects(name).is_some())
+            .flat_map(|(_, value)| value.split(' '))
+    }
+}
+
+/// `None` if the detail with this name does not list subjects.
+fn class_of_subjects(name: &str) -> Option<DataClass> {
+    DataClass::parse(name.strip_prefix(SUBJECTS_DETAIL)?.split_once(' ')?.0)
+}
+
+/// Returns the most sensitive data class of an event, or the kind of its resource if it has none.
+pub fn resource_type(event: &AuditEvent) -> &str {
+    event.detail(CLASSES_DETAIL).and_then(|classes| classes.split(' ').next()).unwrap_or(&event.resource.kind)
+}
+
+/// Removes the hashes of patients from a copy of an event. Returns whether it had any.
+pub fn omit_patients(event: &mut AuditEvent) -> bool {
+    let count = event.details.len();
+    event.details.retain(|(name, _)| class_of_subjects(name) != Some(DataClass::Health));
+    event.details.len() < count
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn details_keep_their_form_and_are_read_back() {
+        let patients = (0..16).map(|byte| SubjectHash([byte; 16])).collect();
+        let classes = [(DataClass::Personal, BTreeSet::new()), (DataClass::Health, patients)].into();
+        let access = DataAccess { classes, purpose: "treatment".to_owned() };
+        let details = access.to_details();
+        let names: Vec<&str> = details.iter().map(|(name, _)| name.as_str()).collect();
+        assert_eq!(names, ["data_class", "purpose", "subjects phi_data 1", "subjects phi_data 2"]);
+        assert_eq!(details[0].1, "phi_data personal_data");
+        assert_eq!(details[3].1, "0f".repeat(16));
+        assert!(details[2].1.len() <= limits::EVENT_TEXT_BYTES_MAX);
+        assert_eq!(DataAccess::hashes_in(&details).count(), 16);
+        assert_eq!(DataAccess::of_details(&details), Some(access));
+        assert_eq!(DataAccess::of_details(&details[1..]), None);
+    }
+}
