@@ -1,0 +1,199 @@
+//! Records when each grant was last used, and which of its permissions. A call names its grant. Administrative changes
+//! and reads of the audit trail do not, so they count for every grant of the caller that permits them.
+
+use std::collections::BTreeSet;
+
+use crate::activity::{Admission, AuditRead, AuditReadKind};
+use crate::apply::authority::{Required, required, required_for_change};
+use crate::apply::change::Change;
+use crate::apply::holdings::{grants, reachable_roles, role};
+use crate::apply::recheck::executes;
+use crate::command::{Command, Entry, Via};
+use crate::ids::{GrantId, PrincipalId, TenantId};
+use crate::limits;
+use crate::model::{Grant, GrantActivity, GrantActivityRow, GrantUsage, Permission};
+use crate::row::{RowKey, RowValue};
+use crate::state::State;
+use crate::time::TimestampMs;
+
+/// A grant's row is written at most once in this time, unless another of its permissions is used.
+const PRECISION_MS: u64 = 3_600_000;
+
+type GrantKey = (TenantId, GrantId);
+
+impl State {
+    pub fn grant_last_used(&self, grant: &Grant) -> Option<TimestampMs> {
+        self.grant_activity.of(grant)?.last_used_at
+    }
+
+    pub fn grant_usage(&self, grant: &Grant) -> GrantUsage {
+        let Some(since) = self.grant_activity.since else { return GrantUsage::default() };
+        let mut recorded = permissions_of(self, grant);
+        recorded.retain(|permission| is_recorded(permission));
+        let used =
+            self.grant_activity.of(grant).map_or(&[][..], |activity| activity.used_permissions.as_slice());
+        let is_unused = |permission: &&Permission| {
+            used.len() < limits::USED_PERMISSIONS_MAX && used.binary_search(&fingerprint(permission)).is_err()
+        };
+        GrantUsage {
+            is_recorded: !recorded.is_empty(),
+            recorded_since: Some(since).filter(|since| *since > grant.created_at),
+            last_used_at: self.grant_last_used(grant),
+            unused_permissions: recorded.into_iter().filter(is_unused).cloned().collect(),
+        }
+    }
+}
+
+/// Lists and most administrative reads never reach the log, so it is unknown whether these permissions are used.
+fn is_recorded(permission: &Permission) -> bool {
+    use Permission::{CostView, CostViewOwn, GlobalRead, ServerView, ToolView};
+    !matches!(permission, GlobalRead | ServerView | ToolView(_) | CostView | CostViewOwn)
+}
+
+pub(super) fn permissions_of<'s>(state: &'s State, grant: &Grant) -> BTreeSet<&'s Permission> {
+    let roles = reachable_roles(state, &grant.tenant, &grant.role);
+    roles.iter().filter_map(|id| role(state, &grant.tenant, id)).flat_map(|role| &role.permissions).collect()
+}
+
+/// FNV-1a of the permission's name and pattern. Persisted.
+fn fingerprint(permission: &Permission) -> u64 {
+    let pattern = match permission {
+        Permission::ToolExecute(glob) => glob.as_str(),
+        _ => "",
+    };
+    let bytes = permission.name().bytes().chain(pattern.bytes());
+    bytes.fold(0xcbf2_9ce4_8422_2325, |hash, byte| (hash ^ u64::from(byte)).wrapping_mul(0x0100_0000_01b3))
+}
+
+/// Runs for every admitted call.
+pub(super) fn record_call(change: &mut Change<'_>, admission: &Admission) {
+    let (state, tenant) = (&*change.state, &admission.caller.tenant);
+    if state.grant_activity.since.is_none() {
+        return;
+    }
+    let key = (tenant.clone(), admission.grant.clone());
+    let deciding = admission.role_path.last().and_then(|id| role(state, tenant, id));
+    let held = deciding.into_iter().flat_map(|role| &role.permissions);
+    let used = held.filter(|held| executes(held, &admission.item, *tenant != admission.tenant));
+    if let Some(activity) = after_use(state, &key, used) {
+        put(change, key, activity);
+    }
+}
+
+pub(super) fn record_read(change: &mut Change<'_>, read: &AuditRead) {
+    let needed = match read.kind {
+        AuditReadKind::Export => Permission::AuditExport,
+        AuditReadKind::CostReport | AuditReadKind::CostExport => Permission::CostView,
+        AuditReadKind::Recording => Permission::RecordingView,
+        _ => Permission::AuditView,
+    };
+    record_administration(change, (&read.caller.tenant, &read.caller.principal), &BTreeSet::from([needed]));
+}
+
+/// Returns the permissions that the entry's command needs. `state` is the state before it.
+pub(super) fn needed_by(state: &State, entry: &Entry) -> BTreeSet<Permission> {
+    let is_by_principal = matches!(entry.actor.via, Via::ApiKey | Via::ClientCertificate);
+    if !is_by_principal || state.grant_activity.since.is_none() {
+        return BTreeSet::new();
+    }
+    let needed: Vec<Required> = match &entry.command {
+        Command::Change(changes) => {
+            changes.list.iter().filter_map(|one| required_for_change(state, &one.write).ok()).collect()
+        }
+        command => vec![required(state, command, &entry.actor)],
+    };
+    let permission = |needed| match needed {
+        Required::Permission { permission, .. } => Some(permission),
+        _ => None,
+    };
+    needed.into_iter().filter_map(permission).collect()
+}
+
+/// Runs after every accepted entry, and begins the recording once the feature level allows it.
+pub(super) fn record_command(change: &mut Change<'_>, needed: &BTreeSet<Permission>) {
+    let is_supported = change.state.feature_level() >= limits::FEATURE_LEVEL_COMPLIANCE;
+    if is_supported && change.state.grant_activity.since.is_none() {
+        let row = GrantActivityRow::Since(change.now());
+        write(change, row);
+    }
+    let actor = change.actor();
+    record_administration(change, (&actor.tenant, &actor.principal), needed);
+}
+
+fn record_administration(
+    change: &mut Change<'_>,
+    (tenant, principal): (&TenantId, &PrincipalId),
+    needed: &BTreeSet<Permission>,
+) {
+    let state = &*change.state;
+    if needed.is_empty() || state.grant_activity.since.is_none() {
+        return;
+    }
+    let permits = |held: &Permission| match held {
+        Permission::GlobalAdmin => true,
+        Permission::GlobalRead => [Permission::GlobalRead, Permission::AuditView, Permission::CostView]
+            .iter()
+            .any(|included| needed.contains(included)),
+        _ => needed.contains(held),
+    };
+    let mut updates = Vec::new();
+    for grant in grants(state, tenant, principal, state.log_time) {
+        let mut used = permissions_of(state, grant);
+        used.retain(|held| permits(held));
+        if !used.is_empty() {
+            let key = (tenant.clone(), grant.id.clone());
+            updates.extend(after_use(state, &key, used.into_iter()).map(|activity| (key, activity)));
+        }
+    }
+    for (key, activity) in updates {
+        put(change, key, activity);
+    }
+}
+
+/// Returns the grant's activity after a use of these permissions; `None` if it stays as it is.
+fn after_use<'p>(
+    state: &State,
+    key: &GrantKey,
+    used: impl Iterator<Item = &'p Permission>,
+) -> Option<GrantActivity> {
+    let (never, now) = (GrantActivity::default(), state.log_time);
+    let old = state.grant_activity.grants.get(key).unwrap_or(&never);
+    let room = limits::USED_PERMISSIONS_MAX.saturating_sub(old.used_permissions.len());
+    let is_new = |fingerprint: &u64| old.used_permissions.binary_search(fingerprint).is_err();
+    let mut used_permissions: Vec<u64> = used.map(fingerprint).filter(is_new).take(room).collect();
+    let is_recent = old.last_used_at.is_some_and(|at| at.0 / PRECISION_MS == now.0 / PRECISION_MS);
+    if (is_recent && used_permissions.is_empty()) || !state.grants.contains_key(key) {
+        return None;
+    }
+    used_permissions.extend(&old.used_permissions);
+    used_permissions.sort_unstable();
+    used_permissions.dedup();
+    Some(GrantActivity { last_used_at: Some(now), used_permissions, reviewed_in: old.reviewed_in.clone() })
+}
+
+pub(super) fn put(change: &mut Change<'_>, (tenant, grant): GrantKey, activity: GrantActivity) {
+    write(change, GrantActivityRow::Grant { tenant, grant, activity });
+}
+
+fn write(change: &mut Change<'_>, row: GrantActivityRow) {
+    change.write(RowValue::GrantActivity(row.clone()));
+    change.state.grant_activity.set(row);
+}
+
+pub(super) fn forget(change: &mut Change<'_>, key: &GrantKey) {
+    if change.state.grant_activity.grants.remove(key).is_some() {
+        change.erase(RowKey::grant_activity(&key.0, &key.1));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Persisted: never edit an expected value.
+    #[test]
+    fn fingerprints_keep_their_stored_form() {
+        let of = |text: &str| fingerprint(&Permission::parse(text).unwrap());
+        assert_eq!((of("ToolAll"), of("ToolExecute(a__*)")), (0x41ef_fe7b_7d33_1342, 0x16b6_f449_a1ef_74ef));
+    }
+}

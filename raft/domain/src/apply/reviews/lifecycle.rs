@@ -1,0 +1,191 @@
+//! Opens campaigns, reminds their reviewers and closes them, at the same log index on every node. Each entry does a
+//! bounded part of that work; there is at least one per second.
+
+use imbl::OrdMap;
+use imbl::ordmap::DiffItem;
+
+use super::calendar::{self, DAY_MS};
+use super::outcome::{announce, conclude};
+use super::scope::{Principals, is_pending};
+use crate::apply::change::Change;
+use crate::apply::grant_usage;
+use crate::apply::records::check_capacity;
+use crate::apply::validate::invalid;
+use crate::audit::RetentionClass;
+use crate::ids::{GrantId, RecordId, TenantId};
+use crate::limits;
+use crate::lookup::records_of_tenant;
+use crate::model::{
+    AccessReview, Grant, REVIEW_CLOSE_ACTION, REVIEW_OPEN_ACTION, REVIEW_REMIND_ACTION, ReviewCampaign,
+    ReviewOutcome,
+};
+use crate::outcome::Rejection;
+use crate::state::{State, Versioned};
+
+/// The grants and their holders, as campaigns last saw them.
+pub(in crate::apply) struct Before {
+    grants: OrdMap<(TenantId, GrantId), Versioned<Grant>>,
+    principals: Principals,
+}
+
+impl Before {
+    pub(in crate::apply) fn of(state: &State) -> Self {
+        Self { grants: state.grants.clone(), principals: state.principals.clone() }
+    }
+}
+
+/// Gives an outcome to pending grants that were deleted or replaced, and deletes their activity. Changes are found by
+/// diffing the maps, so no command can omit one.
+pub(in crate::apply) fn follow_grants(change: &mut Change<'_>, before: &mut Before) {
+    if change.state.grant_activity.since.is_none() || before.grants.ptr_eq(&change.state.grants) {
+        return;
+    }
+    let earlier = std::mem::replace(before, Before::of(change.state));
+    for item in earlier.grants.diff(&before.grants) {
+        let (key, old, new) = match item {
+            DiffItem::Add(..) => continue,
+            DiffItem::Remove(key, old) => (key, old, None),
+            DiffItem::Update { old: (key, old), new: (_, new) } => (key, old, Some(&new.value)),
+        };
+        let state = &*change.state;
+        let waiting = state
+            .active_campaigns(&key.0)
+            .filter(|campaign| is_pending(state, campaign, old, &earlier.principals));
+        let waiting: Vec<ReviewCampaign> = waiting.cloned().collect();
+        let outcome = if new.is_some() { ReviewOutcome::Changed } else { ReviewOutcome::Removed };
+        for mut campaign in waiting {
+            record(change, &mut campaign, (&old.value, &earlier.principals), outcome);
+            change.put(campaign);
+        }
+        if new.is_none_or(|new| new.principal != old.value.principal || new.role != old.value.role) {
+            grant_usage::forget(change, key);
+        }
+    }
+}
+
+/// Records an outcome that no reviewer decided. A grant that cannot be revoked stays, as not reviewed.
+fn record(
+    change: &mut Change<'_>,
+    campaign: &mut ReviewCampaign,
+    grant: (&Grant, &Principals),
+    outcome: ReviewOutcome,
+) {
+    let events = conclude(change, campaign, grant, outcome)
+        .or_else(|_| conclude(change, campaign, grant, ReviewOutcome::NotReviewed));
+    for event in events.unwrap_or_default() {
+        change.seal(&event);
+    }
+}
+
+/// Runs after every accepted entry. [`follow_grants`] must run again afterwards, because this can revoke grants.
+pub(in crate::apply) fn advance(change: &mut Change<'_>, before: &mut Before) {
+    follow_grants(change, before);
+    let now = change.now();
+    let due = change.state.lookup.reviews_due.get_min().filter(|(due_ms, _)| *due_ms <= now.0);
+    if let Some(stored) = due.and_then(|(_, key)| change.state.plain.access_reviews.get(key)).cloned() {
+        let review = AccessReview { next_at_ms: stored.value.next_after(now), ..stored.value };
+        if change.state.is_active(&review.tenant) == Some(true) {
+            // It fails only at the bound of campaigns, which has a capacity warning.
+            open(change, &review).ok();
+        }
+        change.put_unchanged(Versioned { revision: stored.revision, value: review });
+    }
+    let due = change.state.lookup.campaigns_due.get_min().filter(|(due_ms, _)| *due_ms <= now.0);
+    let due = due.and_then(|(_, key)| change.state.plain.review_campaigns.get(key));
+    let Some(mut campaign) = due.map(|record| record.value.clone()) else { return };
+    if campaign.pending() > 0 && campaign.is_open(now.0) {
+        campaign.remind_at_ms = next_reminder_ms(change.state, &campaign);
+        announce(change, &campaign, REVIEW_REMIND_ACTION);
+    } else if conclude_unreviewed(change, &mut campaign) {
+        let kept_days = change.state.retention.days.of(RetentionClass::Compliance);
+        campaign.closed_at_ms = now.0;
+        campaign.expires_at_ms = now.plus_ms(u64::from(kept_days) * DAY_MS).0;
+        campaign.last_index = change.next_audit_index().0;
+        campaign.cursor.clear();
+        announce(change, &campaign, REVIEW_CLOSE_ACTION);
+    }
+    change.put(campaign);
+}
+
+/// Opens a campaign on the current grants, and returns its id.
+/// Errors: the tenant has too many campaigns; nothing has changed then.
+pub(super) fn open(change: &mut Change<'_>, review: &AccessReview) -> Result<RecordId, Rejection> {
+    let (state, tenant, now) = (&*change.state, &review.tenant, change.now());
+    check_capacity::<ReviewCampaign>(state, tenant)?;
+    let name = format!("{}-{}", review.id, calendar::date(now));
+    let numbered = (2..=limits::REVIEW_CAMPAIGNS_PER_TENANT_MAX).map(|number| format!("{name}.{number}"));
+    let id = std::iter::once(name.clone())
+        .chain(numbered)
+        .filter_map(|id| RecordId::new(id).ok())
+        .find(|id| state.review_campaign(tenant, id).is_none())
+        .ok_or_else(|| invalid("id", "leaves no name for a campaign"))?;
+    let deadline_ms = now.plus_ms(u64::from(review.duration_days()) * DAY_MS).0;
+    let mut campaign = ReviewCampaign {
+        tenant: tenant.clone(),
+        id: id.clone(),
+        review: review.id.clone(),
+        title: if review.title.is_empty() { review.id.to_string() } else { review.title.clone() },
+        roles: review.roles.clone(),
+        principal_kind: review.principal_kind.clone(),
+        revoke_unreviewed: review.revoke_unreviewed,
+        revision: change.log_index,
+        opened_at_ms: now.0,
+        deadline_ms,
+        ends_at_ms: deadline_ms,
+        remind_at_ms: 0,
+        closed_at_ms: 0,
+        expires_at_ms: 0,
+        grants: 0,
+        outcomes: Default::default(),
+        cursor: String::new(),
+        first_index: change.next_audit_index().0,
+        last_index: 0,
+    };
+    let frozen = records_of_tenant(&state.grants, tenant)
+        .filter(|(_, record)| is_pending(state, &campaign, record, &state.principals))
+        .count();
+    campaign.grants = frozen as u64;
+    campaign.remind_at_ms = next_reminder_ms(state, &campaign);
+    announce(change, &campaign, REVIEW_OPEN_ACTION);
+    change.put(campaign);
+    Ok(id)
+}
+
+/// Reminders follow the review's interval, and one comes a day before the deadline.
+fn next_reminder_ms(state: &State, campaign: &ReviewCampaign) -> u64 {
+    let days = state.review_of(campaign).map_or(limits::REVIEW_DAYS_MAX, AccessReview::reminder_days);
+    let last_ms = campaign.deadline_ms.saturating_sub(DAY_MS);
+    if state.log_time.0 >= last_ms {
+        return campaign.deadline_ms;
+    }
+    state.log_time.plus_ms(u64::from(days) * DAY_MS).0.min(last_ms)
+}
+
+/// Gives an outcome to the next pending grants of a campaign that has ended. Returns whether none is left.
+fn conclude_unreviewed(change: &mut Change<'_>, campaign: &mut ReviewCampaign) -> bool {
+    let tenant = campaign.tenant.clone();
+    // Reviewers of a suspended tenant cannot log in.
+    let revokes = campaign.revoke_unreviewed
+        && campaign.ends_at_ms == campaign.deadline_ms
+        && change.state.is_active(&tenant) == Some(true);
+    let outcome = if revokes { ReviewOutcome::AutoRevoked } else { ReviewOutcome::NotReviewed };
+    let Before { grants, principals } = Before::of(change.state);
+    let first = || records_of_tenant(&grants, &tenant).next().map(|((_, id), _)| id.clone());
+    let Some(start) = GrantId::new(&campaign.cursor).ok().or_else(first) else { return true };
+    let rest = grants.range((tenant.clone(), start)..).take_while(|((owner, _), _)| *owner == tenant);
+    let mut concluded = 0;
+    for (scanned, (_, stored)) in rest.enumerate() {
+        if campaign.pending() == 0 {
+            break;
+        }
+        if scanned == limits::REVIEW_GRANTS_SCANNED_MAX || concluded == limits::FORGET_PER_ENTRY_MAX {
+            return false;
+        }
+        if is_pending(change.state, campaign, stored, &principals) {
+            record(change, campaign, (&stored.value, &principals), outcome);
+            concluded += 1;
+        }
+        stored.value.id.as_str().clone_into(&mut campaign.cursor);
+    }
+    true
+}
