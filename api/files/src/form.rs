@@ -4,7 +4,7 @@
 use prost_reflect::{EnumDescriptor, FieldDescriptor, Kind as Type, MessageDescriptor};
 
 /// Fields that the server sets and that files omit.
-const STAMPS: [&str; 5] = ["created_at_ms", "created_by", "updated_at_ms", "version", "status"];
+const STAMPS: [&str; 6] = ["created_at_ms", "created_by", "updated_at_ms", "next_at_ms", "version", "status"];
 /// Fields with encrypted data, which files omit too.
 const ENCRYPTED: [&str; 3] = ["personal", "key", "secrets"];
 

@@ -25,6 +25,7 @@ const NOT_IN_FILES: [&str; 12] = [
     "tool_pin",
     "upstream_login",
     "matter",
+    "review_campaign",
     "schedule_state",
 ];
 

@@ -30,6 +30,7 @@ mod plain;
 mod record;
 mod rejection;
 mod retention;
+mod reviews;
 mod row;
 mod schedule;
 mod singleton_job;

@@ -10,6 +10,7 @@ use only1mcp_domain::model::{
     LoginPolicy, Mask, NetworkRule, Note, Project, Provider, ScimGroup, ScimUser, Sender, Sink,
     StatementPolicy, ToolPin, UpstreamLogin, VirtualServer,
 };
+use only1mcp_domain::model::{AccessReview, ReviewCampaign};
 use only1mcp_domain::model::{Baseline, Decoy};
 use only1mcp_domain::model::{Dashboard, RecordingRule, Schedule, ScheduleState};
 use only1mcp_domain::model::{Exposure, ToolLabel};
@@ -113,6 +114,14 @@ plain_records! {
         focus_version, layout, query, params, dashboard, tables
     }
     ScheduleState in { tenant, id } { request, requested_at_ms, request_from_ms, request_to_ms } [deliveries]
+    AccessReview in { tenant, id } {
+        title, frequency, roles, principal_kind, reviewers, team_reviewers, duration_days, reminder_days,
+        revoke_unreviewed, next_at_ms
+    }
+    ReviewCampaign in { tenant, id, review } {
+        title, roles, principal_kind, revoke_unreviewed, revision, opened_at_ms, deadline_ms, ends_at_ms, remind_at_ms,
+        closed_at_ms, expires_at_ms, grants, outcomes, cursor, first_index, last_index
+    }
     Dashboard in { tenant, id } { title, params } [widgets]
     Sink in { tenant, id } {
         r#type, enabled, url, user, secret, certificate_authority, tenants, filter, severity_min, form,
@@ -170,6 +179,8 @@ impl model::PlainRecord {
             Some(
                 Kind::Note(_)
                 | Kind::AccessOffer(_)
+                | Kind::AccessReview(_)
+                | Kind::ReviewCampaign(_)
                 | Kind::Approval(_)
                 | Kind::Attribution(_)
                 | Kind::CheckResult(_)

@@ -18,6 +18,7 @@ use super::outcome;
 use super::parts::{Decoded, Raw as _, Text as _, fixed, message, raw, required, text};
 use super::record;
 use super::retention;
+use super::reviews;
 use super::singleton_job;
 use super::subject;
 use crate::log;
@@ -122,6 +123,7 @@ fn write(row: &RowValue) -> Option<Kind> {
         RowValue::Erasure(erasure) => Kind::Erasure(erasure.into()),
         RowValue::Retention(row) => Kind::Retention(retention::write_retention(row)),
         RowValue::Dropped(dropped) => Kind::Dropped(retention::write_dropped(dropped)),
+        RowValue::GrantActivity(row) => Kind::GrantActivity(reviews::write_activity(row)),
         RowValue::Past(row) => Kind::Past(log::PastRow { part: Some(write_past(row)) }),
     })
 }
@@ -199,6 +201,7 @@ fn read(kind: Kind) -> Decoded<RowValue> {
         Kind::Retention(r) => retention::read_retention(r)?,
         Kind::Dropped(r) => retention::read_dropped(r)?,
         Kind::Past(r) => RowValue::Past(read_past(required("PastRow.part", r.part)?)?),
+        Kind::GrantActivity(r) => RowValue::GrantActivity(reviews::read_activity(r)?),
         // Read above.
         Kind::Tenant(_)
         | Kind::Principal(_)

@@ -102,6 +102,7 @@ impl Gen {
         entries.push(self.interop_entry());
         entries.push(self.sandbox_entry());
         entries.push(self.close_month_entry());
+        entries.push(self.review_entry());
         entries.push(self.check_report_entry());
         entries
     }

@@ -42,6 +42,7 @@ impl Gen {
         all.extend(self.past_rows());
         all.extend(self.policy_rows());
         all.extend(self.interop_rows());
+        all.extend(self.grant_activity_rows());
         all.push(self.controls_job_row());
         all
     }

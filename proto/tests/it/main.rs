@@ -30,6 +30,7 @@ mod gen_policy;
 mod gen_record;
 mod gen_resident;
 mod gen_retention;
+mod gen_reviews;
 mod gen_row;
 mod gen_sandbox;
 mod gen_schedules;

@@ -229,6 +229,8 @@ pub enum Command {
 
     // apply/approvals/; feature level 17
     Approval(Box<crate::model::ApprovalChange>),
+    // apply/reviews/; feature level 24
+    Review(crate::model::ReviewCommand),
     // apply/force_close.rs
     /// Posts in full what is lent to a node that is thought lost: from one account, or (`None`) from all.
     ForceClose {

@@ -9,6 +9,7 @@ mod intrusion;
 mod network;
 mod raised;
 mod recording;
+mod reviews;
 mod sql;
 
 pub use checkers::*;
@@ -19,6 +20,7 @@ pub use intrusion::*;
 pub use network::*;
 pub use raised::*;
 pub use recording::*;
+pub use reviews::*;
 pub use sql::*;
 
 /// Slug identifiers (tenants, upstreams), in bytes.

@@ -65,6 +65,10 @@ pub struct Lookup {
     /// SCIM groups by their names in lower case.
     pub(crate) groups_named: OrdSet<(TenantId, String, RecordId)>,
     pub(crate) upstream_logins_of: OrdSet<(TenantId, PrincipalId, RecordId)>,
+    /// Recurring access reviews, by the time at which their next campaign opens.
+    pub(crate) reviews_due: OrdSet<(u64, (TenantId, RecordId))>,
+    /// Campaigns that have not closed, by the time of their next reminder or of their end.
+    pub(crate) campaigns_due: OrdSet<(u64, (TenantId, RecordId))>,
     pub(crate) decoys: Decoys,
     pub(crate) departed: Departed,
     pub(crate) lifetimes: Lifetimes,

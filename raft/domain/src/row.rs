@@ -15,6 +15,7 @@ use crate::model::{
     AnyRecord, AppliedDrop, ClusterSettings, Erasure, JobId, JoinToken, NodeRecord, PolicyHistoryRow,
     RecordName, Retention, SingletonJob, Subject, Version,
 };
+use crate::model::GrantActivityRow;
 use crate::price::Amounts;
 use crate::state::{BatchSeen, CommandSeen, Versioned};
 use crate::time::TimestampMs;
@@ -67,10 +68,12 @@ pub enum Table {
     OpenCalls = 114,
     /// Earlier versions of the records that decisions depend on.
     Past = 115,
+    /// The use of grants, and the open campaigns that decided on them.
+    GrantActivity = 116,
 }
 
 impl Table {
-    pub const ALL: [Self; 39] = [
+    pub const ALL: [Self; 40] = [
         Self::Meta,
         Self::Tenants,
         Self::Principals,
@@ -110,6 +113,7 @@ impl Table {
         Self::Sources,
         Self::OpenCalls,
         Self::Past,
+        Self::GrantActivity,
     ];
 
     /// The tables that are not part of the state and exist only in the row store, ascending. `apply` only ever adds to
@@ -284,6 +288,10 @@ impl RowKey {
         Self::of(Table::Dropped).number(first.0).number(number.into())
     }
 
+    pub fn grant_activity(tenant: &TenantId, grant: &crate::ids::GrantId) -> Self {
+        Self::of(Table::GrantActivity).number(2).text(tenant).text(grant)
+    }
+
     pub(crate) fn of(table: Table) -> Self {
         // Enough for most keys.
         Self(Vec::with_capacity(32)).bytes(&[table.number()])
@@ -416,6 +424,7 @@ pub enum RowValue {
         admission: Arc<Admission>,
     },
     Past(PolicyHistoryRow),
+    GrantActivity(GrantActivityRow),
 }
 
 impl RowValue {
@@ -450,6 +459,10 @@ impl RowValue {
             Self::Retention(_) => RowKey::retention(),
             Self::Dropped(dropped) => RowKey::dropped(dropped.drop.first, dropped.drop.number),
             Self::Past(row) => row.key(),
+            Self::GrantActivity(GrantActivityRow::Since(_)) => RowKey::of(Table::GrantActivity).number(1),
+            Self::GrantActivity(GrantActivityRow::Grant { tenant, grant, .. }) => {
+                RowKey::grant_activity(tenant, grant)
+            }
         }
     }
 }

@@ -110,6 +110,8 @@ pub struct State {
     pub dropped: OrdMap<(AuditIndex, u32), Arc<AppliedDrop>>,
     /// Earlier versions of the records that affect decisions.
     pub past: PolicyHistory,
+    /// The use of each grant, and the open campaigns that decided on it.
+    pub grant_activity: crate::model::GrantActivities,
     pub commands_seen: OrdMap<CommandId, CommandSeen>,
     /// `commands_seen` in the order of their log index, for forgetting the oldest.
     pub commands_by_index: OrdSet<(u64, CommandId)>,

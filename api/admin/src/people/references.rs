@@ -119,6 +119,10 @@ fn plain(record: &mut m::PlainRecord, to: &mut dyn Visitor) {
             let names = std::iter::once(&mut incident.principal).chain(&mut incident.legal_holds);
             names.for_each(|name| to.name(&incident.tenant, name, Lookup));
         }
+        Some(Kind::AccessReview(review)) => {
+            let names = review.reviewers.iter_mut().chain(review.team_reviewers.values_mut());
+            names.for_each(|name| to.name(&review.tenant, name, Lookup));
+        }
         Some(Kind::Attribution(one)) => attribution_id(&one.tenant, &mut one.id, to),
         Some(Kind::Sink(sink)) => field_filter(&sink.tenant, &mut sink.filter, to),
         Some(Kind::Alert(alert)) => field_filter(&alert.tenant, &mut alert.filter, to),

@@ -95,6 +95,7 @@ impl Impact {
             | AnyRecord::Restriction(_)
             | AnyRecord::Mask(_)
             | AnyRecord::AccessOffer(_)
+            | AnyRecord::AccessReview(_)
             | AnyRecord::Alert(_)
             | AnyRecord::Approval(_)
             | AnyRecord::Attribution(_)

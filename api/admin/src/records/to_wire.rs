@@ -124,6 +124,9 @@ pub(super) fn without_stamps(mut record: pb::Record) -> pb::Record {
         Some(Kind::Plain(m::PlainRecord { kind: Some(m::plain_record::Kind::Incident(r)) })) => {
             r.created_at_ms = 0
         }
+        Some(Kind::Plain(m::PlainRecord { kind: Some(m::plain_record::Kind::AccessReview(r)) })) => {
+            r.next_at_ms = 0
+        }
         Some(Kind::Price(r)) => r.version = 0,
         Some(Kind::Discount(r)) => r.version = 0,
         Some(Kind::ExchangeRate(r)) => r.version = 0,

@@ -126,6 +126,17 @@ const ACCESS: &[Entry] = &[
         .columns("roles tools for_max break_glass")
         .main("id for_max description roles tools askers approvers break_glass")
         .not_replayed(NOT_ACCESS),
+    kind("access_review", "access review", "Has reviewers keep or revoke grants, in recurring campaigns.")
+        .columns("frequency roles reviewers revoke_unreviewed")
+        .main("id title frequency reviewers team_reviewers roles duration_days revoke_unreviewed")
+        .presets("frequency=quarterly")
+        .page("compliance/reviews")
+        .not_replayed(NOT_ACCESS)
+        .on_delete("Its closed campaigns and their reports are kept."),
+    kind("review_campaign", "review campaign", "The open and closed campaigns of access reviews.")
+        .columns("review opened_at grants outcomes")
+        .changes("An access review opens them. They expire with the retention of compliance events.")
+        .page("compliance/reviews"),
     kind("project", "project", "Assigns a project to development, staging or production.")
         .columns("environment description"),
     kind("approval", "approval", "Requests for a call or for access, pending or decided.")

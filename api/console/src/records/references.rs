@@ -20,6 +20,7 @@ const PERMISSION: &str = "permission";
 pub(super) fn referenced_kind(owner: &str, field: &str) -> Option<&'static str> {
     Some(match (owner, field) {
         ("sink", _) => return None,
+        ("access_review", "reviewers") => PRINCIPAL,
         ("credential" | "scim_user", "id") => PRINCIPAL,
         ("link" | "scim_user" | "scim_group", "provider") => "provider",
         (

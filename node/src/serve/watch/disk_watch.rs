@@ -66,6 +66,9 @@ pub fn is_allowed_when_disk_low(command: &Command) -> bool {
     if let Command::Record(RecordCommand::UpdatePrincipal { principal, .. }) = command {
         return !principal.enabled;
     }
+    if let Command::Review(review) = command {
+        return review.step == only1mcp_domain::model::ReviewStep::Revoke;
+    }
     if let Command::Change(changes) = command {
         return changes.list.iter().all(|change| matches!(change.write, RecordWrite::Delete { .. }));
     }

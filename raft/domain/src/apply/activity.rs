@@ -6,6 +6,7 @@ use crate::apply::approvals;
 use crate::apply::audit::Report;
 use crate::apply::change::Change;
 use crate::apply::cost;
+use crate::apply::grant_usage;
 use crate::apply::key_event;
 use crate::apply::kinds::exposure;
 use crate::apply::ledger;
@@ -204,6 +205,7 @@ fn apply_record(change: &mut Change<'_>, node: NodeId, record: &Record, ordinal:
             revoked_in_flight = standing == event::AuthorityStatus::Revoked;
             if standing == event::AuthorityStatus::Stands {
                 approvals::use_up(change, admission);
+                grant_usage::record_call(change, admission);
             }
             let event = event::admission(change, node, admission, standing);
             if !revoked_in_flight {
@@ -248,7 +250,10 @@ fn apply_record(change: &mut Change<'_>, node: NodeId, record: &Record, ordinal:
         Record::SessionClosed(session) => event::session(change, node, session, false),
         Record::Unauthenticated(failures) => event::unauthenticated(change, node, failures),
         Record::NodeNotice { kind, detail } => event::notice(change, node, *kind, detail),
-        Record::AuditRead(read) => event::audit_read(change, node, read),
+        Record::AuditRead(read) => {
+            grant_usage::record_read(change, read);
+            event::audit_read(change, node, read)
+        }
         Record::KeyUsed { key, at } => {
             let Some(event) = record_key_use(change, node, key, *at) else { return silent };
             event

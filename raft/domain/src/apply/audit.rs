@@ -416,6 +416,12 @@ fn target_of(command: &Command) -> Target {
             let kind = if step == "break_glass" { SecurityAlert } else { PermissionChanged };
             of(kind, &format!("approval.{step}"), &request.tenant, "approval", &request.id)
         }
+        Command::Review(review) => {
+            let is_start = review.step == crate::model::ReviewStep::Start;
+            let resource = if is_start { "access_review" } else { "review_campaign" };
+            let action = format!("review.{}", review.step.name());
+            of(EventKind::ComplianceCheck, &action, &review.tenant, resource, &review.id)
+        }
         Command::RecordTools(seen) => {
             of(ServerModified, "tool_pin.see", &seen.tenant, "upstream", &seen.upstream)
         }

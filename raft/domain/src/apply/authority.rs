@@ -8,7 +8,7 @@ use crate::apply::records::{self, ChangeVisitor, Key as _, Kind, WriteConditions
 use crate::command::{Actor, Command, RecordWrite, Via};
 use crate::ids::{ApiKeyId, NodeId, TenantId};
 use crate::limits;
-use crate::model::{Permission, TokenChange, TokenStep};
+use crate::model::{Permission, ReviewStep, TokenChange, TokenStep};
 use crate::outcome::Rejection;
 use crate::standing::CallerId;
 use crate::state::State;
@@ -139,6 +139,11 @@ pub fn required(state: &State, command: &Command, actor: &Actor) -> Required {
         Command::SetUpstreamEnabled { tenant, .. } | Command::SetToolEnabled { tenant, .. } => {
             within(tenant, ServerModify)
         }
+        Command::Review(review) => match review.step {
+            ReviewStep::Start | ReviewStep::End => within(&review.tenant, Permission::RoleAssign),
+            // The access review names the reviewers.
+            ReviewStep::Keep | ReviewStep::Revoke => Member { tenant: review.tenant.clone() },
+        },
         // The approval's rule names the approvers.
         Command::Approval(request) => match actor.via {
             Via::Node(_) => Node { node: None },

@@ -14,6 +14,7 @@ use crate::apply::{
     activity, approvals, authority, cluster, cost, cost_retention, epoch, force_close, ledger, member,
     memory, past, records, retention, session, singleton_job, storage, subject,
 };
+use crate::apply::{grant_usage, reviews};
 use crate::command::{Command, Entry};
 use crate::ids::TenantId;
 use crate::outcome::{Applied, Outcome, Rejection};
@@ -27,11 +28,15 @@ impl State {
         let before = past::Before::of(self);
         let time_before = self.log_time;
         let approved_on = approvals::Dependencies::of(self);
+        let mut reviewed = reviews::Before::of(self);
+        let needed = grant_usage::needed_by(self, entry);
         let mut change = Change::new(self, entry, log_index);
         change.update_log_time();
         let outcome = answer_or_run(&mut change);
         if outcome.is_ok() {
             records::sweep_due(&mut change);
+            grant_usage::record_command(&mut change, &needed);
+            reviews::advance(&mut change, &mut reviewed);
         }
         approvals::expire_due(&mut change, approved_on.as_ref());
         expiry::expire_due(&mut change);
@@ -40,6 +45,7 @@ impl State {
         ledger::serve_waiters(&mut change);
         memory::forget_expired(&mut change);
         ledger::forget_accounts(&mut change);
+        reviews::follow_grants(&mut change, &mut reviewed);
         past::keep(&mut change, before, outcome.is_ok());
         change.finish(outcome)
     }
@@ -86,6 +92,10 @@ fn run_or_roll_back(change: &mut Change<'_>) -> Result<Report, Rejection> {
     if let Command::RecordChecks(report) = command {
         // It appends events too, and no quota may hide that a control has failed.
         return check_result::record(change, report);
+    }
+    if let Command::Review(command) = command {
+        // It appends events too, and no quota may prevent a revocation.
+        return reviews::take_step(change, command);
     }
     let guarded = may_remove_administrators(command) && has_administrator(change.state);
     let savepoint = change.savepoint();
@@ -152,6 +162,7 @@ fn run(change: &mut Change<'_>, command: &Command) -> Result<Report, Rejection> 
         Command::RecordRun(result) => schedule_state::record_result(change, result),
         Command::RecordChecks(report) => check_result::record(change, report),
         Command::Approval(request) => approvals::take_step(change, request),
+        Command::Review(command) => reviews::take_step(change, command),
         Command::RecordTools(sighting) => tool_pin::see(change, sighting),
         Command::KeepTokens(request) => upstream_login::keep(change, request),
         Command::Prove(shown) => proof::prove(change, shown),

@@ -87,7 +87,7 @@ fn path_stands(state: &State, admission: &Admission) -> bool {
         && roles.last().is_some_and(|last| last.permissions.iter().any(covers))
 }
 
-fn executes(permission: &Permission, item: &str, cross_tenant: bool) -> bool {
+pub(super) fn executes(permission: &Permission, item: &str, cross_tenant: bool) -> bool {
     match permission {
         Permission::GlobalAdmin => true,
         Permission::ToolAll => !cross_tenant,

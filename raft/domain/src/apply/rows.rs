@@ -113,6 +113,7 @@ impl State {
                 admission: admission.clone(),
             }))
             .chain(self.past.rows().map(RowValue::Past))
+            .chain(self.grant_activity.rows().map(RowValue::GrantActivity))
             .map(RowChange::from)
     }
 
@@ -185,6 +186,7 @@ impl State {
                 RowValue::Erasure(erasure) => state.erasure = erasure,
                 RowValue::Retention(retention) => state.retention = retention,
                 RowValue::Past(row) => state.past.set(row),
+                RowValue::GrantActivity(row) => state.grant_activity.set(row),
                 RowValue::Dropped(dropped) => {
                     state.dropped.insert((dropped.drop.first, dropped.drop.number), dropped);
                 }

@@ -22,6 +22,7 @@ mod detector;
 mod evidence_document;
 mod exposure;
 mod grant;
+mod grant_activity;
 mod incident;
 mod inspection_rule;
 mod link;
@@ -44,6 +45,7 @@ mod provision;
 mod record;
 mod recording;
 mod retention;
+mod review;
 mod rewind;
 mod role;
 mod rule;
@@ -95,6 +97,7 @@ pub use detector::Detector;
 pub use evidence_document::EvidenceDocument;
 pub use exposure::{ExposingCall, Exposure};
 pub use grant::Grant;
+pub use grant_activity::{GrantActivities, GrantActivity, GrantActivityRow, GrantUsage};
 pub use incident::{Incident, IncidentStep};
 pub use inspection_rule::{CustomDetector, InspectionAction, InspectionRule, Place};
 pub use link::Link;
@@ -119,6 +122,10 @@ pub(crate) use record::for_all_kinds;
 pub use record::{AnyRecord, PlainRecords, RecordName};
 pub use recording::{CallPart, PartPlan, RecordingPlan, RecordingRule};
 pub use retention::{AppliedDrop, PayloadDrop, Retention, RetentionDays};
+pub use review::{
+    AccessReview, REVIEW_CLOSE_ACTION, REVIEW_OPEN_ACTION, REVIEW_OUTCOME_ACTION, REVIEW_REMIND_ACTION,
+    REVIEW_REVOKE_ACTION, ReviewCampaign, ReviewCommand, ReviewOutcome, ReviewStep,
+};
 pub use rewind::{HistoryUnavailable, Rewind};
 pub use role::{BUILT_IN_ROLES, Role, built_in_roles};
 pub use rule::{DenyRule, DenySubject, RateLimit, RatePeriod, ToolRestriction};

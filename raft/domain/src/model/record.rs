@@ -16,6 +16,7 @@ use crate::model::{
     ScimGroup, ScimUser, Sender, Sink, StatementPolicy, Tenant, ToolPin, ToolRestriction, Upstream,
     UpstreamLogin, VirtualServer, Webhook,
 };
+use crate::model::{AccessReview, ReviewCampaign};
 use crate::model::{Baseline, Decoy};
 use crate::model::{Dashboard, NetworkRule, RecordingRule, Schedule, ScheduleState};
 use crate::model::{Exposure, ToolLabel};
@@ -49,6 +50,8 @@ macro_rules! for_all_kinds {
             plain {
                 /// Roles and tools that users may request.
                 AccessOffer(AccessOffer) in access_offers;
+                /// Recurring reviews of grants.
+                AccessReview(AccessReview) in access_reviews;
                 /// Alert rules.
                 Alert(Alert) in alerts;
                 /// Pending and decided approval requests.
@@ -99,6 +102,8 @@ macro_rules! for_all_kinds {
                 Provider(Provider) in providers;
                 /// The tools whose arguments and results are recorded.
                 RecordingRule(RecordingRule) in recording_rules;
+                /// The open and closed campaigns of access reviews.
+                ReviewCampaign(ReviewCampaign) in review_campaigns;
                 /// Reports that are delivered regularly, and the progress of each.
                 Schedule(Schedule) in schedules;
                 ScheduleState(ScheduleState) in schedule_states;

@@ -162,5 +162,7 @@ incidents:
   - { id: leak, title: Leaked key, api_key: k0123456789abcdef, since: 2026-01-01, aware_at: 2026-01-03, legal_holds: [ann], sinks: [siem] }
 processing_activities:
   - { id: support, purpose: Answer customers, legal_basis: Contract, upstreams: [crm], gateway: true, data_subjects: [customers] }
+access_reviews:
+  - { id: quarterly, frequency: quarterly, roles: [night], reviewers: [ada], team_reviewers: { core: ada }, duration_days: 21, revoke_unreviewed: true }
 recording_rules:
   - { id: mail, tools: mail__*, except_tools: [mail__list], only: arguments, retention: 7d, bytes_max: 4096 }

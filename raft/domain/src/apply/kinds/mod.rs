@@ -2,6 +2,7 @@
 //! The types are in `model`; the shared mechanism is in `apply/records/`.
 
 mod access_offer;
+mod access_review;
 mod alert;
 pub(in crate::apply) mod alert_instance;
 mod alert_intrusion;
@@ -42,6 +43,7 @@ mod provider;
 mod recording_rule;
 mod residency;
 mod restriction;
+mod review_campaign;
 pub(in crate::apply) mod role;
 mod role_graph;
 mod schedule;
@@ -82,6 +84,7 @@ use crate::model::{
     Role, ScimGroup, ScimUser, Sender, Sink, StatementPolicy, Tenant, ToolPin, ToolRestriction, Upstream,
     UpstreamLogin, VirtualServer, Webhook, for_all_kinds,
 };
+use crate::model::{AccessReview, ReviewCampaign};
 use crate::model::{Baseline, Decoy};
 use crate::model::{Dashboard, NetworkRule, RecordingRule, Schedule, ScheduleState};
 use crate::model::{Exposure, ToolLabel};

@@ -137,6 +137,12 @@ mod tests {
     }
 
     #[test]
+    fn bounds_of_access_reviews_hold_on_both_sides() {
+        assert_bound::<AccessReview>(100, 100);
+        assert_bound::<ReviewCampaign>(20_000, 20_000);
+    }
+
+    #[test]
     fn settings_and_unbounded_kinds_are_not_reported() {
         let mut state = at_level(FEATURE_LEVEL_GROWTH);
         for kind in [LoginPolicy::NAME, Sender::NAME, Grant::NAME] {
