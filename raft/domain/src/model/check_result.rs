@@ -41,12 +41,14 @@ pub struct CheckResult {
 }
 
 impl CheckResult {
-    /// The action of the event for a changed status. Like the next two, it is reported by a node and has no signature.
+    /// The action of the event for a changed status. Like the next three, it is reported by a node and has no signature.
     pub const CHANGE_ACTION: &'static str = "admin.control.change";
     /// The action of the daily event that shows that a tenant's checks run.
     pub const SUMMARY_ACTION: &'static str = "admin.control.summary";
     /// The action of the daily event for each check that is still not met.
     pub const UNMET_ACTION: &'static str = "admin.control.unmet";
+    /// The action of the event that ends the monitoring of a tenant.
+    pub const STOP_ACTION: &'static str = "admin.control.stop";
 
     pub fn status(&self) -> CheckStatus {
         CheckStatus::parse(&self.status).unwrap_or(CheckStatus::Unknown)

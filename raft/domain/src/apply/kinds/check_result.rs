@@ -53,6 +53,10 @@ pub(in crate::apply) fn record(change: &mut Change<'_>, report: &CheckReport) ->
         append_result(change, CheckResult::CHANGE_ACTION, &ended, previous_details(Some(old)));
         change.remove::<CheckResult>(&old.key());
     }
+    if results.is_empty() && !stored.is_empty() {
+        let stop = event(change, CheckResult::STOP_ACTION, tenant, "all");
+        change.seal(&stop);
+    }
     Ok(Report::silent())
 }
 
