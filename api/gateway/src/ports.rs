@@ -16,6 +16,7 @@ use futures_util::future::BoxFuture;
 
 pub use only1mcp_cluster::{Challenge, NoToken, Receipt, Refused, ReportedUsage, TokenRequest};
 use only1mcp_domain::activity::{CallOutcome, ItemKind};
+use only1mcp_domain::data_access::{DataAccess, SubjectFinder};
 use only1mcp_domain::decide::Hints;
 use only1mcp_domain::ids::{
     ApiKeyId, CallId, Digest, McpSessionId, NodeId, PrincipalId, ProjectId, TenantId, UpstreamId,
@@ -65,6 +66,8 @@ pub struct CallerInfo {
     pub tenant: TenantId,
     pub session: Option<McpSessionId>,
     pub project: Option<ProjectId>,
+    /// The purpose that its header states; empty if there is none.
+    pub purpose: String,
     /// The virtual server that the request came through.
     pub server: Option<Arc<VirtualServer>>,
     pub ip: Option<IpAddr>,
@@ -101,6 +104,8 @@ pub struct CallRequest {
     pub argument_digest: Digest,
     /// Tags from the call's `_meta["only1mcp/tags"]`. Its tenant decides which of them count.
     pub tags: Tags,
+    /// From the call's `_meta["only1mcp/purpose"]`, or else its caller's. Declarations decide whether it counts.
+    pub purpose: String,
     /// Size of the arguments as received.
     pub input_bytes: u64,
     /// The arguments as received; empty if there are none.
@@ -156,6 +161,14 @@ pub trait AdmittedCall: Send + Sync {
 
     /// The inspection of its [`CallRequest`]. Its findings in the answer belong in the record of `complete`.
     fn inspection(&self) -> Option<&CallInspection>;
+
+    /// What finds the data subjects in its result, if declarations name any there.
+    fn subject_finder(&self) -> Option<&Arc<SubjectFinder>> {
+        None
+    }
+
+    /// Hands over what [`AdmittedCall::subject_finder`] found. `complete` then waits until its record is committed.
+    fn record_subjects(&self, _found: DataAccess) {}
 
     /// Hands over a part of the call, which is stored if a recording rule asks for that. It never waits or fails.
     /// `is_masked`: masks rewrote the text after its digest was taken.

@@ -6,6 +6,7 @@ use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use only1mcp_cluster::{Receipt, Refused, ReportedUsage};
 use only1mcp_domain::activity::{Admission, CallOutcome, Completion, Record};
 use only1mcp_domain::audit::{DigestKey, Digested};
+use only1mcp_domain::data_access::{DataAccess, SubjectFinder};
 use only1mcp_domain::decide::Reason;
 use only1mcp_domain::ids::{AuditIndex, CallId, Digest};
 use only1mcp_domain::inspection::Finding;
@@ -29,6 +30,9 @@ pub struct Admitted {
     held: Mutex<Held>,
     metering: Option<Arc<Metering>>,
     masks: Vec<Arc<Mask>>,
+    finder: Option<Arc<SubjectFinder>>,
+    /// What the finder found in the result.
+    subjects: OnceLock<Box<DataAccess>>,
     digest_key: Option<DigestKey>,
     taken_out: OnceLock<Vec<(String, u64)>>,
     findings: OnceLock<Vec<Finding>>,
@@ -46,6 +50,7 @@ impl Admitted {
         admission: Admission,
         mut held: Held,
         masks: Vec<Arc<Mask>>,
+        finder: Option<Arc<SubjectFinder>>,
         digest_key: Option<DigestKey>,
         progress: watch::Receiver<Progress>,
     ) -> Self {
@@ -58,6 +63,8 @@ impl Admitted {
             held,
             metering,
             masks,
+            finder,
+            subjects: OnceLock::new(),
             digest_key,
             taken_out: OnceLock::new(),
             findings: OnceLock::new(),
@@ -114,6 +121,18 @@ impl Admitted {
     pub fn record_findings(&self, mut findings: Vec<Finding>) {
         Finding::bound(&mut findings);
         let _ = self.findings.set(findings);
+    }
+
+    /// Returns what finds the data subjects in its result, if declarations name any there.
+    pub fn subject_finder(&self) -> Option<&Arc<SubjectFinder>> {
+        self.finder.as_ref()
+    }
+
+    /// Records what [`Admitted::subject_finder`] found, for the call's completion.
+    pub fn record_subjects(&self, found: DataAccess) {
+        if found.subject_count() > 0 {
+            let _ = self.subjects.set(Box::new(found));
+        }
     }
 
     /// Resolves when the call may be sent: immediately, except in `before_dispatch` mode, if it consumes an approval, or
@@ -186,8 +205,8 @@ impl Admitted {
         self.settle(outcome, result_digest, result_bytes, &ReportedUsage::default()).await
     }
 
-    /// Records how the call ended. Only the first call of this function counts. In `completion` mode it resolves once
-    /// the record is committed. An amount missing in `used` costs what was held for it.
+    /// Records how the call ended. Only the first call of this function counts. In `completion` mode, and if the result
+    /// names data subjects, it resolves once the record is committed. An amount missing in `used` costs what was held for it.
     pub async fn settle(
         &self,
         outcome: CallOutcome,
@@ -199,7 +218,7 @@ impl Admitted {
             return Ok(());
         }
         let record = self.completion(outcome, result_digest, result_bytes, used);
-        if self.admission.mode != SealMode::Completion {
+        if self.admission.mode != SealMode::Completion && self.subjects.get().is_none() {
             // A response does not wait for this record: a restart finds the call open and records it as unknown.
             self.enforcer.intake.submit_required(record, false);
             return Ok(());
@@ -236,6 +255,7 @@ impl Admitted {
             cost,
             taken_out: self.taken_out.get().cloned().unwrap_or_default(),
             findings: self.findings.get().cloned().unwrap_or_default(),
+            data: self.data_of_result(),
         });
         // The permits are returned after the end has its timestamp. So by the records, no call begins on a permit that
         // is still in use.
@@ -243,6 +263,14 @@ impl Admitted {
         let returned = self.held.lock().unwrap_or_else(PoisonError::into_inner).end(newest);
         returned.into_iter().for_each(|record| self.enforcer.intake.submit_required(record, true));
         record
+    }
+
+    fn data_of_result(&self) -> Option<Box<DataAccess>> {
+        let mut data = self.admission.rules.data.as_ref()?.without_subjects();
+        if let Some(found) = self.subjects.get() {
+            data.classes.extend(found.classes.clone());
+        }
+        Some(Box::new(data))
     }
 }
 

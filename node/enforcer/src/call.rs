@@ -44,6 +44,8 @@ pub struct CallFacts {
     pub hints: Option<Hints>,
     /// What inspection rules made of its arguments; `None` if none has run.
     pub inspected: Option<Arc<ArgumentReport>>,
+    /// The purpose that the caller stated; empty if there is none.
+    pub purpose: String,
 }
 
 impl CallFacts {

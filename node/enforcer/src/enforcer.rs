@@ -6,6 +6,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use only1mcp_cluster::Refused;
 use only1mcp_domain::activity::{Admission, AuditRead, ItemKind, Record, RulesMet, SessionEvent};
+use only1mcp_domain::data_access::DataAccess;
 use only1mcp_domain::decide::{Action, Arguments, Decision, Evidence, Reason};
 use only1mcp_domain::ids::{ApiKeyId, CallId, DecisionId, Digest, RecordId, TenantId, UpstreamId};
 use only1mcp_domain::limits;
@@ -20,6 +21,7 @@ use crate::approvals::CallApprovals;
 use crate::audit_reads::AuditReads;
 use crate::batcher::{Intake, Progress};
 use crate::call::{CallFacts, CallToAdmit, NotAdmitted};
+use crate::declared::DeclaredCall;
 use crate::freshness::{Freshness, NotFresh, stale_wait, staleness_ms_max};
 use crate::judge::Evaluator;
 use crate::key_use::UsedThisMinute;
@@ -35,6 +37,15 @@ use crate::view::{View, ViewCell};
 
 /// Maximum number of effects that a receiver may lag behind.
 const EFFECTS_MAX: usize = 1_024;
+
+/// A call that may be admitted.
+struct Allowed {
+    held: Held,
+    evidence: Evidence,
+    /// The approvals that it uses up.
+    approvals: Vec<RecordId>,
+    declared: Option<DeclaredCall>,
+}
 
 /// Decides on calls and records them, for one node. Cheap to share.
 pub struct Enforcer {
@@ -202,17 +213,26 @@ impl Enforcer {
         let (argument_digest, digest_key) = self.keyed_digest(facts, item, argument_digest);
         let call =
             CallToAdmit { id: CallId(self.random()), facts, kind, item, upstream, route, argument_digest };
-        let (held, evidence, approvals) = match self.allow(&call, deadline).await {
+        let Allowed { held, evidence, approvals, declared } = match self.allow(&call, deadline).await {
             Ok(allowed) => allowed,
             Err(why) => return Err(Box::pin(self.refuse_admission(facts, kind, item, why)).await),
         };
-        let admission = self.admission(&call, &held, &evidence, approvals);
+        let (data, finder) =
+            declared.map_or((None, None), |declared| (Some(declared.access), declared.finder));
+        let admission = self.admission(&call, &held, &evidence, approvals, data);
         let (admission, record) = (admission.for_ending(), Record::Admission(Box::new(admission)));
         let Ok(mut progress) = self.intake.submit_and_follow(record, true) else {
             return Err(self.refuse(facts, kind, item, Reason::Overloaded, None));
         };
-        let admitted =
-            Admitted::new(self.clone(), admission, held, evidence.masks, digest_key, progress.clone());
+        let admitted = Admitted::new(
+            self.clone(),
+            admission,
+            held,
+            evidence.masks,
+            finder,
+            digest_key,
+            progress.clone(),
+        );
         match progress.wait_for(|p| !matches!(p, Progress::Queued)).await {
             Ok(reached) if !matches!(*reached, Progress::Failed) => {}
             _ => return Err(self.refuse(facts, kind, item, Reason::AuditUnavailable, None)),
@@ -222,12 +242,8 @@ impl Enforcer {
         Ok(admitted.hand_out())
     }
 
-    /// Waits for a fresh view, decides on it, and holds what the call needs. Also returns the approvals that it uses up.
-    async fn allow(
-        &self,
-        call: &CallToAdmit<'_>,
-        deadline: Instant,
-    ) -> Result<(Held, Evidence, Vec<RecordId>), NotAdmitted> {
+    /// Waits for a fresh view, decides on it, and holds what the call needs.
+    async fn allow(&self, call: &CallToAdmit<'_>, deadline: Instant) -> Result<Allowed, NotAdmitted> {
         self.takes_calls(call.item)?;
         let bound = staleness_ms_max(&self.view);
         let until = deadline.min(Instant::now() + stale_wait(&self.view));
@@ -239,9 +255,9 @@ impl Enforcer {
         let of_call = CallApprovals::find(&view, call.facts, call.item, call.argument_digest);
         let (approved, approvals) = of_call.approved();
         let judge = Evaluator { approved, ..self.judge(&view, call.facts) };
-        let evidence = judge.may_execute(call.item, &call.route.found).map_err(|why| of_call.explain(why))?;
+        let (evidence, declared) = judge.may_access(call.route).map_err(|why| of_call.explain(why))?;
         let (held, evidence) = self.hold_by_any_path(&judge, call, evidence, deadline).await?;
-        Ok((held, evidence, approvals))
+        Ok(Allowed { held, evidence, approvals, declared })
     }
 
     fn admission(
@@ -250,8 +266,9 @@ impl Enforcer {
         held: &Held,
         evidence: &Evidence,
         approvals: Vec<RecordId>,
+        data: Option<Box<DataAccess>>,
     ) -> Admission {
-        let mode = seal_mode(evidence, !approvals.is_empty());
+        let mode = seal_mode(evidence, !approvals.is_empty(), data.is_some());
         let (view, facts) = (self.view(), call.facts);
         let caller = (&facts.caller_tenant, &facts.principal);
         let recording = view.state.recording_plan(&facts.tenant, caller, call.item, || view.now());
@@ -281,6 +298,7 @@ impl Enforcer {
                 observed: evidence.observed.clone(),
                 findings: call.facts.findings(),
                 recording: recording.map(Box::new),
+                data,
             },
         }
     }

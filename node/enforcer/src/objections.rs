@@ -20,7 +20,7 @@ impl<'a> Evaluator<'a> {
         }
         let objections = self.facts.inspected.as_ref().map_or(&[][..], |report| report.objections.as_slice());
         if let Some(refusal) = objections.iter().find(|one| one.reason != Reason::ApprovalRequired) {
-            return self.deny(refusal);
+            return Decision::Deny(self.denial(refusal));
         }
         let Decision::Allow(evidence) = &decision else { return decision };
         // INVARIANT: P4 (the gateway chose the rules before this node was known to be fresh)
@@ -37,7 +37,7 @@ impl<'a> Evaluator<'a> {
         }
         let is_open =
             |one: &&Objection| !self.view.policy.is_approved(&self.request(Action::Execute(item)), &one.rule);
-        objections.iter().find(is_open).map_or(decision, |open| self.deny(open))
+        objections.iter().find(is_open).map_or(decision, |open| Decision::Deny(self.denial(open)))
     }
 
     fn has_passed(&self, rule: &ActiveRule) -> bool {
@@ -45,21 +45,24 @@ impl<'a> Evaluator<'a> {
         passed.any(|(id, revision)| *id == rule.record.id && *revision == rule.revision)
     }
 
-    fn deny(&self, objection: &Objection) -> Decision {
+    pub(crate) fn denial(&self, objection: &Objection) -> Denial {
         let Objection { rule, reason, detail } = objection.clone();
         let revision = self.view.policy.revision();
-        Decision::Deny(Denial { reason, revision, rule: Some(rule), path: None, clause: Some(detail) })
+        Denial { reason, revision, rule: Some(rule), path: None, clause: Some(detail) }
     }
 }
 
 impl Enforcer {
-    /// Returns the inspection rules for a call on `route`, in the order in which they run.
+    /// Returns the inspection rules for a call on `route`, in the order in which they run. There are none for a call
+    /// that will be refused because a checker may not see its health data.
     pub fn inspection_rules(&self, route: &CompiledRoute, facts: &CallFacts) -> Vec<Arc<ActiveRule>> {
         let view = self.view();
         if self.parts.personal.serves(&view.state, &facts.tenant).is_err() {
             return Vec::new();
         }
         let judge = self.judge(&view, facts);
-        view.policy.inspection_rules(&route.found, &judge.request(Action::Execute(route.key().item)))
+        let request = judge.request(Action::Execute(route.key().item));
+        let rules = view.policy.inspection_rules(&route.found, &request);
+        if judge.may_inspect(route, &rules) { rules } else { Vec::new() }
     }
 }

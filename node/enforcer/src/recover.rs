@@ -235,6 +235,7 @@ impl JournalContents {
                     cost: cost_of_unknown(state, parts, &admission),
                     taken_out: Vec::new(),
                     findings: Vec::new(),
+                    data: admission.rules.data.as_ref().map(|data| Box::new(data.without_subjects())),
                 })
             })
             .collect();
@@ -369,6 +370,7 @@ mod tests {
             cost: Some(Box::new(cost)),
             taken_out: Vec::new(),
             findings: Vec::new(),
+            data: None,
         })
     }
 

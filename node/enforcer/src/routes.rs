@@ -40,6 +40,8 @@ pub struct CompiledRoute {
     /// The log index of the [`Routes`] that it belongs to.
     compiled_at: u64,
     pub(crate) found: ResolvedRequest,
+    /// Whether a data declaration covers its item.
+    pub(crate) is_declared: bool,
     pub upstream: OpenedUpstream,
     /// The accounts, once a call was allowed.
     pub(crate) accounts: OnceLock<Accounts>,
@@ -121,6 +123,7 @@ impl View {
         }
         let RouteKey { key, caller_tenant, principal, project, tenant, upstream, item } = key;
         let found = self.policy.find(CallerId { tenant: caller_tenant, principal, key }, tenant, item);
+        let is_declared = records.declares_data(tenant, item);
         let mut known = known.write().unwrap_or_else(PoisonError::into_inner);
         // Compiling takes microseconds, so a caller that fills the table costs others little. INVARIANT: P7
         let full = (known.routes.len() >= limits::ROUTES_MAX).then(|| std::mem::take(&mut *known));
@@ -129,6 +132,7 @@ impl View {
             called: (tenant.clone(), upstream.clone(), item.into()),
             compiled_at: records.last_applied,
             found,
+            is_declared,
             upstream: known.upstreams.entry((tenant.clone(), upstream.clone())).or_default().clone(),
             accounts: OnceLock::new(),
         });

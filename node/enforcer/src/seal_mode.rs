@@ -4,13 +4,13 @@ use only1mcp_domain::decide::Evidence;
 use only1mcp_domain::model::SealMode;
 
 /// INVARIANT: P2, P9
-pub(crate) fn seal_mode(evidence: &Evidence, uses_approval: bool) -> SealMode {
+pub(crate) fn seal_mode(evidence: &Evidence, uses_approval: bool, is_declared: bool) -> SealMode {
     // Only the log can guarantee that an approval is used once, and that a decision saw the key's whole exposure.
     let needs_commit = uses_approval || evidence.flow.decided_on.is_some();
     match evidence.seal_mode {
         SealMode::Journaled | SealMode::Sealed if needs_commit => SealMode::BeforeDispatch,
-        // The exposure must be in the log before the content reaches the caller.
-        SealMode::Journaled if exposes(evidence) => SealMode::Sealed,
+        // The exposure, or the access to declared data, must be in the log before the content reaches the caller.
+        SealMode::Journaled if is_declared || exposes(evidence) => SealMode::Sealed,
         mode => mode,
     }
 }

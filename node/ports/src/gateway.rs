@@ -66,5 +66,6 @@ fn facts(caller: &CallerInfo) -> CallFacts {
         arguments: None,
         hints: None,
         inspected: None,
+        purpose: String::new(),
     }
 }

@@ -113,6 +113,7 @@ async fn admit<A: Admission>(
         upstream: upstream.id.clone(),
         argument_digest,
         tags: target.tags.clone(),
+        purpose: call.purpose().to_owned(),
         input_bytes: arguments.len() as u64,
         arguments: arguments.clone(),
         hints,

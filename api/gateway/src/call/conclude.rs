@@ -16,7 +16,7 @@ use crate::call::usage;
 use crate::config::ms;
 use crate::crypto::digest_of;
 use crate::dispatch::Dispatcher;
-use crate::inspection::{guards_answers, inspect_answer};
+use crate::inspection::{find_subjects, guards_answers, inspect_answer};
 use crate::json::{CANCELLED, Line, Message, RawObject, RpcError, code, notification, number, raw, string};
 use crate::mask::{Masked, hides_data, mask_answer};
 use crate::pool::{expose_error, expose_result};
@@ -148,6 +148,16 @@ impl GatewayCall {
             usage::from_answer(admitted.metering(), read, took, result_bytes)
         };
         let mut ending = CallCompletion { outcome, result_digest, result_bytes, used, masked: Vec::new() };
+        if let (Some(finder), Some(read)) = (admitted.subject_finder(), read) {
+            let found = Box::pin(find_subjects(finder, read, task.is_some())).await;
+            match found {
+                Ok(found) => admitted.record_subjects(found),
+                Err(error) => {
+                    ending.outcome = CallOutcome::Withheld;
+                    return self.conclude_failure(dispatcher, admitted, ending, &error).await;
+                }
+            }
+        }
         let mut result = result.and_then(|(_, result)| result);
         let mut is_masked = false;
         if !admitted.masks().is_empty() {

@@ -45,6 +45,11 @@ impl GatewayCall {
     pub(crate) fn sent_arguments<'a>(&'a self, admitted: &'a dyn AdmittedCall) -> &'a ByteString {
         self.target.arguments_after(admitted.inspection()).0
     }
+
+    /// Returns the purpose that the call states, or else its request; empty if neither does.
+    pub(crate) fn purpose(&self) -> &str {
+        self.target.purpose.as_deref().unwrap_or(&self.caller.purpose)
+    }
 }
 
 /// The answer, and the outcome or the reason of a refusal.
@@ -214,7 +219,7 @@ async fn exchange(
             why: "this tool's answers are masked, so it does not run as a task: call it without one",
         };
     }
-    let is_guarded = guards_answers(&**admitted);
+    let is_guarded = guards_answers(&**admitted) || admitted.subject_finder().is_some();
     if is_guarded && asks_for_task && !call.is_sessionless && !connection.is_modern() {
         return End::NotOffered {
             why: "this tool's answers are inspected, so it does not run as a task: call it without one",

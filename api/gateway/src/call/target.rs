@@ -14,6 +14,8 @@ use crate::protocol::{Method, expose_name, split_name, split_uri};
 
 /// The member of `_meta` that holds tags for the cost record, as an object of strings.
 pub(crate) const TAGS: &str = "only1mcp/tags";
+/// The member of `_meta` that states why the call uses declared data.
+pub(crate) const PURPOSE: &str = "only1mcp/purpose";
 
 /// Marks the parameters of a call that was unwrapped from `call_tool`. It only restricts, so a client may set it too.
 pub(crate) const WRAPPED: &str = "only1mcp/wrapped";
@@ -36,6 +38,8 @@ pub(crate) struct Target {
     pub(crate) argument_digest: Digest,
     /// The valid tags among those that the client sent. The tenant decides which of them count.
     pub(crate) tags: Tags,
+    /// `None` if the client stated none, or one that is longer than any declaration can list.
+    pub(crate) purpose: Option<String>,
     /// The client's progress token, if it wants progress notifications.
     pub(crate) progress: Option<Box<RawValue>>,
     pub(crate) params: RawObject,
@@ -109,6 +113,8 @@ impl Target {
         let argument_digest = digest_of(arguments.as_bytes());
         let meta = params.object("_meta");
         let progress = meta.as_ref().and_then(|meta| meta.get("progressToken").map(ToOwned::to_owned));
+        let purpose = meta.as_ref().and_then(|meta| meta.text(PURPOSE));
+        let purpose = purpose.filter(|purpose| purpose.len() <= limits::NAME_BYTES_MAX);
         let tags =
             meta.and_then(|meta| meta.object(TAGS)).map(|sent_tags| tags_of(&sent_tags)).unwrap_or_default();
         let kind = match (of_resource, method) {
@@ -126,6 +132,7 @@ impl Target {
             arguments,
             argument_digest,
             tags,
+            purpose,
             progress,
             params,
             is_wrapped,

@@ -12,7 +12,7 @@ use only1mcp_domain::limits;
 use crate::http::Frontend;
 use crate::http::answer::{Answer, error, unauthenticated};
 use crate::http::headers::{
-    PROJECT, SESSION, VERSION, audit_text, authority, credentials, presented_key, single,
+    PROJECT, PURPOSE, SESSION, VERSION, audit_text, authority, credentials, presented_key, single,
 };
 use crate::http::incoming::Incoming;
 use crate::http::origin::{Allowed, host_of, is_loopback};
@@ -199,6 +199,7 @@ unauthenticated(&RpcError { message, ..RpcError::reason(Reason::KeyUnknown) })
             tenant,
             session: None,
             project,
+            purpose: audit_text(headers, &PURPOSE),
             server,
             ip: incoming.source.map(|ip| ip.to_canonical()),
             user_agent: audit_text(headers, &USER_AGENT),

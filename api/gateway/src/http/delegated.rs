@@ -77,6 +77,7 @@ impl DelegatedRequest {
             tenant: TenantId::new(&self.tenant).ok()?,
             session: None,
             project: self.project.as_deref().map(ProjectId::new).transpose().ok()?,
+            purpose: String::new(),
             server: None,
             ip: self.ip.map(|ip| ip.to_canonical()),
             user_agent: self.user_agent.clone(),

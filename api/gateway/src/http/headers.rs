@@ -8,6 +8,7 @@ pub(crate) const SESSION: HeaderName = HeaderName::from_static("mcp-session-id")
 pub(crate) const VERSION: HeaderName = HeaderName::from_static("mcp-protocol-version");
 pub(crate) const LAST_EVENT_ID: HeaderName = HeaderName::from_static("last-event-id");
 pub(crate) const PROJECT: HeaderName = HeaderName::from_static("x-only1mcp-project");
+pub(crate) const PURPOSE: HeaderName = HeaderName::from_static("x-only1mcp-purpose");
 const API_KEY: HeaderName = HeaderName::from_static("x-api-key");
 
 /// The header is present more than once, or is not text.

@@ -34,6 +34,8 @@ pub(crate) struct ParkedTask {
     /// The tool as its client named it.
     pub(super) name: String,
     pub(super) tags: Tags,
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub(super) purpose: String,
     created_at_ms: u64,
     ttl_ms: u64,
     /// Whether a mask applied when the task began. Without one, its result may have been kept unmasked.
@@ -72,6 +74,7 @@ impl Dispatcher {
         let parked = ParkedTask {
             name: target.requested_name.clone(),
             tags: target.tags.clone(),
+            purpose: call.purpose().to_owned(),
             created_at_ms,
             ttl_ms: pending.ends_at.0.saturating_sub(created_at_ms) + KEPT.as_secs() * 1_000,
             is_masked: has_masks(self, &call.caller, &target.item),

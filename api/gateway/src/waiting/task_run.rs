@@ -12,7 +12,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::results::Stage;
 use super::{Client, ParkedTask};
-use crate::call::{Answered, GatewayCall, TAGS, Target, answer};
+use crate::call::{Answered, GatewayCall, PURPOSE, TAGS, Target, answer};
 use crate::dispatch::{Dispatcher, Sender};
 use crate::json::{Message, RawObject, RequestId, RpcError, raw, string};
 use crate::protocol::Method;
@@ -39,6 +39,9 @@ impl Dispatcher {
         }
         if !task.tags.is_empty() {
             params.set("_meta", raw(&BTreeMap::from([(TAGS, &task.tags)])));
+        }
+        if !task.purpose.is_empty() {
+            params.set_meta(PURPOSE, string(&task.purpose));
         }
         let mut target = Target::read(Method::CallTool, params, sender.caller.server.as_deref()).ok();
         if let Some(target) = &mut target {

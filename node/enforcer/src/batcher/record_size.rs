@@ -1,6 +1,7 @@
 //! The size of a record in a batch, estimated without encoding it.
 
 use only1mcp_domain::activity::{Caller, Record};
+use only1mcp_domain::data_access::DataAccess;
 use only1mcp_domain::inspection::Finding;
 use only1mcp_domain::limits;
 use only1mcp_domain::model::CallFlow;
@@ -34,6 +35,7 @@ pub(crate) fn approximate_bytes(record: &Record) -> usize {
                     + tags_bytes(&a.tags)
                     + if a.rules.flow == CallFlow::default() { 0 } else { FLOW_BYTES }
                     + findings_bytes(&a.rules.findings)
+                    + a.rules.data.as_deref().map_or(0, data_bytes)
                     + a.owner.as_ref().map_or(0, |owner| owner.cost_center.len() + owner.team.len() + 16)
                     + (a.rules.approvals.len() + a.rules.conditional.len() + a.rules.observed.len())
                         * (limits::NAME_BYTES_MAX + 8)
@@ -52,6 +54,7 @@ pub(crate) fn approximate_bytes(record: &Record) -> usize {
                 c.taken_out.iter().map(|(what, _)| what.len() + 32).sum::<usize>()
                     + c.charges.len() * ACCOUNT_BYTES
                     + findings_bytes(&c.findings)
+                    + c.data.as_deref().map_or(0, data_bytes)
                     + c.cost.as_deref().map_or(0, cost_bytes)
             }
             Record::Ask(ask) => ask.parts.len() * ACCOUNT_BYTES,
@@ -62,6 +65,12 @@ pub(crate) fn approximate_bytes(record: &Record) -> usize {
             | Record::KeyUsed { .. } => 0,
             Record::AuditRead(read) => caller(&read.caller) + read.asked.len(),
         }
+}
+
+fn data_bytes(data: &DataAccess) -> usize {
+    /// A hash with its tag and length.
+    const SUBJECT_BYTES: usize = 18;
+    data.subject_count() * SUBJECT_BYTES + data.classes.len() * 32 + data.purpose.len() + 16
 }
 
 fn findings_bytes(findings: &[Finding]) -> usize {

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use futures_util::future::BoxFuture;
+use only1mcp_domain::data_access::{DataAccess, SubjectFinder};
 use only1mcp_domain::decide::ActiveRule;
 use only1mcp_domain::ids::{CallId, UpstreamId};
 use only1mcp_domain::model::{CallPart, Mask};
@@ -50,6 +51,14 @@ impl AdmittedCall for EnforcedCall {
 
     fn inspection(&self) -> Option<&CallInspection> {
         self.1.as_deref()
+    }
+
+    fn subject_finder(&self) -> Option<&Arc<SubjectFinder>> {
+        self.0.subject_finder()
+    }
+
+    fn record_subjects(&self, found: DataAccess) {
+        self.0.record_subjects(found);
     }
 
     fn record_content(&self, part: CallPart, text: &str, is_masked: bool) {
@@ -102,6 +111,7 @@ impl Admission for GatewayPort {
     ) -> Result<Arc<dyn AdmittedCall>, Refused> {
         let facts = CallFacts {
             tags: request.tags,
+            purpose: request.purpose,
             input_bytes: request.input_bytes,
             arguments: Some(request.arguments),
             hints: request.hints,
