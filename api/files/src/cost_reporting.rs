@@ -4,7 +4,7 @@
 
 use crate::error::Position;
 use crate::read::Reader;
-use crate::section::{Draft, items, kind, map, take};
+use crate::section::{Draft, disabled_sink, entries, items, named_items, take};
 use crate::tree::{Key, Node, Value};
 use crate::values::plain_decimal;
 
@@ -31,20 +31,6 @@ pub(crate) fn read(reader: &mut Reader<'_>, node: &Node, tenant: &str) {
     if let Some(chargeback) = chargeback {
         statements(reader, &chargeback, tenant);
     }
-}
-
-fn entries(reader: &mut Reader<'_>, node: Node) -> Vec<(Key, Node)> {
-    match node.value {
-        Value::Map(entries) => return entries,
-        Value::Null => {}
-        _ => reader.report(node.at, format!("is {}, not a name with its fields", node.what())),
-    }
-    Vec::new()
-}
-
-/// Returns the items of a list in which each is `NAME: {FIELDS}`.
-fn named_items(reader: &mut Reader<'_>, list: Option<Node>) -> Vec<(Key, Node)> {
-    items(reader, list).into_iter().flat_map(|item| entries(reader, item)).collect()
 }
 
 fn dashboard(reader: &mut Reader<'_>, name: &Key, fields: &Node, tenant: &str) {
@@ -109,11 +95,7 @@ fn placeholder(
     (id, of_type, needs): (&str, &str, &str),
     tenant: &str,
 ) {
-    let fields = [("id", id), ("type", of_type), ("enabled", "false")]
-        .map(|(name, text)| (name, Node::text(at, text)));
-    if let Some(sink) = kind("sink") {
-        reader.record(sink, &map(at, fields), tenant, true);
-    }
+    disabled_sink(reader, at, id, of_type, tenant);
     let remark = format!(
         "the channel {id} is the sink {id}; if there is none, it is created disabled and needs {needs}"
     );

@@ -19,7 +19,9 @@ use crate::form::{
 use crate::kind::{Kind, groups, kinds, record_message};
 use crate::nearest::did_you_mean;
 use crate::tree::{Key, Node, Value, parse};
-use crate::{audit_storage, authentication, cases, cost_reporting, integrations, rbac, values, waf};
+use crate::{
+    audit_storage, authentication, cases, compliance, cost_reporting, integrations, rbac, values, waf,
+};
 
 /// The maximum number of errors reported for one file.
 const FAULTS_MAX: usize = 20;
@@ -101,6 +103,8 @@ fn known_groups() -> Vec<&'static str> {
         "audit_storage",
         "cost_reporting",
         "waf",
+        "compliance",
+        "soc2",
         "tests",
     ];
     groups().into_iter().chain(others).collect()
@@ -160,6 +164,8 @@ impl Reader<'_> {
                 "audit_storage" => audit_storage::read(self, node, tenant),
                 "cost_reporting" => cost_reporting::read(self, node, tenant),
                 "waf" => waf::read(self, node, tenant),
+                "compliance" => compliance::read(self, node, tenant),
+                "soc2" => compliance::read_soc2(self, node, tenant),
                 "tests" => self.keep_cases(node, tenant),
                 // For anchors that records share.
                 other if other.starts_with("x-") => {}

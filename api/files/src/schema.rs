@@ -20,6 +20,10 @@ pub fn schema() -> String {
     properties.insert("tests".into(), crate::cases::schema());
     let waf = "Inspection rules and network rules, in the specification's form.";
     properties.insert("waf".into(), json!({"type": "object", "description": waf}));
+    for section in ["compliance", "soc2"] {
+        let description = "Compliance frameworks, in the specification's form.";
+        properties.insert(section.into(), json!({"type": "object", "description": description}));
+    }
     for section in ["integrations", "audit_storage", "cost_reporting"] {
         properties.insert(
             section.into(),

@@ -139,3 +139,27 @@ pub(crate) fn items(reader: &mut Reader<'_>, list: Option<Node>) -> Vec<Node> {
     }
     Vec::new()
 }
+
+/// The entries of a mapping that may be empty.
+pub(crate) fn entries(reader: &mut Reader<'_>, node: Node) -> Vec<(Key, Node)> {
+    match node.value {
+        Value::Map(entries) => return entries,
+        Value::Null => {}
+        _ => reader.report(node.at, format!("is {}, not a name with its fields", node.what())),
+    }
+    Vec::new()
+}
+
+/// Returns the items of a list in which each is `NAME: {FIELDS}`.
+pub(crate) fn named_items(reader: &mut Reader<'_>, list: Option<Node>) -> Vec<(Key, Node)> {
+    items(reader, list).into_iter().flat_map(|item| entries(reader, item)).collect()
+}
+
+/// Creates a disabled sink unless one of that id exists. The specification's files name no addresses.
+pub(crate) fn disabled_sink(reader: &mut Reader<'_>, at: Position, id: &str, of_type: &str, tenant: &str) {
+    let fields = [("id", id), ("type", of_type), ("enabled", "false")]
+        .map(|(name, text)| (name, Node::text(at, text)));
+    if let Some(sink) = kind("sink") {
+        reader.record(sink, &map(at, fields), tenant, true);
+    }
+}

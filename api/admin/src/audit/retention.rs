@@ -14,6 +14,7 @@ use only1mcp_proto::admin as pb;
 use crate::call::AdminCall;
 use crate::core::Core;
 use crate::error::AdminError;
+use crate::records::retention::{has_hipaa, shortenings, shortfalls};
 
 /// Segments listed in one answer.
 const SEGMENTS_MAX: usize = 16;
@@ -89,6 +90,7 @@ pub(crate) async fn set(
     call: &AdminCall,
     message: pb::SetRetentionRequest,
 ) -> Result<pb::SetRetentionResponse, AdminError> {
+    let before = core.ports.cluster.view().state.retention.days;
     let result = core.write(call, &message, TenantId::system(), |draft, view| {
         let mut days = view.state.retention.days;
         for (name, wanted) in &message.days {
@@ -109,7 +111,16 @@ pub(crate) async fn set(
         let if_revision = draft.if_revision.or(Some(view.state.retention.revision));
         Ok(Command::SetRetention { days, if_revision })
     });
-    Ok(pb::SetRetentionResponse { result: result.await? })
+    let result = result.await?;
+    let mut after = before;
+    for (name, days) in &message.days {
+        if let Some(class) = RetentionClass::parse(name) {
+            after.set(class, *days);
+        }
+    }
+    let is_hipaa = has_hipaa(&core.ports.cluster.view().state, &call.identity.tenant);
+    let warnings = [shortenings(before, after), shortfalls(after, is_hipaa)].concat();
+    Ok(pb::SetRetentionResponse { result, warnings })
 }
 
 pub(crate) async fn run(

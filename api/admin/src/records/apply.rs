@@ -7,7 +7,7 @@ use only1mcp_domain::apply::{Required, required_for_change};
 use only1mcp_domain::command::{Changes, Command, Entry, RecordChange, RecordWrite};
 use only1mcp_domain::ids::{SourceId, TenantId};
 use only1mcp_domain::limits;
-use only1mcp_domain::model::{AnyRecord, Permission, RecordName};
+use only1mcp_domain::model::{AnyRecord, Framework, Permission, RecordName};
 use only1mcp_domain::outcome::{Outcome, Rejection};
 use only1mcp_domain::state::State;
 use only1mcp_domain::time::TimestampMs;
@@ -21,6 +21,7 @@ use super::access::needed_to_read;
 use super::defaults::RecordContext;
 use super::order::{CreationOrder, as_role};
 use super::people::People;
+use super::retention;
 use super::to_wire::{RecordPresenter, Secrets, without_stamps};
 use crate::authority::RequiredAuthority;
 use crate::call::AdminCall;
@@ -51,6 +52,8 @@ struct Plan {
     needed: Vec<PlannedChange>,
     unchanged: u32,
     warnings: Vec<String>,
+    /// One sentence for each class of audit events that would be kept for less time.
+    shortenings: Vec<String>,
 }
 
 pub(crate) async fn apply(
@@ -87,9 +90,13 @@ pub(crate) async fn apply(
     let warned = spawn_blocking(move || (warning.warnings(&plan, &dry_run.state), plan)).await;
     let (warnings, plan) = warned.map_err(|_| AdminError::Stopped)?;
     let left = u32::try_from(total - plan.needed.len()).unwrap_or(u32::MAX);
+    let (unchanged, shortens_retention) = (plan.unchanged, !plan.shortenings.is_empty());
     let mut answer =
-        pb::ApplyResponse { result: None, differences, unchanged: plan.unchanged, left, warnings };
+        pb::ApplyResponse { result: None, differences, unchanged, left, warnings, shortens_retention };
     if !request.message.dry_run {
+        if shortens_retention && !request.message.allow_shorter_retention {
+            return Err(AdminError::RetentionShortened { detail: plan.shortenings.join("; ") });
+        }
         answer.result = request.commit(&plan).await?;
     }
     Ok(answer)
@@ -194,6 +201,9 @@ impl Applier {
             self.add(&mut plan, needed, differs && !stays)?;
         }
         self.plan_deletions(&named, &mut plan)?;
+        if named.keys().any(|name| matches!(name.kind.as_str(), "framework" | retention::KIND)) {
+            self.review_retention(&mut plan);
+        }
         let stored_roles: Vec<AnyRecord> = plan
             .needed
             .iter()
@@ -214,6 +224,24 @@ impl Applier {
             }
         });
         Ok(plan)
+    }
+
+    /// Puts the warnings about retention first, so that they are never truncated.
+    fn review_retention(&self, plan: &mut Plan) {
+        let state = &self.view.state;
+        let (mut days, mut is_hipaa) =
+            (state.retention.days, retention::has_hipaa(state, &self.call.identity.tenant));
+        for needed in &plan.needed {
+            let RecordWrite::Put { record, .. } = &needed.write else { continue };
+            match &**record {
+                AnyRecord::RetentionPolicy(policy) => days = policy.days(days.costs),
+                AnyRecord::Framework(framework) => is_hipaa |= framework.standard() == Framework::HIPAA,
+                _ => {}
+            }
+        }
+        plan.shortenings = retention::shortenings(state.retention.days, days);
+        let others = std::mem::take(&mut plan.warnings);
+        plan.warnings = [plan.shortenings.clone(), retention::shortfalls(days, is_hipaa), others].concat();
     }
 
     fn add(&self, plan: &mut Plan, needed: PlannedChange, changes: bool) -> Result<(), AdminError> {
@@ -239,14 +267,15 @@ impl Applier {
         let after = without_stamps(presenter.show(&self.view.state, &record));
         let same = before.clone().is_some_and(|before| without_stamps(before) == after);
         let claims = self.message.take_over && self.view.state.sources.get(&name) != self.source.as_ref();
-        let is_swept = stored.is_none() && self.view.state.would_sweep(&record);
+        let is_needless = stored.is_none()
+            && (self.view.state.would_sweep(&record) || retention::is_in_force(&self.view.state, &record));
         let revision = stored.map_or(0, |stored| stored.revision);
         // A failed condition counts as a change, so that `apply` refuses it.
         let expected = self.draft.if_revision.unwrap_or(revision);
         let write = RecordWrite::Put { record: Box::new(record), if_revision: Some(expected) };
         let needed =
             PlannedChange { name, position: Some(position), write, before, new_secret, forbidden: false };
-        Ok((needed, ((!same || claims) && !is_swept) || expected != revision))
+        Ok((needed, ((!same || claims) && !is_needless) || expected != revision))
     }
 
     fn plan_deletions(&self, named: &BTreeMap<RecordName, u32>, plan: &mut Plan) -> Result<(), AdminError> {
@@ -326,7 +355,10 @@ impl Applier {
 
     /// Returns the authority to read a record. Nobody but operators can read those of a tenant that does not exist yet.
     fn reading(&self, name: &RecordName) -> (TenantId, RequiredAuthority) {
-        if self.view.state.tenants.contains_key(&name.tenant) {
+        if name.kind == retention::KIND {
+            // As for `GetRetention`. So a tenant's administrator can apply a file whose retention is already in force.
+            (self.call.identity.tenant.clone(), RequiredAuthority::InTenant(Permission::AuditView))
+        } else if self.view.state.tenants.contains_key(&name.tenant) {
             (name.tenant.clone(), needed_to_read(&name.kind))
         } else {
             (TenantId::system(), RequiredAuthority::InSystem(Permission::GlobalRead))

@@ -12,8 +12,8 @@ const ORDER: [&str; 9] =
 fn rank(kind: &str) -> usize {
     match ORDER.iter().position(|known| *known == kind) {
         Some(position) => position,
-        // A decoy refers to an upstream.
-        None if kind == "decoy" => ORDER.len() + 1,
+        // A decoy refers to an upstream, and a framework to schedules.
+        None if matches!(kind, "decoy" | "framework") => ORDER.len() + 1,
         None => ORDER.len(),
     }
 }

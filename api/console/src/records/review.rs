@@ -1,7 +1,7 @@
 //! The page before every save: the diff of a dry run, its warnings, and the effect on past calls.
 
 use maud::{Markup, html};
-use only1mcp_design::{Card, Empty, Tone, callout, code_block, diff, icon, icons};
+use only1mcp_design::{Card, Empty, Field, Tone, callout, code_block, diff, icon, icons};
 use only1mcp_files::editor::{Comparison, RecordFile};
 use only1mcp_files::to_complete_value;
 use only1mcp_proto::admin as pb;
@@ -10,7 +10,7 @@ use super::draft_state::DraftState;
 use super::rehearsal;
 use super::save::NAME_FIELD;
 use super::submit::{BACK, OPERATION_FIELD, SAVE};
-use super::target::Target;
+use super::target::{SHORTEN_FIELD, Target};
 use super::values::Values;
 use crate::reply::Outcome;
 use crate::text::capitalized;
@@ -59,6 +59,9 @@ pub(super) async fn show(
                 (Card::new(if edit.is_some() { "Result" } else { "Current record" }).body(values.facts(kind.spec.fields(), &value)))
             }
             (rehearsal::card(target, &value))
+            @if dry_run.shortens_retention {
+                (Field::checkbox(SHORTEN_FIELD, "Shorten retention, and permanently drop the older audit events", false).required())
+            }
         } @else {
             (warnings_only(&dry_run.warnings))
             (panel(Empty::new(icons::LuCheck, "Nothing would change", "There is nothing to save.")))
@@ -70,7 +73,7 @@ pub(super) async fn show(
                 }
             }
             @if edit.is_some() {
-                button.button name=(OPERATION_FIELD) value=(BACK) { (icon(icons::LuArrowLeft)) "Back to editing" }
+                button.button name=(OPERATION_FIELD) value=(BACK) formnovalidate { (icon(icons::LuArrowLeft)) "Back to editing" }
             }
             (target.cancel_button())
         }

@@ -11,6 +11,8 @@ use crate::visit::Visit;
 
 const REVISION_FIELD: &str = "_revision";
 const RETURN_FIELD: &str = "_return";
+/// The checkbox that confirms a shorter retention.
+pub(super) const SHORTEN_FIELD: &str = "_shorten";
 
 pub(super) struct Target<'v> {
     pub(super) visit: &'v Visit,
@@ -88,7 +90,8 @@ impl<'v> Target<'v> {
         options: Option<pb::WriteOptions>,
     ) -> pb::ApplyRequest {
         let options = options.map(|options| pb::WriteOptions { if_revision: Some(self.revision), ..options });
-        let mut request = pb::ApplyRequest { options, ..Default::default() };
+        let allow_shorter_retention = !self.visit.form.get(SHORTEN_FIELD).is_empty();
+        let mut request = pb::ApplyRequest { options, allow_shorter_retention, ..Default::default() };
         match record {
             Some(record) => {
                 request.records.push(pb::WantedRecord { record: Some(record.clone()), ..Default::default() })

@@ -110,7 +110,8 @@ pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<(
             }
             let request = pb::SetRetentionRequest { options: write.options(), days: named };
             let send = || async { session.audit().set_retention(request.clone()).await };
-            let result = session.send(send).await?.result;
+            let pb::SetRetentionResponse { result, warnings } = session.send(send).await?;
+            warnings.iter().for_each(|warning| eprintln!("warning: {}", crate::output::printable(warning)));
             session.report_write("retention is set; `ctl audit retention show` shows it", result, json!({}))
         }
         Command::Run(RunArgs { dry_run: true, .. }) => plan(session).await,

@@ -4,7 +4,7 @@
 use std::io::{IsTerminal as _, Write as _};
 use std::path::PathBuf;
 
-use anyhow::bail;
+use anyhow::{bail, ensure};
 use clap::Args;
 use only1mcp_files::Document;
 use only1mcp_proto::admin as pb;
@@ -47,6 +47,9 @@ pub(crate) struct ApplyArgs {
     /// Do not ask for confirmation. The prompt appears only on a terminal.
     #[arg(long, short)]
     yes: bool,
+    /// Confirm that the files may shorten the retention of audit events. --yes does not confirm that.
+    #[arg(long)]
+    allow_shorter_retention: bool,
     /// Make more changes than fit into one entry of the log, one part after the other. If one fails, the parts before it
     /// stay, and running the command again resumes there.
     #[arg(long)]
@@ -96,19 +99,20 @@ pub(super) async fn apply(session: &Session, args: ApplyArgs) -> anyhow::Result<
     if args.dry_run || planned.differences.is_empty() {
         return show(session, &document, &planned);
     }
+    let mut allow_shorter_retention = args.allow_shorter_retention;
     if session.printer.is_table() {
         warn(&planned);
         line(text(&planned.differences).trim_end())?;
         let asks = !args.yes && std::io::stdin().is_terminal() && std::io::stdout().is_terminal();
         if asks {
-            if !agreed(&summary(&planned, false))? {
-                bail!("nothing was changed");
-            }
+            confirm(&planned)?;
+            allow_shorter_retention |= planned.shortens_retention;
             // The question may have stood for long.
             test().await?;
         }
     }
-    let made = make(session, &document, request.clone(), args.write, test).await?;
+    let confirmed = pb::ApplyRequest { allow_shorter_retention, ..request.clone() };
+    let made = make(session, &document, confirmed, args.write, test).await?;
     report(session, &document, &planned, made)
 }
 
@@ -167,12 +171,17 @@ fn add_part(all: &mut pb::ApplyResponse, part: pb::ApplyResponse) {
     all.result = part.result.or(all.result.take());
 }
 
-fn agreed(summary: &str) -> anyhow::Result<bool> {
-    eprint!("{summary}. Go on? [y/N] ");
+/// Asks whether to make the planned changes. Errors: the answer is not yes.
+pub(super) fn confirm(planned: &pb::ApplyResponse) -> anyhow::Result<()> {
+    if planned.shortens_retention {
+        eprintln!("This shortens retention: the next daily run permanently drops the older audit events.");
+    }
+    eprint!("{}. Go on? [y/N] ", summary(planned, false));
     std::io::stderr().flush()?;
     let mut answer = String::new();
     std::io::stdin().read_line(&mut answer)?;
-    Ok(matches!(answer.trim().to_lowercase().as_str(), "y" | "yes"))
+    ensure!(matches!(answer.trim().to_lowercase().as_str(), "y" | "yes"), "nothing was changed");
+    Ok(())
 }
 
 /// Puts the place of the record in front of an error about it.
@@ -184,7 +193,7 @@ pub(crate) fn with_place(document: &Document, status: Status) -> Status {
     Status::with_error_details(status.code(), message, details)
 }
 
-fn warn(response: &pb::ApplyResponse) {
+pub(super) fn warn(response: &pb::ApplyResponse) {
     response.warnings.iter().for_each(|warning| eprintln!("warning: {}", crate::output::printable(warning)));
 }
 

@@ -7,7 +7,7 @@ use anyhow::{Context as _, bail};
 use clap::Args;
 use only1mcp_files::{Document, SecretPlaceholder, to_yaml};
 
-use super::apply::{make, rehearse};
+use super::apply::{confirm, make, rehearse, warn};
 use super::differences::{summary, text};
 use super::files::{Environment, list};
 use super::single::{RecordArgs, find};
@@ -52,10 +52,15 @@ pub(super) async fn edit(session: &Session, args: EditArgs) -> anyhow::Result<()
 async fn apply(session: &Session, file: &Path, write: WriteArgs) -> anyhow::Result<()> {
     let document =
         Document::load(file, "", &Environment).map_err(|faults| anyhow::anyhow!("{}", list(&faults)))?;
-    let request = document.request();
+    let mut request = document.request();
     let planned = rehearse(session, &document, &request).await?;
     if planned.differences.is_empty() {
         return line("nothing was changed");
+    }
+    warn(&planned);
+    if planned.shortens_retention {
+        confirm(&planned)?;
+        request.allow_shorter_retention = true;
     }
     let made = make(session, &document, request, write, async || Ok(())).await?;
     let sentence = format!("{}{}", text(&planned.differences), summary(&planned, true));

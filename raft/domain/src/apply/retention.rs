@@ -18,9 +18,9 @@ use crate::audit::{
     RetentionClass, decode,
 };
 use crate::command::Command;
-use crate::ids::{AuditIndex, PrincipalId, TenantId};
+use crate::ids::{AuditIndex, PrincipalId, RecordId, TenantId};
 use crate::limits;
-use crate::model::{AppliedDrop, JobId, PayloadDrop, Retention, RetentionDays};
+use crate::model::{AppliedDrop, JobId, PayloadDrop, Retention, RetentionDays, RetentionPolicy};
 use crate::outcome::Rejection;
 use crate::state::State;
 
@@ -30,15 +30,30 @@ pub(super) fn set(
     if_revision: Option<u64>,
 ) -> Result<Report, Rejection> {
     ensure_supported(change.state)?;
-    let old = change.state.retention;
-    revision(if_revision, old.revision)?;
-    for class in RetentionClass::ALL {
-        let allowed = limits::RETENTION_DAYS_MIN..=limits::RETENTION_DAYS_MAX;
-        ensure(allowed.contains(&days.of(class)), class.name(), "is too few days, or too many")?;
-    }
+    revision(if_revision, change.state.retention.revision)?;
+    check_days(days)?;
     let days = cost_retention::checked_days(change.state, days)?;
+    // The record gets a new revision, so an apply that has compared a file with the old days is refused.
+    if change.state.feature_level() >= limits::FEATURE_LEVEL_COMPLIANCE
+        && let Ok(id) = RecordId::new(RetentionPolicy::ID)
+    {
+        change.put(RetentionPolicy::new(TenantId::system(), id, days));
+    }
+    Ok(store(change, days))
+}
+
+pub(super) fn check_days(days: RetentionDays) -> Check {
+    let allowed = limits::RETENTION_DAYS_MIN..=limits::RETENTION_DAYS_MAX;
+    RetentionClass::ALL.into_iter().try_for_each(|class| {
+        ensure(allowed.contains(&days.of(class)), class.name(), "is too few days, or too many")
+    })
+}
+
+/// Puts days into force that have been checked.
+pub(super) fn store(change: &mut Change<'_>, days: RetentionDays) -> Report {
+    let old = change.state.retention;
     change.put_retention(Retention { revision: change.log_index, days, ..old });
-    Ok(Report::changed(Some(describe::retention(&old.days)), Some(describe::retention(&days))))
+    Report::changed(Some(describe::retention(&old.days)), Some(describe::retention(&days)))
 }
 
 /// Asks the holder of the retention job for a run at once.

@@ -26,6 +26,18 @@ pub struct Dashboard {
     pub widgets: Vec<Widget>,
 }
 
+impl Dashboard {
+    /// The id of a saved query's widget.
+    pub const QUERY_WIDGET: &'static str = "query";
+
+    /// Returns the SQL if this is a saved query: a dashboard whose only widget is a table with the id `query`.
+    pub fn saved_query(&self) -> Option<&str> {
+        let [only] = self.widgets.as_slice() else { return None };
+        let is_query = only.id == Self::QUERY_WIDGET && only.r#type == WidgetType::Table.name();
+        is_query.then_some(only.query.as_str())
+    }
+}
+
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Widget {
     pub id: String,

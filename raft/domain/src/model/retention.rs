@@ -2,7 +2,7 @@
 //! is kept forever. Cost records have a retention of their own.
 
 use crate::audit::{DropRule, RetentionClass};
-use crate::ids::{AuditIndex, Digest};
+use crate::ids::{AuditIndex, Digest, RecordId, TenantId};
 use crate::time::TimestampMs;
 
 const DAY_MS: u64 = 24 * 3_600_000;
@@ -38,6 +38,15 @@ impl Default for RetentionDays {
 impl RetentionDays {
     /// The name of the setting for cost records, beside the names of the classes.
     pub const COSTS: &str = "costs";
+    /// Six years, however many leap days they have. Source: HIPAA, 45 CFR 164.316(b)(2).
+    pub const HIPAA_MIN: u32 = 2_192;
+    /// The longest six months. Source: EU AI Act, article 26(6).
+    pub const AI_ACT_MIN: u32 = 184;
+
+    /// Returns the classes that are kept for less than `days`.
+    pub fn classes_below(&self, days: u32) -> Vec<RetentionClass> {
+        RetentionClass::ALL.into_iter().filter(|class| self.of(*class) < days).collect()
+    }
 
     pub fn of(&self, class: RetentionClass) -> u32 {
         match class {
@@ -73,6 +82,50 @@ impl RetentionDays {
         match self.costs {
             0 => TimestampMs(0),
             days => TimestampMs((now.0 / DAY_MS).saturating_sub(days.into()) * DAY_MS),
+        }
+    }
+}
+
+/// The days of each class as a record. While it exists, it has the same days as [`Retention`].
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct RetentionPolicy {
+    pub tenant: TenantId,
+    pub id: RecordId,
+    pub default_days: u32,
+    pub authentication_days: u32,
+    pub data_access_days: u32,
+    pub configuration_days: u32,
+    pub security_days: u32,
+    pub compliance_days: u32,
+}
+
+impl RetentionPolicy {
+    /// The id of the only policy, which is in the tenant `system`.
+    pub const ID: &'static str = "default";
+
+    pub fn new(tenant: TenantId, id: RecordId, days: RetentionDays) -> Self {
+        Self {
+            tenant,
+            id,
+            default_days: days.default,
+            authentication_days: days.authentication,
+            data_access_days: days.data_access,
+            configuration_days: days.configuration,
+            security_days: days.security,
+            compliance_days: days.compliance,
+        }
+    }
+
+    /// Returns its days together with those of cost records, which it does not set.
+    pub fn days(&self, costs: u32) -> RetentionDays {
+        RetentionDays {
+            default: self.default_days,
+            authentication: self.authentication_days,
+            data_access: self.data_access_days,
+            configuration: self.configuration_days,
+            security: self.security_days,
+            compliance: self.compliance_days,
+            costs,
         }
     }
 }

@@ -6,6 +6,7 @@ use crate::apply::authority::Required;
 use crate::apply::change::Change;
 use crate::apply::describe::texts_by_name;
 use crate::apply::json::Object;
+use crate::apply::kinds::framework::check_not_report;
 use crate::apply::records::{CountBound, Kind, WriteMode, sum, texts};
 use crate::apply::validate::{Check, distinct, ensure, filled, invalid, list, list_of, one_of, text};
 use crate::ids::{RecordId, TenantId};
@@ -45,6 +46,10 @@ impl Dashboard {
         of_tenant(&state.plain.schedules, &self.tenant)
             .find(|schedule| schedule.dashboard == self.id.as_str())
     }
+
+    fn check_not_in_framework(&self, state: &State) -> Check {
+        check_not_report(state, Self::NAME, (&self.tenant, &self.id), |framework| &framework.queries)
+    }
 }
 
 impl Kind for Dashboard {
@@ -80,12 +85,16 @@ impl Kind for Dashboard {
     }
 
     /// A schedule runs the queries with the permissions of its own principal, so changing them changes the schedule.
+    /// Likewise, only those who may change a framework may change its reports.
     fn needed_to_put(&self, state: &State, _must: WriteMode) -> Required {
-        let is_scheduled = self.schedule(state).is_some();
-        Required::within(&self.tenant, if is_scheduled { Schedule::PERMISSION } else { Self::PERMISSION })
+        let is_used = self.schedule(state).is_some() || self.check_not_in_framework(state).is_err();
+        Required::within(&self.tenant, if is_used { Schedule::PERMISSION } else { Self::PERMISSION })
     }
 
-    fn check(&self, _state: &State, _old: Option<&Self>, (): &()) -> Check {
+    fn check(&self, state: &State, _old: Option<&Self>, (): &()) -> Check {
+        if self.saved_query().is_none() {
+            self.check_not_in_framework(state)?;
+        }
         text("title", &self.title, limits::LABEL_BYTES_MAX)?;
         params(&self.params)?;
         ensure(!self.widgets.is_empty(), "widgets", "is empty")?;
@@ -95,6 +104,7 @@ impl Kind for Dashboard {
     }
 
     fn check_unused(&self, state: &State) -> Check {
+        self.check_not_in_framework(state)?;
         self.schedule(state).map_or(Ok(()), |schedule| {
             Err(invalid(Self::NAME, format!("is used by the schedule {}: change that first", schedule.id)))
         })

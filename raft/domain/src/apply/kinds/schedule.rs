@@ -5,6 +5,7 @@ use crate::apply::authority::Required;
 use crate::apply::change::Change;
 use crate::apply::describe::texts_by_name;
 use crate::apply::json::Object;
+use crate::apply::kinds::framework::check_not_report;
 use crate::apply::kinds::tenant::not_found;
 use crate::apply::kinds::{dashboard, schedule_state};
 use crate::apply::records::{CountBound, Kind, WriteMode, sum, texts};
@@ -213,8 +214,15 @@ impl Kind for Schedule {
         ensure(is_word, "id", "has other characters than letters, digits, - and _")?;
         self.check_calendar(state, old)?;
         self.check_report(state)?;
+        if self.report() != ReportKind::Sql {
+            self.check_unused(state)?;
+        }
         self.check_sinks(state)?;
         self.check_principal(state, old)
+    }
+
+    fn check_unused(&self, state: &State) -> Check {
+        check_not_report(state, Self::NAME, (&self.tenant, &self.id), |framework| &framework.schedules)
     }
 
     fn after_put(
