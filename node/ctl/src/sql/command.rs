@@ -1,5 +1,6 @@
 //! The arguments of `ctl sql`, and its requests.
 
+use std::collections::BTreeMap;
 use std::io::{BufWriter, ErrorKind, IsTerminal as _, Read as _};
 use std::path::PathBuf;
 
@@ -54,12 +55,19 @@ pub(crate) async fn run(session: &Session, args: SqlArgs) -> anyhow::Result<()> 
     if let Some(only) = &args.tables {
         return describe(session, only).await;
     }
-    let request = pb::RunQueryRequest {
-        query: read_query(&args)?,
-        tenant: args.tenant,
-        parameters: args.parameters.into_iter().collect(),
-        time_limit_ms: session.given_timeout_ms.unwrap_or_default(),
-    };
+    let text = read_query(&args)?;
+    print_query(session, args.tenant, text, args.parameters.into_iter().collect()).await
+}
+
+/// Runs a query, and prints its rows in the session's output format.
+pub(crate) async fn print_query(
+    session: &Session,
+    tenant: String,
+    text: String,
+    parameters: BTreeMap<String, String>,
+) -> anyhow::Result<()> {
+    let time_limit_ms = session.given_timeout_ms.unwrap_or_default();
+    let request = pb::RunQueryRequest { tenant, query: text, parameters, time_limit_ms };
     if request.time_limit_ms > limits::SQL_TIME_MS_MAX {
         bail!("--timeout of a query is at most {}", parse::duration_text(limits::SQL_TIME_MS_MAX));
     }

@@ -52,7 +52,18 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
 }
 
 async fn result(visit: &Visit, draft: &Draft) -> Result<Markup, ConsoleError> {
-    let (mut result, mut rows) = (start(visit, draft, 0).await?, Vec::new());
+    let card = result_card(start(visit, draft, 0).await?).await?;
+    let link = html! {
+        @if let Some(url) = draft.link(visit) {
+            a.button.small href=(url) title="Opens the query without running it" { (icon(icons::LuLink)) "Link to this query" }
+        }
+    };
+    Ok(html! { (card.action(link)) (draft.command(visit)) })
+}
+
+/// Reads the first rows of a result, and returns them as a table.
+pub(crate) async fn result_card(mut result: Box<QueryRows>) -> Result<Card, ConsoleError> {
+    let mut rows = Vec::new();
     while rows.len() <= ROWS_MAX
         && let Some(more) = result.next_rows().await?
     {
@@ -63,13 +74,7 @@ async fn result(visit: &Visit, draft: &Draft) -> Result<Markup, ConsoleError> {
         false => format::quantity(rows.len() as u64, "row", "rows"),
     };
     rows.truncate(ROWS_MAX);
-    let link = html! {
-        @if let Some(url) = draft.link(visit) {
-            a.button.small href=(url) title="Opens the query without running it" { (icon(icons::LuLink)) "Link to this query" }
-        }
-    };
-    let card = Card::new("Result").note(&summary).action(link).flush(table(&result.columns, &rows));
-    Ok(html! { (card) (draft.command(visit)) })
+    Ok(Card::new("Result").note(&summary).flush(table(&result.columns, &rows)))
 }
 
 fn is_number(column: &pb::SqlColumn) -> bool {
@@ -113,19 +118,20 @@ fn csv_chunk(rows: &[pb::SqlRow]) -> Vec<u8> {
     rows.iter().map(csv_row).collect::<String>().into_bytes()
 }
 
-/// The file is the output of `ctl sql --output csv`.
 pub(super) async fn download(visit: &Visit) -> Outcome {
     let draft = Draft::of_form(visit);
-    // Most errors come before the first rows. Up to there, they can be shown beside the editor.
-    let begun = async {
-        let mut result = start(visit, &draft, SQL_TIME_MS_MAX).await?;
-        let first = result.next_rows().await?;
-        Ok::<_, ConsoleError>((result, first))
-    };
-    let (result, first) = match Box::pin(begun).await {
-        Ok(begun) => begun,
-        Err(error) => return failed(visit, &draft, error).await,
-    };
+    let name = if draft.saved.is_empty() { "query" } else { draft.saved.as_str() };
+    let begun = async { result_csv(start(visit, &draft, SQL_TIME_MS_MAX).await?, name).await };
+    match Box::pin(begun).await {
+        Ok(reply) => Ok(reply),
+        Err(error) => failed(visit, &draft, error).await,
+    }
+}
+
+/// Returns a result as a download with the content of `ctl sql --output csv`. It waits for the first rows, because most
+/// errors come before them and can then be shown on a page.
+pub(crate) async fn result_csv(mut result: Box<QueryRows>, name: &str) -> Outcome {
+    let first = result.next_rows().await?;
     let head =
         [csv_header(&result.columns).into_bytes(), csv_chunk(first.as_deref().unwrap_or_default())].concat();
     let rest = stream::try_unfold(first.map(|_| result), |result| async move {
@@ -133,7 +139,6 @@ pub(super) async fn download(visit: &Visit) -> Outcome {
         let rows = result.next_rows().await?;
         Ok(rows.map(|rows| (csv_chunk(&rows), Some(result))))
     });
-    let name = if draft.saved.is_empty() { "query" } else { draft.saved.as_str() };
     download::csv(format!("{name}.csv"), stream::iter([Ok(head)]).chain(rest))
 }
 

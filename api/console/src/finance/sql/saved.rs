@@ -16,11 +16,10 @@ use crate::reply::{Outcome, Reply};
 use crate::visit::Visit;
 use crate::widgets::ctl_command;
 
-const WIDGET: &str = "query";
 const SLUG_BYTES_MAX: usize = 60;
 
 pub(crate) fn is_saved_query(dashboard: &Dashboard) -> bool {
-    matches!(dashboard.widgets.as_slice(), [only] if only.id == WIDGET && only.r#type == WidgetType::Table.name())
+    dashboard.saved_query().is_some()
 }
 
 pub(super) fn title(query: &Dashboard) -> &str {
@@ -104,7 +103,7 @@ async fn store(
     only_if_missing: bool,
 ) -> Result<(), ConsoleError> {
     let widget = m::dashboard::Widget {
-        id: WIDGET.to_owned(),
+        id: Dashboard::QUERY_WIDGET.to_owned(),
         r#type: WidgetType::Table.name().to_owned(),
         title: name.to_owned(),
         query: draft.query.clone(),
