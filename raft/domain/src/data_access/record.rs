@@ -89,11 +89,13 @@ pub fn resource_type(event: &AuditEvent) -> &str {
     event.detail(CLASSES_DETAIL).and_then(|classes| classes.split(' ').next()).unwrap_or(&event.resource.kind)
 }
 
-/// Removes the hashes of patients from a copy of an event. Returns whether it had any.
-pub fn omit_patients(event: &mut AuditEvent) -> bool {
-    let count = event.details.len();
+pub fn names_patients(event: &AuditEvent) -> bool {
+    event.details.iter().any(|(name, _)| class_of_subjects(name) == Some(DataClass::Health))
+}
+
+/// Removes the hashes of patients from a copy of an event.
+pub fn omit_patients(event: &mut AuditEvent) {
     event.details.retain(|(name, _)| class_of_subjects(name) != Some(DataClass::Health));
-    event.details.len() < count
 }
 
 #[cfg(test)]

@@ -1,0 +1,148 @@
+//! Who accessed the data of one patient or customer. The id is posted, so that it stays out of URLs and logs.
+
+use std::collections::BTreeSet;
+
+use maud::{Markup, html};
+use only1mcp_client::PAGE_SIZE;
+use only1mcp_design::{Card, Empty, Field, Table, Tone, callout, format, icons};
+use only1mcp_domain::model::DataClass;
+use only1mcp_proto::admin as pb;
+use only1mcp_proto::admin::data_access_reports_methods::LIST_DATA_ACCESS;
+use only1mcp_text::visible;
+
+use crate::error::ConsoleError;
+use crate::names::{Names, foreign_actor};
+use crate::page::Page;
+use crate::reply::Outcome;
+use crate::route::{Route, Section};
+use crate::security::period;
+use crate::visit::Visit;
+use crate::widgets::{ctl_command, panel};
+
+const PATH: &str = "compliance/data-access";
+/// The fields of the search, which the form for its next page repeats.
+const FIELDS: [&str; 4] = ["class", "subject", "from", "to"];
+/// The kinds of records that the report depends on, and their labels.
+const RELATED: [(&str, &str); 2] = [("data_declaration", "Data declarations"), ("agreement", "Agreements")];
+
+pub(super) fn routes() -> Vec<Route> {
+    vec![
+        Route::get(PATH, |visit| Box::pin(show(visit))).needs(&LIST_DATA_ACCESS).menu(
+            Section::Compliance,
+            "Data access",
+            icons::LuUserSearch,
+        ),
+        Route::post(PATH, |visit| Box::pin(show(visit))).needs(&LIST_DATA_ACCESS),
+    ]
+}
+
+async fn show(visit: &Visit) -> Outcome {
+    let is_posted = visit.form.iter().next().is_some();
+    let given = if is_posted { &visit.form } else { &visit.query };
+    let class = DataClass::parse(given.get("class")).unwrap_or(DataClass::Health);
+    let mut page = Page::new("Data access")
+        .description(
+            "Lists the calls that named a patient or customer in the data that is declared for their tools.",
+        )
+        .add(form(visit, class));
+    for (kind, label) in RELATED {
+        page = page.action(visit.link_button(&format!("records/{kind}"), "", label));
+    }
+    if !is_posted {
+        return page.reply();
+    }
+    match Box::pin(results(visit, class)).await {
+        Ok(results) => page.add(results).reply(),
+        Err(error) => page.status(error.status()).add(error.callout()).reply(),
+    }
+}
+
+fn form(visit: &Visit, class: DataClass) -> Card {
+    let classes = [(DataClass::Health.name(), "Patient"), (DataClass::Personal.name(), "Customer")];
+    let fields = html! {
+        (Field::select("class", "Data subject", classes).value(class.name()))
+        (Field::text("subject", "Id").required().value(visit.form.get("subject"))
+            .hint("As it appears in calls. The audit log records this search with a hash of the id."))
+        (Field::input("date", "from", "From (UTC)").value(visit.form.get("from")))
+        (Field::input("date", "to", "Before (UTC)").value(visit.form.get("to")))
+        div.actions { button.button.primary { "Search" } }
+    };
+    let option = if class == DataClass::Health { "--patient" } else { "--customer" };
+    let command = ["compliance", "data-access", "--tenant", visit.tenant.as_str(), option, "-"];
+    Card::new("").body(html! { (visit.post_form(PATH, fields)) (ctl_command(&command)) })
+}
+
+async fn results(visit: &Visit, class: DataClass) -> Result<Markup, ConsoleError> {
+    let (from_ms, to_ms) = period::parse(&visit.form, period::ALL, visit.now_ms)?;
+    let request = pb::ListDataAccessRequest {
+        consistency: visit.admin.consistency(),
+        tenant: visit.tenant.clone(),
+        data_class: class.name().to_owned(),
+        subject_id: visit.form.get("subject").to_owned(),
+        from_ms,
+        to_ms,
+        page_size: PAGE_SIZE,
+        page_token: visit.form.get("page").to_owned(),
+    };
+    let found = visit.admin.data_access().list_data_access(request).await?.into_inner();
+    let own = found.accesses.iter().filter(|entry| entry.principal_tenant == visit.tenant);
+    let callers: BTreeSet<String> = own.map(|entry| entry.principal.clone()).collect();
+    let names = Names::load(visit, callers).await;
+    let is_whole = found.next_page_token.is_empty() && visit.form.get("page").is_empty();
+    let (title, text) = if is_whole {
+        (
+            "No access",
+            "No call in this period named this id. Calls from before a tool was declared are not known.",
+        )
+    } else {
+        ("No access in this part", "Other parts of the audit log may have some.")
+    };
+    let mut table = Table::new("Accesses")
+        .column("Time (UTC)")
+        .column("Caller")
+        .column("Tool")
+        .column("Purpose")
+        .column("Found in")
+        .column("Outcome")
+        .empty(Empty::new(icons::LuUserSearch, title, text));
+    for entry in &found.accesses {
+        table.push(cells(visit, &names, entry));
+    }
+    let next = html! {
+        @for name in FIELDS { input type="hidden" name=(name) value=(visit.form.get(name)); }
+        input type="hidden" name="page" value=(found.next_page_token);
+        div.actions { button.button { "Continue" } }
+    };
+    Ok(html! {
+        div.stack {
+            (panel(table))
+            @if !found.next_page_token.is_empty() {
+                (callout(Tone::Info, "The list is not complete: later calls have not been searched yet."))
+                (visit.post_form(PATH, next))
+            }
+        }
+    })
+}
+
+fn cells(visit: &Visit, names: &Names, entry: &pb::DataAccessEntry) -> [Markup; 6] {
+    let caller = html! {
+        @if entry.principal.is_empty() {
+            span.muted { "Expired" }
+        } @else if entry.principal_tenant == visit.tenant {
+            (names.link(visit, &entry.principal))
+        } @else {
+            (foreign_actor(&format!("{}/{}", entry.principal_tenant, entry.principal)))
+        }
+        @if !entry.impersonator.is_empty() { span.subtext { "Impersonated by " (entry.impersonator) } }
+    };
+    let or_muted =
+        |text: &str, absent: &str| html! { @if text.is_empty() { span.muted { (absent) } } @else { (text) } };
+    [
+        visit.anchor(&format!("audit/events/{}", entry.audit_index), format::time(entry.at_ms)),
+        caller,
+        html! { code { (visible(&entry.item)) } },
+        or_muted(&entry.purpose, "None stated"),
+        html! { (entry.found_in) },
+        or_muted(&entry.outcome.replace('_', " "), "Not recorded"),
+    ]
+}

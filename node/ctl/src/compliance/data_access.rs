@@ -1,0 +1,167 @@
+//! `ctl compliance data-access` and `ctl compliance undeclared`.
+
+use std::io::{BufRead as _, IsTerminal as _, Read as _};
+
+use anyhow::Context as _;
+use clap::{ArgGroup, Args};
+use only1mcp_client::PAGE_SIZE;
+use only1mcp_client::audit::AuditError;
+use only1mcp_client::undeclared::find_undeclared;
+use only1mcp_domain::model::DataClass;
+use only1mcp_proto::admin as pb;
+use serde_json::{Value, json};
+
+use crate::client::session::Session;
+use crate::parse::{past_time, time_text};
+
+/// The longest line of standard input that is read as an id.
+const ID_BYTES_MAX: u64 = 64 << 10;
+
+const ACCESS_HELP: &str = "It lists calls of the tools that `data_declarations` cover, from the time when they were declared. It needs the
+permission AuditView. Each report is an audit event, which has a hash of the id and not the id.
+
+Examples:
+  only1mcp ctl compliance data-access --patient P-1001
+  only1mcp ctl compliance data-access --customer - --from 2026-01-01 --output csv < id.txt";
+
+const UNDECLARED_HELP: &str =
+    "Only inspection rules with the detectors `personal_data` produce such findings. Detectors miss names and
+diagnoses, so an empty list does not show that everything is declared.
+
+Example:
+  only1mcp ctl compliance undeclared --from 90d";
+
+#[derive(Args, Debug)]
+#[command(after_help = ACCESS_HELP, group(ArgGroup::new("subject").required(true).args(["patient", "customer"])))]
+pub(crate) struct AccessArgs {
+    /// The patient's id, as it appears in calls. `-` reads it from standard input, which keeps it out of the shell's history.
+    #[arg(long, value_name = "ID")]
+    patient: Option<String>,
+    /// The customer's id, or `-`.
+    #[arg(long, value_name = "ID")]
+    customer: Option<String>,
+    /// Earliest time, as 2026-12-31 or 2026-12-31T09:00Z, or as a duration before now. By default the whole trail is searched.
+    #[arg(long, value_parser = past_time)]
+    from: Option<u64>,
+    /// Latest time (exclusive), in the same formats.
+    #[arg(long, value_parser = past_time)]
+    to: Option<u64>,
+    /// The tenant; your own by default.
+    #[arg(long, default_value = "")]
+    tenant: String,
+}
+
+#[derive(Args, Debug)]
+#[command(after_help = UNDECLARED_HELP)]
+pub(crate) struct UndeclaredArgs {
+    /// Only findings in calls of this tool, as crm__find or crm__*.
+    #[arg(long, default_value = "")]
+    tool: String,
+    /// Earliest time, as 2026-12-31 or 2026-12-31T09:00Z, or as a duration before now.
+    #[arg(long, value_parser = past_time, default_value = "30d")]
+    from: u64,
+    /// The tenant; your own by default.
+    #[arg(long, default_value = "")]
+    tenant: String,
+}
+
+pub(super) async fn access(session: &Session, args: AccessArgs) -> anyhow::Result<()> {
+    let (class, id) = match args.patient {
+        Some(id) => (DataClass::Health, id),
+        None => (DataClass::Personal, args.customer.unwrap_or_default()),
+    };
+    let mut request = pb::ListDataAccessRequest {
+        consistency: session.consistency(),
+        tenant: args.tenant.clone(),
+        data_class: class.name().to_owned(),
+        subject_id: if id == "-" { read_id()? } else { id },
+        from_ms: args.from.unwrap_or(0),
+        to_ms: args.to.unwrap_or(0),
+        page_size: PAGE_SIZE,
+        page_token: String::new(),
+    };
+    let mut rows = Vec::new();
+    loop {
+        let page = session
+            .repeat(|| async { session.data_access().list_data_access(request.clone()).await })
+            .await?;
+        rows.extend(page.accesses.iter().map(|entry| row(entry, &page.subject_hash)));
+        if page.next_page_token.is_empty() {
+            break;
+        }
+        request.page_token = page.next_page_token;
+        progress(rows.len());
+    }
+    let columns = [
+        ("INDEX", "index"),
+        ("TIME", "time"),
+        ("ACTOR", "actor"),
+        ("IMPERSONATOR", "impersonator"),
+        ("TOOL", "tool"),
+        ("PURPOSE", "purpose"),
+        ("FOUND IN", "found_in"),
+        ("OUTCOME", "outcome"),
+    ];
+    session.list_with_names(&args.tenant, &columns, rows).await
+}
+
+fn read_id() -> anyhow::Result<String> {
+    let mut id = String::new();
+    let read = std::io::stdin().lock().take(ID_BYTES_MAX).read_line(&mut id);
+    read.context("cannot read the id from standard input")?;
+    Ok(id)
+}
+
+fn row(entry: &pb::DataAccessEntry, subject_hash: &str) -> Value {
+    let filled = |text: &str| (!text.is_empty()).then(|| text.to_owned());
+    json!({
+        "index": entry.audit_index,
+        "time": time_text(entry.at_ms),
+        "actor": filled(&entry.principal).map(|id| format!("{}/{id}", entry.principal_tenant)),
+        "impersonator": filled(&entry.impersonator),
+        "tool": filled(&entry.item),
+        "upstream": filled(&entry.upstream),
+        "purpose": filled(&entry.purpose),
+        "found_in": entry.found_in,
+        "outcome": filled(&entry.outcome),
+        "call": entry.call,
+        "subject_hash": subject_hash,
+    })
+}
+
+fn progress(found: usize) {
+    if std::io::stderr().is_terminal() {
+        eprint!("{found} found so far\r");
+    }
+}
+
+pub(super) async fn undeclared(session: &Session, args: UndeclaredArgs) -> anyhow::Result<()> {
+    let filter =
+        pb::AuditFilter { tenant: args.tenant, item: args.tool, from_ms: args.from, ..Default::default() };
+    let places = Box::pin(find_undeclared(session, filter, progress)).await.map_err(|error| match error {
+        AuditError::Api(status) => anyhow::Error::from(status),
+        other => other.into(),
+    })?;
+    let rows = places.into_iter().map(|(place, seen)| {
+        json!({
+            "data_class": place.class.name(),
+            "tool": place.item,
+            "place": place.place,
+            "pointer": place.pointer,
+            "detector": place.detector,
+            "findings": seen.findings,
+            "last_seen": time_text(seen.last_at_ms),
+            "last_index": seen.last_index,
+        })
+    });
+    let columns = [
+        ("CLASS", "data_class"),
+        ("TOOL", "tool"),
+        ("PLACE", "place"),
+        ("POINTER", "pointer"),
+        ("DETECTOR", "detector"),
+        ("FINDINGS", "findings"),
+        ("LAST SEEN", "last_seen"),
+    ];
+    session.printer.list(&columns, rows.collect())
+}
