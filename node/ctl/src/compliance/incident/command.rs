@@ -1,0 +1,259 @@
+//! The arguments of `ctl compliance incident`, and its writes.
+
+use std::path::PathBuf;
+
+use anyhow::{Context as _, ensure};
+use clap::{Args, Subcommand};
+use only1mcp_client::incident::{scope_of, with_scope, write_request};
+use only1mcp_domain::{limits, secret};
+use only1mcp_proto::admin as pb;
+use only1mcp_proto::model::Incident;
+use only1mcp_tls::host::HostClock;
+use serde_json::json;
+
+use super::{evidence, report};
+use crate::audit::progress::Progress;
+use crate::client::session::Session;
+use crate::client::write::{ConditionalArgs, WriteArgs};
+use crate::parse::past_time;
+
+const EXAMPLE: &str = "A key has leaked:
+  only1mcp ctl key revoke KEY_ID --wait
+  only1mcp ctl compliance incident open leaked-key --api-key KEY_ID --since 3d --ticket jira --evidence leaked-key
+  only1mcp ctl compliance incident update leaked-key --notified-at 0s
+  only1mcp ctl compliance incident close leaked-key --resolution 'Key revoked, customers informed'";
+
+#[derive(Subcommand, Debug)]
+#[command(after_help = EXAMPLE)]
+pub(crate) enum Command {
+    /// Reports what happened, starts the 72-hour deadline, and places a legal hold on the principals involved.
+    Open(Box<OpenArgs>),
+    /// Reports what happened, and changes nothing.
+    Investigate {
+        #[command(flatten)]
+        scope: ScopeArgs,
+        #[command(flatten)]
+        output: ReportArgs,
+    },
+    /// Shows an incident with its current report.
+    Show {
+        id: String,
+        #[command(flatten)]
+        output: ReportArgs,
+    },
+    /// Lists incidents with their deadlines. Closed ones are listed for 30 days.
+    List {
+        /// The tenant; your own by default.
+        #[arg(long, default_value = "")]
+        tenant: String,
+    },
+    /// Records the notification of the authority, or adds holds and tickets. `ctl edit incident ID` changes the rest.
+    Update {
+        /// When you notified the supervisory authority: a time, or a duration before now. 0s is now.
+        #[arg(long, value_name = "TIME", value_parser = past_time)]
+        notified_at: Option<u64>,
+        /// A further principal to place under the legal hold. May be repeated.
+        #[arg(long, value_name = "PRINCIPAL")]
+        hold: Vec<String>,
+        /// A further sink to notify. May be repeated.
+        #[arg(long, value_name = "SINK")]
+        ticket: Vec<String>,
+        #[command(flatten)]
+        target: TargetArgs,
+    },
+    /// Closes an incident and its tickets, and lifts its legal holds. This cannot be undone.
+    Close {
+        /// The outcome, such as why no notification was needed. It stays in the audit trail.
+        #[arg(long)]
+        resolution: String,
+        #[command(flatten)]
+        target: TargetArgs,
+    },
+}
+
+/// An event must match all that are given.
+#[derive(Args, Debug)]
+#[group(required = true, multiple = true)]
+pub(crate) struct ScopeArgs {
+    /// The id of a key or login, or the whole key, of which only the id is sent.
+    #[arg(long, value_name = "ID")]
+    api_key: Option<String>,
+    /// A person or service account, by id or email address.
+    #[arg(long)]
+    principal: Option<String>,
+    /// The id of an upstream.
+    #[arg(long)]
+    upstream: Option<String>,
+    /// The start of the period: a duration before now, as 3d, or a time, as 2026-12-01T08:00. By default the whole trail.
+    #[arg(long, value_name = "TIME", value_parser = past_time)]
+    since: Option<u64>,
+    /// The end of the period, in the same format. By default it has none.
+    #[arg(long, value_name = "TIME", value_parser = past_time)]
+    until: Option<u64>,
+}
+
+#[derive(Args, Debug)]
+pub(crate) struct ReportArgs {
+    /// The tenant; your own by default.
+    #[arg(long, default_value = "")]
+    tenant: String,
+    /// Also write the report as PDF, HTML and JSON, with the proofs of its events, into this new directory.
+    #[arg(long, value_name = "DIR")]
+    evidence: Option<PathBuf>,
+}
+
+#[derive(Args, Debug)]
+pub(crate) struct OpenArgs {
+    /// A name for the incident, such as leaked-key-2026-12.
+    id: String,
+    #[command(flatten)]
+    scope: ScopeArgs,
+    /// One line about the incident; its id by default. It stays in the audit trail, so name no data subjects.
+    #[arg(long)]
+    title: Option<String>,
+    /// When you became aware of it, in the format of --since; now by default. The deadline is 72 hours later.
+    #[arg(long, value_name = "TIME", value_parser = past_time)]
+    aware_at: Option<u64>,
+    /// A sink to notify. Jira, ServiceNow and PagerDuty get one ticket, which closes with the incident. May be repeated.
+    #[arg(long, value_name = "SINK")]
+    ticket: Vec<String>,
+    #[command(flatten)]
+    output: ReportArgs,
+}
+
+#[derive(Args, Debug)]
+pub(crate) struct TargetArgs {
+    id: String,
+    /// The tenant; your own by default.
+    #[arg(long, default_value = "")]
+    tenant: String,
+    #[command(flatten)]
+    write: ConditionalArgs,
+}
+
+impl ScopeArgs {
+    fn in_tenant(self, tenant: &str) -> pb::IncidentScope {
+        pb::IncidentScope {
+            tenant: tenant.to_owned(),
+            api_key: secret::without_secret(self.api_key.as_deref().unwrap_or_default()).to_owned(),
+            principal: self.principal.unwrap_or_default(),
+            upstream: self.upstream.unwrap_or_default(),
+            since_ms: self.since.unwrap_or_default(),
+            until_ms: self.until.unwrap_or_default(),
+        }
+    }
+}
+
+pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<()> {
+    match command {
+        Command::Open(args) => Box::pin(open(session, *args)).await,
+        Command::Investigate { scope, output } => {
+            let found = Box::pin(investigate(session, scope.in_tenant(&output.tenant), &output)).await?;
+            Box::pin(present(session, None, &found, &output)).await
+        }
+        Command::Show { id, output } => {
+            let (incident, _) = session.get_incident(&output.tenant, &id).await?;
+            let found = Box::pin(investigate(session, scope_of(&incident), &output)).await?;
+            Box::pin(present(session, Some(&incident), &found, &output)).await
+        }
+        Command::List { tenant } => report::list(session, &session.list_incidents(&tenant).await?),
+        Command::Update { target, notified_at, hold, ticket } => {
+            let edit = |incident: &mut Incident| {
+                ensure!(
+                    incident.closed_at_ms == 0 || (hold.is_empty() && ticket.is_empty()),
+                    "the incident is closed"
+                );
+                incident.notified_at_ms = notified_at.unwrap_or(incident.notified_at_ms);
+                add_missing(&mut incident.legal_holds, hold);
+                add_missing(&mut incident.sinks, ticket);
+                Ok(())
+            };
+            Box::pin(change(session, target, "updated", edit)).await
+        }
+        Command::Close { target, resolution } => {
+            let edit = |incident: &mut Incident| {
+                ensure!(incident.closed_at_ms == 0, "the incident is closed already");
+                incident.closed_at_ms = HostClock.now_ms().max(incident.aware_at_ms);
+                incident.resolution = resolution;
+                Ok(())
+            };
+            Box::pin(change(session, target, "closed, and its legal holds are lifted", edit)).await
+        }
+    }
+}
+
+fn add_missing(list: &mut Vec<String>, names: Vec<String>) {
+    for name in names {
+        if !list.contains(&name) {
+            list.push(name);
+        }
+    }
+}
+
+async fn investigate(
+    session: &Session,
+    scope: pb::IncidentScope,
+    output: &ReportArgs,
+) -> anyhow::Result<pb::IncidentReport> {
+    if let Some(directory) = &output.evidence {
+        evidence::ensure_unused(directory)?;
+    }
+    let mut progress: Option<Progress> = None;
+    let show = |index: u64, end: u64| {
+        progress.get_or_insert_with(|| Progress::new("investigating", index, end)).show(index);
+    };
+    Ok(session.investigate(scope, show).await?)
+}
+
+async fn present(
+    session: &Session,
+    incident: Option<&Incident>,
+    found: &pb::IncidentReport,
+    output: &ReportArgs,
+) -> anyhow::Result<()> {
+    report::print(session, incident, found).await?;
+    let Some(directory) = &output.evidence else { return Ok(()) };
+    let written = Box::pin(evidence::write(session, incident, found, directory)).await;
+    written.context("the evidence is incomplete: use `show` or `investigate` with a new --evidence directory")
+}
+
+async fn open(session: &Session, args: OpenArgs) -> anyhow::Result<()> {
+    let OpenArgs { id, scope, title, aware_at, ticket, output } = args;
+    let found = Box::pin(investigate(session, scope.in_tenant(&output.tenant), &output)).await?;
+    let scope = found.scope.clone().context("the server's answer is incomplete")?;
+    let incident = Incident {
+        title: title.unwrap_or_else(|| id.clone()),
+        legal_holds: found.principals_to_hold.clone(),
+        sinks: ticket,
+        ..with_scope(&id, scope, aware_at.unwrap_or(found.as_of_ms))
+    };
+    let request = write_request(incident.clone(), WriteArgs::default().options().unwrap_or_default());
+    let applied = session.send(|| async { session.records().apply(request.clone()).await }).await?;
+    ensure!(
+        applied.result.is_some(),
+        "the incident {id} exists already: see it with `show`, or choose another id"
+    );
+    if incident.legal_holds.len() > limits::RETENTION_HOLDS_MAX {
+        eprintln!(
+            "warning: with this many legal holds, retention drops nothing until the incident is closed"
+        );
+    }
+    Box::pin(present(session, Some(&incident), &found, &output)).await
+}
+
+async fn change(
+    session: &Session,
+    target: TargetArgs,
+    done: &str,
+    edit: impl FnOnce(&mut Incident) -> anyhow::Result<()>,
+) -> anyhow::Result<()> {
+    let TargetArgs { id, tenant, write } = target;
+    let (mut incident, revision) = session.get_incident(&tenant, &id).await?;
+    edit(&mut incident)?;
+    let request = write_request(incident, write.options_or(revision).unwrap_or_default());
+    let result = session.send(|| async { session.records().apply(request.clone()).await }).await?.result;
+    if result.is_none() {
+        return session.printer.done(&format!("incident {id} is unchanged"), &json!({"incident": id}));
+    }
+    session.report_write(&format!("incident {id} is {done}"), result, json!({"incident": id}))
+}

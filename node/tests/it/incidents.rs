@@ -1,0 +1,88 @@
+//! A leaked key, handled as the manual describes it, with `ctl` and in the console.
+
+use serde_json::{Value, json};
+
+use crate::cluster::{Cluster, eventually, run};
+use crate::console::browser::Browser;
+
+const DECLARATION: &str = "
+data_declarations:
+  - {id: customers, tools: [demo__echo], data_class: personal_data, subject_arguments: [/text]}
+";
+const LIST: &str = "/console/acme/compliance/incidents";
+
+async fn try_as_admin(cluster: &Cluster, args: &[&str]) -> Result<Value, String> {
+    cluster.try_ctl(1, &cluster.key("admin"), args).await
+}
+
+async fn incident(cluster: &Cluster, args: &[&str]) -> Result<Value, String> {
+    try_as_admin(cluster, &[&["compliance", "incident"], args].concat()).await
+}
+
+async fn hold(cluster: &Cluster) -> Value {
+    try_as_admin(cluster, &["subject", "show", "developer"]).await.unwrap()["hold"].clone()
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn leaked_key_is_investigated_held_proven_and_closed() {
+    let cluster = Cluster::start_at(14_300, &["--nodes", "1"], &[]).await;
+    let path = |name: &str| cluster.path(name).display().to_string();
+    std::fs::write(path("declaration.yaml"), DECLARATION).unwrap();
+    try_as_admin(&cluster, &["apply", "-f", &path("declaration.yaml"), "--wait"]).await.unwrap();
+    let key = cluster.key("developer");
+    let mut client = cluster.client(1, &key).await;
+    for customer in ["C-1", "C-2", "C-1"] {
+        assert_eq!(client.call("demo__echo", json!({"text": customer})).await.refusal(), None);
+    }
+    eventually("the results are in the trail", async || {
+        let found = incident(&cluster, &["investigate", "--upstream", "demo"]).await.unwrap();
+        found["calls"] == 3 && found["gaps"] == json!([])
+    })
+    .await;
+    let misspelled = incident(&cluster, &["investigate", "--principal", "nobody"]).await;
+    assert!(misspelled.unwrap_err().contains("NOT_FOUND"));
+
+    try_as_admin(&cluster, &["key", "revoke", &key]).await.unwrap();
+    let open = ["open", "leak", "--api-key", &key, "--aware-at", "73h", "--evidence", &path("leak")];
+    let report = incident(&cluster, &open).await.unwrap();
+    assert_eq!(report["data_classes"], json!([{"name": "personal_data", "calls": 3, "subjects": 2}]));
+    assert_eq!(report["items"][0]["name"], "demo__echo");
+    assert!(report["incident"]["notification"].as_str().unwrap().starts_with("overdue"), "{report}");
+    assert!(!report.to_string().contains(&key));
+    assert_eq!(hold(&cluster).await, "incident leak");
+    assert!(incident(&cluster, &open[..4]).await.unwrap_err().contains("exists already"));
+
+    let timeline = report["timeline"].as_array().unwrap();
+    let revocation = timeline.iter().find(|entry| entry["action"] == "api_key.revoke").unwrap();
+    let proof = path(&format!("leak/proofs/{}.json", revocation["first_index"]));
+    let [keys, trail, checkpoint] = ["leak/keys.json", "leak/trail.jsonl", "leak/checkpoint.txt"].map(path);
+    let (is_valid, output) = run(&["audit", "verify", "--proof", &proof, "--keys", &keys]).await;
+    assert!(is_valid && output.contains("api_key.revoke"), "{output}");
+    let verify = ["audit", "verify", "--file", &trail, "--keys", &keys, "--checkpoint", &checkpoint];
+    let (is_valid, output) = run(&verify).await;
+    assert!(is_valid, "{output}");
+    assert!(std::fs::read(path("leak/report.pdf")).unwrap().starts_with(b"%PDF"));
+
+    incident(&cluster, &["update", "leak", "--notified-at", "2h"]).await.unwrap();
+    incident(&cluster, &["close", "leak", "--resolution", "revoked"]).await.unwrap();
+    let listed = incident(&cluster, &["list"]).await.unwrap();
+    assert_eq!([&listed[0]["status"], &listed[0]["notification"]], ["closed", "notified in time"]);
+    assert_eq!(hold(&cluster).await, "");
+
+    Box::pin(console_opens_and_closes_an_incident(&cluster)).await;
+}
+
+async fn console_opens_and_closes_an_incident(cluster: &Cluster) {
+    let mut browser = Browser::with_key(cluster, &cluster.key("admin")).await;
+    let investigation = "/console/acme/compliance/investigation?upstream=demo&_fragment=report";
+    let report = browser.get(investigation).await.text();
+    assert!(report.contains("2 in personal_data") && report.contains("Open incident"), "{report}");
+    let opened = browser.post(LIST, "id=demo&title=%3Cb%3E&upstream=demo&holds=developer", &[]).await;
+    assert_eq!(opened.status, 303, "{}", opened.text());
+    assert_eq!(hold(cluster).await, "incident demo");
+    let page = browser.get(&format!("{LIST}/demo")).await.text();
+    assert!(page.contains("72-hour deadline") && page.contains("&lt;b&gt;"), "{page}");
+    assert_eq!(browser.get(&format!("{LIST}/demo/pdf")).await.status, 200);
+    assert_eq!(browser.post(&format!("{LIST}/demo/close"), "resolution=done", &[]).await.status, 303);
+    assert_eq!(hold(cluster).await, "");
+}
