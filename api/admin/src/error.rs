@@ -107,6 +107,8 @@ pub enum AdminError {
         "the changes need {bytes} bytes in the log, and one entry has {max}: apply them in parts, with --in-parts"
     )]
     ChangesTooLarge { bytes: usize, max: usize },
+    #[error("{detail}. Nothing was changed: confirm it, for example with `ctl apply --allow-shorter-retention`")]
+    RetentionShortened { detail: String },
     #[error(
         "several changes at once need feature level 9: once every node has this version, run `ctl cluster upgrade finish`"
     )]
@@ -157,6 +159,7 @@ impl AdminError {
             Self::Rejected(rejection) => rejection.code(),
             Self::InRecord { error, .. } => return error.code(),
             Self::ChangesTooLarge { .. } => "CHANGES_TOO_LARGE",
+            Self::RetentionShortened { .. } => "RETENTION_SHORTENED",
             Self::TooOld | Self::FeatureLevelLow { .. } => "FEATURE_LEVEL_LOW",
             Self::NoCredentials => "NO_CREDENTIALS",
             Self::NotFound { .. } => "NOT_FOUND",
@@ -211,6 +214,7 @@ impl AdminError {
             | Self::TooOld
             | Self::FeatureLevelLow { .. }
             | Self::ToolsUnavailable { .. }
+            | Self::RetentionShortened { .. }
             | Self::TenantKey { .. } => Code::FailedPrecondition,
             Self::PageTokenStale
             | Self::NotRead { .. }
@@ -237,6 +241,7 @@ impl AdminError {
             // An operator has to free disk space first.
             Self::InRecord { error, .. } => error.retry_after(),
             Self::DiskLow
+            | Self::RetentionShortened { .. }
             | Self::ChangesTooLarge { .. }
             | Self::TooOld
             | Self::FeatureLevelLow { .. }

@@ -9,6 +9,7 @@ pub mod comparison;
 pub mod connect;
 mod dashboard;
 pub mod doctor;
+mod frameworks;
 pub mod inspection;
 mod pager;
 pub mod period;
@@ -19,6 +20,7 @@ mod transport;
 
 pub use client::{AdminClient, error_code};
 pub use dashboard::decode_dashboard;
+pub use frameworks::FrameworkReport;
 pub use pager::{PAGE_SIZE, Page, Pager, RecordPage};
 pub use query::{QueryRows, csv_header, csv_row};
 pub use transport::Api;

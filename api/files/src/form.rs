@@ -9,7 +9,7 @@ const STAMPS: [&str; 6] = ["created_at_ms", "created_by", "updated_at_ms", "next
 const ENCRYPTED: [&str; 3] = ["personal", "key", "secrets"];
 
 /// Defaults for omitted fields: the message, the field, and the value. `id` stands for the record's id.
-pub(crate) const DEFAULTS: [(&str, &str, &str); 14] = [
+pub(crate) const DEFAULTS: [(&str, &str, &str); 15] = [
     ("Tenant", "name", "id"),
     ("Principal", "kind", "person"),
     ("Principal", "display_name", "id"),
@@ -21,6 +21,7 @@ pub(crate) const DEFAULTS: [(&str, &str, &str); 14] = [
     ("LoginPolicy", "id", "default"),
     ("Catalogue", "id", "default"),
     ("StatementPolicy", "id", "default"),
+    ("RetentionPolicy", "id", "default"),
     ("Sink", "enabled", "true"),
     ("Alert", "enabled", "true"),
     ("Schedule", "enabled", "true"),

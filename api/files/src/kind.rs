@@ -122,7 +122,7 @@ mod tests {
             "tenants principals roles grants restrictions denies upstreams budgets prices meterings discounts \
              exchange_rates webhooks notes providers links login_policies senders virtual_servers catalogues sinks alerts \
              projects masks access_offers attributions statement_policies schedules dashboards inspection_rules checkers \
-             network_rules tool_labels decoys recording_rules"
+             network_rules tool_labels decoys recording_rules frameworks retention_policies"
         );
         assert_eq!(kind_named("Denies").unwrap().name, "deny");
         assert_eq!(kind_named("exchange-rate").unwrap().group, "exchange_rates");

@@ -7,6 +7,7 @@
 mod audit_storage;
 mod authentication;
 mod cases;
+mod compliance;
 mod cost_reporting;
 mod differences;
 mod document;

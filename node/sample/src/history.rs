@@ -38,10 +38,12 @@ impl History {
         let mut records = tools::records(&tenant, upstream_url, start)?;
         records.extend(people::roles_and_projects(&tenant, start)?);
         records.push(people::login_policy(&tenant)?);
+        records.extend(crate::frameworks::queries(&tenant)?);
         records.extend(members.iter().map(|member| member.create()));
         let mut dependent = budgets::records(&tenant, &steps, start, now, month)?;
         dependent.extend(approvals::records(&tenant)?);
         dependent.extend(dashboards::records(&tenant)?);
+        dependent.extend(crate::frameworks::records(&tenant)?);
         dependent.extend(intrusion::records(&tenant)?);
         for member in &members {
             dependent.extend(member.key_grants_and_attribution()?);

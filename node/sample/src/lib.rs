@@ -8,6 +8,7 @@ mod budgets;
 mod calls;
 mod dashboards;
 pub mod defaults;
+mod frameworks;
 mod history;
 mod intrusion;
 mod people;

@@ -48,6 +48,8 @@ mod erasure;
 mod faults;
 mod first_steps;
 mod forming_with_kms;
+#[cfg(feature = "sql")]
+mod frameworks;
 mod gate;
 mod health;
 mod http;

@@ -11,9 +11,18 @@ use only1mcp_domain::model::{
     StatementPolicy, ToolPin, UpstreamLogin, VirtualServer,
 };
 use only1mcp_domain::model::{AccessReview, ReviewCampaign};
+use only1mcp_domain::model::{Agreement, DataDeclaration};
+use only1mcp_domain::model::{Agreement, DataDeclaration};
+use only1mcp_domain::model::{Agreement, DataDeclaration};
+use only1mcp_domain::model::{Agreement, DataDeclaration};
+use only1mcp_domain::model::{Agreement, DataDeclaration};
+use only1mcp_domain::model::{Agreement, DataDeclaration};
+use only1mcp_domain::model::{Agreement, DataDeclaration};
+use only1mcp_domain::model::{Agreement, DataDeclaration};
 use only1mcp_domain::model::{Baseline, Decoy};
 use only1mcp_domain::model::{Dashboard, RecordingRule, Schedule, ScheduleState};
 use only1mcp_domain::model::{Exposure, ToolLabel};
+use only1mcp_domain::model::{Framework, RetentionPolicy};
 
 use super::error::DecodeError;
 use super::parts::{Text as _, required, text};
@@ -77,7 +86,7 @@ macro_rules! plain_records {
 }
 
 plain_records! {
-    [AccessOffer, CheckResult, Approval, ClosedMonth, Exposure, InspectionRule, Mask, NetworkRule, RecordingRule, StatementPolicy, ToolLabel]
+    [AccessOffer, Agreement, DataDeclaration, Agreement, DataDeclaration, Agreement, DataDeclaration, Agreement, DataDeclaration, Agreement, DataDeclaration, Agreement, DataDeclaration, Agreement, DataDeclaration, Agreement, DataDeclaration, CheckResult, Approval, ClosedMonth, Exposure, InspectionRule, Mask, NetworkRule, RecordingRule, StatementPolicy, ToolLabel]
     Project in { tenant, id, environment } { description }
     Attribution in { tenant, id } { cost_center, team, cost_center_attribute, team_attribute }
     EvidenceDocument in { tenant, id } { title, controls, reference, sha256, issuer, expires_at_ms }
@@ -123,6 +132,12 @@ plain_records! {
         closed_at_ms, expires_at_ms, grants, outcomes, cursor, first_index, last_index
     }
     Dashboard in { tenant, id } { title, params } [widgets]
+    Framework in { tenant, id } {
+        standard, schedules, queries, reporting_frequency, auditor, report_sections
+    } [controls]
+    RetentionPolicy in { tenant, id } {
+        default_days, authentication_days, data_access_days, configuration_days, security_days, compliance_days
+    }
     Sink in { tenant, id } {
         r#type, enabled, url, user, secret, certificate_authority, tenants, filter, severity_min, form,
         ocsf_version, personal, from_start, index, header, acknowledge, query_url, query_secret, bytes_max,
@@ -183,6 +198,22 @@ impl model::PlainRecord {
                 | Kind::ReviewCampaign(_)
                 | Kind::Approval(_)
                 | Kind::Attribution(_)
+                | Kind::Agreement(_)
+                | Kind::DataDeclaration(_)
+                | Kind::Agreement(_)
+                | Kind::DataDeclaration(_)
+                | Kind::Agreement(_)
+                | Kind::DataDeclaration(_)
+                | Kind::Agreement(_)
+                | Kind::DataDeclaration(_)
+                | Kind::Agreement(_)
+                | Kind::DataDeclaration(_)
+                | Kind::Agreement(_)
+                | Kind::DataDeclaration(_)
+                | Kind::Agreement(_)
+                | Kind::DataDeclaration(_)
+                | Kind::Agreement(_)
+                | Kind::DataDeclaration(_)
                 | Kind::CheckResult(_)
                 | Kind::EvidenceDocument(_)
                 | Kind::Mask(_)
@@ -199,6 +230,8 @@ impl model::PlainRecord {
                 | Kind::Schedule(_)
                 | Kind::ScheduleState(_)
                 | Kind::Dashboard(_)
+                | Kind::Framework(_)
+                | Kind::RetentionPolicy(_)
                 | Kind::VirtualServer(_)
                 | Kind::Catalogue(_)
                 | Kind::ClosedMonth(_)

@@ -2,8 +2,17 @@
 //! has a test on both sides, named after it.
 
 mod checkers;
+mod frameworks;
 mod incidents;
 mod controls;
+mod data_access;
+mod data_access;
+mod data_access;
+mod data_access;
+mod data_access;
+mod data_access;
+mod data_access;
+mod data_access;
 mod inspection;
 mod intrusion;
 mod network;
@@ -15,6 +24,15 @@ mod sql;
 pub use checkers::*;
 pub use incidents::*;
 pub use controls::*;
+pub use data_access::*;
+pub use data_access::*;
+pub use data_access::*;
+pub use data_access::*;
+pub use data_access::*;
+pub use data_access::*;
+pub use data_access::*;
+pub use data_access::*;
+pub use frameworks::*;
 pub use inspection::*;
 pub use intrusion::*;
 pub use network::*;

@@ -111,6 +111,9 @@ impl RecordContext<'_> {
             )?
             .into());
         }
+        if let AnyRecord::RetentionPolicy(policy) = record {
+            return Ok(super::retention::complete(policy, &self.view.state).into());
+        }
         if let AnyRecord::LoginPolicy(policy) = &record {
             only1mcp_identity::check_jwt_secret(&policy.jwt_secret)
                 .map_err(|why| AdminError::invalid("jwt_secret", why))?;

@@ -10,6 +10,7 @@ pub(crate) mod kinds;
 mod order;
 mod people;
 pub(crate) mod read;
+pub(crate) mod retention;
 mod sink_defaults;
 mod to_wire;
 mod typed;

@@ -21,6 +21,7 @@ mod costs;
 mod coverage;
 mod directory;
 mod errors;
+mod frameworks;
 mod json;
 mod keys;
 mod memory;

@@ -117,6 +117,94 @@ const ACCESS: &[Entry] = &[
         .main("id type url description secret timeout fail_open")
         .presets("type=presidio")
         .not_replayed("The audit trail does not hold the content of calls, so this change cannot be replayed."),
+    kind("data_declaration", "data declaration", "Which tools carry health data or customers' personal data, and whose.")
+        .columns("data_class tools purposes require_purpose")
+        .main("id data_class tools subject_arguments subject_results purposes require_purpose description")
+        .presets("data_class=phi_data")
+        .not_replayed("Earlier calls stated no purpose that was recorded, so this change cannot be replayed.")
+        .on_delete("Later calls of its tools need no agreement, and do not appear in access reports."),
+    kind("agreement", "agreement", "A business associate agreement, which allows services to receive health data.")
+        .columns("party reference upstreams sinks expires_at")
+        .main("id party reference upstreams sinks checkers starts_at expires_at description")
+        .not_replayed("Agreements are checked when a call is admitted, so this change cannot be replayed.")
+        .on_delete("Calls that would send health data to its upstreams and checkers are refused, unless another agreement covers them."),
+    kind("data_declaration", "data declaration", "Which tools carry health data or customers' personal data, and whose.")
+        .columns("data_class tools purposes require_purpose")
+        .main("id data_class tools subject_arguments subject_results purposes require_purpose description")
+        .presets("data_class=phi_data")
+        .not_replayed("Earlier calls stated no purpose that was recorded, so this change cannot be replayed.")
+        .on_delete("Later calls of its tools need no agreement, and do not appear in access reports."),
+    kind("agreement", "agreement", "A business associate agreement, which allows services to receive health data.")
+        .columns("party reference upstreams sinks expires_at")
+        .main("id party reference upstreams sinks checkers starts_at expires_at description")
+        .not_replayed("Agreements are checked when a call is admitted, so this change cannot be replayed.")
+        .on_delete("Calls that would send health data to its upstreams and checkers are refused, unless another agreement covers them."),
+    kind("data_declaration", "data declaration", "Which tools carry health data or customers' personal data, and whose.")
+        .columns("data_class tools purposes require_purpose")
+        .main("id data_class tools subject_arguments subject_results purposes require_purpose description")
+        .presets("data_class=phi_data")
+        .not_replayed("Earlier calls stated no purpose that was recorded, so this change cannot be replayed.")
+        .on_delete("Later calls of its tools need no agreement, and do not appear in access reports."),
+    kind("agreement", "agreement", "A business associate agreement, which allows services to receive health data.")
+        .columns("party reference upstreams sinks expires_at")
+        .main("id party reference upstreams sinks checkers starts_at expires_at description")
+        .not_replayed("Agreements are checked when a call is admitted, so this change cannot be replayed.")
+        .on_delete("Calls that would send health data to its upstreams and checkers are refused, unless another agreement covers them."),
+    kind("data_declaration", "data declaration", "Which tools carry health data or customers' personal data, and whose.")
+        .columns("data_class tools purposes require_purpose")
+        .main("id data_class tools subject_arguments subject_results purposes require_purpose description")
+        .presets("data_class=phi_data")
+        .not_replayed("Earlier calls stated no purpose that was recorded, so this change cannot be replayed.")
+        .on_delete("Later calls of its tools need no agreement, and do not appear in access reports."),
+    kind("agreement", "agreement", "A business associate agreement, which allows services to receive health data.")
+        .columns("party reference upstreams sinks expires_at")
+        .main("id party reference upstreams sinks checkers starts_at expires_at description")
+        .not_replayed("Agreements are checked when a call is admitted, so this change cannot be replayed.")
+        .on_delete("Calls that would send health data to its upstreams and checkers are refused, unless another agreement covers them."),
+    kind("data_declaration", "data declaration", "Which tools carry health data or customers' personal data, and whose.")
+        .columns("data_class tools purposes require_purpose")
+        .main("id data_class tools subject_arguments subject_results purposes require_purpose description")
+        .presets("data_class=phi_data")
+        .not_replayed("Earlier calls stated no purpose that was recorded, so this change cannot be replayed.")
+        .on_delete("Later calls of its tools need no agreement, and do not appear in access reports."),
+    kind("agreement", "agreement", "A business associate agreement, which allows services to receive health data.")
+        .columns("party reference upstreams sinks expires_at")
+        .main("id party reference upstreams sinks checkers starts_at expires_at description")
+        .not_replayed("Agreements are checked when a call is admitted, so this change cannot be replayed.")
+        .on_delete("Calls that would send health data to its upstreams and checkers are refused, unless another agreement covers them."),
+    kind("data_declaration", "data declaration", "Which tools carry health data or customers' personal data, and whose.")
+        .columns("data_class tools purposes require_purpose")
+        .main("id data_class tools subject_arguments subject_results purposes require_purpose description")
+        .presets("data_class=phi_data")
+        .not_replayed("Earlier calls stated no purpose that was recorded, so this change cannot be replayed.")
+        .on_delete("Later calls of its tools need no agreement, and do not appear in access reports."),
+    kind("agreement", "agreement", "A business associate agreement, which allows services to receive health data.")
+        .columns("party reference upstreams sinks expires_at")
+        .main("id party reference upstreams sinks checkers starts_at expires_at description")
+        .not_replayed("Agreements are checked when a call is admitted, so this change cannot be replayed.")
+        .on_delete("Calls that would send health data to its upstreams and checkers are refused, unless another agreement covers them."),
+    kind("data_declaration", "data declaration", "Which tools carry health data or customers' personal data, and whose.")
+        .columns("data_class tools purposes require_purpose")
+        .main("id data_class tools subject_arguments subject_results purposes require_purpose description")
+        .presets("data_class=phi_data")
+        .not_replayed("Earlier calls stated no purpose that was recorded, so this change cannot be replayed.")
+        .on_delete("Later calls of its tools need no agreement, and do not appear in access reports."),
+    kind("agreement", "agreement", "A business associate agreement, which allows services to receive health data.")
+        .columns("party reference upstreams sinks expires_at")
+        .main("id party reference upstreams sinks checkers starts_at expires_at description")
+        .not_replayed("Agreements are checked when a call is admitted, so this change cannot be replayed.")
+        .on_delete("Calls that would send health data to its upstreams and checkers are refused, unless another agreement covers them."),
+    kind("data_declaration", "data declaration", "Which tools carry health data or customers' personal data, and whose.")
+        .columns("data_class tools purposes require_purpose")
+        .main("id data_class tools subject_arguments subject_results purposes require_purpose description")
+        .presets("data_class=phi_data")
+        .not_replayed("Earlier calls stated no purpose that was recorded, so this change cannot be replayed.")
+        .on_delete("Later calls of its tools need no agreement, and do not appear in access reports."),
+    kind("agreement", "agreement", "A business associate agreement, which allows services to receive health data.")
+        .columns("party reference upstreams sinks expires_at")
+        .main("id party reference upstreams sinks checkers starts_at expires_at description")
+        .not_replayed("Agreements are checked when a call is admitted, so this change cannot be replayed.")
+        .on_delete("Calls that would send health data to its upstreams and checkers are refused, unless another agreement covers them."),
     kind("recording_rule", "recording rule", "Records the arguments and results of some tools' calls.")
         .columns("tools only retention description")
         .main("id tools description only retention")
@@ -329,6 +417,19 @@ const TENANT: &[Entry] = &[
         .main("id purpose legal_basis controller contact upstreams gateway data_subjects data_categories recipients transfers retention")
         .page("compliance/privacy/processing")
         .not_replayed(NOT_ACCESS),
+    kind("framework", "framework", "The controls of a compliance standard, and the reports that support them.")
+        .columns("standard auditor schedules queries")
+        .main("id standard auditor reporting_frequency schedules queries")
+        .page("compliance/reports")
+        .not_replayed(NOT_ACCESS),
+    kind(
+        "retention_policy",
+        "retention policy",
+        "How many days audit events are kept in all tenants. The policy belongs to the tenant system.",
+    )
+    .columns("default_days authentication_days data_access_days configuration_days")
+    .on_delete("The retention stays as it is.")
+    .not_replayed(NOT_ACCESS),
     kind("note", "note", "Free text for administrators, such as whom to contact.")
         .columns("description link")
         .not_replayed(NOT_ACCESS),

@@ -9,13 +9,15 @@ use only1mcp_proto::admin::Record;
 
 use crate::world::{Known, faults, records};
 
-const SAMPLES: [&str; 6] = [
+const SAMPLES: [&str; 8] = [
     include_str!("files/conditions.yaml"),
     include_str!("files/every-kind.yaml"),
     include_str!("files/rbac-config.yaml"),
     include_str!("files/oauth-providers.yaml"),
     include_str!("files/enterprise-integrations.yaml"),
     include_str!("files/cost-reporting.yaml"),
+    include_str!("../../../../deploy/manual/compliance/compliance-reports.yaml"),
+    include_str!("../../../../deploy/manual/compliance/soc2-controls.yaml"),
 ];
 
 const WORDS: [&str; 44] = [

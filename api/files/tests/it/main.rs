@@ -10,6 +10,7 @@
 )]
 
 mod authentication;
+mod compliance;
 mod cost_reporting;
 mod directory;
 mod fuzz;

@@ -3,4 +3,4 @@
 mod command;
 mod result;
 
-pub(crate) use command::{SqlArgs, run};
+pub(crate) use command::{SqlArgs, print_query, run};

@@ -90,7 +90,7 @@ pub const DROP_COUNT: &str = "dropped";
 pub const DROP_DIGEST: &str = "digest";
 
 /// Actions in `system` whose events are needed to verify later ones: who signs, and what was dropped.
-const KEPT: [&str; 10] = [
+const KEPT: [&str; 11] = [
     DROP_ACTION,
     "audit.set_retention",
     "cluster.form",
@@ -101,6 +101,7 @@ const KEPT: [&str; 10] = [
     "node.remove",
     "node.set_role",
     "node.set_signing_key",
+    "retention_policy.put",
 ];
 
 /// Whether the event is kept whole forever. INVARIANT: P6

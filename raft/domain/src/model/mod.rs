@@ -2,6 +2,14 @@
 //! `decide`.
 
 mod access_offer;
+mod agreement;
+mod agreement;
+mod agreement;
+mod agreement;
+mod agreement;
+mod agreement;
+mod agreement;
+mod agreement;
 pub(crate) mod alert;
 mod alert_instance;
 mod api_key;
@@ -17,10 +25,19 @@ mod checker;
 mod constraint;
 mod credential;
 mod dashboard;
+mod data_declaration;
+mod data_declaration;
+mod data_declaration;
+mod data_declaration;
+mod data_declaration;
+mod data_declaration;
+mod data_declaration;
+mod data_declaration;
 mod decoy;
 mod detector;
 mod evidence_document;
 mod exposure;
+mod framework;
 mod grant;
 mod grant_activity;
 mod incident;
@@ -70,6 +87,14 @@ mod virtual_server;
 mod webhook;
 
 pub use access_offer::AccessOffer;
+pub use agreement::{Agreement, Recipient};
+pub use agreement::{Agreement, Recipient};
+pub use agreement::{Agreement, Recipient};
+pub use agreement::{Agreement, Recipient};
+pub use agreement::{Agreement, Recipient};
+pub use agreement::{Agreement, Recipient};
+pub use agreement::{Agreement, Recipient};
+pub use agreement::{Agreement, Recipient};
 pub use alert::{Alert, AlertSource, fill_template};
 pub use alert_instance::{AlertEvaluation, AlertInstance, AlertStep, KeyRevocation, KeySpared};
 pub use api_key::{ApiKey, JoinToken, RunAs, SelfService, TokenRule};
@@ -92,10 +117,19 @@ pub use checker::{Checker, CheckerType};
 pub use constraint::{Constraints, TimeWindow, Weekdays};
 pub use credential::Credential;
 pub use dashboard::{Dashboard, Widget, WidgetType};
+pub use data_declaration::{DataClass, DataDeclaration};
+pub use data_declaration::{DataClass, DataDeclaration};
+pub use data_declaration::{DataClass, DataDeclaration};
+pub use data_declaration::{DataClass, DataDeclaration};
+pub use data_declaration::{DataClass, DataDeclaration};
+pub use data_declaration::{DataClass, DataDeclaration};
+pub use data_declaration::{DataClass, DataDeclaration};
+pub use data_declaration::{DataClass, DataDeclaration};
 pub use decoy::Decoy;
 pub use detector::Detector;
 pub use evidence_document::EvidenceDocument;
 pub use exposure::{ExposingCall, Exposure};
+pub use framework::{Framework, FrameworkControl};
 pub use grant::Grant;
 pub use grant_activity::{GrantActivities, GrantActivity, GrantActivityRow, GrantUsage};
 pub use incident::{Incident, IncidentStep};
@@ -121,7 +155,7 @@ pub use provision::{Provision, Provisioned};
 pub(crate) use record::for_all_kinds;
 pub use record::{AnyRecord, PlainRecords, RecordName};
 pub use recording::{CallPart, PartPlan, RecordingPlan, RecordingRule};
-pub use retention::{AppliedDrop, PayloadDrop, Retention, RetentionDays};
+pub use retention::{AppliedDrop, PayloadDrop, Retention, RetentionDays, RetentionPolicy};
 pub use review::{
     AccessReview, REVIEW_CLOSE_ACTION, REVIEW_OPEN_ACTION, REVIEW_OUTCOME_ACTION, REVIEW_REMIND_ACTION,
     REVIEW_REVOKE_ACTION, ReviewCampaign, ReviewCommand, ReviewOutcome, ReviewStep,

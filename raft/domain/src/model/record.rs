@@ -17,9 +17,18 @@ use crate::model::{
     UpstreamLogin, VirtualServer, Webhook,
 };
 use crate::model::{AccessReview, ReviewCampaign};
+use crate::model::{Agreement, DataDeclaration};
+use crate::model::{Agreement, DataDeclaration};
+use crate::model::{Agreement, DataDeclaration};
+use crate::model::{Agreement, DataDeclaration};
+use crate::model::{Agreement, DataDeclaration};
+use crate::model::{Agreement, DataDeclaration};
+use crate::model::{Agreement, DataDeclaration};
+use crate::model::{Agreement, DataDeclaration};
 use crate::model::{Baseline, Decoy};
 use crate::model::{Dashboard, NetworkRule, RecordingRule, Schedule, ScheduleState};
 use crate::model::{Exposure, ToolLabel};
+use crate::model::{Framework, RetentionPolicy};
 use crate::price::{Discount, ExchangeRate, Metering, PriceEntry};
 use crate::state::Versioned;
 
@@ -52,6 +61,22 @@ macro_rules! for_all_kinds {
                 AccessOffer(AccessOffer) in access_offers;
                 /// Recurring reviews of grants.
                 AccessReview(AccessReview) in access_reviews;
+                /// Business associate agreements.
+                Agreement(Agreement) in agreements;
+                /// Business associate agreements.
+                Agreement(Agreement) in agreements;
+                /// Business associate agreements.
+                Agreement(Agreement) in agreements;
+                /// Business associate agreements.
+                Agreement(Agreement) in agreements;
+                /// Business associate agreements.
+                Agreement(Agreement) in agreements;
+                /// Business associate agreements.
+                Agreement(Agreement) in agreements;
+                /// Business associate agreements.
+                Agreement(Agreement) in agreements;
+                /// Business associate agreements.
+                Agreement(Agreement) in agreements;
                 /// Alert rules.
                 Alert(Alert) in alerts;
                 /// Pending and decided approval requests.
@@ -72,12 +97,30 @@ macro_rules! for_all_kinds {
                 Credential(Credential) in credentials;
                 /// Queries with the charts that show them.
                 Dashboard(Dashboard) in dashboards;
+                /// Which tools carry health data or customers' personal data.
+                DataDeclaration(DataDeclaration) in data_declarations;
+                /// Which tools carry health data or customers' personal data.
+                DataDeclaration(DataDeclaration) in data_declarations;
+                /// Which tools carry health data or customers' personal data.
+                DataDeclaration(DataDeclaration) in data_declarations;
+                /// Which tools carry health data or customers' personal data.
+                DataDeclaration(DataDeclaration) in data_declarations;
+                /// Which tools carry health data or customers' personal data.
+                DataDeclaration(DataDeclaration) in data_declarations;
+                /// Which tools carry health data or customers' personal data.
+                DataDeclaration(DataDeclaration) in data_declarations;
+                /// Which tools carry health data or customers' personal data.
+                DataDeclaration(DataDeclaration) in data_declarations;
+                /// Which tools carry health data or customers' personal data.
+                DataDeclaration(DataDeclaration) in data_declarations;
                 /// Tools and keys whose use is a sign of intrusion.
                 Decoy(Decoy) in decoys;
                 /// References to evidence from outside the gateway.
                 EvidenceDocument(EvidenceDocument) in evidence_documents;
                 /// The labeled content that keys have received.
                 Exposure(Exposure) in exposures;
+                /// The controls and reports of compliance standards.
+                Framework(Framework) in frameworks;
                 /// Security incidents, with their legal holds.
                 Incident(Incident) in incidents;
                 /// Rules on the content of calls.
@@ -102,6 +145,8 @@ macro_rules! for_all_kinds {
                 Provider(Provider) in providers;
                 /// The tools whose arguments and results are recorded.
                 RecordingRule(RecordingRule) in recording_rules;
+                /// The retention of audit events, in the tenant `system`.
+                RetentionPolicy(RetentionPolicy) in retention_policies;
                 /// The open and closed campaigns of access reviews.
                 ReviewCampaign(ReviewCampaign) in review_campaigns;
                 /// Reports that are delivered regularly, and the progress of each.

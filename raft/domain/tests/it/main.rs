@@ -32,6 +32,7 @@ mod conditions;
 mod cost_retention;
 mod credentials;
 mod flow;
+mod frameworks;
 mod fuzz_conditions;
 mod fuzz_kit;
 mod hash;

@@ -6,11 +6,12 @@ mod reference;
 mod run;
 mod saved;
 
-pub(super) use draft::{PARAMETER_PREFIX, parameters_in};
+pub(crate) use draft::{PARAMETER_PREFIX, parameters_in};
 use only1mcp_design::icons;
 use only1mcp_proto::admin::budgets_methods::PUT_BUDGET;
 use only1mcp_proto::admin::costs_methods::REPORT_COSTS;
 pub(super) use reference::forbidden_table;
+pub(crate) use run::{result_card, result_csv};
 pub(super) use saved::is_saved_query;
 
 use crate::route::{Route, Section};

@@ -156,6 +156,96 @@ network_rules:
   - { id: floods, exempt: [10.0.0.0/8], limits: [100/minute], refuse_above: 500/second, connections_max: 100 }
 tool_labels:
   - { id: web, tools: [web__*], except_tools: [web__status], labels: [untrusted, outward], exposure: 8h }
+data_declarations:
+  - id: charts
+    tools: [ehr__*]
+    data_class: phi_data
+    results: [/diagnosis]
+    subject_arguments: [/patient_id]
+    purposes: [treatment, payment]
+    require_purpose: true
+agreements:
+  - { id: ehr, party: Example Health, reference: BAA-7, upstreams: [ehr], expires_at: 2030-01-01, remind_before: 60d }
+data_declarations:
+  - id: charts
+    tools: [ehr__*]
+    data_class: phi_data
+    results: [/diagnosis]
+    subject_arguments: [/patient_id]
+    purposes: [treatment, payment]
+    require_purpose: true
+agreements:
+  - { id: ehr, party: Example Health, reference: BAA-7, upstreams: [ehr], expires_at: 2030-01-01, remind_before: 60d }
+data_declarations:
+  - id: charts
+    tools: [ehr__*]
+    data_class: phi_data
+    results: [/diagnosis]
+    subject_arguments: [/patient_id]
+    purposes: [treatment, payment]
+    require_purpose: true
+agreements:
+  - { id: ehr, party: Example Health, reference: BAA-7, upstreams: [ehr], expires_at: 2030-01-01, remind_before: 60d }
+data_declarations:
+  - id: charts
+    tools: [ehr__*]
+    data_class: phi_data
+    results: [/diagnosis]
+    subject_arguments: [/patient_id]
+    purposes: [treatment, payment]
+    require_purpose: true
+agreements:
+  - { id: ehr, party: Example Health, reference: BAA-7, upstreams: [ehr], expires_at: 2030-01-01, remind_before: 60d }
+data_declarations:
+  - id: charts
+    tools: [ehr__*]
+    data_class: phi_data
+    results: [/diagnosis]
+    subject_arguments: [/patient_id]
+    purposes: [treatment, payment]
+    require_purpose: true
+agreements:
+  - { id: ehr, party: Example Health, reference: BAA-7, upstreams: [ehr], expires_at: 2030-01-01, remind_before: 60d }
+data_declarations:
+  - id: charts
+    tools: [ehr__*]
+    data_class: phi_data
+    results: [/diagnosis]
+    subject_arguments: [/patient_id]
+    purposes: [treatment, payment]
+    require_purpose: true
+agreements:
+  - { id: ehr, party: Example Health, reference: BAA-7, upstreams: [ehr], expires_at: 2030-01-01, remind_before: 60d }
+data_declarations:
+  - id: charts
+    tools: [ehr__*]
+    data_class: phi_data
+    results: [/diagnosis]
+    subject_arguments: [/patient_id]
+    purposes: [treatment, payment]
+    require_purpose: true
+agreements:
+  - { id: ehr, party: Example Health, reference: BAA-7, upstreams: [ehr], expires_at: 2030-01-01, remind_before: 60d }
+data_declarations:
+  - id: charts
+    tools: [ehr__*]
+    data_class: phi_data
+    results: [/diagnosis]
+    subject_arguments: [/patient_id]
+    purposes: [treatment, payment]
+    require_purpose: true
+agreements:
+  - { id: ehr, party: Example Health, reference: BAA-7, upstreams: [ehr], expires_at: 2030-01-01, remind_before: 60d }
+frameworks:
+  - id: soc2-controls
+    standard: soc2
+    auditor: Example Audit Ltd
+    reporting_frequency: annual
+    report_sections: [System description]
+    controls:
+      - {id: CC1.1, standard_ids: [CC6.1], description: Access, implementation: [Second factors], evidence: [Audit log]}
+retention_policies:
+  - {authentication_days: 400}
 decoys:
   - {id: salaries, tool: files__export_salaries, description: Exports all salaries., arguments: {month: As 2026-11}}
 incidents:
