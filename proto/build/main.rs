@@ -14,6 +14,7 @@ const SECRET: &[&str] = &[
     ".only1mcp.admin.v1.CreateJoinTokenResponse",
     ".only1mcp.admin.v1.CreateKeyResponse",
     ".only1mcp.admin.v1.GetApprovalResponse",
+    ".only1mcp.admin.v1.ListDataAccessRequest",
     ".only1mcp.admin.v1.PutWebhookResponse",
     ".only1mcp.admin.v1.RecordDifference",
     ".only1mcp.admin.v1.RecordedContent",

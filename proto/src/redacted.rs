@@ -20,6 +20,7 @@ redacted! {
     admin::CreateJoinTokenResponse { result, token_id, expires_at_ms }
     admin::CreateKeyResponse { result, key_id, expires_at_ms }
     admin::GetApprovalResponse { read, approval, arguments_status }
+    admin::ListDataAccessRequest { tenant, data_class, from_ms, to_ms }
     admin::PutWebhookResponse { result }
     admin::RecordDifference { action, name, position, forbidden }
     admin::RecordedContent { status, bytes, proof }

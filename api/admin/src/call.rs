@@ -10,6 +10,8 @@ use only1mcp_domain::limits;
 use tokio::time::Instant;
 use tonic::metadata::MetadataMap;
 
+/// The request id of a schedule's run is this, followed by the schedule's id.
+pub(crate) const SCHEDULE_REQUEST_PREFIX: &str = "schedule/";
 /// Applies if the caller sets no deadline.
 const DEADLINE_DEFAULT: Duration = Duration::from_secs(10);
 /// The longest deadline that a caller can set.

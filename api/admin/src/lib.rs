@@ -20,6 +20,7 @@ mod cluster;
 mod core;
 mod costs;
 mod credential;
+mod data_access;
 mod decisions;
 mod envoy;
 pub mod error;

@@ -9,6 +9,7 @@ use only1mcp_proto::admin::backups_client::BackupsClient;
 use only1mcp_proto::admin::budgets_client::BudgetsClient;
 use only1mcp_proto::admin::cluster_client::ClusterClient;
 use only1mcp_proto::admin::costs_client::CostsClient;
+use only1mcp_proto::admin::data_access_reports_client::DataAccessReportsClient;
 use only1mcp_proto::admin::decisions_client::DecisionsClient;
 use only1mcp_proto::admin::forecasts_client::ForecastsClient;
 use only1mcp_proto::admin::policy_client::PolicyClient;
@@ -82,6 +83,7 @@ clients! {
     sql SqlClient;
     audit AuditClient;
     recordings RecordingsClient;
+    data_access DataAccessReportsClient;
     statements StatementsClient;
     backups BackupsClient;
 }

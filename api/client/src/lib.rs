@@ -17,6 +17,7 @@ pub mod provisioning;
 mod query;
 pub mod tool_changes;
 mod transport;
+pub mod undeclared;
 
 pub use client::{AdminClient, error_code};
 pub use dashboard::decode_dashboard;

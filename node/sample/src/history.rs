@@ -31,6 +31,7 @@ impl History {
         let start = TimestampMs((now.0 / DAY_MS).saturating_sub(DAYS) * DAY_MS);
         let members = people::members(&tenant, start, &mut random)?;
         let mut steps = timeline::steps(&members, start, now, &mut random)?;
+        crate::declared_data::add_to(&mut steps, &members)?;
         approvals::add_to(&mut steps, &members, now)?;
         intrusion::add_to(&mut steps, &members, now)?;
 
@@ -44,6 +45,7 @@ impl History {
         dependent.extend(approvals::records(&tenant)?);
         dependent.extend(dashboards::records(&tenant)?);
         dependent.extend(crate::frameworks::records(&tenant)?);
+        dependent.extend(crate::declared_data::records(&tenant, now)?);
         dependent.extend(intrusion::records(&tenant)?);
         for member in &members {
             dependent.extend(member.key_grants_and_attribution()?);

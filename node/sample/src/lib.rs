@@ -7,6 +7,7 @@ mod approvals;
 mod budgets;
 mod calls;
 mod dashboards;
+mod declared_data;
 pub mod defaults;
 mod frameworks;
 mod history;

@@ -87,8 +87,10 @@ const PREVIEW: Model = model("sample-labs", "sample-preview", 8_000, None);
 
 /// The tool that the spike consists of.
 pub const SPIKE_TOOL: &str = "assistant__research";
+/// The tool with health data.
+pub const CLAIMS_TOOL: &str = "benefits__find_claim";
 
-pub static TOOLS: [Tool; 16] = [
+pub static TOOLS: [Tool; 17] = [
     by_tokens(SPIKE_TOOL, "Researches a question in depth", "employee", 9, LARGE),
     by_tokens("assistant__draft", "Drafts a document or an email", "employee", 16, MEDIUM),
     by_tokens("assistant__summarize", "Summarizes a long text", "employee", 18, SMALL),
@@ -104,6 +106,7 @@ pub static TOOLS: [Tool; 16] = [
     per_call("warehouse__export", "Exports a table of the data warehouse", "analyst", 3, 750_000),
     per_call("crm__find_account", "Finds a customer account", "account-manager", 25, 15_000),
     per_call("crm__enrich_contact", "Adds company details to a contact", "account-manager", 10, 250_000),
+    per_call(CLAIMS_TOOL, "Finds a claim of the company's health plan", "analyst", 0, 5_000),
     per_call("deploy__roll_back", "Rolls a service back to an earlier version", "release-manager", 0, 50_000),
 ];
 

@@ -3,6 +3,7 @@
 
 use std::path::PathBuf;
 use std::process::ExitCode;
+use std::sync::Arc;
 
 use anyhow::{Context as _, Result, bail, ensure};
 use futures_util::future::join_all;
@@ -17,6 +18,7 @@ use only1mcp_domain::time::{TimestampMs, Zones as _};
 use only1mcp_enforcer::{CallFacts, Service, SystemZones};
 use only1mcp_sample::{DAY_MS, DAYS, EarlyRefusal, History, SampleApproval, SampleCall, Step};
 
+use super::fill_controls;
 use crate::accelerated::{Account, Call, Clock, Environment, Network, Node};
 use crate::config::NodeConfig;
 use crate::host::HostClock;
@@ -72,7 +74,7 @@ async fn fill(args: FillArgs) -> Result<String> {
             outcome.context("a record of the sample company was rejected")?;
         }
     }
-    let (mut calls, mut reported_day) = (0, 0);
+    let (mut calls, mut reported_day, mut checked_day) = (0, 0, None);
     for step in &steps {
         node.advance_to(&service, step.at).await?;
         if step.has_correction {
@@ -84,6 +86,9 @@ async fn fill(args: FillArgs) -> Result<String> {
         make_calls(&node, &service, &tenant, step).await?;
         calls += step.calls.len();
         let day = step.at.since_ms(start) / DAY_MS;
+        if checked_day.replace(day) != Some(day) {
+            Box::pin(fill_controls::check_day(&node, &operator, &tenant, start, day)).await?;
+        }
         if day >= reported_day + PROGRESS_EVERY_DAYS {
             reported_day = day;
             print::progress(format!("  day {day} of {DAYS}: {calls} calls"));
@@ -142,9 +147,10 @@ fn to_call(tenant: &TenantId, sample: &SampleCall) -> Call {
             request_id: sample.request_id.clone(),
             tags: Default::default(),
             input_bytes: sample.input_bytes,
-            arguments: None,
+            arguments: sample.arguments().map(Into::into),
             hints: None,
-            inspected: None,
+            inspected: sample.inspected().map(Arc::new),
+            purpose: sample.purpose().to_owned(),
         },
         upstream: sample.upstream.clone(),
         item: sample.tool.to_owned(),

@@ -11,24 +11,24 @@ use crate::audit_event::decode_event;
 use crate::core::Core;
 use crate::error::AdminError;
 
-pub(super) struct IndexedEvent {
-    pub(super) index: u64,
-    pub(super) event: Box<AuditEvent>,
+pub(crate) struct IndexedEvent {
+    pub(crate) index: u64,
+    pub(crate) event: Box<AuditEvent>,
 }
 
 /// A search for one call in the trail of one tenant. INVARIANT: P7
-pub(super) struct CallSearch<'a> {
-    pub(super) core: &'a Core,
-    pub(super) tenant: &'a TenantId,
-    pub(super) call: CallId,
+pub(crate) struct CallSearch<'a> {
+    pub(crate) core: &'a Core,
+    pub(crate) tenant: &'a TenantId,
+    pub(crate) call: CallId,
     /// The last index of the trail.
-    pub(super) head: u64,
-    pub(super) deadline: Instant,
+    pub(crate) head: u64,
+    pub(crate) deadline: Instant,
 }
 
 impl CallSearch<'_> {
     /// `index` is that of the admission, or 0 if it is not known.
-    pub(super) async fn admission(&self, index: u64) -> Result<IndexedEvent, AdminError> {
+    pub(crate) async fn admission(&self, index: u64) -> Result<IndexedEvent, AdminError> {
         let range =
             Span { from: index.max(1), to: if index == 0 { self.head } else { index.min(self.head) } };
         let found =
@@ -37,7 +37,7 @@ impl CallSearch<'_> {
     }
 
     /// `None` if the call has not ended, or retention has dropped the event.
-    pub(super) async fn completion(
+    pub(crate) async fn completion(
         &self,
         admission: &IndexedEvent,
     ) -> Result<Option<IndexedEvent>, AdminError> {

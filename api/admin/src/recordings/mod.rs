@@ -1,5 +1,5 @@
 //! The Recordings service: reads the recorded content of a call, and compares it with the audit chain.
 
-mod events;
+pub(crate) mod events;
 pub(crate) mod read;
 mod status;

@@ -276,6 +276,10 @@ services! {
         unary READ_RECORDING: InTenant(RecordingView) => crate::recordings::read::read;
     }
 
+    DataAccessReports in data_access_reports_methods {
+        unary LIST_DATA_ACCESS: InTenant(AuditView) => crate::data_access::list;
+    }
+
     Statements in statements_methods {
         stream CLOSE_MONTH: InTenant(CostBudgetSet) => statements::handlers::close_month;
         stream PREVIEW_MONTH: InTenant(CostView) => statements::handlers::preview;

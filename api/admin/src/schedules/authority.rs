@@ -26,7 +26,7 @@ pub(super) fn call_of(schedule: &Schedule, method: &'static str) -> Result<Admin
         identity: Identity { tenant: schedule.run_as_tenant(), principal, key: None, mfa: false },
         ip: None,
         user_agent: String::new(),
-        request_id: format!("schedule/{}", schedule.id),
+        request_id: format!("{}{}", crate::call::SCHEDULE_REQUEST_PREFIX, schedule.id),
         deadline: Instant::now() + DEADLINE,
         newest_pages: false,
         request_digest: None,

@@ -51,6 +51,11 @@ impl Access {
         Ok(Self { call, tenant, description, recorded: BTreeSet::new(), own_costs: None })
     }
 
+    /// Whether the rows go to a sink that may not get the hashes of patients.
+    pub(super) fn omits_patients(&self, view: &View) -> bool {
+        crate::data_access::is_for_uncovered_sink(&view.state, &self.call, &self.tenant)
+    }
+
     /// Limits `cost_records` to the caller's rows, if the caller has `CostViewOwn` and not `CostView`. This is decided
     /// once for a query, so a caller who loses `CostView` meanwhile is refused and does not get a partial result.
     pub(super) fn allow_own_costs(&mut self, core: &Core, view: &View) {

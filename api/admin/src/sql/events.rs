@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 
 use only1mcp_domain::audit::{AuditEvent, EventKind, EventResource};
+use only1mcp_domain::data_access::omit_patients;
 use only1mcp_domain::ids::{CallId, TenantId};
 use only1mcp_domain::inspection::Finding;
 use only1mcp_domain::limits;
@@ -36,6 +37,7 @@ pub(super) struct EventScan {
     left: Span,
     admissions: AdmissionSearch,
     reads_personal_data: bool,
+    pub(super) omits_patients: bool,
 }
 
 impl EventScan {
@@ -53,6 +55,7 @@ impl EventScan {
             probe: Probe::from(selector).during(scan.from_ms, scan.to_ms),
             left: Span { from: 1, to: head },
             admissions: AdmissionSearch::new(None),
+            omits_patients: false,
             reads_personal_data: scan.columns.iter().any(|column| AUDIT_LOG.permission_of(column).is_some()),
         }
     }
@@ -99,6 +102,9 @@ impl EventScan {
                 self.attribute_completion(core, index, &mut event).await?;
                 if self.reads_personal_data {
                     open_context(core, &mut event);
+                }
+                if self.omits_patients {
+                    omit_patients(&mut event);
                 }
                 push(&mut rows, &AuditRow { index, hash: chained.hash, event });
             }

@@ -72,7 +72,11 @@ impl TableScan {
                 let history = CostHistory::new(&source, &view.state, tenant);
                 Source::Costs(Box::new(CostScan::new(&history, &scan, only_principal)?))
             }
-            ("audit_log", None) => Source::Events(Box::new(EventScan::new(tenant, head, &scan))),
+            ("audit_log", None) => {
+                let mut events = Box::new(EventScan::new(tenant, head, &scan));
+                events.omits_patients = access.omits_patients(view);
+                Source::Events(events)
+            }
             ("findings", None) => Source::Findings(Box::new(EventScan::new(tenant, head, &scan))),
             ("calls", None) => Source::Calls(Box::new(CallScan::new(tenant, head, &scan))),
             ("principals", None) => Source::Principals(None),

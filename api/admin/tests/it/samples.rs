@@ -209,6 +209,9 @@ pub fn sample(method: &str, tenant: &str) -> Vec<u8> {
         "Tools/ListTools" => pb::ListToolsRequest { tenant: t(), ..Default::default() },
         "Tools/CallTool" => pb::CallToolRequest { tenant: t(), name: "files__read".into(), ..Default::default() },
         "Recordings/ReadRecording" => pb::ReadRecordingRequest { tenant: t(), call: "ab".repeat(16), ..Default::default() },
+        "DataAccessReports/ListDataAccess" => pb::ListDataAccessRequest {
+            tenant: t(), data_class: "phi_data".into(), subject_id: "P-1".into(), ..Default::default()
+        },
         "Traffic/SummarizeCalls" => pb::SummarizeCallsRequest { tenant: t(), days: 31, ..Default::default() },
         "Upstreams/TryUpstream" => pb::TryUpstreamRequest { tenant: t(), upstream: "files".into() },
         "Upstreams/SetToolEnabled" => pb::SetToolEnabledRequest {

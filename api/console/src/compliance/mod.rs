@@ -1,11 +1,13 @@
 //! Pages for auditors and compliance staff. Each feature has a module with its routes.
 
+mod data_access;
 mod reports;
 
 use crate::route::Route;
 
 pub(crate) fn routes() -> Vec<Route> {
     let mut routes = Vec::new();
+    routes.extend(data_access::routes());
     routes.extend(reports::routes());
     routes
 }

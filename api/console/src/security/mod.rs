@@ -15,7 +15,7 @@ mod inspection_rules;
 mod inspection_trial;
 mod keys;
 mod live;
-mod period;
+pub(crate) mod period;
 mod person;
 mod recording;
 mod revoke;

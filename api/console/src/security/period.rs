@@ -15,10 +15,10 @@ const PRESETS: [(&str, &str); 7] = [
     ("90d", "Last 90 days"),
     (ALL, "All time"),
 ];
-pub(super) const ALL: &str = "all";
+pub(crate) const ALL: &str = "all";
 
 /// Returns `from_ms..to_ms`, where 0 is no bound. `from` and `to` take precedence over `since`.
-pub(super) fn parse(query: &Params, default: &str, now_ms: u64) -> Result<(u64, u64), ConsoleError> {
+pub(crate) fn parse(query: &Params, default: &str, now_ms: u64) -> Result<(u64, u64), ConsoleError> {
     let (from_ms, to_ms) = (moment(query.get("from"), now_ms)?, moment(query.get("to"), now_ms)?);
     if to_ms != 0 && to_ms <= from_ms {
         return Err(ConsoleError::Invalid("The end of the period must be after its start.".to_owned()));

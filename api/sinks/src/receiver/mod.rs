@@ -15,6 +15,7 @@ mod lifecycle;
 mod mail_sms;
 mod otlp;
 mod pagerduty;
+mod patients;
 mod postgres;
 mod report;
 mod s3;

@@ -6,6 +6,10 @@ use crate::client::session::Session;
 
 #[derive(Subcommand, Debug)]
 pub(crate) enum Command {
+    /// Lists who accessed the data of one patient or customer, when, and for which purpose.
+    DataAccess(super::data_access::AccessArgs),
+    /// Lists where detectors have found health data or personal data that is not declared.
+    Undeclared(super::data_access::UndeclaredArgs),
     /// List and run the SQL reports of the tenant's frameworks.
     #[command(subcommand)]
     Report(super::report::Command),
@@ -15,6 +19,8 @@ pub(crate) enum Command {
 
 pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<()> {
     match command {
+        Command::DataAccess(args) => Box::pin(super::data_access::access(session, args)).await,
+        Command::Undeclared(args) => Box::pin(super::data_access::undeclared(session, args)).await,
         Command::Report(command) => Box::pin(super::report::run(session, command)).await,
         Command::Frameworks(args) => Box::pin(super::report::frameworks(session, args)).await,
     }

@@ -1,6 +1,7 @@
 //! `ctl compliance`: evidence for auditors. `command.rs` lists the subcommands, and each feature has a module.
 
 mod command;
+mod data_access;
 mod report;
 
 pub(crate) use command::{Command, run};
