@@ -28,6 +28,7 @@ mod external;
 mod guard;
 mod health;
 mod hex;
+mod incidents;
 mod json_transport;
 mod large_requests;
 mod long_read;

@@ -12,6 +12,7 @@ use only1mcp_proto::admin::costs_client::CostsClient;
 use only1mcp_proto::admin::data_access_reports_client::DataAccessReportsClient;
 use only1mcp_proto::admin::decisions_client::DecisionsClient;
 use only1mcp_proto::admin::forecasts_client::ForecastsClient;
+use only1mcp_proto::admin::incidents_client::IncidentsClient;
 use only1mcp_proto::admin::policy_client::PolicyClient;
 use only1mcp_proto::admin::prices_client::PricesClient;
 use only1mcp_proto::admin::principals_client::PrincipalsClient;
@@ -82,6 +83,7 @@ clients! {
     forecasts ForecastsClient;
     sql SqlClient;
     audit AuditClient;
+    incidents IncidentsClient;
     recordings RecordingsClient;
     data_access DataAccessReportsClient;
     statements StatementsClient;

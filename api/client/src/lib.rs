@@ -10,6 +10,7 @@ pub mod connect;
 mod dashboard;
 pub mod doctor;
 mod frameworks;
+pub mod incident;
 pub mod inspection;
 mod pager;
 pub mod period;

@@ -54,6 +54,7 @@ mod gate;
 mod health;
 mod http;
 mod import;
+mod incidents;
 mod interop;
 mod intrusion;
 mod isolation;

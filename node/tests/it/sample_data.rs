@@ -43,6 +43,13 @@ async fn extended_sample_data_is_a_history_that_the_cluster_continues() {
     let waiting = cluster.ctl(2, &["approval", "list", "--tenant", "sample", "--to-decide"]).await;
     assert_eq!(waiting.as_array().unwrap().len(), 3, "{waiting}");
 
+    // The manual's leaked key.
+    let replay = cluster.ctl(2, &["alert", "replay", "new-network", "--tenant", "sample"]).await;
+    let leaked = replay[0]["firings"][0]["key"].as_str().unwrap();
+    let open = ["compliance", "incident", "open", "leak", "--tenant", "sample", "--api-key", leaked, "--since", "3d"];
+    let report = cluster.ctl(2, &open).await;
+    assert!(report["data_subjects"].as_u64() > Some(400) && report["refusals"].as_u64() >= Some(12), "{report}");
+
     let replays = cluster.ctl(2, &["alert", "replay", "--tenant", "sample"]).await;
     for (alert, evidence) in [
         ("decoy", "The decoy key laptop-backup was presented from 203.0.113.77"),

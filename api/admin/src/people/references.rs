@@ -54,6 +54,7 @@ pub(super) fn visit(message: &mut dyn Any, to: &mut dyn Visitor) {
         ForceCloseRequest: |request| request.account.iter_mut().for_each(|one| to.name(&one.tenant, &mut one.subject, Lookup));
         CheckRequest | ExplainRequest | WhatCanRequest: |request| request.question.iter_mut().for_each(|one| question(one, to));
         CheckManyRequest: |request| request.questions.iter_mut().for_each(|one| question(one, to));
+        InvestigateRequest: |request| request.scope.iter_mut().for_each(|one| to.name(&one.tenant, &mut one.principal, Lookup));
         QueryAuditRequest: |request| request.filter.iter_mut().for_each(|one| audit_filter(&one.tenant.clone(), one, to));
         WatchAuditRequest: |request| request.filter.iter_mut().for_each(|one| audit_filter(&request.tenant, one, to));
         ReportCostsRequest | ExportCostsRequest | ListCostRecordsRequest | ForecastCostsRequest:

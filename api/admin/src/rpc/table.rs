@@ -272,6 +272,10 @@ services! {
         unary PLAN_RETENTION: InSystem(AuditDelete) => audit::retention::plan;
     }
 
+    Incidents in incidents_methods {
+        stream INVESTIGATE: InTenant(AuditView) => crate::incidents::investigate;
+    }
+
     Recordings in recordings_methods {
         unary READ_RECORDING: InTenant(RecordingView) => crate::recordings::read::read;
     }

@@ -26,6 +26,7 @@ pub fn sample(method: &str, tenant: &str) -> Vec<u8> {
         "Policy/TestPolicy" => pb::TestPolicyRequest { tenant: t(), ..Default::default() },
         "Policy/LintPolicy" => pb::LintPolicyRequest { tenant: t(), change: None },
         "Policy/RehearsePolicy" => pb::RehearsePolicyRequest { period: period(), ..Default::default() },
+        "Incidents/Investigate" => pb::InvestigateRequest { scope: Some(pb::IncidentScope { tenant: t(), ..Default::default() }) },
         "Policy/SumObserved" => pb::SumObservedRequest { period: period() },
         "Principals/GetNames" => pb::GetNamesRequest { tenant: t(), principals: Vec::new() },
         "Audit/CheckDigest" => pb::CheckDigestRequest { tenant: t(), admission_index: 1, ..Default::default() },

@@ -1,6 +1,7 @@
 //! Pages for auditors and compliance staff. Each feature has a module with its routes.
 
 mod data_access;
+mod incidents;
 mod reports;
 
 use crate::route::Route;
@@ -8,6 +9,7 @@ use crate::route::Route;
 pub(crate) fn routes() -> Vec<Route> {
     let mut routes = Vec::new();
     routes.extend(data_access::routes());
+    routes.extend(incidents::routes());
     routes.extend(reports::routes());
     routes
 }

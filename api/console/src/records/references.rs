@@ -39,6 +39,7 @@ pub(super) fn referenced_kind(owner: &str, field: &str) -> Option<&'static str> 
         ("inspection_rule", "checker") | ("agreement", "checkers") => "checker",
         ("framework", "schedules") => "schedule",
         ("framework", "queries") => "dashboard",
+        ("incident", "legal_holds") => PRINCIPAL,
         (_, "dashboard") => "dashboard",
         (_, "permissions") => PERMISSION,
         _ => return None,

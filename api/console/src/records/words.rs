@@ -122,6 +122,7 @@ pub(super) fn page_link(path: &str) -> String {
     let text = match path {
         "approvals" => "Approval status",
         "budgets" => "Usage and forecast",
+        "compliance/incidents" => "Deadline and report",
         "dashboards" => "Charts",
         "groups" => "Members",
         "keys" => "Manage keys",

@@ -35,7 +35,7 @@ fn since<'a>(query: &'a Params, default: &'a str) -> &'a str {
 }
 
 /// Parses a time, or a duration before now. An empty text is 0.
-pub(super) fn moment(text: &str, now_ms: u64) -> Result<u64, ConsoleError> {
+pub(crate) fn moment(text: &str, now_ms: u64) -> Result<u64, ConsoleError> {
     if text.is_empty() {
         return Ok(0);
     }
@@ -63,7 +63,7 @@ pub(super) fn presets(query: &Params, default: &str) -> Field {
 }
 
 /// A field for a time, which shows any notation of [`moment`] as a date and time.
-pub(super) fn time_field(query: &Params, name: &str, label: &str, now_ms: u64) -> Field {
+pub(crate) fn time_field(query: &Params, name: &str, label: &str, now_ms: u64) -> Field {
     let ms = moment(query.get(name), now_ms).ok().filter(|ms| *ms != 0);
     let value = ms.map(|ms| format::text(ms, "%Y-%m-%dT%H:%M:%S")).unwrap_or_default();
     Field::input("datetime-local", name, label).value(&value).with_seconds()

@@ -31,6 +31,17 @@ pub(super) async fn run(
     path: &Path,
     resume: bool,
 ) -> anyhow::Result<()> {
+    let (sentence, record) = Box::pin(export_to_file(session, asked, path, resume)).await?;
+    session.printer.done(&sentence, &record)
+}
+
+/// Returns what was written, as a sentence and as a record.
+pub(crate) async fn export_to_file(
+    session: &Session,
+    asked: pb::ExportAuditRequest,
+    path: &Path,
+    resume: bool,
+) -> anyhow::Result<(String, serde_json::Value)> {
     let (point, token) = if resume { ResumePoint::read(path, &asked)? } else { None }.unzip();
     let resume_token = token.unwrap_or_default().into();
     let mut request = tonic::Request::new(pb::ExportAuditRequest { resume_token, ..asked.clone() });
@@ -59,7 +70,7 @@ pub(super) async fn run(
     let written = file.finish(trailer)?;
     let (events, whole, shown) = (written.events, written.whole, path.display().to_string());
     let record = json!({"file": shown, "events": events, "whole": whole, "end_index": last});
-    session.printer.done(&format!("{events} events, {whole} whole, up to index {last}, in {shown}"), &record)
+    Ok((format!("{events} events, {whole} whole, up to index {last}, in {shown}"), record))
 }
 
 /// Writes all records of the stream. Returns the file's last line.

@@ -12,3 +12,4 @@ pub mod verify;
 mod verify_chain;
 
 pub(crate) use command::{Command, WALK, run, to_json, without_deadline};
+pub(crate) use export::export_to_file;

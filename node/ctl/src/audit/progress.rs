@@ -10,7 +10,7 @@ use tokio::time::{Duration, Instant};
 /// How much work an interruption can cost.
 pub(crate) const SAVE_INTERVAL: Duration = Duration::from_secs(2);
 
-pub(super) struct Progress {
+pub(crate) struct Progress {
     activity: &'static str,
     /// The index before the first event of this run, and that of the last event.
     range: (u64, u64),
@@ -21,13 +21,13 @@ pub(super) struct Progress {
 }
 
 impl Progress {
-    pub(super) fn new(activity: &'static str, after: u64, end: u64) -> Self {
+    pub(crate) fn new(activity: &'static str, after: u64, end: u64) -> Self {
         let (began, is_terminal) = (Instant::now(), std::io::stderr().is_terminal());
         Self { activity, range: (after, end), is_terminal, began, shown: None, saved: began }
     }
 
     /// Reports that the events up to `index` are done: each second on a terminal, and otherwise every ten.
-    pub(super) fn show(&mut self, index: u64) {
+    pub(crate) fn show(&mut self, index: u64) {
         let period = Duration::from_secs(if self.is_terminal { 1 } else { 10 });
         if self.shown.unwrap_or(self.began).elapsed() < period {
             return;

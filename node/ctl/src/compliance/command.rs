@@ -10,6 +10,9 @@ pub(crate) enum Command {
     DataAccess(super::data_access::AccessArgs),
     /// Lists where detectors have found health data or personal data that is not declared.
     Undeclared(super::data_access::UndeclaredArgs),
+    /// Investigate a leaked key or a breach, with its legal hold, ticket and 72-hour deadline.
+    #[command(subcommand)]
+    Incident(super::incident::Command),
     /// List and run the SQL reports of the tenant's frameworks.
     #[command(subcommand)]
     Report(super::report::Command),
@@ -21,6 +24,7 @@ pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<(
     match command {
         Command::DataAccess(args) => Box::pin(super::data_access::access(session, args)).await,
         Command::Undeclared(args) => Box::pin(super::data_access::undeclared(session, args)).await,
+        Command::Incident(command) => Box::pin(super::incident::run(session, command)).await,
         Command::Report(command) => Box::pin(super::report::run(session, command)).await,
         Command::Frameworks(args) => Box::pin(super::report::frameworks(session, args)).await,
     }

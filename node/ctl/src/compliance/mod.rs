@@ -2,6 +2,7 @@
 
 mod command;
 mod data_access;
+mod incident;
 mod report;
 
 pub(crate) use command::{Command, run};
