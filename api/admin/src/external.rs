@@ -164,7 +164,8 @@ impl ExternalQuery<'_> {
         if self.action.item().is_some_and(|item| split_item(item).is_none()) {
             return Err(Reason::UpstreamUnknown.into());
         }
-        let needs_gateway = !evidence.masks.is_empty() || !evidence.inspection_rules.is_empty();
+        let is_declared = self.action.item().is_some_and(|item| view.state.declares_data(self.tenant, item));
+        let needs_gateway = is_declared || !evidence.masks.is_empty() || !evidence.inspection_rules.is_empty();
         if matches!(self.action, Action::Execute(_)) && needs_gateway && !through_gateway {
             return Err(Reason::MaskRequired.into());
         }

@@ -2,6 +2,7 @@
 //! Source: specification, `AuditEvent`, and the queries of its compliance reports.
 
 use only1mcp_domain::audit::AuditEvent;
+use only1mcp_domain::data_access;
 use only1mcp_domain::ids::Digest;
 use only1mcp_domain::model::Permission;
 
@@ -36,7 +37,8 @@ columns! { row: AuditRow;
     actor_tenant: Text, "The actor's tenant." => row.event.actor.tenant.as_str();
     impersonator_id: Text, "Who acted under the actor's name." => row.event.field("impersonator");
     via: Text, "The key, session or node that reported the event." => row.event.actor.via.as_str();
-    resource_type: Text, "The kind of resource, such as tool, role or grant." => row.event.resource.kind.as_str();
+    resource_type: Text, "The kind of resource, such as tool, role or grant; phi_data or personal_data for a call with declared data."
+        => data_access::resource_type(&row.event);
     resource_id: Text, "The resource's name." => row.event.resource.id.as_str();
     outcome: Text, "success, failure, denied or unknown." => row.event.outcome.name();
     reason: Text, "The code of a refusal, or how a call ended." => row.event.reason.as_str();

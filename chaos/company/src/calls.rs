@@ -94,6 +94,7 @@ impl Calls {
             arguments: None,
             hints: None,
             inspected: None,
+            purpose: String::new(),
         };
         enforcer.session_opened(&facts, client, version, "2025-11-25");
         let upstreams = (0..UPSTREAMS_PER_SESSION).filter_map(|_| {

@@ -181,6 +181,7 @@ pub fn charge(amount: i128) -> Entry {
         cost: None,
         taken_out: Vec::new(),
         findings: Vec::new(),
+        data: None,
     })])
 }
 

@@ -110,6 +110,7 @@ impl ClientPort {
             arguments: None,
             hints: None,
             inspected: None,
+            purpose: String::new(),
         })
     }
 

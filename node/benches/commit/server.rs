@@ -83,6 +83,7 @@ impl Append {
             arguments: None,
             hints: None,
             inspected: None,
+            purpose: String::new(),
         };
         let refused = |refused: Refused| Status::failed_precondition(refused.message);
         let until = Instant::now() + ADMIT_WITHIN;

@@ -181,6 +181,7 @@ fn completion(call: CallId, holds: &[Hold]) -> Record {
         cost: None,
         taken_out: Vec::new(),
         findings: Vec::new(),
+        data: None,
     })
 }
 

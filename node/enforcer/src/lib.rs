@@ -14,6 +14,7 @@ mod batcher;
 #[doc(hidden)]
 pub mod bench;
 mod call;
+mod declared;
 mod deliver;
 mod digests;
 mod enforcer;

@@ -12,13 +12,6 @@ use only1mcp_domain::model::{
 };
 use only1mcp_domain::model::{AccessReview, ReviewCampaign};
 use only1mcp_domain::model::{Agreement, DataDeclaration};
-use only1mcp_domain::model::{Agreement, DataDeclaration};
-use only1mcp_domain::model::{Agreement, DataDeclaration};
-use only1mcp_domain::model::{Agreement, DataDeclaration};
-use only1mcp_domain::model::{Agreement, DataDeclaration};
-use only1mcp_domain::model::{Agreement, DataDeclaration};
-use only1mcp_domain::model::{Agreement, DataDeclaration};
-use only1mcp_domain::model::{Agreement, DataDeclaration};
 use only1mcp_domain::model::{Baseline, Decoy};
 use only1mcp_domain::model::{Dashboard, RecordingRule, Schedule, ScheduleState};
 use only1mcp_domain::model::{Exposure, ToolLabel};
@@ -86,7 +79,7 @@ macro_rules! plain_records {
 }
 
 plain_records! {
-    [AccessOffer, Agreement, DataDeclaration, Agreement, DataDeclaration, Agreement, DataDeclaration, Agreement, DataDeclaration, Agreement, DataDeclaration, Agreement, DataDeclaration, Agreement, DataDeclaration, Agreement, DataDeclaration, CheckResult, Approval, ClosedMonth, Exposure, InspectionRule, Mask, NetworkRule, RecordingRule, StatementPolicy, ToolLabel]
+    [AccessOffer, Agreement, DataDeclaration, CheckResult, Approval, ClosedMonth, Exposure, InspectionRule, Mask, NetworkRule, RecordingRule, StatementPolicy, ToolLabel]
     Project in { tenant, id, environment } { description }
     Attribution in { tenant, id } { cost_center, team, cost_center_attribute, team_attribute }
     EvidenceDocument in { tenant, id } { title, controls, reference, sha256, issuer, expires_at_ms }
@@ -198,20 +191,6 @@ impl model::PlainRecord {
                 | Kind::ReviewCampaign(_)
                 | Kind::Approval(_)
                 | Kind::Attribution(_)
-                | Kind::Agreement(_)
-                | Kind::DataDeclaration(_)
-                | Kind::Agreement(_)
-                | Kind::DataDeclaration(_)
-                | Kind::Agreement(_)
-                | Kind::DataDeclaration(_)
-                | Kind::Agreement(_)
-                | Kind::DataDeclaration(_)
-                | Kind::Agreement(_)
-                | Kind::DataDeclaration(_)
-                | Kind::Agreement(_)
-                | Kind::DataDeclaration(_)
-                | Kind::Agreement(_)
-                | Kind::DataDeclaration(_)
                 | Kind::Agreement(_)
                 | Kind::DataDeclaration(_)
                 | Kind::CheckResult(_)

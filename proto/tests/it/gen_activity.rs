@@ -88,6 +88,7 @@ impl Gen {
             cost: None,
             taken_out: Vec::new(),
             findings: Vec::new(),
+            data: None,
         }
     }
 

@@ -49,6 +49,7 @@ impl Gen {
             observed: g.list(Gen::rule_id),
             findings: Vec::new(),
             recording: None,
+            data: None,
         };
         let records = vec![
             Record::Admission(Box::new(Admission { rules, ..g.admission() })),

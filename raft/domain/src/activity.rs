@@ -4,6 +4,7 @@ use std::net::IpAddr;
 use std::sync::Arc;
 
 use crate::cost::{Cost, CostOwner};
+use crate::data_access::DataAccess;
 use crate::decide::Reason;
 use crate::ids::{
     ApiKeyId, AuditIndex, CallId, DecisionId, Digest, GrantId, Incarnation, McpSessionId, NodeId,
@@ -161,6 +162,8 @@ pub struct RulesMet {
     pub findings: Vec<Finding>,
     /// What recording rules ask the node to record of it. Feature level 23.
     pub recording: Option<Box<RecordingPlan>>,
+    /// `None` unless a data declaration covers its item. It has the subjects in the arguments. Feature level 24.
+    pub data: Option<Box<DataAccess>>,
 }
 
 impl Admission {
@@ -255,6 +258,8 @@ pub struct Completion {
     pub taken_out: Vec<(String, u64)>,
     /// What inspection rules found in everything that the upstream sent. Feature level 23.
     pub findings: Vec<Finding>,
+    /// As in the admission, with the subjects in the result. Feature level 24.
+    pub data: Option<Box<DataAccess>>,
 }
 
 /// One or several refusals of the same tenant, principal and reason. Several of one second may be combined.

@@ -286,6 +286,9 @@ bytes_id!(
     /// Identifies one administrative write, so that retrying it is safe.
     CommandId, 16);
 bytes_id!(
+    /// The keyed hash of the id of a patient or customer.
+    SubjectHash, 16);
+bytes_id!(
     /// Identifies one call through the gateway.
     CallId, 16);
 bytes_id!(

@@ -12,6 +12,7 @@ pub mod apply;
 pub mod audit;
 pub mod command;
 pub mod cost;
+pub mod data_access;
 pub mod decide;
 pub mod hash;
 pub mod ids;

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use bytes::Bytes;
 use only1mcp_domain::audit::{self, AuditEvent, EventKind, Expired, RetentionClass};
+use only1mcp_domain::data_access::DataAccess;
 use only1mcp_domain::ids::{CallId, TenantId};
 
 use crate::format::{
@@ -122,6 +123,9 @@ impl TenantBuilder {
         }
         let Some(call) = event.call else { return };
         self.calls.push(fingerprint(segment, &call.0) | block);
+        // Data subjects count as items, so that an access report reads only the blocks that may name its subject.
+        let subjects = DataAccess::hashes_in(&event.details);
+        self.items.extend(subjects.map(|hash| fingerprint(segment, hash.as_bytes()) | block));
         if event.kind == EventKind::AccessGranted {
             self.admissions.insert(call, Admission { actor, item, block, category, is_completed: false });
         } else if let Some(admission) = self.admissions.get_mut(&call) {

@@ -127,6 +127,7 @@ pub fn ended(call: u8, outcome: CallOutcome) -> Record {
         cost: None,
         taken_out: Vec::new(),
         findings: Vec::new(),
+        data: None,
     })
 }
 

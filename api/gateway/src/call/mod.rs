@@ -12,4 +12,4 @@ pub(crate) use admit::Admitter;
 pub(crate) use idle_timeout::IdleTimeout;
 pub(crate) use run::{Answered, Attempt, GatewayCall, answer, attempt, run, upstream_failure};
 pub(crate) use running::Running;
-pub(crate) use target::{TAGS, Target, WRAPPED};
+pub(crate) use target::{PURPOSE, TAGS, Target, WRAPPED};

@@ -141,6 +141,7 @@ impl Office {
             cost: None,
             taken_out: Vec::new(),
             findings: Vec::new(),
+            data: None,
         })]);
     }
 

@@ -398,6 +398,7 @@ impl Memory {
             cost: None,
             taken_out: Vec::new(),
             findings: Vec::new(),
+            data: None,
         };
         self.record(vec![Record::Completion(completion)]);
     }

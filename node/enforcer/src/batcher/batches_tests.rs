@@ -114,6 +114,7 @@ fn the_journal_keeps_what_a_restart_needs() {
         cost: None,
         taken_out: Vec::new(),
         findings: Vec::new(),
+        data: None,
     };
     batches.queue(Item { record: Record::Completion(end), urgent: true, progress: None }, now);
     let sequence = journal(&mut batches, now, 9);

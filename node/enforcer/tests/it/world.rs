@@ -314,6 +314,7 @@ impl World {
             arguments: None,
             hints: None,
             inspected: None,
+            purpose: String::new(),
         }
     }
 

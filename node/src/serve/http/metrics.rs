@@ -164,6 +164,7 @@ fn authorize(
         arguments: None,
         hints: None,
         inspected: None,
+        purpose: String::new(),
     };
     if enforcer.decide(&facts, Action::Administer(&Permission::GlobalRead)).is_allow() {
         Ok(())

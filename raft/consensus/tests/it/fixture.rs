@@ -259,6 +259,7 @@ async fn add_spending(world: &mut World) {
         cost: None,
         taken_out: Vec::new(),
         findings: Vec::new(),
+        data: None,
     };
     let refusal = Refusal {
         decision: DecisionId([2; 16]),

@@ -343,6 +343,7 @@ fn activity(state: &State) -> Vec<Record> {
         cost: None,
         taken_out: Vec::new(),
         findings: vec![answered],
+        data: None,
     };
     let refusal = |kind, item: &str, reason, findings| {
         Record::Refusal(Box::new(Refusal {

@@ -73,6 +73,7 @@ fn completion(call: u64, now: TimestampMs) -> Record {
         cost: Some(Box::new(cost)),
         taken_out: Vec::new(),
         findings: Vec::new(),
+        data: None,
     })
 }
 

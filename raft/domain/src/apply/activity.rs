@@ -6,6 +6,7 @@ use crate::apply::approvals;
 use crate::apply::audit::Report;
 use crate::apply::change::Change;
 use crate::apply::cost;
+use crate::apply::data_event::{self, with_data};
 use crate::apply::grant_usage;
 use crate::apply::key_event;
 use crate::apply::kinds::exposure;
@@ -157,6 +158,7 @@ fn check(batch: &Batch, now: TimestampMs) -> Check {
             list_of("conditional", admission.rules.conditional.len(), limits::RULES_OF_CALL_MAX)?;
             list_of("observed", admission.rules.observed.len(), limits::RULES_OF_CALL_MAX)?;
             list_of("findings", admission.rules.findings.len(), limits::FINDINGS_MAX)?;
+            data_event::check(admission.rules.data.as_deref())?;
             list_of("tags", admission.tags.len(), limits::COST_TAGS_MAX)?;
             let owner = admission.owner.iter().flat_map(|owner| [&owner.cost_center, &owner.team]);
             ensure(owner.map(String::len).all(|len| len <= limits::LABEL_BYTES_MAX), "owner", "is too long")?;
@@ -174,6 +176,7 @@ fn check(batch: &Batch, now: TimestampMs) -> Check {
             list_of("charges", completion.charges.len(), limits::CALL_ACCOUNTS_MAX)?;
             list_of("taken_out", completion.taken_out.len(), limits::TAKEN_OUT_MAX)?;
             list_of("findings", completion.findings.len(), limits::FINDINGS_MAX)?;
+            data_event::check(completion.data.as_deref())?;
             cost::check(completion, now)
         }
         Record::Ask(ask) => list_of("parts", ask.parts.len(), limits::ASK_PARTS_MAX),
@@ -211,12 +214,13 @@ fn apply_record(change: &mut Change<'_>, node: NodeId, record: &Record, ordinal:
             if !revoked_in_flight {
                 exposure::record(change, admission);
             }
-            event
+            with_data(event, admission.rules.data.as_deref())
         }
         Record::Completion(completion) => {
             let posted = ledger::charge(change, node, completion);
             let over = cost::count_usage(change, completion);
             let event = event::completion(change, node, completion, &over);
+            let event = with_data(event, completion.data.as_deref());
             let sealed = change.seal(&event);
             cost::record_call(change, node, completion, &posted, sealed.index);
             ledger::report_postings(change, node, completion, &posted);

@@ -9,6 +9,7 @@ use crate::apply::kinds::{
     alert_instance, api_key, closed_month, exposure, schedule_state, tenant, tool_pin, upstream,
     upstream_login, webhook,
 };
+use crate::apply::kinds::agreement;
 use crate::apply::people::{administrators, expiry, login, proof, provision};
 use crate::apply::{
     activity, approvals, authority, cluster, cost, cost_retention, epoch, force_close, ledger, member,
@@ -41,6 +42,7 @@ impl State {
         approvals::expire_due(&mut change, approved_on.as_ref());
         expiry::expire_due(&mut change);
         exposure::expire_due(&mut change);
+        agreement::remind_due(&mut change, time_before);
         cost_retention::expire_due(&mut change, time_before, outcome.is_ok());
         ledger::serve_waiters(&mut change);
         memory::forget_expired(&mut change);

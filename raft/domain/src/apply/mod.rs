@@ -12,6 +12,7 @@ mod clock;
 mod cluster;
 mod cost;
 mod cost_retention;
+mod data_event;
 mod describe;
 mod dispatch;
 mod epoch;

@@ -114,4 +114,10 @@ reasons! {
     InvalidArguments = 108, "invalid_arguments", "correct the arguments to fit the tool's input schema, and call again";
     /// An inspection rule could not do its check (P5).
     InspectionFailed = 109, "inspection_failed", "try again later; if that fails too, ask an administrator to check the rule";
+    /// The item has declared health data, and its upstream or a checker would get it without encryption.
+    TlsRequired = 152, "tls_required", "ask an administrator to reach the service over https, because the call carries health data";
+    AgreementRequired = 153, "agreement_required", "ask an administrator to record a current business associate agreement";
+    PurposeRequired = 154, "purpose_required", "state a declared purpose in the header X-Only1MCP-Purpose, or in _meta under only1mcp/purpose";
+    /// The audit trail could not list every patient or customer in the arguments or in the result.
+    TooManySubjects = 155, "too_many_subjects", "ask for the data of fewer patients or customers in one call";
 }

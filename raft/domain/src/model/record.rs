@@ -18,13 +18,6 @@ use crate::model::{
 };
 use crate::model::{AccessReview, ReviewCampaign};
 use crate::model::{Agreement, DataDeclaration};
-use crate::model::{Agreement, DataDeclaration};
-use crate::model::{Agreement, DataDeclaration};
-use crate::model::{Agreement, DataDeclaration};
-use crate::model::{Agreement, DataDeclaration};
-use crate::model::{Agreement, DataDeclaration};
-use crate::model::{Agreement, DataDeclaration};
-use crate::model::{Agreement, DataDeclaration};
 use crate::model::{Baseline, Decoy};
 use crate::model::{Dashboard, NetworkRule, RecordingRule, Schedule, ScheduleState};
 use crate::model::{Exposure, ToolLabel};
@@ -63,20 +56,6 @@ macro_rules! for_all_kinds {
                 AccessReview(AccessReview) in access_reviews;
                 /// Business associate agreements.
                 Agreement(Agreement) in agreements;
-                /// Business associate agreements.
-                Agreement(Agreement) in agreements;
-                /// Business associate agreements.
-                Agreement(Agreement) in agreements;
-                /// Business associate agreements.
-                Agreement(Agreement) in agreements;
-                /// Business associate agreements.
-                Agreement(Agreement) in agreements;
-                /// Business associate agreements.
-                Agreement(Agreement) in agreements;
-                /// Business associate agreements.
-                Agreement(Agreement) in agreements;
-                /// Business associate agreements.
-                Agreement(Agreement) in agreements;
                 /// Alert rules.
                 Alert(Alert) in alerts;
                 /// Pending and decided approval requests.
@@ -97,20 +76,6 @@ macro_rules! for_all_kinds {
                 Credential(Credential) in credentials;
                 /// Queries with the charts that show them.
                 Dashboard(Dashboard) in dashboards;
-                /// Which tools carry health data or customers' personal data.
-                DataDeclaration(DataDeclaration) in data_declarations;
-                /// Which tools carry health data or customers' personal data.
-                DataDeclaration(DataDeclaration) in data_declarations;
-                /// Which tools carry health data or customers' personal data.
-                DataDeclaration(DataDeclaration) in data_declarations;
-                /// Which tools carry health data or customers' personal data.
-                DataDeclaration(DataDeclaration) in data_declarations;
-                /// Which tools carry health data or customers' personal data.
-                DataDeclaration(DataDeclaration) in data_declarations;
-                /// Which tools carry health data or customers' personal data.
-                DataDeclaration(DataDeclaration) in data_declarations;
-                /// Which tools carry health data or customers' personal data.
-                DataDeclaration(DataDeclaration) in data_declarations;
                 /// Which tools carry health data or customers' personal data.
                 DataDeclaration(DataDeclaration) in data_declarations;
                 /// Tools and keys whose use is a sign of intrusion.

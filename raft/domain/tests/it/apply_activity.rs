@@ -156,6 +156,7 @@ fn each_record_becomes_its_kind_of_event() {
         cost: None,
         taken_out: Vec::new(),
         findings: Vec::new(),
+        data: None,
     };
     let refusal = Refusal {
         decision: DecisionId([3; 16]),

@@ -74,6 +74,7 @@ pub fn ended_beyond(call: u8, account: AccountKey, (amount, beyond): (i128, i128
         cost: None,
         taken_out: Vec::new(),
         findings: Vec::new(),
+        data: None,
     })
 }
 

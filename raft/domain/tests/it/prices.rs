@@ -281,6 +281,7 @@ fn completion(call: u8, charges: Vec<Charge>, cost: Option<Cost>) -> Record {
         cost: cost.map(Box::new),
         taken_out: Vec::new(),
         findings: Vec::new(),
+        data: None,
     })
 }
 

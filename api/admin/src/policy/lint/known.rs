@@ -104,6 +104,7 @@ impl<'r> Names<'r> {
             AnyRecord::Restriction(rule) => names.rule(&rule.tools, rule.when.as_deref()),
             AnyRecord::Deny(rule) => names.rule(&rule.tools, rule.when.as_deref()),
             AnyRecord::Mask(mask) => names.rule(&mask.tools, None),
+            AnyRecord::DataDeclaration(declared) => names.tools.extend(declared.tools.iter().cloned()),
             AnyRecord::ToolLabel(label) => names.tools.extend(label.tools.iter().cloned()),
             // A new tenant has a rule for all tools before it has any.
             AnyRecord::InspectionRule(rule) if rule.tools.as_str() != "*" => names.rule(&rule.tools, None),

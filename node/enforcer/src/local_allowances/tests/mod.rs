@@ -599,6 +599,7 @@ fn completion(call: CallId, charges: Vec<only1mcp_domain::ledger::Charge>) -> Re
         cost: None,
         taken_out: Vec::new(),
         findings: Vec::new(),
+        data: None,
     })
 }
 
