@@ -4,8 +4,9 @@ use std::ops::Bound;
 
 use only1mcp_domain::command::{Command, RecordCommand};
 use only1mcp_domain::ids::{GrantId, PrincipalId, RoleId};
-use only1mcp_domain::model::Grant;
-use only1mcp_domain::state::Versioned;
+use only1mcp_domain::limits;
+use only1mcp_domain::model::{Grant, Permission};
+use only1mcp_domain::state::{State, Versioned};
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_proto::admin as pb;
 use only1mcp_proto::model as m;
@@ -58,12 +59,25 @@ pub(crate) async fn create(
     Ok(pb::CreateGrantResponse { grant_id, result })
 }
 
-fn to_wire(record: &Versioned<Grant>, now: TimestampMs) -> pb::GrantRecord {
+pub(crate) fn usage(state: &State, grant: &Grant) -> pb::GrantUsage {
+    let usage = state.grant_usage(grant);
+    let named = usage.unused_permissions.iter().take(limits::UNUSED_PERMISSIONS_NAMED_MAX);
+    pb::GrantUsage {
+        recorded: usage.is_recorded,
+        recorded_since_ms: usage.recorded_since.map_or(0, |at| at.0),
+        last_used_at_ms: usage.last_used_at.map_or(0, |at| at.0),
+        unused_permissions: named.map(Permission::text).collect(),
+        unused_permission_count: usage.unused_permissions.len() as u64,
+    }
+}
+
+fn to_wire(state: &State, record: &Versioned<Grant>, now: TimestampMs) -> pb::GrantRecord {
     let grant = &record.value;
     pb::GrantRecord {
         grant: Some(grant.into()),
         revision: record.revision,
         expired: grant.expires_at.is_some_and(|at| at <= now),
+        usage: Some(usage(state, grant)),
     }
 }
 
@@ -96,7 +110,7 @@ pub(crate) async fn list(
     let left = ids.skip_while(|id| Some(id.as_str()) <= list.after.as_deref());
     let left = left.filter_map(|id| Some((id, state.grants.get(&(tenant.clone(), id.clone()))?)));
     let (rows, next_page_token) = list.take_from(&core.pins, left, matches, ToString::to_string);
-    let records = rows.into_iter().map(|(_, record)| to_wire(record, list.view.now)).collect();
+    let records = rows.into_iter().map(|(_, record)| to_wire(state, record, list.view.now)).collect();
     Ok(pb::ListGrantsResponse { read: core.read_info(&list.view), records, next_page_token })
 }
 

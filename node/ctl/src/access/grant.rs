@@ -3,6 +3,7 @@
 use clap::{Args, Subcommand};
 use only1mcp_proto::admin as pb;
 use only1mcp_proto::model as m;
+use only1mcp_reviews::{last_use, unused_permissions};
 use serde_json::{Value, json};
 
 use super::conditions::{self, ConditionArgs};
@@ -15,7 +16,7 @@ use only1mcp_client::PAGE_SIZE;
 pub(crate) enum Command {
     /// Gives a role to a principal.
     Create(Box<CreateArgs>),
-    /// Lists grants.
+    /// Lists grants, with their last use and the permissions that were never used.
     List {
         /// The tenant; your own by default.
         #[arg(long, default_value = "")]
@@ -126,6 +127,10 @@ async fn list(session: &Session, tenant: String, principal: String, role: String
         ("CONDITIONS", "conditions"),
         ("WAIVES MFA", "waive_mfa"),
         ("EXPIRES", "expires_at"),
+        ("GRANTED BY", "created_by"),
+        ("GRANTED", "created_at"),
+        ("LAST USE", "last_use"),
+        ("NEVER USED", "unused_permissions"),
     ];
     session.require_match(&records, &tenant, &principal).await?;
     session.list_with_names(&tenant, &columns, records).await
@@ -137,7 +142,7 @@ fn to_json(record: &pb::GrantRecord) -> Value {
         let text = time_text(at);
         if record.expired { format!("{text} (expired)") } else { text }
     });
-    json!({
+    let fields = json!({
         "tenant": grant.tenant,
         "id": grant.id,
         "principal": grant.principal,
@@ -152,5 +157,21 @@ fn to_json(record: &pb::GrantRecord) -> Value {
         "created_at": time_text(grant.created_at_ms),
         "created_by": grant.created_by,
         "revision": record.revision,
-    })
+    });
+    with_usage(fields, record.usage.as_ref())
+}
+
+/// Adds the fields that say how a grant was used.
+pub(crate) fn with_usage(mut grant: Value, usage: Option<&pb::GrantUsage>) -> Value {
+    let usage = usage.cloned().unwrap_or_default();
+    if let Some(fields) = grant.as_object_mut() {
+        let added = [
+            ("last_use", json!(last_use(&usage))),
+            ("last_used_at", json!((usage.last_used_at_ms > 0).then(|| time_text(usage.last_used_at_ms)))),
+            ("unused_permissions", json!(unused_permissions(&usage))),
+            ("unused_permission_count", json!(usage.unused_permission_count)),
+        ];
+        fields.extend(added.map(|(name, value)| (name.to_owned(), value)));
+    }
+    grant
 }
