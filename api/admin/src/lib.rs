@@ -42,6 +42,7 @@ mod prices;
 mod principals;
 mod recordings;
 mod records;
+mod reviews;
 mod roles;
 mod routes;
 mod rpc;

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use only1mcp_proto::admin as pb;
+use only1mcp_proto::admin::access_reviews_client::AccessReviewsClient;
 use only1mcp_proto::admin::approvals_client::ApprovalsClient;
 use only1mcp_proto::admin::audit_client::AuditClient;
 use only1mcp_proto::admin::backups_client::BackupsClient;
@@ -69,6 +70,7 @@ clients! {
     records RecordsClient;
     decisions DecisionsClient;
     approvals ApprovalsClient;
+    access_reviews AccessReviewsClient;
     policy PolicyClient;
     upstreams UpstreamsClient;
     tools ToolsClient;

@@ -55,6 +55,7 @@ pages! {
     ListPrincipalsResponse { records: PrincipalRecord },
     ListRecordsResponse { records: KnownRecord },
     ListRestrictionsResponse { records: RestrictionRecord },
+    ListReviewItemsResponse { items: ReviewItem },
     ListRolesResponse { records: RoleRecord },
     ListTenantsResponse { records: TenantRecord },
     ListToolsResponse,

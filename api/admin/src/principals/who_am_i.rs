@@ -7,6 +7,7 @@ use only1mcp_proto::admin as pb;
 use crate::call::AdminCall;
 use crate::core::Core;
 use crate::error::AdminError;
+use crate::reviews::access::Access;
 use crate::rpc::AUTHORITY;
 use crate::subjects::open_principal;
 
@@ -36,6 +37,8 @@ pub(crate) async fn who_am_i(
         Some((permission, _)) => in_system.contains(&permission),
         None => true,
     });
+    let sees_reviews = Access::of(core, call, &view, &tenant).is_concerned(&view.state, &tenant);
+    let methods = methods.filter(|(name, _)| sees_reviews || !name.starts_with("AccessReviews/"));
     Ok(pb::WhoAmIResponse {
         tenant: identity.tenant.to_string(),
         principal: identity.principal.to_string(),

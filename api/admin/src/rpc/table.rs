@@ -284,6 +284,18 @@ services! {
         unary LIST_DATA_ACCESS: InTenant(AuditView) => crate::data_access::list;
     }
 
+    // A review names its reviewers, who need no permission: see `reviews/access.rs`.
+    AccessReviews in access_reviews_methods {
+        unary LIST_CAMPAIGNS: Authenticated => crate::reviews::campaigns::list;
+        unary LIST_REVIEW_ITEMS: Authenticated => crate::reviews::items::list;
+        unary DECIDE_GRANTS: Authenticated => crate::reviews::campaigns::decide, write(DecideGrantsRequest);
+        unary START_CAMPAIGN: InTenant(RoleAssign) => crate::reviews::campaigns::start,
+            write(StartCampaignRequest);
+        unary CLOSE_CAMPAIGN: InTenant(RoleAssign) => crate::reviews::campaigns::close,
+            write(CloseCampaignRequest);
+        stream REPORT_CAMPAIGN: InTenant(AuditView) => crate::reviews::report::report;
+    }
+
     Statements in statements_methods {
         stream CLOSE_MONTH: InTenant(CostBudgetSet) => statements::handlers::close_month;
         stream PREVIEW_MONTH: InTenant(CostView) => statements::handlers::preview;

@@ -30,6 +30,7 @@ const OPEN: [&str; 10] = [
 const VIEWER: [&str; 6] = [
     "Tools/ListTools",
     "Tools/CallTool",
+    "AccessReviews/ListCampaigns",
     "Approvals/ListApprovals",
     "Approvals/ListOffers",
     "Upstreams/GetUpstream",

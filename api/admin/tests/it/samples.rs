@@ -43,6 +43,12 @@ pub fn sample(method: &str, tenant: &str) -> Vec<u8> {
         "Cluster/PromoteNode" => pb::PromoteNodeRequest { node: 9, ..Default::default() },
         "Cluster/FinishUpgrade" => pb::FinishUpgradeRequest::default(),
         "Cluster/WatchConfiguration" => pb::WatchConfigurationRequest { from_revision: 0, tenant: t() },
+        "AccessReviews/ListCampaigns" => pb::ListCampaignsRequest { tenant: t(), ..Default::default() },
+        "AccessReviews/ListReviewItems" => pb::ListReviewItemsRequest { tenant: t(), campaign: "c1".into(), ..Default::default() },
+        "AccessReviews/DecideGrants" => pb::DecideGrantsRequest { tenant: t(), campaign: "c1".into(), ..Default::default() },
+        "AccessReviews/StartCampaign" => pb::StartCampaignRequest { tenant: t(), review: "r1".into(), ..Default::default() },
+        "AccessReviews/CloseCampaign" => pb::CloseCampaignRequest { tenant: t(), campaign: "c1".into(), ..Default::default() },
+        "AccessReviews/ReportCampaign" => pb::ReportCampaignRequest { tenant: t(), campaign: "c1".into(), ..Default::default() },
         "Approvals/ListApprovals" => pb::ListApprovalsRequest { tenant: t(), ..Default::default() },
         "Approvals/GetApproval" => pb::GetApprovalRequest { tenant: t(), id: "a1".into(), ..Default::default() },
         "Approvals/DecideApproval" => pb::DecideApprovalRequest {

@@ -141,6 +141,13 @@ impl Narrator {
                 html! { (self.person(&self.tenant, id)) @if is_done { " logged in" } @else { " failed to log in" } }
             }
             "tool_pin.see" => html! { "Upstream " (code(id)) " listed new or changed definitions" },
+            "admin.review.open" => html! { "Access review " (code(id)) " opened" },
+            "admin.review.remind" => html! { "The reviewers of " (code(id)) " were reminded" },
+            "admin.review.close" => html! { "Access review " (code(id)) " closed" },
+            "admin.review.outcome" => html! {
+                "Access review " (code(id)) " recorded grant " (code(event.detail("grant"))) " as "
+                (event.detail("outcome").replace('_', " "))
+            },
             "alert.raise" => html! { "Alert " (code(id)) " fired" },
             "alert.repeat" => html! { "Alert " (code(id)) " is still firing" },
             "alert.resolve" => html! { "Alert " (code(id)) " resolved" },
@@ -174,9 +181,13 @@ impl Narrator {
             "grant.create" | "grant.put" if !role.is_empty() => {
                 return ("granted role", "grant role", html! { (code(&role)) (whom(" to ")) });
             }
-            "grant.revoke" if !role.is_empty() => {
+            "grant.revoke" | "admin.grant.revoke" if !role.is_empty() => {
                 return ("revoked role", "revoke role", html! { (code(&role)) (whom(" from ")) });
             }
+            "review.start" => return ("started access review", "start access review", code(&resource.id)),
+            "review.end" => return ("closed access review", "close access review", code(&resource.id)),
+            "review.keep" => return ("kept grants in", "keep grants in", code(&resource.id)),
+            "review.revoke" => return ("revoked grants in", "revoke grants in", code(&resource.id)),
             "approval.ask" => return ("requested approval for", "request approval for", wanted()),
             "approval.break_glass" => {
                 return ("took emergency access to", "take emergency access to", wanted());
