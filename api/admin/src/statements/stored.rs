@@ -4,12 +4,11 @@ use only1mcp_chargeback::{ChargebackError, Month, Statement};
 use only1mcp_domain::audit::{ChainedEvent, Expired};
 use only1mcp_domain::ids::Digest;
 use only1mcp_domain::model::{ClosedMonth, statement_number};
-use only1mcp_proofs::{Bundle, PROOF_FORMAT, hex};
 use only1mcp_statements::StatementProof;
 
 use super::close::step_deadline;
-use crate::audit::prove::signed_checkpoint;
-use crate::audit::{read_error, scan};
+use crate::audit::prove::bundle;
+use crate::audit::scan;
 use crate::audit_event::decode_event;
 use crate::core::Core;
 use crate::error::AdminError;
@@ -95,20 +94,7 @@ pub(super) async fn template(core: &Core, month: &ClosedMonth) -> Result<String,
 impl StoredStatement {
     /// Returns the text of the statement's proof, by the newest checkpoint.
     pub(super) async fn prove(&self, core: &Core, template: &str) -> Result<String, AdminError> {
-        let index = self.event.index;
-        let (checkpoint, size) = signed_checkpoint(core, index.0, step_deadline()).await?;
-        let path = core.ports.proofs.inclusion(index, size).await;
-        let path = path.map_err(|failure| read_error(failure, index.0, size))?;
-        let event = Bundle {
-            format: PROOF_FORMAT.to_owned(),
-            index: index.0,
-            previous: self.previous.to_string(),
-            digest: self.event.digest.to_string(),
-            hash: self.event.hash.to_string(),
-            bytes: Some(hex(&self.event.bytes)),
-            checkpoint,
-            path: path.iter().map(ToString::to_string).collect(),
-        };
+        let event = bundle(core, self.previous, &self.event, step_deadline()).await?;
         Ok(StatementProof { event, template: template.to_owned() }.to_text())
     }
 }

@@ -1,4 +1,4 @@
-//! `only1mcp audit verify`: checks exported files, proofs, statements and checkpoints without a server.
+//! `only1mcp audit verify`: checks exported files, proofs, statements, evidence packs and checkpoints without a server.
 
 use std::fs::File;
 use std::io::BufReader;
@@ -8,6 +8,7 @@ use std::process::ExitCode;
 
 use anyhow::Context as _;
 use clap::{Args, Subcommand};
+use only1mcp_packs::Pack;
 use only1mcp_proofs::exported::{ExportError, Head, Report, Verification, VerifyOptions, readable};
 use only1mcp_proofs::{
     Bundle, Consistency, Origin, Pinned, Proven, Receipt, Signed, SignerHistory, VerifierKey,
@@ -17,11 +18,12 @@ use serde_json::{Value, json};
 
 use super::progress::{Progress, cannot_resume, read_state, remove_state, write_state};
 use super::prove::read_receipt;
+use super::verify_pack::{self, Directory};
 use crate::statement;
 
 /// Events between two looks at the clock.
-const STEP_EVENTS: u64 = 4_096;
-const READ_BUFFER_BYTES: usize = 256 << 10;
+pub(super) const STEP_EVENTS: u64 = 4_096;
+pub(super) const READ_BUFFER_BYTES: usize = 256 << 10;
 
 /// Exported audit files.
 #[derive(Args, Debug)]
@@ -32,14 +34,14 @@ pub struct AuditArgs {
 
 #[derive(Subcommand, Debug)]
 enum AuditCommand {
-    /// Checks an exported file, a proof, a statement, or that one checkpoint continues another. Needs no server.
+    /// Checks an exported file, a proof, a statement, an evidence pack, or that one checkpoint continues another. Needs no server.
     Verify(Box<VerifyArgs>),
 }
 
 #[derive(Args, Debug)]
 struct VerifyArgs {
     /// The file, as `only1mcp ctl audit export` writes it.
-    #[arg(long, required_unless_present_any = ["proof", "consistency", "statement"])]
+    #[arg(long, required_unless_present_any = ["proof", "consistency", "statement", "pack"])]
     file: Option<PathBuf>,
     /// A proof, as `only1mcp ctl audit prove` writes it.
     #[arg(long, value_name = "FILE", conflicts_with_all = ["file", "consistency"], requires = "keys")]
@@ -47,6 +49,9 @@ struct VerifyArgs {
     /// A PDF, HTML or CSV file, as `only1mcp ctl statement get` writes it. Its proof is beside it, or given by --proof.
     #[arg(long, value_name = "FILE", conflicts_with_all = ["file", "consistency", "receipt"], requires = "keys")]
     statement: Option<PathBuf>,
+    /// The directory of an evidence pack. With --file, its event tables are also recomputed from that export.
+    #[arg(long, value_name = "DIR", conflicts_with_all = ["proof", "statement", "consistency"], requires = "keys")]
+    pack: Option<PathBuf>,
     /// Two checkpoints, as `only1mcp ctl audit checkpoint --since` writes them.
     #[arg(long, value_name = "FILE", conflicts_with = "file", requires = "keys")]
     consistency: Option<PathBuf>,
@@ -84,7 +89,7 @@ struct VerifyArgs {
 }
 
 /// A verification failure, or an error that prevented verification.
-enum Failure {
+pub(super) enum Failure {
     Fault { code: &'static str, detail: String },
     Other(anyhow::Error),
 }
@@ -168,17 +173,31 @@ fn check(args: VerifyArgs) -> Result<(Value, String), Failure> {
         let record = json!({"valid": true, "old_size": before, "size": after, "signers": signers(&new)});
         return Ok((record, format!("valid: {before} events are the beginning of {after}\n{}", by(&new))));
     }
-    let Some(path) = args.file else {
-        return Err(anyhow::anyhow!("name a file, a proof, or two checkpoints").into());
-    };
     let checkpoints = args.checkpoint.iter().map(|path| text(path)).collect::<anyhow::Result<_>>()?;
-    let asked = VerifyOptions {
+    let mut asked = VerifyOptions {
         start: args.start,
         heads: args.head,
         receipts,
         keys,
         checkpoints,
         witnesses: args.witness,
+    };
+    if let (Some(path), Some(mut followed)) = (&args.pack, followed) {
+        let directory = Directory::read(path)?;
+        let pack = Pack::open(&directory)?;
+        // A witness's signature on the proof also vouches for the manifest's earlier checkpoint.
+        let witnesses = std::mem::take(&mut asked.witnesses);
+        if let Some(export) = &args.file {
+            asked.checkpoints.extend(pack.checkpoints());
+            followed = exported(export, &asked, args.state.as_deref())?.followed.unwrap_or(followed);
+        }
+        let proven = pack.verify(&followed, &witnesses)?;
+        let recomputed =
+            args.file.as_deref().map(|export| verify_pack::recompute(&pack, export)).transpose()?;
+        return Ok(verify_pack::describe(&pack.manifest, &proven, recomputed));
+    }
+    let Some(path) = args.file else {
+        return Err(anyhow::anyhow!("name a file, a proof, or two checkpoints").into());
     };
     let report = exported(&path, &asked, args.state.as_deref())?;
     Ok((as_json(&report), in_words(&report, asked.keys.is_some())))
@@ -209,11 +228,11 @@ fn exported(path: &Path, asked: &VerifyOptions, state: Option<&Path>) -> Result<
     Ok(report)
 }
 
-fn signers(signed: &Signed) -> Vec<u64> {
+pub(super) fn signers(signed: &Signed) -> Vec<u64> {
     signed.by.iter().map(|node| node.0).collect()
 }
 
-fn by(signed: &Signed) -> String {
+pub(super) fn by(signed: &Signed) -> String {
     let nodes: Vec<String> = signed.by.iter().map(ToString::to_string).collect();
     format!(
         "signed by nodes {} of {} signers, in epoch {}",

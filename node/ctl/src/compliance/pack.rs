@@ -1,0 +1,118 @@
+//! `ctl compliance export`: receives the files of an evidence pack into a directory.
+
+use std::fs::File;
+use std::io::Write as _;
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context as _, bail, ensure};
+use clap::Args;
+use only1mcp_packs::{MANIFEST_FILE, Manifest, PROOF_FILE, is_file_name};
+use only1mcp_proto::admin as pb;
+use pb::export_evidence_pack_response::{Chunk, Part};
+use serde_json::json;
+use tonic::Streaming;
+
+use crate::audit::progress::Progress;
+use crate::audit::without_deadline;
+use crate::client::session::Session;
+use crate::output::printable;
+
+const EXAMPLE: &str = "Examples:
+  A year's pack for SOC 2, and its check without a server:
+    only1mcp ctl compliance export --framework soc2 --period 2026 --dir soc2-2026
+    only1mcp audit verify --pack soc2-2026 --keys keys.json
+  An audit period across two years, without the table of all calls:
+    only1mcp ctl compliance export --framework iso27001 --period 2026-04..2027-03 --without-calls
+
+A pack has a report as HTML and PDF, tables as CSV, OSCAL documents, and a signed manifest.";
+
+#[derive(Args, Debug)]
+#[command(after_help = EXAMPLE)]
+pub(crate) struct ExportArgs {
+    /// soc2, iso27001, hipaa, gdpr, iso42001, eu-ai-act, or one of the tenant's own frameworks.
+    #[arg(long)]
+    framework: String,
+    /// A year (2026), a quarter (2026-Q4), a month (2026-11), last-quarter and the like, or FIRST..LAST. In UTC.
+    #[arg(long)]
+    period: String,
+    /// The directory to create. Default: TENANT-FRAMEWORK-PERIOD.
+    #[arg(long, value_name = "DIR")]
+    dir: Option<PathBuf>,
+    /// Leave out the table with one row for each call. The manifest lists that as a gap.
+    #[arg(long)]
+    without_calls: bool,
+    /// The tenant; your own by default.
+    #[arg(long, default_value = "")]
+    tenant: String,
+}
+
+pub(super) async fn run(session: &Session, args: ExportArgs) -> anyhow::Result<()> {
+    let ExportArgs { framework, period, dir, without_calls, tenant } = args;
+    let mut request =
+        tonic::Request::new(pb::ExportEvidencePackRequest { tenant, framework, period, without_calls });
+    without_deadline(&mut request);
+    let mut stream = session.evidence_packs().export_evidence_pack(request).await?.into_inner();
+    let name = match stream.message().await?.and_then(|message| message.part) {
+        Some(Part::Name(name)) if is_file_name(&name) => name,
+        _ => bail!("the pack begins without a valid name"),
+    };
+    let target = dir.unwrap_or_else(|| name.into());
+    let shown = target.display().to_string();
+    ensure!(!target.exists(), "{shown} exists: remove it, or name a new directory with --dir");
+    // The directory gets its name only when the pack is complete.
+    let cannot_write = || format!("cannot write {shown}");
+    let parent = std::path::absolute(&target)?.parent().with_context(cannot_write)?.to_owned();
+    std::fs::create_dir_all(&parent).with_context(cannot_write)?;
+    let partial =
+        tempfile::Builder::new().prefix("pack.partial-").tempdir_in(parent).with_context(cannot_write)?;
+    Box::pin(receive(&mut stream, partial.path())).await?;
+    let manifest: Manifest = serde_json::from_slice(&std::fs::read(partial.path().join(MANIFEST_FILE))?)?;
+    std::fs::rename(partial.path(), &target).with_context(cannot_write)?;
+
+    let rows: u64 = manifest.tables.iter().map(|table| table.rows).sum();
+    let Manifest { tenant, framework, period, tables, gaps, .. } = &manifest;
+    let mut text = format!(
+        "wrote the {framework} pack of {tenant} for {period} to {shown}: {} tables, {rows} rows",
+        tables.len()
+    );
+    text.push_str("\nknown gaps:");
+    for gap in gaps {
+        text.push_str(&format!("\n  - {}", gap.description));
+    }
+    text.push_str(&format!(
+        "\nread {shown}/report.pdf; verify with `only1mcp audit verify --pack {shown} --keys keys.json`"
+    ));
+    session.printer.done(&printable(&text), &json!({"directory": shown, "rows": rows, "manifest": manifest}))
+}
+
+async fn receive(
+    stream: &mut Streaming<pb::ExportEvidencePackResponse>,
+    directory: &Path,
+) -> anyhow::Result<()> {
+    let (mut progress, mut current): (Option<Progress>, Option<(String, File)>) = (None, None);
+    while let Some(message) = stream.message().await? {
+        match message.part {
+            Some(Part::Progress(read)) => progress
+                .get_or_insert_with(|| {
+                    Progress::new("exporting", read.first_index.saturating_sub(1), read.last_index)
+                })
+                .show(read.index),
+            Some(Part::Chunk(Chunk { file: name, content })) => {
+                ensure!(is_file_name(&name), "the pack has a file with the invalid name {name:?}");
+                let cannot_write = || format!("cannot write {name} in {}", directory.display());
+                let mut file = match current.take() {
+                    Some((open, file)) if open == name => file,
+                    _ => File::create_new(directory.join(&name)).with_context(cannot_write)?,
+                };
+                file.write_all(&content).with_context(cannot_write)?;
+                current = Some((name, file));
+            }
+            Some(Part::Name(_)) | None => {}
+        }
+    }
+    ensure!(
+        current.is_some_and(|(name, _)| name == PROOF_FILE),
+        "the pack ended before its proof: repeat the command"
+    );
+    Ok(())
+}
