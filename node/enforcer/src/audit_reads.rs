@@ -35,6 +35,7 @@ impl AuditReads {
             AuditReadKind::Export
             | AuditReadKind::Watch
             | AuditReadKind::CostExport
+            | AuditReadKind::EvidencePack
             | AuditReadKind::Recording => {
                 return Some(record(read));
             }

@@ -10,7 +10,7 @@ wire_enum!(
     AuditReadKind,
     log::AuditReadKind,
     "AuditReadKind",
-    [Query, Verify, Export, Watch, CostReport, CostExport, Recording]
+    [Query, Verify, Export, Watch, CostReport, CostExport, EvidencePack, Recording]
 );
 
 messages! {

@@ -17,6 +17,10 @@ use crate::price::Quote;
 use crate::state::State;
 use crate::time::TimestampMs;
 
+/// The action of the event that signs an evidence pack, and the kind of its resource. The resource's id is the SHA-256 of
+/// the pack's manifest.
+pub const PACK_ACTION: &str = "admin.pack.export";
+pub const PACK_RESOURCE: &str = "evidence_pack";
 /// The action of the event for a revoked or decoy key that was presented. Released verifiers demand a proposer's
 /// signature unless an action begins as they know it, so this one and the next begin with `admin.`.
 pub const KEY_REFUSED_ACTION: &str = "admin.api_key.use";
@@ -305,6 +309,8 @@ pub enum AuditReadKind {
     /// A report of costs, not of the trail.
     CostReport,
     CostExport,
+    /// A completed evidence pack. The request is the hash of its manifest. Feature level 24.
+    EvidencePack,
     /// A read of one call's recorded content. Feature level 23.
     Recording,
 }

@@ -24,7 +24,7 @@ static WORKERS: LazyLock<Semaphore> = LazyLock::new(|| Semaphore::new(*THREADS))
 /// Returns the results of `work` for each batch of `range`, in order. `work` gets the newest state and the stored events
 /// of the batch, without the payloads that this state has dropped. Batches end at multiples of `batch_events`, which
 /// should divide the size of a segment.
-pub(super) fn process<T: Send + 'static>(
+pub(crate) fn process<T: Send + 'static>(
     cluster: Arc<dyn ClusterPort>,
     range: RangeInclusive<u64>,
     batch_events: u64,

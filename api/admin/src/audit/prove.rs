@@ -1,8 +1,10 @@
 //! Signed checkpoints, the proof that a checkpoint covers an event, and the keys of the signers.
 
 use only1mcp_domain::activity::AuditReadKind;
+use only1mcp_domain::audit::ChainedEvent;
 use only1mcp_domain::ids::{AuditIndex, Digest};
 use only1mcp_domain::model::NodeRole;
+use only1mcp_proofs::{Bundle, PROOF_FORMAT, hex};
 use only1mcp_proto::admin as pb;
 use tokio::time::Instant;
 
@@ -30,6 +32,28 @@ pub(crate) async fn signed_checkpoint(
     found.ok_or_else(|| AdminError::AuditFetching {
         code: "CHECKPOINT_PENDING",
         detail: format!("no checkpoint of {size_min} events or more is signed by a majority yet"),
+    })
+}
+
+/// Returns the proof of an event with its bytes, by the newest checkpoint. `previous` is the chain's hash before it.
+pub(crate) async fn bundle(
+    core: &Core,
+    previous: Digest,
+    event: &ChainedEvent,
+    deadline: Instant,
+) -> Result<Bundle, AdminError> {
+    let (checkpoint, size) = signed_checkpoint(core, event.index.0, deadline).await?;
+    let path = core.ports.proofs.inclusion(event.index, size).await;
+    let path = path.map_err(|failure| read_error(failure, event.index.0, size))?;
+    Ok(Bundle {
+        format: PROOF_FORMAT.to_owned(),
+        index: event.index.0,
+        previous: previous.to_string(),
+        digest: event.digest.to_string(),
+        hash: event.hash.to_string(),
+        bytes: Some(hex(&event.bytes)),
+        checkpoint,
+        path: path.iter().map(ToString::to_string).collect(),
     })
 }
 

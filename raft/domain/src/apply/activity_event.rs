@@ -328,6 +328,7 @@ pub(super) fn audit_read(change: &Change<'_>, node: NodeId, read: &AuditRead) ->
         AuditReadKind::Export => (EventKind::AuditLogExport, "audit.export"),
         AuditReadKind::CostReport => (EventKind::DataAccess, "cost.report"),
         AuditReadKind::CostExport => (EventKind::DataExport, "cost.export"),
+        AuditReadKind::EvidencePack => (EventKind::AuditLogExport, crate::activity::PACK_ACTION),
         // Released verifiers expect a proposer's signature unless the action begins as they know it.
         AuditReadKind::Recording => (EventKind::AuditLogAccess, "admin.Recordings/ReadRecording"),
     };
@@ -337,6 +338,7 @@ pub(super) fn audit_read(change: &Change<'_>, node: NodeId, read: &AuditRead) ->
         AuditReadKind::Query | AuditReadKind::Verify | AuditReadKind::Watch | AuditReadKind::Export => {
             ("audit", trail)
         }
+        AuditReadKind::EvidencePack => (crate::activity::PACK_RESOURCE, read.asked.as_str()),
         // The request names nothing but the call.
         AuditReadKind::Recording => ("recording", read.asked.as_str()),
     };

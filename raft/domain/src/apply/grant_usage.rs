@@ -82,7 +82,7 @@ pub(super) fn record_call(change: &mut Change<'_>, admission: &Admission) {
 
 pub(super) fn record_read(change: &mut Change<'_>, read: &AuditRead) {
     let needed = match read.kind {
-        AuditReadKind::Export => Permission::AuditExport,
+        AuditReadKind::Export | AuditReadKind::EvidencePack => Permission::AuditExport,
         AuditReadKind::CostReport | AuditReadKind::CostExport => Permission::CostView,
         AuditReadKind::Recording => Permission::RecordingView,
         _ => Permission::AuditView,

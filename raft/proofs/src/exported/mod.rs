@@ -5,6 +5,7 @@
 
 mod checks;
 mod error;
+mod events;
 mod expired;
 mod format;
 mod item;
@@ -14,6 +15,7 @@ mod signed;
 mod verify;
 
 pub use error::ExportError;
+pub use events::{Events, ExportedEvent};
 pub use format::{Expired, ExportSigned, FORMAT, Head, Header, Line, Trailer, readable};
 pub use read::ExportReadError;
 pub use report::{Report, VerifyOptions};
