@@ -33,6 +33,7 @@ mod json_transport;
 mod large_requests;
 mod long_read;
 mod not_enforced;
+mod packs;
 mod page;
 mod people;
 mod permission_names;

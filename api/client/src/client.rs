@@ -12,6 +12,7 @@ use only1mcp_proto::admin::cluster_client::ClusterClient;
 use only1mcp_proto::admin::costs_client::CostsClient;
 use only1mcp_proto::admin::data_access_reports_client::DataAccessReportsClient;
 use only1mcp_proto::admin::decisions_client::DecisionsClient;
+use only1mcp_proto::admin::evidence_packs_client::EvidencePacksClient;
 use only1mcp_proto::admin::forecasts_client::ForecastsClient;
 use only1mcp_proto::admin::incidents_client::IncidentsClient;
 use only1mcp_proto::admin::policy_client::PolicyClient;
@@ -88,6 +89,7 @@ clients! {
     incidents IncidentsClient;
     recordings RecordingsClient;
     data_access DataAccessReportsClient;
+    evidence_packs EvidencePacksClient;
     statements StatementsClient;
     backups BackupsClient;
 }

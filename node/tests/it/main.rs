@@ -75,6 +75,7 @@ mod moto;
 #[cfg(target_os = "linux")]
 mod network;
 mod packages;
+mod packs;
 mod pages;
 mod peers;
 mod people;

@@ -296,6 +296,11 @@ services! {
         stream REPORT_CAMPAIGN: InTenant(AuditView) => crate::reviews::report::report;
     }
 
+    // Also needs GlobalRead.
+    EvidencePacks in evidence_packs_methods {
+        stream EXPORT_EVIDENCE_PACK: InTenant(AuditExport) => crate::packs::export::export;
+    }
+
     Statements in statements_methods {
         stream CLOSE_MONTH: InTenant(CostBudgetSet) => statements::handlers::close_month;
         stream PREVIEW_MONTH: InTenant(CostView) => statements::handlers::preview;

@@ -278,6 +278,7 @@ pub fn sample(method: &str, tenant: &str) -> Vec<u8> {
             reason: "refunded".into(),
             ..Default::default()
         },
+        "EvidencePacks/ExportEvidencePack" => pb::ExportEvidencePackRequest { tenant: t(), ..Default::default() },
         "Statements/CloseMonth" => pb::CloseMonthRequest { tenant: t(), month: "last-month".into() },
         "Statements/PreviewMonth" => pb::GetStatementsRequest { tenant: t(), ..Default::default() },
         "Statements/GetStatements" => pb::GetStatementsRequest { tenant: t(), ..Default::default() },

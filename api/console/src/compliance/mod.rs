@@ -2,6 +2,7 @@
 
 mod data_access;
 mod incidents;
+mod packs;
 mod reports;
 
 use crate::route::Route;
@@ -10,6 +11,7 @@ pub(crate) fn routes() -> Vec<Route> {
     let mut routes = Vec::new();
     routes.extend(data_access::routes());
     routes.extend(incidents::routes());
+    routes.extend(packs::routes());
     routes.extend(reports::routes());
     routes
 }

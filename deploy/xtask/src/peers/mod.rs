@@ -23,6 +23,7 @@ mod promtool;
 mod python;
 mod receivers;
 mod redis;
+mod trestle;
 
 use std::path::PathBuf;
 use std::process::ExitCode;
@@ -93,6 +94,7 @@ pub fn ensure_extended() -> Result<Vec<Peer>> {
         grpc::ensure_python(&kit).context("gRPC and OpenAPI tools in Python")?,
         grpc::ensure_grpcurl(&kit).context("grpcurl")?,
         presidio::ensure(&kit).context("Presidio")?,
+        trestle::ensure(&kit).context("compliance-trestle")?,
     ])
 }
 

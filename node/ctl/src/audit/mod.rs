@@ -10,6 +10,7 @@ mod retention;
 mod story;
 pub mod verify;
 mod verify_chain;
+mod verify_pack;
 
 pub(crate) use command::{Command, WALK, run, to_json, without_deadline};
 pub(crate) use export::export_to_file;

@@ -13,6 +13,8 @@ pub(crate) enum Command {
     /// Investigate a leaked key or a breach, with its legal hold, ticket and 72-hour deadline.
     #[command(subcommand)]
     Incident(super::incident::Command),
+    /// Writes the evidence pack of a framework and period, which an auditor can verify without a server.
+    Export(super::pack::ExportArgs),
     /// List and run the SQL reports of the tenant's frameworks.
     #[command(subcommand)]
     Report(super::report::Command),
@@ -25,6 +27,7 @@ pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<(
         Command::DataAccess(args) => Box::pin(super::data_access::access(session, args)).await,
         Command::Undeclared(args) => Box::pin(super::data_access::undeclared(session, args)).await,
         Command::Incident(command) => Box::pin(super::incident::run(session, command)).await,
+        Command::Export(args) => Box::pin(super::pack::run(session, args)).await,
         Command::Report(command) => Box::pin(super::report::run(session, command)).await,
         Command::Frameworks(args) => Box::pin(super::report::frameworks(session, args)).await,
     }

@@ -3,6 +3,7 @@
 mod command;
 mod data_access;
 mod incident;
+mod pack;
 mod report;
 
 pub(crate) use command::{Command, run};
