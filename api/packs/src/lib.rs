@@ -27,6 +27,7 @@ pub use manifest::{
     FileEntry, Gap, MANIFEST_FILE, Manifest, PACK_FORMAT, PROOF_FILE, PackFile, TableEntry, TableSource,
     is_file_name,
 };
+pub use only1mcp_controls::STANDARDS;
 pub use period::{NotAPeriod, Period};
 pub use recompute::{Recomputation, Recomputed};
 pub use table::TableWriter;
