@@ -3,14 +3,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use only1mcp_domain::limits;
 use only1mcp_proto::admin as pb;
 
 use super::findings::Findings;
 use super::metrics::{Metrics, MetricsUnread, milliseconds};
 use super::{capacity, member_checks};
 
-/// A daily backup, and two hours to take it.
-const BACKUP_HOURS_MAX: f64 = 26.0;
 const CLUSTER: &str = "cluster";
 
 /// The observed state of one member.
@@ -142,7 +141,7 @@ fn backups(status: &pb::StatusResponse, members: &[Member<'_>], found: &mut Find
     let advice = "run `ctl backup create` daily";
     if last_ms.is_none() {
         found.soon("BackupOld", CLUSTER, "no member remembers a backup", advice);
-    } else if hours > BACKUP_HOURS_MAX {
+    } else if age > Duration::from_millis(limits::BACKUP_AGE_MS_MAX) {
         found.soon("BackupOld", CLUSTER, format!("the last backup was taken {hours:.0} hours ago"), advice);
     }
 }

@@ -3,12 +3,10 @@
 use crate::apply::json::Object;
 use crate::apply::records::{CountBound, Kind, sum, texts};
 use crate::apply::validate::{Check, distinct, ensure, filled, list_of, text};
-use crate::ids::{RecordId, TenantId};
+use crate::ids::{Digest, RecordId, TenantId};
 use crate::limits;
 use crate::model::{EvidenceDocument, Permission};
 use crate::state::State;
-
-const SHA256_DIGITS: usize = 64;
 
 /// Checks a list of controls. Events join it with commas.
 pub(super) fn check_controls(controls: &[String]) -> Check {
@@ -71,9 +69,8 @@ impl Kind for EvidenceDocument {
         ensure(!self.controls.is_empty(), "controls", "is empty: name at least one, as soc2:CC6.4")?;
         check_controls(&self.controls)?;
         filled("reference", &self.reference, limits::URL_BYTES_MAX)?;
-        let is_hex = self.sha256.bytes().all(|byte| matches!(byte, b'0'..=b'9' | b'a'..=b'f'));
         ensure(
-            is_hex && self.sha256.len() == SHA256_DIGITS,
+            Digest::parse_hex(&self.sha256).is_some(),
             "sha256",
             "is not 64 lowercase hexadecimal digits, as sha256sum prints them",
         )?;
