@@ -2,9 +2,10 @@
 //! configured service account. Earlier differences and manual edits are only reported as drift, because mounted
 //! directories update at different times on different nodes.
 
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::{Arc, Mutex, PoisonError};
 
 use anyhow::Context as _;
 use only1mcp_admin::ports::SourceAddress;
@@ -37,6 +38,23 @@ pub struct DirectoryStatus {
     pub differences: AtomicU64,
     /// The directory could not be read, compared or applied.
     pub failed: AtomicBool,
+    /// The differences of each tenant that has some; `None` until this node has compared the directory as the leader.
+    by_tenant: Mutex<Option<BTreeMap<String, u64>>>,
+}
+
+impl DirectoryStatus {
+    /// Without a directory, no record can differ.
+    pub fn new(is_followed: bool) -> Self {
+        Self { by_tenant: Mutex::new((!is_followed).then(BTreeMap::new)), ..Self::default() }
+    }
+
+    pub fn by_tenant(&self) -> Option<BTreeMap<String, u64>> {
+        self.by_tenant.lock().unwrap_or_else(PoisonError::into_inner).clone()
+    }
+
+    fn set_by_tenant(&self, differences: Option<BTreeMap<String, u64>>) {
+        *self.by_tenant.lock().unwrap_or_else(PoisonError::into_inner) = differences;
+    }
 }
 
 pub struct Follower {
@@ -149,6 +167,7 @@ impl Follower {
             if status.leader != Some(status.node) {
                 watch = Watch::new();
                 self.report(0, false);
+                self.status.set_by_tenant(None);
                 continue;
             }
             let loaded = self.load().await;
@@ -212,6 +231,7 @@ impl Follower {
         if changed > 0 {
             tracing::info!(changed, folder = %self.config.folder.display(), "records were changed as the followed folder says");
         }
+        self.status.set_by_tenant(Some(BTreeMap::new()));
         Ok(0)
     }
 
@@ -228,6 +248,11 @@ impl Follower {
                 "records differ from the followed directory; `ctl apply -f` would make them equal"
             );
         }
+        let mut by_tenant: BTreeMap<String, u64> = BTreeMap::new();
+        for name in compared.differences.iter().filter_map(|difference| difference.name.as_ref()) {
+            *by_tenant.entry(name.tenant.clone()).or_default() += 1;
+        }
+        self.status.set_by_tenant(Some(by_tenant));
         count.saturating_add(u64::from(compared.left))
     }
 
