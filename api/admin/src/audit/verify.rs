@@ -31,6 +31,30 @@ pub(crate) async fn verify(
     if to > head.index.0 || from > to.saturating_add(1) {
         return Err(AdminError::invalid("to_index", format!("the chain ends at {}", head.index)));
     }
+    let (verified, fault) = verify_range(core, head, from, to).await?;
+    let next = verified.index.0 + 1;
+    let own = Trail::Of(call.identity.tenant.clone());
+    record_trail_read(core, call, AuditReadKind::Verify, &own, range_text(from, to), next - from)?;
+    Ok(pb::VerifyAuditResponse {
+        valid: fault.is_none(),
+        events: next - from,
+        from_index: from,
+        to_index: next - 1,
+        hash: verified.hash.0.to_vec().into(),
+        fault_index: fault.as_ref().map_or(0, |(index, _)| *index),
+        fault: fault.map(|(_, fault)| fault.to_string()).unwrap_or_default(),
+        read: core.read_info(&view),
+    })
+}
+
+/// Verifies the events `from ..= to` of a chain that ends at `head`. Returns the last valid event, and the first fault with
+/// its index.
+pub(crate) async fn verify_range(
+    core: &Core,
+    head: ChainHead,
+    from: u64,
+    to: u64,
+) -> Result<(ChainHead, Option<(u64, ChainError)>), AdminError> {
     let (mut verified, mut fault) = (head_before(core, from).await?, None);
     let check = |state: &State, events| Ok(check_batch(state, events));
     let mut batches = batches::process(core.ports.cluster.clone(), from..=to, BATCH_EVENTS, check);
@@ -51,18 +75,7 @@ pub(crate) async fn verify(
     if fault.is_none() && to == head.index.0 && verified != head {
         fault = Some((to, ChainError::Forked { index: to }));
     }
-    let own = Trail::Of(call.identity.tenant.clone());
-    record_trail_read(core, call, AuditReadKind::Verify, &own, range_text(from, to), next - from)?;
-    Ok(pb::VerifyAuditResponse {
-        valid: fault.is_none(),
-        events: next - from,
-        from_index: from,
-        to_index: next - 1,
-        hash: verified.hash.0.to_vec().into(),
-        fault_index: fault.as_ref().map_or(0, |(index, _)| *index),
-        fault: fault.map(|(_, fault)| fault.to_string()).unwrap_or_default(),
-        read: core.read_info(&view),
-    })
+    Ok((verified, fault))
 }
 
 /// A batch whose events were checked on the assumption that its first one is valid.

@@ -1,6 +1,8 @@
 //! Runs a tenant's checks for a request, so that a remedy shows at once, before the job has recorded it.
 
-use only1mcp_controls::{Check, NOTICE, Nodes, STANDARDS, control_statuses, evaluate, is_monitored, standard, standards_of};
+use only1mcp_controls::{
+    Check, NOTICE, Nodes, STANDARDS, control_statuses, evaluate, is_monitored, standard, standards_of,
+};
 use only1mcp_domain::State;
 use only1mcp_domain::activity::AuditReadKind;
 use only1mcp_domain::ids::TenantId;
@@ -43,7 +45,8 @@ pub(crate) async fn report(
     let only = (!framework.is_empty()).then(|| standard_named(&view.state, tenant, framework)).transpose()?;
     let (state, tenant, nodes) = (view.state.clone(), tenant.clone(), nodes::read(core).await);
     let built = tokio::task::spawn_blocking(move || build(&state, &tenant, only.as_deref(), &nodes));
-    let response = built.await.map_err(|_| AdminError::Internal { detail: "the controls were not checked" })?;
+    let response =
+        built.await.map_err(|_| AdminError::Internal { detail: "the controls were not checked" })?;
     Ok(pb::GetControlStatusResponse { read: core.read_info(view), ..response })
 }
 
@@ -55,24 +58,34 @@ pub(crate) fn standard_named(state: &State, tenant: &TenantId, name: &str) -> Re
     let record = of_tenant(&state.plain.frameworks, tenant).find(|framework| framework.id.as_str() == name);
     record.map(|framework| framework.standard().to_owned()).ok_or_else(|| {
         let known: Vec<&str> = STANDARDS.iter().map(|standard| standard.id).collect();
-        AdminError::invalid("framework", format!("is neither a framework of the tenant nor one of {}", known.join(", ")))
+        AdminError::invalid(
+            "framework",
+            format!("is neither a framework of the tenant nor one of {}", known.join(", ")),
+        )
     })
 }
 
-fn build(state: &State, tenant: &TenantId, only: Option<&str>, nodes: &Nodes) -> pb::GetControlStatusResponse {
+fn build(
+    state: &State,
+    tenant: &TenantId,
+    only: Option<&str>,
+    nodes: &Nodes,
+) -> pb::GetControlStatusResponse {
     let declared = standards_of(state, tenant);
     let shown = only.map_or_else(|| declared.clone(), |id| vec![id]);
     let results = evaluate(state, tenant, &shown, nodes);
     let mut controls = Vec::new();
     for id in &shown {
-        controls.extend(control_statuses(state, tenant, id, &results).into_iter().map(|control| pb::ControlStatus {
-            framework: (*id).to_owned(),
-            id: control.id,
-            title: control.title,
-            status: control.status.name().to_owned(),
-            checks: control.checks,
-            also_known_as: control.also_known_as,
-            evidence: control.evidence,
+        controls.extend(control_statuses(state, tenant, id, &results).into_iter().map(|control| {
+            pb::ControlStatus {
+                framework: (*id).to_owned(),
+                id: control.id,
+                title: control.title,
+                status: control.status.name().to_owned(),
+                checks: control.checks,
+                also_known_as: control.also_known_as,
+                evidence: control.evidence,
+            }
         }));
     }
     let is_shown = |check: &str| {
@@ -83,7 +96,8 @@ fn build(state: &State, tenant: &TenantId, only: Option<&str>, nodes: &Nodes) ->
     let evidence = documents.map(evidence).collect();
     let mapped = STANDARDS.iter().map(|one| (one.id, one.name));
     let own = declared.iter().filter(|id| standard(id).is_none()).map(|id| (*id, *id));
-    let named = |(id, name): (&str, &str)| pb::ComplianceStandard { id: id.to_owned(), name: name.to_owned() };
+    let named =
+        |(id, name): (&str, &str)| pb::ComplianceStandard { id: id.to_owned(), name: name.to_owned() };
     pb::GetControlStatusResponse {
         read: None,
         notice: NOTICE.to_owned(),
@@ -105,7 +119,8 @@ fn check(result: CheckResult) -> pb::ControlCheck {
 }
 
 fn evidence(document: &EvidenceDocument) -> m::EvidenceDocument {
-    let EvidenceDocument { tenant, id, title, controls, reference, sha256, issuer, expires_at_ms } = document.clone();
+    let EvidenceDocument { tenant, id, title, controls, reference, sha256, issuer, expires_at_ms } =
+        document.clone();
     let (tenant, id) = (tenant.to_string(), id.to_string());
     m::EvidenceDocument { tenant, id, title, controls, reference, sha256, issuer, expires_at_ms }
 }
