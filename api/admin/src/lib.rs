@@ -17,6 +17,7 @@ mod backup;
 mod budgets;
 mod call;
 mod cluster;
+mod controls;
 mod core;
 mod costs;
 mod credential;
@@ -64,6 +65,7 @@ mod wire;
 mod write;
 
 pub use backup::{BackupImage, BackupPort, ChunkRead};
+pub use controls::job::check_controls;
 pub use costs::maintain::maintain_cost_totals;
 pub use json_transport::openapi_document;
 pub use routes::routes;

@@ -9,6 +9,7 @@ use only1mcp_proto::admin::audit_client::AuditClient;
 use only1mcp_proto::admin::backups_client::BackupsClient;
 use only1mcp_proto::admin::budgets_client::BudgetsClient;
 use only1mcp_proto::admin::cluster_client::ClusterClient;
+use only1mcp_proto::admin::controls_client::ControlsClient;
 use only1mcp_proto::admin::costs_client::CostsClient;
 use only1mcp_proto::admin::data_access_reports_client::DataAccessReportsClient;
 use only1mcp_proto::admin::decisions_client::DecisionsClient;
@@ -90,6 +91,7 @@ clients! {
     recordings RecordingsClient;
     data_access DataAccessReportsClient;
     evidence_packs EvidencePacksClient;
+    controls ControlsClient;
     statements StatementsClient;
     backups BackupsClient;
 }

@@ -5,6 +5,7 @@ mod child;
 mod cluster;
 mod files;
 mod fill;
+mod fill_controls;
 mod login_links;
 mod mcp_client;
 mod plan;

@@ -375,7 +375,7 @@ impl Joined {
         };
         let runner =
             singleton_jobs::start(&self.handle, &enforcer, outside, node, &self.threads, &mut self.tasks);
-        let followed = Arc::new(DirectoryStatus::default());
+        let followed = Arc::new(DirectoryStatus::new(config.apply.is_some()));
         let sources = metrics::Sources {
             enforcer: enforcer.clone(),
             gateway: gateway.clone(),
@@ -419,6 +419,7 @@ impl Joined {
         self.tasks.spawn(runner.with_reports(reports).run());
         self.tasks.spawn(only1mcp_admin::maintain_cost_totals(ports.clone()));
         self.tasks.spawn(only1mcp_admin::maintain_call_summaries(ports.clone()));
+        self.tasks.spawn(only1mcp_admin::check_controls(ports.clone()));
         let routes = only1mcp_admin::routes(ports)?;
         let console =
             super::ports::console::routes(config, self.handle.clone(), routes.clone(), console_logins);

@@ -36,6 +36,7 @@ mod command_line;
 mod command_reports;
 mod console;
 mod console_in_browser;
+mod controls;
 mod cost_retention;
 mod costs;
 mod crash;

@@ -301,6 +301,10 @@ services! {
         stream EXPORT_EVIDENCE_PACK: InTenant(AuditExport) => crate::packs::export::export;
     }
 
+    Controls in controls_methods {
+        unary GET_CONTROL_STATUS: InTenant(GlobalRead) => crate::controls::status::get;
+    }
+
     Statements in statements_methods {
         stream CLOSE_MONTH: InTenant(CostBudgetSet) => statements::handlers::close_month;
         stream PREVIEW_MONTH: InTenant(CostView) => statements::handlers::preview;

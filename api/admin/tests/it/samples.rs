@@ -219,6 +219,7 @@ pub fn sample(method: &str, tenant: &str) -> Vec<u8> {
         "DataAccessReports/ListDataAccess" => pb::ListDataAccessRequest {
             tenant: t(), data_class: "phi_data".into(), subject_id: "P-1".into(), ..Default::default()
         },
+        "Controls/GetControlStatus" => pb::GetControlStatusRequest { tenant: t(), ..Default::default() },
         "Traffic/SummarizeCalls" => pb::SummarizeCallsRequest { tenant: t(), days: 31, ..Default::default() },
         "Upstreams/TryUpstream" => pb::TryUpstreamRequest { tenant: t(), upstream: "files".into() },
         "Upstreams/SetToolEnabled" => pb::SetToolEnabledRequest {

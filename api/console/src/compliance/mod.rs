@@ -3,12 +3,14 @@
 mod data_access;
 mod incidents;
 mod packs;
+mod status;
 mod reports;
 
 use crate::route::Route;
 
 pub(crate) fn routes() -> Vec<Route> {
     let mut routes = Vec::new();
+    routes.extend(status::routes());
     routes.extend(data_access::routes());
     routes.extend(incidents::routes());
     routes.extend(packs::routes());

@@ -175,6 +175,12 @@ impl Narrator {
                 return ("closed incident", "close incident", code(&resource.id));
             }
             KEY_RESUMED_ACTION => return ("used the idle key", "use the idle key", code(&resource.id)),
+            "admin.control.change" | "admin.control.unmet" => {
+                let status = event.detail("status").replace("none", "not checked").replace('_', " ");
+                return ("reported check", "report check", html! { (code(&resource.id)) " as " (status) });
+            }
+            "admin.control.summary" => return ("checked the controls", "check the controls", Markup::default()),
+            "admin.control.stop" => return ("stopped checking controls", "stop checking controls", Markup::default()),
             "tools/call" => return ("called", "call", code(&resource.id)),
             "prompts/get" => return ("got prompt", "get prompt", code(&resource.id)),
             "resources/read" => return ("read", "read", code(&resource.id)),

@@ -15,6 +15,11 @@ pub(crate) enum Command {
     Incident(super::incident::Command),
     /// Writes the evidence pack of a framework and period, which an auditor can verify without a server.
     Export(super::pack::ExportArgs),
+    /// Runs the checks, and shows each control as met, not met (with the remedy) or outside the gateway.
+    Status(super::status::StatusArgs),
+    /// Attach evidence from outside the gateway to controls, such as a penetration test.
+    #[command(subcommand)]
+    Evidence(super::evidence::Command),
     /// List and run the SQL reports of the tenant's frameworks.
     #[command(subcommand)]
     Report(super::report::Command),
@@ -28,6 +33,8 @@ pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<(
         Command::Undeclared(args) => Box::pin(super::data_access::undeclared(session, args)).await,
         Command::Incident(command) => Box::pin(super::incident::run(session, command)).await,
         Command::Export(args) => Box::pin(super::pack::run(session, args)).await,
+        Command::Status(args) => Box::pin(super::status::run(session, args)).await,
+        Command::Evidence(command) => Box::pin(super::evidence::run(session, command)).await,
         Command::Report(command) => Box::pin(super::report::run(session, command)).await,
         Command::Frameworks(args) => Box::pin(super::report::frameworks(session, args)).await,
     }

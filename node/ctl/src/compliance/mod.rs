@@ -4,6 +4,8 @@ mod command;
 mod data_access;
 mod incident;
 mod pack;
+mod evidence;
+mod status;
 mod report;
 
 pub(crate) use command::{Command, run};

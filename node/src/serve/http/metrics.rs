@@ -4,6 +4,7 @@
 mod admin_port;
 mod by_name;
 mod capacity;
+mod directory;
 mod history;
 mod members;
 mod network;
@@ -257,12 +258,7 @@ impl Collector for Sources {
         capacity::write(&self.capacity.get(), &mut writer)?;
         network::write(&self.network.status(), &mut writer)?;
         sandbox::write(&self.handle.state(), &mut writer)?;
-        let help = "Records that differ from the directory that the leader follows";
-        let differences = self.followed.differences.load(Ordering::Relaxed);
-        writer.gauge("folder_differences", help, None, to_f64(differences))?;
-        let help = "1 while the followed directory cannot be read, compared or applied";
-        let failed = self.followed.failed.load(Ordering::Relaxed);
-        writer.gauge("folder_failed", help, None, to_f64(u64::from(failed)))?;
+        directory::write(&self.followed, self.handle.status().role == Role::Leader, &mut writer)?;
         // Only an encrypted data directory has keys.
         if let Some(rotation) = self.personal.rotation() {
             keys(&rotation, &mut writer)?;

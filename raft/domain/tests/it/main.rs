@@ -29,6 +29,8 @@ mod chain;
 mod changes;
 mod checkers;
 mod conditions;
+mod control_checks;
+mod control_results;
 mod cost_retention;
 mod credentials;
 mod flow;
