@@ -42,6 +42,7 @@ const PHRASES: [(&str, &str, &str); 13] = [
     ("audit.watch", "followed the audit log", "follow the audit log"),
     ("audit.verify", "verified the audit log", "verify the audit log"),
     ("audit.export", "exported the audit log", "export the audit log"),
+    ("admin.pack.export", "exported an evidence pack", "export an evidence pack"),
     ("cost.report", "read costs", "read costs"),
     ("cost.export", "exported costs", "export costs"),
     ("node.start", "started", "start"),
