@@ -3,8 +3,8 @@
 mod data_access;
 mod incidents;
 mod packs;
-mod status;
 mod reports;
+mod status;
 
 use crate::route::Route;
 

@@ -6,6 +6,13 @@ use crate::client::session::Session;
 
 #[derive(Subcommand, Debug)]
 pub(crate) enum Command {
+    /// Runs the checks, and shows each control as met, not met (with the remedy) or outside the gateway.
+    Status(super::status::StatusArgs),
+    /// Attach evidence from outside the gateway to controls, such as a penetration test.
+    #[command(subcommand)]
+    Evidence(super::evidence::Command),
+    /// Writes the evidence pack of a framework and period, which an auditor can verify without a server.
+    Export(super::pack::ExportArgs),
     /// Lists who accessed the data of one patient or customer, when, and for which purpose.
     DataAccess(super::data_access::AccessArgs),
     /// Lists where detectors have found health data or personal data that is not declared.
@@ -13,13 +20,6 @@ pub(crate) enum Command {
     /// Investigate a leaked key or a breach, with its legal hold, ticket and 72-hour deadline.
     #[command(subcommand)]
     Incident(super::incident::Command),
-    /// Writes the evidence pack of a framework and period, which an auditor can verify without a server.
-    Export(super::pack::ExportArgs),
-    /// Runs the checks, and shows each control as met, not met (with the remedy) or outside the gateway.
-    Status(super::status::StatusArgs),
-    /// Attach evidence from outside the gateway to controls, such as a penetration test.
-    #[command(subcommand)]
-    Evidence(super::evidence::Command),
     /// List and run the SQL reports of the tenant's frameworks.
     #[command(subcommand)]
     Report(super::report::Command),

@@ -2,10 +2,10 @@
 
 mod command;
 mod data_access;
+mod evidence;
 mod incident;
 mod pack;
-mod evidence;
-mod status;
 mod report;
+mod status;
 
 pub(crate) use command::{Command, run};
