@@ -33,6 +33,13 @@ async fn extended_sample_data_is_a_history_that_the_cluster_continues() {
     let unused = "SELECT role FROM user_access_summary GROUP BY 1 HAVING sum(calls) = 0";
     assert_eq!(sql(&cluster, unused).await, json!([{"role": "release-manager"}]));
 
+    for who in [["--patient", "P-1001"], ["--customer", "C-1001"]] {
+        let report = cluster.ctl(2, &["compliance", "data-access", "--tenant", "sample", who[0], who[1]]).await;
+        assert_eq!(report[0]["found_in"], "arguments", "{report}");
+    }
+    let undeclared = cluster.ctl(2, &["compliance", "undeclared", "--tenant", "sample", "--from", "90d"]).await;
+    assert_eq!(undeclared[0]["tool"], "tickets__create", "{undeclared}");
+
     // The tools of the history exist, and report the usage that their meterings read.
     let create = ["key", "create", "--tenant", "sample", "--principal", "sample-user-001", "--wait"];
     let key = cluster.ctl(2, &create).await["key"].as_str().unwrap().to_owned();

@@ -9,7 +9,7 @@ async fn conditions_masks_questions_and_rehearsals() {
     run(
         &cluster,
         "policy",
-        &["conditions", "masks", "inspection", "checkers", "questions", "rehearse", "authzen"],
+        &["conditions", "masks", "inspection", "checkers", "health_data", "questions", "rehearse", "authzen"],
     )
     .await;
 }

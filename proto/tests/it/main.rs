@@ -11,6 +11,7 @@
 
 mod attribution;
 mod checkers;
+mod data_protection;
 mod descriptors;
 mod flow;
 mod gen_activity;

@@ -33,6 +33,7 @@ mod control_checks;
 mod control_results;
 mod cost_retention;
 mod credentials;
+mod data_access;
 mod flow;
 mod frameworks;
 mod fuzz_conditions;
