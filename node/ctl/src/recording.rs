@@ -1,14 +1,11 @@
-//! `ctl recording`, and the recordings in a person's export.
+//! `ctl recording`.
 
 use std::io::Write as _;
 
 use anyhow::{bail, ensure};
 use clap::{Args, Subcommand, ValueEnum};
-use only1mcp_client::audit::Event;
 use only1mcp_proto::admin as pb;
 use only1mcp_text::{Layout, visible, visible_json};
-use serde_json::{Value, json};
-use tonic::{Code, Status};
 
 use crate::client::session::Session;
 use crate::output::line;
@@ -50,7 +47,14 @@ pub(crate) struct ShowArgs {
 }
 
 pub(crate) async fn run(session: &Session, Command::Show(args): Command) -> anyhow::Result<()> {
-    let found = read(session, args.tenant, args.call, args.index.unwrap_or(0)).await?;
+    let request = pb::ReadRecordingRequest {
+        consistency: session.consistency(),
+        tenant: args.tenant,
+        call: args.call,
+        admission_index: args.index.unwrap_or(0),
+    };
+    let found =
+        session.repeat(|| async { session.recordings().read_recording(request.clone()).await }).await?;
     let (arguments, result) =
         (found.arguments.clone().unwrap_or_default(), found.result.clone().unwrap_or_default());
     match args.raw {
@@ -62,24 +66,13 @@ pub(crate) async fn run(session: &Session, Command::Show(args): Command) -> anyh
             line(&section("arguments", &arguments))?;
             line(&section("result", &result))?;
         }
-        None => session.printer.record(&to_json(&found))?,
+        None => session.printer.record(&only1mcp_privacy::json::recording(&found))?,
     }
     ensure!(
         arguments.proof != "differs" && result.proof != "differs",
         "a recording of this call does not match the digest in the audit chain (DIGEST_DIFFERS)"
     );
     Ok(())
-}
-
-async fn read(
-    session: &Session,
-    tenant: String,
-    call: String,
-    admission_index: u64,
-) -> Result<pb::ReadRecordingResponse, Status> {
-    let request =
-        pb::ReadRecordingRequest { consistency: session.consistency(), tenant, call, admission_index };
-    session.repeat(|| async { session.recordings().read_recording(request.clone()).await }).await
 }
 
 fn section(name: &str, content: &pb::RecordedContent) -> String {
@@ -103,46 +96,6 @@ fn print_raw(name: &str, content: &pb::RecordedContent) -> anyhow::Result<()> {
         Err(error) if error.kind() == std::io::ErrorKind::BrokenPipe => Ok(()),
         written => Ok(written?),
     }
-}
-
-fn to_json(found: &pb::ReadRecordingResponse) -> Value {
-    let part = |content: &pb::RecordedContent| {
-        let is_recorded = content.status == "recorded";
-        json!({
-            "status": content.status,
-            "text": is_recorded.then_some(&content.text),
-            "bytes": is_recorded.then_some(content.bytes),
-            "proof": is_recorded.then_some(&content.proof),
-            "audit_index": (content.audit_index > 0).then_some(content.audit_index),
-            "expires_at": (content.expires_at_ms > 0).then(|| time_text(content.expires_at_ms)),
-            "explanation": content.explanation,
-        })
-    };
-    json!({
-        "call": found.call,
-        "item": found.item,
-        "principal": found.principal,
-        "principal_tenant": found.principal_tenant,
-        "admitted_at": time_text(found.admitted_at_ms),
-        "arguments": found.arguments.as_ref().map(part),
-        "result": found.result.as_ref().map(part),
-    })
-}
-
-/// Returns the recordings of the calls with these admissions; `None` if the caller may not read recordings.
-pub(crate) async fn of_admissions(
-    session: &Session,
-    admissions: &[Event],
-) -> anyhow::Result<Option<Vec<Value>>> {
-    let mut all = Vec::new();
-    for admission in admissions {
-        match read(session, admission.content.tenant.to_string(), admission.call(), admission.index).await {
-            Ok(found) => all.push(to_json(&found)),
-            Err(status) if status.code() == Code::PermissionDenied => return Ok(None),
-            Err(status) => return Err(status.into()),
-        }
-    }
-    Ok(Some(all))
 }
 
 #[cfg(test)]

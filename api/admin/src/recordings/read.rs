@@ -9,6 +9,7 @@ use only1mcp_domain::model::{CallPart, SlotPart};
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_domain::{State, limits};
 use only1mcp_proto::admin as pb;
+use tokio::time::Instant;
 
 use super::events::{CallSearch, IndexedEvent};
 use super::status::{Absence, Proof};
@@ -17,6 +18,7 @@ use crate::audit::read_record::record_read;
 use crate::call::AdminCall;
 use crate::core::Core;
 use crate::error::AdminError;
+use crate::ports::View;
 use crate::wire;
 
 pub(crate) async fn read(
@@ -33,16 +35,22 @@ pub(crate) async fn read(
     let id = CallId::parse_hex(&message.call).ok_or_else(|| {
         AdminError::invalid("call", "is not the id of a call, which has 32 hexadecimal digits")
     })?;
+    read_call(core, (call, call.deadline), &view, &tenant, (id, message.admission_index)).await
+}
+
+/// Reads the recordings of a call for a caller who was authorized to, and records the read. `admission_index` is 0 if it
+/// is not known.
+pub(crate) async fn read_call(
+    core: &Core,
+    (call, deadline): (&AdminCall, Instant),
+    view: &View,
+    tenant: &TenantId,
+    (id, admission_index): (CallId, u64),
+) -> Result<pb::ReadRecordingResponse, AdminError> {
     record_read(core, call, AuditReadKind::Recording, (tenant.clone(), false), id.to_string(), 0)?;
 
-    let search = CallSearch {
-        core,
-        tenant: &tenant,
-        call: id,
-        head: view.state.chain.index.0,
-        deadline: call.deadline,
-    };
-    let admission = search.admission(message.admission_index).await?;
+    let search = CallSearch { core, tenant, call: id, head: view.state.chain.index.0, deadline };
+    let admission = search.admission(admission_index).await?;
     let records_result = admission.event.detail(CallPart::Result.detail()).is_some();
     let completion = if records_result { search.completion(&admission).await? } else { None };
     let actor = &admission.event.actor;
@@ -53,7 +61,7 @@ pub(crate) async fn read(
         recorded.content(CallPart::Result, completion.as_ref()),
     );
     Ok(pb::ReadRecordingResponse {
-        read: core.read_info(&view),
+        read: core.read_info(view),
         call: id.to_string(),
         item: admission.event.resource.id.clone(),
         principal: actor.id.clone(),

@@ -8,6 +8,7 @@ use only1mcp_proto::log;
 use crate::call::AdminCall;
 use crate::core::Core;
 use crate::error::AdminError;
+use crate::ports::View;
 use crate::wire;
 
 pub(crate) async fn subject(
@@ -18,8 +19,17 @@ pub(crate) async fn subject(
     let key: (TenantId, PrincipalId) =
         (call.tenant(&message.tenant)?, wire::id("principal", &message.principal)?);
     let view = core.read(call, message.consistency, &key.0).await?;
-    let subject = view.state.subjects.get(&key).cloned();
-    if subject.is_none() && !view.state.principals.contains_key(&key) {
+    describe(core, &view, &key)
+}
+
+/// Errors: the tenant never had such a person.
+pub(crate) fn describe(
+    core: &Core,
+    view: &View,
+    key: &(TenantId, PrincipalId),
+) -> Result<pb::GetSubjectResponse, AdminError> {
+    let subject = view.state.subjects.get(key).cloned();
+    if subject.is_none() && !view.state.principals.contains_key(key) {
         return Err(AdminError::not_found_in("subject", (&key.0, &key.1)));
     }
     let subject = subject.unwrap_or_default();
@@ -31,7 +41,7 @@ pub(crate) async fn subject(
     let generation = subject.key.as_ref().map(|key| key.generation);
     let erased = subject.erased;
     Ok(pb::GetSubjectResponse {
-        read: core.read_info(&view),
+        read: core.read_info(view),
         tenant: key.0.to_string(),
         principal: key.1.to_string(),
         status: status.to_owned(),
