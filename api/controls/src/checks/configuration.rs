@@ -1,5 +1,8 @@
 //! Checks that the configuration is the approved and documented one.
 
+use std::collections::BTreeSet;
+
+use only1mcp_domain::ids::{TenantId, UpstreamId};
 use only1mcp_domain::lookup::of_tenant;
 use only1mcp_domain::model::Upstream;
 
@@ -43,9 +46,18 @@ pub(crate) fn drift(subject: &Subject<'_>) -> Verdict {
     }
 }
 
+/// Shared upstreams that the tenant can see count too, because they receive its data.
 pub(crate) fn processing_record(subject: &Subject<'_>) -> Verdict {
-    let undocumented = subject.state.upstreams_without_purpose(subject.tenant);
-    match names(undocumented.iter().map(|upstream| &upstream.id)) {
+    let (state, tenant, system) = (subject.state, subject.tenant, TenantId::system());
+    let visible = state.tenants.get(tenant).and_then(|record| record.value.shared_upstreams.as_ref());
+    let shared = of_tenant(&state.upstreams, &system)
+        .filter(|upstream| visible.is_none_or(|ids| ids.contains(&upstream.id)));
+    let enabled = of_tenant(&state.upstreams, tenant).chain(shared).filter(|upstream| upstream.enabled);
+    let ids: BTreeSet<&UpstreamId> = enabled.map(|upstream| &upstream.id).collect();
+    let is_covered = |id: &UpstreamId| {
+        of_tenant(&state.plain.processing_activities, tenant).any(|activity| activity.covers(id))
+    };
+    match names(ids.into_iter().filter(|id| !is_covered(id))) {
         None => Verdict::met("Every upstream belongs to a processing activity."),
         Some(upstreams) => Verdict::not_met(
             format!("No processing activity states a purpose for these upstreams: {upstreams}."),
