@@ -12,7 +12,6 @@ use only1mcp_privacy::export::{Encrypted, EventSelection, ExportWriter, Person, 
 use only1mcp_privacy::json;
 use only1mcp_proto::admin as pb;
 use only1mcp_totals::{Attribute, Condition, CostHistory, Dimension};
-use pb::export_subject_response::Summary;
 use serde_json::Value;
 use tokio::time::{Duration, Instant};
 
@@ -85,7 +84,7 @@ impl Export {
         } else {
             omitted.push(OTHERS_OMITTED.to_owned());
         }
-        out.finish(Summary { events, cost_records, recordings, omitted }).await
+        out.finish(pb::SubjectExportSummary { events, cost_records, recordings, omitted }).await
     }
 
     fn may_read(&self, what: Encrypted) -> bool {

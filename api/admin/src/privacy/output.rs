@@ -3,7 +3,6 @@
 use bytes::Bytes;
 use only1mcp_privacy::export::ExportWriter;
 use only1mcp_proto::admin as pb;
-use pb::export_subject_response::Summary;
 
 use crate::error::AdminError;
 use crate::long_read::ResponseSender;
@@ -41,7 +40,7 @@ impl Output<'_> {
         Ok(())
     }
 
-    pub(super) async fn finish(self, summary: Summary) -> Result<(), AdminError> {
+    pub(super) async fn finish(self, summary: pb::SubjectExportSummary) -> Result<(), AdminError> {
         let Self { writer, forms, sender } = self;
         let empty = pb::ExportSubjectResponse { records: writer.records(), ..Default::default() };
         let (text, document) = writer.finish(&summary.omitted);

@@ -16,8 +16,8 @@ use crate::world::{World, code, key_id};
 
 const RECORDS: &str = "
 upstreams:
-  - {id: files, transport: {http: {url: 'http://files.example/mcp?key=hush'}}}
-  - {id: wiki, transport: {http: {url: 'https://wiki.example/mcp'}}}
+  - {id: files, transport: {http: 'http://files.example/mcp?key=hush'}}
+  - {id: wiki, transport: {http: 'https://wiki.example/mcp'}}
 data_declarations:
   - {id: customers, tools: [files__*], data_class: personal_data}
 sinks:

@@ -8,7 +8,6 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use anyhow::{Context as _, anyhow, bail, ensure};
 use clap::Args;
 use only1mcp_proto::admin as pb;
-use pb::export_subject_response::Summary;
 use serde_json::json;
 use tonic::{Code, Request, Streaming};
 
@@ -68,7 +67,7 @@ pub(super) async fn run(session: &Session, args: ExportArgs) -> anyhow::Result<(
     }
     let [file, html] =
         [&args.file, &args.html].map(|path| path.as_ref().map(|path| path.display().to_string()));
-    let Summary { events, cost_records, recordings, omitted } = summary;
+    let pb::SubjectExportSummary { events, cost_records, recordings, omitted } = summary;
     let paths = file.iter().chain(&html).cloned().collect::<Vec<_>>().join(" and ");
     let sentence = format!(
         "{events} events, {cost_records} cost records, {recordings} recordings and the records are in {paths}"
@@ -113,7 +112,7 @@ async fn receive(
     mut parts: Parts,
     files: &mut [Option<Target<'_>>; 2],
     records: &AtomicU64,
-) -> anyhow::Result<Summary> {
+) -> anyhow::Result<pb::SubjectExportSummary> {
     while let Some(part) = parts.message().await? {
         records.store(part.records, Ordering::Relaxed);
         for (target, bytes) in files.iter_mut().zip([&part.json, &part.html]) {
