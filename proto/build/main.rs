@@ -13,6 +13,7 @@ const SECRET: &[&str] = &[
     ".only1mcp.admin.v1.CreateBackupResponse",
     ".only1mcp.admin.v1.CreateJoinTokenResponse",
     ".only1mcp.admin.v1.CreateKeyResponse",
+    ".only1mcp.admin.v1.ExportSubjectResponse",
     ".only1mcp.admin.v1.GetApprovalResponse",
     ".only1mcp.admin.v1.ListDataAccessRequest",
     ".only1mcp.admin.v1.PutWebhookResponse",

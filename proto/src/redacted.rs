@@ -19,6 +19,7 @@ redacted! {
     admin::CreateBackupResponse { header }
     admin::CreateJoinTokenResponse { result, token_id, expires_at_ms }
     admin::CreateKeyResponse { result, key_id, expires_at_ms }
+    admin::ExportSubjectResponse { records, summary }
     admin::GetApprovalResponse { read, approval, arguments_status }
     admin::ListDataAccessRequest { tenant, data_class, from_ms, to_ms }
     admin::PutWebhookResponse { result }

@@ -37,6 +37,8 @@ pub struct Core {
     pub(crate) pins: Pins,
     pub(crate) large_requests: LargeRequests,
     pub(crate) long_reads: LongReads,
+    /// Everybody may export their own data, so that must not take the places of backups and other exports.
+    pub(crate) own_exports: LongReads,
     pub(crate) cost_reports: ReportCache,
     pub(crate) watches: std::sync::Arc<Semaphore>,
     pub(crate) sink_checks: Semaphore,
@@ -54,6 +56,7 @@ impl Core {
             pins: Pins::new(),
             large_requests: LargeRequests::new(),
             long_reads: LongReads::new(),
+            own_exports: LongReads::new(),
             cost_reports: ReportCache::default(),
             watches: std::sync::Arc::new(Semaphore::new(WATCHES_MAX)),
             sink_checks: Semaphore::new(SINK_CHECKS_MAX),

@@ -42,6 +42,7 @@ mod policy;
 pub mod ports;
 mod prices;
 mod principals;
+mod privacy;
 mod recordings;
 mod records;
 mod reviews;

@@ -19,6 +19,7 @@ use only1mcp_proto::admin::incidents_client::IncidentsClient;
 use only1mcp_proto::admin::policy_client::PolicyClient;
 use only1mcp_proto::admin::prices_client::PricesClient;
 use only1mcp_proto::admin::principals_client::PrincipalsClient;
+use only1mcp_proto::admin::privacy_client::PrivacyClient;
 use only1mcp_proto::admin::recordings_client::RecordingsClient;
 use only1mcp_proto::admin::records_client::RecordsClient;
 use only1mcp_proto::admin::roles_client::RolesClient;
@@ -82,6 +83,7 @@ clients! {
     sinks SinksClient;
     schedules SchedulesClient;
     subjects SubjectsClient;
+    privacy PrivacyClient;
     prices PricesClient;
     costs CostsClient;
     forecasts ForecastsClient;

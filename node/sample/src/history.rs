@@ -44,6 +44,7 @@ impl History {
         let mut dependent = budgets::records(&tenant, &steps, start, now, month)?;
         dependent.extend(approvals::records(&tenant)?);
         dependent.extend(dashboards::records(&tenant)?);
+        dependent.extend(crate::processing::records(&tenant)?);
         dependent.extend(crate::frameworks::records(&tenant)?);
         dependent.extend(crate::declared_data::records(&tenant, now)?);
         dependent.extend(intrusion::records(&tenant)?);

@@ -14,6 +14,7 @@ mod frameworks;
 mod history;
 mod intrusion;
 mod people;
+mod processing;
 mod timeline;
 mod tools;
 

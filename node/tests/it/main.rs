@@ -83,6 +83,7 @@ mod people;
 mod permits;
 mod plan;
 mod policy;
+mod privacy;
 mod proofs;
 mod provisioning;
 mod quotas;

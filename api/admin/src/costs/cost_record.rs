@@ -26,7 +26,7 @@ pub(super) async fn with_corrected(
 }
 
 /// `amount` is the record's cost, see `CostRecord::amount`.
-pub(super) fn to_wire(record: &CostRecord, amount: PicoUsd) -> Result<pb::CostRecord, Overflow> {
+pub(crate) fn to_wire(record: &CostRecord, amount: PicoUsd) -> Result<pb::CostRecord, Overflow> {
     let mut message = pb::CostRecord {
         id: id::of_record(record),
         tenant: record.tenant.to_string(),

@@ -4,7 +4,7 @@
 //! totals of this node up to date.
 
 pub(crate) mod correct;
-mod cost_record;
+pub(crate) mod cost_record;
 pub(crate) mod export;
 pub(crate) mod forecast;
 mod id;

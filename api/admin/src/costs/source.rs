@@ -10,7 +10,7 @@ use crate::error::AdminError;
 use crate::ports::{AuditReadError, Ports};
 
 /// A sum of costs that overflows. `apply` adds up the same amounts with overflow checks, so this cannot happen.
-pub(super) const TOO_LARGE: AdminError = AdminError::Internal { detail: "a sum of costs overflows" };
+pub(crate) const TOO_LARGE: AdminError = AdminError::Internal { detail: "a sum of costs overflows" };
 
 impl From<TotalsError> for AdminError {
     fn from(error: TotalsError) -> Self {

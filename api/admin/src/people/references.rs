@@ -39,7 +39,7 @@ pub(super) fn visit(message: &mut dyn Any, to: &mut dyn Visitor) {
     }
     each! {
         GetPrincipalRequest | ListKeysRequest | ListGrantsRequest | ListApprovalsRequest | GetSubjectRequest
-            | ListGroupsRequest:
+            | ExportSubjectRequest | ListGroupsRequest:
             |request| to.name(&request.tenant, &mut request.principal, Lookup);
         DeletePrincipalRequest | CreateKeyRequest | ResetCredentialRequest | RunAsRequest | EraseSubjectRequest | HoldSubjectRequest:
             |request| to.name(&request.tenant, &mut request.principal, Existing);

@@ -91,6 +91,7 @@ services! {
         unary LIST_OWN_LIMITS: Authenticated => crate::self_service::limits::list;
         unary LIST_OWN_CALLS: Authenticated => crate::self_service::calls::list;
         unary GET_OWN_ENDPOINTS: Authenticated => crate::self_service::endpoints::get;
+        stream EXPORT_OWN_DATA: Authenticated => crate::privacy::handlers::export_own;
     }
 
     Roles in roles_methods {
@@ -316,6 +317,13 @@ services! {
         // Backups hold every secret of the cluster.
         stream CREATE_BACKUP: InSystem(GlobalAdmin) => backup::image::create, write(CreateBackupRequest);
         stream READ_SEGMENT: InSystem(GlobalAdmin) => backup::segment::read;
+    }
+
+    Privacy in privacy_methods {
+        // Encrypted profiles and recorded content need more (`privacy/export.rs`).
+        stream EXPORT_SUBJECT: InTenant(GlobalRead) => crate::privacy::handlers::export_subject;
+        unary GET_PROCESSING_RECORD: InTenant(GlobalRead) => crate::privacy::reports::processing_record;
+        unary GET_IMPACT_INPUT: InTenant(GlobalRead) => crate::privacy::reports::impact_input;
     }
 
     Subjects in subjects_methods {

@@ -33,6 +33,7 @@ mod outside;
 mod pages;
 mod policy;
 mod prices;
+mod privacy;
 mod proofs;
 mod questions;
 mod raw;

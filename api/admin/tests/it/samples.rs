@@ -127,6 +127,12 @@ pub fn sample(method: &str, tenant: &str) -> Vec<u8> {
         "Principals/RunAs" => pb::RunAsRequest {
             tenant: t(), principal: "nobody".into(), reason: "a test".into(), ttl_ms: 60_000, ..Default::default()
         },
+        "Privacy/ExportSubject" => pb::ExportSubjectRequest {
+            tenant: t(), principal: "developer".into(), json: true, ..Default::default()
+        },
+        "Privacy/GetProcessingRecord" => pb::GetProcessingRecordRequest { tenant: t(), consistency: None },
+        "Privacy/GetImpactInput" => pb::GetImpactInputRequest { tenant: t(), consistency: None },
+        "SelfService/ExportOwnData" => pb::ExportOwnDataRequest { json: true, ..Default::default() },
         "SelfService/ListOwnKeys" => pb::ListOwnKeysRequest::default(),
         "SelfService/CreateOwnKey" => pb::CreateOwnKeyRequest { label: "laptop".into(), ..Default::default() },
         "SelfService/ListOwnConnections" => pb::ListOwnConnectionsRequest::default(),

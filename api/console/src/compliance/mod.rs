@@ -3,6 +3,7 @@
 mod data_access;
 mod incidents;
 mod packs;
+pub(crate) mod privacy;
 mod reports;
 mod status;
 
@@ -14,6 +15,7 @@ pub(crate) fn routes() -> Vec<Route> {
     routes.extend(data_access::routes());
     routes.extend(incidents::routes());
     routes.extend(packs::routes());
+    routes.extend(privacy::routes());
     routes.extend(reports::routes());
     routes
 }

@@ -2,6 +2,7 @@
 
 mod calls;
 mod connect;
+mod data;
 mod frame;
 mod keys;
 mod limits;
@@ -40,6 +41,12 @@ pub(crate) fn routes() -> Vec<Route> {
             icons::LuActivity,
         ),
         Route::get("me/spend", |visit| Box::pin(spend::show(visit))),
+        Route::get("me/data", |visit| Box::pin(async move { data::show(visit) })).menu(
+            Section::Me,
+            "My data",
+            icons::LuDownload,
+        ),
+        Route::post("me/data", |visit| Box::pin(data::download(visit))),
     ];
     routes.into_iter().map(Route::personal).collect()
 }

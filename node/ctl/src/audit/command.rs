@@ -7,16 +7,13 @@ use anyhow::Context as _;
 use clap::{Args, Subcommand};
 use only1mcp_domain::audit::{self, ChainedEvent};
 use only1mcp_domain::ids::AuditIndex;
-use only1mcp_domain::model::SlotPart;
 use only1mcp_proto::admin as pb;
-use only1mcp_proto::model as m;
-use serde_json::{Map, Value, json};
+use serde_json::{Value, json};
 
 use super::{check, export, prove, retention, story, verify_chain};
 use crate::client::session::Session;
-use crate::parse::{past_time, time_text};
+use crate::parse::past_time;
 use only1mcp_client::audit::{AuditError, digest};
-use only1mcp_proofs::exported::readable;
 use only1mcp_proofs::hex;
 
 /// The deadline of streams: far longer than any command runs.
@@ -347,51 +344,14 @@ pub(super) fn sealed(record: &pb::AuditRecord) -> anyhow::Result<ChainedEvent> {
 }
 
 /// Decodes an event from its canonical bytes, and adds a few fields for tables.
-pub(crate) fn to_json(record: &pb::AuditRecord) -> anyhow::Result<Value> {
+pub(super) fn to_json(record: &pb::AuditRecord) -> anyhow::Result<Value> {
     let sealed = sealed(record)?;
     let event =
         audit::decode(&sealed.bytes).with_context(|| format!("event {} cannot be read", sealed.index))?;
-    let resource = match (event.resource.kind.as_str(), event.resource.id.as_str()) {
-        ("", id) => id.to_owned(),
-        (kind, "") => kind.to_owned(),
-        (kind, id) => format!("{kind} {id}"),
-    };
-    let mut out = json!({
-        "index": sealed.index.0,
-        "time": time_text(event.log_time.0),
-        "tenant": event.tenant.as_str(),
-        "kind": event.kind.name(),
-        "actor": format!("{}/{}", event.actor.tenant, event.actor.id),
-        "impersonator": event.impersonator.as_ref().map(|by| format!("{}/{}", by.tenant, by.id)),
-        "action": event.action,
-        "resource": resource,
-        "outcome": "",
-        "reason": event.reason,
-        "digest": sealed.digest.to_string(),
-        "hash": sealed.hash.to_string(),
-        "event": readable(&event),
-    });
-    let outcome = out.pointer("/event/outcome").cloned().unwrap_or_default();
-    if let Some(field) = out.get_mut("outcome") {
-        *field = outcome;
-    }
-    if let (Some(personal), Some(out)) = (personal(record), out.as_object_mut()) {
-        out.insert("personal".to_owned(), personal);
-    }
-    Ok(out)
+    Ok(only1mcp_privacy::json::event(&sealed, &event, personal(record)))
 }
 
 /// Returns the personal data that the server decrypted for this event; `None` if the event has none.
 pub(super) fn personal(record: &pb::AuditRecord) -> Option<Value> {
-    let sealed = &record.event.as_ref()?.personal;
-    let part = |part: &m::SealedPart| {
-        let number = u8::try_from(part.part).ok().and_then(SlotPart::from_number);
-        let mut out = Map::new();
-        out.insert("of".to_owned(), json!(number.map_or("unknown", SlotPart::name)));
-        out.insert("status".to_owned(), json!(part.status));
-        let inside = part.inside.iter().filter(|field| !field.value.is_empty());
-        out.extend(inside.map(|field| (field.name.clone(), json!(field.value))));
-        Value::Object(out)
-    };
-    (!sealed.is_empty()).then(|| Value::Array(sealed.iter().map(part).collect()))
+    only1mcp_privacy::json::personal(&record.event.as_ref()?.personal)
 }

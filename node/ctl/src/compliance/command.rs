@@ -20,6 +20,12 @@ pub(crate) enum Command {
     /// Investigate a leaked key or a breach, with its legal hold, ticket and 72-hour deadline.
     #[command(subcommand)]
     Incident(super::incident::Command),
+    /// Shows the record of processing (GDPR, article 30), or writes it to a file.
+    #[command(after_help = super::privacy::PROCESSING_HELP)]
+    Processing(super::privacy::ReportArgs),
+    /// Shows the input for a data protection impact assessment (GDPR, article 35), or writes it to a file.
+    #[command(after_help = super::privacy::IMPACT_HELP)]
+    Impact(super::privacy::ReportArgs),
     /// List and run the SQL reports of the tenant's frameworks.
     #[command(subcommand)]
     Report(super::report::Command),
@@ -35,6 +41,8 @@ pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<(
         Command::Export(args) => Box::pin(super::pack::run(session, args)).await,
         Command::Status(args) => Box::pin(super::status::run(session, args)).await,
         Command::Evidence(command) => Box::pin(super::evidence::run(session, command)).await,
+        Command::Processing(args) => Box::pin(super::privacy::processing(session, args)).await,
+        Command::Impact(args) => Box::pin(super::privacy::impact(session, args)).await,
         Command::Report(command) => Box::pin(super::report::run(session, command)).await,
         Command::Frameworks(args) => Box::pin(super::report::frameworks(session, args)).await,
     }

@@ -5,6 +5,7 @@ mod data_access;
 mod evidence;
 mod incident;
 mod pack;
+mod privacy;
 mod report;
 mod status;
 

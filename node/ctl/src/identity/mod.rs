@@ -7,4 +7,5 @@ pub(crate) mod login;
 pub(crate) mod principal;
 pub(crate) mod provider;
 pub(crate) mod subject;
+mod subject_export;
 pub(crate) mod whoami;

@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use super::{account_access, group, key};
 use crate::client::session::Session;
 use crate::client::write::{ConditionalArgs, WriteArgs};
-use crate::parse::{pair, set_pairs, time_text};
+use crate::parse::{pair, set_pairs};
 use only1mcp_client::PAGE_SIZE;
 
 #[derive(Subcommand, Debug)]
@@ -250,24 +250,7 @@ async fn list(session: &Session, args: ListArgs) -> anyhow::Result<()> {
     session.printer.list(&columns, records)
 }
 
-pub(crate) fn to_json(record: &pb::PrincipalRecord) -> Value {
+fn to_json(record: &pb::PrincipalRecord) -> Value {
     let Some(principal) = &record.principal else { return Value::Null };
-    let kind = match principal.kind() {
-        m::PrincipalKind::Unspecified => "unspecified",
-        m::PrincipalKind::Person => "person",
-        m::PrincipalKind::Service => "service",
-    };
-    json!({
-        "tenant": principal.tenant,
-        "id": principal.id,
-        "kind": kind,
-        "display_name": principal.display_name,
-        "email": principal.email,
-        "projects": principal.projects,
-        "attributes": principal.attributes,
-        "enabled": principal.enabled,
-        "created_at": time_text(principal.created_at_ms),
-        "updated_at": time_text(principal.updated_at_ms),
-        "revision": record.revision,
-    })
+    only1mcp_privacy::json::principal(principal, record.revision)
 }

@@ -92,11 +92,7 @@ impl Holdings {
     /// Whether the principal may see some item of `upstream`. `elsewhere`: an operator acts in another tenant, where only
     /// `GlobalAdmin` and `GlobalRead` count.
     pub fn sees_some_item_of(&self, upstream: &UpstreamId, elsewhere: bool) -> bool {
-        let start = format!("{upstream}__");
-        let names_one = |glob: &Glob| {
-            let literal = glob.as_str().split('*').next().unwrap_or_default();
-            literal.starts_with(&start) || (!glob.is_exact() && start.starts_with(literal))
-        };
+        let names_one = |glob: &Glob| glob.can_match_items_of(upstream);
         self.0.iter().any(|permission| match permission {
             Permission::GlobalAdmin | Permission::GlobalRead => true,
             Permission::ToolAll => !elsewhere,

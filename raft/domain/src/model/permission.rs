@@ -1,6 +1,7 @@
 //! Permissions and the patterns in them.
 //! Source: specification, "RBAC Architecture".
 
+use crate::ids::UpstreamId;
 use crate::limits;
 
 /// Why a text is not a pattern.
@@ -40,6 +41,13 @@ impl Glob {
     /// True when the pattern is a plain name.
     pub fn is_exact(&self) -> bool {
         !self.0.contains('*')
+    }
+
+    /// Whether it matches some name that an item of `upstream` could have.
+    pub fn can_match_items_of(&self, upstream: &UpstreamId) -> bool {
+        let start = format!("{upstream}__");
+        let literal = self.0.split('*').next().unwrap_or_default();
+        literal.starts_with(&start) || (!self.is_exact() && start.starts_with(literal))
     }
 
     /// Time: O(pattern x name) in the worst case, both bounded.

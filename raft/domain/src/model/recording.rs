@@ -76,7 +76,7 @@ impl RecordingPlan {
 }
 
 impl RecordingRule {
-    pub(crate) fn covers(&self, item: &str) -> bool {
+    pub fn covers(&self, item: &str) -> bool {
         self.tools.matches(item) && !self.except_tools.iter().any(|except| except.matches(item))
     }
 
