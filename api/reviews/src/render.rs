@@ -43,7 +43,7 @@ pub fn document(report: &Report) -> Document {
     document.note(
         "Use is shown as it was at each outcome. It covers calls, administrative changes and reads of the audit trail, \
          but not lists and other reads. Calls in the seal mode journaled are missing if their node lost its disk. \
-         `only1mcp ctl audit prove` proves any event that this report names.",
+         `only1mcp ctl audit prove --index N` proves any event that this report names.",
     );
     document
 }

@@ -147,6 +147,7 @@ pub(crate) async fn decide(
 ) -> Result<pb::DecideGrantsResponse, AdminError> {
     let tenant = call.tenant(&message.tenant)?;
     let id: RecordId = wire::id("campaign", &message.campaign)?;
+    let mut managed = Vec::new();
     let write = core.write(call, &message, tenant.clone(), |_, view| {
         Access::of(core, call, view, &tenant).find((core, call), view, (&tenant, &id))?;
         let step = match message.verdict() {
@@ -154,7 +155,23 @@ pub(crate) async fn decide(
             Verdict::Revoke => ReviewStep::Revoke,
             Verdict::Unspecified => return Err(AdminError::invalid("verdict", "is neither KEEP nor REVOKE")),
         };
-        command(view, (&tenant, &id), step, wire::ids("grants", &message.grants)?, &message.reason)
+        let grants: Vec<GrantId> = wire::ids("grants", &message.grants)?;
+        if step == ReviewStep::Revoke {
+            managed.extend(grants.iter().filter_map(|grant| managed_item(view, &tenant, grant)));
+        }
+        command(view, (&tenant, &id), step, grants, &message.reason)
     });
-    Ok(pb::DecideGrantsResponse { result: write.await? })
+    let result = write.await?;
+    Ok(pb::DecideGrantsResponse { result, managed })
+}
+
+fn managed_item(view: &View, tenant: &TenantId, id: &GrantId) -> Option<pb::ReviewItem> {
+    let grant = &view.state.grants.get(&(tenant.clone(), id.clone()))?.value;
+    Some(pb::ReviewItem {
+        managed_by: view.state.grant_managed_by(grant)?,
+        grant: id.to_string(),
+        principal: grant.principal.to_string(),
+        role: grant.role.to_string(),
+        ..Default::default()
+    })
 }

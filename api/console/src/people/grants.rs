@@ -7,12 +7,14 @@ use only1mcp_design::{Card, Empty, Table, Tone, badge, format, icon, icons};
 use only1mcp_domain::model::Approval;
 use only1mcp_proto::admin as pb;
 use only1mcp_proto::model as m;
+use only1mcp_reviews::unused_permissions;
 use only1mcp_text::visible;
 
 use super::{conditions, person, roles};
 use crate::error::ConsoleError;
 use crate::names::{Names, foreign_actor};
 use crate::params::segment;
+use crate::time::last_use_of;
 use crate::visit::Visit;
 use crate::widgets::{PAGE_PARAM, PAGE_ROWS};
 
@@ -73,6 +75,7 @@ impl<'a> Grants<'a> {
         let mut table = Table::new("Grants")
             .column(heading)
             .column("Granted by")
+            .column("Last use")
             .column("Expires")
             .actions()
             .empty(empty);
@@ -84,6 +87,7 @@ impl<'a> Grants<'a> {
             table.push([
                 html! { (self.subject(visit, grant)) @for phrase in limits(grant) { span.subtext { (phrase) } } },
                 html! { (self.creator(visit, grant)) span.subtext { (format::date(grant.created_at_ms)) } },
+                usage(visit, &record.usage.clone().unwrap_or_default()),
                 validity(visit, grant, record.expired),
                 html! { @if let Some(url) = revoke { a.button.small.danger href=(url) aria-label=(label) { "Revoke" } } },
             ]);
@@ -126,6 +130,14 @@ fn limits(grant: &m::Grant) -> Vec<String> {
         .extend((!grant.projects.is_empty()).then(|| conditions::either("in the projects", &grant.projects)));
     phrases.extend(grant.waive_mfa.then(|| "Second factor waived".to_owned()));
     phrases
+}
+
+fn usage(visit: &Visit, usage: &pb::GrantUsage) -> Markup {
+    let unused = unused_permissions(usage).join(", ");
+    html! {
+        (last_use_of(usage, visit.now_ms))
+        @if !unused.is_empty() { span.subtext { "Never used: " (visible(&unused)) } }
+    }
 }
 
 fn validity(visit: &Visit, grant: &m::Grant, is_expired: bool) -> Markup {

@@ -1,0 +1,234 @@
+//! One campaign: its progress, and the form with which a reviewer keeps or revokes grants.
+
+use maud::{Markup, html};
+use only1mcp_design::{Card, Empty, Field, Stat, Table, Tone, badge, callout, dialog, format, icons, stats};
+use only1mcp_domain::model::ReviewOutcome;
+use only1mcp_proto::admin as pb;
+use only1mcp_proto::model as m;
+use only1mcp_reviews::{remedy, unused_permissions};
+use only1mcp_text::visible;
+use pb::decide_grants_request::Verdict;
+
+use super::{PATH, TITLE, path_of, status_badge};
+use crate::error::ConsoleError;
+use crate::names::foreign_actor;
+use crate::page::Page;
+use crate::params::Params;
+use crate::reply::{Outcome, Reply};
+use crate::time::last_use_of;
+use crate::visit::Visit;
+use crate::widgets::{PAGE_PARAM, ctl_command};
+
+/// The grants on one page, which one decision can cover.
+const PAGE_ITEMS: u32 = 100;
+const FILTERS: [&str; 3] = ["role", "unused", "mine"];
+const GRANT_FIELD: &str = "grant";
+/// The query parameter that checks every box.
+const SELECT_PARAM: &str = "select";
+
+pub(super) async fn show(visit: &Visit) -> Outcome {
+    page(visit, &visit.query, None).await?.reply()
+}
+
+/// `view` has the filters: it is the query, or the form that was rejected with `error`.
+async fn page(visit: &Visit, view: &Params, error: Option<&ConsoleError>) -> Result<Page, ConsoleError> {
+    let request = pb::ListReviewItemsRequest {
+        consistency: None,
+        tenant: visit.tenant.clone(),
+        campaign: visit.params.get("id").to_owned(),
+        only_mine: !view.get("mine").is_empty(),
+        role: view.get("role").to_owned(),
+        unused_days: view.get("unused").parse().unwrap_or(0),
+        page_size: PAGE_ITEMS,
+        page_token: view.get(PAGE_PARAM).to_owned(),
+    };
+    let found = visit.admin.access_reviews().list_review_items(request).await?.into_inner();
+    let info = found.campaign.clone().unwrap_or_default();
+    let campaign = info.campaign.clone().unwrap_or_default();
+    let path = path_of(&campaign.id);
+    let mut page = Page::new(&campaign.title)
+        .parent(TITLE, visit.url(PATH))
+        .badge(status_badge(&info))
+        .description(html! {
+            "Grants as of " (format::date(campaign.opened_at_ms)) ". Deadline: " (format::time(campaign.deadline_ms)) " UTC."
+        })
+        .action(visit.link_button(&format!("{path}/report"), "", "Report"));
+    if let Some(error) = error {
+        page = page.status(error.status()).add(error.callout());
+    }
+    page = page.add(progress(&info, &campaign));
+    if info.status != "open" {
+        return Ok(page);
+    }
+    let effect = html! {
+        p { "Pending grants stay, and are recorded as not reviewed. A campaign cannot be reopened." }
+        (Field::text("reason", "Reason"))
+    };
+    page = page.action(visit.confirm(
+        &format!("{path}/close"),
+        "",
+        "Close early",
+        "Close this campaign?",
+        effect,
+    ));
+    if campaign.revoke_unreviewed {
+        page = page.add(callout(Tone::Warning, "Grants that nobody reviews by the deadline are revoked."));
+    }
+    let periods =
+        [("", "Any time"), ("30", "Not in 30 days"), ("90", "Not in 90 days"), ("365", "Not in a year")];
+    let filters = visit.filters(html! {
+        (Field::text("role", "Role").value(view.get("role")))
+        (Field::select("unused", "Used", periods).value(view.get("unused")))
+        @if info.pending_for_caller > 0 { (Field::checkbox("mine", "Only for me", !view.get("mine").is_empty())) }
+    });
+    Ok(page.add(filters).add(visit.post_form(&path, form(visit, view, &campaign, &found))))
+}
+
+fn progress(info: &pb::CampaignInfo, campaign: &m::ReviewCampaign) -> Markup {
+    let count = |outcome: ReviewOutcome| campaign.outcomes.get(outcome.name()).copied().unwrap_or(0);
+    let figures = match info.status.as_str() {
+        "open" => [("Waiting for you", info.pending_for_caller), ("Pending in total", info.pending)],
+        _ => [("Grants", campaign.grants), ("Not reviewed", count(ReviewOutcome::NotReviewed))],
+    };
+    let revoked = count(ReviewOutcome::Revoked) + count(ReviewOutcome::AutoRevoked);
+    let all = figures.into_iter().chain([("Kept", count(ReviewOutcome::Kept)), ("Revoked", revoked)]);
+    stats(all.map(|(label, number)| Stat::new(label, format::count(number))))
+}
+
+fn form(
+    visit: &Visit,
+    view: &Params,
+    campaign: &m::ReviewCampaign,
+    found: &pb::ListReviewItemsResponse,
+) -> Markup {
+    let selects_all = !view.get(SELECT_PARAM).is_empty();
+    let empty = Empty::new(icons::LuCircleCheck, "Nothing to review", "No grant that matches waits for you.");
+    let mut table = Table::new("Pending grants")
+        .column("Select")
+        .column("Holder")
+        .column("Role")
+        .column("Granted by")
+        .column("Last use")
+        .column("Never used")
+        .empty(empty);
+    for item in &found.items {
+        let is_checked = selects_all || view.iter().any(|field| field == (GRANT_FIELD, item.grant.as_str()));
+        table.push(row(visit, item, is_checked));
+    }
+    let decides = found.items.iter().any(|item| item.may_decide);
+    let (label, value) = if selects_all { ("Select none", "") } else { ("Select all on this page", "all") };
+    let command =
+        ["compliance", "review", "pending", campaign.id.as_str(), "--tenant", visit.tenant.as_str()];
+    let mut card =
+        Card::new("Pending grants").flush(table).flush(visit.pagination("", &found.next_page_token));
+    if decides {
+        let select = html! { a.button.small href=(visit.here_with(&[(SELECT_PARAM, value)])) { (label) } };
+        card = card.action(select).body(decision_controls(view));
+    }
+    html! {
+        // The first button is the one that Enter presses. A decision must be chosen.
+        button disabled hidden { "Choose a decision" }
+        @for name in FILTERS { input type="hidden" name=(name) value=(view.get(name)); }
+        (card)
+        (ctl_command(&command))
+    }
+}
+
+fn decision_controls(view: &Params) -> Markup {
+    const DIALOG: &str = "confirm-revoke";
+    let confirmation = html! {
+        div.stack {
+            p { "Their holders lose this access at once. Only an administrator can grant it again." }
+            div.actions {
+                button.button type="button" command="close" commandfor=(DIALOG) { "Cancel" }
+                button.button.primary.danger name="decision" value="revoke" { "Revoke" }
+            }
+        }
+    };
+    html! {
+        (Field::text("reason", "Comment").value(view.get("reason")).hint("Optional. The audit log keeps it. Decisions are final."))
+        div.actions {
+            button.button.danger type="button" command="show-modal" commandfor=(DIALOG) { "Revoke selected" }
+            button.button.primary name="decision" value="keep" { "Keep selected" }
+        }
+        (dialog(DIALOG, "Revoke the selected grants?", confirmation))
+    }
+}
+
+fn row(visit: &Visit, item: &pb::ReviewItem, is_checked: bool) -> [Markup; 6] {
+    let usage = item.usage.clone().unwrap_or_default();
+    let label = format!("{} of {}", item.role, item.principal_name);
+    [
+        html! {
+            @if item.may_decide {
+                input type="checkbox" name=(GRANT_FIELD) value=(item.grant) aria-label=(label) checked[is_checked];
+            } @else if !item.has_reviewer { (badge(Tone::Warning, "No other reviewer")) }
+        },
+        html! {
+            bdi { (visible(&item.principal_name)) }
+            @if item.principal_kind == "service" { " " (badge(Tone::Neutral, "Service")) }
+            @if item.principal != item.principal_name { span.subtext { (item.principal) } }
+            @if !item.team.is_empty() { span.subtext { "Team " (visible(&item.team)) } }
+        },
+        html! {
+            (item.role)
+            @for note in [item.role_description.clone(), remedy(item)] {
+                @if !note.is_empty() { span.subtext { (note) } }
+            }
+        },
+        html! { bdi { (visible(&foreign_actor(&item.granted_by_name))) } span.subtext { (format::date(item.granted_at_ms)) } },
+        last_use_of(&usage, visit.now_ms),
+        html! { @for permission in unused_permissions(&usage) { span.subtext { (visible(&permission)) } } },
+    ]
+}
+
+pub(super) async fn decide(visit: &Visit) -> Outcome {
+    match Box::pin(send_decision(visit)).await {
+        Ok(notice) => {
+            let filters = FILTERS.map(|name| (name, visit.form.get(name)));
+            Reply::redirect(visit.url_with(&visit.path, &filters), notice)
+        }
+        Err(error) => Box::pin(page(visit, &visit.form, Some(&error))).await?.reply(),
+    }
+}
+
+/// Returns the confirmation.
+async fn send_decision(visit: &Visit) -> Result<String, ConsoleError> {
+    let selected = visit.form.iter().filter(|(name, _)| *name == GRANT_FIELD);
+    let grants: Vec<String> = selected.map(|(_, id)| id.to_owned()).collect();
+    let (verdict, verb) = match visit.form.get("decision") {
+        "keep" if !grants.is_empty() => (Verdict::Keep, "kept"),
+        "revoke" if !grants.is_empty() => (Verdict::Revoke, "revoked"),
+        _ => {
+            return Err(ConsoleError::Invalid(
+                "Select at least one grant, and then keep or revoke it.".to_owned(),
+            ));
+        }
+    };
+    let mut notice = format!("You {verb} {}.", format::quantity(grants.len() as u64, "grant", "grants"));
+    let request = pb::DecideGrantsRequest {
+        options: Some(pb::WriteOptions { wait: verdict == Verdict::Revoke, ..visit.write_options() }),
+        tenant: visit.tenant.clone(),
+        campaign: visit.params.get("id").to_owned(),
+        verdict: verdict.into(),
+        grants,
+        reason: visit.form.get("reason").to_owned(),
+    };
+    let send = || async { visit.admin.access_reviews().decide_grants(request.clone()).await };
+    if !Box::pin(visit.admin.repeat(send)).await?.managed.is_empty() {
+        notice.push_str(" Roles from an identity provider or a file return unless an administrator removes them there too.");
+    }
+    Ok(notice)
+}
+
+pub(super) async fn close(visit: &Visit) -> Outcome {
+    let request = pb::CloseCampaignRequest {
+        options: Some(visit.write_options()),
+        tenant: visit.tenant.clone(),
+        campaign: visit.params.get("id").to_owned(),
+        reason: visit.form.get("reason").to_owned(),
+    };
+    let send = || async { visit.admin.access_reviews().close_campaign(request.clone()).await };
+    Box::pin(visit.admin.repeat(send)).await?;
+    Reply::redirect(visit.url(&path_of(&request.campaign)), "The campaign has ended.")
+}
