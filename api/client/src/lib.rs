@@ -16,6 +16,7 @@ mod pager;
 pub mod period;
 pub mod provisioning;
 mod query;
+mod review;
 pub mod tool_changes;
 mod transport;
 pub mod undeclared;

@@ -15,6 +15,7 @@ mod history;
 mod intrusion;
 mod people;
 mod processing;
+pub mod review;
 mod timeline;
 mod tools;
 

@@ -89,6 +89,9 @@ async fn fill(args: FillArgs) -> Result<String> {
         if checked_day.replace(day) != Some(day) {
             Box::pin(fill_controls::check_day(&node, &operator, &tenant, start, day)).await?;
         }
+        if day >= only1mcp_sample::review::DAY && node.handle.state().plain.access_reviews.is_empty() {
+            Box::pin(review_access(&node, &operator, &tenant)).await?;
+        }
         if day >= reported_day + PROGRESS_EVERY_DAYS {
             reported_day = day;
             print::progress(format!("  day {day} of {DAYS}: {calls} calls"));
@@ -175,6 +178,18 @@ async fn take_approval_step(node: &Node, operator: &Account, approval: &SampleAp
     let command = Command::Approval(Box::new(change.clone()));
     let outcome = node.send_via(requester.as_ref().unwrap_or(operator), via, command).await?;
     outcome.with_context(|| format!("the sample request {} was rejected", change.id))?;
+    Ok(())
+}
+
+async fn review_access(node: &Node, operator: &Account, tenant: &TenantId) -> Result<()> {
+    for command in only1mcp_sample::review::start(tenant)? {
+        node.send(operator, command).await?.context("the sample access review was rejected")?;
+    }
+    let (principal, key, decisions) = only1mcp_sample::review::decisions(&node.handle.state(), tenant)?;
+    let reviewer = Account { tenant: tenant.clone(), principal, key };
+    for command in decisions {
+        node.send(&reviewer, command).await?.context("a decision of the sample reviewer was rejected")?;
+    }
     Ok(())
 }
 

@@ -13,6 +13,7 @@
     reason = "tests may fail loudly"
 )]
 
+mod access_reviews;
 mod admin_calls;
 mod archive;
 mod attribution;

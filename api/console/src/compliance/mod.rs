@@ -5,6 +5,7 @@ mod incidents;
 mod packs;
 pub(crate) mod privacy;
 mod reports;
+mod reviews;
 mod status;
 
 use crate::route::Route;
@@ -16,6 +17,7 @@ pub(crate) fn routes() -> Vec<Route> {
     routes.extend(incidents::routes());
     routes.extend(packs::routes());
     routes.extend(privacy::routes());
+    routes.extend(reviews::routes());
     routes.extend(reports::routes());
     routes
 }

@@ -26,6 +26,9 @@ pub(crate) enum Command {
     /// Shows the input for a data protection impact assessment (GDPR, article 35), or writes it to a file.
     #[command(after_help = super::privacy::IMPACT_HELP)]
     Impact(super::privacy::ReportArgs),
+    /// Have reviewers keep or revoke grants, in recurring campaigns.
+    #[command(subcommand)]
+    Review(super::review::Command),
     /// List and run the SQL reports of the tenant's frameworks.
     #[command(subcommand)]
     Report(super::report::Command),
@@ -43,6 +46,7 @@ pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<(
         Command::Evidence(command) => Box::pin(super::evidence::run(session, command)).await,
         Command::Processing(args) => Box::pin(super::privacy::processing(session, args)).await,
         Command::Impact(args) => Box::pin(super::privacy::impact(session, args)).await,
+        Command::Review(command) => Box::pin(super::review::run(session, command)).await,
         Command::Report(command) => Box::pin(super::report::run(session, command)).await,
         Command::Frameworks(args) => Box::pin(super::report::frameworks(session, args)).await,
     }

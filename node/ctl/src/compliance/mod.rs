@@ -7,6 +7,7 @@ mod incident;
 mod pack;
 mod privacy;
 mod report;
+mod review;
 mod status;
 
 pub(crate) use command::{Command, run};
