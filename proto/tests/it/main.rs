@@ -49,7 +49,6 @@ mod intrusion;
 mod invalid_input;
 mod model;
 mod network;
-mod processing_activities;
 mod random;
 mod recording;
 mod released;

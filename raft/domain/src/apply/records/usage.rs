@@ -126,6 +126,11 @@ mod tests {
     }
 
     #[test]
+    fn bound_of_processing_activities_holds_on_both_sides() {
+        assert_bound::<crate::model::ProcessingActivity>(1_000, 1_000);
+    }
+
+    #[test]
     fn bound_of_recording_rules_holds_on_both_sides() {
         assert_bound::<crate::model::RecordingRule>(1_000, 1_000);
     }
