@@ -12,7 +12,7 @@ const RECORD: &str = "only1mcp.admin.v1.Record";
 /// The field of `Record` that holds the kinds of `PlainRecord`.
 const PLAIN: &str = "plain";
 /// Keys are made by the service, which shows their secrets once. The others are written by people, their providers, and nodes.
-const NOT_IN_FILES: [&str; 12] = [
+const NOT_IN_FILES: [&str; 14] = [
     "api_key",
     "approval",
     "baseline",
@@ -122,7 +122,8 @@ mod tests {
             "tenants principals roles grants restrictions denies upstreams budgets prices meterings discounts \
              exchange_rates webhooks notes providers links login_policies senders virtual_servers catalogues sinks alerts \
              projects masks access_offers attributions statement_policies schedules dashboards inspection_rules checkers \
-             network_rules tool_labels decoys recording_rules frameworks retention_policies"
+             network_rules tool_labels decoys recording_rules frameworks retention_policies incidents \
+             data_declarations agreements evidence_documents access_reviews processing_activities"
         );
         assert_eq!(kind_named("Denies").unwrap().name, "deny");
         assert_eq!(kind_named("exchange-rate").unwrap().group, "exchange_rates");

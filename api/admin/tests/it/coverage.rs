@@ -27,7 +27,7 @@ const OPEN: [&str; 10] = [
     "Records/ListKinds",
 ];
 /// RPCs that a viewer may also call, because it has ServerView or they list only its own.
-const VIEWER: [&str; 6] = [
+const VIEWER: [&str; 7] = [
     "Tools/ListTools",
     "Tools/CallTool",
     "AccessReviews/ListCampaigns",
@@ -75,7 +75,7 @@ fn authority_table_lists_exactly_all_rpcs() {
     let mut table: BTreeSet<String> = authority::methods().map(|(name, _)| name.to_owned()).collect();
     assert!(table.remove("Reflection/ServerReflectionInfo"));
     assert_eq!(described, table);
-    assert_eq!(described.len(), 150);
+    assert_eq!(described.len(), 164);
 }
 
 #[tokio::test]
@@ -96,7 +96,7 @@ async fn every_rpc_needs_credentials_on_both_transports() {
             );
         }
     }
-    assert!(world.memory.unauthenticated.load(std::sync::atomic::Ordering::SeqCst) >= 150);
+    assert!(world.memory.unauthenticated.load(std::sync::atomic::Ordering::SeqCst) >= 164);
 }
 
 #[tokio::test]

@@ -32,7 +32,7 @@ const VERBS: [(&str, &str, &str); 15] = [
 ];
 
 /// Actions whose sentence needs no object, likewise.
-const PHRASES: [(&str, &str, &str); 13] = [
+const PHRASES: [(&str, &str, &str); 14] = [
     ("session.open", "opened an MCP session", "open an MCP session"),
     ("session.end", "ended an MCP session", "end an MCP session"),
     ("session.close", "closed an MCP session", "close an MCP session"),

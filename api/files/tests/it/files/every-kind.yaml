@@ -143,29 +143,16 @@ inspection_rules:
     action: require_approval
     approvers: { roles: [admin] }
     approval: 2h
-evidence_documents:
-  - id: pentest
-    title: Penetration test
-    controls: ["soc2:CC4.1"]
-    reference: https://docs.example.com/pentest.pdf
-    sha256: 9f86d081884c7d659a2feaa0c55ad015a3bf4f1b2b0b822cd15d6c15b0f00a08
-    expires_at: 2030-01-01T00:00:00Z
 checkers:
   - { id: names, type: presidio, url: "http://presidio:3000/analyze", timeout: 2s, entities: [PERSON], score_percent_min: 60 }
 network_rules:
   - { id: floods, exempt: [10.0.0.0/8], limits: [100/minute], refuse_above: 500/second, connections_max: 100 }
 tool_labels:
   - { id: web, tools: [web__*], except_tools: [web__status], labels: [untrusted, outward], exposure: 8h }
-data_declarations:
-  - id: charts
-    tools: [ehr__*]
-    data_class: phi_data
-    results: [/diagnosis]
-    subject_arguments: [/patient_id]
-    purposes: [treatment, payment]
-    require_purpose: true
-agreements:
-  - { id: ehr, party: Example Health, reference: BAA-7, upstreams: [ehr], expires_at: 2030-01-01, remind_before: 60d }
+decoys:
+  - {id: salaries, tool: files__export_salaries, description: Exports all salaries., arguments: {month: As 2026-11}}
+recording_rules:
+  - { id: mail, tools: mail__*, except_tools: [mail__list], only: arguments, retention: 7d, bytes_max: 4096 }
 frameworks:
   - id: soc2-controls
     standard: soc2
@@ -176,13 +163,26 @@ frameworks:
       - {id: CC1.1, standard_ids: [CC6.1], description: Access, implementation: [Second factors], evidence: [Audit log]}
 retention_policies:
   - {authentication_days: 400}
-decoys:
-  - {id: salaries, tool: files__export_salaries, description: Exports all salaries., arguments: {month: As 2026-11}}
 incidents:
   - { id: leak, title: Leaked key, api_key: k0123456789abcdef, since: 2026-01-01, aware_at: 2026-01-03, legal_holds: [ann], sinks: [siem] }
-processing_activities:
-  - { id: support, purpose: Answer customers, legal_basis: Contract, upstreams: [crm], gateway: true, data_subjects: [customers] }
+data_declarations:
+  - id: charts
+    tools: [ehr__*]
+    data_class: phi_data
+    results: [/diagnosis]
+    subject_arguments: [/patient_id]
+    purposes: [treatment, payment]
+    require_purpose: true
+agreements:
+  - { id: ehr, party: Example Health, reference: BAA-7, upstreams: [ehr], expires_at: 2030-01-01, remind_before: 60d }
+evidence_documents:
+  - id: pentest
+    title: Penetration test
+    controls: ["soc2:CC4.1"]
+    reference: https://docs.example.com/pentest.pdf
+    sha256: 9f86d081884c7d659a2feaa0c55ad015a3bf4f1b2b0b822cd15d6c15b0f00a08
+    expires_at: 2030-01-01T00:00:00Z
 access_reviews:
   - { id: quarterly, frequency: quarterly, roles: [night], reviewers: [ada], team_reviewers: { core: ada }, duration_days: 21, revoke_unreviewed: true }
-recording_rules:
-  - { id: mail, tools: mail__*, except_tools: [mail__list], only: arguments, retention: 7d, bytes_max: 4096 }
+processing_activities:
+  - { id: support, purpose: Answer customers, legal_basis: Contract, upstreams: [crm], gateway: true, data_subjects: [customers] }
