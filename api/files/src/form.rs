@@ -57,7 +57,7 @@ impl Form {
             Type::Message(message) => Self::Message(message),
             Type::String if is_secret(field) => Self::Secret,
             Type::String => Self::Text,
-            _ if ["_at_ms", "_from_ms", "_to_ms", "since_ms", "until_ms"]
+            _ if ["_at_ms", "_from_ms", "_to_ms", "since_ms", "until_ms", "deadline_ms"]
                 .iter()
                 .any(|end| name.ends_with(end)) =>
             {

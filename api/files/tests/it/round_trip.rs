@@ -87,6 +87,16 @@ fn errors_are_reported_together_with_their_positions() {
 }
 
 #[test]
+fn deadline_of_a_campaign_is_shown_as_a_time() {
+    use only1mcp_proto::model::{PlainRecord, ReviewCampaign, plain_record};
+    let campaign = ReviewCampaign { deadline_ms: 1_800_000_000_000, ..Default::default() };
+    let plain = PlainRecord { kind: Some(plain_record::Kind::ReviewCampaign(campaign)) };
+    let record = only1mcp_proto::admin::Record { kind: Some(Kind::Plain(plain)) };
+    let shown = to_yaml(&[record], SecretPlaceholder::Nothing).unwrap();
+    assert!(shown.contains("2027-01-15"), "{shown}");
+}
+
+#[test]
 fn kinds_that_no_file_holds_are_shown_too() {
     let key = only1mcp_proto::model::ApiKeyInfo { id: "k1".to_owned(), ..Default::default() };
     let shown = to_yaml(
