@@ -18,7 +18,7 @@ pub(super) const PRINCIPAL: Section = Section { key: "principal", title: "Accoun
 pub(super) const CREDENTIAL: Section =
     Section { key: "credential", title: "Password and second factors", columns: &[] };
 pub(super) const SCIM: Section =
-    Section { key: "scim", title: "Profile from the identity provider (SCIM)", columns: &[] };
+    Section { key: "scim", title: "SCIM profile from the identity provider", columns: &[] };
 pub(super) const RETENTION: Section =
     Section { key: "retention_days", title: "Retention of events and costs, in days", columns: &[] };
 pub(super) const PURPOSES: Section = Section {

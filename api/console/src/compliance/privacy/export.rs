@@ -15,7 +15,7 @@ type Parts = Streaming<pb::ExportSubjectResponse>;
 
 /// The choice of the form, and the button.
 pub(crate) fn fields(visit: &Visit) -> Markup {
-    let formats = [("html", "A page to read (HTML)"), ("json", "Machine-readable (JSON)")];
+    let formats = [("html", "HTML, to read"), ("json", "JSON, to process")];
     html! {
         (Field::select("format", "Format", formats).value(visit.form.get("format"))
             .hint("Of very long tables the page has the latest rows. JSON has all."))
