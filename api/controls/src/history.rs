@@ -42,6 +42,8 @@ pub struct Timeline {
     pub lapses: Vec<Lapse>,
     /// The times in which the checks did not run, so that nothing is known. Units: milliseconds of log time.
     pub unmonitored: Vec<Range<u64>>,
+    /// The status at the period's start, of each check that ran then.
+    pub at_start: BTreeMap<String, CheckStatus>,
 }
 
 /// Collects a [`Timeline`].
@@ -51,6 +53,9 @@ pub struct History {
     timeline: Timeline,
     /// The lapses that have not ended, by check.
     open: BTreeMap<String, Lapse>,
+    /// The status before each check's first change, or else before the first summary; `None` if it had none.
+    first_statuses: BTreeMap<String, Option<CheckStatus>>,
+    has_summary: bool,
     /// The time of the last event of the checks.
     last_event_ms: Option<u64>,
     /// Whether that event ended the monitoring.
@@ -64,6 +69,8 @@ impl History {
             period: from_ms..to_ms,
             timeline: Timeline::default(),
             open: BTreeMap::new(),
+            first_statuses: BTreeMap::new(),
+            has_summary: false,
             last_event_ms: None,
             is_stopped: false,
         }
@@ -76,7 +83,7 @@ impl History {
             return;
         }
         match event.action.as_str() {
-            CheckResult::SUMMARY_ACTION => self.push_summary(at_ms, number(event, "previous_at_ms")),
+            CheckResult::SUMMARY_ACTION => self.push_summary(event),
             CheckResult::CHANGE_ACTION | CheckResult::UNMET_ACTION => self.push_result(index, event),
             CheckResult::STOP_ACTION => {}
             _ => return,
@@ -85,8 +92,14 @@ impl History {
         self.last_event_ms = Some(at_ms);
     }
 
-    /// `previous_ms` is 0 if monitoring begins with this summary.
-    fn push_summary(&mut self, at_ms: u64, previous_ms: u64) {
+    fn push_summary(&mut self, event: &AuditEvent) {
+        let statuses = event.detail("previous_statuses").unwrap_or_default().split(',');
+        for (check, status) in statuses.filter_map(|pair| pair.split_once('=')) {
+            self.note_previous_status(check, status);
+        }
+        self.has_summary = true;
+        let (at_ms, previous_ms) = (event.log_time.0, number(event, "previous_at_ms"));
+        // There is no previous summary if monitoring begins with this one.
         if previous_ms == 0 {
             self.add_unmonitored(self.last_event_ms.unwrap_or(0)..at_ms);
         } else {
@@ -94,7 +107,17 @@ impl History {
         }
     }
 
+    /// The first summary lists every check, so later events add nothing.
+    fn note_previous_status(&mut self, check: &str, status: &str) {
+        if !self.has_summary {
+            self.first_statuses.entry(check.to_owned()).or_insert_with(|| CheckStatus::parse(status));
+        }
+    }
+
     fn push_result(&mut self, index: u64, event: &AuditEvent) {
+        if let Some(previous) = event.detail("previous") {
+            self.note_previous_status(&event.resource.id, previous);
+        }
         let (check, not_met) = (&event.resource.id, Some(CheckStatus::NotMet.name()));
         let controls = event.detail("controls").unwrap_or_default();
         let lapse = |since: &str, finding: &str| Lapse {
@@ -140,18 +163,13 @@ impl History {
             Some(at_ms) => self.add_missed_days(at_ms, self.period.end),
             None => self.add_unmonitored(self.period.clone()),
         }
+        if !self.timeline.unmonitored.iter().any(|time| time.contains(&self.period.start)) {
+            let statuses = self.first_statuses.into_iter();
+            self.timeline.at_start = statuses.filter_map(|(check, status)| Some((check, status?))).collect();
+        }
         self.timeline.lapses.extend(self.open.into_values());
         self.timeline.lapses.sort_by(|a, b| (a.from_ms, &a.check).cmp(&(b.from_ms, &b.check)));
         self.timeline
-    }
-}
-
-impl Timeline {
-    /// Whether the check had no lapse at `at_ms`, such as the period's start; `None` if the checks did not run then.
-    pub fn held_at(&self, check: &str, at_ms: u64) -> Option<bool> {
-        let covers = |lapse: &Lapse| lapse.from_ms <= at_ms && lapse.to_ms.is_none_or(|to_ms| at_ms < to_ms);
-        let is_known = !self.unmonitored.iter().any(|time| time.contains(&at_ms));
-        is_known.then(|| !self.lapses.iter().any(|lapse| lapse.check == check && covers(lapse)))
     }
 }
 

@@ -117,11 +117,8 @@ fn note_if_full(document: &mut Document, rows: usize, table: &str) {
 fn checks(document: &mut Document, contents: &Contents) {
     let mut table = Table::new(["Check", "At start", "At export", "Finding at export"]);
     for check in &contents.status.checks {
-        let at_start = match contents.summary.timeline.held_at(&check.id, contents.manifest.from_ms) {
-            Some(true) => "Met",
-            Some(false) => "Not met",
-            None => "Not checked",
-        };
+        let at_start = contents.summary.timeline.at_start.get(&check.id);
+        let at_start = at_start.map_or("Not checked", |status| status_text(status.name()));
         let is_remedy_due = check.status == "not_met" && !check.remedy.is_empty();
         let finding = if is_remedy_due {
             format!("{}\nRemedy: {}", check.finding, check.remedy)

@@ -7,11 +7,12 @@ use only1mcp_domain::Rejection;
 use only1mcp_domain::command::{Changes, Command, RecordChange, RecordWrite};
 use only1mcp_domain::ids::{NodeId, RecordId};
 use only1mcp_domain::limits::*;
+use only1mcp_domain::model::CheckStatus::{Met, NotMet, Outside};
 use only1mcp_domain::model::{CheckReport, CheckResult, EvidenceDocument, Framework, JobId};
 
 use crate::apply_world::*;
 use crate::limits::{assert_maximum, letters};
-use crate::logins::{at_level, put};
+use crate::logins::{at_level, provider, put};
 
 pub const DAY_MS: u64 = 24 * 3_600_000;
 const ASSIGN: Command = Command::AssignJob { job: JobId::Controls, node: NodeId(1), after: 0 };
@@ -186,9 +187,22 @@ fn events_of_any_period_give_its_lapses() {
             (day(2), end, vec!["Article 28"])
         );
         assert!(lapse.finding.contains("expired") && timeline.unmonitored.is_empty(), "{timeline:?}");
-        assert_eq!(timeline.held_at("evidence.hosting", from_ms), Some(from_ms < day(2)));
-        assert_eq!(timeline.held_at("encryption", from_ms), Some(true));
+        assert_eq!(timeline.at_start["evidence.hosting"], if from_ms < day(2) { Met } else { NotMet });
+        assert_eq!(timeline.at_start["encryption"], Met);
     }
+}
+
+#[test]
+fn check_without_a_lapse_was_not_necessarily_met() {
+    let mut world = monitored();
+    world.must(put(provider()));
+    run_after(&mut world, 0);
+    for (id, after_ms) in [("before-the-summary", 2), ("with-the-summary", DAY_MS), ("after-it", 2)] {
+        world.must(put(document(id, START_MS + 100 * DAY_MS)));
+        run_after(&mut world, after_ms);
+    }
+    let at_start = timeline(&world, START_MS + 1, world.now_ms + 1).at_start;
+    assert_eq!((at_start["lockout"], at_start.len()), (Outside, 11), "{at_start:?}");
 }
 
 #[test]
@@ -204,5 +218,5 @@ fn times_without_checks_are_gaps() {
     let second_day = (START_MS / DAY_MS + 1) * DAY_MS;
     let gaps = [START_MS - 5..START_MS, second_day..START_MS + 3 * DAY_MS, world.now_ms..world.now_ms + 7];
     assert_eq!(timeline.unmonitored, gaps);
-    assert_eq!(timeline.held_at("encryption", second_day), None);
+    assert!(timeline.at_start.is_empty());
 }

@@ -30,7 +30,7 @@ pub(in crate::apply) fn record(change: &mut Change<'_>, report: &CheckReport) ->
     let last_summary_ms = stored.iter().map(|old| old.summarized_at_ms).max().unwrap_or(0);
     let is_summary = !results.is_empty() && change.state.is_check_summary_due(tenant);
     if is_summary {
-        append_summary(change, report, last_summary_ms);
+        append_summary(change, report, &stored, last_summary_ms);
     }
     let summarized_at_ms = if is_summary { now_ms } else { last_summary_ms };
     for result in results {
@@ -85,13 +85,16 @@ fn previous_details(old: Option<&CheckResult>) -> Vec<(String, String)> {
     ]
 }
 
-fn append_summary(change: &mut Change<'_>, report: &CheckReport, last_summary_ms: u64) {
+fn append_summary(change: &mut Change<'_>, report: &CheckReport, stored: &[CheckResult], last_summary_ms: u64) {
     let count = |status: CheckStatus| {
         let with_status = report.results.iter().filter(|result| result.status() == status);
         detail(status.name(), with_status.count().to_string())
     };
     let mut details = Vec::from([CheckStatus::Met, CheckStatus::NotMet, CheckStatus::Outside].map(count));
     details.push(detail("previous_at_ms", last_summary_ms.to_string()));
+    // Not truncated, because reports parse it.
+    let statuses: Vec<String> = stored.iter().map(|old| format!("{}={}", old.id, old.status)).collect();
+    details.push(("previous_statuses".to_owned(), statuses.join(",")));
     let event = AuditEvent { details, ..event(change, CheckResult::SUMMARY_ACTION, &report.tenant, "all") };
     change.seal(&event);
 }
