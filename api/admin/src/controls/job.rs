@@ -83,18 +83,18 @@ async fn run_round(
     fence: u64,
     configuration: (u64, usize),
 ) -> Result<Round, String> {
-    // A node that lags must not record a status that has already changed again.
-    let read = core.ports.cluster.consistent(Consistency::Linearizable, Instant::now() + PROPOSE_TIMEOUT);
-    let state = read.await.map_err(|error| error.to_string())?.state;
     let round = match recent {
         Some(recent) => Round { configuration, ..recent },
         None => {
+            let state = current_state(core).await?;
             let is_verified = verify_chain(core, &state, fence).await?;
             let nodes = Arc::new(nodes::read(core).await);
             let interval = if is_verified && nodes.is_complete { FULL_INTERVAL } else { RETRY_INTERVAL };
             Round { fence, configuration, nodes, next_full: Instant::now() + interval }
         }
     };
+    // A node that lags must not record a status that has already changed again, or miss the verification above.
+    let state = current_state(core).await?;
     let keys = state.plain.frameworks.keys().chain(state.plain.check_results.keys());
     let tenants: BTreeSet<TenantId> = keys.map(|(tenant, _)| tenant.clone()).collect();
     for tenant in tenants {
@@ -105,6 +105,11 @@ async fn run_round(
         }
     }
     Ok(round)
+}
+
+async fn current_state(core: &Core) -> Result<Arc<State>, String> {
+    let read = core.ports.cluster.consistent(Consistency::Linearizable, Instant::now() + PROPOSE_TIMEOUT);
+    Ok(read.await.map_err(|error| error.to_string())?.state)
 }
 
 /// Verifies the next events after the cursor, and reports the result. Returns whether it has reached the head.
@@ -120,8 +125,11 @@ async fn verify_chain(core: &Core, state: &State, fence: u64) -> Result<bool, St
             (index.saturating_sub(1).max(after), format!("event {index} does not verify"))
         }
         Err(AdminError::AuditUnreadable) => (after, "the next events cannot be read".to_owned()),
-        // A segment that is still being fetched is no fault.
-        Err(_) => return Ok(false),
+        // A segment that is still being fetched is no fault. The check fails if that lasts.
+        Err(error) => {
+            tracing::warn!(code = "CONTROLS_NOT_CHECKED", %error, "new audit events were not verified");
+            return Ok(false);
+        }
     };
     let attempts = if last_error.is_empty() { 0 } else { job.attempts.saturating_add(1) };
     let progress =

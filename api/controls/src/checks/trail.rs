@@ -1,6 +1,6 @@
 //! Checks of the audit trail: its integrity, its copies and its retention.
 
-use only1mcp_domain::audit::RetentionClass;
+use only1mcp_domain::audit::{RetentionClass, Severity};
 use only1mcp_domain::ids::TenantId;
 use only1mcp_domain::lookup::of_tenant;
 use only1mcp_domain::model::{CheckStatus, JobId, RetentionDays, Sink};
@@ -10,6 +10,8 @@ use crate::check::Check;
 
 /// Longer than an election or a restart takes.
 const CHECKPOINT_MINUTES_MAX: u64 = 5;
+/// The job reports every minute, unless its node lacks a segment of the trail.
+const VERIFICATION_MINUTES_MAX: u64 = 60;
 /// A receiver that restarts causes fewer failures in a row.
 const SINK_FAILURES_MIN: u32 = 8;
 /// An audit covers a year. This includes the six months of the EU AI Act.
@@ -22,10 +24,18 @@ pub(crate) fn verified_chain(subject: &Subject<'_>) -> Verdict {
         let finding = "The chain is verified continuously only for tenants that have a framework.";
         return Verdict::not_met(finding, "Apply a framework record with `ctl apply`.");
     }
-    if let Some(job) = state.singleton_jobs.get(&JobId::Controls).filter(|job| job.attempts > 0) {
+    let job = state.singleton_jobs.get(&JobId::Controls);
+    if let Some(job) = job.filter(|job| job.attempts > 0) {
         return Verdict::not_met(
             format!("The audit chain does not verify after event {}.", job.cursor),
             "Run `ctl audit verify` against each node. An operator must replace a node on which it fails.",
+        );
+    }
+    let max_ms = VERIFICATION_MINUTES_MAX * MINUTE_MS;
+    if job.is_some_and(|job| job.cursor.0 > 0 && state.log_time.since_ms(job.reported_at) > max_ms) {
+        return Verdict::not_met(
+            format!("No new event has been verified for {VERIFICATION_MINUTES_MAX} minutes."),
+            "An operator must run `only1mcp doctor`, and look for CONTROLS_NOT_CHECKED in the nodes' logs.",
         );
     }
     match subject.failing_nodes(|node| node.checkpoint_age_ms > CHECKPOINT_MINUTES_MAX * MINUTE_MS) {
@@ -43,7 +53,10 @@ fn receives_trail(sink: &Sink, tenant: &TenantId) -> bool {
     } else {
         sink.tenants.iter().any(|named| named == "*" || named == tenant.as_str())
     };
-    sink.enabled && sink.kind().takes_trail() && !matches!(sink.form(), "costs" | "reports") && covers_tenant
+    let is_unfiltered = sink.filter.is_empty()
+        && Severity::parse(&sink.severity_min).is_none_or(|severity| severity == Severity::Info);
+    let takes_events = sink.kind().takes_trail() && !matches!(sink.form(), "costs" | "reports");
+    sink.enabled && takes_events && is_unfiltered && covers_tenant
 }
 
 pub(crate) fn sinks(subject: &Subject<'_>) -> Verdict {
@@ -52,9 +65,8 @@ pub(crate) fn sinks(subject: &Subject<'_>) -> Verdict {
     let all = of_tenant(&state.plain.sinks, tenant).chain(of_operators);
     let receivers: Vec<&Sink> = all.filter(|sink| receives_trail(sink, tenant)).collect();
     if receivers.is_empty() {
-        let remedy =
-            "Add a sink that streams the trail to a SIEM or a bucket: see Audit sinks in the manual.";
-        return Verdict::not_met("No enabled sink receives the audit trail.", remedy);
+        let remedy = "Add a sink without a filter, such as a SIEM or a bucket: see Audit sinks in the manual.";
+        return Verdict::not_met("No enabled sink receives the whole audit trail.", remedy);
     }
     // A node that takes over a sink counts its failures from one again. That must not look like a recovery.
     let was_failing =

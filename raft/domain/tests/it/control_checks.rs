@@ -126,6 +126,11 @@ fn sink_that_keeps_failing_recovers_only_by_delivering() {
         tenants: vec!["*".into()],
         ..Sink::new(tenant_id("system"), id("operators-siem"), SinkType::Splunk)
     };
+    let filter = [("action".to_owned(), "role.*".to_owned())].into();
+    for partial in [Sink { filter, ..sink.clone() }, Sink { severity_min: "warning".into(), ..sink.clone() }] {
+        world.must(put(partial));
+        assert_eq!(status(&world, "sinks"), NotMet);
+    }
     world.must(put(sink.clone()));
     for (attempts, expected) in [(0, Met), (7, Met), (8, NotMet), (1, NotMet), (0, Met)] {
         report_failures(&mut world, sink.job(), attempts);
@@ -145,6 +150,19 @@ fn chain_needs_verification_and_checkpoints() {
     late.answered[0].checkpoint_age_ms = 300_001;
     assert_eq!(result_of(&world, "acme", &late, "verified_chain").status(), NotMet);
     report_failures(&mut world, JobId::Controls, 1);
+    assert_eq!(status(&world, "verified_chain"), NotMet);
+}
+
+#[test]
+fn verification_that_has_stalled_is_not_met() {
+    let mut world = monitored();
+    let (job, cursor) = (JobId::Controls, world.state.chain.index);
+    let fence = world.state.singleton_jobs[&job].assigned_at;
+    let progress = JobProgress { job, fence, cursor, attempts: 0, last_error: String::new() };
+    world.submit(&node(1), Command::AdvanceJob(progress)).outcome.unwrap();
+    advance(&mut world, 3_600_000);
+    assert_eq!(status(&world, "verified_chain"), Met);
+    advance(&mut world, 1);
     assert_eq!(status(&world, "verified_chain"), NotMet);
 }
 
