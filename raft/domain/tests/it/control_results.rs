@@ -149,6 +149,26 @@ fn evidence_documents_per_tenant_max_and_check_results_per_tenant_max() {
 }
 
 #[test]
+fn largest_report_fits_into_an_entry() {
+    /// More than the encoding adds to one text.
+    const OVERHEAD_BYTES: usize = 16;
+    let mut world = monitored();
+    let controls = (0..CONTROLS_PER_CHECK_MAX).map(|n| format!("{n:03}:{}", letters(NAME_BYTES_MAX - 4)));
+    world.must(put(EvidenceDocument {
+        title: letters(LABEL_BYTES_MAX),
+        controls: controls.collect(),
+        ..document(&letters(EVIDENCE_ID_BYTES_MAX), 1)
+    }));
+    let bytes = |result: &CheckResult| {
+        let texts = [&result.status, &result.finding, &result.remedy].into_iter().chain(&result.controls);
+        texts.map(|text| text.len() + OVERHEAD_BYTES).sum::<usize>() + 2 * NAME_BYTES_MAX
+    };
+    let sizes: Vec<usize> = due_report(&world, &healthy(&world)).unwrap().results.iter().map(bytes).collect();
+    let other_documents = (EVIDENCE_DOCUMENTS_PER_TENANT_MAX - 1) * sizes.iter().max().unwrap();
+    assert!(sizes.iter().sum::<usize>() + other_documents <= ENTRY_BYTES_MAX);
+}
+
+#[test]
 fn only_the_holder_of_the_job_records_results_and_only_once() {
     let mut world = monitored();
     let report = due_report(&world, &healthy(&world)).unwrap();
