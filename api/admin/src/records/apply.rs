@@ -201,6 +201,11 @@ impl Applier {
             self.add(&mut plan, needed, differs && !stays)?;
         }
         self.plan_deletions(&named, &mut plan)?;
+        for needed in &plan.needed {
+            if let RecordWrite::Put { record, .. } = &needed.write {
+                plan.warnings.extend(retention::sink_shortening(&view.state, record));
+            }
+        }
         if named.keys().any(|name| matches!(name.kind.as_str(), "framework" | retention::KIND)) {
             self.review_retention(&mut plan);
         }
@@ -355,7 +360,7 @@ impl Applier {
 
     /// Returns the authority to read a record. Nobody but operators can read those of a tenant that does not exist yet.
     fn reading(&self, name: &RecordName) -> (TenantId, RequiredAuthority) {
-        if name.kind == retention::KIND {
+        if name.kind == retention::KIND && name.tenant.is_system() {
             // As for `GetRetention`. So a tenant's administrator can apply a file whose retention is already in force.
             (self.call.identity.tenant.clone(), RequiredAuthority::InTenant(Permission::AuditView))
         } else if self.view.state.tenants.contains_key(&name.tenant) {

@@ -2,6 +2,7 @@
 
 use only1mcp_domain::audit::RetentionClass;
 use only1mcp_domain::ids::TenantId;
+use only1mcp_domain::limits::FEATURE_LEVEL_COMPLIANCE;
 use only1mcp_domain::model::{AnyRecord, Framework, RetentionDays, RetentionPolicy};
 use only1mcp_domain::state::State;
 
@@ -37,6 +38,17 @@ pub(crate) fn shortenings(before: RetentionDays, after: RetentionDays) -> Vec<St
         format!("the retention of {name} events is shortened from {from} to {to} days in all tenants")
     };
     shortened.map(describe).collect()
+}
+
+/// Returns a warning if the record is a sink whose receiver would delete its copy of events sooner.
+pub(super) fn sink_shortening(state: &State, record: &AnyRecord) -> Option<String> {
+    let AnyRecord::Sink(sink) = record else { return None };
+    let (from, to) = (state.sink(&sink.tenant, sink.id.as_str())?.value.retention_days, sink.retention_days);
+    // With 0 days, nothing is deleted.
+    let is_shorter = to > 0 && (from == 0 || to < from);
+    (is_shorter && state.feature_level() >= FEATURE_LEVEL_COMPLIANCE).then(|| {
+        format!("sink {}: its retention is shortened to {to} days, so older events are deleted there", sink.id)
+    })
 }
 
 /// Returns a warning for each legal minimum that some class is below. The defaults are below HIPAA's, so it counts only

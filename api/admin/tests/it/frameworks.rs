@@ -76,6 +76,29 @@ async fn shorter_retention_is_announced_and_needs_confirmation() {
 }
 
 #[tokio::test]
+async fn shorter_retention_of_a_sink_is_warned_of() {
+    let world = world().await;
+    for (days, is_warned) in [(0, false), (90, true), (400, false), (399, true), (0, false)] {
+        let file = format!(
+            "sinks: [{{tenant: system, id: db, type: postgres, enabled: false, url: 'postgres://127.0.0.1/audit', \
+             retention_days: {days}}}]"
+        );
+        let warnings = apply(&world, &world.root_key, &file).await.unwrap().warnings;
+        assert_eq!(warnings.iter().any(|one| one.contains("is shortened")), is_warned, "{days}: {warnings:?}");
+    }
+}
+
+#[tokio::test]
+async fn retention_policy_does_not_reveal_which_tenants_exist() {
+    let world = world().await;
+    let file = "retention_policies: [{tenant: absent, security_days: 4000}]";
+    let request = read("f.yaml", file, "acme", &Nothing).unwrap().request();
+    let dry_run = pb::ApplyRequest { dry_run: true, ..request };
+    let refusal = world.records(world.key("acme/admin")).apply(dry_run).await.unwrap_err();
+    assert_eq!(refusal.code(), Code::PermissionDenied);
+}
+
+#[tokio::test]
 async fn retention_below_six_months_is_warned_of() {
     let world = world().await;
     for (days, is_warned) in [(RetentionDays::AI_ACT_MIN, false), (RetentionDays::AI_ACT_MIN - 1, true)] {
