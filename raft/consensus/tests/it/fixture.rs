@@ -174,6 +174,9 @@ async fn open_fixture(version: &str, with_rows: bool) {
     if handle.state().feature_level() >= limits::FEATURE_LEVEL_PROTECTION {
         crate::fixture_protection::assert_present(&handle);
     }
+    if handle.state().feature_level() >= limits::FEATURE_LEVEL_COMPLIANCE {
+        crate::fixture_compliance::assert_present(&handle);
+    }
     // The node can go on from there.
     let read = handle.read_index(soon()).await.unwrap();
     assert!(read >= index);
@@ -645,6 +648,7 @@ async fn write() {
     assert!(dropped > 0);
     // Must be the level that is released, because a fixture never changes afterwards.
     world.set(1, |settings| settings.feature_level = limits::FEATURE_LEVEL_MAX).await;
+    crate::fixture_compliance::add_history(&mut world).await;
     add_spending(&mut world).await;
     crate::fixture_upstreams::add(&mut world).await;
     crate::fixture_sinks::add(&mut world).await;
@@ -659,12 +663,14 @@ async fn write() {
     crate::fixture_analytics::add(&mut world).await;
     crate::fixture_console::add(&mut world).await;
     crate::fixture_protection::add(&mut world).await;
+    crate::fixture_compliance::add(&mut world).await;
     let index = world.tick(1).await;
     let handle = world.handle(1);
     handle.wait_applied(index, soon()).await.unwrap();
     retention::until("dropped", || handle.payloads_dropped() == dropped).await;
     retention::wait_until_closed(&world, 1).await;
     crate::fixture_protection::assert_present(&handle);
+    crate::fixture_compliance::assert_present(&handle);
     let (digest, chain) = (handle.state_digest().digest, handle.state().chain);
     drop(handle);
     world.kill(1).await;

@@ -16,6 +16,7 @@ mod cost_files;
 mod faults;
 mod fixture;
 mod fixture_analytics;
+mod fixture_compliance;
 mod fixture_console;
 mod fixture_growth;
 mod fixture_interop;
