@@ -12,7 +12,6 @@ use only1mcp_privacy::export::{Encrypted, EventSelection, ExportWriter, Person, 
 use only1mcp_privacy::json;
 use only1mcp_proto::admin as pb;
 use only1mcp_totals::{Attribute, Condition, CostHistory, Dimension};
-use serde_json::Value;
 use tokio::time::{Duration, Instant};
 
 use super::output::{Forms, Output};
@@ -75,8 +74,7 @@ impl Export {
         } else if self.may_read(Encrypted::Content) {
             Box::pin(self.recordings(&mut out, &recorded)).await?
         } else {
-            out.writer.field("recordings_omitted", &Value::from(recorded.count));
-            omitted.push(format!("The recordings of {} calls: they need RecordingView.", recorded.count));
+            omitted.push(out.writer.omit_recordings(recorded.count));
             0
         };
         if self.person.is_own {

@@ -24,7 +24,7 @@ pub(super) struct Output<'a> {
 }
 
 impl Output<'_> {
-    /// Sends the JSON text once there is enough of it, or else reports the progress.
+    /// Sends the JSON text once there is enough of it. A caller who wants only the page gets the progress.
     pub(super) async fn flush(&mut self) -> Result<(), AdminError> {
         if self.writer.json_bytes() < PART_BYTES {
             return Ok(());

@@ -31,7 +31,23 @@ pub enum Encrypted {
 /// Returns the plaintext, or else a status such as `withheld`.
 type Decrypt<'a> = &'a mut dyn FnMut(Encrypted, &Confidential) -> Result<String, String>;
 
-/// Writes the person's records. `account` is the decrypted principal with its revision, unless it was deleted.
+/// `account` is the decrypted principal with its revision, unless it was deleted.
+pub fn write_account(
+    writer: &mut ExportWriter,
+    person: &Person,
+    status: &pb::GetSubjectResponse,
+    account: Option<(m::Principal, u64)>,
+) {
+    let mut status = json::subject(status);
+    if person.is_own {
+        json::remove(&mut status, "hold");
+    }
+    let account = account.map(|(principal, revision)| json::principal(&principal, revision));
+    writer.object(&sections::PRINCIPAL, &account.unwrap_or_default());
+    writer.object(&sections::SUBJECT, &status);
+}
+
+/// Writes the account as [`write_account`] does, and then the person's other records.
 pub fn write_records(
     writer: &mut ExportWriter,
     (state, person): (&State, &Person),
@@ -40,13 +56,7 @@ pub fn write_records(
     decrypt: Decrypt<'_>,
 ) {
     let records = Records { state, person };
-    let mut status = json::subject(status);
-    if person.is_own {
-        json::remove(&mut status, "hold");
-    }
-    let account = account.map(|(principal, revision)| json::principal(&principal, revision));
-    writer.object(&sections::PRINCIPAL, &account.unwrap_or_default());
-    writer.object(&sections::SUBJECT, &status);
+    write_account(writer, person, status, account);
     writer.list(&sections::PURPOSES, records.purposes());
     writer.object(&sections::RETENTION, &retention(&state.retention.days));
     writer.object(&sections::SCIM, &records.scim(decrypt).unwrap_or_default());

@@ -44,8 +44,14 @@ impl ExportWriter {
     }
 
     /// Writes a field that only the JSON form has. `key` must need no escaping.
-    pub fn field(&mut self, key: &str, value: &Value) {
+    fn field(&mut self, key: &str, value: &Value) {
         self.json.push_str(&format!(",\n  \"{key}\": {}", indented(value, "\n  ")));
+    }
+
+    /// Notes that the reader may not read the recordings of `count` calls, and returns the sentence for [`Self::finish`].
+    pub fn omit_recordings(&mut self, count: u64) -> String {
+        self.field("recordings_omitted", &json!(count));
+        format!("The recordings of {count} calls: they need RecordingView.")
     }
 
     /// Writes an object, or null if there is none.

@@ -249,7 +249,7 @@ pub(crate) async fn find(
 }
 
 /// Unwraps the server's error, which is printed with its code and a hint.
-pub(super) fn failure(error: AuditError) -> anyhow::Error {
+pub(crate) fn failure(error: AuditError) -> anyhow::Error {
     match error {
         AuditError::Api(status) => status.into(),
         other => other.into(),
@@ -344,7 +344,7 @@ pub(super) fn sealed(record: &pb::AuditRecord) -> anyhow::Result<ChainedEvent> {
 }
 
 /// Decodes an event from its canonical bytes, and adds a few fields for tables.
-pub(super) fn to_json(record: &pb::AuditRecord) -> anyhow::Result<Value> {
+pub(crate) fn to_json(record: &pb::AuditRecord) -> anyhow::Result<Value> {
     let sealed = sealed(record)?;
     let event =
         audit::decode(&sealed.bytes).with_context(|| format!("event {} cannot be read", sealed.index))?;

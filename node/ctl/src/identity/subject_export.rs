@@ -5,12 +5,13 @@ use std::io::Write as _;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use anyhow::{Context as _, anyhow, bail, ensure};
+use anyhow::{Context as _, bail, ensure};
 use clap::Args;
 use only1mcp_proto::admin as pb;
 use serde_json::json;
-use tonic::{Code, Request, Streaming};
+use tonic::{Code, Request, Status, Streaming};
 
+use super::subject_export_basic;
 use crate::audit::without_deadline;
 use crate::client::long_operation::showing_progress;
 use crate::client::session::Session;
@@ -45,33 +46,33 @@ pub(crate) struct ExportArgs {
 
 type Parts = Streaming<pb::ExportSubjectResponse>;
 
+enum Source {
+    Stream(Box<Parts>),
+    /// The node has no Privacy service, but knows this person.
+    OlderNode(Box<pb::GetSubjectResponse>),
+}
+
 pub(super) async fn run(session: &Session, args: ExportArgs) -> anyhow::Result<()> {
     ensure!(args.file != args.html, "--file and --html name the same file");
-    let parts = request(session, &args).await?;
-    let mut files = [Target::create(args.file.as_deref())?, Target::create(args.html.as_deref())?];
+    let source = Box::pin(open(session, &args)).await?;
     let records = AtomicU64::new(0);
+    let targets = [Target::create(args.file.as_deref())?, Target::create(args.html.as_deref())?];
+    let mut files = Files { targets, records: &records };
     let activity = || format!("exported {} records", records.load(Ordering::Relaxed));
-    let received = showing_progress(activity, receive(parts, &mut files, &records)).await;
-    let summary = match received {
-        Ok(summary) => summary,
-        Err(error) => {
-            // A part of an export must not pass for the whole.
-            for target in files.iter().flatten() {
-                drop(target.file.set_len(0));
-            }
-            return Err(error);
+    let export = async {
+        match source {
+            Source::Stream(parts) => receive(parts, &mut files).await,
+            Source::OlderNode(status) => subject_export_basic::write(session, &status, &mut files).await,
         }
     };
-    for omitted in &summary.omitted {
-        eprintln!("warning: omitted: {}", printable(omitted));
+    let written = showing_progress(activity, Box::pin(export)).await;
+    let pb::SubjectExportSummary { events, cost_records, recordings, omitted } = files.finish(written)?;
+    for sentence in &omitted {
+        eprintln!("warning: omitted: {}", printable(sentence));
     }
     let [file, html] =
         [&args.file, &args.html].map(|path| path.as_ref().map(|path| path.display().to_string()));
-    let pb::SubjectExportSummary { events, cost_records, recordings, omitted } = summary;
     let paths = file.iter().chain(&html).cloned().collect::<Vec<_>>().join(" and ");
-    let sentence = format!(
-        "{events} events, {cost_records} cost records, {recordings} recordings and the records are in {paths}"
-    );
     let record = json!({
         "file": file,
         "html": html,
@@ -80,51 +81,87 @@ pub(super) async fn run(session: &Session, args: ExportArgs) -> anyhow::Result<(
         "recordings": recordings,
         "omitted": omitted,
     });
-    session.printer.done(&sentence, &record)
+    session.printer.done(&format!("{events} events and the record are in {paths}"), &record)
 }
 
-async fn request(session: &Session, args: &ExportArgs) -> anyhow::Result<Parts> {
-    let (consistency, json, html) = (session.consistency(), args.file.is_some(), args.html.is_some());
-    let answer = match args.id.as_ref().filter(|_| !args.me) {
-        Some(id) => {
-            let (tenant, principal) = (args.tenant.clone(), id.clone());
-            let mut request =
-                Request::new(pb::ExportSubjectRequest { consistency, tenant, principal, json, html });
-            without_deadline(&mut request);
-            session.privacy().export_subject(request).await
-        }
-        None => {
-            let mut request = Request::new(pb::ExportOwnDataRequest { consistency, json, html });
-            without_deadline(&mut request);
-            session.self_service().export_own_data(request).await
-        }
-    };
-    match answer {
-        Err(status) if status.code() == Code::Unimplemented => Err(anyhow!(
-            "this node is too old for this export: ask an upgraded one, or use the node's own ctl"
-        )),
-        answer => Ok(answer?.into_inner()),
+async fn open(session: &Session, args: &ExportArgs) -> anyhow::Result<Source> {
+    match request(session, args).await {
+        Ok(parts) => return Ok(Source::Stream(Box::new(parts))),
+        Err(status) if status.code() == Code::Unimplemented => {}
+        Err(status) => return Err(status.into()),
     }
+    let Some(name) = &args.id else { bail!("this node is too old for --me: ask an upgraded one") };
+    let request = pb::GetSubjectRequest {
+        consistency: session.consistency(),
+        tenant: args.tenant.clone(),
+        principal: session.id_of(&args.tenant, name).await?,
+    };
+    Ok(Source::OlderNode(Box::new(session.subjects().get_subject(request).await?.into_inner())))
 }
 
-/// `files` are those of the JSON and the HTML form.
-async fn receive(
-    mut parts: Parts,
-    files: &mut [Option<Target<'_>>; 2],
-    records: &AtomicU64,
-) -> anyhow::Result<pb::SubjectExportSummary> {
-    while let Some(part) = parts.message().await? {
-        records.store(part.records, Ordering::Relaxed);
-        for (target, bytes) in files.iter_mut().zip([&part.json, &part.html]) {
-            if let Some(target) = target {
-                target.write(bytes, part.summary.is_some())?;
+async fn request(session: &Session, args: &ExportArgs) -> Result<Parts, Status> {
+    let (consistency, json, html) = (session.consistency(), args.file.is_some(), args.html.is_some());
+    let attempt = || async {
+        match &args.id {
+            Some(id) => {
+                let (tenant, principal) = (args.tenant.clone(), id.clone());
+                let mut request =
+                    Request::new(pb::ExportSubjectRequest { consistency, tenant, principal, json, html });
+                without_deadline(&mut request);
+                session.privacy().export_subject(request).await
+            }
+            None => {
+                let mut request = Request::new(pb::ExportOwnDataRequest { consistency, json, html });
+                without_deadline(&mut request);
+                session.self_service().export_own_data(request).await
             }
         }
+    };
+    session.repeat(attempt).await
+}
+
+async fn receive(mut parts: Box<Parts>, files: &mut Files<'_>) -> anyhow::Result<pb::SubjectExportSummary> {
+    while let Some(part) = parts.message().await? {
+        files.report_progress(part.records);
+        files.append(&part.json, &part.html)?;
         if let Some(summary) = part.summary {
             return Ok(summary);
         }
     }
     bail!("the export ended early: run the command again")
+}
+
+pub(super) struct Files<'a> {
+    /// Those of the JSON and the HTML form.
+    targets: [Option<Target<'a>>; 2],
+    records: &'a AtomicU64,
+}
+
+impl Files<'_> {
+    pub(super) fn report_progress(&self, records: u64) {
+        self.records.store(records, Ordering::Relaxed);
+    }
+
+    pub(super) fn append(&mut self, json: &[u8], html: &[u8]) -> anyhow::Result<()> {
+        for (target, bytes) in self.targets.iter_mut().zip([json, html]) {
+            if let Some(Target { path, file }) = target {
+                file.write_all(bytes).with_context(|| cannot_write(path))?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Makes the files durable, or empties them after an error: a part of an export must not pass for the whole.
+    fn finish<T>(&self, written: anyhow::Result<T>) -> anyhow::Result<T> {
+        for Target { path, file } in self.targets.iter().flatten() {
+            if written.is_ok() {
+                file.sync_all().with_context(|| cannot_write(path))?;
+            } else {
+                drop(file.set_len(0));
+            }
+        }
+        written
+    }
 }
 
 struct Target<'a> {
@@ -135,13 +172,11 @@ struct Target<'a> {
 impl<'a> Target<'a> {
     fn create(path: Option<&'a Path>) -> anyhow::Result<Option<Self>> {
         let Some(path) = path else { return Ok(None) };
-        let file = File::create(path).with_context(|| format!("cannot write {}", path.display()))?;
+        let file = File::create(path).with_context(|| cannot_write(path))?;
         Ok(Some(Self { path, file }))
     }
+}
 
-    fn write(&mut self, bytes: &[u8], is_last: bool) -> anyhow::Result<()> {
-        let written =
-            self.file.write_all(bytes).and_then(|()| if is_last { self.file.sync_all() } else { Ok(()) });
-        written.with_context(|| format!("cannot write {}", self.path.display()))
-    }
+fn cannot_write(path: &Path) -> String {
+    format!("cannot write {}", path.display())
 }
