@@ -55,6 +55,7 @@ async fn requests_of_data_subjects_and_privacy_reports() {
     step!(steps, person_downloads_only_their_own_data(&cluster, &key));
     step!(steps, access_report_names_who_looked_up_a_customer(&cluster, &id));
     step!(steps, reports_are_files_and_pages(&cluster));
+    step!(steps, only_the_requester_exports_parked_arguments(&cluster, &key));
 }
 
 fn read(cluster: &Cluster, name: &str) -> String {
@@ -157,6 +158,20 @@ async fn person_downloads_only_their_own_data(cluster: &Cluster, key: &str) {
     let file = cluster.path("me.html").display().to_string();
     cluster.try_ctl(1, key, &["subject", "export", "--me", "--html", &file]).await.unwrap();
     assert!(read(cluster, "me.html").contains("C-1001"));
+}
+
+async fn only_the_requester_exports_parked_arguments(cluster: &Cluster, key: &str) {
+    let rule = "restriction put ask --tools demo__echo --everyone --require-approval --approver admin --wait";
+    in_acme(cluster, rule).await.unwrap();
+    let refused = cluster.try_ctl(1, key, &["call", "demo__echo", r#"{"text": "C-3003"}"#]).await.unwrap_err();
+    assert!(refused.contains("approval_required"), "{refused}");
+    let file = cluster.path("parked.json").display().to_string();
+    in_acme(cluster, &format!("subject export {ADDRESS} --file {file}")).await.unwrap();
+    let all: Value = serde_json::from_str(&read(cluster, "parked.json")).unwrap();
+    assert_eq!(all["approvals"][0]["arguments"], json!({"status": "withheld"}));
+    assert!(!all.to_string().contains("C-3003"), "{all}");
+    cluster.try_ctl(1, key, &["subject", "export", "--me", "--file", &file]).await.unwrap();
+    assert!(read(cluster, "parked.json").contains("C-3003"));
 }
 
 async fn access_report_names_who_looked_up_a_customer(cluster: &Cluster, id: &str) {

@@ -33,6 +33,9 @@ const RECORDING_SEARCH: Duration = Duration::from_mins(2);
 /// Frequent events that concern only their actor or their item, by which they are found.
 const FREQUENT_KINDS: &str = "AccessGranted|AccessDenied|DataAccess|LoginSuccess|AuditLogAccess";
 
+const PROFILE_OMITTED: &str = "The SCIM profile and the phone number: they need AuditExport.";
+const ARGUMENTS_OMITTED: &str =
+    "The arguments of calls that await approval. Only the person's own export has them.";
 const OWN_OMISSIONS: [&str; 2] = [
     "Other people's data, and the results of recorded calls, which can hold it. An administrator can review and export the results.",
     "Whether security monitoring, investigations or legal holds concern you. An administrator can export that too.",
@@ -71,7 +74,7 @@ impl Export {
         let cost_records = Box::pin(self.costs(&mut out)).await?;
         let recordings = if recorded.count == 0 {
             0
-        } else if self.may_read(Encrypted::Content) {
+        } else if self.may_read(Permission::RecordingView) {
             Box::pin(self.recordings(&mut out, &recorded)).await?
         } else {
             omitted.push(out.writer.omit_recordings(recorded.count));
@@ -85,8 +88,8 @@ impl Export {
         out.finish(pb::SubjectExportSummary { events, cost_records, recordings, omitted }).await
     }
 
-    fn may_read(&self, what: Encrypted) -> bool {
-        let need = RequiredAuthority::InTenant(permission_for(what));
+    fn may_read(&self, permission: Permission) -> bool {
+        let need = RequiredAuthority::InTenant(permission);
         self.person.is_own || self.core.may(&self.call, &self.view, &self.person.tenant, &need)
     }
 
@@ -114,12 +117,12 @@ impl Export {
             );
         }
         let mut decrypt = |what: Encrypted, text: &Confidential| {
-            if !self.may_read(what) {
-                let data = match what {
-                    Encrypted::Profile => "The SCIM profile and the phone number",
-                    Encrypted::Content => "The arguments of calls that await approval",
-                };
-                omitted.insert(format!("{data}: they need {}.", permission_for(what).name()));
+            let (is_readable, omission) = match what {
+                Encrypted::Profile => (self.may_read(Permission::AuditExport), PROFILE_OMITTED),
+                Encrypted::Arguments => (person.is_own, ARGUMENTS_OMITTED),
+            };
+            if !is_readable {
+                omitted.insert(omission.to_owned());
                 return Err("withheld".to_owned());
             }
             let Some(slot) = &text.slot else { return Ok(text.text.clone()) };
@@ -222,7 +225,7 @@ impl Export {
                 };
                 let view = self.authorized_view()?;
                 if !person.is_own {
-                    let need = RequiredAuthority::InTenant(permission_for(Encrypted::Content));
+                    let need = RequiredAuthority::InTenant(Permission::RecordingView);
                     core.authorize_need(&self.call, &view, &person.tenant, &need)?;
                 }
                 let call = (&self.call, Instant::now() + RECORDING_SEARCH);
@@ -235,13 +238,6 @@ impl Export {
             }
         }
         Ok(out.writer.end(list))
-    }
-}
-
-fn permission_for(what: Encrypted) -> Permission {
-    match what {
-        Encrypted::Profile => Permission::AuditExport,
-        Encrypted::Content => Permission::RecordingView,
     }
 }
 

@@ -19,13 +19,13 @@ use super::mentions::mentions;
 use super::{ExportWriter, Person, sections};
 use crate::json;
 
-/// The encrypted texts of records, by the permission that others need to read them.
+/// The encrypted texts of records, by who may read them.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Encrypted {
     /// SCIM attributes and the phone number.
     Profile,
     /// The arguments of a call that awaits approval.
-    Content,
+    Arguments,
 }
 
 /// Returns the plaintext, or else a status such as `withheld`.
@@ -190,7 +190,8 @@ impl Records<'_> {
         let mut all = Vec::new();
         for approval in state.lookup.approvals_of(tenant, id).filter_map(|id| state.approval(tenant, id)) {
             let mut shown = plain(approval.clone());
-            let (Ok(arguments) | Err(arguments)) = decrypted(decrypt, Encrypted::Content, &approval.secrets);
+            let (Ok(arguments) | Err(arguments)) =
+                decrypted(decrypt, Encrypted::Arguments, &approval.secrets);
             json::set(&mut shown, "wanted", format!("{} {}", approval.wanted.kind(), approval.wanted.name()));
             json::set(&mut shown, "arguments", arguments);
             all.push(shown);
