@@ -4,7 +4,7 @@
 use only1mcp_domain::State;
 use only1mcp_domain::activity::AuditReadKind;
 use only1mcp_domain::audit::{AuditEvent, EventKind};
-use only1mcp_domain::data_access::{DataAccess, SubjectKey};
+use only1mcp_domain::data_access::{DataAccess, SubjectKey, report_text};
 use only1mcp_domain::ids::{RecordId, TenantId};
 use only1mcp_domain::model::{CallPart, DataClass, Recipient};
 use only1mcp_index::{Probe, Selector, Span};
@@ -42,8 +42,7 @@ pub(crate) async fn list(
     let size = page_size(message.page_size)?;
     let key = SubjectKey::of(&view.state, &tenant).ok_or(AdminError::Stale)?;
     let hash = key.hash(class, &message.subject_id).to_string();
-    let asked =
-        format!("data access: {} subject {hash} from_ms={from_ms} to_ms={}", class.name(), message.to_ms);
+    let asked = format!("{} from_ms={from_ms} to_ms={}", report_text(class, &hash), message.to_ms);
     let digest = filter_digest(call, &[tenant.as_str(), asked.as_str()]);
     let head = view.state.chain.index.0;
     let mut left = if message.page_token.is_empty() {

@@ -33,6 +33,7 @@ pub(super) async fn send(link: &Connector, batch: &Batch) -> AttemptResult {
     match link.sink.form() {
         "export" => {
             let whole = link.read((batch.after, batch.to), usize::MAX).await?;
+            link.check_export(&whole)?;
             let day = first_ms.map_or_else(|| "places".to_owned(), |ms| dated(ms, "%Y%m%d"));
             let key = format!("{history}/{:020}-{:020}-{day}.jsonl", whole.after + 1, whole.to);
             put(link, &bucket, &key, export::file(link, &whole).await?.into()).await

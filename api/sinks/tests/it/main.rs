@@ -16,6 +16,7 @@ mod mail;
 mod memory;
 mod node;
 mod notices;
+mod patients;
 mod receiver;
 mod schedules;
 mod sinks;

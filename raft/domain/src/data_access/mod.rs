@@ -10,5 +10,5 @@ mod subjects;
 
 pub use crate::ids::SubjectHash;
 pub use declared::DeclaredData;
-pub use record::{DataAccess, names_patients, omit_patients, resource_type};
+pub use record::{DataAccess, names_patients, omit_patients, report_text, resource_type};
 pub use subjects::{SubjectFinder, SubjectKey, TooManySubjects};

@@ -11,6 +11,10 @@ const CLASSES_DETAIL: &str = "data_class";
 const PURPOSE_DETAIL: &str = "purpose";
 /// Followed by the class and a number.
 const SUBJECTS_DETAIL: &str = "subjects ";
+/// The detail of a read of the audit trail that says what was asked for.
+const REQUEST_DETAIL: &str = "asked";
+/// How [`report_text`] begins for a patient.
+const PATIENT_REPORT: &str = "data access: phi_data";
 /// A hash has 32 digits, and a space separates it from the next.
 const SUBJECTS_PER_DETAIL: usize = limits::EVENT_TEXT_BYTES_MAX / 33;
 
@@ -89,13 +93,26 @@ pub fn resource_type(event: &AuditEvent) -> &str {
     event.detail(CLASSES_DETAIL).and_then(|classes| classes.split(' ').next()).unwrap_or(&event.resource.kind)
 }
 
+/// Returns how the event of an access report names its subject.
+pub fn report_text(class: DataClass, hash: &str) -> String {
+    format!("data access: {} subject {hash}", class.name())
+}
+
+/// Whether the event is of a call, and has the hashes of patients.
 pub fn names_patients(event: &AuditEvent) -> bool {
     event.details.iter().any(|(name, _)| class_of_subjects(name) == Some(DataClass::Health))
 }
 
-/// Removes the hashes of patients from a copy of an event.
-pub fn omit_patients(event: &mut AuditEvent) {
+/// Removes the hashes of patients from a copy of the event of a call or an access report. Returns whether it had any.
+pub fn omit_patients(event: &mut AuditEvent) -> bool {
+    let count = event.details.len();
     event.details.retain(|(name, _)| class_of_subjects(name) != Some(DataClass::Health));
+    let mut details = event.details.iter_mut();
+    if let Some((_, text)) = details.find(|(name, text)| name == REQUEST_DETAIL && text.starts_with(PATIENT_REPORT)) {
+        text.truncate(PATIENT_REPORT.len());
+        return true;
+    }
+    event.details.len() < count
 }
 
 #[cfg(test)]

@@ -80,7 +80,10 @@ impl SubjectFinder {
             // A pointer to a list of ids needs no `*` at its end.
             let values = values
                 .flat_map(|value| if value.starts_with('[') { select(value, "/*") } else { vec![value] });
-            for id in values.filter_map(scalar).filter(|id| !id.trim().is_empty()) {
+            // Repetitions do not count toward the bound, so they must not cost a hash each.
+            let mut seen = BTreeSet::new();
+            let is_new = |id: &Cow<'_, str>| !id.trim().is_empty() && seen.insert(id.trim().to_owned());
+            for id in values.filter_map(scalar).filter(is_new) {
                 access.classes.entry(*class).or_default().insert(self.key.hash(*class, &id));
                 if access.subject_count() > limits::DATA_SUBJECTS_PER_CALL_MAX {
                     return Err(TooManySubjects);

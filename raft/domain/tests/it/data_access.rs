@@ -3,7 +3,9 @@
 use only1mcp_domain::activity::{Admission, CallOutcome, Completion, Record, RulesMet};
 use only1mcp_domain::audit::encode;
 use only1mcp_domain::command::Command;
-use only1mcp_domain::data_access::{DataAccess, DeclaredData, SubjectHash, omit_patients, resource_type};
+use only1mcp_domain::data_access::{
+    DataAccess, DeclaredData, SubjectHash, omit_patients, report_text, resource_type,
+};
 use only1mcp_domain::decide::Reason;
 use only1mcp_domain::ids::{CallId, Digest, NodeId};
 use only1mcp_domain::inspection::Finding;
@@ -197,8 +199,13 @@ fn subjects_become_details_of_the_event() {
     let mut event = admit(Some(patients(DATA_SUBJECTS_PER_CALL_MAX))).unwrap();
     assert_eq!((resource_type(&event), event.resource.kind.as_str()), ("phi_data", "tool"));
     assert_eq!(DataAccess::of_details(&event.details), Some(patients(DATA_SUBJECTS_PER_CALL_MAX)));
-    omit_patients(&mut event);
+    assert!(omit_patients(&mut event));
     assert_eq!(DataAccess::of_details(&event.details), Some(patients(0)));
+    for (class, is_omitted) in [(DataClass::Health, true), (DataClass::Personal, false)] {
+        event.details = vec![("asked".into(), report_text(class, "0123"))];
+        assert_eq!(omit_patients(&mut event), is_omitted);
+        assert_eq!(event.details[0].1.contains("0123"), !is_omitted);
+    }
 
     let undeclared = admit(None).unwrap();
     assert_eq!((resource_type(&undeclared), DataAccess::of_details(&undeclared.details)), ("tool", None));

@@ -99,4 +99,5 @@ await until(() => ['covered', 'uncovered'].every((id) => delivered(id).includes(
 assert.match(delivered('covered'), /subjects phi_data/);
 assert.match(delivered('uncovered'), /"data_class":"phi_data"/);
 assert.doesNotMatch(delivered('uncovered'), /subjects phi_data/);
+assert(!delivered('uncovered').includes(hash));
 process.exit();
