@@ -400,6 +400,7 @@ pub trait GatewayPort: Send + Sync + 'static {
         tenant: TenantId,
         name: String,
         arguments: Box<RawValue>,
+        purpose: String,
         deadline: Instant,
     ) -> BoxFuture<'_, Bytes>;
 

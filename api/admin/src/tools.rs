@@ -200,8 +200,8 @@ pub(crate) async fn call(
         return Err(AdminError::invalid("arguments_json", "must be a JSON object"));
     }
     let began = Instant::now();
-    let response =
-        core.ports.gateway.call_tool(caller, tenant.clone(), message.name, arguments, call.deadline).await;
+    let (gateway, name, purpose) = (&core.ports.gateway, message.name, message.purpose);
+    let response = gateway.call_tool(caller, tenant.clone(), name, arguments, purpose, call.deadline).await;
     let duration_ms = u64::try_from(began.elapsed().as_millis()).unwrap_or(u64::MAX);
     let Response { result, error } = parse::<Box<RawValue>>(&response)?;
     let Some(result) = result else {

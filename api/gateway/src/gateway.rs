@@ -155,11 +155,12 @@ impl Gateway {
         tenant: &TenantId,
         name: String,
         arguments: Box<RawValue>,
+        purpose: String,
         deadline: Instant,
     ) -> BoxFuture<'_, Bytes> {
         let timeout_ms =
             u64::try_from(deadline.duration_since(Instant::now()).as_millis()).unwrap_or(u64::MAX);
-        let operation = Operation::Call { name, arguments, timeout_ms };
+        let operation = Operation::Call { name, arguments, timeout_ms, purpose };
         Box::pin(self.frontend.answer_delegated(DelegatedRequest::new(caller, tenant, operation), false))
     }
 

@@ -31,6 +31,7 @@ impl GatewayPort for ScriptedGateway {
         _: TenantId,
         name: String,
         arguments: Box<RawValue>,
+        _: String,
         _: Instant,
     ) -> BoxFuture<'_, Bytes> {
         respond(&json!({"principal": caller.principal.as_str(), "name": name, "arguments": arguments.get()}))

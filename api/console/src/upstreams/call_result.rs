@@ -44,6 +44,7 @@ pub(super) fn card(visit: &Visit, call: &pb::CallToolRequest, response: &pb::Cal
     ]);
     let mut command = vec!["call", call.name.as_str(), call.arguments_json.as_str()];
     command.extend(["--project", call.project.as_str()].into_iter().filter(|_| !call.project.is_empty()));
+    command.extend(["--purpose", call.purpose.as_str()].into_iter().filter(|_| !call.purpose.is_empty()));
     Card::new("Result").action(status).body(content).body(html! { (details) (ctl_command(&command)) })
 }
 

@@ -114,6 +114,10 @@ impl ToolForm {
                 summary { "Project" }
                 (Field::text("project", "Project to charge").value(project).hint("Only if you work in projects, or your key is limited to one."))
             }
+            details open[!visit.form.get("purpose").is_empty()] {
+                summary { "Purpose" }
+                (Field::text("purpose", "Purpose of the call").value(visit.form.get("purpose")).hint("Only for tools with declared health data or personal data."))
+            }
             div.actions { button.button.primary { (icon(icons::LuPlay)) "Call tool" } }
             p.field-hint {
                 @if tool.read_only != Some(true) { strong { "This tool may change data. " } }
@@ -187,6 +191,7 @@ pub(super) async fn call(visit: &Visit) -> Outcome {
         name: form.tool.name.clone(),
         arguments_json,
         project: visit.form.get("project").to_owned(),
+        purpose: visit.form.get("purpose").to_owned(),
     };
     let mut request = Request::new(call.clone());
     request.set_timeout(CALL_TIMEOUT);

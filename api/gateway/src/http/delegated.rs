@@ -33,8 +33,17 @@ const CLIENT_NAME: &str = "only1mcp-admin-api";
 
 #[derive(Serialize, Deserialize)]
 pub(crate) enum Operation {
-    List { upstream: Option<String>, include_hidden: bool },
-    Call { name: String, arguments: Box<RawValue>, timeout_ms: u64 },
+    List {
+        upstream: Option<String>,
+        include_hidden: bool,
+    },
+    Call {
+        name: String,
+        arguments: Box<RawValue>,
+        timeout_ms: u64,
+        #[serde(default, skip_serializing_if = "String::is_empty")]
+        purpose: String,
+    },
 }
 
 /// Nodes of different versions exchange it as JSON.
@@ -77,7 +86,10 @@ impl DelegatedRequest {
             tenant: TenantId::new(&self.tenant).ok()?,
             session: None,
             project: self.project.as_deref().map(ProjectId::new).transpose().ok()?,
-            purpose: String::new(),
+            purpose: match &self.operation {
+                Operation::Call { purpose, .. } => purpose.clone(),
+                Operation::List { .. } => String::new(),
+            },
             server: None,
             ip: self.ip.map(|ip| ip.to_canonical()),
             user_agent: self.user_agent.clone(),
@@ -130,7 +142,7 @@ impl Frontend {
                 let tools = self.catalogue.inventory(&session, upstream.as_deref(), include_hidden).await;
                 Ok(response(&number(1), tools))
             }
-            Operation::Call { name, arguments, timeout_ms } => {
+            Operation::Call { name, arguments, timeout_ms, .. } => {
                 let message = self.call_message(&name, arguments)?;
                 let late =
                     "the call was canceled at the request's deadline: check whether it has done its work";

@@ -45,6 +45,9 @@ pub(crate) struct CallArgs {
     /// A JSON object, or `-` to read it from standard input.
     #[arg(default_value = "{}")]
     arguments: String,
+    /// Why you call a tool with declared health data or personal data, such as treatment.
+    #[arg(long, default_value = "")]
+    purpose: String,
     #[command(flatten)]
     place: Place,
 }
@@ -85,12 +88,12 @@ pub(crate) async fn list(session: &Session, args: ToolsArgs) -> anyhow::Result<(
 }
 
 pub(crate) async fn call(session: &Session, args: CallArgs) -> anyhow::Result<()> {
-    let CallArgs { tool: name, arguments, place: Place { tenant, project } } = args;
+    let CallArgs { tool: name, arguments, purpose, place: Place { tenant, project } } = args;
     let arguments_json = match arguments.as_str() {
         "-" => std::io::read_to_string(std::io::stdin()).context("cannot read the arguments")?,
         _ => arguments,
     };
-    let mut request = Request::new(pb::CallToolRequest { tenant, name, arguments_json, project });
+    let mut request = Request::new(pb::CallToolRequest { tenant, name, arguments_json, project, purpose });
     request.set_timeout(session.given_timeout_ms.map_or(CALL_TIMEOUT, Duration::from_millis));
     let response = session.tools().call_tool(request).await?.into_inner();
     let parse = |json: &str| serde_json::from_str::<Value>(json).unwrap_or_default();

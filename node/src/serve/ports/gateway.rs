@@ -47,9 +47,10 @@ impl GatewayPort for AdminGateway {
         tenant: TenantId,
         name: String,
         arguments: Box<RawValue>,
+        purpose: String,
         deadline: Instant,
     ) -> BoxFuture<'_, Bytes> {
-        self.0.call_tool_as(caller, &tenant, name, arguments, deadline)
+        self.0.call_tool_as(caller, &tenant, name, arguments, purpose, deadline)
     }
 
     fn health_by_node<'a>(&'a self, tenant: &'a TenantId) -> BoxFuture<'a, Vec<NodeHealth>> {

@@ -66,6 +66,9 @@ await call('search', { patient: 'PAT-1', count: 2 }, 'treatment');
 await assert.rejects(call('search', { count: 1001 }, 'treatment'), coded('too_many_subjects'));
 await assert.rejects(call('read', { patient: Array.from({ length: 1001 }, (_, n) => n) }, 'treatment'), coded('too_many_subjects'));
 await call('status', { note: 'MRN CC-884512' });
+const viaCtl = (...more) => ctl(`call ehr__read --tenant ${tenant} --key ${ann}`, ...more);
+await assert.rejects(viaCtl(), /purposes are treatment, payment/);
+assert.match(said((await viaCtl('--purpose', 'treatment')).result), /flu/);
 
 // Calls through all nodes are found under one hash, each once.
 const report = (who) => ctl(`compliance data-access --tenant ${tenant} ${who}`);
