@@ -13,8 +13,8 @@ use only1mcp_index::Span;
 use only1mcp_proto::admin as pb;
 use tokio::time::Instant;
 
+use crate::audit::archive::scan_waiting;
 use crate::audit::read_record::record_read;
-use crate::audit::scan_matching;
 use crate::audit_event::decode_event;
 use crate::call::AdminCall;
 use crate::core::Core;
@@ -137,7 +137,7 @@ impl Reading {
         let (mut reported_at, mut unreadable) = (Instant::now(), 0_u64);
         while !left.is_empty() {
             self.core.authorize(&self.call, &self.core.ports.cluster.view(), &self.tenant)?;
-            let events = scan_matching(&self.core, &probe, &mut left, false).await?.events;
+            let events = scan_waiting(&self.core, &probe, &mut left).await?;
             for sealed in &events {
                 left = left.after(sealed.index.0, false);
                 match decode_event(sealed) {

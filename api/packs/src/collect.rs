@@ -31,7 +31,7 @@ pub struct Batch {
 }
 
 impl Batch {
-    /// `events`: of all tenants.
+    /// `events`: of all tenants. Those after the period can only reveal that events were lost.
     pub fn of(manifest: &Manifest, events: &[ChainedEvent]) -> Self {
         let tables = tables(manifest);
         let mut batch = Self {

@@ -10,6 +10,14 @@ use crate::peers::peer;
 
 /// It has the test's events even if a month ends meanwhile.
 const PERIOD: &str = "last-month..this-month";
+const FRAMEWORK: &str = "
+dashboards:
+  - id: held-roles
+    params: {who: developer}
+    widgets: [{id: query, type: table, query: 'SELECT role FROM grants WHERE user_id = $who'}]
+frameworks:
+  - {id: soc2, queries: [held-roles]}
+";
 
 fn path(cluster: &Cluster, name: &str) -> String {
     cluster.path(name).display().to_string()
@@ -47,6 +55,9 @@ async fn pack_is_verified_offline_and_refused_after_tampering() {
     let cluster = Cluster::start_with(95, &["--nodes", "1"]).await;
     let mut client = cluster.client(1, &cluster.key("developer")).await;
     client.call_until_sealed("demo__echo", json!({"text": "x"})).await;
+    let file = path(&cluster, "framework.yaml");
+    std::fs::write(&file, FRAMEWORK).unwrap();
+    cluster.try_ctl(1, &cluster.key("admin"), &["apply", "-f", &file, "--wait"]).await.unwrap();
     let (keys, trail) = (path(&cluster, "keys.json"), path(&cluster, "audit.jsonl"));
     let (early, (pack, manifest)) = (path(&cluster, "early.jsonl"), export(&cluster, "soc2").await);
     cluster.ctl(1, &["audit", "keys", "--file", &keys]).await;
@@ -56,6 +67,7 @@ async fn pack_is_verified_offline_and_refused_after_tampering() {
     assert!(read("events-calls.csv").contains(",developer,"), "{manifest}");
     assert!(read("records-roles.csv").contains("auditor,Compliance Auditor"), "{manifest}");
     assert!(read("records-grants.csv").contains(",developer,"), "{manifest}");
+    assert!(read("report-held-roles.csv").contains("\ndeveloper\n"), "{manifest}");
     assert!(read("report.html").contains("CC6.1") && !read("report.html").contains("compliant"));
     assert!(std::fs::read(Path::new(&pack).join("report.pdf")).unwrap().starts_with(b"%PDF"));
     let table = manifest["tables"]

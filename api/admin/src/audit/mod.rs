@@ -1,6 +1,7 @@
 //! The Audit service: query, verify, prove, export, watch, and retention.
 
 pub(crate) mod admission_search;
+pub(crate) mod archive;
 pub(crate) mod batches;
 pub(crate) mod check_digest;
 pub(crate) mod export;

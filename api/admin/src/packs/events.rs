@@ -1,7 +1,5 @@
 //! Reads the events of a pack's period once, for all event tables.
 
-use std::time::Duration;
-
 use futures_util::StreamExt as _;
 use only1mcp_domain::audit::ChainedEvent;
 use only1mcp_domain::state::State;
@@ -10,15 +8,15 @@ use only1mcp_packs::{Batch, Collector, Summary};
 use only1mcp_proto::admin::export_evidence_pack_response::{Part, Progress};
 
 use super::export::{Export, response};
-use crate::audit::{batches, scan_matching};
+use crate::audit::archive::{scan_waiting, wait_for_archive};
+use crate::audit::batches;
 use crate::audit_event::decode_event;
 use crate::core::Core;
 use crate::error::AdminError;
 
 const BATCH_EVENTS: u64 = 1_024;
-/// A read waits this often, and this long each time, for a segment that is being fetched from the archive.
-const FETCH_WAITS_MAX: u32 = 300;
-const FETCH_WAIT: Duration = Duration::from_millis(200);
+/// A restore or a recovery that lost the last events of a period is among this many events after it.
+const EVENTS_AFTER: u64 = 64;
 
 /// Sets the index range of the manifest.
 pub(super) async fn find_range(export: &mut Export) -> Result<(), AdminError> {
@@ -31,33 +29,18 @@ pub(super) async fn find_range(export: &mut Export) -> Result<(), AdminError> {
 
 /// Returns the first event in `left` whose log time is `from_ms` or later, or the index after `left`.
 async fn first_from(core: &Core, mut left: Span, from_ms: u64) -> Result<u64, AdminError> {
-    let (probe, end, mut waits) = (Probe::all().during(from_ms, u64::MAX), left.to + 1, 0);
+    let (probe, end) = (Probe::all().during(from_ms, u64::MAX), left.to + 1);
     while !left.is_empty() {
-        match scan_matching(core, &probe, &mut left, false).await {
-            Ok(candidates) => {
-                waits = 0;
-                for chained in candidates.events {
-                    if decode_event(&chained).is_some_and(|event| event.log_time.0 >= from_ms) {
-                        return Ok(chained.index.0);
-                    }
-                    left = left.after(chained.index.0, false);
-                }
-                tokio::task::yield_now().await;
+        let events = scan_waiting(core, &probe, &mut left).await?;
+        for chained in events {
+            if decode_event(&chained).is_some_and(|event| event.log_time.0 >= from_ms) {
+                return Ok(chained.index.0);
             }
-            Err(error) => wait_for_archive(error, &mut waits).await?,
+            left = left.after(chained.index.0, false);
         }
+        tokio::task::yield_now().await;
     }
     Ok(end)
-}
-
-/// Errors: `error`, unless waiting can help.
-async fn wait_for_archive(error: AdminError, waits: &mut u32) -> Result<(), AdminError> {
-    if !matches!(error, AdminError::AuditFetching { .. }) || *waits >= FETCH_WAITS_MAX {
-        return Err(error);
-    }
-    *waits += 1;
-    tokio::time::sleep(FETCH_WAIT).await;
-    Ok(())
 }
 
 /// Sends the event tables, and adds them to the manifest.
@@ -90,6 +73,14 @@ pub(super) async fn write(export: &mut Export) -> Result<Summary, AdminError> {
             })));
             export.add(collector.push(batch)).await?;
         }
+    }
+    let (probe, head) = (Probe::all(), export.view.state.chain.index.0);
+    let mut left = Span { from: last_index + 1, to: head.min(last_index + EVENTS_AFTER) };
+    while !left.is_empty() {
+        let events = scan_waiting(&export.core, &probe, &mut left).await?;
+        left = events.last().map_or(left, |last| left.after(last.index.0, false));
+        let files = collector.push(Batch::of(&export.manifest, &events));
+        export.add(files).await?;
     }
     let (summary, files) = collector.finish(&mut export.manifest);
     export.add(files).await?;

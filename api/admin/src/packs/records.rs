@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use only1mcp_dashboards::parameters;
-use only1mcp_domain::ids::TenantId;
+use only1mcp_domain::ids::{RecordId, TenantId};
 use only1mcp_domain::limits;
 use only1mcp_domain::lookup::of_tenant;
 use only1mcp_domain::model::{BUILT_IN_ROLES, Framework, Role};
@@ -92,20 +92,34 @@ fn query_tables(export: &Export, frameworks: &[Framework]) -> Vec<QueryTable> {
         query: query.to_owned(),
         parameters: BTreeMap::new(),
     }));
-    for (id, query) in frameworks.iter().flat_map(|framework| export.view.state.reports_of(framework)) {
-        let name = file_name(&format!("report-{id}"));
-        if tables.iter().all(|table| table.name != name) {
-            let (title, parameters) = (format!("The framework's report {id}"), parameters(query, &bounds));
-            tables.push(QueryTable {
-                source: TableSource::Report,
-                name,
-                title,
-                query: query.to_owned(),
-                parameters,
-            });
+    let state = &export.view.state;
+    for framework in frameworks {
+        for (id, query) in state.reports_of(framework) {
+            let name = file_name(&format!("report-{id}"));
+            let mut values = default_parameters(state, framework, id).unwrap_or_default();
+            values.extend(bounds.clone());
+            if tables.iter().all(|table| table.name != name) {
+                tables.push(QueryTable {
+                    source: TableSource::Report,
+                    name,
+                    title: format!("The framework's report {id}"),
+                    query: query.to_owned(),
+                    parameters: parameters(query, &values),
+                });
+            }
         }
     }
     tables
+}
+
+/// Returns the `params` of the schedule or saved query that is the framework's report `id`.
+fn default_parameters(state: &State, framework: &Framework, id: &str) -> Option<BTreeMap<String, String>> {
+    let key = (framework.tenant.clone(), RecordId::new(id).ok()?);
+    if framework.schedules.iter().any(|schedule| schedule == id) {
+        Some(state.plain.schedules.get(&key)?.value.params.clone())
+    } else {
+        Some(state.plain.dashboards.get(&key)?.value.params.clone())
+    }
 }
 
 /// After an error, the rows up to it are in the pack.

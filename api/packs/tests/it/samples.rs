@@ -65,7 +65,7 @@ pub fn trail() -> Vec<AuditEvent> {
     ]
 }
 
-fn chain(events: &[AuditEvent]) -> Vec<ChainedEvent> {
+pub fn chain(events: &[AuditEvent]) -> Vec<ChainedEvent> {
     let mut head = ChainHead::default();
     events.iter().map(|event| head.append(audit::encode(event))).collect()
 }

@@ -1,10 +1,10 @@
 //! Changes to a signed pack, and packs that a dishonest node had the cluster sign.
 
 use only1mcp_domain::activity::PACK_ACTION;
-use only1mcp_packs::{PROOF_FILE, Pack, Recomputation, Recomputed};
+use only1mcp_packs::{Batch, Collector, Manifest, PROOF_FILE, Pack, Recomputation, Recomputed};
 use only1mcp_proofs::exported::{ExportedEvent, FORMAT, Head, Header};
 
-use crate::samples::{CLUSTER_KEY, Sample, pinned, trail};
+use crate::samples::{CLUSTER_KEY, Sample, chain, pinned, trail};
 
 const CALLS: &str = "events-calls.csv";
 
@@ -62,6 +62,17 @@ fn tables_have_one_frozen_line_for_each_event_of_the_tenant_and_period() {
     assert_eq!((calls.rows, calls.index_range), (2, Some((2, 6))));
     let gaps: Vec<&str> = sample.manifest.gaps.iter().map(|gap| gap.kind.as_str()).collect();
     assert_eq!(gaps, ["lost_events", "journaled_calls", "unmonitored"]);
+}
+
+#[test]
+fn restore_after_the_period_is_a_gap_and_later_events_are_no_rows() {
+    let mut manifest =
+        Manifest { to_ms: 1_100, last_index: 2, gaps: Vec::new(), tables: Vec::new(), ..Sample::new(2).manifest };
+    let mut collector = Collector::new(&manifest);
+    assert!(collector.push(Batch::of(&manifest, &chain(&trail())[1..])).is_empty());
+    drop(collector.finish(&mut manifest));
+    assert_eq!(manifest.gaps[0].kind, "lost_events");
+    assert_eq!(manifest.tables.iter().map(|table| table.rows).sum::<u64>(), 1);
 }
 
 #[test]

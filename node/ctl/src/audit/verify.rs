@@ -183,6 +183,9 @@ fn check(args: VerifyArgs) -> Result<(Value, String), Failure> {
         witnesses: args.witness,
     };
     if let (Some(path), Some(mut followed)) = (&args.pack, followed) {
+        if args.file.is_none() && !asked.receipts.is_empty() {
+            return Err(anyhow::anyhow!("a receipt is checked against an export: add --file").into());
+        }
         let directory = Directory::read(path)?;
         let pack = Pack::open(&directory)?;
         // A witness's signature on the proof also vouches for the manifest's earlier checkpoint.

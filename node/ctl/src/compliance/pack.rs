@@ -1,7 +1,8 @@
 //! `ctl compliance export`: receives the files of an evidence pack into a directory.
 
-use std::fs::File;
+use std::fs::{File, Permissions};
 use std::io::Write as _;
+use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, bail, ensure};
@@ -63,8 +64,12 @@ pub(super) async fn run(session: &Session, args: ExportArgs) -> anyhow::Result<(
     let cannot_write = || format!("cannot write {shown}");
     let parent = std::path::absolute(&target)?.parent().with_context(cannot_write)?.to_owned();
     std::fs::create_dir_all(&parent).with_context(cannot_write)?;
-    let partial =
-        tempfile::Builder::new().prefix("pack.partial-").tempdir_in(parent).with_context(cannot_write)?;
+    // A pack holds personal data.
+    let partial = tempfile::Builder::new()
+        .prefix("pack.partial-")
+        .permissions(Permissions::from_mode(0o700))
+        .tempdir_in(parent)
+        .with_context(cannot_write)?;
     Box::pin(receive(&mut stream, partial.path())).await?;
     let manifest: Manifest = serde_json::from_slice(&std::fs::read(partial.path().join(MANIFEST_FILE))?)?;
     std::fs::rename(partial.path(), &target).with_context(cannot_write)?;
