@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use only1mcp_domain::activity::AuditReadKind;
 use only1mcp_domain::audit::Expired;
+use only1mcp_domain::decide::upstream_in;
 use only1mcp_domain::ids::{ApiKeyId, PrincipalId, TenantId, UpstreamId};
 use only1mcp_domain::model::{ApiKey, Incident};
 use only1mcp_domain::{State, limits, secret};
@@ -77,7 +78,7 @@ impl Known {
         }
         if !asked.upstream.is_empty() {
             let id: UpstreamId = wire::id("upstream", &asked.upstream)?;
-            if !state.upstreams.contains_key(&(tenant.clone(), id)) {
+            if upstream_in(state, tenant, &id).is_none() {
                 known.missing = Some(("upstream", asked.upstream.clone()));
             }
         }
@@ -162,13 +163,14 @@ impl Reading {
         Ok(report)
     }
 
-    /// Lists the scope's principal, the owner of its key, and then its callers.
+    /// Lists the scope's principal, the owner of its key, the impersonators, and then the callers.
     fn add_holds(&self, report: &mut pb::IncidentReport) {
+        let impersonators = report.principals_to_hold.iter().map(String::as_str);
         let principal = report.scope.as_ref().map(|scope| scope.principal.as_str());
         let owner = self.known.key.as_ref().map(|key| key.principal.as_str());
         let callers = report.callers.iter().map(|caller| caller.name.as_str());
         let mut held: Vec<String> = Vec::new();
-        for name in principal.into_iter().chain(owner).chain(callers) {
+        for name in principal.into_iter().chain(owner).chain(impersonators).chain(callers) {
             let can_be_held =
                 PrincipalId::new(name).is_ok_and(|id| self.view.state.can_be_held(&self.tenant, &id));
             if can_be_held && held.len() <= limits::INCIDENT_HOLDS_MAX && !held.iter().any(|id| id == name) {
@@ -178,7 +180,7 @@ impl Reading {
         if held.len() > limits::INCIDENT_HOLDS_MAX {
             held.truncate(limits::INCIDENT_HOLDS_MAX);
             report.gaps.push(format!(
-                "An incident's legal hold covers only the {} most active callers.",
+                "An incident lists only the {} most active callers. While it is open, nobody in the tenant can be erased.",
                 held.len()
             ));
         }

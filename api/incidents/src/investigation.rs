@@ -37,7 +37,7 @@ struct Gaps {
 
 pub struct Investigation {
     scope: Scope,
-    /// Holds the totals and the range of indexes.
+    /// Holds the totals, the range of indexes, and the impersonators as principals to hold.
     report: pb::IncidentReport,
     timeline: Timeline,
     items: Tallies,
@@ -89,14 +89,14 @@ impl Investigation {
         if !self.scope.is_in_period(event) || !(is_own || self.scope.is_related(event)) {
             return false;
         }
-        let (actor, is_refusal) = (self.scope.actor_name(event), event.kind == EventKind::AccessDenied);
+        let (actor, is_refusal) = (self.scope.name_of(&event.actor), event.kind == EventKind::AccessDenied);
         // One event stands for a flood of refusals.
         let folded = event.detail("count").filter(|_| is_refusal).and_then(|count| count.parse::<u64>().ok());
         let count = folded.unwrap_or(1);
         if is_own && CALL_ACTIONS.contains(&event.action.as_str()) {
             if is_refusal {
                 self.report.refusals += count;
-                self.items.of(&event.resource.id).refusals += count;
+                self.items.of_refused(&event.resource.id).refusals += count;
                 self.callers.of(&actor).refusals += count;
             } else {
                 self.add_admission(event, &actor);
@@ -105,13 +105,23 @@ impl Investigation {
         let is_new_key =
             KEY_ACTIONS.contains(&event.action.as_str()) && event.outcome == EventOutcome::Success;
         self.gaps.created_keys += u64::from(is_own && is_new_key);
+        let impersonator = event.impersonator.as_ref().map(|by| self.scope.name_of(by));
+        if let Some(name) = impersonator.as_ref().filter(|_| is_own) {
+            let held = &mut self.report.principals_to_hold;
+            if held.len() < limits::INCIDENT_HOLDS_MAX && !held.contains(name) {
+                held.push(name.clone());
+            }
+        }
         self.timeline.push(Entry {
             first_at_ms: event.log_time.0,
             last_at_ms: event.log_time.0,
             first_index: index,
             last_index: index,
             count,
-            actor,
+            actor: match impersonator {
+                Some(name) => format!("{name} as {actor}"),
+                None => actor,
+            },
             api_key: key_of(event).to_owned(),
             action: event.action.clone(),
             item: event.resource.id.clone(),

@@ -75,8 +75,8 @@ impl Scope {
         })
     }
 
-    pub(crate) fn actor_name(&self, event: &AuditEvent) -> String {
-        let EventActor { tenant, id, .. } = &event.actor;
+    pub(crate) fn name_of(&self, actor: &EventActor) -> String {
+        let EventActor { tenant, id, .. } = actor;
         if *tenant == self.asked.tenant { id.clone() } else { format!("{tenant}/{id}") }
     }
 }

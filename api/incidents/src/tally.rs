@@ -20,6 +20,12 @@ impl Tallies {
         self.0.entry(name.to_owned()).or_insert_with(|| Tally { name: name.to_owned(), ..Tally::default() })
     }
 
+    /// Refused names get half of the room, so that a flood of them cannot hide the items that were called.
+    pub(crate) fn of_refused(&mut self, name: &str) -> &mut Tally {
+        let has_room = self.0.len() < limits::INCIDENT_NAMES_MAX / 2 || self.0.contains_key(name);
+        self.of(if has_room { name } else { OTHERS })
+    }
+
     /// Returns the tallies, most calls first.
     pub(crate) fn finish(self) -> Vec<Tally> {
         let mut all: Vec<Tally> = self.0.into_values().collect();
@@ -68,6 +74,17 @@ mod tests {
         }
         let all = tallies.finish();
         assert_eq!([0, 1].map(|n| (all[n].name.as_str(), all[n].calls)), [(OTHERS, 3), ("0", 2)]);
+    }
+
+    #[test]
+    fn refused_names_leave_room_for_called_ones() {
+        let mut tallies = Tallies::default();
+        for n in 0..limits::INCIDENT_NAMES_MAX {
+            tallies.of_refused(&n.to_string()).refusals += 1;
+        }
+        tallies.of("called").calls += 1;
+        let all = tallies.finish();
+        assert_eq!([0, 1].map(|n| all[n].name.as_str()), ["called", OTHERS]);
     }
 
     #[test]

@@ -71,7 +71,9 @@ fn conditions_of_a_scope_all_apply() {
 fn impersonation_counts_for_the_impersonator() {
     let impersonator = Some(EventActor { tenant: "acme".into(), id: "eve".into(), via: String::new() });
     let call = AuditEvent { impersonator, ..admission(1, 1, "ann", "crm__find") };
-    assert_eq!(report(IncidentScope { principal: "eve".into(), ..acme() }, [call]).callers[0].name, "ann");
+    let found = report(IncidentScope { principal: "eve".into(), ..acme() }, [call]);
+    assert_eq!([&found.callers[0].name, &found.timeline[0].actor], ["ann", "eve as ann"]);
+    assert_eq!(found.principals_to_hold, ["eve"]);
 }
 
 #[test]

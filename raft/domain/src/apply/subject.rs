@@ -170,6 +170,7 @@ pub(super) fn erase(
         let by = format!("a legal hold: {}", known.hold);
         return Err(Rejection::InUse { kind: "subject".to_owned(), id: id.to_string(), by });
     }
+    incident_holds::check_erasure(change.state, tenant, id)?;
     ensure(known.erased.is_none(), "principal", "is erased already")?;
     let erased = Erased {
         at: change.now(),

@@ -1,6 +1,6 @@
 //! Incidents: what they refuse, their legal holds, their events and their end.
 
-use only1mcp_domain::command::{Changes, Command, RecordChange, RecordWrite};
+use only1mcp_domain::command::{Changes, Command, RecordChange, RecordCommand, RecordWrite};
 use only1mcp_domain::ids::RecordId;
 use only1mcp_domain::limits::*;
 use only1mcp_domain::model::{Incident, Sink, SinkType};
@@ -84,6 +84,21 @@ fn open_incident_blocks_erasure_until_it_is_closed() {
     world.must(erase());
     world.must(delete("leak"));
     world.assert_mirrored();
+}
+
+#[test]
+fn incident_with_a_full_list_blocks_every_erasure() {
+    let mut world = at_level(FEATURE_LEVEL_COMPLIANCE);
+    let erase = || Command::EraseSubject { tenant: tenant_id("acme"), principal: principal_id("dev") };
+    let ids: Vec<String> = (0..INCIDENT_HOLDS_MAX).map(|n| format!("p{n}")).collect();
+    for id in &ids {
+        world.must(Command::Record(RecordCommand::CreatePrincipal(principal("acme", id))));
+    }
+    let ids: Vec<&str> = ids.iter().map(String::as_str).collect();
+    world.must(put(incident("leak", &ids)));
+    assert!(world.refused(erase()).to_string().contains("holds the whole tenant"));
+    world.must(put(incident("leak", &ids[1..])));
+    world.must(erase());
 }
 
 #[test]
