@@ -14,8 +14,8 @@ const ID: &str = "release-managers";
 const ROLE: &str = "release-manager";
 const REVIEWER: &str = "sample-user-002";
 const DECISIONS: [(&str, ReviewStep, &str); 2] = [
-    ("sample-user-001", ReviewStep::Revoke, "No longer on call"),
-    ("sample-user-027", ReviewStep::Keep, "Needed for rollbacks"),
+    ("sample-user-027", ReviewStep::Revoke, "No longer on call"),
+    ("sample-user-001", ReviewStep::Keep, "Needed for rollbacks"),
 ];
 
 /// Returns the operator's commands that create the review and open its campaign.

@@ -45,6 +45,10 @@ async fn managers_review_grants_and_the_report_finds_later_use() {
     let started = review(&cluster, &admin, "start echo").await.unwrap();
     let id = started["campaign"].as_str().unwrap();
     assert_eq!(started["grants"], 2);
+    let unfiltered = review(&cluster, &lead, &format!("revoke {id} --all")).await.unwrap_err();
+    assert!(unfiltered.contains("add --role or --unused-days"), "{unfiltered}");
+    let idle = review(&cluster, &deputy, &format!("pending {id} --unused-days 1")).await.unwrap();
+    assert_eq!(idle, json!([]), "a new grant is not idle");
     let outsider = review(&cluster, &worker, &format!("pending {id}")).await.unwrap_err();
     let own = review(&cluster, &lead, &format!("keep {id} of-lead")).await.unwrap_err();
     assert!(outsider.contains("NO_PERMISSION") && own.contains("FORBIDDEN"), "{outsider} {own}");

@@ -69,6 +69,8 @@ pub struct Lookup {
     pub(crate) reviews_due: OrdSet<(u64, (TenantId, RecordId))>,
     /// Campaigns that have not closed, by the time of their next reminder or of their end.
     pub(crate) campaigns_due: OrdSet<(u64, (TenantId, RecordId))>,
+    /// The same campaigns, by tenant.
+    pub(crate) active_campaigns: OrdSet<(TenantId, RecordId)>,
     pub(crate) decoys: Decoys,
     pub(crate) departed: Departed,
     pub(crate) lifetimes: Lifetimes,
@@ -160,6 +162,14 @@ impl Lookup {
     /// Ids of a tenant's tool restrictions that limit a rate, ascending.
     pub fn rated<'a>(&'a self, tenant: &'a TenantId) -> impl Iterator<Item = &'a RuleId> {
         self.rated
+            .range((Bound::Included(First(tenant.as_str(), "")), Bound::Unbounded))
+            .take_while(move |(owner, _)| owner == tenant)
+            .map(|(_, id)| id)
+    }
+
+    /// Ids of a tenant's review campaigns that have not closed, ascending.
+    pub(crate) fn active_campaigns<'a>(&'a self, tenant: &'a TenantId) -> impl Iterator<Item = &'a RecordId> {
+        self.active_campaigns
             .range((Bound::Included(First(tenant.as_str(), "")), Bound::Unbounded))
             .take_while(move |(owner, _)| owner == tenant)
             .map(|(_, id)| id)

@@ -121,6 +121,7 @@ impl Impact {
             | AnyRecord::ProcessingActivity(_)
             | AnyRecord::RecordingRule(_)
             | AnyRecord::RetentionPolicy(_)
+            | AnyRecord::ReviewCampaign(_)
             | AnyRecord::Schedule(_)
             | AnyRecord::ScheduleState(_)
             | AnyRecord::Sender(_)

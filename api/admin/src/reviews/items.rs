@@ -73,11 +73,9 @@ fn pending(
     };
     let after = after.split_once(' ').unwrap_or_default();
     let idle_since_ms = view.now.0.saturating_sub(u64::from(request.unused_days) * DAY_MS);
+    let in_rules = state.roles_in_rules(&campaign.tenant);
     let is_wanted = |grant: &Grant| {
-        let is_idle = || {
-            state.grant_last_used(grant).is_none_or(|at| at.0 < idle_since_ms)
-                && state.grant_usage(grant).is_recorded
-        };
+        let is_idle = || state.grant_idle_since(grant, &in_rules).is_some_and(|at| at.0 < idle_since_ms);
         (grant.principal.as_str(), grant.id.as_str()) > after
             && (request.role.is_empty() || grant.role.as_str() == request.role)
             && (request.unused_days == 0 || is_idle())
@@ -88,12 +86,13 @@ fn pending(
         if !may_decide && (request.only_mine || !access.sees_all) {
             continue;
         }
-        let has_reviewer = !review.reviewers_of(&holder.id, &team).is_empty();
+        let has_reviewer = state.has_reviewer(review, &holder.id, &team);
         for grant in state.pending_grants(campaign, holder).into_iter().filter(|grant| is_wanted(grant)) {
             items.push(pb::ReviewItem {
                 team: team.clone(),
                 may_decide,
                 has_reviewer,
+                role_in_rules: state.grant_gives_any(grant, &in_rules),
                 ..item(state, holder, grant)
             });
             if items.len() == count {

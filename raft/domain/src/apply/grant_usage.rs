@@ -65,7 +65,8 @@ fn fingerprint(permission: &Permission) -> u64 {
     bytes.fold(0xcbf2_9ce4_8422_2325, |hash, byte| (hash ^ u64::from(byte)).wrapping_mul(0x0100_0000_01b3))
 }
 
-/// Runs for every admitted call.
+/// Runs for every admitted call, and allocates nothing unless it writes. Only the first permission that covers the call
+/// counts, so one that is redundant shows as unused.
 pub(super) fn record_call(change: &mut Change<'_>, admission: &Admission) {
     let (state, tenant) = (&*change.state, &admission.caller.tenant);
     if state.grant_activity.since.is_none() {
@@ -73,9 +74,10 @@ pub(super) fn record_call(change: &mut Change<'_>, admission: &Admission) {
     }
     let key = (tenant.clone(), admission.grant.clone());
     let deciding = admission.role_path.last().and_then(|id| role(state, tenant, id));
-    let held = deciding.into_iter().flat_map(|role| &role.permissions);
-    let used = held.filter(|held| executes(held, &admission.item, *tenant != admission.tenant));
-    if let Some(activity) = after_use(state, &key, used) {
+    let is_cross_tenant = *tenant != admission.tenant;
+    let mut held = deciding.into_iter().flat_map(|role| &role.permissions);
+    let used = held.find(|permission| executes(permission, &admission.item, is_cross_tenant));
+    if let Some(activity) = after_use(state, &key, used.into_iter()) {
         put(change, key, activity);
     }
 }

@@ -8,6 +8,7 @@ use only1mcp_domain::limits::*;
 use only1mcp_domain::model::*;
 use only1mcp_domain::row::RowValue;
 use only1mcp_domain::state::Versioned;
+use only1mcp_domain::time::TimestampMs;
 
 use crate::apply_world::*;
 use crate::limits::{assert_maximum, with_rows};
@@ -177,6 +178,27 @@ fn silence_revokes_only_if_configured_and_only_at_the_deadline() {
         assert!(decide(&mut world, &by_key("acme", "bot"), ReviewStep::Keep, &["g-ann"]).is_err());
         world.assert_mirrored();
     }
+}
+
+#[test]
+fn silence_revokes_nothing_that_nobody_could_review() {
+    let mut world = started(acme(), AccessReview { revoke_unreviewed: true, ..review() });
+    let (tenant, principal) = (tenant_id("acme"), principal_id("bot"));
+    world.must(Command::Record(RecordCommand::DeletePrincipal { tenant, principal, if_revision: None }));
+    tick_on_day(&mut world, 14);
+    assert_eq!(outcomes(&world), ["g-ann not_reviewed", "g-dev not_reviewed"]);
+}
+
+#[test]
+fn remaining_administrator_must_last_and_be_able_to_authenticate() {
+    let (mut world, dev) = (started(acme(), review()), by_key("acme", "dev"));
+    world.must(put(principal("acme", "eve")));
+    world.must(put(grant("acme", "keyless", "eve", "admin")));
+    let expires_at = Some(TimestampMs(START_MS + DAY_MS));
+    world.must(put(Grant { expires_at, ..grant("acme", "temporary", "bot", "admin") }));
+    assert!(decide(&mut world, &dev, ReviewStep::Revoke, &["g-ann"]).is_err());
+    world.must(put(grant("acme", "lasting", "bot", "admin")));
+    decide(&mut world, &dev, ReviewStep::Revoke, &["g-ann"]).unwrap();
 }
 
 #[test]

@@ -162,7 +162,7 @@ fn row(visit: &Visit, item: &pb::ReviewItem, is_checked: bool) -> [Markup; 6] {
         html! {
             @if item.may_decide {
                 input type="checkbox" name=(GRANT_FIELD) value=(item.grant) aria-label=(label) checked[is_checked];
-            } @else if !item.has_reviewer { (badge(Tone::Warning, "No other reviewer")) }
+            } @else if !item.has_reviewer { (badge(Tone::Warning, "No reviewer")) }
         },
         html! {
             bdi { (visible(&item.principal_name)) }
@@ -175,6 +175,7 @@ fn row(visit: &Visit, item: &pb::ReviewItem, is_checked: bool) -> [Markup; 6] {
             @for note in [item.role_description.clone(), remedy(item)] {
                 @if !note.is_empty() { span.subtext { (note) } }
             }
+            @if item.role_in_rules { span.subtext { "A rule names this role, so it may matter without being used." } }
         },
         html! { bdi { (visible(&foreign_actor(&item.granted_by_name))) } span.subtext { (format::date(item.granted_at_ms)) } },
         last_use_of(&usage, visit.now_ms),

@@ -26,7 +26,7 @@ pub(crate) struct Selection {
     /// Only the grants of this role.
     #[arg(long, default_value = "")]
     role: String,
-    /// Only the grants that were not used in this many days.
+    /// Only the grants that are known to be unused for this many days.
     #[arg(long, value_name = "DAYS", value_parser = clap::value_parser!(u32).range(1..))]
     unused_days: Option<u32>,
 }
@@ -47,7 +47,7 @@ pub(crate) struct DecideArgs {
     /// The ids of the grants.
     #[arg(value_name = "GRANT", required_unless_present = "all", conflicts_with_all = ["role", "unused_days"])]
     grants: Vec<String>,
-    /// Every pending grant that you may decide on and that the filters match.
+    /// Every pending grant that you may decide on and that the filters match. To revoke, give a filter.
     #[arg(long, conflicts_with = "grants")]
     all: bool,
     /// A comment for the audit trail.
@@ -91,6 +91,7 @@ fn to_json(item: &pb::ReviewItem) -> Value {
         "managed_by": item.managed_by,
         "may_decide": item.may_decide,
         "has_reviewer": item.has_reviewer,
+        "role_in_rules": item.role_in_rules,
     });
     with_usage(fields, item.usage.as_ref())
 }
@@ -120,6 +121,10 @@ pub(super) async fn list_pending(session: &Session, args: PendingArgs) -> anyhow
 pub(super) async fn decide(session: &Session, args: DecideArgs, verdict: Verdict) -> anyhow::Result<()> {
     let DecideArgs { selection, mut grants, all, reason, mut write } = args;
     if all {
+        ensure!(
+            verdict == Verdict::Keep || !selection.role.is_empty() || selection.unused_days.is_some(),
+            "--all would revoke every grant that you review: add --role or --unused-days, or name the grants"
+        );
         grants = pending(session, &selection, true).await?.into_iter().map(|item| item.grant).collect();
         ensure!(
             !grants.is_empty(),

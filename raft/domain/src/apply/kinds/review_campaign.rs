@@ -67,6 +67,7 @@ impl Kind for ReviewCampaign {
                 _ => campaign.remind_at_ms.min(campaign.ends_at_ms),
             };
             set_member(&mut lookup.campaigns_due, (due_ms, campaign.key()), is_stored);
+            set_member(&mut lookup.active_campaigns, campaign.key(), is_stored);
         }
     }
 }

@@ -7,7 +7,7 @@ use crate::apply::holdings::{Holdings, grants, reachable_roles, role};
 use crate::apply::records::Kind as _;
 use crate::apply::validate::{Check, ensure};
 use crate::command::{Changes, Command, RecordWrite, Via};
-use crate::ids::{PrincipalId, RoleId, TenantId};
+use crate::ids::{ApiKeyId, PrincipalId, RoleId, TenantId};
 use crate::limits;
 use crate::lookup::of_tenant;
 use crate::model::{ApiKey, Grant, LoginPolicy, Permission, Protocol, Provider};
@@ -72,25 +72,33 @@ fn can_one_authenticate(state: &State) -> bool {
 /// reviews an alert's revocation, so temporary grants, keys in rotation and keys that would need MFA do not count.
 pub(in crate::apply) fn is_last_administrator_key(state: &State, key: &ApiKey) -> bool {
     let (tenant, now) = (&key.tenant, state.log_time);
-    let is_other =
-        |other: &ApiKey| other.id != key.id && other.revoked_at.is_none() && can_administer(state, other);
     let remains = |person: &PrincipalId| {
-        grants(state, tenant, person, now).filter(|grant| grant.expires_at.is_none()).any(|grant| {
-            let roles = reachable_roles(state, tenant, &grant.role);
-            if !Holdings::of_roles(state, tenant, &roles).has(&Permission::GlobalAdmin) {
-                return false;
-            }
-            let has_key = state.keys_of(tenant, person).any(is_other);
-            if asks_second_factor(state, grant) {
-                (grant.waive_mfa && has_key) || can_pass_mfa(state, tenant, person)
-            } else {
-                has_key || can_log_in(state, tenant, person)
-            }
-        })
+        grants(state, tenant, person, now).any(|grant| is_lasting_administrator(state, grant, Some(&key.id)))
     };
     can_administer(state, key)
         && Holdings::of(state, tenant, &key.principal, now).has(&Permission::GlobalAdmin)
         && !of_tenant(&state.principals, tenant).any(|one| one.enabled && remains(&one.id))
+}
+
+/// Whether the grant makes an administrator without an expiry, and its holder can authenticate without the key `except`.
+pub(in crate::apply) fn is_lasting_administrator(
+    state: &State,
+    grant: &Grant,
+    except: Option<&ApiKeyId>,
+) -> bool {
+    let (tenant, person) = (&grant.tenant, &grant.principal);
+    let roles = reachable_roles(state, tenant, &grant.role);
+    if grant.expires_at.is_some() || !Holdings::of_roles(state, tenant, &roles).has(&Permission::GlobalAdmin) {
+        return false;
+    }
+    let is_usable =
+        |key: &ApiKey| Some(&key.id) != except && key.revoked_at.is_none() && can_administer(state, key);
+    let has_key = state.keys_of(tenant, person).any(is_usable);
+    if asks_second_factor(state, grant) {
+        (grant.waive_mfa && has_key) || can_pass_mfa(state, tenant, person)
+    } else {
+        has_key || can_log_in(state, tenant, person)
+    }
 }
 
 /// Logins are left out, because their owners can log in again.

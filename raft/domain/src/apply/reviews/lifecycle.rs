@@ -6,7 +6,7 @@ use imbl::ordmap::DiffItem;
 
 use super::calendar::{self, DAY_MS};
 use super::outcome::{announce, conclude};
-use super::scope::{Principals, is_pending};
+use super::scope::{Principals, covers, is_pending};
 use crate::apply::change::Change;
 use crate::apply::grant_usage;
 use crate::apply::records::check_capacity;
@@ -142,7 +142,7 @@ pub(super) fn open(change: &mut Change<'_>, review: &AccessReview) -> Result<Rec
         last_index: 0,
     };
     let frozen = records_of_tenant(&state.grants, tenant)
-        .filter(|(_, record)| is_pending(state, &campaign, record, &state.principals))
+        .filter(|(_, record)| covers(&campaign, record, &state.principals))
         .count();
     campaign.grants = frozen as u64;
     campaign.remind_at_ms = next_reminder_ms(state, &campaign);
@@ -161,6 +161,13 @@ fn next_reminder_ms(state: &State, campaign: &ReviewCampaign) -> u64 {
     state.log_time.plus_ms(u64::from(days) * DAY_MS).0.min(last_ms)
 }
 
+/// Without this check, a tenant whose reviewers have left would lose all its grants at the next deadline.
+fn can_be_reviewed(state: &State, campaign: &ReviewCampaign, grant: &Grant) -> bool {
+    let holder = state.principals.get(&(grant.tenant.clone(), grant.principal.clone()));
+    let team = holder.map(|record| state.team_of(&record.value)).unwrap_or_default();
+    state.review_of(campaign).is_some_and(|review| state.has_reviewer(review, &grant.principal, &team))
+}
+
 /// Gives an outcome to the next pending grants of a campaign that has ended. Returns whether none is left.
 fn conclude_unreviewed(change: &mut Change<'_>, campaign: &mut ReviewCampaign) -> bool {
     let tenant = campaign.tenant.clone();
@@ -168,7 +175,6 @@ fn conclude_unreviewed(change: &mut Change<'_>, campaign: &mut ReviewCampaign) -
     let revokes = campaign.revoke_unreviewed
         && campaign.ends_at_ms == campaign.deadline_ms
         && change.state.is_active(&tenant) == Some(true);
-    let outcome = if revokes { ReviewOutcome::AutoRevoked } else { ReviewOutcome::NotReviewed };
     let Before { grants, principals } = Before::of(change.state);
     let first = || records_of_tenant(&grants, &tenant).next().map(|((_, id), _)| id.clone());
     let Some(start) = GrantId::new(&campaign.cursor).ok().or_else(first) else { return true };
@@ -182,6 +188,11 @@ fn conclude_unreviewed(change: &mut Change<'_>, campaign: &mut ReviewCampaign) -
             return false;
         }
         if is_pending(change.state, campaign, stored, &principals) {
+            let outcome = if revokes && can_be_reviewed(change.state, campaign, &stored.value) {
+                ReviewOutcome::AutoRevoked
+            } else {
+                ReviewOutcome::NotReviewed
+            };
             record(change, campaign, (&stored.value, &principals), outcome);
             concluded += 1;
         }

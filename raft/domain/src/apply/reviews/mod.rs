@@ -3,6 +3,7 @@
 //! became of each grant.
 
 pub(super) mod calendar;
+mod idle;
 mod lifecycle;
 mod outcome;
 mod scope;

@@ -8,7 +8,7 @@ use crate::apply::activity_event::{detail, event_by_node};
 use crate::apply::change::Change;
 use crate::apply::grant_usage::permissions_of;
 use crate::apply::holdings::grants;
-use crate::apply::people::administrators::check_tenant_lockout;
+use crate::apply::people::administrators::{check_tenant_lockout, is_lasting_administrator};
 use crate::apply::records::{Kind as _, apply_one};
 use crate::apply::validate::{Check, ensure};
 use crate::audit::{AuditEvent, EventKind, EventResource, Severity};
@@ -116,7 +116,7 @@ fn revoke(change: &mut Change<'_>, grant: &Grant) -> Check {
     if !gives_admin(change.state, grant) {
         return apply_one(change, &command).map(drop);
     }
-    let problem = format!("includes {}, the last grant of an administrator in the tenant", grant.id);
+    let problem = format!("includes {}, the last grant of an administrator in the tenant: keep it", grant.id);
     ensure(has_other_administrator(change.state, grant), "grants", &problem)?;
     let savepoint = change.savepoint();
     let result = apply_one(change, &command).and_then(|_| check_tenant_lockout(change, &grant.tenant));
@@ -130,8 +130,12 @@ fn gives_admin(state: &State, grant: &Grant) -> bool {
     permissions_of(state, grant).contains(&Permission::GlobalAdmin)
 }
 
+/// An administrator whose grant expires, or who cannot authenticate, does not replace a lasting one.
 fn has_other_administrator(state: &State, revoked: &Grant) -> bool {
-    let tenant = &revoked.tenant;
+    let (tenant, must_last) = (&revoked.tenant, is_lasting_administrator(state, revoked, None));
+    let replaces = |grant: &Grant| {
+        if must_last { is_lasting_administrator(state, grant, None) } else { gives_admin(state, grant) }
+    };
     // The holders of the same role come first, because one of them usually remains.
     let peers = state.lookup.grants_to(tenant, &revoked.role).filter_map(|id| {
         let grant = &state.grants.get(&(tenant.clone(), id.clone()))?.value;
@@ -139,6 +143,6 @@ fn has_other_administrator(state: &State, revoked: &Grant) -> bool {
     });
     peers.chain(state.principals_of(tenant)).filter(|principal| principal.enabled).any(|principal| {
         grants(state, tenant, &principal.id, state.log_time)
-            .any(|grant| grant.id != revoked.id && gives_admin(state, grant))
+            .any(|grant| grant.id != revoked.id && replaces(grant))
     })
 }

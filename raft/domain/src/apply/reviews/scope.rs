@@ -29,14 +29,18 @@ pub(super) fn is_pending(
     principals: &Principals,
 ) -> bool {
     let grant = &record.value;
-    let reviewed_in = || state.grant_activity.of(grant).into_iter().flat_map(|of| &of.reviewed_in);
+    covers(campaign, record, principals)
+        && grant.id.as_str() > campaign.cursor.as_str()
+        && state.grant_activity.of(grant).is_none_or(|of| !of.reviewed_in.contains(&campaign.first_index))
+}
+
+pub(super) fn covers(campaign: &ReviewCampaign, record: &Versioned<Grant>, principals: &Principals) -> bool {
+    let grant = &record.value;
     record.revision <= campaign.revision
         && grant.tenant == campaign.tenant
-        && grant.id.as_str() > campaign.cursor.as_str()
         && !is_past(grant.expires_at, TimestampMs(campaign.opened_at_ms))
         && (campaign.roles.is_empty() || campaign.roles.iter().any(|role| role == grant.role.as_str()))
         && (campaign.principal_kind.is_empty() || campaign.principal_kind == holder_kind(principals, grant))
-        && !reviewed_in().any(|index| *index == campaign.first_index)
 }
 
 impl State {
@@ -49,8 +53,7 @@ impl State {
         &'s self,
         tenant: &'s TenantId,
     ) -> impl Iterator<Item = &'s ReviewCampaign> {
-        let keys = self.lookup.campaigns_due.iter().map(|(_, key)| key).filter(move |key| key.0 == *tenant);
-        keys.filter_map(move |key| self.plain.review_campaigns.get(key)).map(|record| &record.value)
+        self.lookup.active_campaigns(tenant).filter_map(move |id| self.review_campaign(tenant, id))
     }
 
     pub fn review_campaign(&self, tenant: &TenantId, id: &RecordId) -> Option<&ReviewCampaign> {
@@ -70,6 +73,12 @@ impl State {
             .filter(|record| !campaign.is_closed() && is_pending(self, campaign, record, &self.principals))
             .map(|record| &record.value)
             .collect()
+    }
+
+    /// Whether an enabled principal may decide on the grants of `holder`, a member of `team`.
+    pub fn has_reviewer(&self, review: &AccessReview, holder: &PrincipalId, team: &str) -> bool {
+        let mut ids = review.reviewers_of(holder, team).into_iter().filter_map(|id| PrincipalId::new(id).ok());
+        ids.any(|id| self.principals.get(&(review.tenant.clone(), id)).is_some_and(|one| one.value.enabled))
     }
 
     /// Returns the team that the principal's costs are attributed to; empty if there is none. Encrypted attributes do not
