@@ -96,7 +96,7 @@ fn revoked_table(report: &Report) -> Table {
             lines(&[&utc(item.decided_at_ms, MINUTE), &item.reviewer_name]),
             item.audit_index.to_string(),
             item.calls_after.to_string(),
-            lines(&[again, &remedy(item)]),
+            lines(&[if item.used_again { "Was restored and used." } else { "" }, again, &remedy(item)]),
         ]);
     }
     table

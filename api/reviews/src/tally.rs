@@ -87,8 +87,8 @@ impl Tally {
         let gaps = self.gaps();
         self.items.sort_by(|one, other| (&one.principal, &one.grant).cmp(&(&other.principal, &other.grant)));
         let mut revoked: Vec<&pb::ReviewItem> = self.items.iter().filter(|item| is_revoked(item)).collect();
-        revoked.sort_by_key(|item| Reverse((item.calls_after, item.holds_role_now)));
-        let used = revoked.iter().filter(|item| item.calls_after > 0).count();
+        revoked.sort_by_key(|item| Reverse((item.calls_after, item.used_again, item.holds_role_now)));
+        let used = revoked.iter().filter(|item| item.calls_after > 0 || item.used_again).count();
         let calls_after: u64 = revoked.iter().map(|item| item.calls_after).sum();
         let (total, caveat) = (revoked.len(), if gaps.is_empty() { "" } else { " The search has gaps." });
         let finding = match (total, used) {
@@ -107,6 +107,7 @@ impl Tally {
             checked_to_index,
             calls_after,
             calls_withheld: self.calls_withheld,
+            used_grants: used as u64,
             finding,
             gaps,
             revoked: revoked.into_iter().take(PAGE_ROWS_MAX).cloned().collect(),
@@ -158,5 +159,23 @@ fn item_of(index: u64, event: &AuditEvent) -> pb::ReviewItem {
         decided_at_ms: event.log_time.0,
         audit_index: index,
         ..Default::default()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn restored_grant_counts_as_used_without_a_call() {
+        let item = |outcome: &str| pb::ReviewItem {
+            outcome: outcome.to_owned(),
+            used_again: true,
+            ..Default::default()
+        };
+        let tally = Tally { items: vec![item("kept"), item("revoked")], ..Tally::new(Default::default()) };
+        let summary = tally.finish(String::new(), 0, 9).summary;
+        assert_eq!((summary.used_grants, summary.calls_after), (1, 0));
+        assert!(summary.finding.starts_with("Revoked grants were used afterward: 1 of 1"));
     }
 }

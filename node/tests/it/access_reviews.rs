@@ -81,6 +81,7 @@ async fn managers_review_grants_and_the_report_finds_later_use() {
         report["calls_after_revocation"] == 1 && report["revoked_grants"][0]["holds_role_now"] == true,
         "{report}"
     );
+    assert_eq!(report["revoked_grants"][0]["used_again"], true, "{report}");
     let csv = std::fs::read_to_string(path("csv")).unwrap();
     assert!(csv.lines().count() == 3 && csv.contains(",revoked,lead,'=Left,"), "{csv}");
     let page = Browser::with_key(&cluster, &admin).await.get(&format!("{url}/report")).await.text();

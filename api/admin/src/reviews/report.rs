@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use only1mcp_domain::activity::AuditReadKind;
 use only1mcp_domain::audit::{AuditEvent, EventKind, Expired, RetentionClass};
-use only1mcp_domain::ids::{PrincipalId, RecordId, TenantId};
+use only1mcp_domain::ids::{GrantId, PrincipalId, RecordId, TenantId};
 use only1mcp_domain::model::{REVIEW_OUTCOME_ACTION, ReviewCampaign};
 use only1mcp_domain::state::State;
 use only1mcp_index::{Probe, Selector, Span};
@@ -87,6 +87,7 @@ impl Reader {
             add_names(&core, &view.state, &tenant, tally.items_mut());
             for item in tally.items_mut() {
                 item.holds_role_now = holds_role(&view.state, &tenant, item);
+                item.used_again = is_used_again(&view.state, &tenant, item);
             }
             let report = tally.finish(author, view.now.0, head);
             render(&report, &format).map(|file| (file, report.summary))
@@ -152,6 +153,13 @@ fn holds_role(state: &State, tenant: &TenantId, item: &pb::ReviewItem) -> bool {
     let ids = state.lookup.grants_of(tenant, &principal);
     ids.filter_map(|id| state.grants.get(&(tenant.clone(), id.clone())))
         .any(|record| record.value.role.as_str() == item.role && record.value.is_in_force(state.log_time))
+}
+
+/// Only the events of calls name their grant, so other use is found in the state.
+fn is_used_again(state: &State, tenant: &TenantId, item: &pb::ReviewItem) -> bool {
+    let record = GrantId::new(&item.grant).ok().and_then(|id| state.grants.get(&(tenant.clone(), id)));
+    let own = record.map(|record| &record.value).filter(|grant| grant.principal.as_str() == item.principal);
+    own.and_then(|grant| state.grant_last_used(grant)).is_some_and(|at| at.0 >= item.decided_at_ms)
 }
 
 fn render(report: &Report, format: &str) -> Result<Vec<u8>, AdminError> {

@@ -37,7 +37,7 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
     let count = |outcome: ReviewOutcome| campaign.outcomes.get(outcome.name()).copied().unwrap_or(0);
     let outcomes = ReviewOutcome::ALL.iter().copied().filter(|outcome| count(*outcome) > 0);
     let figures = outcomes.map(|outcome| Stat::new(outcome_label(outcome), format::count(count(outcome))));
-    let tone = match (report.calls_after, report.gaps.is_empty()) {
+    let tone = match (report.used_grants, report.gaps.is_empty()) {
         (0, true) => Tone::Success,
         (0, false) => Tone::Warning,
         _ => Tone::Danger,
@@ -82,7 +82,11 @@ fn revoked_card(visit: &Visit, report: &pb::CampaignReport) -> Card {
                 @if !item.reason.is_empty() { span.subtext { (visible(&item.reason)) } }
             },
             html! { (format::count(item.calls_after)) },
-            html! { @if item.holds_role_now { (badge(Tone::Warning, "Holds this role now")) " " } (remedy(item)) },
+            html! {
+                @if item.used_again { (badge(Tone::Danger, "Restored and used")) " " }
+                @if item.holds_role_now { (badge(Tone::Warning, "Holds this role now")) " " }
+                (remedy(item))
+            },
         ]);
     }
     Card::new("Revoked grants").note("Up to 1,000, those that need attention first.").flush(table)

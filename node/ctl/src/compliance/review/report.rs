@@ -51,6 +51,7 @@ pub(super) async fn run(session: &Session, args: ReportArgs) -> anyhow::Result<(
     let findings = [
         ("finding", json!(report.finding)),
         ("gaps", json!(report.gaps)),
+        ("revoked_grants_used", json!(report.used_grants)),
         ("calls_after_revocation", json!(report.calls_after)),
         ("calls_withheld", json!(report.calls_withheld)),
         ("checked_to_index", json!(report.checked_to_index)),
@@ -88,6 +89,7 @@ fn to_json(item: &pb::ReviewItem) -> Value {
         "audit_index": item.audit_index,
         "calls_after": item.calls_after,
         "holds_role_now": item.holds_role_now,
+        "used_again": item.used_again,
         "follow_up": remedy(item),
     })
 }
