@@ -42,5 +42,5 @@ async fn signed_export_without_an_agreement_pauses_and_loses_no_event() {
     let (runner, head) = (memory.runner(0), memory.state().chain.index.0);
     let error = runner.reconcile(&sink, 1..=head, 0, Resend::All).await.map(drop).unwrap_err();
     assert!(error.contains("record an agreement"), "{error}");
-    assert!(store.received().iter().all(|request| !request.route.starts_with("PUT ")));
+    assert!(store.received().iter().all(|request| !request.route.contains(".jsonl")));
 }
