@@ -42,7 +42,8 @@ impl SignerHistory {
         Self { pinned, successors: Vec::new(), pending: Vec::new() }
     }
 
-    fn last(&self) -> &Pinned {
+    /// Returns the signers that came into force last.
+    pub(crate) fn last(&self) -> &Pinned {
         self.successors.last().unwrap_or(&self.pinned)
     }
 

@@ -569,6 +569,7 @@ def check_export(text, keys, checkpoints, receipts, witnesses):
     trailer = lines.pop() if lines and "signed" in lines[-1] else None
     frontier = Frontier(begin, path_of(header.get("frontier", [])))
     known = {node: key for node, key in (keys.signers if keys else {}).items() if key}
+    pinned, announced_at = dict(known), {}
     followed, places, records = keys and Followed(keys), {begin: (begin_hash, frontier.root())}, hashlib.sha256()
     index, hash, drops = begin, begin_hash, DropCheck(begin, tenant)
     must_know = begin == 0 and tenant in ("*", "system") if keys else None
@@ -596,6 +597,7 @@ def check_export(text, keys, checkpoints, receipts, witnesses):
             event = Event(data)
             if event.key():
                 known[event.key()[0]] = event.key()[1]
+                announced_at[event.key()[0]] = index
             event.check_signature(known, must_know)
             drops.check_record(index, event)
             if followed:
@@ -631,6 +633,10 @@ def check_export(text, keys, checkpoints, receipts, witnesses):
                 raise Fault("FORKED", f"checkpoint {note.size}")
             followed.mark_covered(note.size)
         followed.advance_to(index)
+        is_covered = node in announced_at and any(announced_at[node] <= note.size for note, _ in notes)
+        is_attested = is_covered or followed.places[-1][2].get(node) == key
+        if pinned.get(node) != key and not (tenant in ("*", "system") and is_attested):
+            raise Fault("EXPORT_SIGNATURE_INVALID", f"the key of node {node}")
     for receipt in receipts:
         at = number(receipt.get("audit_index"))
         if at < begin:

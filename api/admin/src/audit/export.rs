@@ -151,6 +151,8 @@ async fn send(
     outlet: &ResponseSender<pb::ExportAuditResponse>,
 ) -> Result<(), AdminError> {
     let (proofs, to) = (&core.ports.proofs, position.statement.end.0);
+    // By the end of a long export, the newest checkpoint is beyond its last event.
+    let checkpoint_at_start = proofs.newest();
     let (own_core, own_trail) = (core.clone(), trail.clone());
     let convert = move |state: &State, events: Vec<ChainedEvent>| {
         let records = events.iter().map(|event| {
@@ -187,7 +189,8 @@ async fn send(
         return Err(AdminError::AuditUnreadable);
     }
     let within = |(_, size): &(String, u64)| (statement.start.index.0..=to).contains(size);
-    let checkpoint = proofs.newest().filter(within).map(|(note, _)| note).unwrap_or_default();
+    let checkpoint = [proofs.newest(), checkpoint_at_start].into_iter().flatten().find(within);
+    let checkpoint = checkpoint.map(|(note, _)| note).unwrap_or_default();
     let signed = proofs.sign_export(&signer.message(&statement));
     let signature = Signature {
         node: signed.node.0,

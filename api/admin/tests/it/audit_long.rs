@@ -129,6 +129,24 @@ fn line(message: &pb::ExportAuditResponse) -> String {
 }
 
 #[tokio::test]
+async fn export_has_a_checkpoint_although_the_chain_grows_meanwhile() {
+    let world = long_trail().await;
+    let request = pb::ExportAuditRequest { tenant: "*".into(), ..Default::default() };
+    let mut stream = world.audit(&world.root_key).export_audit(request).await.unwrap().into_inner();
+    let mut checkpoint = String::new();
+    while let Some(message) = stream.message().await.unwrap() {
+        match message.part.unwrap() {
+            Part::Record(record) if record.sealed.as_ref().unwrap().index == 1 => {
+                by_node(&world, Command::SetNodeRole { node: NodeId(1), role: NodeRole::Voter });
+            }
+            Part::Signature(last) => checkpoint = last.checkpoint,
+            Part::Header(_) | Part::Record(_) => {}
+        }
+    }
+    assert_eq!(checkpoint.lines().nth(1), Some(EVENTS.to_string().as_str()), "{checkpoint}");
+}
+
+#[tokio::test]
 async fn resumed_export_is_one_signed_file() {
     let world = long_trail().await;
     let first = export(&world, &world.root_key, "*", b"").await.unwrap();

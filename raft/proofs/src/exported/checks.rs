@@ -192,11 +192,14 @@ impl Checks {
         let expired = drops.finish()?;
         let ((signed_events, unsigned_events), missing_signatures) =
             (signatures.counts(), signatures.missing());
-        let exported_by = match &asked.keys {
+        let exporter = match &asked.keys {
             Some(_) => Some(signatures.finish(&header, trailer.as_ref())?),
             None => None,
         };
         let (checkpoints, followed) = checkpoints.finish(start, end)?;
+        if let (Some(exporter), Some(pinned), Some(followed)) = (&exporter, &asked.keys, &followed) {
+            exporter.check_key(&header, pinned, followed, checkpoints.last().copied().unwrap_or(0))?;
+        }
         if let Some(later) = asked.heads.iter().find(|head| head.index > end) {
             return Err(ExportError::End(ChainError::Truncated { expected: later.index, found: end }));
         }
@@ -226,7 +229,7 @@ impl Checks {
             unsigned_events,
             missing_signatures,
             expired,
-            exported_by,
+            exported_by: exporter.map(|exporter| exporter.node.0),
             followed,
         })
     }

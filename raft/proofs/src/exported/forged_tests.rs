@@ -521,6 +521,32 @@ fn exports(world: &World) -> Vec<Case> {
     ]
 }
 
+/// Files whose exporter's key is not pinned. Event 5 announces the key of node 3.
+fn unpinned_exporters(world: &World) -> Vec<Case> {
+    // The forger appends an event that gives node 2 the key 9, hides event 4, and signs the file again.
+    let forged = World::new(|number, event| match number {
+        EVENTS => AuditEvent {
+            details: vec![("signing_key".to_owned(), key(9).public().to_string())],
+            ..system(event, "node.set_signing_key", 2)
+        },
+        _ => event,
+    });
+    let checkpoint = |size| Some(note(&world.checkpoint(size), &[1, 2]));
+    let resigned =
+        |tenant| export(&forged.events, ORIGIN, (tenant, 2, 9), checkpoint(AT), |number| number != 4);
+    let by_third = |tenant, checkpoint| export(&world.events, ORIGIN, (tenant, 3, 3), checkpoint, |_| true);
+    let of = |name: &str, code, file: Vec<String>| Case::of("export", name, code, lines(&file));
+    let refused = "EXPORT_SIGNATURE_INVALID";
+    vec![
+        of("a tenant's file signed again with an appended key", refused, resigned("acme")),
+        of("the system's file signed again with an appended key", refused, resigned("system")),
+        of("a checkpoint covers the exporter's key", "", by_third("*", checkpoint(5))),
+        of("the checkpoint ends before the exporter's key", refused, by_third("*", checkpoint(4))),
+        of("no checkpoint covers the exporter's key", refused, by_third("*", None)),
+        of("a tenant's file announces its exporter's key", refused, by_third("acme", checkpoint(5))),
+    ]
+}
+
 /// Returns the path of the Python interpreter that `cargo xtask test` installs.
 fn python() -> PathBuf {
     let kit = match std::env::var_os("ONLY1MCP_PEERS") {
@@ -539,6 +565,7 @@ fn both_verifiers_refuse_forgeries_and_accept_valid_files() {
         proofs(&world),
         consistencies(&world),
         exports(&world),
+        unpinned_exporters(&world),
         super::expired_tests::cases(),
         super::epoch_tests::cases(),
     ];

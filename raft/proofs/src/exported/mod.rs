@@ -1,11 +1,13 @@
 //! Exported audit files: one JSON line per record, verified without any server.
 //!
 //! `format.rs` defines the file. `read.rs` reads it, and `item.rs` checks each line by itself. `verify.rs` passes the
-//! lines in order to `checks.rs`, which uses `signed.rs` (signatures) and `expired.rs` (dropped payloads).
+//! lines in order to `checks.rs`, which uses `signed.rs` (signatures), `exporter.rs` (trust in the exporter's key) and
+//! `expired.rs` (dropped payloads).
 
 mod checks;
 mod error;
 mod expired;
+mod exporter;
 mod format;
 mod item;
 mod read;

@@ -12,9 +12,10 @@ use only1mcp_domain::audit::{
     AuditEvent, ChainError, ChainHead, DROP_ACTION, EventSignature, carries_entry_signature,
     carries_proposer_signature,
 };
-use only1mcp_domain::ids::{AuditIndex, Digest, NodeId, PublicKey, SYSTEM_TENANT};
+use only1mcp_domain::ids::{AuditIndex, Digest, NodeId, PublicKey};
 use serde::{Deserialize, Serialize};
 
+use super::exporter::{Exporter, has_system_events};
 use super::format::{Header, Trailer};
 use super::{ExportError, VerifyOptions};
 use crate::text::unhex;
@@ -24,6 +25,8 @@ use crate::text::unhex;
 pub struct Signatures {
     /// The keys of nodes that are known at the current event.
     known: BTreeMap<u64, [u8; 32]>,
+    /// The index of the last event that announced each node's key.
+    announced_at: BTreeMap<u64, u64>,
     /// Whether the file, together with pinned keys, includes the key of every node that signs. True for files of all
     /// tenants or of `system` that start at the first event.
     includes_all_keys: bool,
@@ -48,10 +51,10 @@ impl Signatures {
         let known =
             keys.iter().flat_map(|keys| keys.signers.keys()).map(|(node, key)| (node.0, key.0)).collect();
         let has_pinned_keys = keys.is_some();
-        let includes_all_keys =
-            header.start.index == 0 && ["*", SYSTEM_TENANT].contains(&header.tenant.as_str());
+        let includes_all_keys = header.start.index == 0 && has_system_events(header);
         Self {
             known,
+            announced_at: BTreeMap::new(),
             includes_all_keys,
             has_pinned_keys,
             signer: ExportSigner::default(),
@@ -72,6 +75,7 @@ impl Signatures {
     pub fn event(&mut self, index: u64, event: &AuditEvent) -> Result<(), ExportError> {
         if let Some((node, key)) = announced_key(event) {
             self.known.insert(node.0, key.0);
+            self.announced_at.insert(node.0, index);
         }
         if event.signature.is_none() {
             self.count_unsigned(event);
@@ -128,9 +132,9 @@ impl Signatures {
         (self.checked, self.unsigned)
     }
 
-    /// Checks the exporter's signature, and returns the node that exported the file.
+    /// Checks the exporter's signature. The caller must still check the exporter's key, with [`Exporter::check_key`].
     /// Errors: `EXPORT_UNSIGNED`, `EXPORT_SIGNATURE_INVALID`.
-    pub fn finish(self, header: &Header, trailer: Option<&Trailer>) -> Result<u64, ExportError> {
+    pub fn finish(self, header: &Header, trailer: Option<&Trailer>) -> Result<Exporter, ExportError> {
         let unsigned =
             || ProofError::new("EXPORT_UNSIGNED", "the file does not end with its exporter's signature");
         let signed = &trailer.ok_or_else(unsigned)?.signed;
@@ -150,7 +154,8 @@ impl Signatures {
             let detail = format!("the file is not what node {} exported", signed.node);
             return Err(ProofError::new("EXPORT_SIGNATURE_INVALID", detail).into());
         }
-        Ok(signed.node)
+        let announced_at = self.announced_at.get(&signed.node).copied();
+        Ok(Exporter { node: NodeId(signed.node), key, announced_at })
     }
 }
 
