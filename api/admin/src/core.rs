@@ -1,6 +1,7 @@
 //! The steps that all RPCs share: authenticate the caller, read a state of the requested consistency, authorize with
 //! the evaluator, and record refusals.
 
+use only1mcp_chargeback::PreviewCache;
 use only1mcp_domain::apply::{Required, required};
 use only1mcp_domain::command::Command;
 use only1mcp_domain::decide::{Action, Context, Decision, Request as Question};
@@ -38,6 +39,7 @@ pub struct Core {
     pub(crate) large_requests: LargeRequests,
     pub(crate) long_reads: LongReads,
     pub(crate) cost_reports: ReportCache,
+    pub(crate) statement_previews: PreviewCache,
     pub(crate) watches: std::sync::Arc<Semaphore>,
     pub(crate) sink_checks: Semaphore,
     pub(crate) mail_index: MailIndex,
@@ -55,6 +57,7 @@ impl Core {
             large_requests: LargeRequests::new(),
             long_reads: LongReads::new(),
             cost_reports: ReportCache::default(),
+            statement_previews: PreviewCache::default(),
             watches: std::sync::Arc::new(Semaphore::new(WATCHES_MAX)),
             sink_checks: Semaphore::new(SINK_CHECKS_MAX),
             credentials: Credentials::new(),

@@ -1,6 +1,7 @@
 //! Adds up a month's cost records by cost center and item, in bounded memory.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use only1mcp_domain::cost::{Cost, CostKind, CostRecord};
 use only1mcp_domain::limits;
@@ -11,16 +12,17 @@ use only1mcp_totals::{CostHistory, Dimension, Query, Source};
 
 use crate::error::ChargebackError;
 use crate::month::Month;
+use crate::previews::{PreviewCache, PreviewKey};
 use crate::statement::{Item, LineKind};
 use crate::terms::Terms;
 use crate::usage::{Progress, Usage, each_record};
 
 /// The exact sums of a month.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub struct Tally {
     pub(crate) centers: BTreeMap<String, BTreeMap<Item, (Usage, PicoUsd)>>,
     pub(crate) cost: PicoUsd,
-    items: usize,
+    pub(crate) items: usize,
 }
 
 impl Tally {
@@ -31,21 +33,63 @@ impl Tally {
         terms: &Terms,
         earlier: &[ClosedMonth],
         progress: Progress<'_>,
-    ) -> Result<Self, S::Error> {
-        let mut tally = Self::default();
-        each_record(history, terms.period(), progress, |record, cost, amount| {
+    ) -> Result<Arc<Self>, S::Error> {
+        let mut tally = Arc::new(Self::default());
+        Self::add_period(&mut tally, history, terms, terms.period(), earlier, progress).await?;
+        tally.check_total(history, terms).await?;
+        Ok(tally)
+    }
+
+    /// Returns the same as [`Self::read`], but continues from the month's previous preview in `cache`.
+    pub async fn preview<S: Source<Error: From<ChargebackError>>>(
+        history: &CostHistory<'_, S>,
+        terms: &Terms,
+        earlier: &[ClosedMonth],
+        progress: Progress<'_>,
+        cache: &PreviewCache,
+    ) -> Result<Arc<Self>, S::Error> {
+        let (from, to) = terms.period();
+        let ended = history.now().min(to).max(from);
+        let key = PreviewKey::new(terms, earlier, history.expired_since(TimestampMs(0)));
+        let (mut tally, at) = cache.find(&key, ended).unwrap_or_else(|| (Arc::default(), from));
+        Self::add_period(&mut tally, history, terms, (at, ended), earlier, progress).await?;
+        let ended_sums = tally.clone();
+        // More records may still be posted at the current log time, so these are not cached.
+        Self::add_period(&mut tally, history, terms, (ended, to), earlier, progress).await?;
+        tally.check_total(history, terms).await?;
+        cache.keep(key, ended, ended_sums);
+        Ok(tally)
+    }
+
+    /// Adds the records of a part of the month. Shared sums are copied only if there are any.
+    async fn add_period<S: Source<Error: From<ChargebackError>>>(
+        tally: &mut Arc<Self>,
+        history: &CostHistory<'_, S>,
+        terms: &Terms,
+        period: (TimestampMs, TimestampMs),
+        earlier: &[ClosedMonth],
+        progress: Progress<'_>,
+    ) -> Result<(), S::Error> {
+        each_record(history, period, progress, |record, cost, amount| {
             let corrects =
                 record.corrects.map(|position| month_of(position.at, terms, earlier)).transpose()?;
-            tally.add(record, cost, amount, corrects.unwrap_or_default())
+            Arc::make_mut(tally).add(record, cost, amount, corrects.unwrap_or_default())
         })
-        .await?;
+        .await
+    }
+
+    async fn check_total<S: Source<Error: From<ChargebackError>>>(
+        &self,
+        history: &CostHistory<'_, S>,
+        terms: &Terms,
+    ) -> Result<(), S::Error> {
         let (from, to) = terms.period();
         let report = history.report(&Query { from, to, by: Dimension::None, limit: None }).await?;
         let totals = report.groups.list(1, true)?.total.cost;
-        if totals != tally.cost {
-            return Err(ChargebackError::LedgerMismatch { records: tally.cost, totals }.into());
+        if totals != self.cost {
+            return Err(ChargebackError::LedgerMismatch { records: self.cost, totals }.into());
         }
-        Ok(tally)
+        Ok(())
     }
 
     fn add(

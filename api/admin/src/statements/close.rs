@@ -58,13 +58,20 @@ pub(super) async fn compute(
     state: &State,
     tenant: &TenantId,
     terms: Terms,
+    purpose: Purpose,
     progress: Progress<'_>,
 ) -> Result<Closing, AdminError> {
     let earlier = state.closed_months(tenant).filter(|month| month.id.as_str() < terms.month.as_str());
     let earlier: Vec<ClosedMonth> = earlier.cloned().collect();
     let source = PortSource { ports: &core.ports, deadline: None };
     let history = CostHistory::new(&source, state, tenant);
-    let tally = Tally::read(&history, &terms, &earlier, progress).await?;
+    let tally = match purpose {
+        Purpose::Close => Box::pin(Tally::read(&history, &terms, &earlier, progress)).await?,
+        Purpose::Preview => {
+            let history = history.with_cache(&core.cost_reports);
+            Box::pin(Tally::preview(&history, &terms, &earlier, progress, &core.statement_previews)).await?
+        }
+    };
     let closing = tokio::task::spawn_blocking(move || Closing::new(&tally, &terms, &earlier));
     Ok(closing.await.map_err(|_| AdminError::Stopped)??)
 }
@@ -91,7 +98,7 @@ pub(super) async fn close(
             }
             None => (Terms::new(&state, tenant, month, Purpose::Close)?, 0),
         };
-        let closing = compute(core, &state, tenant, terms, progress).await?;
+        let closing = compute(core, &state, tenant, terms, Purpose::Close, progress).await?;
         match issue(core, actor, &closing, issued, &policy_template(&state, tenant)).await {
             Ok(()) | Err(AdminError::Rejected(Rejection::AlreadyExists { .. })) => {}
             Err(AdminError::OutcomeUnknown { .. }) => {

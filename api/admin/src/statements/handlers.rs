@@ -153,7 +153,8 @@ impl Request {
     async fn send_drafts(&self, state: &State, terms: Terms, outlet: &Outlet) -> Result<(), AdminError> {
         let template = parse_template(&policy_template(state, &self.tenant))?;
         let progress = |records| outlet.offer(response(Part::RecordsRead(records)));
-        let closing = Box::pin(compute(&self.core, state, &self.tenant, terms, &progress)).await?;
+        let closing =
+            Box::pin(compute(&self.core, state, &self.tenant, terms, Purpose::Preview, &progress)).await?;
         outlet.send(response(Part::Month((&closing.month).into()))).await?;
         let mut is_found = false;
         for (position, draft) in (1..).zip(closing.statements) {

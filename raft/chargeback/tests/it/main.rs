@@ -8,6 +8,7 @@
 )]
 
 mod lines;
+mod previews;
 mod sums;
 mod terms;
 mod world;

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::sync::Mutex;
+use std::sync::atomic::{AtomicU64, Ordering};
 
 use futures_util::FutureExt as _;
 use only1mcp_chargeback::{ChargebackError, Closing, Month, Purpose, Statement, Tally, Terms};
@@ -36,6 +37,8 @@ pub struct World {
     pub state: State,
     /// In the order of their times.
     pub records: Vec<CostRecord>,
+    /// The earliest time from which records were requested, until a test resets it.
+    pub read_from: AtomicU64,
     totals: Mutex<BTreeMap<TotalsKey, Vec<u8>>>,
 }
 
@@ -49,6 +52,7 @@ impl Source for World {
         to: TimestampMs,
         limit: usize,
     ) -> Result<Vec<CostRecord>, Failure> {
+        self.read_from.fetch_min(from.at.0, Ordering::Relaxed);
         let first = self.records.partition_point(|record| CostPosition::of(record) < from);
         Ok(self.records[first..]
             .iter()

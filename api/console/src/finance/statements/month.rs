@@ -1,4 +1,4 @@
-//! The statements of one month. Those of an open month are drafts, for which the node reads all of its records.
+//! The statements of one month. Those of an open month are drafts, which the node computes from its records.
 
 use maud::{Markup, html};
 use only1mcp_chargeback::{Month, Statement};
@@ -20,7 +20,7 @@ use crate::reply::{Outcome, Reply};
 use crate::visit::{FRAGMENT_PARAM, Visit};
 use crate::widgets::{PAGE_PARAM, ctl_command, deferred, panel};
 
-/// Each page of drafts reads the whole month again, so pages are long.
+/// Each page of drafts computes all of them, so pages are long.
 const PAGE_STATEMENTS: usize = 200;
 
 pub(super) async fn show(visit: &Visit) -> Outcome {
