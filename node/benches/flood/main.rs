@@ -69,6 +69,7 @@ async fn main() {
 
 async fn measure(args: &Args, rate: u32, directory: &Path) {
     let cluster = Cluster::start(directory, 1, echo::start().await, 1).await;
+    cluster.set_limits();
     let target = &cluster.targets[0];
     let mut table = Table::new(&[
         "",

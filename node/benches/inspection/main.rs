@@ -98,6 +98,7 @@ async fn measure(args: &Args, directory: &Path) {
         let directory = directory.join(number.to_string());
         std::fs::create_dir(&directory).unwrap();
         let cluster = Cluster::start_with(program, &directory, 1, upstream, CLIENTS, Protection::All).await;
+        cluster.set_limits();
         set_rules(&cluster, *rules);
         clusters.push((cluster, Vec::new()));
     }
