@@ -15,7 +15,7 @@ use only1mcp_totals::{Attribute, Condition, CostHistory, Dimension};
 use tokio::time::{Duration, Instant};
 
 use super::output::{Forms, Output};
-use crate::audit::scan_matching;
+use crate::audit::archive::scan_waiting;
 use crate::audit_event::decode_event;
 use crate::authority::RequiredAuthority;
 use crate::call::AdminCall;
@@ -147,8 +147,7 @@ impl Export {
     ) -> Result<Vec<(ChainedEvent, AuditEvent)>, AdminError> {
         let since = self.since();
         let mut events = Vec::new();
-        let candidates = scan_matching(&self.core, probe, left, false).await?;
-        for sealed in candidates.events {
+        for sealed in scan_waiting(&self.core, probe, left).await? {
             *left = left.after(sealed.index.0, false);
             if let Some(event) = decode_event(&sealed).filter(|event| event.log_time >= since) {
                 events.push((sealed, event));

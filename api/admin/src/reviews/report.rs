@@ -16,7 +16,7 @@ use tokio::time::{Duration, Instant};
 use super::access::add_names;
 use super::campaigns::to_wire;
 use crate::audit::read_record::record_read;
-use crate::audit::scan_matching;
+use crate::audit::archive::scan_waiting;
 use crate::audit_event::decode_event;
 use crate::call::AdminCall;
 use crate::core::Core;
@@ -115,7 +115,7 @@ impl Reader {
         let of_calls = RetentionClass::of(EventKind::AccessGranted);
         while !left.is_empty() {
             self.core.authorize(&self.call, &self.core.ports.cluster.view(), &self.campaign.tenant)?;
-            let events = scan_matching(&self.core, probe, &mut left, false).await?.events;
+            let events = scan_waiting(&self.core, probe, &mut left).await?;
             for chained in &events {
                 let event = decode_event(chained);
                 if event.is_some() || Expired::parse(&chained.bytes).is_none_or(|mark| mark.class == of_calls)
