@@ -165,7 +165,8 @@ impl ExternalQuery<'_> {
             return Err(Reason::UpstreamUnknown.into());
         }
         let is_declared = self.action.item().is_some_and(|item| view.state.declares_data(self.tenant, item));
-        let needs_gateway = is_declared || !evidence.masks.is_empty() || !evidence.inspection_rules.is_empty();
+        let needs_gateway =
+            is_declared || !evidence.masks.is_empty() || !evidence.inspection_rules.is_empty();
         if matches!(self.action, Action::Execute(_)) && needs_gateway && !through_gateway {
             return Err(Reason::MaskRequired.into());
         }

@@ -82,7 +82,9 @@ fn refusal(reason: Reason) -> &'static str {
         Reason::InvalidArguments => "The arguments do not fit the tool's input schema.",
         Reason::InspectionFailed => "An inspection rule could not check the content.",
         Reason::TlsRequired => "The call carries health data, and its upstream or checker does not use TLS.",
-        Reason::AgreementRequired => "The call carries health data, and no current agreement covers its recipient.",
+        Reason::AgreementRequired => {
+            "The call carries health data, and no current agreement covers its recipient."
+        }
         Reason::PurposeRequired => "The call states none of the purposes that its data is declared for.",
         Reason::TooManySubjects => "The call concerns more patients or customers than one event can list.",
         Reason::MaskRequired => "The response must be masked, which only the gateway can do.",

@@ -126,7 +126,8 @@ async fn older_node_exports_the_released_fields(cluster: &Cluster) {
     let [json, html] = ["basic.json", "basic.html"].map(|name| cluster.path(name).display().to_string());
     for (key, recordings) in [(cluster.root_key(), 1), (cluster.key("auditor"), 0)] {
         let url = node_without_exports(cluster, &key).await;
-        let command = format!("--endpoint {url} subject export {ADDRESS} --tenant acme --file {json} --html {html}");
+        let command =
+            format!("--endpoint {url} subject export {ADDRESS} --tenant acme --file {json} --html {html}");
         let summary = cluster.try_ctl(1, &key, &command.split(' ').collect::<Vec<_>>()).await.unwrap();
         assert!(summary["recordings"] == recordings && summary.to_string().contains("too old"), "{summary}");
         let all: Value = serde_json::from_str(&read(cluster, "basic.json")).unwrap();
@@ -163,7 +164,8 @@ async fn person_downloads_only_their_own_data(cluster: &Cluster, key: &str) {
 async fn only_the_requester_exports_parked_arguments(cluster: &Cluster, key: &str) {
     let rule = "restriction put ask --tools demo__echo --everyone --require-approval --approver admin --wait";
     in_acme(cluster, rule).await.unwrap();
-    let refused = cluster.try_ctl(1, key, &["call", "demo__echo", r#"{"text": "C-3003"}"#]).await.unwrap_err();
+    let refused =
+        cluster.try_ctl(1, key, &["call", "demo__echo", r#"{"text": "C-3003"}"#]).await.unwrap_err();
     assert!(refused.contains("approval_required"), "{refused}");
     let file = cluster.path("parked.json").display().to_string();
     in_acme(cluster, &format!("subject export {ADDRESS} --file {file}")).await.unwrap();

@@ -34,10 +34,12 @@ async fn extended_sample_data_is_a_history_that_the_cluster_continues() {
     assert_eq!(sql(&cluster, unused).await, json!([{"role": "release-manager"}]));
 
     for who in [["--patient", "P-1001"], ["--customer", "C-1001"]] {
-        let report = cluster.ctl(2, &["compliance", "data-access", "--tenant", "sample", who[0], who[1]]).await;
+        let report =
+            cluster.ctl(2, &["compliance", "data-access", "--tenant", "sample", who[0], who[1]]).await;
         assert_eq!(report[0]["found_in"], "arguments", "{report}");
     }
-    let undeclared = cluster.ctl(2, &["compliance", "undeclared", "--tenant", "sample", "--from", "90d"]).await;
+    let undeclared =
+        cluster.ctl(2, &["compliance", "undeclared", "--tenant", "sample", "--from", "90d"]).await;
     assert_eq!(undeclared[0]["tool"], "tickets__create", "{undeclared}");
 
     // The tools of the history exist, and report the usage that their meterings read.
@@ -53,9 +55,23 @@ async fn extended_sample_data_is_a_history_that_the_cluster_continues() {
     // The manual's leaked key.
     let replay = cluster.ctl(2, &["alert", "replay", "new-network", "--tenant", "sample"]).await;
     let leaked = replay[0]["firings"][0]["key"].as_str().unwrap();
-    let open = ["compliance", "incident", "open", "leak", "--tenant", "sample", "--api-key", leaked, "--since", "3d"];
+    let open = [
+        "compliance",
+        "incident",
+        "open",
+        "leak",
+        "--tenant",
+        "sample",
+        "--api-key",
+        leaked,
+        "--since",
+        "3d",
+    ];
     let report = cluster.ctl(2, &open).await;
-    assert!(report["data_subjects"].as_u64() > Some(400) && report["refusals"].as_u64() >= Some(12), "{report}");
+    assert!(
+        report["data_subjects"].as_u64() > Some(400) && report["refusals"].as_u64() >= Some(12),
+        "{report}"
+    );
 
     let replays = cluster.ctl(2, &["alert", "replay", "--tenant", "sample"]).await;
     for (alert, evidence) in [

@@ -3,7 +3,6 @@
 use only1mcp_domain::model::Checker;
 use only1mcp_domain::model::Incident;
 use only1mcp_domain::model::InspectionRule;
-use only1mcp_domain::model::{CheckResult, EvidenceDocument};
 use only1mcp_domain::model::ProcessingActivity;
 use only1mcp_domain::model::{
     AccessOffer, Alert, AnyRecord, Approval, Attribution, Catalogue, ClosedMonth, Credential, Link,
@@ -13,6 +12,7 @@ use only1mcp_domain::model::{
 use only1mcp_domain::model::{AccessReview, ReviewCampaign};
 use only1mcp_domain::model::{Agreement, DataDeclaration};
 use only1mcp_domain::model::{Baseline, Decoy};
+use only1mcp_domain::model::{CheckResult, EvidenceDocument};
 use only1mcp_domain::model::{Dashboard, RecordingRule, Schedule, ScheduleState};
 use only1mcp_domain::model::{Exposure, ToolLabel};
 use only1mcp_domain::model::{Framework, RetentionPolicy};

@@ -251,7 +251,16 @@ fn full_message(message: &prost_types::DescriptorProto) -> Vec<u8> {
 #[test]
 fn plain_records_keep_their_bytes() {
     // Their texts are parsed, so tests of their own build them, as `row.KIND.v1.hex`.
-    let typed = ["inspection_rule", "checker", "network_rule", "data_declaration", "agreement", "tool_label", "exposure", "recording_rule"];
+    let typed = [
+        "inspection_rule",
+        "checker",
+        "network_rule",
+        "data_declaration",
+        "agreement",
+        "tool_label",
+        "exposure",
+        "recording_rule",
+    ];
     let mut kinds = message("only1mcp.model.v1", "PlainRecord").field;
     kinds.retain(|kind| !typed.contains(&kind.name()));
     // The number of fields of each earlier form.

@@ -2,10 +2,10 @@
 //! has a test on both sides, named after it.
 
 mod checkers;
-mod frameworks;
-mod incidents;
 mod controls;
 mod data_access;
+mod frameworks;
+mod incidents;
 mod inspection;
 mod intrusion;
 mod network;
@@ -16,10 +16,10 @@ mod reviews;
 mod sql;
 
 pub use checkers::*;
-pub use incidents::*;
 pub use controls::*;
 pub use data_access::*;
 pub use frameworks::*;
+pub use incidents::*;
 pub use inspection::*;
 pub use intrusion::*;
 pub use network::*;

@@ -11,11 +11,11 @@ use crate::ids::{
     PrincipalId, SourceId, TenantId,
 };
 use crate::ledger::{Account, AccountKey, Waiter};
+use crate::model::GrantActivityRow;
 use crate::model::{
     AnyRecord, AppliedDrop, ClusterSettings, Erasure, JobId, JoinToken, NodeRecord, PolicyHistoryRow,
     RecordName, Retention, SingletonJob, Subject, Version,
 };
-use crate::model::GrantActivityRow;
 use crate::price::Amounts;
 use crate::state::{BatchSeen, CommandSeen, Versioned};
 use crate::time::TimestampMs;

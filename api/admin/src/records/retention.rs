@@ -47,7 +47,10 @@ pub(super) fn sink_shortening(state: &State, record: &AnyRecord) -> Option<Strin
     // With 0 days, nothing is deleted.
     let is_shorter = to > 0 && (from == 0 || to < from);
     (is_shorter && state.feature_level() >= FEATURE_LEVEL_COMPLIANCE).then(|| {
-        format!("sink {}: its retention is shortened to {to} days, so older events are deleted there", sink.id)
+        format!(
+            "sink {}: its retention is shortened to {to} days, so older events are deleted there",
+            sink.id
+        )
     })
 }
 

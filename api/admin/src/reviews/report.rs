@@ -15,8 +15,8 @@ use tokio::time::{Duration, Instant};
 
 use super::access::add_names;
 use super::campaigns::to_wire;
-use crate::audit::read_record::record_read;
 use crate::audit::archive::scan_waiting;
+use crate::audit::read_record::record_read;
 use crate::audit_event::decode_event;
 use crate::call::AdminCall;
 use crate::core::Core;

@@ -84,7 +84,11 @@ async fn shorter_retention_of_a_sink_is_warned_of() {
              retention_days: {days}}}]"
         );
         let warnings = apply(&world, &world.root_key, &file).await.unwrap().warnings;
-        assert_eq!(warnings.iter().any(|one| one.contains("is shortened")), is_warned, "{days}: {warnings:?}");
+        assert_eq!(
+            warnings.iter().any(|one| one.contains("is shortened")),
+            is_warned,
+            "{days}: {warnings:?}"
+        );
     }
 }
 

@@ -123,7 +123,12 @@ fn related(visit: &Visit, id: &str) -> Markup {
             "Their calls, logins and changes",
         ),
         (visit.link("costs", &by_id), icons::LuCoins, "Spend", "What their calls cost"),
-        (visit.link("compliance/privacy", &by_id), icons::LuFileUser, "Personal data", "Export what is held about them"),
+        (
+            visit.link("compliance/privacy", &by_id),
+            icons::LuFileUser,
+            "Personal data",
+            "Export what is held about them",
+        ),
     ];
     let links: Vec<_> = links
         .into_iter()

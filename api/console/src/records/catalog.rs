@@ -275,11 +275,15 @@ const ALERTS: &[Entry] = &[
     kind("matter", "firing alert", "The alert instances that have not resolved yet.")
         .columns("alert count opened_at last_at")
         .changes("An alert creates an instance when it fires, and removes it when it resolves."),
-    kind("incident", "incident", "A security incident, with its legal holds, tickets and notification deadline.")
-        .columns("title aware_at notified_at closed_at")
-        .main("id title aware_at api_key principal upstream since until notified_at legal_holds sinks")
-        .page("compliance/incidents")
-        .not_replayed(NOT_ACCESS),
+    kind(
+        "incident",
+        "incident",
+        "A security incident, with its legal holds, tickets and notification deadline.",
+    )
+    .columns("title aware_at notified_at closed_at")
+    .main("id title aware_at api_key principal upstream since until notified_at legal_holds sinks")
+    .page("compliance/incidents")
+    .not_replayed(NOT_ACCESS),
     kind("decoy", "decoy", "A tool or key that no legitimate caller uses. An alert reports each use.")
         .columns("tool description")
         .main("id tool description arguments")
@@ -306,11 +310,15 @@ const ALERTS: &[Entry] = &[
     kind("schedule_state", "schedule state", "How far each schedule has delivered, and its last error.")
         .columns("requested_at")
         .changes("The runs of a schedule update its state."),
-    kind("evidence_document", "evidence document", "The reference and hash of evidence from outside the gateway.")
-        .columns("title controls expires_at")
-        .main("id title controls reference sha256 issuer expires_at")
-        .page("compliance")
-        .not_replayed(NOT_ACCESS),
+    kind(
+        "evidence_document",
+        "evidence document",
+        "The reference and hash of evidence from outside the gateway.",
+    )
+    .columns("title controls expires_at")
+    .main("id title controls reference sha256 issuer expires_at")
+    .page("compliance")
+    .not_replayed(NOT_ACCESS),
     kind("check_result", "check result", "The last recorded result of each control check.")
         .columns("status since finding")
         .changes("The checks of a tenant with a framework run every minute, and record what has changed.")

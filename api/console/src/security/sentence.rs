@@ -180,8 +180,12 @@ impl Narrator {
                 let status = event.detail("status").replace("none", "not checked").replace('_', " ");
                 return ("reported check", "report check", html! { (code(&resource.id)) " as " (status) });
             }
-            "admin.control.summary" => return ("checked the controls", "check the controls", Markup::default()),
-            "admin.control.stop" => return ("stopped checking controls", "stop checking controls", Markup::default()),
+            "admin.control.summary" => {
+                return ("checked the controls", "check the controls", Markup::default());
+            }
+            "admin.control.stop" => {
+                return ("stopped checking controls", "stop checking controls", Markup::default());
+            }
             "tools/call" => return ("called", "call", code(&resource.id)),
             "prompts/get" => return ("got prompt", "get prompt", code(&resource.id)),
             "resources/read" => return ("read", "read", code(&resource.id)),

@@ -65,7 +65,8 @@ pub(crate) fn sinks(subject: &Subject<'_>) -> Verdict {
     let all = of_tenant(&state.plain.sinks, tenant).chain(of_operators);
     let receivers: Vec<&Sink> = all.filter(|sink| receives_trail(sink, tenant)).collect();
     if receivers.is_empty() {
-        let remedy = "Add a sink without a filter, such as a SIEM or a bucket: see Audit sinks in the manual.";
+        let remedy =
+            "Add a sink without a filter, such as a SIEM or a bucket: see Audit sinks in the manual.";
         return Verdict::not_met("No enabled sink receives the whole audit trail.", remedy);
     }
     // A node that takes over a sink counts its failures from one again. That must not look like a recovery.

@@ -66,8 +66,13 @@ fn tables_have_one_frozen_line_for_each_event_of_the_tenant_and_period() {
 
 #[test]
 fn restore_after_the_period_is_a_gap_and_later_events_are_no_rows() {
-    let mut manifest =
-        Manifest { to_ms: 1_100, last_index: 2, gaps: Vec::new(), tables: Vec::new(), ..Sample::new(2).manifest };
+    let mut manifest = Manifest {
+        to_ms: 1_100,
+        last_index: 2,
+        gaps: Vec::new(),
+        tables: Vec::new(),
+        ..Sample::new(2).manifest
+    };
     let mut collector = Collector::new(&manifest);
     assert!(collector.push(Batch::of(&manifest, &chain(&trail())[1..])).is_empty());
     drop(collector.finish(&mut manifest));

@@ -79,7 +79,8 @@ impl Connector {
     /// Reads the next events that the sink wants.
     pub(crate) async fn read_wanted(&self, range: (u64, u64), items_max: usize) -> Result<Batch, String> {
         let mut batch =
-            Batch::read(&*self.shared.port, range, items_max, &self.probe(), |event| self.wants(event)).await?;
+            Batch::read(&*self.shared.port, range, items_max, &self.probe(), |event| self.wants(event))
+                .await?;
         self.withhold_patients(&mut batch);
         Ok(batch)
     }

@@ -461,7 +461,9 @@ fn target_of(command: &Command) -> Target {
         Command::DisableWebhook { tenant, webhook, .. } => {
             of(ConfigurationChange, "webhook.disable", tenant, "webhook", webhook)
         }
-        Command::RecordChecks(report) => of(EventKind::ComplianceCheck, "check.record", &report.tenant, "check", &"all"),
+        Command::RecordChecks(report) => {
+            of(EventKind::ComplianceCheck, "check.record", &report.tenant, "check", &"all")
+        }
         Command::AssignJob { job, .. } => cluster("duty.assign", "duty", job),
         Command::AdvanceJob(progress) => cluster("duty.advance", "duty", &progress.job),
         Command::AddSubjectKeys(_) => cluster("subject.add_keys", "cluster", &"erasure"),

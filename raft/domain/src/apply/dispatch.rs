@@ -4,12 +4,12 @@
 use crate::apply::audit::{self, Report};
 use crate::apply::change::Change;
 use crate::apply::holdings::has_administrator;
+use crate::apply::kinds::agreement;
 use crate::apply::kinds::check_result;
 use crate::apply::kinds::{
     alert_instance, api_key, closed_month, exposure, schedule_state, tenant, tool_pin, upstream,
     upstream_login, webhook,
 };
-use crate::apply::kinds::agreement;
 use crate::apply::people::{administrators, expiry, login, proof, provision};
 use crate::apply::{
     activity, approvals, authority, cluster, cost, cost_retention, epoch, force_close, ledger, member,

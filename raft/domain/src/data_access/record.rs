@@ -108,7 +108,9 @@ pub fn omit_patients(event: &mut AuditEvent) -> bool {
     let count = event.details.len();
     event.details.retain(|(name, _)| class_of_subjects(name) != Some(DataClass::Health));
     let mut details = event.details.iter_mut();
-    if let Some((_, text)) = details.find(|(name, text)| name == REQUEST_DETAIL && text.starts_with(PATIENT_REPORT)) {
+    if let Some((_, text)) =
+        details.find(|(name, text)| name == REQUEST_DETAIL && text.starts_with(PATIENT_REPORT))
+    {
         text.truncate(PATIENT_REPORT.len());
         return true;
     }

@@ -8,7 +8,6 @@ use crate::ids::{RecordId, TenantId};
 use crate::model::Checker;
 use crate::model::Incident;
 use crate::model::InspectionRule;
-use crate::model::{CheckResult, EvidenceDocument};
 use crate::model::ProcessingActivity;
 use crate::model::{
     AccessOffer, Alert, AlertInstance, ApiKey, Approval, Attribution, Budget, Catalogue, ClosedMonth,
@@ -19,6 +18,7 @@ use crate::model::{
 use crate::model::{AccessReview, ReviewCampaign};
 use crate::model::{Agreement, DataDeclaration};
 use crate::model::{Baseline, Decoy};
+use crate::model::{CheckResult, EvidenceDocument};
 use crate::model::{Dashboard, NetworkRule, RecordingRule, Schedule, ScheduleState};
 use crate::model::{Exposure, ToolLabel};
 use crate::model::{Framework, RetentionPolicy};

@@ -127,7 +127,8 @@ fn sink_that_keeps_failing_recovers_only_by_delivering() {
         ..Sink::new(tenant_id("system"), id("operators-siem"), SinkType::Splunk)
     };
     let filter = [("action".to_owned(), "role.*".to_owned())].into();
-    for partial in [Sink { filter, ..sink.clone() }, Sink { severity_min: "warning".into(), ..sink.clone() }] {
+    for partial in [Sink { filter, ..sink.clone() }, Sink { severity_min: "warning".into(), ..sink.clone() }]
+    {
         world.must(put(partial));
         assert_eq!(status(&world, "sinks"), NotMet);
     }

@@ -51,7 +51,9 @@ fn only_blocks_that_name_a_data_subject_are_read() {
     let (mut events, patient) = (calls(), "ab".repeat(16));
     // A completion, and an admission.
     for position in [14, 4_321] {
-        events[position].details.push(("subjects phi_data 1".into(), format!("{} {patient}", "cd".repeat(16))));
+        events[position]
+            .details
+            .push(("subjects phi_data 1".into(), format!("{} {patient}", "cd".repeat(16))));
     }
     let selector = acme().actor_and_item(None, Some(&patient), false);
     assert_eq!(read(&events, selector), Vec::from_iter((11..=20).chain(4_321..=4_330)));

@@ -85,7 +85,12 @@ fn previous_details(old: Option<&CheckResult>) -> Vec<(String, String)> {
     ]
 }
 
-fn append_summary(change: &mut Change<'_>, report: &CheckReport, stored: &[CheckResult], last_summary_ms: u64) {
+fn append_summary(
+    change: &mut Change<'_>,
+    report: &CheckReport,
+    stored: &[CheckResult],
+    last_summary_ms: u64,
+) {
     let count = |status: CheckStatus| {
         let with_status = report.results.iter().filter(|result| result.status() == status);
         detail(status.name(), with_status.count().to_string())

@@ -77,8 +77,8 @@ pub(super) fn update(change: &mut Change<'_>, incident: &Incident, old: Option<&
 
 /// Refuses every erasure in the tenant while an open incident's list is full, because it cannot name all its principals.
 pub(in crate::apply) fn check_erasure(state: &State, tenant: &TenantId, id: &PrincipalId) -> Check {
-    let holder =
-        open_incidents(state, tenant).find(|incident| incident.legal_holds.len() >= limits::INCIDENT_HOLDS_MAX);
+    let holder = open_incidents(state, tenant)
+        .find(|incident| incident.legal_holds.len() >= limits::INCIDENT_HOLDS_MAX);
     holder.map_or(Ok(()), |incident| {
         let by = format!("the open incident {}, which holds the whole tenant: close it first", incident.id);
         Err(Rejection::InUse { kind: "subject".to_owned(), id: id.to_string(), by })

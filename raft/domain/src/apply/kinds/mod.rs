@@ -80,7 +80,6 @@ use crate::ids::{
 use crate::model::Checker;
 use crate::model::Incident;
 use crate::model::InspectionRule;
-use crate::model::{CheckResult, EvidenceDocument};
 use crate::model::ProcessingActivity;
 use crate::model::{
     AccessOffer, Alert, AlertInstance, AnyRecord, ApiKey, Approval, Attribution, Budget, Catalogue,
@@ -91,6 +90,7 @@ use crate::model::{
 use crate::model::{AccessReview, ReviewCampaign};
 use crate::model::{Agreement, DataDeclaration};
 use crate::model::{Baseline, Decoy};
+use crate::model::{CheckResult, EvidenceDocument};
 use crate::model::{Dashboard, NetworkRule, RecordingRule, Schedule, ScheduleState};
 use crate::model::{Exposure, ToolLabel};
 use crate::model::{Framework, RetentionPolicy};

@@ -88,7 +88,8 @@ pub(in crate::apply) fn is_lasting_administrator(
 ) -> bool {
     let (tenant, person) = (&grant.tenant, &grant.principal);
     let roles = reachable_roles(state, tenant, &grant.role);
-    if grant.expires_at.is_some() || !Holdings::of_roles(state, tenant, &roles).has(&Permission::GlobalAdmin) {
+    if grant.expires_at.is_some() || !Holdings::of_roles(state, tenant, &roles).has(&Permission::GlobalAdmin)
+    {
         return false;
     }
     let is_usable =

@@ -77,7 +77,8 @@ impl State {
 
     /// Whether an enabled principal may decide on the grants of `holder`, a member of `team`.
     pub fn has_reviewer(&self, review: &AccessReview, holder: &PrincipalId, team: &str) -> bool {
-        let mut ids = review.reviewers_of(holder, team).into_iter().filter_map(|id| PrincipalId::new(id).ok());
+        let mut ids =
+            review.reviewers_of(holder, team).into_iter().filter_map(|id| PrincipalId::new(id).ok());
         ids.any(|id| self.principals.get(&(review.tenant.clone(), id)).is_some_and(|one| one.value.enabled))
     }
 
