@@ -71,7 +71,8 @@ impl Cluster {
 
     async fn wait_for_file(&mut self) {
         let path = self.path("dev.json");
-        let until = Instant::now() + PATIENCE;
+        // Creating sample data takes minutes on a busy machine.
+        let until = Instant::now() + PATIENCE * 3;
         while !path.exists() {
             if let Some(how) = self.dev.as_mut().unwrap().try_wait().unwrap() {
                 panic!("dev ended ({how}):\n{}", self.log("dev.log"));
