@@ -67,14 +67,18 @@ impl Pages {
         font.measure(text) as f32 * style.size / UNITS_PER_EM
     }
 
-    /// Breaks text into printable lines of at most `width`: after words where it can, and else anywhere.
+    /// Breaks text into printable lines of at most `width`: after words, else after parts of an identifier, else anywhere.
     pub(super) fn wrap(&mut self, text: &str, style: Style, width: f32) -> Vec<String> {
         let printable = if style.is_bold { &self.bold } else { &self.regular }.printable(text);
         self.has_replaced |= printable != text;
         let mut lines = Vec::new();
         for paragraph in printable.lines() {
             let mut line = String::new();
-            for word in paragraph.split_inclusive([' ', '/', '-', ']']) {
+            let words = paragraph.split_inclusive([' ', '/', '-', ']']).flat_map(|word| {
+                let is_too_long = self.measure(word.trim_end(), style) > width;
+                word.split_inclusive(move |c: char| is_too_long && "_.@:".contains(c))
+            });
+            for word in words {
                 let is_too_long = self.measure(word.trim_end(), style) > width;
                 for piece in word.split_inclusive(|_: char| is_too_long) {
                     if !line.is_empty()
