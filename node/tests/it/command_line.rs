@@ -50,6 +50,10 @@ async fn command_output_can_be_used_as_input() {
     let empty = [("ONLY1MCP_KEY", ""), ("ONLY1MCP_CERT", ""), ("ONLY1MCP_CERT_KEY", ""), at[0]];
     let who = typed(&cluster, &["whoami", "--key-file", file.to_str().unwrap()], &empty).await;
     assert!(who.status.success() && text(&who.stdout).contains("acme"), "{}", text(&who.stderr));
+    // The file takes precedence over a key in the environment.
+    let other = [("ONLY1MCP_KEY", "another key"), empty[1], empty[2], at[0]];
+    let who = typed(&cluster, &["whoami", "--key-file", file.to_str().unwrap()], &other).await;
+    assert!(who.status.success() && text(&who.stdout).contains("acme"), "{}", text(&who.stderr));
 
     // Errors say what to do.
     for (args, expected) in [

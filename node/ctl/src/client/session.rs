@@ -49,8 +49,8 @@ pub struct Connection {
     /// API key. The environment or a file is safer: every process on the host can read arguments.
     #[arg(long, global = true, env = variable("ONLY1MCP_KEY"), hide_env_values = true)]
     pub key: Option<String>,
-    /// A file that holds the API key.
-    #[arg(long, global = true, value_name = "FILE", conflicts_with = "key")]
+    /// A file that holds the API key. It takes precedence over `--key` and its environment variable.
+    #[arg(long, global = true, value_name = "FILE")]
     pub key_file: Option<PathBuf>,
     /// Client certificate, instead of a key.
     #[arg(long, global = true, value_name = "FILE", requires = "cert_key", env = variable("ONLY1MCP_CERT"))]
@@ -169,8 +169,8 @@ impl Connection {
     async fn bearer(&self) -> anyhow::Result<Option<MetadataValue<Ascii>>> {
         let given = self.key.as_ref().filter(|key| !key.trim().is_empty());
         let key = match (given, &self.key_file) {
-            (Some(key), _) => key.clone(),
-            (None, Some(file)) => read_key(file)?,
+            (_, Some(file)) => read_key(file)?,
+            (Some(key), None) => key.clone(),
             (None, None) => match crate::identity::login::token(self).await {
                 Ok(Some(token)) if self.cert.is_none() => token,
                 Ok(_) => return Ok(None),
