@@ -149,8 +149,6 @@ pub(crate) fn has_markup(statement: &Statement) -> bool {
     has_markup && !statement.is_unpriced()
 }
 
-/// Returns the visible stand-in for a character.
-
 fn month_name(month: &str) -> String {
     Month::parse(month).map(Month::name).unwrap_or_default()
 }

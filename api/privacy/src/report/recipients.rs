@@ -37,7 +37,7 @@ impl Inventory<'_> {
                 if upstream.enabled { place } else { format!("{place} (disabled)") },
                 yes_no(upstream.is_encrypted_in_transit()),
                 joined(self.declared_classes(upstream).into_iter().map(class_text)),
-                yes_no(upstream.has_caller_headers() || upstream.is_personal()),
+                yes_no(upstream.handling.has_caller_headers() || upstream.is_personal()),
                 agreement.map(|agreement| agreement.party.clone()).unwrap_or_default(),
                 joined(covering.map(|activity| &activity.id)),
             ]
