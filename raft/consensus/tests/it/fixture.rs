@@ -40,7 +40,7 @@ use crate::spender::read_costs;
 use crate::world::{PlainConnector, START_MS, World, name, soon};
 
 /// If retention had dropped payloads, the fourth line of a fixture's `state.txt` is their number.
-const VERSIONS: [&str; 20] = [
+const VERSIONS: [&str; 21] = [
     "version-1",
     "version-2",
     "version-3",
@@ -61,6 +61,7 @@ const VERSIONS: [&str; 20] = [
     "version-18",
     "version-19",
     "version-20",
+    "version-21",
 ];
 
 fn directory_of(version: &str) -> PathBuf {
