@@ -81,7 +81,8 @@ fn introduction_height(flow: &mut Flow, following: &[Part]) -> f32 {
             Part::Table(table) => {
                 let columns = columns(flow, table);
                 let headings = flow.block(cells(&columns, &table.headings, COLUMN_HEADING)).height;
-                let first = table.rows.first().map_or(0.0, |row| flow.block(cells(&columns, row, BODY)).height);
+                let first =
+                    table.rows.first().map_or(0.0, |row| flow.block(cells(&columns, row, BODY)).height);
                 return height + headings + first + 5.0 * PADDING;
             }
         };
