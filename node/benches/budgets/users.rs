@@ -34,7 +34,7 @@ pub async fn make(cluster: &Cluster, tenant: &str, count: usize) -> Vec<Target> 
             for number in (worker..count).step_by(WORKERS) {
                 let key = Some(principal(&api, &tenant, &format!("user-{number}")).await);
                 let address = addresses[number % addresses.len()];
-                let mut target = Target { address, path: "/mcp", tool: "bench__echo", key, session: None };
+                let mut target = Target { key, ..Target::new(address, "bench__echo") };
                 target.session = Some(session(&target).await);
                 made.push(target);
             }

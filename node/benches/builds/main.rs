@@ -28,7 +28,6 @@ use std::path::{Path, PathBuf};
 use std::time::Instant;
 
 use futures_util::future::join_all;
-use serde_json::Value;
 use tempfile::TempDir;
 use tokio::task::block_in_place;
 
@@ -124,7 +123,7 @@ impl Build {
         }))
         .await;
         let with_key = Target { path: "/t/acme/mcp", session: None, ..cluster.targets[0].clone() };
-        let with_token = Target { key: Some(login_token(&with_key).await), ..with_key.clone() };
+        let with_token = Target { key: Some(with_key.login_token().await), ..with_key.clone() };
         let mut workloads = Vec::new();
         for (credential, target) in [("API key", with_key), ("login token", with_token)] {
             let mut sessions = vec![target.clone(); CLIENTS];
@@ -142,7 +141,7 @@ impl Build {
     async fn cpu_us_per_request(&self, workload: usize, args: &Args) -> f64 {
         let sample = load::run(&self.workloads[workload].1, args, &self.cluster.pids()).await;
         assert_eq!(sample.first_failure, None);
-        sample.cpu.as_secs_f64() * 1e6 / sample.latencies.count() as f64
+        sample.cpu_us_per_call()
     }
 
     /// Makes a full, encrypted backup with the build's own `ctl`.
@@ -154,14 +153,4 @@ impl Build {
         self.cluster.ctl(&["backup", "create", "--to", to_arg, "--keys", keys_arg, "--timeout", "2m"]);
         began.elapsed().as_secs_f64() * 1e3 / megabytes(to.path())
     }
-}
-
-/// Exchanges the target's API key for an access token, with the client credentials grant.
-async fn login_token(target: &Target) -> String {
-    let key = target.key.as_deref().unwrap();
-    let form = format!("grant_type=client_credentials&client_id=bench&client_secret={key}");
-    let endpoint = Target { path: "/t/acme/token", key: None, ..target.clone() };
-    let (_, _, body) = Client::connect(endpoint).await.post(form).await.unwrap();
-    let response: Value = serde_json::from_slice(&body).unwrap();
-    response["access_token"].as_str().unwrap_or_else(|| panic!("no token: {response}")).to_owned()
 }

@@ -46,7 +46,7 @@ impl Beside {
 
     /// Opens an MCP session for each client, and finds the name under which the gateway offers the echo tool.
     pub async fn targets(&self, count: usize) -> Vec<Target> {
-        let mut target = Target { address: self.address, path: "/mcp", tool: "", key: None, session: None };
+        let mut target = Target::new(self.address, "");
         let mut client = Client::connect(target.clone()).await;
         client.initialize().await.unwrap();
         let list = r#"{"jsonrpc":"2.0","id":"list","method":"tools/list"}"#;

@@ -86,21 +86,24 @@ impl Cluster {
             url.trim_start_matches("http://").parse().unwrap()
         };
         cluster.addresses = nodes.iter().map(address).collect();
-        let url = format!("http://{upstream}/mcp");
-        let shared = ["--tenant", "system", "--shared-stateless", "--concurrency", "1000"];
-        cluster.ctl(&[&["upstream", "add", "bench", "--url", &url], shared.as_slice()].concat());
+        cluster.add_upstream("bench", &format!("http://{upstream}/mcp"));
         cluster.targets = cluster.sessions(clients).await;
         cluster
     }
 
-    /// Starts the only node again, without `dev`, and with more settings under `http`.
+    pub fn add_upstream(&self, id: &str, url: &str) {
+        let shared = ["--tenant", "system", "--shared-stateless", "--concurrency", "1000"];
+        self.ctl(&[&["upstream", "add", id, "--url", url], shared.as_slice()].concat());
+    }
+
+    /// Starts the only node again, without `dev`, and with more settings: each a section, a name and a value.
     #[allow(dead_code, reason = "not every benchmark asks")]
-    pub async fn restart_with(mut self, http: &[(&str, usize)]) -> Self {
+    pub async fn restart_with(mut self, more: &[(&str, &str, Value)]) -> Self {
         let config = self.first_config();
         drop(self.process);
         let mut settings: Value = serde_norway::from_slice(&std::fs::read(&config).unwrap()).unwrap();
-        for (name, value) in http {
-            settings["http"][name] = (*value).into();
+        for (section, name, value) in more {
+            settings[section][name] = value.clone();
         }
         std::fs::write(&config, settings.to_string()).unwrap();
         self.process = Guard::start(
@@ -195,8 +198,7 @@ impl Cluster {
         let mut targets = Vec::new();
         for address in self.addresses.iter().cycle().take(count) {
             let key = Some(key.to_owned());
-            let mut target =
-                Target { address: *address, path: "/mcp", tool: "bench__echo", key, session: None };
+            let mut target = Target { key, ..Target::new(*address, "bench__echo") };
             target.session = Client::connect(target.clone()).await.initialize().await.unwrap();
             targets.push(target);
         }

@@ -1,7 +1,8 @@
-//! The upstream: a Streamable HTTP server with one echo tool, which answers every request at once with plain JSON.
+//! The upstream: a Streamable HTTP server with one echo tool, which answers every request with plain JSON.
 
 use std::convert::Infallible;
 use std::net::SocketAddr;
+use std::time::Duration;
 
 use bytes::Bytes;
 use http_body_util::{BodyExt as _, Full};
@@ -11,6 +12,7 @@ use hyper_util::rt::TokioIo;
 use serde::Deserialize;
 use serde_json::value::RawValue;
 use tokio::net::TcpListener;
+use tokio_rustls::TlsAcceptor;
 
 #[derive(Deserialize)]
 struct Call<'a> {
@@ -35,15 +37,32 @@ struct Arguments<'a> {
 
 /// Starts the server, which runs until the runtime ends. Returns its address.
 pub async fn start() -> SocketAddr {
+    start_with(None, Duration::ZERO).await
+}
+
+/// Starts a server that may use TLS, and that answers each request after `delay`.
+pub async fn start_with(tls: Option<TlsAcceptor>, delay: Duration) -> SocketAddr {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let address = listener.local_addr().unwrap();
+    let service = hyper::service::service_fn(move |request| async move {
+        if !delay.is_zero() {
+            tokio::time::sleep(delay).await;
+        }
+        answer(request).await
+    });
     tokio::spawn(async move {
         while let Ok((stream, _)) = listener.accept().await {
             stream.set_nodelay(true).unwrap();
-            let service = hyper::service::service_fn(answer);
-            tokio::spawn(
-                hyper::server::conn::http1::Builder::new().serve_connection(TokioIo::new(stream), service),
-            );
+            let (tls, http) = (tls.clone(), hyper::server::conn::http1::Builder::new());
+            tokio::spawn(async move {
+                match tls {
+                    Some(tls) => http
+                        .serve_connection(TokioIo::new(tls.accept(stream).await.ok()?), service)
+                        .await
+                        .ok(),
+                    None => http.serve_connection(TokioIo::new(stream), service).await.ok(),
+                }
+            });
         }
     });
     address

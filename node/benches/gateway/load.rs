@@ -13,7 +13,9 @@ use hyper::client::conn::http1::SendRequest;
 use hyper::header::HeaderMap;
 use hyper_util::rt::TokioIo;
 use serde_json::{Value, json};
+use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpStream;
+use tokio_rustls::TlsConnector;
 
 use self::kernel::Kernel;
 use crate::common::{Args, Latencies, cpu};
@@ -21,6 +23,12 @@ use crate::common::{Args, Latencies, cpu};
 const ANSWER_WITHIN: Duration = Duration::from_secs(20);
 /// The text that every call sends and gets back.
 const TEXT: &str = "The quick brown fox jumps over the lazy dog, again and again.";
+/// What every call of MCP 2026-07-28 carries in place of a handshake.
+const SESSIONLESS_META: &str = concat!(
+    r#","_meta":{"io.modelcontextprotocol/protocolVersion":"2026-07-28","#,
+    r#""io.modelcontextprotocol/clientCapabilities":{},"#,
+    r#""io.modelcontextprotocol/clientInfo":{"name":"bench","version":"1"}}"#,
+);
 
 /// In place of a tool: the client lists them.
 pub const LIST: &str = "tools/list";
@@ -35,6 +43,28 @@ pub struct Target {
     pub tool: &'static str,
     pub key: Option<String>,
     pub session: Option<String>,
+    /// Connects with TLS, to a server named `localhost`.
+    pub tls: Option<TlsConnector>,
+    /// Makes calls as MCP 2026-07-28 does, without a session.
+    pub is_sessionless: bool,
+}
+
+impl Target {
+    /// A client without credentials, over plain HTTP.
+    pub fn new(address: SocketAddr, tool: &'static str) -> Self {
+        Self { address, path: "/mcp", tool, key: None, session: None, tls: None, is_sessionless: false }
+    }
+
+    /// Exchanges the API key of a client of `acme` for an access token, with the client credentials grant.
+    #[allow(dead_code, reason = "not every benchmark logs in")]
+    pub async fn login_token(&self) -> String {
+        let key = self.key.as_deref().unwrap();
+        let form = format!("grant_type=client_credentials&client_id=bench&client_secret={key}");
+        let endpoint = Self { path: "/t/acme/token", key: None, session: None, ..self.clone() };
+        let (_, _, body) = Client::connect(endpoint).await.post(form).await.unwrap();
+        let response: Value = serde_json::from_slice(&body).unwrap();
+        response["access_token"].as_str().unwrap_or_else(|| panic!("no token: {response}")).to_owned()
+    }
 }
 
 /// The measurements of one run.
@@ -50,18 +80,39 @@ pub struct Sample {
     pub first_failure: Option<String>,
 }
 
+impl Sample {
+    #[allow(dead_code, reason = "not every benchmark asks")]
+    #[expect(clippy::cast_precision_loss, reason = "counts of calls are far below 2^53")]
+    pub fn calls(&self) -> f64 {
+        self.latencies.count() as f64
+    }
+
+    #[allow(dead_code, reason = "not every benchmark asks")]
+    pub fn cpu_us_per_call(&self) -> f64 {
+        self.cpu.as_secs_f64() * 1e6 / self.calls()
+    }
+}
+
 pub struct Client {
     target: Target,
     sender: SendRequest<Full<Bytes>>,
     next_id: u64,
 }
 
+async fn handshake(stream: impl AsyncRead + AsyncWrite + Unpin + Send + 'static) -> SendRequest<Full<Bytes>> {
+    let (sender, connection) = hyper::client::conn::http1::handshake(TokioIo::new(stream)).await.unwrap();
+    tokio::spawn(connection);
+    sender
+}
+
 impl Client {
     pub async fn connect(target: Target) -> Self {
         let stream = TcpStream::connect(target.address).await.unwrap();
         stream.set_nodelay(true).unwrap();
-        let (sender, connection) = hyper::client::conn::http1::handshake(TokioIo::new(stream)).await.unwrap();
-        tokio::spawn(connection);
+        let sender = match &target.tls {
+            Some(tls) => handshake(tls.connect("localhost".try_into().unwrap(), stream).await.unwrap()).await,
+            None => handshake(stream).await,
+        };
         Self { target, sender, next_id: 1 }
     }
 
@@ -81,6 +132,12 @@ impl Client {
         }
         if let Some(session) = &self.target.session {
             request = request.header("mcp-session-id", session).header("mcp-protocol-version", "2025-11-25");
+        }
+        if self.target.is_sessionless {
+            request = request
+                .header("mcp-protocol-version", "2026-07-28")
+                .header("mcp-method", "tools/call")
+                .header("mcp-name", self.target.tool);
         }
         let request = request.body(Full::new(Bytes::from(body))).map_err(|error| error.to_string())?;
         let exchange = async {
@@ -124,8 +181,9 @@ impl Client {
                 Err(String::from_utf8_lossy(&body).into_owned())
             };
         }
+        let meta = if self.target.is_sessionless { SESSIONLESS_META } else { "" };
         let body = format!(
-            r#"{{"jsonrpc":"2.0","id":{id},"method":"tools/call","params":{{"name":"{tool}","arguments":{{"text":"{TEXT}"}}}}}}"#
+            r#"{{"jsonrpc":"2.0","id":{id},"method":"tools/call","params":{{"name":"{tool}","arguments":{{"text":"{TEXT}"}}{meta}}}}}"#
         );
         let (status, _, body) = self.post(body).await?;
         let text = || String::from_utf8_lossy(&body).chars().take(300).collect::<String>();

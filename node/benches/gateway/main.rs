@@ -20,6 +20,7 @@ mod echo;
 mod load;
 mod nginx;
 mod perf;
+mod production;
 mod sizes;
 mod stages;
 
@@ -27,11 +28,12 @@ use std::path::Path;
 
 use beside::Beside;
 use cluster::{BINARY, Cluster, Protection};
+use common::process::status_mib;
 use common::{Args, Table, memory_mib, temp_dir};
 use load::{Sample, Target};
 use nginx::Nginx;
 
-const FLAGS: [(&str, &str, &str); 6] = [
+const FLAGS: [(&str, &str, &str); 7] = [
     ("--idle", "N", "the idle sessions whose memory is measured (100000); 0 leaves out all large cases"),
     (
         "--beside",
@@ -39,6 +41,7 @@ const FLAGS: [(&str, &str, &str); 6] = [
         "another gateway: a shell command that serves $UPSTREAM at http://127.0.0.1:$PORT/mcp",
     ),
     ("--before", "BINARY", "another build of only1mcp, by its whole path"),
+    ("--production", "LIST", "the numbers of clients with TLS, tokens, a sink and so on (1,32); 0 for none"),
     ("--nodes", "LIST", "the sizes of clusters (1,3)"),
     ("--clients", "LIST", "the numbers of clients (1,32,128)"),
     (
@@ -56,14 +59,15 @@ struct Row {
     sample: Sample,
     servers: usize,
     memory_mib: Option<f64>,
+    /// The part of that memory which no file backs.
+    heap_mib: Option<f64>,
     /// The mean time of a commit, from the nodes' own metrics. Units: milliseconds.
     commit_ms: Option<f64>,
 }
 
 impl Row {
-    #[expect(clippy::cast_precision_loss, reason = "counts of calls are far below 2^53")]
     fn per_second(&self) -> f64 {
-        self.sample.latencies.count() as f64 / self.sample.lasted.as_secs_f64()
+        self.sample.calls() / self.sample.lasted.as_secs_f64()
     }
 
     /// Returns the servers' waits and written KiB for each of `calls`.
@@ -77,19 +81,15 @@ impl Row {
 #[tokio::main]
 async fn main() {
     let about = "bench gateway: tools/call direct, through nginx, through one node and through three";
-    let mut run = Run { args: Args::parse(about, &FLAGS), rows: Vec::new(), stages: Vec::new(), sizes: None };
+    let mut run = Run { args: Args::parse(about, &FLAGS), rows: Vec::new(), tables: Vec::new() };
     let directory = temp_dir();
     tokio::select! {
         () = run.measure(directory.path()) => {}
         () = only1mcp_node::serve::signals::ended() => eprintln!("ended early"),
     }
     print(run.rows, &run.args);
-    if let Some(table) = run.sizes {
-        println!("\nLarge cases, on one node\n");
-        table.print();
-    }
-    for (title, table) in run.stages {
-        println!("\n{title}, while `perf` samples. A wake-up is one thread waking another.\n");
+    for (title, table) in run.tables {
+        println!("\n{title}\n");
         table.print();
     }
 }
@@ -97,8 +97,8 @@ async fn main() {
 struct Run {
     args: Args,
     rows: Vec<Row>,
-    stages: Vec<(String, Table)>,
-    sizes: Option<Table>,
+    /// Further tables, with their titles.
+    tables: Vec<(String, Table)>,
 }
 
 impl Run {
@@ -114,13 +114,13 @@ impl Run {
 
     async fn measure(&mut self, directory: &Path) {
         let (echo, most) = (echo::start().await, self.clients().into_iter().max().unwrap());
-        let plain =
-            |address| vec![Target { address, path: "/mcp", tool: "echo", key: None, session: None }; most];
+        let plain = |address| vec![Target::new(address, "echo"); most];
         self.add_rows("direct", &plain(echo), &[], None).await;
         let nginx = Nginx::start(directory, echo).await;
         self.add_rows("nginx", &plain(nginx.address), &[nginx.pid()], None).await;
         if let Some(idle @ 1..) = self.numbers("--idle", "100000").pop() {
-            self.sizes = Some(Box::pin(sizes::measure(directory, echo, &nginx, idle, &self.args)).await);
+            let table = Box::pin(sizes::measure(directory, echo, &nginx, idle, &self.args)).await;
+            self.tables.push(("Large cases, on one node".to_owned(), table));
         }
         drop(nginx);
         if let Some(command) = self.args.own.get("--beside") {
@@ -137,6 +137,14 @@ impl Run {
                 self.measure_cluster(&cluster, &route, directory.path()).await;
             }
         }
+        let clients = self.numbers("--production", "1,32");
+        if !clients.contains(&0) {
+            let table = Box::pin(production::measure(temp_dir().path(), echo, &clients, &self.args)).await;
+            self.tables.push((
+                "As in production, on one node. Each row keeps what those above added.".to_owned(),
+                table,
+            ));
+        }
     }
 
     async fn measure_cluster(&mut self, cluster: &Cluster, route: &str, directory: &Path) {
@@ -148,7 +156,10 @@ impl Run {
         for clients in self.clients().into_iter().filter(|clients| staged.contains(clients)) {
             eprintln!("{route}, {clients} clients, by stage …");
             let table = stages::measure(&cluster.targets[..clients], &pids, &self.args, directory).await;
-            self.stages.push((format!("{route}, {clients} clients"), table));
+            let title = format!(
+                "{route}, {clients} clients, while `perf` samples. A wake-up is one thread waking another."
+            );
+            self.tables.push((title, table));
         }
     }
 
@@ -169,6 +180,7 @@ impl Run {
                 sample,
                 servers: pids.len(),
                 memory_mib: pids.iter().filter_map(|pid| memory_mib(*pid)).reduce(f64::max),
+                heap_mib: pids.iter().filter_map(|pid| status_mib(*pid, "RssAnon:")).reduce(f64::max),
                 commit_ms: (commits > 0.0).then(|| (after.1 - before.1) * 1_000.0 / commits),
             });
         }
@@ -192,6 +204,7 @@ fn print(mut rows: Vec<Row>, args: &Args) {
         "waits/call",
         "KiB written/call",
         "MiB/server",
+        "heap MiB",
         "commit ms",
         "x nginx",
         "x beside",
@@ -207,9 +220,8 @@ fn print(mut rows: Vec<Row>, args: &Args) {
     rows.sort_by_key(|row| row.clients);
     for row in &mut rows {
         let per_second = row.per_second();
-        let calls = per_second * row.sample.lasted.as_secs_f64();
-        let cpu = row.sample.cpu.as_secs_f64() * 1e6 / calls;
-        let (waits, kib) = row.of_kernel(calls);
+        let cpu = row.sample.cpu_us_per_call();
+        let (waits, kib) = row.of_kernel(row.sample.calls());
         let or_dash =
             |value: Option<f64>, digits: usize| value.map_or("-".to_owned(), |v| format!("{v:.digits$}"));
         table.row(vec![
@@ -223,6 +235,7 @@ fn print(mut rows: Vec<Row>, args: &Args) {
             or_dash((row.servers > 0).then_some(waits), 1),
             or_dash((row.servers > 0).then_some(kib), 1),
             or_dash(row.memory_mib, 1),
+            or_dash(row.heap_mib, 1),
             or_dash(row.commit_ms, 3),
             or_dash(rate("nginx", row.clients).map(|rate| per_second / rate), 2),
             or_dash(rate(BESIDE, row.clients).map(|rate| per_second / rate), 2),

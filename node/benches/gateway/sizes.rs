@@ -17,20 +17,15 @@ pub async fn measure(directory: &Path, echo: SocketAddr, nginx: &Nginx, idle: us
     cluster.ctl(&["tenant", "update", "acme", "--quota", "max_connections=unlimited"]);
     cluster.ctl(&["upstream", "remove", "demo"]);
     let most = idle + 2 * AT_WORK;
-    let cluster = cluster.restart_with(&[("sessions_max", most), ("sessions_per_principal_max", most)]).await;
+    let limits = ["sessions_max", "sessions_per_principal_max"].map(|name| ("http", name, most.into()));
+    let cluster = cluster.restart_with(&limits).await;
     let (pids, own) = (cluster.pids(), |tool| vec![Target { tool, ..cluster.targets[0].clone() }]);
     let mut table =
         Table::new(&["", "a second", "p50 ms", "p99 ms", "CPU µs each", "x nginx", "MiB", "failed"]);
     let memory = || memory_mib(pids[0]).unwrap();
     let mut row = async |name: &str, targets: Vec<Target>| {
         eprintln!("{name} …");
-        let plain = Target {
-            address: nginx.address,
-            path: "/mcp",
-            tool: targets[0].tool.trim_start_matches("bench__"),
-            key: None,
-            session: None,
-        };
+        let plain = Target::new(nginx.address, targets[0].tool.trim_start_matches("bench__"));
         let beside = load::run(&vec![plain; targets.len()], args, &[]).await;
         let mut sample = load::run(&targets, args, &pids).await;
         let [theirs, count] =

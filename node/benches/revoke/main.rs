@@ -113,8 +113,7 @@ async fn callers(cluster: &Cluster) -> Vec<Client> {
     let key = cluster.about["tenants"][0]["keys"][PRINCIPAL].as_str().unwrap();
     let mut callers = Vec::new();
     for address in cluster.addresses.iter().copied() {
-        let target =
-            Target { address, path: "/mcp", tool: "bench__echo", key: Some(key.to_owned()), session: None };
+        let target = Target { key: Some(key.to_owned()), ..Target::new(address, "bench__echo") };
         let mut client = Client::connect(target).await;
         client.initialize().await.unwrap();
         callers.push(client);
