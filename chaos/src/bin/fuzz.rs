@@ -16,7 +16,7 @@ use only1mcp_chaos::{Mutant, Options, Scenario};
 const USAGE: &str = "usage: fuzz --seeds N [--from SEED] [--minutes M] [--jobs J] | --reproduce SEED
        | --mutants SEEDS [--only NAME,NAME]
        [--result FILE]
-       [--scenario storm|vote-gate|lease-drift|lease-sleep|regions|staleness|cut-off|rot|alone|migration]
+       [--scenario storm|vote-gate|lease-drift|lease-sleep|regions|staleness|cut-off|rot|alone|migration|flow|failover]
        [--mutant NAME]";
 /// The number of lines shown of a failed world's trace. `--reproduce` shows all.
 const SHOWN_LINES: usize = 40;

@@ -2,6 +2,7 @@
 
 mod alone;
 mod cut_off;
+mod failover;
 mod flow;
 mod lease_clocks;
 mod leases;
@@ -34,10 +35,11 @@ pub enum Scenario {
     Alone,
     Migration,
     Flow,
+    Failover,
 }
 
 impl Scenario {
-    const ALL: [(Self, &'static str); 11] = [
+    const ALL: [(Self, &'static str); 12] = [
         (Self::Storm, "storm"),
         (Self::VoteGate, "vote-gate"),
         (Self::LeaseDrift, "lease-drift"),
@@ -49,6 +51,7 @@ impl Scenario {
         (Self::Alone, "alone"),
         (Self::Migration, "migration"),
         (Self::Flow, "flow"),
+        (Self::Failover, "failover"),
     ];
 
     pub fn parse(text: &str) -> Option<Self> {
@@ -106,6 +109,7 @@ impl Scenario {
             Self::Alone => alone::play(world),
             Self::Migration => migration::play(world),
             Self::Flow => flow::play(world),
+            Self::Failover => failover::play(world),
         }
     }
 }

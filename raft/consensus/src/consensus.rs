@@ -15,6 +15,7 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, timeout};
 
 use crate::compare_states;
+use crate::early_election;
 use crate::finish_removals;
 use crate::handle::{Handle, Shared};
 use crate::leader_preference;
@@ -154,6 +155,7 @@ impl Consensus {
             directory,
             links,
             gate,
+            leader_contact: Arc::default(),
             log_was_cut: stores.log.truncated_at_open().is_some(),
             suspend_detector,
             promises,
@@ -167,6 +169,7 @@ impl Consensus {
         };
         let handle = Handle::new(shared);
         let mut tasks = JoinSet::new();
+        tasks.spawn(early_election::run(handle.downgrade(), handle.leader_contact(), handle.timing()));
         let background = handle.background().runtime();
         let _in_background = background.enter();
         tasks.spawn(finish_removals::run(handle.downgrade()));

@@ -16,6 +16,7 @@ use tokio::time::{Instant, timeout_at};
 use tonic::transport::Channel;
 
 use crate::compare_states::{DigestPoint, Digests};
+use crate::early_election::LeaderContact;
 use crate::member_stability::MemberStability;
 use crate::network::{Directory, Lane, Links, PeerTarget, Promises};
 use crate::options::{Options, Timing};
@@ -40,6 +41,7 @@ pub(crate) struct Shared {
     pub directory: Arc<Directory>,
     pub links: Arc<Links>,
     pub gate: Arc<VoteGate>,
+    pub leader_contact: Arc<LeaderContact>,
     pub log_was_cut: bool,
     pub suspend_detector: SuspendDetector,
     pub promises: Arc<Promises>,
@@ -111,6 +113,10 @@ impl Handle {
 
     pub(crate) fn gate(&self) -> Arc<VoteGate> {
         Arc::clone(&self.shared.gate)
+    }
+
+    pub(crate) fn leader_contact(&self) -> Arc<LeaderContact> {
+        Arc::clone(&self.shared.leader_contact)
     }
 
     pub(crate) fn suspend_detector(&self) -> &SuspendDetector {

@@ -15,6 +15,7 @@ mod backup;
 mod compare_states;
 mod consensus;
 mod convert;
+mod early_election;
 mod finish_removals;
 mod handle;
 mod inspect;

@@ -7,6 +7,7 @@ use std::io;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
+use futures_util::future::BoxFuture;
 use hyper_util::rt::TokioIo;
 use only1mcp_cluster::Background;
 use only1mcp_domain::limits;
@@ -101,6 +102,11 @@ impl Links {
         if link.overdue >= OVERDUE_MAX {
             open.remove(&key);
         }
+    }
+
+    /// Opens a new connection to `target`, regardless of backoff. The caller must set a deadline.
+    pub fn probe(&self, target: PeerTarget) -> BoxFuture<'static, io::Result<Box<dyn PeerIo>>> {
+        self.connector.connect(target)
     }
 
     pub fn runtime(&self, lane: Lane) -> &Handle {

@@ -36,6 +36,7 @@ pub fn server(handle: Handle, handlers: Handlers) -> PeerServer<PeerService> {
         raft: RaftCalls {
             raft: handle.raft().clone(),
             gate: handle.gate(),
+            leader_contact: handle.leader_contact(),
             promise_ms: handle.timing().election_ms_max,
             trail: handle.trail(),
         },

@@ -14,6 +14,7 @@ use tokio::time::Instant;
 use tonic::{Status, Streaming};
 
 use crate::convert::{self, Malformed};
+use crate::early_election::LeaderContact;
 use crate::received_snapshot::{SnapshotReceiver, VerifiedSnapshot};
 use crate::snapshot::{SnapshotData, SnapshotError};
 use crate::trail::Trail;
@@ -24,6 +25,7 @@ use crate::vote_gate::VoteGate;
 pub struct RaftCalls {
     pub raft: Raft,
     pub gate: Arc<VoteGate>,
+    pub leader_contact: Arc<LeaderContact>,
     /// How long this node does not vote for another after it heard of a leader. Units: milliseconds.
     pub promise_ms: u64,
     pub trail: Arc<Trail>,
@@ -66,6 +68,9 @@ impl RaftCalls {
             }
             AppendEntriesResponse::HigherVote(vote) => Answer::HigherVote(convert::vote_to_wire(&vote)),
         };
+        if !matches!(answer, Answer::HigherVote(_)) {
+            self.leader_contact.record(Instant::now());
+        }
         Ok(peer::AppendEntriesResponse { result: Some(answer), promise_ms: self.promise_ms })
     }
 

@@ -1,0 +1,39 @@
+//! A slow leader keeps its leadership until an election timeout has passed, and a dead one is replaced as soon as its
+//! lease has expired.
+//!
+//! Source: DESIGN, "Consensus": early elections.
+
+use crate::faults::Fault;
+use crate::scenarios::leases::{begin, leads};
+use crate::world::World;
+
+/// Longer than a lease and every voter's turn. With a heartbeat interval before it, it is still shorter than a lease
+/// and the shortest election timeout.
+const SILENCE_MS: u64 = 1_300;
+const RECOVERY_MS: u64 = 3_000;
+/// Less than Raft's own timer could achieve.
+const FAILOVER_MS_MAX: u64 = 1_340;
+
+pub fn play(world: &mut World) {
+    let Some((leader, followers)) = begin(world) else { return };
+    let term = |world: &World| world.running(leader).map(|running| running.handle.status().term);
+    let before = term(world);
+    followers.iter().for_each(|follower| world.inflict(&Fault::Hold(leader, *follower)));
+    if !world.steps(SILENCE_MS) {
+        return;
+    }
+    followers.iter().for_each(|follower| world.inflict(&Fault::Heal(leader, *follower)));
+    if !world.steps(RECOVERY_MS) {
+        return;
+    }
+    if term(world) != before {
+        return world.shared.violated("liveness", "a slow leader was replaced before an election timeout");
+    }
+
+    // A crashed host of the simulator answers nothing. A cut link refuses connections, as a host without the process does.
+    world.inflict(&Fault::Crash(leader));
+    followers.iter().for_each(|follower| world.inflict(&Fault::Cut(leader, *follower)));
+    if world.steps(FAILOVER_MS_MAX) && !followers.iter().any(|follower| leads(world, *follower)) {
+        world.shared.violated("liveness", "a dead leader was not replaced when its lease expired");
+    }
+}
