@@ -20,6 +20,7 @@ const PREFIX: &str = "faults_";
 const SOAK: &str = "ONLY1MCP_SOAK";
 const KILLS: &str = "ONLY1MCP_SOAK_KILLS";
 const MINUTES: &str = "ONLY1MCP_SOAK_MINUTES";
+const POWER_CUTS: &str = "ONLY1MCP_SOAK_POWER_CUTS";
 const REPORT: &str = "ONLY1MCP_SOAK_REPORT";
 
 /// The options of a run.
@@ -27,6 +28,7 @@ pub struct FaultSoak<'a> {
     /// How long tests go on killing leaders. Overrides `kills`.
     pub minutes: Option<u64>,
     pub kills: u64,
+    pub power_cuts: u64,
     /// Uses the debug build that `cargo xtask test` made.
     pub debug: bool,
     /// Skips tests that have already passed at this commit.
@@ -117,6 +119,7 @@ impl FaultSoak<'_> {
     fn single_test(&self, name: &str) -> Cmd {
         let exactly = ["--exact", name, "--ignored", "--nocapture", "--test-threads", "1"];
         let test = self.test_command().args(exactly).args(self.extra_args).env(SOAK, "1");
+        let test = test.env(POWER_CUTS, self.power_cuts.to_string());
         match self.minutes {
             Some(minutes) => test.env(MINUTES, minutes.to_string()),
             None => test.env(KILLS, self.kills.to_string()),

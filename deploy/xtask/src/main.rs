@@ -19,6 +19,7 @@ mod soak;
 mod suite;
 #[cfg(test)]
 mod systemd;
+mod upgrade_soak;
 mod workspace;
 
 use std::process::ExitCode;

@@ -1,6 +1,6 @@
 //! `soak`: runs the simulation's fuzzer in release mode for a given time, or other long tests that its options select.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 use anyhow::{Context as _, Result, bail};
@@ -9,7 +9,7 @@ use clap::Args;
 use crate::fault_soak::FaultSoak;
 use crate::membership;
 use crate::run::{self, Cmd};
-use crate::workspace;
+use crate::{upgrade_soak, workspace};
 
 /// The fuzzer's package and binary.
 const PACKAGE: &str = "only1mcp-chaos";
@@ -24,6 +24,8 @@ const MINUTES: u64 = 30;
 const EVENT_COUNTS: &str = "10000,100000,1000000,10000000w";
 /// Leaders that are killed by default, enough for a 99th percentile.
 const KILLS: u64 = 100;
+/// Power cuts of all nodes by default.
+const POWER_CUTS: u64 = 20;
 /// Duration of each target of `--policy`.
 const POLICY_SECONDS: &str = "120";
 
@@ -39,6 +41,9 @@ pub struct SoakArgs {
     /// With `--faults`: how many leaders are killed.
     #[arg(long, default_value_t = KILLS, conflicts_with = "minutes")]
     kills: u64,
+    /// With `--faults`: how often all nodes lose power.
+    #[arg(long, default_value_t = POWER_CUTS, requires = "faults")]
+    power_cuts: u64,
     /// Uses the debug build that `cargo xtask test` made, instead of a release build.
     #[arg(long, conflicts_with = "membership")]
     debug: bool,
@@ -67,6 +72,9 @@ pub struct SoakArgs {
     /// other flags, such as `--people N` and `--output json`, come last; `-- --help` lists them.
     #[arg(long, conflicts_with_all = ["minutes", "faults", "mutants", "membership", "join", "policy"])]
     years: Option<u64>,
+    /// Upgrades a cluster of this released binary to the debug build of this checkout, node by node and under load.
+    #[arg(long, value_name = "BINARY", conflicts_with_all = ["minutes", "faults", "mutants", "membership", "join", "policy", "years"])]
+    upgrade_from: Option<PathBuf>,
     /// Passed on to the fuzzer or the company unchanged, for instance `--jobs N`.
     #[arg(trailing_var_arg = true, allow_hyphen_values = true)]
     args: Vec<String>,
@@ -86,12 +94,16 @@ pub fn soak(args: &SoakArgs) -> Result<ExitCode> {
     if let Some(years) = args.years {
         return company(years, args);
     }
+    if let Some(release) = &args.upgrade_from {
+        return upgrade_soak::soak(release);
+    }
     if !args.faults {
         return fuzz(args);
     }
     FaultSoak {
         minutes: args.minutes,
         kills: args.kills,
+        power_cuts: args.power_cuts,
         debug: args.debug,
         resume: args.resume,
         only: args.only.as_deref(),

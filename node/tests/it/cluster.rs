@@ -51,9 +51,18 @@ impl Cluster {
 
     /// Starts a cluster on the hundred ports from `base_port` on.
     pub async fn start_at(base_port: u16, args: &[&str], variables: &[(&str, &str)]) -> Self {
+        Self::start_program(BINARY, base_port, args, variables).await
+    }
+
+    /// Starts a cluster of another version. Restarted nodes and `ctl` are of this version.
+    pub async fn start_release(number: u16, program: &str) -> Self {
+        Self::start_program(program, 20_000 + 100 * number, &[], &[]).await
+    }
+
+    async fn start_program(program: &str, base_port: u16, args: &[&str], variables: &[(&str, &str)]) -> Self {
         let directory = tempfile::tempdir().unwrap();
         let log = std::fs::File::create(directory.path().join("dev.log")).unwrap();
-        let dev = Command::new(BINARY)
+        let dev = Command::new(program)
             .args(["dev", "--base-port", &base_port.to_string(), "--dir"])
             .arg(directory.path())
             .args(args)

@@ -9,7 +9,7 @@ use crate::cluster::{BINARY, Cluster, eventually};
 const TENANT: [&str; 2] = ["--tenant", "acme"];
 
 /// Sets two cents a call and an odd price per byte, so that no amount is round, and a budget of 1,000 dollars a month.
-async fn priced(cluster: &Cluster) {
+pub async fn priced(cluster: &Cluster) {
     let price = [
         "price",
         "set",
@@ -29,31 +29,31 @@ async fn priced(cluster: &Cluster) {
     cluster.ctl(3, &[&budget[..], &TENANT, &["--wait"]].concat()).await;
 }
 
-fn usd(value: &Value) -> PicoUsd {
+pub fn usd(value: &Value) -> PicoUsd {
     PicoUsd::parse(value.as_str().unwrap_or_else(|| panic!("no amount: {value}"))).unwrap()
 }
 
-fn sum(amounts: impl Iterator<Item = PicoUsd>) -> PicoUsd {
+pub fn sum(amounts: impl Iterator<Item = PicoUsd>) -> PicoUsd {
     amounts.fold(PicoUsd::ZERO, |sum, amount| sum.checked_add(amount).unwrap())
 }
 
-async fn posted(cluster: &Cluster, node: usize) -> PicoUsd {
+pub async fn posted(cluster: &Cluster, node: usize) -> PicoUsd {
     let shown = cluster.ctl(node, &[&["budget", "show", "money"][..], &TENANT].concat()).await;
     usd(&shown[0]["posted"])
 }
 
-async fn report(cluster: &Cluster, node: usize, by: &str) -> Value {
+pub async fn report(cluster: &Cluster, node: usize, by: &str) -> Value {
     cluster.ctl(node, &[&["cost", "report", "--by", by][..], &TENANT].concat()).await
 }
 
 /// The costs of a report's groups, by name.
-fn groups(report: &Value) -> Vec<(String, PicoUsd)> {
+pub fn groups(report: &Value) -> Vec<(String, PicoUsd)> {
     let groups = report["groups"].as_array().unwrap_or_else(|| panic!("no groups: {report}"));
     groups.iter().map(|group| (group["name"].as_str().unwrap().to_owned(), usd(&group["cost_usd"]))).collect()
 }
 
 /// The exported cost records. `ctl` returns a single line as parsed JSON already.
-async fn export(cluster: &Cluster, node: usize) -> Vec<Value> {
+pub async fn export(cluster: &Cluster, node: usize) -> Vec<Value> {
     let exported = cluster.ctl(node, &[&["cost", "export"][..], &TENANT].concat()).await;
     match exported {
         Value::String(text) => text.lines().map(|line| serde_json::from_str(line).unwrap()).collect(),

@@ -110,6 +110,7 @@ mod tokens;
 mod torn_files;
 mod tour;
 mod upgrade;
+mod upgrade_from_release;
 mod upstreams;
 mod webhook_tls;
 mod webhooks;

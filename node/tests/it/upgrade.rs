@@ -8,17 +8,17 @@ use crate::load::Load;
 
 const OLD: [(&str, &str); 1] = [("ONLY1MCP_TEST_FEATURE_LEVEL_MAX", "1")];
 
-async fn level(cluster: &Cluster) -> u64 {
+pub async fn level(cluster: &Cluster) -> u64 {
     cluster.ctl(1, &["cluster", "status"]).await["feature_level"].as_u64().unwrap()
 }
 
 /// Runs `cluster upgrade finish`. Returns the feature level.
-async fn finish(cluster: &Cluster) -> u64 {
+pub async fn finish(cluster: &Cluster) -> u64 {
     cluster.ctl(1, &["cluster", "upgrade", "finish"]).await["feature_level"].as_u64().unwrap()
 }
 
 /// Stops one node and starts it again with these variables, which choose the version.
-async fn restart_as(cluster: &mut Cluster, number: usize, variables: &[(&str, &str)]) {
+pub async fn restart_as(cluster: &mut Cluster, number: usize, variables: &[(&str, &str)]) {
     cluster.signal(number, "TERM");
     cluster.wait_ended(number).await;
     cluster.spawn_in(number, variables);

@@ -21,7 +21,7 @@ const TRANSFERS_SHORT: usize = 3;
 const MEASURED_AFTER: Duration = Duration::from_millis(1_000);
 
 /// The number in an environment variable, if it is set.
-fn number_from(name: &str) -> Option<u64> {
+pub fn number_from(name: &str) -> Option<u64> {
     std::env::var(name)
         .ok()
         .map(|text| text.parse().unwrap_or_else(|_| panic!("{name} is no number: {text}")))

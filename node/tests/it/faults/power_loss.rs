@@ -5,16 +5,17 @@ use std::io::Write as _;
 
 use tokio::time::Instant;
 
+use crate::faults::failover::number_from;
 use crate::faults::load::{Load, locally};
 use crate::faults::oracle::{assert_consistent, exports};
-use crate::faults::world::{NODES, Setup, TENANT, World, is_soak, run_scenario_with};
+use crate::faults::world::{NODES, Setup, TENANT, World, run_scenario_with};
 
-/// How often the power fails.
-const CUTS: usize = 2;
-const CUTS_SOAK: usize = 20;
+/// Set by a soak: how often the power fails.
+const CUTS: &str = "ONLY1MCP_SOAK_POWER_CUTS";
+const CUTS_SHORT: u64 = 2;
 
 /// Writes a file without syncing it. It must be lost, which shows that the disk does lose unsynced data.
-fn write_unsynced(world: &World, number: usize, cut: usize) -> std::path::PathBuf {
+fn write_unsynced(world: &World, number: usize, cut: u64) -> std::path::PathBuf {
     let path = world.path(&format!("node-{number}/unsynced-{cut}"));
     std::fs::File::create(&path).unwrap().write_all(&[7; 4_096]).unwrap();
     path
@@ -23,7 +24,7 @@ fn write_unsynced(world: &World, number: usize, cut: usize) -> std::path::PathBu
 async fn fail_power(world: &mut World) {
     let key = world.developer(TENANT, "worker").await;
     let mut replies = Vec::new();
-    for cut in 0..if is_soak() { CUTS_SOAK } else { CUTS } {
+    for cut in 0..number_from(CUTS).unwrap_or(CUTS_SHORT) {
         let load = Load::start(world, &key, 4).await;
         let since = Instant::now();
         for number in 1..=NODES {
