@@ -8,9 +8,8 @@ use crate::faults::Fault;
 use crate::scenarios::leases::{begin, watch};
 use crate::world::World;
 
-/// How much faster the followers' clocks are. An election begins after the promise of 1,000 ms and an election
-/// timeout of at least 500: with clocks twice as fast, from 750 ms of the leader's on, when 70 % of its lease are
-/// over but not all.
+/// How much faster the followers' clocks are. An early election begins half a heartbeat after the promise of 1,000 ms:
+/// with clocks twice as fast, after 525 ms of the leader's, when half of its lease is over but not all.
 const FASTER_PER_MILLE: u64 = 900;
 const MUCH_FASTER_PER_MILLE: u64 = 1_100;
 const WATCHED_MS: u64 = 6_000;

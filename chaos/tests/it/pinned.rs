@@ -21,7 +21,7 @@ fn extended_only_a_dead_leader_is_replaced_early() {
     crate::must_hold("--seeds 5 --jobs 1 --scenario failover");
 }
 
-/// Clocks run at different rates, so only 70 % of a lease's length is used.
+/// Clocks run at different rates, so only half of a lease's length is used.
 #[test]
 fn extended_fast_clocks_break_no_lease() {
     crate::must_hold("--seeds 5 --jobs 1 --scenario lease-drift");

@@ -27,7 +27,7 @@ impl Handle {
         self.find_read_index(false, deadline).await
     }
 
-    /// Works as `read_index`, but the leader may answer from its lease, of which it uses at most 70 %. If the lease is
+    /// Works as `read_index`, but the leader may answer from its lease, of which it uses at most half. If the lease is
     /// too old, a quorum is asked.
     pub async fn read_lease(&self, deadline: Instant) -> Result<u64, ReadError> {
         self.find_read_index(true, deadline).await
@@ -93,14 +93,14 @@ impl Handle {
     }
 
     /// The greatest age of a quorum's acknowledgement at which a lease read may rely on it.
-    // INVARIANT: P8, lease reads: at most 70 % of the lease, so that clocks may differ in rate.
+    // INVARIANT: P8, lease reads: at most half of the lease, so that a voter's clock may run twice as fast.
     fn lease(&self) -> Duration {
         let promise_ms = self.promise_ms();
         #[cfg(feature = "mutants")]
         if only1mcp_domain::mutants::is(only1mcp_domain::mutants::Mutant::WholeLease) {
             return Duration::from_millis(promise_ms);
         }
-        Duration::from_millis(promise_ms.saturating_mul(7) / 10)
+        Duration::from_millis(promise_ms / 2)
     }
 
     /// Makes one attempt on this node, which may or may not be the leader.
