@@ -29,7 +29,8 @@ async fn run_script(cluster: &Cluster, script: &str) {
         .arg(cluster.http_port(0).to_string())
         .stdout(log.as_file().try_clone().unwrap())
         .stderr(log.as_file().try_clone().unwrap());
-    let status = timeout(PATIENCE * 3, command.kill_on_drop(true).status()).await;
+    // The longest script checks every page of the console twice, which takes five minutes on a busy machine.
+    let status = timeout(PATIENCE * 7, command.kill_on_drop(true).status()).await;
     let output = String::from_utf8_lossy(&std::fs::read(log.path()).unwrap()).into_owned();
     let status = status.unwrap_or_else(|_| panic!("{script} hangs:\n{output}")).unwrap();
     assert!(status.success(), "{script} ended with {status}:\n{output}");
