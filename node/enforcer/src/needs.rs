@@ -43,11 +43,12 @@ impl Terms<'_> {
     /// Returns what `call` needs if it is allowed by the path of `evidence`.
     pub(crate) fn plan(&self, call: &CallToAdmit<'_>, evidence: &Evidence) -> Result<Plan, NotAdmitted> {
         let (state, facts) = (self.state, call.facts);
-        let find = || self.accounts(call, evidence);
+        let owner = self.owner(call);
+        let find = || self.accounts(call, evidence, &owner.cost_center);
         let is_current = self.view.routes.have(call.route) && self.view.routes.fit(state);
-        let Accounts { metering, limits: found, owner, .. } =
+        let Accounts { metering, limits: found, .. } =
             match is_current.then(|| call.route.accounts.get_or_init(find)) {
-                Some(compiled) if Arc::ptr_eq(&compiled.path, &evidence.path) => compiled,
+                Some(compiled) if compiled.are_for(&evidence.path, &owner.cost_center) => compiled,
                 _ => &find(),
             };
         let month = self.zones.period(UTC, PeriodKind::Month, self.now).ok_or(Reason::BrokenRule)?;
@@ -87,12 +88,11 @@ impl Terms<'_> {
             return Err(Reason::BrokenRule.into());
         }
         let is_recorded = priced.quote.is_some() && state.feature_level() >= limits::FEATURE_LEVEL_ANALYTICS;
-        Ok(Plan { priced, touched, owner: is_recorded.then(|| owner.clone()) })
+        Ok(Plan { priced, touched, owner: is_recorded.then(|| Arc::new(owner)) })
     }
 
-    fn accounts(&self, call: &CallToAdmit<'_>, evidence: &Evidence) -> Accounts {
+    fn accounts(&self, call: &CallToAdmit<'_>, evidence: &Evidence, cost_center: &str) -> Accounts {
         let (state, facts) = (self.state, call.facts);
-        let owner = Arc::new(self.owner(call));
         let metering = self.view.prices.metering(&facts.tenant, call.item).cloned();
         let limits = uses(
             state,
@@ -104,11 +104,11 @@ impl Terms<'_> {
                 item: call.item,
                 upstream: call.upstream,
                 model: metering.as_ref().map_or("", |metering| &metering.model),
-                cost_center: &owner.cost_center,
+                cost_center,
                 path: &evidence.path,
             },
         );
-        Accounts { path: evidence.path.clone(), metering, limits, owner }
+        Accounts { path: evidence.path.clone(), cost_center: cost_center.to_owned(), metering, limits }
     }
 
     fn owner(&self, call: &CallToAdmit<'_>) -> CostOwner {

@@ -6,7 +6,6 @@ use std::collections::HashMap;
 use std::hash::{BuildHasher as _, RandomState};
 use std::sync::{Arc, OnceLock, PoisonError, RwLock};
 
-use only1mcp_domain::cost::CostOwner;
 use only1mcp_domain::decide::{ResolvedRequest, RolePath};
 use only1mcp_domain::ids::{ApiKeyId, PrincipalId, ProjectId, TenantId, UpstreamId};
 use only1mcp_domain::ledger::TouchedLimit;
@@ -47,13 +46,20 @@ pub struct CompiledRoute {
     pub(crate) accounts: OnceLock<Accounts>,
 }
 
-/// The accounts charged for calls that one role path allows.
+/// The accounts charged for calls of one cost center that one role path allows.
 #[derive(Debug)]
 pub(crate) struct Accounts {
     pub(crate) path: Arc<RolePath>,
+    pub(crate) cost_center: String,
     pub(crate) metering: Option<Arc<Metering>>,
     pub(crate) limits: Vec<TouchedLimit>,
-    pub(crate) owner: Arc<CostOwner>,
+}
+
+impl Accounts {
+    /// Compares paths by value, because each decision allocates its own.
+    pub(crate) fn are_for(&self, path: &RolePath, cost_center: &str) -> bool {
+        *self.path == *path && self.cost_center == cost_center
+    }
 }
 
 impl CompiledRoute {
@@ -102,6 +108,9 @@ impl Routes {
         let records = &self.records;
         records.policy_revision == state.policy_revision
             && records.tenants.ptr_eq(&state.tenants)
+            && records.roles.ptr_eq(&state.roles)
+            && records.grants.ptr_eq(&state.grants)
+            && records.restrictions.ptr_eq(&state.restrictions)
             && records.budgets.ptr_eq(&state.budgets)
             && records.upstreams.ptr_eq(&state.upstreams)
             && PriceBook::is_current(records, state)
@@ -139,5 +148,22 @@ impl View {
         known.routes.insert(hash, route.clone());
         drop((known, full));
         route
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use only1mcp_domain::ids::GrantId;
+
+    use super::*;
+
+    #[test]
+    fn accounts_are_reused_for_an_equal_path_and_cost_center_only() {
+        let path = |grant| RolePath { grant: GrantId::new(grant).unwrap(), roles: Vec::new() };
+        let (cost_center, limits) = ("research".to_owned(), Vec::new());
+        let accounts = Accounts { path: Arc::new(path("a")), cost_center, metering: None, limits };
+        assert!(accounts.are_for(&path("a"), "research"));
+        assert!(!accounts.are_for(&path("b"), "research"));
+        assert!(!accounts.are_for(&path("a"), "sales"));
     }
 }
