@@ -52,8 +52,6 @@ use crate::time::TimestampMs;
 const VERSION: u8 = 1;
 /// The version of an event with encrypted parts.
 const VERSION_SEALED: u8 = 2;
-/// Initial capacity, enough for the events of most calls.
-const USUAL_BYTES: usize = 1 << 10;
 
 /// Why bytes are not a canonical event.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
@@ -70,15 +68,26 @@ pub enum CanonicalError {
 
 /// Encodes `event`. Details are sorted and deduplicated.
 pub fn encode(event: &AuditEvent) -> Vec<u8> {
-    let mut out = Writer(Vec::with_capacity(USUAL_BYTES));
-    out.0.push(if event.personal.is_empty() { VERSION } else { VERSION_SEALED });
+    let details = sorted_details(&event.details);
+    // Measured first, because thousands of events stay in memory until their segment is full.
+    let mut length = Writer(0_usize);
+    write_event(&mut length, event, &details);
+    let mut out = Writer(Vec::with_capacity(length.0));
+    write_event(&mut out, event, &details);
+    out.0
+}
+
+fn write_event(out: &mut Writer<impl Output>, event: &AuditEvent, details: &[[&str; 2]]) {
+    out.0.put(&[if event.personal.is_empty() { VERSION } else { VERSION_SEALED }]);
     out.field(0x01, &event.kind.number().to_be_bytes());
     out.field(0x02, &[event.severity.number()]);
     out.field(0x03, event.tenant.as_str().as_bytes());
-    out.field(0x04, &actor_parts(&event.actor));
-    out.optional(0x05, event.impersonator.as_ref().map(actor_parts));
+    out.texts(0x04, &actor_texts(&event.actor));
+    if let Some(impersonator) = &event.impersonator {
+        out.texts(0x05, &actor_texts(impersonator));
+    }
     out.field(0x06, event.action.as_bytes());
-    out.field(0x07, &parts([event.resource.kind.as_str(), event.resource.id.as_str()]));
+    out.texts(0x07, &[event.resource.kind.as_str(), event.resource.id.as_str()]);
     out.field(0x08, &[event.outcome.number()]);
     out.field(0x09, event.reason.as_bytes());
     out.optional(0x0a, event.call.map(|id| id.0));
@@ -96,11 +105,13 @@ pub fn encode(event: &AuditEvent) -> Vec<u8> {
     out.optional(0x16, event.after_state.as_ref());
     out.optional(0x17, event.diff.as_ref());
     out.optional(0x18, event.signature.as_ref());
-    out.field(0x19, &detail_parts(&event.details));
+    out.texts(0x19, details.as_flattened());
     if !event.personal.is_empty() {
-        out.field(0x1a, &personal_parts(&event.personal));
+        let mut length = 0_usize;
+        push_personal(&mut length, &event.personal);
+        out.begin(0x1a, length);
+        push_personal(&mut out.0, &event.personal);
     }
-    out.0
 }
 
 /// Decodes what [`encode`] writes, and nothing else: accepted bytes are those that encoding the event gives again.
@@ -153,12 +164,34 @@ pub fn decode(bytes: &[u8]) -> Result<AuditEvent, CanonicalError> {
     }
 }
 
-pub(super) struct Writer(pub(super) Vec<u8>);
+/// Receives encoded bytes. A number only counts them.
+pub(super) trait Output {
+    fn put(&mut self, bytes: &[u8]);
+}
 
-impl Writer {
+impl Output for Vec<u8> {
+    fn put(&mut self, bytes: &[u8]) {
+        self.extend_from_slice(bytes);
+    }
+}
+
+impl Output for usize {
+    fn put(&mut self, bytes: &[u8]) {
+        *self = self.saturating_add(bytes.len());
+    }
+}
+
+pub(super) struct Writer<O>(pub(super) O);
+
+impl<O: Output> Writer<O> {
+    fn begin(&mut self, tag: u8, length: usize) {
+        self.0.put(&[tag]);
+        self.0.put(&length_prefix(length));
+    }
+
     pub(super) fn field(&mut self, tag: u8, value: &[u8]) {
-        self.0.push(tag);
-        push_part(&mut self.0, value);
+        self.begin(tag, value.len());
+        self.0.put(value);
     }
 
     fn optional(&mut self, tag: u8, value: Option<impl AsRef<[u8]>>) {
@@ -166,42 +199,57 @@ impl Writer {
             self.field(tag, value.as_ref());
         }
     }
+
+    /// Writes a field that has one part for each text.
+    pub(super) fn texts(&mut self, tag: u8, texts: &[&str]) {
+        let mut length = 0_usize;
+        push_texts(&mut length, texts);
+        self.begin(tag, length);
+        push_texts(&mut self.0, texts);
+    }
 }
 
-/// The limits of entries keep every text of an event far below 4 GiB. A longer one would be cut here.
-fn push_part(out: &mut Vec<u8>, value: &[u8]) {
-    let length = u32::try_from(value.len()).unwrap_or(u32::MAX);
-    out.extend_from_slice(&length.to_be_bytes());
-    out.extend_from_slice(value.get(..usize::try_from(length).unwrap_or(usize::MAX)).unwrap_or(value));
+/// The limits of entries keep every event far below 4 GiB.
+fn length_prefix(length: usize) -> [u8; 4] {
+    u32::try_from(length).unwrap_or(u32::MAX).to_be_bytes()
 }
 
-pub(super) fn parts<'a>(texts: impl IntoIterator<Item = &'a str>) -> Vec<u8> {
-    let mut out = Vec::with_capacity(USUAL_BYTES / 2);
-    texts.into_iter().for_each(|text| push_part(&mut out, text.as_bytes()));
-    out
+fn push_part(out: &mut impl Output, value: &[u8]) {
+    out.put(&length_prefix(value.len()));
+    out.put(value);
 }
 
-pub(super) fn actor_parts(actor: &EventActor) -> Vec<u8> {
-    parts([actor.tenant.as_str(), actor.id.as_str(), actor.via.as_str()])
+fn push_texts(out: &mut impl Output, texts: &[&str]) {
+    for text in texts {
+        push_part(out, text.as_bytes());
+    }
+}
+
+pub(super) fn actor_texts(actor: &EventActor) -> [&str; 3] {
+    [actor.tenant.as_str(), actor.id.as_str(), actor.via.as_str()]
+}
+
+fn sorted_details(details: &[(String, String)]) -> Vec<[&str; 2]> {
+    let mut details: Vec<[&str; 2]> = details.iter().map(|(name, value)| [name.as_str(), value]).collect();
+    details.sort_unstable();
+    details.dedup();
+    details
 }
 
 /// Encodes pairs of name and value, sorted and deduplicated.
 pub(super) fn detail_parts(details: &[(String, String)]) -> Vec<u8> {
-    let mut details: Vec<(&str, &str)> = details.iter().map(|(n, v)| (n.as_str(), v.as_str())).collect();
-    details.sort_unstable();
-    details.dedup();
-    parts(details.into_iter().flat_map(|(name, value)| [name, value]))
+    let mut out = Vec::new();
+    push_texts(&mut out, sorted_details(details).as_flattened());
+    out
 }
 
-fn personal_parts(personal: &[(SlotPart, EncryptedSlot)]) -> Vec<u8> {
-    let mut out = Vec::with_capacity(USUAL_BYTES / 2);
+fn push_personal(out: &mut impl Output, personal: &[(SlotPart, EncryptedSlot)]) {
     for (part, slot) in personal {
-        push_part(&mut out, &[part.number()]);
-        push_part(&mut out, &slot.key.0);
-        push_part(&mut out, &slot.commitment.0);
-        push_part(&mut out, &slot.ciphertext);
+        push_part(out, &[part.number()]);
+        push_part(out, &slot.key.0);
+        push_part(out, &slot.commitment.0);
+        push_part(out, &slot.ciphertext);
     }
-    out
 }
 
 /// Reads the encrypted parts. There must be at least one, because an event without any has version 1.

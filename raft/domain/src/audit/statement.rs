@@ -13,7 +13,7 @@
 //! signature that the proposer adds to every entry: `only1mcp event 3`, then only `0d` and `19`, the digest of the
 //! entry as it stood in the log. The detail `entry` contains that digest.
 
-use super::canonical::{Writer, actor_parts, detail_parts, parts};
+use super::canonical::{Writer, actor_texts, detail_parts};
 use super::chain::event_digest;
 use super::event::{AuditEvent, EventActor, EventOutcome, EventResource};
 use crate::ids::{Digest, NodeId};
@@ -187,9 +187,9 @@ impl Statement {
     /// Returns the bytes that are signed.
     pub fn bytes(&self) -> Vec<u8> {
         let mut out = Writer(self.proposed.head().to_vec());
-        out.field(0x04, &actor_parts(&self.actor));
+        out.texts(0x04, &actor_texts(&self.actor));
         out.field(0x06, self.action.as_bytes());
-        out.field(0x07, &parts([self.resource.kind.as_str(), self.resource.id.as_str()]));
+        out.texts(0x07, &[self.resource.kind.as_str(), self.resource.id.as_str()]);
         out.field(0x0d, &self.node.0.to_be_bytes());
         out.field(0x0e, &self.observed_at.0.to_be_bytes());
         out.field(0x19, &self.proposed.digest().0);
