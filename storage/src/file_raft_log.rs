@@ -6,7 +6,7 @@ use std::sync::mpsc::sync_channel;
 use std::thread::JoinHandle;
 use std::time::Duration;
 
-use only1mcp_domain::limits::{LOG_CACHE_BYTES_MAX, LOG_CHUNK_BYTES, LOG_RECORD_BYTES_MAX};
+use only1mcp_domain::limits::{LOG_CHUNK_BYTES, LOG_RECORD_BYTES_MAX};
 use raft_log::api::raft_log_writer::RaftLogWriter as _;
 
 use crate::encryption::SEALED_BYTES;
@@ -33,7 +33,8 @@ pub struct RaftLogOptions {
 
 impl Default for RaftLogOptions {
     fn default() -> Self {
-        Self { chunk_bytes: LOG_CHUNK_BYTES, cache_bytes_max: LOG_CACHE_BYTES_MAX }
+        // The newest file is held in memory in any case, and consensus caches recent entries itself.
+        Self { chunk_bytes: LOG_CHUNK_BYTES, cache_bytes_max: 0 }
     }
 }
 
