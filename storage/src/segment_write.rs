@@ -8,8 +8,8 @@ use crate::compression::FRAME_BYTES;
 use crate::error::StorageError;
 use crate::segment_check::check_event;
 use crate::segment_format::{
-    AddressHasher, FIRST_RECORD, HEADER_BYTES, Header, SegmentName, corrupt, encode_record, encode_table,
-    inner_head,
+    AddressHasher, FIRST_RECORD, HEADER_BYTES, Header, RECORD_BYTES_MAX, SegmentName, corrupt, encode_record,
+    encode_table, inner_head,
 };
 use crate::segments::{SegmentCopy, Segments, len64};
 
@@ -137,6 +137,9 @@ impl<'a> SegmentWriter<'a> {
     pub fn begin(files: &'a dyn Segments, plan: SegmentPlan) -> Result<Self, StorageError> {
         files.remove(&plan.name.address, SegmentCopy::Part)?;
         let mut buffer = plan.header.encode();
+        // Growing past a frame would copy the buffer and double it.
+        let file_bytes = usize::try_from(plan.name.bytes).unwrap_or(usize::MAX);
+        buffer.reserve_exact(file_bytes.min(FRAME_BYTES + RECORD_BYTES_MAX));
         buffer.extend_from_slice(&inner_head(plan.header.first, plan.header.events, plan.before));
         Ok(Self { files, plan, buffer, written: 0, steps: Vec::new() })
     }

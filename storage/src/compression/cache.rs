@@ -2,8 +2,12 @@
 //!
 //! A frame is found by its stored bytes, which the reader gets from the disk every time. So the cache never hides
 //! damage from a check, and never returns the content of a replaced file.
+//!
+//! Background tasks read each new segment once, from front to back. A large frame that has been read to its end is not
+//! kept, because they would otherwise keep the cache full.
 
 use std::collections::VecDeque;
+use std::ops::Range;
 use std::sync::Arc;
 
 use only1mcp_domain::ids::Digest;
@@ -14,6 +18,8 @@ use super::format::FRAME_BYTES;
 const FRAMES_MAX: usize = 24;
 /// The most uncompressed bytes of all frames.
 const BYTES_MAX: usize = 8 * FRAME_BYTES;
+/// Frames up to this size, such as a segment's header, are always kept.
+const SMALL_FRAME_BYTES: usize = 64 << 10;
 
 struct Entry {
     address: Digest,
@@ -22,21 +28,45 @@ struct Entry {
     bytes: Arc<Vec<u8>>,
 }
 
+/// Whether a read of `wanted` reaches the end of a large frame.
+fn finishes(frame: &[u8], wanted: &Range<usize>) -> bool {
+    frame.len() > SMALL_FRAME_BYTES && wanted.end >= frame.len()
+}
+
 /// The least recently used frame comes first.
 #[derive(Default)]
 pub(super) struct FrameCache(VecDeque<Entry>);
 
 impl FrameCache {
-    pub fn get(&mut self, address: &Digest, offset: u64, stored: &[u8]) -> Option<Arc<Vec<u8>>> {
+    pub fn get(
+        &mut self,
+        address: &Digest,
+        offset: u64,
+        stored: &[u8],
+        wanted: &Range<usize>,
+    ) -> Option<Arc<Vec<u8>>> {
         let same =
             |entry: &Entry| entry.offset == offset && entry.address == *address && entry.stored == stored;
         let entry = self.0.remove(self.0.iter().position(same)?)?;
         let bytes = Arc::clone(&entry.bytes);
-        self.0.push_back(entry);
+        if !finishes(&bytes, wanted) {
+            self.0.push_back(entry);
+        }
         Some(bytes)
     }
 
-    pub fn insert(&mut self, address: Digest, offset: u64, stored: Vec<u8>, bytes: Arc<Vec<u8>>) {
+    pub fn insert(
+        &mut self,
+        address: Digest,
+        offset: u64,
+        stored: Vec<u8>,
+        bytes: Arc<Vec<u8>>,
+        wanted: &Range<usize>,
+    ) {
+        // A first read that wants only the end is the start of a backward scan.
+        if wanted.start == 0 && finishes(&bytes, wanted) {
+            return;
+        }
         self.0.push_back(Entry { address, offset, stored, bytes });
         while self.0.len() > FRAMES_MAX
             || self.0.iter().map(|entry| entry.bytes.len()).sum::<usize>() > BYTES_MAX
@@ -54,25 +84,48 @@ impl FrameCache {
 mod tests {
     use super::*;
 
+    const START: Range<usize> = 0..1;
+
+    #[test]
+    fn only_small_frames_are_kept_after_a_forward_read_to_their_end() {
+        for (length, kept) in [(SMALL_FRAME_BYTES, 1), (SMALL_FRAME_BYTES + 1, 0)] {
+            let (address, frame) = (Digest::default(), Arc::new(vec![0; length]));
+            let frames_after = |reads: &[&Range<usize>]| {
+                let mut cache = FrameCache::default();
+                for wanted in reads {
+                    if cache.get(&address, 0, &[1], wanted).is_none() {
+                        cache.insert(address, 0, vec![1], frame.clone(), wanted);
+                    }
+                }
+                cache.0.len()
+            };
+            let (whole, rest) = (0..length, 1..length);
+            assert_eq!(frames_after(&[&whole]), kept);
+            assert_eq!(frames_after(&[&START, &rest]), kept);
+            assert_eq!(frames_after(&[&rest, &START]), 1, "a backward scan");
+        }
+    }
+
     #[test]
     fn the_least_recently_used_frame_is_evicted() {
         let (mut cache, address) = (FrameCache::default(), Digest::default());
         let max = FRAMES_MAX as u64;
-        (0..max).for_each(|offset| cache.insert(address, offset, vec![1], Arc::default()));
-        assert!(cache.get(&address, 0, &[1]).is_some());
-        assert!(cache.get(&address, 0, &[2]).is_none(), "the stored bytes have changed");
-        cache.insert(address, max, vec![1], Arc::default());
-        let missing: Vec<u64> = (0..=max).filter(|at| cache.get(&address, *at, &[1]).is_none()).collect();
+        (0..max).for_each(|offset| cache.insert(address, offset, vec![1], Arc::default(), &START));
+        assert!(cache.get(&address, 0, &[1], &START).is_some());
+        assert!(cache.get(&address, 0, &[2], &START).is_none(), "the stored bytes have changed");
+        cache.insert(address, max, vec![1], Arc::default(), &START);
+        let missing: Vec<u64> =
+            (0..=max).filter(|at| cache.get(&address, *at, &[1], &START).is_none()).collect();
         assert_eq!(missing, [1]);
     }
 
     #[test]
     fn the_bytes_of_all_frames_are_bounded() {
         let (mut cache, address) = (FrameCache::default(), Digest::default());
-        cache.insert(address, 0, vec![1], Arc::new(vec![0; BYTES_MAX - 1]));
-        cache.insert(address, 1, vec![1], Arc::new(vec![0]));
+        cache.insert(address, 0, vec![1], Arc::new(vec![0; BYTES_MAX - 1]), &START);
+        cache.insert(address, 1, vec![1], Arc::new(vec![0]), &START);
         assert_eq!(cache.0.len(), 2);
-        cache.insert(address, 2, vec![1], Arc::new(vec![0]));
-        assert!(cache.get(&address, 0, &[1]).is_none());
+        cache.insert(address, 2, vec![1], Arc::new(vec![0]), &START);
+        assert!(cache.get(&address, 0, &[1], &START).is_none());
     }
 }

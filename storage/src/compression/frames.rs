@@ -1,6 +1,7 @@
 //! Reads and writes the frames of compressed files. The caller makes sure that a file does not change meanwhile.
 
 use std::collections::BTreeSet;
+use std::ops::Range;
 use std::sync::{Arc, Mutex};
 
 use only1mcp_domain::ids::Digest;
@@ -122,14 +123,18 @@ impl FrameStore {
         length: usize,
     ) -> Result<Vec<u8>, StorageError> {
         let length = length.min(usize::try_from(table.size.saturating_sub(offset)).unwrap_or(usize::MAX));
-        let mut out = Vec::with_capacity(length);
+        let mut out = Vec::new();
         while out.len() < length {
-            let at = offset.saturating_add(len64(&out));
+            let (at, left) = (offset.saturating_add(len64(&out)), length - out.len());
             let Some(frame) = table.frame_at(at) else { break };
-            let bytes = self.decompress(address, copy, frame)?;
             let skip = usize::try_from(at.saturating_sub(frame.offset)).unwrap_or(usize::MAX);
+            let bytes = self.decompress(address, copy, frame, skip..skip.saturating_add(left))?;
+            if skip == 0 && bytes.len() == length && out.is_empty() {
+                return Ok(Arc::unwrap_or_clone(bytes));
+            }
             let rest = bytes.get(skip..).unwrap_or_default();
-            out.extend_from_slice(rest.get(..length - out.len()).unwrap_or(rest));
+            out.reserve_exact(left);
+            out.extend_from_slice(rest.get(..left).unwrap_or(rest));
         }
         Ok(out)
     }
@@ -194,21 +199,23 @@ impl FrameStore {
         }
     }
 
+    /// Returns the bytes of a frame, of which the reader wants those in `wanted`.
     fn decompress(
         &self,
         address: &Digest,
         copy: SegmentCopy,
         frame: Frame,
+        wanted: Range<usize>,
     ) -> Result<Arc<Vec<u8>>, StorageError> {
         let stored = self.read_stored(address, copy, frame)?;
-        if let Some(bytes) = lock(&self.cache)?.get(address, frame.offset, &stored) {
+        if let Some(bytes) = lock(&self.cache)?.get(address, frame.offset, &stored, &wanted) {
             return Ok(bytes);
         }
         let payload = self.open(address, frame.offset, stored.get(HEAD_BYTES..).unwrap_or_default())?;
         let failed = || corrupt(address, format!("the frame at {} cannot be decompressed", frame.stored_at));
         let bytes =
             Arc::new(codec::decompress(&payload, frame.head.uncompressed_bytes()).ok_or_else(failed)?);
-        lock(&self.cache)?.insert(*address, frame.offset, stored, Arc::clone(&bytes));
+        lock(&self.cache)?.insert(*address, frame.offset, stored, Arc::clone(&bytes), &wanted);
         Ok(bytes)
     }
 }

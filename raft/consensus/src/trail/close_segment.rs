@@ -1,15 +1,16 @@
 //! Closes the open segment, by writing its file, as soon as it is full.
 //!
-//! It makes two passes over the events: one for the segment's name, one for its file. The file is synced and fully
-//! read back before it is used. After a crash the work restarts, and an existing file is verified instead of
+//! It makes two passes over the events: one for the segment's name and index, one for its file. The file is synced and
+//! fully read back before it is used. After a crash the work restarts, and an existing file is verified instead of
 //! rewritten.
 
-use std::sync::Arc;
+use std::sync::{Arc, PoisonError};
 
 use only1mcp_cluster::Background;
 use only1mcp_domain::audit::{ChainHead, ChainedEvent};
 use only1mcp_domain::ids::AuditIndex;
 use only1mcp_domain::limits::FEATURE_LEVEL_GROWTH;
+use only1mcp_index::{IndexBuilder, Span};
 use only1mcp_storage::{SegmentCopy, SegmentDraft, SegmentEntry, SegmentWriter, StorageError};
 use tokio::task::yield_now;
 use tokio::time::{Duration, sleep, timeout};
@@ -82,8 +83,7 @@ async fn close_due(
             yield_now().await;
         }
         let after = trail.closed();
-        let events = u64::try_from(trail.segment_events()).unwrap_or(u64::MAX);
-        if head.0 < after.index.0.saturating_add(events) {
+        if head.0 < next_segment(trail, after).to {
             return Ok(());
         }
         match close_segment(trail, after, has_cost_files, background).await {
@@ -103,14 +103,16 @@ async fn close_segment(
 ) -> Result<(), TrailError> {
     let files = trail.files();
     let mut draft = SegmentDraft::after(after, trail.segment_events())?;
-    for_each_event(
-        trail,
-        after,
-        |event, is_own| if is_own { draft.add_own(event) } else { draft.add(event) },
-    )
+    let mut index = IndexBuilder::new(next_segment(trail, after));
+    for_each_event(trail, after, |event, is_own| {
+        index.add(&event.bytes);
+        if is_own { draft.add_own(event) } else { draft.add(event) }
+    })
     .await?;
     let plan = draft.finish()?;
     let name = plan.name;
+    *trail.unstored_index.lock().unwrap_or_else(PoisonError::into_inner) =
+        Some((name, index.finish().encode()));
     let there = files.size(&name.address, SegmentCopy::Whole)?.is_some();
     if !there || super::check(files, name, after.hash, SegmentCopy::Whole).await.is_err() {
         let mut writer = SegmentWriter::begin(files, plan)?;
@@ -127,6 +129,12 @@ async fn close_segment(
     Ok(())
 }
 
+/// Returns the events of the segment that follows `after`.
+fn next_segment(trail: &Trail, after: ChainHead) -> Span {
+    let events = u64::try_from(trail.segment_events()).unwrap_or(u64::MAX);
+    Span { from: after.index.0.saturating_add(1), to: after.index.0.saturating_add(events) }
+}
+
 /// Calls `take` with each event of the next segment, and with whether it has never left memory.
 async fn for_each_event(
     trail: &Trail,
@@ -134,7 +142,7 @@ async fn for_each_event(
     mut take: impl FnMut(&ChainedEvent, bool) -> Result<(), StorageError>,
 ) -> Result<(), TrailError> {
     let count = |events: usize| u64::try_from(events).unwrap_or(u64::MAX);
-    let (mut done, end) = (after.index, after.index.0.saturating_add(count(trail.segment_events())));
+    let (mut done, end) = (after.index, next_segment(trail, after).to);
     while done.0 < end {
         let from = AuditIndex(done.0.saturating_add(1));
         let last = AuditIndex(end.min(done.0.saturating_add(count(EVENTS_PER_STEP))));

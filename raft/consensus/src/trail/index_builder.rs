@@ -5,6 +5,7 @@
 //! segments change rarely and every entry would otherwise wake it.
 
 use std::collections::BTreeSet;
+use std::sync::PoisonError;
 
 use only1mcp_domain::ids::{AuditIndex, Digest};
 use only1mcp_index::IndexBuilder;
@@ -202,8 +203,14 @@ async fn repair(weak: &WeakHandle, trail: &Trail, first: AuditIndex) -> Result<(
     if is_local() { write_blob(files, &address, &built?) } else { Ok(()) }
 }
 
-/// Reads the file of exactly this name, so that the index cannot mix two versions of the segment.
+/// Returns the index that was built when the segment was closed. Otherwise reads the file of exactly this name, so that
+/// the index cannot mix two versions of the segment.
 async fn build(trail: &Trail, name: &SegmentName) -> Result<Vec<u8>, StorageError> {
+    let built =
+        trail.unstored_index.lock().unwrap_or_else(PoisonError::into_inner).take_if(|(of, _)| of == name);
+    if let Some((_, index)) = built {
+        return Ok(index);
+    }
     let mut builder = IndexBuilder::new(span_of(name));
     for from in (name.first.0..=name.last.0).step_by(EVENTS_PER_STEP) {
         for event in read_segment(trail.files(), name, AuditIndex(from), EVENTS_PER_STEP)? {

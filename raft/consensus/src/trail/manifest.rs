@@ -38,6 +38,8 @@ pub struct Trail {
     pub(super) due: Arc<Notify>,
     /// The last event.
     pub(super) head: watch::Sender<AuditIndex>,
+    /// The encoded index of the segment that was closed last, until the index builder stores it.
+    pub(super) unstored_index: Mutex<Option<(SegmentName, Vec<u8>)>>,
     /// Why the row store no longer accepts writes.
     pub(super) failed: OnceLock<StorageError>,
 }
@@ -64,6 +66,7 @@ impl Trail {
             storing: Mutex::default(),
             due: Arc::default(),
             head: watch::Sender::default(),
+            unstored_index: Mutex::default(),
             failed: OnceLock::new(),
         }
     }
