@@ -65,8 +65,8 @@ impl Published {
 
     /// Publishes the state first, then the index, then the notes. A task that is woken by an index or a note can
     /// therefore read at least that state.
-    pub fn publish(&self, state: &State, index: u64, notes: Vec<AppliedNote>) {
-        self.state.store(Arc::new(state.clone()));
+    pub fn publish(&self, state: &Arc<State>, index: u64, notes: Vec<AppliedNote>) {
+        self.state.store(Arc::clone(state));
         self.applied.send_replace(index);
         for note in notes {
             let note = Arc::new(note);

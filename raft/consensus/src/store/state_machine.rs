@@ -33,7 +33,7 @@ const BATCH_BYTES: usize = 128 << 10;
 pub struct StateMachine {
     /// The audit trail, which also gives access to the row store.
     trail: Arc<Trail>,
-    state: State,
+    state: Arc<State>,
     meta: SnapshotMeta,
     published: Arc<Published>,
     /// `None`: every entry counts as durable, because openraft's test suite has no log beside its state machine.
@@ -49,7 +49,8 @@ pub struct StateMachine {
 
 /// Entries that are applied in memory but not published yet.
 struct PendingBatch {
-    state: State,
+    /// Copied by the first entry that changes it, because readers share it.
+    state: Arc<State>,
     meta: SnapshotMeta,
     produced: Produced,
     /// Whether one of them is more than activity or a tick.
@@ -74,7 +75,7 @@ impl StateMachine {
         let (level_max, digest_every) = (limits::FEATURE_LEVEL_MAX, u64::MAX);
         let mut machine = Self {
             trail,
-            state,
+            state: Arc::new(state),
             meta,
             published,
             durable,
@@ -112,7 +113,7 @@ impl StateMachine {
         let meta = self.meta.clone();
         #[cfg(feature = "mutants")]
         let meta = crate::mutants::snapshot_meta(meta);
-        let (state, trail) = (self.state.clone(), Arc::clone(&self.trail));
+        let (state, trail) = (State::clone(&self.state), Arc::clone(&self.trail));
         let point = Arc::new(SnapshotPoint { state, meta, trail, names });
         if point.meta.last_log_id.is_some() {
             self.current = Some(Arc::clone(&point));
@@ -189,7 +190,7 @@ impl StateMachine {
             trail.install(&at, &verified).map(|()| (verified.state.clone(), trail.names(0, usize::MAX)))
         };
         let (state, names) = self.background.run(install).await.map_err(io::Error::other)?;
-        self.state = state;
+        self.state = Arc::new(state);
         self.meta = meta.clone();
         self.take_snapshot_point(names);
         let index = self.index();
@@ -209,9 +210,9 @@ impl StateMachine {
 }
 
 impl PendingBatch {
-    fn after(state: &State, meta: &SnapshotMeta, digest_every: u64) -> Self {
+    fn after(state: &Arc<State>, meta: &SnapshotMeta, digest_every: u64) -> Self {
         Self {
-            state: state.clone(),
+            state: Arc::clone(state),
             meta: meta.clone(),
             produced: Produced::default(),
             is_administered: false,
@@ -258,7 +259,7 @@ impl PendingBatch {
         };
         self.meta.last_log_id = Some(id);
         if id.index > 0 && id.index.is_multiple_of(self.digest_every) {
-            self.digest_point = Some(DigestPoint { index: id.index, state: Arc::new(self.state.clone()) });
+            self.digest_point = Some(DigestPoint { index: id.index, state: Arc::clone(&self.state) });
         }
         self.replies.push((responder, Reply { outcome }));
         Ok(())
@@ -276,11 +277,12 @@ impl PendingBatch {
             _ => None,
         };
         let applied = if matches!(entry.command, Command::Activity(_) | Command::Tick { .. }) {
-            self.state.apply(index, &entry)
+            Arc::make_mut(&mut self.state).apply(index, &entry)
         } else {
-            let mut state = self.state.clone();
+            let (mut state, entry) = (Arc::clone(&self.state), Box::new(entry));
             let (applied, state) =
-                Box::pin(background.run(move || (state.apply(index, &entry), state))).await;
+                Box::pin(background.run(move || (Arc::make_mut(&mut state).apply(index, &entry), state)))
+                    .await;
             (self.state, self.is_administered) = (state, true);
             self.produced.bytes += bytes;
             applied
