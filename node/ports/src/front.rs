@@ -58,7 +58,8 @@ pub fn peer_port(routes: Router, threads: Threads) -> Handler {
     let routes = Handler::from(routes);
     Handler::new(move |request, from| {
         let runtime = match request.uri().path().rsplit('/').next().unwrap_or_default() {
-            "AppendEntries" | "Vote" | "PreVote" | "TransferLeader" | "Propose" | "ReadIndex" => {
+            "AppendEntries" | "AppendStream" | "Vote" | "PreVote" | "TransferLeader" | "Propose"
+            | "ReadIndex" => {
                 return routes.answer(request, from);
             }
             "ForwardMcp" => &threads.calls,

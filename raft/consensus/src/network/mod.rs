@@ -1,6 +1,7 @@
 //! Communication with other nodes: their names and addresses, connections to them, and Raft's messages over these.
 
 mod acked;
+mod append_stream;
 mod connector;
 mod directory;
 mod links;

@@ -24,6 +24,7 @@ use tonic::transport::Channel;
 use tonic::{Code, Response, Status};
 
 use super::acked::AckedLogs;
+use super::append_stream::AppendStream;
 use super::connector::PeerTarget;
 use super::directory::Directory;
 use super::links::{Lane, Links, never_sent};
@@ -51,6 +52,7 @@ impl NetworkFactory {
             to: target,
             member: member.clone(),
             lane,
+            appends: AppendStream::default(),
             append_deadline: Duration::from_millis(self.timing.election_ms_max),
             links: Arc::clone(&self.links),
             directory: Arc::clone(&self.directory),
@@ -81,6 +83,7 @@ pub struct RaftPeer {
     to: u64,
     member: Member,
     lane: Lane,
+    appends: AppendStream,
     /// The deadline of appends that carry entries, because the peer syncs them to its disk before it answers.
     append_deadline: Duration,
     links: Arc<Links>,
@@ -256,11 +259,11 @@ impl RaftNetworkV2<TypeConfig> for RaftPeer {
         };
         let previous = rpc.prev_log_id.as_ref().map(|id| id.index);
         let last = rpc.entries.last().map(|entry| entry.log_id.index).or(previous);
-        let answer = self
-            .call(RPCTypes::AppendEntries, within, |mut client| async move {
-                client.append_entries(request).await
-            })
-            .await?;
+        let (target, links, lane) = (self.target(), &self.links, self.lane);
+        let send = self.appends.send(|| links.client(&target, lane), request);
+        let answer = tokio::time::timeout(within, send).await;
+        links.report(&target, lane, answer.is_err());
+        let answer = self.check_answer(RPCTypes::AppendEntries, within, answer)?;
         self.check_append_answer(&rpc.vote, (previous, last), answer)
     }
 

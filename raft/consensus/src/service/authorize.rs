@@ -26,6 +26,7 @@ pub const WAS_REMOVED: &str = "it was removed";
 /// How long to wait for a member's answer about a node that is unknown here.
 const VOUCH_WITHIN: Duration = Duration::from_millis(500);
 
+#[derive(Clone)]
 pub struct Authorizer {
     node: NodeId,
     directory: Arc<Directory>,
@@ -43,6 +44,15 @@ impl Authorizer {
             .get::<PeerIdentity>()
             .cloned()
             .ok_or_else(|| Status::unauthenticated("the connection proves no identity"))
+    }
+
+    /// Refuses a message that is addressed to another node.
+    pub fn check_receiver(&self, to: u64) -> Result<(), Status> {
+        if to == self.node.0 {
+            Ok(())
+        } else {
+            Err(Status::failed_precondition(format!("this is node {}", self.node)))
+        }
     }
 
     /// Returns the node `from` if `identity` is that node's and it is a member.

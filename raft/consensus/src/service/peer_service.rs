@@ -1,7 +1,7 @@
 //! The gRPC service over [`crate::Handle`]: checks the sender of each request, then carries it out.
 
 use futures_util::StreamExt as _;
-use futures_util::stream::BoxStream;
+use futures_util::stream::{self, BoxStream};
 use only1mcp_domain::ids::NodeId;
 use only1mcp_domain::limits;
 use only1mcp_proto::codec;
@@ -77,9 +77,7 @@ impl PeerService {
         names: impl FnOnce(&T) -> (u64, u64),
     ) -> Result<T, Status> {
         let (from, to) = names(request.get_ref());
-        if to != self.handle.node().0 {
-            return Err(Status::failed_precondition(format!("this is node {}", self.handle.node())));
-        }
+        self.authorizer.check_receiver(to)?;
         self.check_member(request, |_| from).await
     }
 }
@@ -92,6 +90,28 @@ impl Peer for PeerService {
     ) -> Result<Response<peer::AppendEntriesResponse>, Status> {
         let request = self.check_addressed(request, |r| (r.from, r.to)).await?;
         Ok(Response::new(self.raft.append(request).await?))
+    }
+
+    type AppendStreamStream = BoxStream<'static, Result<peer::AppendEntriesResponse, Status>>;
+
+    async fn append_stream(
+        &self,
+        request: Request<Streaming<peer::AppendEntriesRequest>>,
+    ) -> Result<Response<Self::AppendStreamStream>, Status> {
+        let identity = Authorizer::identity(&request)?;
+        let receiver = (identity, self.authorizer.clone(), self.raft.clone());
+        let responses = stream::try_unfold(Box::new((request.into_inner(), receiver)), async |mut state| {
+            let (requests, (identity, authorizer, raft)) = &mut *state;
+            let Some(request) = requests.message().await? else { return Ok(None) };
+            // Checked for each request, because the sender may be removed while its stream is open.
+            authorizer.check_receiver(request.to)?;
+            authorizer.check_member(identity, request.from).await?;
+            let response = raft.append(request).await?;
+            Ok(Some((response, state)))
+        });
+        // An open stream would delay the port's shutdown.
+        let handle = self.handle.clone();
+        Ok(Response::new(responses.take_until(async move { handle.stopped().await }).boxed()))
     }
 
     async fn vote(
@@ -117,9 +137,7 @@ impl Peer for PeerService {
         let identity = Authorizer::identity(&request)?;
         let mut messages = request.into_inner();
         let first = messages.message().await?.ok_or_else(|| Status::invalid_argument("an empty snapshot"))?;
-        if first.to != self.handle.node().0 {
-            return Err(Status::failed_precondition(format!("this is node {}", self.handle.node())));
-        }
+        self.authorizer.check_receiver(first.to)?;
         self.authorizer.check_member(&identity, first.from).await?;
         let vote = crate::convert::vote_from_wire(first.vote)
             .map_err(|error| Status::invalid_argument(error.to_string()))?;

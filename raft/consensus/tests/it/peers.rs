@@ -7,8 +7,11 @@ use only1mcp_domain::command::Command;
 use only1mcp_domain::command::Via;
 use only1mcp_domain::ids::NodeId;
 use only1mcp_proto::peer::{self, peer_client::PeerClient};
-use tonic::Code;
+use tokio::sync::mpsc;
+use tokio::time::timeout_at;
+use tokio_stream::wrappers::ReceiverStream;
 use tonic::transport::{Channel, Endpoint, Uri};
+use tonic::{Code, Streaming};
 
 use crate::world::{PlainConnector, World, name, soon};
 
@@ -89,6 +92,68 @@ async fn only_members_are_served_and_only_under_their_id() {
     world.command(1, Command::RemoveNode { node: NodeId(2), lose_journal: true }, Via::ApiKey).await;
     let refused = channel(&world, 1, &name(2)).status(status).await.unwrap_err();
     assert_eq!(refused.code(), Code::PermissionDenied);
+}
+
+/// An append of a term that has passed. It changes nothing, and is answered with the current vote.
+fn outdated_append(from: u64, to: u64) -> peer::AppendEntriesRequest {
+    let vote = Some(only1mcp_proto::log::Vote { term: 0, node: from, committed: true });
+    peer::AppendEntriesRequest { from, to, vote, ..Default::default() }
+}
+
+type Appends = (mpsc::Sender<peer::AppendEntriesRequest>, Streaming<peer::AppendEntriesResponse>);
+
+/// Opens a stream of appends from node 2 to node 1, and checks that it answers.
+async fn open_appends(world: &World) -> Appends {
+    let (requests, receiver) = mpsc::channel(1);
+    let opened = channel(world, 1, &name(2)).append_stream(ReceiverStream::new(receiver)).await;
+    let mut appends = (requests, opened.unwrap().into_inner());
+    for _ in 0..2 {
+        assert_eq!(is_answered(&mut appends, outdated_append(2, 1)).await, Ok(true));
+    }
+    appends
+}
+
+async fn is_answered(appends: &mut Appends, request: peer::AppendEntriesRequest) -> Result<bool, Code> {
+    appends.0.send(request).await.unwrap();
+    appends.1.message().await.map(|response| response.is_some()).map_err(|status| status.code())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn every_request_of_an_append_stream_is_authorized() {
+    let mut world = World::new(2).await;
+    world.form().await;
+    world.join(2).await;
+    world.agree(&[1, 2]).await;
+    for (from, to, code) in [(1, 1, Code::PermissionDenied), (2, 7, Code::FailedPrecondition)] {
+        assert_eq!(is_answered(&mut open_appends(&world).await, outdated_append(from, to)).await, Err(code));
+    }
+    let mut appends = open_appends(&world).await;
+    world.handle(1).remove(NodeId(2), soon()).await.unwrap();
+    world.command(1, Command::RemoveNode { node: NodeId(2), lose_journal: true }, Via::ApiKey).await;
+    assert_eq!(is_answered(&mut appends, outdated_append(2, 1)).await, Err(Code::PermissionDenied));
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_append_stream_ends_when_its_receiver_stops() {
+    let mut world = World::new(2).await;
+    world.form().await;
+    world.join(2).await;
+    let (_requests, mut responses) = open_appends(&world).await;
+    world.handle(1).shutdown().await.unwrap();
+    assert_eq!(timeout_at(soon(), responses.message()).await.unwrap().unwrap(), None);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_node_without_append_streams_is_replicated_to() {
+    let mut world = World::new(2).await;
+    world.level = 1;
+    world.old_version.insert(2);
+    world.form().await;
+    world.join(2).await;
+    world.tick(1).await;
+    world.agree(&[1, 2]).await;
+    let refused = channel(&world, 2, &name(1)).append_stream(tokio_stream::empty()).await;
+    assert_eq!(refused.unwrap_err().code(), Code::Unimplemented);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

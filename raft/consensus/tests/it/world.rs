@@ -191,7 +191,7 @@ pub struct World {
     pub level: u32,
     /// Whether segments on disks in memory are compressed from feature level 19 on.
     pub can_compress: bool,
-    /// Nodes that run an old version, which supports feature level 1 only.
+    /// Nodes that run an old version, which supports feature level 1 only and has no append streams.
     pub old_version: std::collections::BTreeSet<u64>,
     /// The time on the proposers' clocks. Units: milliseconds since the Unix epoch.
     pub now_ms: u64,
@@ -328,8 +328,16 @@ impl World {
             futures_util::stream::unfold((listener, Arc::clone(&dead)), |(listener, dead)| async move {
                 Some((accept(&listener, Arc::clone(&dead)).await, (listener, dead)))
             });
+        let is_old = self.old_version.contains(&id);
+        let hide_new_methods = move |mut request: http::Request<tonic::body::Body>| {
+            if is_old && request.uri().path().ends_with("/AppendStream") {
+                *request.uri_mut() = format!("{}Unknown", request.uri()).parse().unwrap();
+            }
+            request
+        };
         let served = tokio::spawn(async move {
             let serving = tonic::transport::Server::builder()
+                .layer(tower::util::MapRequestLayer::new(hide_new_methods))
                 .add_service(service)
                 .serve_with_incoming(Box::pin(incoming));
             tokio::select! {
