@@ -1,6 +1,7 @@
 //! The HTTP client that all upstreams share: HTTP/1.1 and rustls, trusting the system's authorities and those that the
 //! operator adds.
 
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use http::{Request, Response};
@@ -12,6 +13,7 @@ use hyper_util::rt::{TokioExecutor, TokioTimer};
 use rustls::crypto::aws_lc_rs::default_provider;
 use rustls::pki_types::CertificateDer;
 use rustls::{ClientConfig, RootCertStore};
+use tokio::runtime;
 
 use crate::json::Line;
 use crate::reach::Reach;
@@ -20,11 +22,37 @@ use crate::upstream::UpstreamError;
 /// The calls of a batch are sent together and end together, and the next batch needs as many connections.
 const POOL_IDLE_PER_HOST_MAX: usize = 256;
 const POOL_IDLE: Duration = Duration::from_secs(60);
+/// A node has three runtimes. Any further ones share the last pool.
+const POOLS_MAX: usize = 3;
 
 #[derive(Clone)]
 pub(crate) struct HttpClient {
     /// `None` if no TLS configuration could be created.
-    client: Option<Client<HttpsConnector<HttpConnector<Reach>>, Line>>,
+    pools: Option<Arc<Pools>>,
+}
+
+type Connector = HttpsConnector<HttpConnector<Reach>>;
+
+/// One connection pool per runtime. A connection is driven by the runtime that opened it, so a call that reused one from
+/// a health check would wake a background thread for each read and write.
+struct Pools {
+    connector: Connector,
+    idle_per_host_max: usize,
+    by_runtime: [OnceLock<(runtime::Id, Client<Connector, Line>)>; POOLS_MAX],
+}
+
+impl Pools {
+    fn current(&self) -> &Client<Connector, Line> {
+        let runtime = runtime::Handle::current().id();
+        let create = || {
+            let mut builder = Client::builder(TokioExecutor::new());
+            builder.pool_timer(TokioTimer::new()).pool_idle_timeout(POOL_IDLE);
+            (runtime, builder.pool_max_idle_per_host(self.idle_per_host_max).build(self.connector.clone()))
+        };
+        let [others @ .., last] = &self.by_runtime;
+        let own = others.iter().map(|pool| pool.get_or_init(create)).find(|(of, _)| *of == runtime);
+        &own.unwrap_or_else(|| last.get_or_init(create)).1
+    }
 }
 
 impl HttpClient {
@@ -33,25 +61,25 @@ impl HttpClient {
     }
 
     pub(crate) fn reaching(reach: Reach, connect: Duration, authorities: &[CertificateDer<'static>]) -> Self {
-        let client = tls(authorities).map(|tls| {
+        let pools = tls(authorities).map(|tls| {
             let mut tcp = HttpConnector::new_with_resolver(reach);
             tcp.enforce_http(false);
             tcp.set_nodelay(true);
             tcp.set_connect_timeout(Some(connect));
             let builder = HttpsConnectorBuilder::new().with_tls_config(tls);
-            Client::builder(TokioExecutor::new())
-                .pool_timer(TokioTimer::new())
-                .pool_idle_timeout(POOL_IDLE)
+            Arc::new(Pools {
+                connector: builder.https_or_http().enable_http1().wrap_connector(tcp),
                 // Untrusted URLs can name any number of hosts.
-                .pool_max_idle_per_host(if reach == Reach::Public { 0 } else { POOL_IDLE_PER_HOST_MAX })
-                .build(builder.https_or_http().enable_http1().wrap_connector(tcp))
+                idle_per_host_max: if reach == Reach::Public { 0 } else { POOL_IDLE_PER_HOST_MAX },
+                by_runtime: Default::default(),
+            })
         });
-        Self { client }
+        Self { pools }
     }
 
     pub(crate) async fn send(&self, request: Request<Line>) -> Result<Response<Incoming>, UpstreamError> {
-        let client = self.client.as_ref().ok_or(UpstreamError::Connect { why: "TLS is not available" })?;
-        client.request(request).await.map_err(|error| {
+        let pools = self.pools.as_ref().ok_or(UpstreamError::Connect { why: "TLS is not available" })?;
+        pools.current().request(request).await.map_err(|error| {
             let broken = if error.is_connect() { "no connection" } else { "the connection broke" };
             UpstreamError::Connect { why: tls_error(&error).map_or(broken, why_not_trusted) }
         })
@@ -115,5 +143,21 @@ fn why_not_trusted(error: &rustls::Error) -> &'static str {
         }
         rustls::Error::InvalidCertificate(_) => "its certificate is not valid",
         _ => "no TLS connection",
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_runtime_has_its_own_pool_up_to_the_bound() {
+        let pools = HttpClient::new(Duration::from_secs(1), &[]).pools.unwrap();
+        let runtimes = [(); POOLS_MAX + 1].map(|()| runtime::Builder::new_current_thread().build().unwrap());
+        let pool_of =
+            |runtime: &runtime::Runtime| runtime.block_on(async { std::ptr::from_ref(pools.current()) });
+        let [first, second, third, fourth] = runtimes.each_ref().map(pool_of);
+        assert!(first != second && second != third && first != third);
+        assert_eq!((fourth, pool_of(&runtimes[0])), (third, first));
     }
 }
