@@ -1,5 +1,5 @@
-//! Splits the text of an object into its members, in one pass and without a copy. serde_json reads every name and value;
-//! only the punctuation between them is read here, because serde does not say where in the text an object lies.
+//! Splits the text of an object into its members, in one pass and without a copy. serde_json reads the values;
+//! punctuation and strings without escapes are read here, because serde does not say where in the text an object lies.
 
 use bytestring::ByteString;
 use serde::Deserialize as _;
@@ -9,6 +9,8 @@ use crate::json::object::{Member, RawObject};
 
 /// The members of a message that are split in the same pass.
 const INNER: [&str; 2] = ["params", "result"];
+/// Beyond this length, serde_json finds the end of a string faster.
+const SHORT_STRING_BYTES: usize = 64;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum BadObject {
@@ -22,6 +24,14 @@ pub(super) fn split(text: &ByteString) -> Result<RawObject, BadObject> {
     let object =
         if reader.rest().starts_with('{') { reader.object(&INNER)? } else { reader.value().map(|_| None)? };
     if reader.rest().is_empty() { object.ok_or(BadObject::Shape) } else { Err(BadObject::Syntax) }
+}
+
+/// Returns the string with which `json` begins, with its quotes, if it is short and has no escapes.
+fn short_string(json: &str) -> Option<&str> {
+    let content = json.as_bytes().strip_prefix(b"\"")?;
+    let end =
+        content.iter().take(SHORT_STRING_BYTES).position(|byte| matches!(byte, b'"' | b'\\' | ..b' '))?;
+    json.get(..end + 2).filter(|_| content.get(end) == Some(&b'"'))
 }
 
 struct MemberParser<'t> {
@@ -42,8 +52,9 @@ impl<'t> MemberParser<'t> {
     }
 
     fn value(&mut self) -> Result<&'t str, BadObject> {
-        let value = <&RawValue>::deserialize(&mut serde_json::Deserializer::from_str(self.rest()));
-        let value = value.map_err(|_| BadObject::Syntax)?.get();
+        let rest = self.rest();
+        let parse = || <&RawValue>::deserialize(&mut serde_json::Deserializer::from_str(rest)).ok();
+        let value = short_string(rest).or_else(|| parse().map(RawValue::get)).ok_or(BadObject::Syntax)?;
         self.rest = self.rest.get(value.len()..).ok_or(BadObject::Syntax)?;
         Ok(value)
     }

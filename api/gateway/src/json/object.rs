@@ -56,7 +56,7 @@ impl RawObject {
 
     /// The member `name` if it is a string.
     pub(crate) fn text(&self, name: &str) -> Option<String> {
-        serde_json::from_str(self.source(name)?).ok()
+        unquote(self.source(name)?)
     }
 
     pub(crate) fn object(&self, name: &str) -> Option<Self> {
@@ -176,7 +176,13 @@ pub(crate) fn number(n: u64) -> Box<RawValue> {
 }
 
 pub(crate) fn string_of(value: &RawValue) -> Option<String> {
-    serde_json::from_str(value.get()).ok()
+    unquote(value.get())
+}
+
+/// Returns the content of valid JSON that is a string. Most have no escapes, and need no parser.
+fn unquote(json: &str) -> Option<String> {
+    let content = json.strip_prefix('"')?.strip_suffix('"')?;
+    if content.contains('\\') { serde_json::from_str(json).ok() } else { Some(content.to_owned()) }
 }
 
 impl Serialize for RawObject {
@@ -204,6 +210,17 @@ mod tests {
         assert_eq!(
             object.to_raw().get(),
             r#"{"z":1.00e2,"name":"b","x":{"k": [1,  2]},"big":12345678901234567890123}"#
+        );
+    }
+
+    #[test]
+    fn only_strings_have_a_text() {
+        let object =
+            RawObject::parse(r#"{"a":"ü","b":"\"\u0041","c":"","d":7,"e":["x"],"f":"\ud800"}"#).unwrap();
+        let texts = ["a", "b", "c", "d", "e", "f"].map(|name| object.text(name));
+        assert_eq!(
+            texts.each_ref().map(Option::as_deref),
+            [Some("ü"), Some("\"A"), Some(""), None, None, None]
         );
     }
 

@@ -7,13 +7,14 @@ use crate::json::string_of;
 /// Returns the number in an id or a progress token. The gateway sends only numbers, but some servers return them as
 /// text (`"7"`) or with a fraction (`7.0`).
 pub(crate) fn number_of(id: &RawValue) -> Option<u64> {
-    let text = string_of(id).unwrap_or_else(|| id.get().to_owned());
+    let unquoted = string_of(id);
+    let text = unquoted.as_deref().unwrap_or(id.get());
     match text.split_once('.') {
         Some((whole, fraction)) if !fraction.is_empty() && fraction.bytes().all(|digit| digit == b'0') => {
             parse(whole)
         }
         Some(_) => None,
-        None => parse(&text),
+        None => parse(text),
     }
 }
 
