@@ -33,13 +33,14 @@ use common::{Args, Table, memory_mib, temp_dir};
 use load::{Sample, Target};
 use nginx::Nginx;
 
-const FLAGS: [(&str, &str, &str); 7] = [
+const FLAGS: [(&str, &str, &str); 8] = [
     ("--idle", "N", "the idle sessions whose memory is measured (100000); 0 leaves out all large cases"),
     (
         "--beside",
         "COMMAND",
         "another gateway: a shell command that serves $UPSTREAM at http://127.0.0.1:$PORT/mcp",
     ),
+    ("--program", "BINARY", "the build of only1mcp to measure, by its whole path (that of this profile)"),
     ("--before", "BINARY", "another build of only1mcp, by its whole path"),
     ("--production", "LIST", "the numbers of clients with TLS, tokens, a sink and so on (1,32); 0 for none"),
     ("--nodes", "LIST", "the sizes of clusters (1,3)"),
@@ -94,6 +95,11 @@ async fn main() {
     }
 }
 
+/// Returns the path of the build that is measured.
+fn program(args: &Args) -> &str {
+    args.own.get("--program").map_or(BINARY, String::as_str)
+}
+
 struct Run {
     args: Args,
     rows: Vec<Row>,
@@ -127,9 +133,10 @@ impl Run {
             let beside = Beside::start(command, directory, echo).await;
             self.add_rows(BESIDE, &beside.targets(most).await, &beside.pids(), None).await;
         }
-        let before = self.args.own.get("--before").cloned();
+        let (before, measured) = (self.args.own.get("--before").cloned(), program(&self.args).to_owned());
         for nodes in self.numbers("--nodes", "1,3") {
-            for (program, label) in before.iter().map(|path| (&**path, ", before")).chain([(BINARY, "")]) {
+            for (program, label) in before.iter().map(|path| (&**path, ", before")).chain([(&*measured, "")])
+            {
                 let (directory, size) = (temp_dir(), u16::try_from(nodes).unwrap());
                 let cluster =
                     Cluster::start_with(program, directory.path(), size, echo, most, Protection::All).await;

@@ -19,7 +19,7 @@ use serde_json::json;
 use tokio::net::TcpListener;
 use tokio_rustls::{TlsAcceptor, TlsConnector};
 
-use crate::cluster::Cluster;
+use crate::cluster::{Cluster, Protection};
 use crate::common::{Args, Table};
 use crate::echo;
 use crate::load::{self, Client, Target};
@@ -27,7 +27,7 @@ use crate::load::{self, Client, Target};
 const UPSTREAM_DELAY: Duration = Duration::from_millis(50);
 
 pub async fn measure(directory: &Path, echo: SocketAddr, clients: &[usize], args: &Args) -> Table {
-    let mut cluster = Cluster::start(directory, 1, echo, 1).await;
+    let mut cluster = Cluster::start_with(crate::program(args), directory, 1, echo, 1, Protection::All).await;
     cluster.set_limits();
     let head = ["", "clients", "calls/s", "p50 ms", "p99 ms", "CPU µs/call", "x first row", "failed"];
     let (mut table, mut first) = (Table::new(&head), Vec::new());
