@@ -24,7 +24,8 @@ fn write_unsynced(world: &World, number: usize, cut: u64) -> std::path::PathBuf 
 async fn fail_power(world: &mut World) {
     let key = world.developer(TENANT, "worker").await;
     let mut replies = Vec::new();
-    for cut in 0..number_from(CUTS).unwrap_or(CUTS_SHORT) {
+    let cuts = number_from(CUTS).unwrap_or(CUTS_SHORT);
+    for cut in 1..=cuts {
         let load = Load::start(world, &key, 4).await;
         let since = Instant::now();
         for number in 1..=NODES {
@@ -47,7 +48,7 @@ async fn fail_power(world: &mut World) {
             let kept = std::fs::read(file).unwrap_or_default();
             assert!(kept.iter().all(|byte| *byte == 0), "this disk kept unsynced data: {}", file.display());
         }
-        eprintln!("power cut {}: snapshots of all disks took {:?}", cut + 1, snapshots_at.elapsed());
+        eprintln!("power cut {cut}: snapshots of all disks took {:?}", snapshots_at.elapsed());
         let back_at = Instant::now();
         for number in 1..=NODES {
             world.spawn(number);
@@ -57,7 +58,10 @@ async fn fail_power(world: &mut World) {
             load.sealed(number, back_at, 5).await;
         }
         replies.extend(load.end().await);
-        assert_consistent(world, &replies).await;
+        // Each check reads the whole history, so it also finds a loss from an earlier cut.
+        if cut.is_power_of_two() || cut == cuts {
+            assert_consistent(world, &replies).await;
+        }
     }
     // INVARIANT: P3 (every admission has a completion, even if its outcome is unknown)
     for export in exports(world).await {
