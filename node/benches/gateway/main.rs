@@ -24,6 +24,7 @@ mod production;
 mod sizes;
 mod stages;
 
+use std::net::SocketAddr;
 use std::path::Path;
 
 use beside::Beside;
@@ -33,7 +34,7 @@ use common::{Args, Table, memory_mib, temp_dir};
 use load::{Sample, Target};
 use nginx::Nginx;
 
-const FLAGS: [(&str, &str, &str); 8] = [
+const FLAGS: [(&str, &str, &str); 9] = [
     ("--idle", "N", "the idle sessions whose memory is measured (100000); 0 leaves out all large cases"),
     (
         "--beside",
@@ -42,6 +43,7 @@ const FLAGS: [(&str, &str, &str); 8] = [
     ),
     ("--program", "BINARY", "the build of only1mcp to measure, by its whole path (that of this profile)"),
     ("--before", "BINARY", "another build of only1mcp, by its whole path"),
+    ("--rounds", "N", "measure each cluster N times, in turns with `--before`, and show the median (1)"),
     ("--production", "LIST", "the numbers of clients with TLS, tokens, a sink and so on (1,32); 0 for none"),
     ("--nodes", "LIST", "the sizes of clusters (1,3)"),
     ("--clients", "LIST", "the numbers of clients (1,32,128)"),
@@ -121,9 +123,9 @@ impl Run {
     async fn measure(&mut self, directory: &Path) {
         let (echo, most) = (echo::start().await, self.clients().into_iter().max().unwrap());
         let plain = |address| vec![Target::new(address, "echo"); most];
-        self.add_rows("direct", &plain(echo), &[], None).await;
+        self.add_rows("direct", &plain(echo), &[]).await;
         let nginx = Nginx::start(directory, echo).await;
-        self.add_rows("nginx", &plain(nginx.address), &[nginx.pid()], None).await;
+        self.add_rows("nginx", &plain(nginx.address), &[nginx.pid()]).await;
         if let Some(idle @ 1..) = self.numbers("--idle", "100000").pop() {
             let table = Box::pin(sizes::measure(directory, echo, &nginx, idle, &self.args)).await;
             self.tables.push(("Large cases, on one node".to_owned(), table));
@@ -131,18 +133,10 @@ impl Run {
         drop(nginx);
         if let Some(command) = self.args.own.get("--beside") {
             let beside = Beside::start(command, directory, echo).await;
-            self.add_rows(BESIDE, &beside.targets(most).await, &beside.pids(), None).await;
+            self.add_rows(BESIDE, &beside.targets(most).await, &beside.pids()).await;
         }
-        let (before, measured) = (self.args.own.get("--before").cloned(), program(&self.args).to_owned());
         for nodes in self.numbers("--nodes", "1,3") {
-            for (program, label) in before.iter().map(|path| (&**path, ", before")).chain([(&*measured, "")])
-            {
-                let (directory, size) = (temp_dir(), u16::try_from(nodes).unwrap());
-                let cluster =
-                    Cluster::start_with(program, directory.path(), size, echo, most, Protection::All).await;
-                let route = format!("{nodes} node{}{label}", if nodes == 1 { "" } else { "s" });
-                self.measure_cluster(&cluster, &route, directory.path()).await;
-            }
+            self.measure_clusters(nodes, echo, most).await;
         }
         let clients = self.numbers("--production", "1,32");
         if !clients.contains(&0) {
@@ -154,44 +148,82 @@ impl Run {
         }
     }
 
-    async fn measure_cluster(&mut self, cluster: &Cluster, route: &str, directory: &Path) {
-        cluster.set_limits();
-        cluster.seal_mode("sealed").await;
-        let pids = cluster.pids();
-        self.add_rows(route, &cluster.targets, &pids, Some(cluster)).await;
+    /// Measures a cluster of each build. They take turns, so that a busy machine disturbs them alike.
+    async fn measure_clusters(&mut self, nodes: usize, echo: SocketAddr, most: usize) {
+        let before = self.args.own.get("--before").map(|path| (path.as_str(), ", before"));
+        let mut builds = Vec::new();
+        for (program, label) in before.into_iter().chain([(program(&self.args), "")]) {
+            let (directory, size) = (temp_dir(), u16::try_from(nodes).unwrap());
+            let cluster =
+                Cluster::start_with(program, directory.path(), size, echo, most, Protection::All).await;
+            cluster.set_limits();
+            cluster.seal_mode("sealed").await;
+            builds.push((
+                format!("{nodes} node{}{label}", if nodes == 1 { "" } else { "s" }),
+                cluster,
+                directory,
+            ));
+        }
+        for clients in self.clients() {
+            let mut rounds: Vec<Vec<Row>> = builds.iter().map(|_| Vec::new()).collect();
+            for _ in 0..self.numbers("--rounds", "1")[0].max(1) {
+                for ((route, cluster, _), rows) in builds.iter().zip(&mut rounds) {
+                    rows.push(
+                        self.row(route, &cluster.targets[..clients], &cluster.pids(), Some(cluster)).await,
+                    );
+                }
+            }
+            self.rows.extend(rounds.into_iter().map(median));
+        }
         let staged = self.numbers("--stages", "1,32");
-        for clients in self.clients().into_iter().filter(|clients| staged.contains(clients)) {
-            eprintln!("{route}, {clients} clients, by stage …");
-            let table = stages::measure(&cluster.targets[..clients], &pids, &self.args, directory).await;
-            let title = format!(
-                "{route}, {clients} clients, while `perf` samples. A wake-up is one thread waking another."
-            );
-            self.tables.push((title, table));
+        for (route, cluster, directory) in &builds {
+            for clients in self.clients().into_iter().filter(|clients| staged.contains(clients)) {
+                eprintln!("{route}, {clients} clients, by stage …");
+                let (targets, pids) = (&cluster.targets[..clients], cluster.pids());
+                let table = stages::measure(targets, &pids, &self.args, directory.path()).await;
+                let title = format!(
+                    "{route}, {clients} clients, while `perf` samples. A wake-up is one thread waking another."
+                );
+                self.tables.push((title, table));
+            }
         }
     }
 
-    async fn add_rows(&mut self, route: &str, targets: &[Target], pids: &[u32], cluster: Option<&Cluster>) {
+    async fn add_rows(&mut self, route: &str, targets: &[Target], pids: &[u32]) {
+        for clients in self.clients() {
+            self.rows.push(self.row(route, &targets[..clients], pids, None).await);
+        }
+    }
+
+    async fn row(&self, route: &str, targets: &[Target], pids: &[u32], cluster: Option<&Cluster>) -> Row {
         let commits = async || match cluster {
             Some(cluster) => cluster.commits().await,
             None => (0.0, 0.0),
         };
-        for clients in self.clients() {
-            eprintln!("{route}, {clients} clients …");
-            let before = commits().await;
-            let sample = load::run(&targets[..clients], &self.args, pids).await;
-            let after = commits().await;
-            let commits = after.0 - before.0;
-            self.rows.push(Row {
-                route: route.to_owned(),
-                clients,
-                sample,
-                servers: pids.len(),
-                memory_mib: pids.iter().filter_map(|pid| memory_mib(*pid)).reduce(f64::max),
-                heap_mib: pids.iter().filter_map(|pid| status_mib(*pid, "RssAnon:")).reduce(f64::max),
-                commit_ms: (commits > 0.0).then(|| (after.1 - before.1) * 1_000.0 / commits),
-            });
+        eprintln!("{route}, {} clients …", targets.len());
+        let before = commits().await;
+        let sample = load::run(targets, &self.args, pids).await;
+        let after = commits().await;
+        let commits = after.0 - before.0;
+        Row {
+            route: route.to_owned(),
+            clients: targets.len(),
+            sample,
+            servers: pids.len(),
+            memory_mib: pids.iter().filter_map(|pid| memory_mib(*pid)).reduce(f64::max),
+            heap_mib: pids.iter().filter_map(|pid| status_mib(*pid, "RssAnon:")).reduce(f64::max),
+            commit_ms: (commits > 0.0).then(|| (after.1 - before.1) * 1_000.0 / commits),
         }
     }
+}
+
+/// Returns the round with the median CPU time per call, or one in which calls failed. Memory is the highest of all.
+fn median(mut rounds: Vec<Row>) -> Row {
+    let highest = |mib: fn(&Row) -> Option<f64>| rounds.iter().filter_map(mib).reduce(f64::max);
+    let (memory_mib, heap_mib) = (highest(|row| row.memory_mib), highest(|row| row.heap_mib));
+    rounds.sort_by(|a, b| a.sample.cpu_us_per_call().total_cmp(&b.sample.cpu_us_per_call()));
+    let position = rounds.iter().position(|row| row.sample.failed > 0).unwrap_or(rounds.len() / 2);
+    Row { memory_mib, heap_mib, ..rounds.swap_remove(position) }
 }
 
 fn print(mut rows: Vec<Row>, args: &Args) {
