@@ -101,6 +101,11 @@ impl AdmissionSearch {
         }
     }
 
+    /// Drops the origin of a call that has completed, for a reader that asks about no later event of it.
+    pub(crate) fn forget(&mut self, call: CallId) {
+        self.origins.remove(&call);
+    }
+
     /// Finds the origin of `call`, which the event at `index` belongs to. That event must have been noted before.
     pub(crate) async fn find(
         &mut self,

@@ -116,6 +116,7 @@ impl TrailScan {
                     (observation.item, observation.is_tool) = (origin.item, origin.item_kind == "tool");
                 }
             }
+            self.admissions.forget(call);
         } else {
             return Ok(None);
         }
