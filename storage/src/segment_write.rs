@@ -4,7 +4,7 @@ use only1mcp_domain::audit::{ChainHead, ChainedEvent, Verifier};
 use only1mcp_domain::ids::{AuditIndex, Digest};
 use only1mcp_domain::limits::SEGMENT_EVENTS_MAX;
 
-use crate::compression::FRAME_BYTES;
+use crate::compression::{FRAME_BYTES, SMALL_FRAME_BYTES};
 use crate::error::StorageError;
 use crate::segment_check::check_event;
 use crate::segment_format::{
@@ -166,6 +166,10 @@ impl<'a> SegmentWriter<'a> {
     /// Errors: `Corrupt` if the file holds anything else. It is removed then.
     pub fn finish(mut self) -> Result<SegmentName, StorageError> {
         let address = self.plan.name.address;
+        // Every read needs the table, so it does not share a frame with many records.
+        if self.buffer.len() > SMALL_FRAME_BYTES {
+            self.flush(self.buffer.len())?;
+        }
         self.buffer.extend_from_slice(&encode_table(&self.plan.offsets));
         self.flush(self.buffer.len())?;
         self.files.finish(&address)?;

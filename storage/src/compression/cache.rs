@@ -18,8 +18,8 @@ use super::format::FRAME_BYTES;
 const FRAMES_MAX: usize = 24;
 /// The most uncompressed bytes of all frames.
 const BYTES_MAX: usize = 8 * FRAME_BYTES;
-/// Frames up to this size, such as a segment's header, are always kept.
-const SMALL_FRAME_BYTES: usize = 64 << 10;
+/// Frames up to this size, such as a segment's header and table, are always kept.
+pub(crate) const SMALL_FRAME_BYTES: usize = 256 << 10;
 
 struct Entry {
     address: Digest,

@@ -15,5 +15,6 @@ mod segments;
 mod split;
 mod streams;
 
+pub(crate) use cache::SMALL_FRAME_BYTES;
 pub(crate) use format::FRAME_BYTES;
 pub use segments::CompressedSegments;
