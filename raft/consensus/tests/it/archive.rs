@@ -58,6 +58,7 @@ impl Archived {
     /// Waits until only the newest segment and its cost file are left on the node's disk.
     async fn wait_until_archived(&self, id: u64) {
         let (world, handle) = (&self.world, self.world.handle(id));
+        wait_until_closed(world, id).await;
         until("all segments but the newest are archived", || {
             let costs = files_of_kind(world, id, Some(BlobKind::Costs));
             handle.history().archived + 1 == handle.audit_segments().0
