@@ -1,11 +1,11 @@
 //! A node's data directory: its exclusive lock, its paths, and its small files.
 
-use std::fs::{DirBuilder, File, OpenOptions, TryLockError};
+use std::fs::{DirBuilder, File, TryLockError};
 use std::os::unix::fs::DirBuilderExt as _;
 use std::path::{Path, PathBuf};
 
 use crate::error::StorageError;
-use crate::files::{CheckedFile, sync_directory};
+use crate::files::{CheckedFile, lock_directory, sync_directory};
 
 const FORMAT: CheckedFile = CheckedFile { kind: "data", version: 1 };
 const NODE_ID: CheckedFile = CheckedFile { kind: "node-id", version: 1 };
@@ -31,20 +31,7 @@ impl DataDirectory {
     pub fn open(root: impl AsRef<Path>) -> Result<Self, StorageError> {
         let root = root.as_ref().to_path_buf();
         make_directory(&root)?;
-        let path = root.join("lock");
-        let lock = OpenOptions::new()
-            .create(true)
-            .truncate(false)
-            .write(true)
-            .open(&path)
-            .map_err(|e| StorageError::io("open", &path, e))?;
-        match lock.try_lock() {
-            Ok(()) => {}
-            Err(TryLockError::WouldBlock) => {
-                return Err(StorageError::Locked { path: root.display().to_string() });
-            }
-            Err(TryLockError::Error(e)) => return Err(StorageError::io("lock", &path, e)),
-        }
+        let lock = lock_directory(&root, "lock")?;
         let directory = Self { root, _lock: lock };
         let format = directory.root.join("format");
         if FORMAT.read(&format)?.is_none() {

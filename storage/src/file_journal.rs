@@ -93,7 +93,8 @@ impl FileJournal {
             wants_new_file: AtomicBool::new(false),
             closed: AtomicBool::new(false),
         });
-        let writer = Writer { shared: Arc::clone(&shared), file, segment_bytes: options.segment_bytes };
+        let writer =
+            Writer { shared: Arc::clone(&shared), file, segment_bytes: options.segment_bytes, zeroed: 0 };
         let writer = std::thread::Builder::new()
             .name("journal-write".to_owned())
             .spawn(move || writer.run())

@@ -1,12 +1,25 @@
 //! Small files with a checked header that are replaced as a whole, and helpers that `std::fs` lacks: syncing
 //! directories, and free disk space.
 
-use std::fs::{File, OpenOptions};
+use std::fs::{File, OpenOptions, TryLockError};
 use std::io::{self, Read as _, Write as _};
 use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::Path;
 
 use crate::error::StorageError;
+
+/// Locks `directory` through its file `name`, until the returned file is closed.
+/// Errors: `Locked`, `Io`.
+pub(crate) fn lock_directory(directory: &Path, name: &str) -> Result<File, StorageError> {
+    let path = directory.join(name);
+    let lock = File::options().create(true).truncate(false).write(true).open(&path);
+    let lock = lock.map_err(|e| StorageError::io("open", &path, e))?;
+    match lock.try_lock() {
+        Ok(()) => Ok(lock),
+        Err(TryLockError::WouldBlock) => Err(StorageError::Locked { path: directory.display().to_string() }),
+        Err(TryLockError::Error(e)) => Err(StorageError::io("lock", &path, e)),
+    }
+}
 
 /// Makes created, renamed and removed files in `directory` durable.
 pub(crate) fn sync_directory(directory: &Path) -> Result<(), StorageError> {

@@ -14,6 +14,7 @@ use crate::files::sync_directory;
 use crate::journal_files::{Segment, create};
 use crate::journal_format::{FILE_HEADER_BYTES, encode_frame};
 use crate::panic_safety::{call, lock};
+use crate::preallocate::{AHEAD_BYTES, LARGE_GROUP_BYTES, write_zeros};
 use crate::raft_log::Flushed;
 
 /// The maximum size of a group. A larger single record is a group of its own. Units: bytes.
@@ -55,6 +56,8 @@ pub(crate) struct Writer {
     pub shared: Arc<Shared>,
     pub file: File,
     pub segment_bytes: u64,
+    /// The offset up to which `file` was filled with zeros.
+    pub zeroed: u64,
 }
 
 impl Writer {
@@ -89,15 +92,23 @@ impl Writer {
             || (active.len + frame.len()) as u64 > self.segment_bytes;
         let active =
             if full && active.len > FILE_HEADER_BYTES { self.begin_segment(active, first)? } else { active };
-        self.file
-            .write_all_at(&frame, active.len as u64)
-            .and_then(|()| self.file.sync_data())
+        self.write_frame(&frame, active.len as u64)
             .map_err(|e| StorageError::io("write", &active.path, e))?;
         let mut segments = lock(&self.shared.segments)?;
         let active = segments.last_mut().ok_or(StorageError::Closed)?;
         active.len += frame.len();
         active.end = first.saturating_add(records.len() as u64);
         Ok(())
+    }
+
+    fn write_frame(&mut self, frame: &[u8], at: u64) -> std::io::Result<()> {
+        self.file.write_all_at(frame, at)?;
+        let end = at + frame.len() as u64;
+        if end > self.zeroed && frame.len() < LARGE_GROUP_BYTES {
+            self.zeroed = self.segment_bytes.min(end + AHEAD_BYTES);
+            write_zeros(&self.file, end, self.zeroed)?;
+        }
+        self.file.sync_data()
     }
 
     fn active(&self) -> Result<Segment, StorageError> {
@@ -109,7 +120,7 @@ impl Writer {
         // Frees reserved space that was not used. It does not matter if a crash undoes this.
         self.file.set_len(old.len as u64).map_err(|e| StorageError::io("truncate", &old.path, e))?;
         let (file, segment) = create(&self.shared.directory, first, self.segment_bytes)?;
-        self.file = file;
+        (self.file, self.zeroed) = (file, 0);
         lock(&self.shared.segments)?.push(segment.clone());
         Ok(segment)
     }

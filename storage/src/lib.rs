@@ -1,4 +1,4 @@
-//! A node's storage: rows (sled), the Raft log and vote (raft-log), the node's journal, closed segments of the audit
+//! A node's storage: rows (sled), the Raft log and vote, the node's journal, closed segments of the audit
 //! trail, and the data directory that holds them. For simulations there are versions of all four stores in memory,
 //! which keep only what was synced.
 //!
@@ -24,21 +24,18 @@ pub mod stores;
 
 mod compression;
 mod file_journal;
-mod file_raft_log;
 mod file_segments;
 mod journal_files;
 mod journal_format;
 mod journal_writer;
+mod log_content;
 mod mem_engine;
 mod mem_journal;
 mod mem_log;
-mod mem_log_content;
 mod mem_segments;
 mod panic_safety;
 mod part_writer;
-mod raft_log_codec;
-mod raft_log_groups;
-mod raft_log_scan;
+mod preallocate;
 mod segment_check;
 mod segment_entry;
 mod segment_format;
@@ -50,6 +47,7 @@ mod sled_generations;
 mod sled_rows;
 mod sled_store;
 mod torn_write;
+mod wal;
 
 pub use compression::CompressedSegments;
 pub use directory::DataDirectory;
@@ -60,7 +58,6 @@ pub use encryption::{
 pub use engine::{Engine, KeysInUse, Reencrypted, Row, Rows};
 pub use error::StorageError;
 pub use file_journal::{FileJournal, JournalOptions};
-pub use file_raft_log::{FileRaftLog, RaftLogOptions};
 pub use file_segments::FileSegments;
 pub use files::{disk_space, free_bytes};
 pub use journal::{Journal, JournalPosition};
@@ -78,3 +75,4 @@ pub use segment_read::{read_segment, segment_exists, segment_range};
 pub use segment_write::{SegmentDraft, SegmentPlan, SegmentWriter};
 pub use segments::{CompressedFrame, SegmentCopy, Segments};
 pub use sled_engine::SledEngine;
+pub use wal::{FileRaftLog, RaftLogOptions};

@@ -4,7 +4,7 @@ use only1mcp_domain::limits::LOG_RECORD_BYTES_MAX;
 
 use crate::encryption::SEALED_BYTES;
 use crate::error::StorageError;
-use crate::mem_log_content::{Change, Content, check_follows};
+use crate::log_content::{Change, Content, check_follows};
 use crate::memory::{Calls, Handle, Inner, SplitMix, flip_bit};
 use crate::raft_log::{Flushed, LogPosition, LogRecord, LogState, RaftLog, SavedVote};
 
@@ -119,7 +119,7 @@ impl LogDisk {
 
     /// Appends all records or none. `flushed` is called for the last one.
     fn append(&mut self, records: Vec<LogRecord>, flushed: Flushed) -> Result<(), StorageError> {
-        check_follows(self.live.state.last, &records)?;
+        check_follows(self.live.state.last, records.iter().map(|record| record.position))?;
         let mut flushed = Some(flushed);
         let last = records.len().saturating_sub(1);
         records.into_iter().enumerate().try_for_each(|(i, record)| {

@@ -12,10 +12,10 @@ use std::sync::{Arc, Mutex};
 use only1mcp_domain::ids::Digest;
 
 use crate::error::StorageError;
+use crate::log_content::Content;
 use crate::mem_engine::{EngineDisk, MemEngine};
 use crate::mem_journal::{JournalCopy, JournalDisk, MemJournal};
 use crate::mem_log::{LogDisk, MemRaftLog};
-use crate::mem_log_content::Content;
 use crate::mem_segments::{MemSegments, SegmentDisk};
 use crate::panic_safety::{call, lock};
 use crate::raft_log::{Flushed, LogState};

@@ -105,7 +105,7 @@ async fn extended_damaged_segment_is_refetched_and_damaged_log_stops_node() {
     cluster.wait_ready(VICTIM).await;
     let log = files(&cluster.path("node-3/log/wal")).into_iter().rfind(|path| path.extension().is_some());
     let log = log.expect("a file of the log");
-    flip(&log, std::fs::metadata(&log).unwrap().len() as usize / 3);
+    flip(&log, crate::torn_files::records_end(&log) / 3);
     assert_eq!(cluster.exit_code(VICTIM).await, Some(1));
     let output = cluster.log("node-3.log");
     assert!(output.contains("LOG_DAMAGED") && output.contains("do not start it again"), "{output}");

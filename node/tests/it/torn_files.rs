@@ -14,10 +14,15 @@ fn write_partially(path: &Path, at: u64, bytes: &[u8]) {
     file.sync_all().unwrap();
 }
 
+/// Returns where the records of a killed node's Raft log end: at the byte before the preallocated zeros.
+pub fn records_end(log: &Path) -> usize {
+    std::fs::read(log).unwrap().iter().rposition(|byte| *byte != 0).expect("something was written")
+}
+
 /// Appends a partial record to the Raft log. Every record begins with the same bytes as the first.
 fn tear_log(path: &Path) {
     let content = std::fs::read(path).unwrap();
-    write_partially(path, content.len() as u64, &content[..10]);
+    write_partially(path, records_end(path) as u64, &content[..10]);
 }
 
 /// Adds a partial record to the journal, which is preallocated, so that zeros follow the last record.
@@ -68,8 +73,7 @@ async fn extended_node_with_torn_files_logs_them_and_catches_up() {
 /// records.
 fn truncate_synced(path: &Path) {
     let file = std::fs::OpenOptions::new().write(true).open(path).unwrap();
-    let length = file.metadata().unwrap().len();
-    file.set_len(length - 200).unwrap();
+    file.set_len(records_end(path) as u64 - 200).unwrap();
     file.sync_all().unwrap();
 }
 

@@ -222,7 +222,7 @@ pub const JOURNAL_QUEUE_BYTES_MAX: usize = 32 << 20;
 pub const JOURNAL_QUEUE_RECORDS_MAX: usize = 65_536;
 /// A journal file, in bytes; one larger record makes a larger file.
 pub const JOURNAL_SEGMENT_BYTES: u64 = 16 << 20;
-/// A file of the Raft log, in bytes; the newest one is also held in memory.
+/// A file of the Raft log, in bytes.
 pub const LOG_CHUNK_BYTES: usize = 8 << 20;
 /// The newest payloads of the Raft log that are kept in memory, in bytes.
 pub const LOG_CACHE_BYTES_MAX: usize = 4 << 20;

@@ -65,8 +65,7 @@ fn log_record_bytes_max() {
 #[test]
 fn log_chunk_bytes() {
     let directory = tempfile::tempdir().unwrap();
-    let log = FileRaftLog::open(directory.path(), RaftLogOptions { chunk_bytes: 1_000, cache_bytes_max: 0 })
-        .unwrap();
+    let log = FileRaftLog::open(directory.path(), RaftLogOptions { chunk_bytes: 1_000 }).unwrap();
     for index in 0..40 {
         let position = LogPosition { term: 1, node: 1, index };
         durably(|flushed| {

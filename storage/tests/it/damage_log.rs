@@ -9,7 +9,7 @@ use only1mcp_storage::{
 
 use crate::support::{copy_directory, durably, files, is_corrupt};
 
-const OPTIONS: RaftLogOptions = RaftLogOptions { chunk_bytes: 2_500, cache_bytes_max: 0 };
+const OPTIONS: RaftLogOptions = RaftLogOptions { chunk_bytes: 2_500 };
 /// Type, position, length, payload, checksum.
 const RECORD_BYTES: usize = 4 + 24 + 4 + 60 + 8;
 /// The size of the mark that ends a group: type, version, vote, last, committed, purged, beginning of the group,
@@ -99,13 +99,12 @@ fn flipped_bit_is_noticed_or_reported_as_cut() {
     }
 }
 
-/// A running log answers from memory, so its files are read separately.
+/// Most entries are never read again, so the files are checked separately.
 #[test]
 fn scrub_finds_flipped_bits_in_a_running_log() {
     let directory = tempfile::tempdir().unwrap();
     write(directory.path());
-    let options = RaftLogOptions { cache_bytes_max: 1 << 20, ..OPTIONS };
-    let log = FileRaftLog::open(directory.path(), options).unwrap();
+    let log = open(directory.path()).unwrap();
     (20..66).for_each(|index| durably(|flushed| log.append(vec![record(index)], flushed)));
     let paths = chunks(directory.path());
     let round = |log: &FileRaftLog| -> Result<u64, StorageError> {
@@ -122,12 +121,11 @@ fn scrub_finds_flipped_bits_in_a_running_log() {
     drop(log);
     std::fs::write(&paths[1], &good).unwrap();
     for path in &paths {
-        let log = FileRaftLog::open(directory.path(), options).unwrap();
+        let log = open(directory.path()).unwrap();
         let good = std::fs::read(path).unwrap();
         let mut bad = good.clone();
         bad[good.len() / 3] ^= 8;
         std::fs::write(path, &bad).unwrap();
-        assert_eq!(log.read(65, 66).unwrap().len(), 1, "the log still answers from memory");
         assert!(is_corrupt(&round(&log)), "{}", path.display());
         assert!(log.read(65, 66).is_err(), "a damaged log is closed");
         drop(log);

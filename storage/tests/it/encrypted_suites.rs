@@ -52,7 +52,7 @@ proptest! {
     #[test]
     fn sealed_files_are_a_log(ops in prop::collection::vec(log_suite::op(), 1..40)) {
         let directory = tempfile::tempdir().unwrap();
-        let options = RaftLogOptions { chunk_bytes: 600, cache_bytes_max: 0 };
+        let options = RaftLogOptions { chunk_bytes: 600 };
         log_suite::check(&ops, || {
             Box::new(EncryptedLog::new(FileRaftLog::open(directory.path(), options).unwrap(), encryptor(7)))
         });

@@ -26,7 +26,7 @@ fn text() -> Vec<u8> {
 }
 
 fn log(directory: &Path, ring: u8) -> EncryptedLog<FileRaftLog> {
-    let options = RaftLogOptions { chunk_bytes: 2_000, cache_bytes_max: 0 };
+    let options = RaftLogOptions { chunk_bytes: 2_000 };
     EncryptedLog::new(FileRaftLog::open(directory.join("log"), options).unwrap(), encryptor(ring))
 }
 

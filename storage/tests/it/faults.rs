@@ -130,8 +130,7 @@ fn failed_journal_reports_to_callers_and_closes() {
 #[test]
 fn failed_log_closes() {
     let directory = tempfile::tempdir().unwrap();
-    let log =
-        FileRaftLog::open(directory.path(), RaftLogOptions { chunk_bytes: 200, cache_bytes_max: 0 }).unwrap();
+    let log = FileRaftLog::open(directory.path(), RaftLogOptions { chunk_bytes: 200 }).unwrap();
     durably(|flushed| log.append(entry(0), flushed));
     std::fs::remove_dir_all(directory.path()).unwrap();
     let failed = (1..9).find_map(|index| {

@@ -145,8 +145,8 @@ proptest! {
     #[test]
     fn files_are_a_log(ops in prop::collection::vec(op(), 1..50)) {
         let directory = tempfile::tempdir().unwrap();
-        // Small files and no cache cause rotation and reads from disk.
-        let options = RaftLogOptions { chunk_bytes: 600, cache_bytes_max: 0 };
+        // Small files cause rotation.
+        let options = RaftLogOptions { chunk_bytes: 600 };
         check(&ops, || Box::new(FileRaftLog::open(directory.path(), options).unwrap()));
     }
 }
@@ -216,8 +216,7 @@ fn invalid_changes_are_refused_without_effect() {
 #[test]
 fn purged_files_are_removed() {
     let directory = tempfile::tempdir().unwrap();
-    let log = FileRaftLog::open(directory.path(), RaftLogOptions { chunk_bytes: 1_000, cache_bytes_max: 0 })
-        .unwrap();
+    let log = FileRaftLog::open(directory.path(), RaftLogOptions { chunk_bytes: 1_000 }).unwrap();
     for index in 0..100 {
         let position = LogPosition { term: 1, node: 1, index };
         durably(|flushed| {

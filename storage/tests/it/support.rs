@@ -50,6 +50,11 @@ pub fn files(directory: &Path, suffix: &str) -> Vec<std::path::PathBuf> {
     out
 }
 
+/// Returns where the records end in a Raft log file that has preallocated space: at the byte before the zeros.
+pub fn records_end(path: &Path) -> usize {
+    std::fs::read(path).unwrap().iter().rposition(|byte| *byte != 0).unwrap()
+}
+
 /// Returns the keys of one node. Each `ring` has different keys.
 pub fn keys(ring: u8) -> EncryptionKeys {
     let key = |byte: u8| Key32::take(&mut [byte ^ ring; 32]);

@@ -6,10 +6,10 @@ use std::path::{Path, PathBuf};
 use bytes::Bytes;
 use only1mcp_storage::{FileRaftLog, LogPosition, LogRecord, RaftLog, RaftLogOptions, SavedVote};
 
-use crate::support::{copy_directory, durably, files, is_corrupt};
+use crate::support::{copy_directory, durably, files, is_corrupt, records_end};
 
 const SECTOR: usize = 512;
-const OPTIONS: RaftLogOptions = RaftLogOptions { chunk_bytes: 1 << 20, cache_bytes_max: 0 };
+const OPTIONS: RaftLogOptions = RaftLogOptions { chunk_bytes: 1 << 20 };
 const VOTE: SavedVote = SavedVote { term: 1, node: 1, committed: true };
 
 /// A random number generator with a seed.
@@ -55,7 +55,7 @@ fn write(seed: u64) -> Written {
         let entries = if last { 20 + random.below(30) } else { 1 + random.below(6) };
         durably(|flushed| log.append(group(seed, next, next + entries), flushed));
         next += entries;
-        groups.push((std::fs::metadata(newest(directory.path())).unwrap().len() as usize, next));
+        groups.push((records_end(&newest(directory.path())), next));
     }
     drop(log);
     Written { directory, groups }
@@ -160,7 +160,7 @@ fn kept_part_of_a_torn_group_counts_as_synced() {
 /// The torn group had started a new file, whose beginning was not written although later parts were.
 #[test]
 fn file_without_its_beginning_is_removed() {
-    let options = RaftLogOptions { chunk_bytes: 6_000, cache_bytes_max: 0 };
+    let options = RaftLogOptions { chunk_bytes: 6_000 };
     let directory = tempfile::tempdir().unwrap();
     let log = FileRaftLog::open(directory.path(), options).unwrap();
     log.save_vote(VOTE).unwrap();
@@ -210,7 +210,7 @@ fn log_without_marks_gets_one_when_opened() {
     std::fs::write(&path, &whole).unwrap();
     let log = FileRaftLog::open(directory.path(), OPTIONS).unwrap();
     let last = log.state().unwrap().last.unwrap();
-    let marked = std::fs::metadata(&path).unwrap().len() as usize;
+    let marked = records_end(&path);
     assert!(marked > whole.len());
     let entry = |index: u64| LogRecord {
         position: LogPosition { index, ..last },
@@ -234,7 +234,7 @@ fn closed_log_ends_with_a_mark() {
     let log = FileRaftLog::open(directory.path(), OPTIONS).unwrap();
     durably(|flushed| log.append(group(1, 0, 30), flushed));
     let path = newest(directory.path());
-    let synced = std::fs::metadata(&path).unwrap().len() as usize;
+    let synced = records_end(&path);
     log.save_committed(record(1, 29).position).unwrap();
     drop(log);
     let mut rotten = std::fs::read(&path).unwrap();

@@ -1,31 +1,48 @@
-//! The content of a Raft log in memory, and the changes to it, for `mem_log.rs`.
+//! The content of a Raft log and the rules for changing it, for the logs in memory and in files.
 
 use std::collections::BTreeMap;
 
 use crate::error::StorageError;
 use crate::raft_log::{LogPosition, LogRecord, LogState, SavedVote};
 
+/// What a log keeps in memory for an entry.
+pub(crate) trait Positioned: Clone {
+    fn position(&self) -> LogPosition;
+}
+
+impl Positioned for LogRecord {
+    fn position(&self) -> LogPosition {
+        self.position
+    }
+}
+
 /// A change to a Raft log.
-#[derive(Clone, Debug)]
-pub(crate) enum Change {
+#[derive(Clone, PartialEq, Debug)]
+pub(crate) enum Change<R = LogRecord> {
     Vote(SavedVote),
-    Append(LogRecord),
+    Append(R),
     Committed(LogPosition),
     TruncateAfter(Option<LogPosition>),
     Purge(LogPosition),
 }
 
 /// The state and records of a Raft log.
-#[derive(Clone, Debug, Default)]
-pub(crate) struct Content {
+#[derive(Clone, Debug)]
+pub(crate) struct Content<R = LogRecord> {
     pub state: LogState,
-    pub records: BTreeMap<u64, LogRecord>,
+    pub records: BTreeMap<u64, R>,
 }
 
-impl Content {
+impl<R> Default for Content<R> {
+    fn default() -> Self {
+        Self { state: LogState::default(), records: BTreeMap::new() }
+    }
+}
+
+impl<R: Positioned> Content<R> {
     /// Applies `change`.
     /// Errors: `Refused` when the change does not fit the content. Nothing has changed then.
-    pub fn apply(&mut self, change: &Change) -> Result<(), StorageError> {
+    pub fn apply(&mut self, change: &Change<R>) -> Result<(), StorageError> {
         match change {
             Change::Vote(vote) => self.vote(*vote),
             Change::Append(record) => self.append(record),
@@ -48,9 +65,9 @@ impl Content {
         Ok(())
     }
 
-    fn append(&mut self, record: &LogRecord) -> Result<(), StorageError> {
-        let at = record.position;
-        check_follows(self.state.last, std::slice::from_ref(record))?;
+    fn append(&mut self, record: &R) -> Result<(), StorageError> {
+        let at = record.position();
+        check_follows(self.state.last, [at])?;
         self.records.insert(at.index, record.clone());
         self.state.last = Some(at);
         Ok(())
@@ -67,17 +84,21 @@ impl Content {
         if keep < self.state.committed {
             return refused("truncate", format!("{:?} is committed", self.state.committed));
         }
-        let next = keep.map_or(0, |k| k.index.saturating_add(1));
-        self.records.split_off(&next);
-        self.state.last = keep;
+        self.remove_after(keep);
         Ok(())
+    }
+
+    /// Truncates without a check.
+    pub fn remove_after(&mut self, last: Option<LogPosition>) {
+        self.records.split_off(&last.map_or(0, |last| last.index.saturating_add(1)));
+        self.state.last = self.state.last.min(last);
     }
 
     /// Removes the last records, even committed ones, as only a faulty disk does.
     pub fn lose_end(&mut self, records: usize) {
         let keep = self.records.len().saturating_sub(records);
         self.records = std::mem::take(&mut self.records).into_iter().take(keep).collect();
-        let last = self.records.last_key_value().map(|(_, record)| record.position);
+        let last = self.records.last_key_value().map(|(_, record)| record.position());
         self.state.last = last.or(self.state.purged);
         self.state.committed = self.state.committed.min(self.state.last);
     }
@@ -89,14 +110,19 @@ impl Content {
         if self.state.last.is_some_and(|l| l.index >= upto.index || l >= upto) {
             self.check_stored(upto)?;
         }
-        self.records = self.records.split_off(&upto.index.saturating_add(1));
-        self.state.purged = Some(upto);
-        self.state.last = self.state.last.max(Some(upto));
+        self.remove_upto(upto);
         Ok(())
     }
 
+    /// Purges without a check.
+    pub fn remove_upto(&mut self, upto: LogPosition) {
+        self.records = self.records.split_off(&upto.index.saturating_add(1));
+        self.state.purged = Some(upto);
+        self.state.last = self.state.last.max(Some(upto));
+    }
+
     fn check_stored(&self, position: LogPosition) -> Result<(), StorageError> {
-        let found = self.records.get(&position.index).map(|r| r.position);
+        let found = self.records.get(&position.index).map(R::position);
         if found == Some(position) {
             return Ok(());
         }
@@ -104,12 +130,13 @@ impl Content {
     }
 }
 
-/// Checks that `records` continue a log that ends at `last`, without gaps. An empty log takes any first record.
+/// Checks that `positions` continue a log that ends at `last`, without gaps. An empty log takes any first record.
 /// Errors: `Refused`.
-pub(crate) fn check_follows(last: Option<LogPosition>, records: &[LogRecord]) -> Result<(), StorageError> {
-    let mut last = last;
-    for record in records {
-        let at = record.position;
+pub(crate) fn check_follows(
+    mut last: Option<LogPosition>,
+    positions: impl IntoIterator<Item = LogPosition>,
+) -> Result<(), StorageError> {
+    for at in positions {
         if last.is_some_and(|l| at <= l || at.index != l.index.saturating_add(1)) {
             return refused("append", format!("{at:?} does not follow {last:?}"));
         }
