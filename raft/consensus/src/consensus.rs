@@ -128,6 +128,7 @@ impl Consensus {
             directory: Arc::clone(&directory),
             acked: Arc::new(AckedLogs::default()),
             promises: Arc::clone(&promises),
+            urgent_commits: published.urgent_commits.clone(),
         };
         let raft = Box::pin(Raft::build(options.node.0, config, network, log, machine))
             .await

@@ -18,7 +18,7 @@ use tonic::transport::Channel;
 use crate::compare_states::{DigestPoint, Digests};
 use crate::early_election::LeaderContact;
 use crate::member_stability::MemberStability;
-use crate::network::{Directory, Lane, Links, PeerTarget, Promises};
+use crate::network::{Directory, Lane, Links, PeerTarget, Promises, UrgentCommits};
 use crate::options::{Options, Timing};
 use crate::published::Published;
 use crate::scrub::ScrubState;
@@ -291,6 +291,10 @@ impl Handle {
             std::future::pending().await
         };
         let _ = timeout_at(until, changed).await;
+    }
+
+    pub(crate) fn urgent_commits(&self) -> &UrgentCommits {
+        &self.shared.published.urgent_commits
     }
 
     pub(crate) fn stopped_because(&self) -> Option<String> {

@@ -9,6 +9,7 @@ use tokio::sync::{SetOnce, broadcast, watch};
 
 use crate::AppliedNote;
 use crate::compare_states::DigestPoint;
+use crate::network::UrgentCommits;
 
 #[derive(Debug)]
 pub struct Published {
@@ -24,6 +25,7 @@ pub struct Published {
     digest_points: watch::Sender<Option<DigestPoint>>,
     /// Why this node stopped applying entries permanently.
     fault: SetOnce<String>,
+    pub urgent_commits: UrgentCommits,
 }
 
 impl Published {
@@ -36,6 +38,7 @@ impl Published {
             changes: broadcast::Sender::new(limits::APPLIED_NOTES_MAX),
             digest_points: watch::Sender::new(None),
             fault: SetOnce::new(),
+            urgent_commits: UrgentCommits::default(),
         }
     }
 

@@ -2,6 +2,7 @@
 
 mod acked;
 mod append_stream;
+mod commit_delay;
 mod connector;
 mod directory;
 mod links;
@@ -9,6 +10,7 @@ mod promises;
 mod raft_network;
 
 pub use acked::AckedLogs;
+pub use commit_delay::UrgentCommits;
 pub use connector::{Connector, PeerIo, PeerTarget};
 pub use directory::{Directory, Standing};
 pub use links::{Lane, Links, never_sent};

@@ -9,14 +9,15 @@ use std::time::Duration;
 
 use futures_util::Stream;
 use futures_util::StreamExt as _;
+use futures_util::future::BoxFuture;
 use futures_util::stream::BoxStream;
 use only1mcp_domain::ids::NodeId;
 use only1mcp_proto::peer::{self, append_entries_response, peer_client::PeerClient};
 use openraft::OptionalSend;
 use openraft::errors::{NetworkError, RPCError, ReplicationClosed, StreamingError, Timeout, Unreachable};
-use openraft::network::{RPCOption, RPCTypes, RaftNetworkFactory, RaftNetworkV2};
+use openraft::network::{RPCOption, RPCTypes, RaftNetworkFactory, RaftNetworkV2, stream_append_sequential};
 use openraft::raft::{
-    AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, TransferLeaderRequest,
+    AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, StreamAppendResult, TransferLeaderRequest,
     TransferLeaderResponse, VoteRequest, VoteResponse,
 };
 use tokio::time::error::Elapsed;
@@ -25,6 +26,7 @@ use tonic::{Code, Response, Status};
 
 use super::acked::AckedLogs;
 use super::append_stream::AppendStream;
+use super::commit_delay::UrgentCommits;
 use super::connector::PeerTarget;
 use super::directory::Directory;
 use super::links::{Lane, Links, never_sent};
@@ -43,6 +45,7 @@ pub struct NetworkFactory {
     pub directory: Arc<Directory>,
     pub acked: Arc<AckedLogs>,
     pub promises: Arc<Promises>,
+    pub urgent_commits: UrgentCommits,
 }
 
 impl NetworkFactory {
@@ -58,6 +61,7 @@ impl NetworkFactory {
             directory: Arc::clone(&self.directory),
             acked: Arc::clone(&self.acked),
             promises: Arc::clone(&self.promises),
+            urgent_commits: self.urgent_commits.clone(),
         }
     }
 }
@@ -90,6 +94,7 @@ pub struct RaftPeer {
     directory: Arc<Directory>,
     acked: Arc<AckedLogs>,
     promises: Arc<Promises>,
+    urgent_commits: UrgentCommits,
 }
 
 impl RaftPeer {
@@ -265,6 +270,18 @@ impl RaftNetworkV2<TypeConfig> for RaftPeer {
         links.report(&target, lane, answer.is_err());
         let answer = self.check_answer(RPCTypes::AppendEntries, within, answer)?;
         self.check_append_answer(&rpc.vote, (previous, last), answer)
+    }
+
+    fn stream_append<'s, S>(
+        &'s mut self,
+        input: S,
+        option: RPCOption,
+    ) -> BoxFuture<'s, Result<BoxStream<'s, Result<StreamAppendResult<TypeConfig>, Failure>>, Failure>>
+    where
+        S: Stream<Item = AppendEntriesRequest<TypeConfig>> + OptionalSend + Unpin + 'static,
+    {
+        let appends = self.urgent_commits.coalesce(self.to, input);
+        stream_append_sequential(self, appends, option)
     }
 
     async fn vote(

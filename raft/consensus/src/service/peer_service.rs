@@ -174,6 +174,9 @@ impl Peer for PeerService {
             LocalProposal::Unknown { detail } => Answer::Unknown(peer::Unknown { detail }),
             LocalProposal::Stopped { detail } => Answer::Unknown(peer::Unknown { detail }),
         };
+        if let Answer::Committed(committed) = &answer {
+            self.handle.urgent_commits().for_node(request.from, committed.log_index);
+        }
         Ok(Response::new(peer::ProposeResponse { result: Some(answer) }))
     }
 
@@ -184,7 +187,10 @@ impl Peer for PeerService {
         use read_index_response::Result as Answer;
         let request = self.check_member(request, |r| r.from).await?;
         let answer = match self.handle.read_index_here(request.lease, deadline_in(request.wait_ms)).await {
-            LocalRead::Index(index) => Answer::Index(index),
+            LocalRead::Index(index) => {
+                self.handle.urgent_commits().for_node(request.from, index);
+                Answer::Index(index)
+            }
             LocalRead::NotLeader { leader } => Answer::NotLeader(not_leader(leader)),
             LocalRead::Stopped { detail } => return Err(Status::unavailable(detail)),
         };

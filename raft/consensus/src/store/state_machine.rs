@@ -134,6 +134,10 @@ impl StateMachine {
             return Err(io::Error::other("the log failed before the entry was on disk"));
         }
         let is_full = self.trail.push(produced, meta.clone(), state.chain.index).map_err(io::Error::other)?;
+        // Other nodes enforce a change, and return or receive allowances, only once they have applied it.
+        if is_administered || [&self.state, &state].iter().any(|state| !state.ledger.waiters.is_empty()) {
+            self.published.urgent_commits.for_all(last.index);
+        }
         self.state = state;
         self.meta = meta;
         self.published.publish(&self.state, last.index, notes);
