@@ -1,22 +1,60 @@
 //! OpenTelemetry logs, as JSON over HTTP.
 
+use std::borrow::Cow;
+
+use http::Method;
 use only1mcp_domain::audit::Severity;
-use serde_json::{Value, json};
+use serde::{Serialize, Serializer as _};
 
 use super::Connector;
 use crate::attempt::{AttemptResult, Outgoing};
 use crate::batch::Item;
 use crate::form::{Json as _, own};
 
-fn attribute(key: &str, text: &str) -> Value {
-    json!({"key": key, "value": {"stringValue": text}})
+/// A struct, because building and copying a tree of JSON values for each event is slow.
+#[derive(Serialize)]
+#[serde(rename_all = "camelCase")]
+struct LogRecord<'a> {
+    time_unix_nano: String,
+    observed_time_unix_nano: String,
+    severity_number: u8,
+    severity_text: &'static str,
+    event_name: String,
+    body: AnyValue<'a>,
+    attributes: Vec<Attribute<'a>>,
 }
 
-fn record(link: &Connector, item: &Item) -> Value {
+#[derive(Serialize)]
+struct Attribute<'a> {
+    key: &'static str,
+    value: AnyValue<'a>,
+}
+
+#[derive(Serialize)]
+enum AnyValue<'a> {
+    #[serde(rename = "stringValue")]
+    Text(Cow<'a, str>),
+    /// In decimal digits.
+    #[serde(rename = "intValue")]
+    Integer(String),
+}
+
+/// The request around its array of records.
+const BEFORE_RECORDS: &str = concat!(
+    r#"{"resourceLogs":[{"resource":{"attributes":[{"key":"service.name","value":{"stringValue":"only1mcp"}}]},"#,
+    r#""scopeLogs":[{"scope":{"name":"only1mcp.audit"},"logRecords":"#,
+);
+const AFTER_RECORDS: &str = "}]}]}";
+
+fn attribute<'a>(key: &'static str, text: impl Into<Cow<'a, str>>) -> Attribute<'a> {
+    Attribute { key, value: AnyValue::Text(text.into()) }
+}
+
+fn record<'a>(link: &Connector, item: &'a Item) -> LogRecord<'a> {
     let Item { sealed, event } = item;
     let mut attributes = vec![
-        json!({"key": "only1mcp.audit_index", "value": {"intValue": sealed.index.to_string()}}),
-        attribute("log.record.uid", &sealed.hash.to_string()),
+        Attribute { key: "only1mcp.audit_index", value: AnyValue::Integer(sealed.index.to_string()) },
+        attribute("log.record.uid", sealed.hash.to_string()),
         attribute("only1mcp.tenant", event.tenant.as_str()),
         attribute("user.id", &event.actor.id),
     ];
@@ -32,25 +70,24 @@ fn record(link: &Connector, item: &Item) -> Value {
         Severity::Warning => 13,
         Severity::Critical => 18,
     };
-    json!({
-        "timeUnixNano": format!("{}000000", event.log_time.0),
-        "observedTimeUnixNano": format!("{}000000", link.now_ms()),
-        "severityNumber": severity,
-        "severityText": event.severity.name(),
-        "eventName": format!("only1mcp.{}", event.kind.name()),
-        "body": {"stringValue": link.line(item, own::document(link, item))},
-        "attributes": attributes,
-    })
+    LogRecord {
+        time_unix_nano: format!("{}000000", event.log_time.0),
+        observed_time_unix_nano: format!("{}000000", link.now_ms()),
+        severity_number: severity,
+        severity_text: event.severity.name(),
+        event_name: format!("only1mcp.{}", event.kind.name()),
+        body: AnyValue::Text(link.line(item, own::document(link, item)).into()),
+        attributes,
+    }
 }
 
 pub(super) async fn send(link: &Connector, items: &[Item]) -> AttemptResult {
-    let records: Vec<Value> = items.iter().map(|item| record(link, item)).collect();
-    let body = json!({"resourceLogs": [{
-        "resource": {"attributes": [attribute("service.name", "only1mcp")]},
-        "scopeLogs": [{"scope": {"name": "only1mcp.audit"}, "logRecords": records}],
-    }]});
-    let answer =
-        link.ask(link.authorized(Outgoing::post(&link.url("", "/v1/logs"), &body), "Bearer")).await?;
+    let mut body = Vec::from(BEFORE_RECORDS);
+    // Texts and numbers can always be written to memory.
+    let _ = serde_json::Serializer::new(&mut body).collect_seq(items.iter().map(|item| record(link, item)));
+    body.extend_from_slice(AFTER_RECORDS.as_bytes());
+    let request = Outgoing::new(Method::POST, &link.url("", "/v1/logs")).body("application/json", body);
+    let answer = link.ask(link.authorized(request, "Bearer")).await?;
     let rejected = answer.at("/partialSuccess/rejectedLogRecords");
     // The protocol forbids retrying rejected records and does not identify them.
     if let (Some(count @ 1..), Some(first), Some(last)) =
