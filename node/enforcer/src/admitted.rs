@@ -25,7 +25,8 @@ use crate::truncate::truncate;
 /// An admitted call. Dropping it without [`Admitted::complete`] records the call as canceled.
 pub struct Admitted {
     enforcer: Arc<Enforcer>,
-    admission: Admission,
+    /// Boxed, because the whole is moved through several futures.
+    admission: Box<Admission>,
     /// What the call holds on its accounts. It is charged when the call ends.
     held: Mutex<Held>,
     metering: Option<Arc<Metering>>,
@@ -47,7 +48,7 @@ pub struct Admitted {
 impl Admitted {
     pub(crate) fn new(
         enforcer: Arc<Enforcer>,
-        admission: Admission,
+        admission: Box<Admission>,
         mut held: Held,
         masks: Vec<Arc<Mask>>,
         finder: Option<Arc<SubjectFinder>>,

@@ -40,7 +40,7 @@ pub(crate) enum Delivery {
 /// This is fatal for the node.
 pub(crate) async fn deliver(
     parts: Parts,
-    (entry, records): (Entry, Bytes),
+    (entry, records): (Box<Entry>, Bytes),
     delivery: watch::Sender<Delivery>,
     mut before: Option<watch::Receiver<Delivery>>,
 ) -> Result<(), String> {
@@ -54,7 +54,7 @@ pub(crate) async fn deliver(
             update(&delivery, Delivery::Sent(attempt, Instant::now()));
             match parts
                 .cluster
-                .propose_batch(entry.clone(), records.clone(), Instant::now() + PROPOSE_DEADLINE)
+                .propose_batch(Entry::clone(&entry), records.clone(), Instant::now() + PROPOSE_DEADLINE)
                 .await
             {
                 // Committed, so this node applies it in a moment. The batch is proposed again only if that takes

@@ -219,8 +219,8 @@ impl Enforcer {
         };
         let (data, finder) =
             declared.map_or((None, None), |declared| (Some(declared.access), declared.finder));
-        let admission = self.admission(&call, &held, &evidence, approvals, data);
-        let (admission, record) = (admission.for_ending(), Record::Admission(Box::new(admission)));
+        let admission = Box::new(self.admission(&call, &held, &evidence, approvals, data));
+        let (admission, record) = (Box::new(admission.for_ending()), Record::Admission(admission));
         let Ok(mut progress) = self.intake.submit_and_follow(record, true) else {
             return Err(self.refuse(facts, kind, item, Reason::Overloaded, None));
         };

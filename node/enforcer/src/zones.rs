@@ -1,11 +1,20 @@
 //! IANA time zones from the system's tables, or the bundled ones where the system has none.
 
+use std::cell::Cell;
+
 use jiff::civil::Date;
 use jiff::tz::TimeZone;
 use jiff::{Span, Timestamp};
 use only1mcp_domain::ledger::Period;
 use only1mcp_domain::model::PeriodKind;
 use only1mcp_domain::time::{LocalTime, TimestampMs, Zones};
+
+use crate::priced::UTC;
+
+thread_local! {
+    /// The month that was computed last. Every call asks for the current one.
+    static UTC_MONTH: Cell<Option<Period>> = const { Cell::new(None) };
+}
 
 /// The time zones of this host.
 #[derive(Debug, Clone, Copy, Default)]
@@ -26,42 +35,58 @@ impl Zones for SystemZones {
         if let Some(period) = Period::without_calendar(kind, at) {
             return Some(period);
         }
-        let zone = TimeZone::get(zone).ok()?;
-        let today = Timestamp::from_millisecond(i64::try_from(at.0).ok()?)
-            .ok()?
-            .to_zoned_datetime(zone.clone())
-            .date();
-        let (first, span) = match kind {
-            PeriodKind::Week => {
-                let since_monday = i64::from(today.weekday().to_monday_zero_offset());
-                (
-                    today.checked_sub(Span::new().try_days(since_monday).ok()?).ok()?,
-                    Span::new().try_weeks(1).ok()?,
-                )
-            }
-            PeriodKind::Month => (today.first_of_month(), Span::new().try_months(1).ok()?),
-            PeriodKind::Quarter => {
-                let month = (today.month() - 1) / 3 * 3 + 1;
-                (Date::new(today.year(), month, 1).ok()?, Span::new().try_months(3).ok()?)
-            }
-            PeriodKind::Year => (today.first_of_year(), Span::new().try_years(1).ok()?),
-            PeriodKind::Day | PeriodKind::Minute | PeriodKind::Hour | PeriodKind::Total => {
-                (today, Span::new().try_days(1).ok()?)
-            }
-        };
-        // A day begins with its first moment, even if the clocks changed at midnight.
-        let begins = |date: Date| {
-            let midnight = date.to_zoned_datetime(zone.clone()).ok()?;
-            let first = midnight.timestamp().as_millisecond();
-            u64::try_from(first).ok().map(TimestampMs)
-        };
-        Some(Period { start: begins(first)?, end: begins(first.checked_add(span).ok()?)? })
+        if (zone, kind) != (UTC, PeriodKind::Month) {
+            return calendar_period(zone, kind, at);
+        }
+        let month =
+            UTC_MONTH.get().filter(|month| month.contains(at)).or_else(|| calendar_period(zone, kind, at));
+        UTC_MONTH.set(month);
+        month
     }
+}
+
+fn calendar_period(zone: &str, kind: PeriodKind, at: TimestampMs) -> Option<Period> {
+    let zone = TimeZone::get(zone).ok()?;
+    let today =
+        Timestamp::from_millisecond(i64::try_from(at.0).ok()?).ok()?.to_zoned_datetime(zone.clone()).date();
+    let (first, span) = match kind {
+        PeriodKind::Week => {
+            let since_monday = i64::from(today.weekday().to_monday_zero_offset());
+            (
+                today.checked_sub(Span::new().try_days(since_monday).ok()?).ok()?,
+                Span::new().try_weeks(1).ok()?,
+            )
+        }
+        PeriodKind::Month => (today.first_of_month(), Span::new().try_months(1).ok()?),
+        PeriodKind::Quarter => {
+            let month = (today.month() - 1) / 3 * 3 + 1;
+            (Date::new(today.year(), month, 1).ok()?, Span::new().try_months(3).ok()?)
+        }
+        PeriodKind::Year => (today.first_of_year(), Span::new().try_years(1).ok()?),
+        PeriodKind::Day | PeriodKind::Minute | PeriodKind::Hour | PeriodKind::Total => {
+            (today, Span::new().try_days(1).ok()?)
+        }
+    };
+    // A day begins with its first moment, even if the clocks changed at midnight.
+    let begins = |date: Date| {
+        let midnight = date.to_zoned_datetime(zone.clone()).ok()?;
+        let first = midnight.timestamp().as_millisecond();
+        u64::try_from(first).ok().map(TimestampMs)
+    };
+    Some(Period { start: begins(first)?, end: begins(first.checked_add(span).ok()?)? })
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn cached_month_ends_at_its_bounds() {
+        let month = |at_ms| SystemZones.period(UTC, PeriodKind::Month, TimestampMs(at_ms)).unwrap();
+        let first = month(1_800_000_000_000);
+        assert_eq!(month(first.end.0).start, first.end);
+        assert_eq!(month(first.end.0 - 1), first);
+    }
 
     #[test]
     fn periods_follow_the_calendar_of_their_zone() {

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
+use futures_util::TryFutureExt as _;
 use futures_util::future::BoxFuture;
 use only1mcp_cluster::Background;
 use only1mcp_consensus::{AppliedNote, Handle, ProposeError};
@@ -58,9 +59,7 @@ impl ClusterPort for ConsensusPort {
         records: Bytes,
         deadline: Instant,
     ) -> BoxFuture<'_, Result<Result<Outcome, Rejection>, ProposeError>> {
-        Box::pin(async move {
-            self.0.propose_batch(entry, records, deadline).await.map(|committed| committed.outcome)
-        })
+        Box::pin(self.0.propose_batch(entry, records, deadline).map_ok(|committed| committed.outcome))
     }
 
     fn is_alone(&self) -> bool {

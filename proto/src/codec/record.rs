@@ -89,7 +89,7 @@ macro_rules! rows {
                 other => return Err(other),
             };
             let value = value.and_then(read_kind);
-            Ok(value.map(|value| RowValue::Record(Versioned { revision, value })))
+            Ok(value.map(|value| RowValue::from(Versioned { revision, value })))
         }
     };
 }

@@ -24,7 +24,7 @@ fn checker() -> Checker {
 
 #[test]
 fn checker_keeps_its_bytes() {
-    let row = RowValue::Record(Versioned { revision: 7, value: checker().into() });
+    let row = RowValue::from(Versioned { revision: 7, value: checker() });
     let stored = golden("row.checker.v1.hex", &encode_row(&row));
     assert_eq!(decode_row(row.key().table().unwrap(), &stored).unwrap(), row);
 }

@@ -41,7 +41,7 @@ fn records_keep_their_bytes() {
     };
     for (name, value) in [("data_declaration", AnyRecord::from(declaration)), ("agreement", agreement.into())]
     {
-        let row = RowValue::Record(Versioned { revision: 7, value });
+        let row = RowValue::from(Versioned { revision: 7, value });
         let stored = golden(format!("row.{name}.v1.hex"), &encode_row(&row));
         assert_eq!(decode_row(row.key().table().unwrap(), &stored).unwrap(), row);
     }

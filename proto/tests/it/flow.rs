@@ -36,7 +36,7 @@ fn exposing_call(g: &mut Gen) -> ExposingCall {
 
 #[track_caller]
 fn assert_stored(name: &str, record: impl Into<AnyRecord>) {
-    let row = RowValue::Record(Versioned { revision: 7, value: record.into() });
+    let row = RowValue::from(Versioned { revision: 7, value: record });
     let stored = golden(format!("row.{name}.v1.hex"), &encode_row(&row));
     assert_eq!(decode_row(row.key().table().unwrap(), &stored).unwrap(), row);
 }
@@ -62,9 +62,8 @@ fn labels_exposures_and_their_conditions_keep_their_bytes() {
     let when =
         CallConditions { labels: OUTWARD, exposed_to: FlowLabels::SOURCES, ..CallConditions::default() };
     assert_stored("flow_deny", DenyRule { when: when.shared(), ..g.deny() });
-    let [.., RowValue::Record(Versioned { value: AnyRecord::Approval(approval), .. })] =
-        Gen::full().policy_rows()
-    else {
+    let [.., RowValue::Record(last)] = Gen::full().policy_rows() else { panic!("the last row is no record") };
+    let AnyRecord::Approval(approval) = last.value else {
         panic!("the last row of the policy is no approval");
     };
     assert_stored("flow_approval", Approval { exposed_by: g.list(exposing_call), ..approval });

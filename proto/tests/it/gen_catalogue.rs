@@ -99,6 +99,6 @@ impl Gen {
             }
             .into(),
         ];
-        records.map(|value| RowValue::Record(Versioned { revision: g.number(), value }))
+        records.map(|value| RowValue::from(Versioned { revision: g.number(), value }))
     }
 }

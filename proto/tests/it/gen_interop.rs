@@ -67,7 +67,7 @@ impl Gen {
             .into(),
         ];
         let mut rows =
-            Vec::from(records.map(|value| RowValue::Record(Versioned { revision: g.number(), value })));
+            Vec::from(records.map(|value| RowValue::from(Versioned { revision: g.number(), value })));
         rows.push(RowValue::Meta(MetaRow {
             cluster_id: g.digest(),
             settings: g.versioned(Gen::settings),

@@ -136,6 +136,6 @@ impl Gen {
             }
             .into(),
         ];
-        records.into_iter().map(|value| RowValue::Record(Versioned { revision: g.number(), value })).collect()
+        records.into_iter().map(|value| RowValue::from(Versioned { revision: g.number(), value })).collect()
     }
 }

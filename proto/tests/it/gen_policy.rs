@@ -144,7 +144,7 @@ impl Gen {
             }
             .into(),
         ];
-        records.map(|value| RowValue::Record(Versioned { revision: g.number(), value }))
+        records.map(|value| RowValue::from(Versioned { revision: g.number(), value }))
     }
 
     fn approvers(&mut self) -> Approvers {

@@ -126,7 +126,7 @@ impl Gen {
             .map(|id| RowValue::SingletonJob { id, job: SingletonJob::unassigned() });
         let records = [sink.into(), alert.into(), instance(&mut g).into()];
         records
-            .map(|value| RowValue::Record(Versioned { revision: g.number(), value }))
+            .map(|value| RowValue::from(Versioned { revision: g.number(), value }))
             .into_iter()
             .chain(jobs)
             .collect()

@@ -25,7 +25,7 @@ fn incident_keeps_its_bytes() {
         created_at_ms: 4,
         ..Incident::new(TenantId::new("acme").unwrap(), RecordId::new("leak").unwrap(), 3)
     };
-    let row = RowValue::Record(Versioned { revision: 7, value: incident.into() });
+    let row = RowValue::from(Versioned { revision: 7, value: incident });
     let stored = golden("row.incident.v1.hex", &encode_row(&row));
     assert_eq!(decode_row(row.key().table().unwrap(), &stored).unwrap(), row);
 }

@@ -35,7 +35,7 @@ fn inspection_rule_keeps_its_bytes() {
         approval_ms: 60_000,
         description: "all fields".into(),
     };
-    let row = RowValue::Record(Versioned { revision: 7, value: rule.into() });
+    let row = RowValue::from(Versioned { revision: 7, value: rule });
     let stored = golden("row.inspection_rule.v1.hex", &encode_row(&row));
     assert_eq!(decode_row(row.key().table().unwrap(), &stored).unwrap(), row);
 }

@@ -29,7 +29,7 @@ fn network_rule_keeps_its_bytes() {
         syn_cookies: true,
         ..NetworkRule::new(RecordId::new("edge").unwrap())
     };
-    let row = RowValue::Record(Versioned { revision: 7, value: rule.into() });
+    let row = RowValue::from(Versioned { revision: 7, value: rule });
     let stored = golden("row.network_rule.v1.hex", &encode_row(&row));
     assert_eq!(decode_row(row.key().table().unwrap(), &stored).unwrap(), row);
 }

@@ -24,7 +24,7 @@ fn recording_rule_keeps_its_bytes() {
         bytes_max: 4_096,
         description: "Outgoing mail".into(),
     };
-    let row = RowValue::Record(Versioned { revision: 7, value: rule.into() });
+    let row = RowValue::from(Versioned { revision: 7, value: rule });
     let stored = golden("row.recording_rule.v1.hex", &encode_row(&row));
     assert_eq!(decode_row(row.key().table().unwrap(), &stored).unwrap(), row);
 }

@@ -30,7 +30,7 @@ fn self_service_key_keeps_its_bytes() {
         run_as: None,
         self_service: Some(Box::new(origin)),
     };
-    let row = RowValue::Record(Versioned { revision: 7, value: key.into() });
+    let row = RowValue::from(Versioned { revision: 7, value: key });
     let stored = golden("row.self_service_key.v1.hex", &encode_row(&row));
     assert_eq!(decode_row(row.key().table().unwrap(), &stored).unwrap(), row);
 }

@@ -61,14 +61,15 @@ impl Handle {
     }
 
     /// Proposes an entry of activity. Its records are `records`, which are encoded already.
-    pub async fn propose_batch(
+    pub fn propose_batch(
         &self,
         entry: Entry,
         records: Bytes,
         deadline: Instant,
-    ) -> Result<Committed, ProposeError> {
+    ) -> impl Future<Output = Result<Committed, ProposeError>> {
+        // Encoded here, so that the future does not carry the entry.
         let bytes = self.signed(entry, |entry| codec::encode_batch_entry(entry, records));
-        self.propose_bytes(bytes.into(), deadline).await
+        self.propose_bytes(bytes.into(), deadline)
     }
 
     async fn propose_bytes(&self, bytes: Bytes, deadline: Instant) -> Result<Committed, ProposeError> {
@@ -81,7 +82,7 @@ impl Handle {
             }
             let attempt = match self.leader() {
                 Some(leader) if leader == self.node() => self.attempt_here(bytes.clone(), deadline).await,
-                Some(leader) => self.attempt_at(leader, bytes.clone(), deadline).await,
+                Some(leader) => Box::pin(self.attempt_at(leader, bytes.clone(), deadline)).await,
                 None => Attempt::NotProposed,
             };
             match attempt {

@@ -11,6 +11,7 @@ pub mod activity;
 pub mod apply;
 pub mod audit;
 pub mod command;
+pub mod copy_on_write;
 pub mod cost;
 pub mod data_access;
 pub mod decide;

@@ -343,16 +343,12 @@ pub struct ActivityRow {
     pub unjournaled: u64,
 }
 
-#[expect(
-    clippy::large_enum_variant,
-    reason = "a row lives until it is encoded; most are of the larger kinds"
-)]
 #[derive(Clone, PartialEq, Debug)]
 pub enum RowValue {
     Meta(MetaRow),
     Head(HeadRow),
-    /// An administered record of any kind.
-    Record(Versioned<AnyRecord>),
+    /// An administered record of any kind. Boxed, because the rows of calls are far smaller and more frequent.
+    Record(Box<Versioned<AnyRecord>>),
     Source {
         record: RecordName,
         source: SourceId,

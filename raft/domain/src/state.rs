@@ -7,6 +7,7 @@ use imbl::{OrdMap, OrdSet, Vector};
 use crate::activity::Admission;
 use crate::audit::ChainHead;
 use crate::command::Secret32;
+use crate::copy_on_write::CopyOnWrite;
 use crate::cost::MonthUsage;
 use crate::ids::{
     ApiKeyId, AuditIndex, BudgetId, CallId, CommandId, Digest, DiscountId, GrantId, Incarnation,
@@ -98,7 +99,7 @@ pub struct State {
     pub corrected: OrdMap<(TenantId, AuditIndex, u32), TimestampMs>,
     pub webhooks: OrdMap<(TenantId, WebhookId), Versioned<Webhook>>,
     /// Records of the kinds without a table of their own.
-    pub plain: PlainRecords,
+    pub plain: CopyOnWrite<PlainRecords>,
     /// The source that made a record, if one did.
     pub sources: OrdMap<RecordName, SourceId>,
     pub singleton_jobs: OrdMap<JobId, SingletonJob>,
@@ -128,7 +129,7 @@ pub struct State {
     /// The log index of the last applied entry.
     pub last_applied: u64,
     /// Indexes derived from the records above. They are never stored.
-    pub lookup: Lookup,
+    pub lookup: CopyOnWrite<Lookup>,
 }
 
 impl State {

@@ -203,8 +203,12 @@ impl Batcher {
                 digest: sending.batch.digest(),
                 records: Vec::new(),
             }));
-            let delivery =
-                deliver(self.parts.clone(), (entry, sending.batch.records), sending.delivery, sending.before);
+            let delivery = deliver(
+                self.parts.clone(),
+                (Box::new(entry), sending.batch.records),
+                sending.delivery,
+                sending.before,
+            );
             self.deliveries.push(Box::pin(delivery));
         }
     }

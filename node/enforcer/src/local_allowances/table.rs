@@ -309,7 +309,7 @@ impl AllowanceTable {
     pub(super) fn serve_queue(&mut self, now: StateAt<'_>, turn: &mut Decisions) {
         let state = now.state;
         let mut blocked: BTreeSet<AccountKey> = BTreeSet::new();
-        let mut kept = VecDeque::with_capacity(self.line.len());
+        let mut kept = VecDeque::new();
         for mut waiting in std::mem::take(&mut self.line) {
             // Its caller is gone, and withdraws it in a moment.
             if waiting.answer.is_closed() {

@@ -247,7 +247,7 @@ impl PendingBatch {
                 None
             }
             EntryPayload::Normal(bytes) => {
-                let entry = codec::decode_entry(&bytes.0).map_err(|error| {
+                let entry = codec::decode_entry(&bytes.0).map(Box::new).map_err(|error| {
                     io::Error::other(format!("log entry {} cannot be read: {error}", id.index))
                 })?;
                 // Checked before anything of the entry is applied, so that a newer version finds rows that this one
@@ -272,7 +272,7 @@ impl PendingBatch {
     async fn apply(
         &mut self,
         index: u64,
-        entry: Entry,
+        entry: Box<Entry>,
         bytes: usize,
         background: &Background,
     ) -> Result<only1mcp_domain::Outcome, only1mcp_domain::Rejection> {
@@ -283,7 +283,7 @@ impl PendingBatch {
         let applied = if matches!(entry.command, Command::Activity(_) | Command::Tick { .. }) {
             Arc::make_mut(&mut self.state).apply(index, &entry)
         } else {
-            let (mut state, entry) = (Arc::clone(&self.state), Box::new(entry));
+            let mut state = Arc::clone(&self.state);
             let (applied, state) =
                 Box::pin(background.run(move || (Arc::make_mut(&mut state).apply(index, &entry), state)))
                     .await;
@@ -292,8 +292,8 @@ impl PendingBatch {
             applied
         };
         self.bytes += bytes;
-        self.produced.rows.extend(applied.rows);
-        self.produced.events.extend(applied.audit);
+        append(&mut self.produced.rows, applied.rows);
+        append(&mut self.produced.events, applied.audit);
         let note = |(node, incarnation, sequence)| BatchNote {
             node,
             incarnation,
@@ -304,6 +304,11 @@ impl PendingBatch {
         self.notes.push(AppliedNote { log_index: index, effects: applied.effects, batch, resync: false });
         applied.outcome
     }
+}
+
+/// Most batches have one entry, whose results are moved and not copied.
+fn append<T>(all: &mut Vec<T>, more: Vec<T>) {
+    if all.is_empty() { *all = more } else { all.extend(more) }
 }
 
 impl RaftStateMachine<TypeConfig> for StateMachine {

@@ -50,10 +50,13 @@ pub(super) struct Changed {
 impl Span {
     fn put(&mut self, RowChange { key, value }: RowChange) {
         let is_new = value.is_some() && key.table().is_some_and(Table::is_written_once);
-        match (self.rows.entry(key), value.map(Box::new)) {
+        match (self.rows.entry(key), value) {
             (Entry::Occupied(row), None) if row.get().is_new => drop(row.remove()),
-            (Entry::Occupied(mut row), value) => row.get_mut().value = value,
-            (Entry::Vacant(row), value) => drop(row.insert(Changed { value, is_new })),
+            (Entry::Occupied(mut row), value) => match (&mut row.get_mut().value, value) {
+                (Some(old), Some(new)) => **old = new,
+                (old, new) => *old = new.map(Box::new),
+            },
+            (Entry::Vacant(row), value) => drop(row.insert(Changed { value: value.map(Box::new), is_new })),
         }
     }
 }

@@ -63,7 +63,8 @@ impl<'a> Change<'a> {
             state,
             entry,
             log_index,
-            rows: Vec::new(),
+            // An entry with one call changes about this many.
+            rows: Vec::with_capacity(12),
             effects: Vec::new(),
             audit: Vec::new(),
             accounts_before,

@@ -138,7 +138,7 @@ impl State {
             match row {
                 RowValue::Meta(meta) => state.cluster = Some(cluster(meta)),
                 RowValue::Head(head) => state.set_head(&head),
-                RowValue::Record(record) => state.restore(record),
+                RowValue::Record(record) => state.restore(*record),
                 RowValue::Source { record, source } => drop(state.sources.insert(record, source)),
                 RowValue::Node(record) => {
                     state.nodes.insert(record.value.id, record);

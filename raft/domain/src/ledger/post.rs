@@ -49,7 +49,7 @@ impl State {
             let level = self.feature_level();
             self.ledger.open(key, period, limit.period, self.log_time, level)?;
         }
-        let mut account = self.ledger.accounts.get(key).cloned()?;
+        let account = self.ledger.accounts.get_mut(key)?;
         let amount = charge.amount.max(0);
         let mut lent = account.lent_to(node);
         let covered = amount.min(lent.forfeited);
@@ -62,7 +62,6 @@ impl State {
         let beyond = due - held;
         account.overrun = account.overrun.saturating_add(beyond);
         let (overrun, beyond) = if charge.held { (beyond, charge.beyond.clamp(0, amount)) } else { (0, 0) };
-        self.ledger.set_account(key.clone(), account);
         let levels = self.take_new_levels(key);
         Some(Posted { account: key.clone(), due, overrun, beyond, covered, levels })
     }

@@ -72,7 +72,12 @@ impl State {
         kind: PinKind,
         name: &str,
     ) -> Option<&ToolPin> {
-        self.plain.tool_pins.get(&(tenant.clone(), kind.pin_id(upstream, name))).map(|pin| &pin.value)
+        self.pin_by_id(tenant, &kind.pin_id(upstream, name))
+    }
+
+    /// `id` is the result of [`PinKind::pin_id`].
+    pub fn pin_by_id(&self, tenant: &TenantId, id: &RecordId) -> Option<&ToolPin> {
+        self.plain.tool_pins.get(&(tenant.clone(), id.clone())).map(|pin| &pin.value)
     }
 
     /// Whether the upstream's definitions of this kind are pinned.

@@ -78,7 +78,7 @@ fn tick_on_day(world: &mut World, day: u64) {
 
 /// Returns a world with `count` more grants of the role `viewer`, named `v00000` and so on.
 fn with_viewers(count: usize) -> World {
-    let row = |value: AnyRecord| RowValue::Record(Versioned { revision: 1, value });
+    let row = |value: AnyRecord| RowValue::from(Versioned { revision: 1, value });
     let rows = (0..count).map(|number| row(grant("acme", &format!("v{number:05}"), "ann", "viewer").into()));
     with_rows(&acme(), rows)
 }

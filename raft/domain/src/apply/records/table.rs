@@ -109,7 +109,7 @@ where
 
 impl<T: Into<AnyRecord>> From<Versioned<T>> for RowValue {
     fn from(Versioned { revision, value }: Versioned<T>) -> Self {
-        Self::Record(Versioned { revision, value: value.into() })
+        Self::Record(Box::new(Versioned { revision, value: value.into() }))
     }
 }
 
