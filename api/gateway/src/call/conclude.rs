@@ -235,7 +235,10 @@ impl GatewayCall {
             Some(meta) => meta.with(RECEIPT, raw(&receipt)).to_raw(),
             None => raw(&BTreeMap::from([(RECEIPT, &receipt)])),
         };
-        (object.to_line_with("result", &result.with("_meta", meta)), outcome)
+        let mut line = object.to_line_with("result", &result.with("_meta", meta));
+        line.is_sessionless_result =
+            self.is_sessionless && object.names().count() == 3 && object.source("jsonrpc") == Some("\"2.0\"");
+        (line, outcome)
     }
 
     /// Answers with an error by the gateway. It leaves only when the admission is sealed, because the upstream caused

@@ -3,6 +3,7 @@
 
 use std::borrow::Cow;
 
+use only1mcp_domain::ids::RecordId;
 use only1mcp_domain::model::{ObservedTool, PinKind, Upstream};
 use only1mcp_domain::{State, limits};
 use serde_json::value::RawValue;
@@ -71,13 +72,14 @@ fn approved<'a>(
     upstream: &Upstream,
     kind: PinKind,
     seen: &'a ObservedTool,
+    pin_id: &RecordId,
 ) -> Option<&'a str> {
-    let pin = |name: &str| state.pin(&upstream.tenant, &upstream.id, kind, name);
+    let is_reviewed = || state.pin(&upstream.tenant, &upstream.id, kind, "").is_some();
     let is_held = || !seen.marks.is_empty() && state.holds_marked(&upstream.tenant, &upstream.id);
-    let approved = match pin(&seen.name) {
+    let approved = match state.pin_by_id(&upstream.tenant, pin_id) {
         Some(pin) => &pin.approved,
         // The first review is in progress and will approve it.
-        None if pin("").is_none() && !is_held() => &seen.definition,
+        None if !is_reviewed() && !is_held() => &seen.definition,
         None => return None,
     };
     // INVARIANT: P7 (the approved text may have been meant for another caller)
@@ -101,7 +103,8 @@ pub(super) fn as_pinned<'i>(
     item: &'i Item,
 ) -> Option<Cow<'i, RawValue>> {
     let seen = seen(kind, item);
-    let approved = approved(state, upstream, kind, seen)?;
+    let pin_id = item.pin_id.get_or_init(|| kind.pin_id(&upstream.id, &seen.name));
+    let approved = approved(state, upstream, kind, seen, pin_id)?;
     if approved == seen.definition && seen.marks.is_empty() {
         return Some(Cow::Borrowed(&item.raw));
     }
@@ -131,7 +134,8 @@ pub(super) fn approved_instructions(
     seen: &ObservedTool,
     text: &str,
 ) -> Option<String> {
-    match approved(state, upstream, PinKind::Instructions, seen)? {
+    let pin_id = PinKind::Instructions.pin_id(&upstream.id, &seen.name);
+    match approved(state, upstream, PinKind::Instructions, seen, &pin_id)? {
         same if same == seen.definition => Some(text.to_owned()),
         other => RawObject::parse(other).ok()?.text("description"),
     }

@@ -57,6 +57,12 @@ pub(crate) fn accepts(headers: &HeaderMap, kinds: &[&str]) -> bool {
     if values().next().is_none() {
         return true;
     }
+    // What MCP tells clients to send.
+    if values().any(|value| value == "application/json, text/event-stream")
+        && kinds.iter().all(|kind| matches!(*kind, "application/json" | "text/event-stream"))
+    {
+        return true;
+    }
     let ranges = || values().flat_map(|value| value.split(',')).filter_map(|range| range.split(';').next());
     kinds.iter().all(|kind| {
         let main = kind.split('/').next().unwrap_or(kind);

@@ -17,6 +17,8 @@ pub(crate) struct Line {
     /// Most lines have their last piece only.
     before: VecDeque<Bytes>,
     last: Bytes,
+    /// Whether it is a result in the form of 2026-07-28, which need not be parsed to convert it.
+    pub(crate) is_sessionless_result: bool,
 }
 
 impl Line {
@@ -35,7 +37,7 @@ impl Line {
 
 impl<T: Into<Bytes>> From<T> for Line {
     fn from(whole: T) -> Self {
-        Self { before: VecDeque::new(), last: whole.into() }
+        Self { last: whole.into(), ..Self::default() }
     }
 }
 
@@ -92,7 +94,7 @@ impl LineWriter {
     }
 
     pub(super) fn finish(mut self) -> Line {
-        Line { last: self.take_text(), before: self.before }
+        Line { last: self.take_text(), before: self.before, is_sessionless_result: false }
     }
 }
 

@@ -11,6 +11,8 @@ use crate::json::object::{Member, RawObject};
 const INNER: [&str; 2] = ["params", "result"];
 /// Beyond this length, serde_json finds the end of a string faster.
 const SHORT_STRING_BYTES: usize = 64;
+/// Up to this many members, comparing all pairs is faster than sorting.
+const FEW_MEMBERS: usize = 8;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum BadObject {
@@ -88,11 +90,19 @@ impl<'t> MemberParser<'t> {
             let text = from.get(..from.len() - self.rest.len()).ok_or(BadObject::Syntax)?;
             members.push(Member { name, text: self.text.slice_ref(text), object });
         }
-        let mut names: Vec<&str> = members.iter().map(|member| &*member.name).collect();
-        names.sort_unstable();
-        let is_distinct = is_readable && names.windows(2).all(|pair| pair.first() != pair.last());
-        Ok(is_distinct.then_some(RawObject { members }))
+        Ok((is_readable && has_distinct_names(&members)).then_some(RawObject { members }))
     }
+}
+
+fn has_distinct_names(members: &[Member]) -> bool {
+    if members.len() <= FEW_MEMBERS {
+        let is_first =
+            |(at, member): (usize, &Member)| members.iter().take(at).all(|other| other.name != member.name);
+        return members.iter().enumerate().all(is_first);
+    }
+    let mut names: Vec<&str> = members.iter().map(|member| &*member.name).collect();
+    names.sort_unstable();
+    names.windows(2).all(|pair| pair.first() != pair.last())
 }
 
 #[cfg(test)]
@@ -109,6 +119,15 @@ mod tests {
 
         /// The gateway and an upstream must never read a message differently.
         #[test]
+    fn duplicate_is_found_among_few_and_many_members() {
+        for count in 2..=FEW_MEMBERS + 2 {
+            let others: String = (1..count).map(|name| format!("\"{name}\":0,")).collect();
+            let ending_in = |name| split(&format!("{{{others}\"{name}\":0}}").into()).err();
+            assert_eq!([ending_in(1), ending_in(count)], [Some(BadObject::Shape), None]);
+        }
+    }
+
+    #[test]
         fn damaged_texts_are_read_as_serde_json_reads_them(
             edits in prop::collection::vec((0..SAMPLE.len(), 0..4usize, prop::sample::select(
                 &["", "{", "}", "[", "]", ",", ":", "\"", "\\", " ", "\n", "\u{c}", "0", "a", "\"a\":1,"][..])), 0..3)

@@ -5,11 +5,12 @@ use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, OnceLock};
 
 use only1mcp_domain::decide::Hints;
-use only1mcp_domain::ids::UpstreamId;
+use only1mcp_domain::ids::{RecordId, UpstreamId};
 use only1mcp_domain::model::{ObservedTool, PinKind};
 use only1mcp_inspection::Schema;
 use serde_json::value::RawValue;
 
+use super::headers::Mirrored;
 use crate::config::Config;
 use crate::json::{RawObject, string};
 use crate::protocol::apps::AppRole;
@@ -120,6 +121,10 @@ pub(crate) struct Item {
     pub(crate) is_decoy: bool,
     /// What is compared with its pin.
     pub(crate) seen: OnceLock<ObservedTool>,
+    /// The id of its pin, which takes a hash to compute.
+    pub(crate) pin_id: OnceLock<RecordId>,
+    needs_task: OnceLock<bool>,
+    mirrored: OnceLock<Vec<Mirrored>>,
     hints: OnceLock<Hints>,
     app_role: OnceLock<AppRole>,
     input_schema: OnceLock<Option<Arc<Schema>>>,
@@ -147,6 +152,17 @@ impl Item {
     pub(crate) fn input_schema(&self) -> Option<Arc<Schema>> {
         let read = || Some(Arc::new(Schema::new(RawObject::of(&self.raw)?.source("inputSchema")?)));
         self.input_schema.get_or_init(read).clone()
+    }
+
+    /// Whether the tool runs only as a task of 2025-11-25.
+    pub(crate) fn needs_task(&self) -> bool {
+        let support = || RawObject::of(&self.raw)?.object("execution")?.text("taskSupport");
+        *self.needs_task.get_or_init(|| support().is_some_and(|support| support == "required"))
+    }
+
+    /// The tool's arguments that clients of 2026-07-28 repeat in headers.
+    pub(crate) fn mirrored(&self) -> &[Mirrored] {
+        self.mirrored.get_or_init(|| super::headers::of_tool(&self.raw).unwrap_or_default())
     }
 
     pub(crate) fn app_role(&self) -> AppRole {
@@ -178,6 +194,9 @@ impl Item {
             own_meta,
             is_decoy: false,
             seen: OnceLock::new(),
+            pin_id: OnceLock::new(),
+            needs_task: OnceLock::new(),
+            mirrored: OnceLock::new(),
             hints: OnceLock::new(),
             app_role: OnceLock::new(),
             input_schema: OnceLock::new(),

@@ -15,7 +15,7 @@ use super::{Envelope, Steps};
 use crate::call::{Running, Target};
 use crate::dispatch::{Dispatcher, Reply, Sender};
 use crate::json::{Kind, Message, RawObject, RequestId, RpcError, code, response, string};
-use crate::protocol::{Method, Version, headers, initialize_result};
+use crate::protocol::{Method, Version, initialize_result};
 
 /// How long a request waits for a login that its person has agreed to. Clients give up after a minute.
 const LOGIN_WAIT: Duration = Duration::from_secs(45);
@@ -106,13 +106,12 @@ impl Dispatcher {
             return Ok(false);
         };
         if let Some(headers) = headers
-            && let Some(marked) = headers::of_tool(&tool.raw)
-                .filter(|marked| !marked.is_empty() && self.policy.may_call(&sender.caller, &target.item))
+            && !tool.mirrored().is_empty()
+            && self.policy.may_call(&sender.caller, &target.item)
         {
-            check_headers(&headers, target.method.name(), &target.params, &marked)?;
+            check_headers(&headers, target.method.name(), &target.params, tool.mirrored())?;
         }
-        let execution = RawObject::of(&tool.raw).and_then(|tool| tool.object("execution"));
-        Ok(execution.is_some_and(|execution| execution.sorted("taskSupport") == "required"))
+        Ok(tool.needs_task())
     }
 
     /// A client comes back as soon as it has opened an address, and its person may need longer.

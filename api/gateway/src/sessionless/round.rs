@@ -50,8 +50,9 @@ impl Dispatcher {
         let failed = |problem: RpcError| (self.last_step(envelope, problem.to_response(None)), None);
         while let Some(event) = call.reader.next().await {
             if event.last {
-                let is_ready =
-                    event.message.len() > SHORT_BYTES_MAX && call.id.raw.get() == envelope.id.get();
+                let is_complete =
+                    event.message.is_sessionless_result || event.message.len() > SHORT_BYTES_MAX;
+                let is_ready = is_complete && call.id.raw.get() == envelope.id.get();
                 return (
                     if is_ready {
                         (event.message, Some(StatusCode::OK))
