@@ -19,6 +19,7 @@ mod common;
 mod echo;
 mod load;
 mod nginx;
+mod paired;
 mod perf;
 mod production;
 mod sizes;
@@ -164,6 +165,7 @@ impl Run {
                 directory,
             ));
         }
+        let mut ratios = Table::new(&paired::HEAD);
         for clients in self.clients() {
             let mut rounds: Vec<Vec<Row>> = builds.iter().map(|_| Vec::new()).collect();
             for _ in 0..self.numbers("--rounds", "1")[0].max(1) {
@@ -173,7 +175,14 @@ impl Run {
                     );
                 }
             }
+            if let [before, after] = rounds.as_mut_slice() {
+                ratios.row(paired::row(clients, before, after));
+            }
             self.rows.extend(rounds.into_iter().map(median));
+        }
+        if let [_, (route, ..)] = builds.as_slice() {
+            let title = format!("{route}, relative to before: the median of the rounds, and their range");
+            self.tables.push((title, ratios));
         }
         let staged = self.numbers("--stages", "1,32");
         for (route, cluster, directory) in &builds {

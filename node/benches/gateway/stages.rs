@@ -21,7 +21,16 @@ const SIGNS: [(&str, &[&str]); 9] = [
     (STORE, &["consensus::trail", "sled", "rows-write", "serve::proofs", "compare_states", "scrub"]),
     (
         "propose",
-        &["openraft", "only1mcp_consensus", "raft-log", "chunked_wal", "storage::wal", "tonic", "h2::", "enforcer::deliver"],
+        &[
+            "openraft",
+            "only1mcp_consensus",
+            "raft-log",
+            "chunked_wal",
+            "storage::wal",
+            "tonic",
+            "h2::",
+            "enforcer::deliver",
+        ],
     ),
     ("journal", &["journal-write", "enforcer::batcher::run", "batcher::Batcher"]),
     ("answer", &["call::conclude"]),
