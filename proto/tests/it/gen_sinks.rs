@@ -124,7 +124,7 @@ impl Gen {
         };
         let jobs = [sink.job(), alert.job()]
             .map(|id| RowValue::SingletonJob { id, job: SingletonJob::unassigned() });
-        let records = [sink.into(), alert.into(), instance(&mut g).into()];
+        let records = [only1mcp_domain::model::AnyRecord::from(sink), alert.into(), instance(&mut g).into()];
         records
             .map(|value| RowValue::from(Versioned { revision: g.number(), value }))
             .into_iter()

@@ -114,11 +114,7 @@ mod tests {
     const SAMPLE: &str =
         r#" {"id":-1.5e3, "p\u0061rams" :{"a":[1,{}],"b" : "ü\"}" } ,"result":{},"x":null} "#;
 
-    proptest! {
-        #![proptest_config(ProptestConfig::with_cases(20_000))]
-
-        /// The gateway and an upstream must never read a message differently.
-        #[test]
+    #[test]
     fn duplicate_is_found_among_few_and_many_members() {
         for count in 2..=FEW_MEMBERS + 2 {
             let others: String = (1..count).map(|name| format!("\"{name}\":0,")).collect();
@@ -127,7 +123,11 @@ mod tests {
         }
     }
 
-    #[test]
+    proptest! {
+        #![proptest_config(ProptestConfig::with_cases(20_000))]
+
+        /// The gateway and an upstream must never read a message differently.
+        #[test]
         fn damaged_texts_are_read_as_serde_json_reads_them(
             edits in prop::collection::vec((0..SAMPLE.len(), 0..4usize, prop::sample::select(
                 &["", "{", "}", "[", "]", ",", ":", "\"", "\\", " ", "\n", "\u{c}", "0", "a", "\"a\":1,"][..])), 0..3)
