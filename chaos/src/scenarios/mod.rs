@@ -64,7 +64,7 @@ impl Scenario {
 
     /// Whether the scenario moves monotonic clocks.
     pub(crate) fn skews_clocks(self) -> bool {
-        matches!(self, Self::LeaseDrift | Self::LeaseSleep | Self::CutOff)
+        matches!(self, Self::VoteGate | Self::LeaseDrift | Self::LeaseSleep | Self::CutOff)
     }
 
     /// Returns the minimum and maximum latency. `near` is the maximum within one place.

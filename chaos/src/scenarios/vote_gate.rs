@@ -9,11 +9,14 @@ use crate::faults::Fault;
 use crate::scenarios::leases::{begin, watch};
 use crate::world::World;
 
+/// How much faster the restarted followers' clocks are, within what leases tolerate. With exact clocks the shortest
+/// election timeout already outlasts the half of the lease that is used, and the gate would not be needed.
+const FASTER_PER_MILLE: u64 = 900;
 /// The number of steps without a pending write, enough for everything written to be synced.
 const QUIET_STEPS: usize = 50;
 const QUIET_STEPS_MAX: usize = 1_000;
-/// At least 1.1 election timeouts and an election.
-const WATCHED_MS: u64 = 6_000;
+/// At least an election and, by the fast clocks, the ten election timeouts that a follower with a torn log waits.
+const WATCHED_MS: u64 = 8_000;
 
 pub fn play(world: &mut World) {
     let Some((leader, followers)) = begin(world) else { return };
@@ -28,6 +31,11 @@ pub fn play(world: &mut World) {
         world.inflict(&Fault::Crash(*follower));
         world.inflict(&Fault::Cut(leader, *follower));
         world.inflict(&Fault::Restart(*follower));
+    }
+    for follower in &followers {
+        if let Some(host) = world.host(*follower) {
+            host.monotonic_skew.run(FASTER_PER_MILLE);
+        }
     }
     watch(world, leader, &followers, WATCHED_MS);
 }
