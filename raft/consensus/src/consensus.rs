@@ -109,7 +109,9 @@ impl Consensus {
         );
         let tree = Arc::new(Tree::load(Arc::clone(&trail)).map_err(OpenError::from)?);
         let guard = PurgeGuard { trail: Arc::clone(&trail) };
+        let sole_member = store::SoleMember::new(options.node.0);
         let log = LogStore::new(Arc::clone(&stores.log), opened.durable.clone(), Some(guard))
+            .with_sole_member(sole_member.clone())
             .with_background(options.background.clone());
         let machine = StateMachine::new(
             Arc::clone(&trail),
@@ -118,6 +120,7 @@ impl Consensus {
             Some(opened.durable),
         )
         .with_background(options.background.clone())
+        .with_sole_member(sole_member)
         .with_digests_every(options.digest_every_entries)
         .with_feature_level_max(options.feature_level_max);
         let promises = Arc::new(Promises::default());

@@ -12,10 +12,11 @@ use only1mcp_domain::limits;
 use only1mcp_storage::{LogState, RaftLog, StorageError};
 use openraft::entry::RaftEntry as _;
 use openraft::storage::{IOFlushed, RaftLogReader, RaftLogStorage};
-use openraft::{OptionalSend, storage};
+use openraft::{EntryPayload, OptionalSend, storage};
 
 use super::durable::Durable;
 use super::rows;
+use super::sole_member::SoleMember;
 use super::tail::{Tail, size_bytes};
 use crate::convert;
 use crate::trail::Trail;
@@ -54,12 +55,20 @@ pub struct LogStore {
     durable: Durable,
     guard: Option<PurgeGuard>,
     background: Background,
+    sole_member: Option<SoleMember>,
+    /// The last entry that was reported as complete before its sync.
+    reported_early: Option<u64>,
 }
 
 impl LogStore {
     /// `guard` is `None` only where no rows belong to the log, as in openraft's test suite.
     pub fn new(log: Arc<dyn RaftLog>, durable: Durable, guard: Option<PurgeGuard>) -> Self {
-        Self { log, tail: Arc::default(), durable, guard, background: Background::default() }
+        let (tail, background) = (Arc::default(), Background::default());
+        Self { log, tail, durable, guard, background, sole_member: None, reported_early: None }
+    }
+
+    pub fn with_sole_member(self, sole_member: SoleMember) -> Self {
+        Self { sole_member: Some(sole_member), ..self }
     }
 
     pub fn with_background(self, background: Background) -> Self {
@@ -96,6 +105,23 @@ impl LogStore {
         });
         let entries = records.await?.into_iter().map(convert::entry_from_record);
         entries.map(|entry| entry.map_err(io::Error::other)).collect()
+    }
+
+    /// Whether the append of `entries` may be reported before its sync. INVARIANT: P6
+    async fn may_report_early(&mut self, entries: &[RaftEntry]) -> Result<bool, io::Error> {
+        if entries.iter().any(|entry| matches!(entry.payload, EntryPayload::Membership(_))) {
+            // Replication to a new member starts when this append returns, and carries the commit index.
+            if let Some(index) = self.reported_early.take() {
+                self.durable.wait(index).await.map_err(io::Error::other)?;
+            }
+            return Ok(false);
+        }
+        let first = entries.first().zip(self.sole_member.as_ref());
+        let is_alone = first.is_some_and(|(first, sole_member)| sole_member.is_alone_before(first.index()));
+        if is_alone {
+            self.reported_early = entries.last().map(RaftEntry::index);
+        }
+        Ok(is_alone)
     }
 
     fn purge_now(&self, upto: LogId) -> Result<(), io::Error> {
@@ -230,26 +256,38 @@ impl RaftLogStorage<TypeConfig> for LogStore {
         let entries: Vec<RaftEntry> = entries.into_iter().collect();
         let last = entries.last().map(RaftEntry::index);
         let records = entries.iter().map(convert::entry_to_record).collect();
+        let (early, callback) = if self.may_report_early(&entries).await? {
+            (Some(callback), None)
+        } else {
+            (None, Some(callback))
+        };
         let durable = self.durable.clone();
         let generation = durable.generation();
         let flushed = move |result: Result<(), StorageError>| {
             match (&result, last) {
                 (Ok(()), Some(index)) => durable.flushed(generation, index),
                 (Ok(()), None) => {}
-                (Err(_), _) => durable.failed(),
+                (Err(error), _) => durable.failed(error),
             }
-            callback.io_completed(result.map_err(io::Error::other));
+            if let Some(callback) = callback {
+                callback.io_completed(result.map_err(io::Error::other));
+            }
         };
         // The tail comes first, because the entries may be durable, and read, before the log returns.
         entries.into_iter().for_each(|entry| self.tail().push(entry));
         // A refused append never reports, and the state machine would wait for it forever.
         self.log
             .append(records, Box::new(flushed))
-            .map_err(io::Error::other)
-            .inspect_err(|_| self.durable.failed())
+            .inspect_err(|error| self.durable.failed(error))
+            .map_err(io::Error::other)?;
+        if let Some(callback) = early {
+            callback.io_completed(Ok(()));
+        }
+        Ok(())
     }
 
     async fn truncate_after(&mut self, last: Option<LogId>) -> Result<(), io::Error> {
+        self.reported_early = self.reported_early.min(last.map(|last| last.index));
         self.durable.truncated(last.as_ref().map(|id| id.index));
         self.tail().keep(|index| last.is_some_and(|last| index <= last.index));
         self.on_disk(move |log| log.truncate_after(last.as_ref().map(convert::position))).await
@@ -269,28 +307,5 @@ impl RaftLogStorage<TypeConfig> for LogStore {
             }
         });
         Ok(())
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use std::time::Duration;
-
-    use only1mcp_storage::{MemDisk, MemOptions};
-    use openraft::EntryPayload;
-
-    use super::*;
-
-    #[tokio::test]
-    async fn refused_append_ends_the_wait_for_its_entries() {
-        let disk = MemDisk::new(MemOptions::default());
-        let durable = Durable::at_open(None);
-        let mut log = LogStore::new(Arc::new(disk.log()), durable.clone(), None);
-        disk.crash(1);
-        let id = convert::log_id(only1mcp_storage::LogPosition { term: 1, node: 1, index: 0 });
-        let entry = RaftEntry::new(id, EntryPayload::Blank);
-        assert!(log.append([entry], IOFlushed::noop()).await.is_err());
-        let waited = tokio::time::timeout(Duration::from_secs(10), durable.wait(0)).await;
-        assert_eq!(waited, Ok(false));
     }
 }

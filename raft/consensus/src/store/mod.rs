@@ -2,9 +2,12 @@
 
 mod durable;
 mod log_store;
+#[cfg(test)]
+mod log_store_tests;
 mod open;
 pub mod rows;
 mod side_tables;
+mod sole_member;
 mod state_machine;
 mod tail;
 
@@ -12,4 +15,5 @@ pub use log_store::{LogStore, PurgeGuard};
 pub use open::{OpenError, install_rows, open};
 pub use rows::LoadError;
 pub use side_tables::SideTableRows;
+pub use sole_member::SoleMember;
 pub use state_machine::StateMachine;

@@ -19,6 +19,7 @@ use openraft::{EntryPayload, OptionalSend};
 
 use super::durable::Durable;
 use super::rows;
+use super::sole_member::SoleMember;
 use crate::compare_states::DigestPoint;
 use crate::published::Published;
 use crate::snapshot::{SnapshotData, SnapshotPoint};
@@ -38,6 +39,7 @@ pub struct StateMachine {
     published: Arc<Published>,
     /// `None`: every entry counts as durable, because openraft's test suite has no log beside its state machine.
     durable: Option<Durable>,
+    sole_member: Option<SoleMember>,
     /// The newest feature level this binary knows.
     level_max: u32,
     /// The latest snapshot point.
@@ -79,6 +81,7 @@ impl StateMachine {
             meta,
             published,
             durable,
+            sole_member: None,
             level_max,
             current: None,
             digest_every,
@@ -91,6 +94,10 @@ impl StateMachine {
 
     pub fn with_background(self, background: Background) -> Self {
         Self { background, ..self }
+    }
+
+    pub fn with_sole_member(self, sole_member: SoleMember) -> Self {
+        Self { sole_member: Some(sole_member), ..self }
     }
 
     pub fn with_digests_every(self, every: u64) -> Self {
@@ -129,9 +136,12 @@ impl StateMachine {
         };
         // INVARIANT: P6 (an index is applied only when it is durable in this node's own log)
         if let Some(durable) = &self.durable
-            && !durable.wait(last.index).await
+            && let Err(error) = durable.wait(last.index).await
         {
-            return Err(io::Error::other("the log failed before the entry was on disk"));
+            return Err(io::Error::other(format!("the log failed before the entry was on disk: {error}")));
+        }
+        if let Some(sole_member) = &self.sole_member {
+            sole_member.applied(&meta);
         }
         let is_full = self.trail.push(produced, meta.clone(), state.chain.index).map_err(io::Error::other)?;
         // Other nodes enforce a change, and return or receive allowances, only once they have applied it.
