@@ -67,7 +67,7 @@ fn touch(measure: Measure, hard: bool) -> TouchedLimit {
         subject: "".into(),
         start: TimestampMs(0),
     };
-    let limit = Limit { measure, amount: 1_000, period: PeriodKind::Total, zone: "UTC".to_owned(), hard };
+    let limit = Limit { measure, amount: 1_000, period: PeriodKind::Total, zone: "UTC".into(), hard };
     TouchedLimit { account, limit }
 }
 

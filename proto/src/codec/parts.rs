@@ -141,7 +141,8 @@ macro_rules! raws {
             }
 
             fn to_wire(&self) -> Bytes {
-                Bytes::copy_from_slice(&self.0)
+                // prost clones the value to encode it, which makes a plain copy allocate again.
+                Bytes::from_owner(self.0)
             }
         })*
     };
@@ -163,7 +164,7 @@ pub(crate) fn money(what: &'static str, bytes: &[u8]) -> Decoded<i128> {
 }
 
 pub(crate) fn write_money(amount: i128) -> Bytes {
-    Bytes::copy_from_slice(&amount.to_be_bytes())
+    Bytes::from_owner(amount.to_be_bytes())
 }
 
 /// Converts the number of an enum field to the domain's enum.

@@ -154,7 +154,7 @@ fn to_wire(
         period: limit.as_ref().map(|limit| period_text(key, limit).to_owned()).unwrap_or_default(),
         period_end_ms: (account.end != Period::TOTAL.end).then_some(account.end.0),
         measure: measure.map(|measure| measure.text().to_owned()).unwrap_or_default(),
-        zone: limit.as_ref().map(|limit| limit.zone.clone()).unwrap_or_default(),
+        zone: limit.as_ref().map(|limit| limit.zone.to_string()).unwrap_or_default(),
         amount: limit.as_ref().map(|limit| text(limit.amount)),
         posted: text(account.posted),
         outstanding: text(account.outstanding()),

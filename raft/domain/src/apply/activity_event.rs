@@ -13,7 +13,7 @@ use crate::apply::kinds::exposure;
 use crate::apply::people::run_as;
 use crate::audit::{AuditEvent, EventActor, EventKind, EventOutcome, EventResource, Severity};
 use crate::decide::Reason;
-use crate::ids::{NodeId, TenantId};
+use crate::ids::{NodeId, SYSTEM_TENANT, TenantId};
 use crate::inspection::Finding;
 use crate::ledger::{AccountKey, Forfeit, Level, ReachedLevel};
 use crate::limits;
@@ -38,13 +38,14 @@ pub(super) fn admission(
 ) -> AuditEvent {
     let event = event_by_caller(change, node, (&admission.caller, &admission.tenant), admission.observed_at);
     let path: Vec<&str> = admission.role_path.iter().map(|role| role.as_str()).collect();
-    let mut details = vec![
+    let mut details = Vec::with_capacity(6 + admission.holds.len());
+    details.extend([
         detail("argument_digest", admission.argument_digest.to_string()),
         detail("grant", admission.grant.as_str()),
         detail("role_path", path.join(" > ")),
         detail("seal_mode", seal_mode(admission.mode)),
         detail("upstream", admission.upstream.as_str()),
-    ];
+    ]);
     details.extend(admission.caller.project.as_ref().map(|project| detail("project", project.as_str())));
     details.extend(admission.holds.iter().map(|hold| amount("held", &hold.account, hold.amount)));
     let RulesMet { approvals, observed, .. } = &admission.rules;
@@ -119,7 +120,8 @@ pub(super) fn completion(
         )
         .chain(findings(&completion.findings))
         .collect(),
-        ..event_by_node(change, node, completion.observed_at)
+        actor: node_actor(node),
+        ..blank_event(change, node, completion.observed_at)
     }
 }
 
@@ -154,7 +156,7 @@ fn amount(what: &str, account: &AccountKey, amount: i128) -> (String, String) {
     // Called several times per call, so the string is preallocated.
     let mut name = String::with_capacity(128);
     let _ = write!(name, "{what} {account}");
-    (if name.len() > limits::EVENT_TEXT_BYTES_MAX { cut(&name) } else { name }, amount.to_string())
+    (cut_owned(name), amount.to_string())
 }
 
 /// Details of an account that its readers cannot look up once the account or its limit is deleted.
@@ -405,7 +407,12 @@ pub(super) fn notice(change: &Change<'_>, node: NodeId, kind: NoticeKind, text: 
 }
 
 pub(super) fn detail(name: &str, value: impl Into<String>) -> (String, String) {
-    (name.to_owned(), cut(&value.into()))
+    (name.to_owned(), cut_owned(value.into()))
+}
+
+/// Like [`cut`], without copying a text that fits.
+fn cut_owned(text: String) -> String {
+    if text.len() > limits::EVENT_TEXT_BYTES_MAX { cut(&text) } else { text }
 }
 
 fn action(kind: ItemKind, name: &str) -> String {
@@ -434,14 +441,14 @@ fn rpc(name: &str) -> (&str, &str) {
     name.split_once(' ').unwrap_or((name, ""))
 }
 
-/// Returns an event with the caller's fields set. `tenant` is the one in which the caller acts.
+/// Returns an event with the caller's fields set, and without a resource. `tenant` is the one in which the caller acts.
 fn event_by_caller(
     change: &Change<'_>,
     node: NodeId,
     (caller, tenant): (&Caller, &TenantId),
     at: TimestampMs,
 ) -> AuditEvent {
-    let via = caller.key.as_ref().map_or_else(|| "session".to_owned(), |key| format!("key:{key}"));
+    let via = caller.key.as_ref().map_or_else(|| "session".to_owned(), |key| ["key:", key.as_str()].concat());
     AuditEvent {
         tenant: trail(change.state, &caller.tenant, tenant).clone(),
         actor: EventActor {
@@ -455,24 +462,33 @@ fn event_by_caller(
         ip_address: caller.ip,
         user_agent: cut(&caller.user_agent),
         personal: caller.personal.iter().map(|slot| (SlotPart::Context, slot.clone())).collect(),
-        ..event_by_node(change, node, at)
+        ..blank_event(change, node, at)
     }
 }
 
-/// Returns an event with the node as its actor and all other fields at their defaults.
+/// Returns an event with the node as its actor and resource, and all other fields at their defaults.
 pub(super) fn event_by_node(change: &Change<'_>, node: NodeId, at: TimestampMs) -> AuditEvent {
+    AuditEvent {
+        actor: node_actor(node),
+        resource: EventResource { kind: "node".to_owned(), id: node.to_string() },
+        ..blank_event(change, node, at)
+    }
+}
+
+fn node_actor(node: NodeId) -> EventActor {
+    EventActor { tenant: SYSTEM_TENANT.to_owned(), id: format!("node-{node}"), via: format!("node:{node}") }
+}
+
+/// Returns an event without actor and resource. It allocates nothing.
+fn blank_event(change: &Change<'_>, node: NodeId, at: TimestampMs) -> AuditEvent {
     AuditEvent {
         kind: EventKind::DataAccess,
         severity: Severity::Info,
         tenant: TenantId::system(),
-        actor: EventActor {
-            tenant: TenantId::system().as_str().to_owned(),
-            id: format!("node-{node}"),
-            via: format!("node:{node}"),
-        },
+        actor: EventActor::default(),
         impersonator: None,
         action: String::new(),
-        resource: EventResource { kind: "node".to_owned(), id: node.to_string() },
+        resource: EventResource::default(),
         outcome: EventOutcome::Success,
         reason: String::new(),
         call: None,

@@ -1,6 +1,8 @@
 //! What a limit allows. It is read from the record that sets it and never copied, so a change of the record changes the
 //! limit at that log index.
 
+use smol_str::SmolStr;
+
 use crate::ids::TenantId;
 use crate::ledger::{AccountKey, LimitId};
 use crate::model::{Constraints, Measure, PeriodKind, Quota, RateLimit, RatePeriod};
@@ -12,16 +14,16 @@ pub struct Limit {
     /// Units: those of the measure.
     pub amount: i128,
     pub period: PeriodKind,
-    /// IANA name.
-    pub zone: String,
+    /// IANA name. Most are stored inline, because a call reads its limits about ten times.
+    pub zone: SmolStr,
     pub hard: bool,
 }
 
-const UTC: &str = "UTC";
+const UTC: SmolStr = SmolStr::new_static("UTC");
 
 impl Limit {
     pub(super) fn hard(measure: Measure, amount: impl Into<i128>, period: PeriodKind) -> Self {
-        Self { measure, amount: amount.into(), period, zone: UTC.to_owned(), hard: true }
+        Self { measure, amount: amount.into(), period, zone: UTC, hard: true }
     }
 
     pub(super) fn of_quota(quota: Quota, measure: Measure, period: PeriodKind) -> Option<Self> {
@@ -69,7 +71,7 @@ pub(super) fn limit_of(state: &State, tenant: &TenantId, limit: &LimitId) -> Opt
                 measure: budget.measure,
                 amount: budget.amount,
                 period: budget.period,
-                zone: budget.zone.clone(),
+                zone: SmolStr::new(&budget.zone),
                 hard: budget.hard,
             })
         }
