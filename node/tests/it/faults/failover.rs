@@ -100,20 +100,32 @@ pub fn report(table: &str) {
     }
 }
 
+/// The highest Raft term among the nodes that answer.
+async fn newest_term(world: &World) -> usize {
+    let mut newest = None;
+    for number in 1..=NODES {
+        newest = newest.max(world.metric(number, "only1mcp_raft_term").await);
+    }
+    newest.unwrap()
+}
+
 async fn kill_and_transfer_leaders(world: &mut World) {
     let key = world.developer(TENANT, "worker").await;
     let load = Load::start(world, &key, 2).await;
     let minutes = number_from(MINUTES).map(|minutes| Instant::now() + Duration::from_secs(60 * minutes));
     let kills = number_from(KILLS).map_or(KILLS_SHORT, |kills| usize::try_from(kills).unwrap());
-    let mut failovers = Vec::new();
+    let (mut failovers, mut spurious_elections, mut watched) = (Vec::new(), 0, Duration::ZERO);
     while minutes.map_or(failovers.len() < kills, |until| Instant::now() < until) {
         let (leader, failover) = kill_leader(world, &load, failovers.len() + 1).await;
         failovers.push(failover);
         let restarted_at = Instant::now();
+        let term = newest_term(world).await;
         world.spawn(leader);
         world.wait_ready(leader).await;
         // Its callers must be served again before the next kill.
         load.sealed(leader, restarted_at, 5).await;
+        spurious_elections += newest_term(world).await.saturating_sub(term);
+        watched += restarted_at.elapsed();
     }
     let mut transfers = Vec::new();
     for _ in 0..TRANSFERS_SHORT.max(failovers.len() / 5) {
@@ -138,6 +150,7 @@ async fn kill_and_transfer_leaders(world: &mut World) {
         table.push('\n');
     }
     writeln!(table, "\n{sealed} sealed answers; refused: {}.", replies.len() - sealed).unwrap();
+    writeln!(table, "{spurious_elections} elections in the {watched:.0?} between failovers.").unwrap();
     eprintln!("{table}");
     assert_eq!(refused, Vec::<String>::new(), "a failover delays, it does not refuse");
     assert_consistent(world, &replies).await;
