@@ -47,7 +47,7 @@ impl Load {
     pub async fn start(world: &World, key: &str, clients: usize) -> Self {
         let shared = Rc::new(Shared::default());
         let mut tasks = JoinSet::new();
-        for node in 1..=3 {
+        for node in 1..=world.size() {
             for number in 0..clients {
                 let client = world.client(node, key);
                 tasks.spawn_local(keep_calling(shared.clone(), client, node, format!("{node}/{number}")));
@@ -55,7 +55,7 @@ impl Load {
         }
         let load = Self { shared, clients: tasks, writer: Writer::start(world) };
         let began = Instant::now();
-        for node in 1..=3 {
+        for node in 1..=world.size() {
             load.sealed(node, began, 10).await;
         }
         load

@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::audit::Export;
 use crate::cluster::eventually;
 use crate::faults::load::{Reply, receipts};
-use crate::faults::world::{BUDGET, NODES, TENANT, World};
+use crate::faults::world::{BUDGET, TENANT, World};
 use crate::ledger::Account;
 
 /// Asserts that all nodes agree with each other and with the replies. Call it when all faults and callers have ended.
@@ -25,7 +25,7 @@ pub async fn assert_consistent(world: &World, replies: &[Reply]) {
     all.iter().for_each(|export| export.assert_holds(&receipts));
     // INVARIANT: P6, P8
     let written = world.written.borrow().clone();
-    for number in 1..=NODES {
+    for number in 1..=world.size() {
         let listed = world.ctl(number, &["principal", "list", "--tenant", TENANT]).await.to_string();
         let recorded = successes(&all[number - 1]);
         for name in &written {
@@ -55,7 +55,7 @@ async fn settled(world: &World) -> usize {
     eventually("every node reports the same amount, and no call is under way", async || {
         posted.clear();
         let mut open = 0;
-        for number in 1..=NODES {
+        for number in 1..=world.size() {
             let shown = world.try_ctl(number, &["budget", "show", BUDGET, "--tenant", TENANT]).await;
             let Ok(shown) = shown else { return false };
             posted.insert(Account::of(&shown).posted);
@@ -78,7 +78,7 @@ fn charged(export: &Export) -> usize {
 /// The verified chain of every node. Asserts that they are the same chain.
 pub async fn exports(world: &World) -> Vec<Export> {
     let mut exports: Vec<Export> = Vec::new();
-    for number in 1..=NODES {
+    for number in 1..=world.size() {
         world.wait_ready(number).await;
         let path = world.path(&format!("export-{number}.jsonl"));
         let file = path.to_str().unwrap();

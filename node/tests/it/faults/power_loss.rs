@@ -8,7 +8,7 @@ use tokio::time::Instant;
 use crate::faults::failover::number_from;
 use crate::faults::load::{Load, locally};
 use crate::faults::oracle::{assert_consistent, exports};
-use crate::faults::world::{NODES, Setup, TENANT, World, run_scenario_with};
+use crate::faults::world::{Setup, TENANT, World, run_scenario_with};
 
 /// Set by a soak: how often the power fails.
 const CUTS: &str = "ONLY1MCP_SOAK_POWER_CUTS";
@@ -28,19 +28,19 @@ async fn fail_power(world: &mut World) {
     for cut in 1..=cuts {
         let load = Load::start(world, &key, 4).await;
         let since = Instant::now();
-        for number in 1..=NODES {
+        for number in 1..=world.size() {
             load.sealed(number, since, 20).await;
         }
-        let unsynced: Vec<_> = (1..=NODES).map(|number| write_unsynced(world, number, cut)).collect();
+        let unsynced: Vec<_> = (1..=world.size()).map(|number| write_unsynced(world, number, cut)).collect();
         // Pause all nodes first, so that the snapshots of their disks are of the same moment.
-        for number in 1..=NODES {
+        for number in 1..=world.size() {
             world.pause(number).await;
         }
         let snapshots_at = Instant::now();
-        for number in 1..=NODES {
+        for number in 1..=world.size() {
             world.disk(number).take_snapshot();
         }
-        for number in 1..=NODES {
+        for number in 1..=world.size() {
             world.kill(number);
             world.disk(number).restore_snapshot();
         }
@@ -50,10 +50,10 @@ async fn fail_power(world: &mut World) {
         }
         eprintln!("power cut {cut}: snapshots of all disks took {:?}", snapshots_at.elapsed());
         let back_at = Instant::now();
-        for number in 1..=NODES {
+        for number in 1..=world.size() {
             world.spawn(number);
         }
-        for number in 1..=NODES {
+        for number in 1..=world.size() {
             world.wait_ready(number).await;
             load.sealed(number, back_at, 5).await;
         }
@@ -77,4 +77,12 @@ async fn fail_power(world: &mut World) {
 fn faults_soak_power_loss_of_all_nodes_loses_no_answer() {
     let setup = Setup { forgetful: true, ..Setup::default() };
     run_scenario_with(13, setup, async |world| locally(fail_power(world)).await);
+}
+
+/// A single node has no journal, and applies its entries while they are being synced.
+#[test]
+#[ignore = "needs root, and long: cargo xtask soak --faults"]
+fn faults_soak_power_loss_of_a_single_node_loses_no_answer() {
+    let setup = Setup { forgetful: true, single_node: true, ..Setup::default() };
+    run_scenario_with(18, setup, async |world| locally(fail_power(world)).await);
 }

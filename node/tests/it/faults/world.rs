@@ -52,6 +52,8 @@ pub struct Setup {
     pub small_disk: Option<(u64, u64)>,
     /// Every node's data directory is on a disk that can lose unsynced data.
     pub forgetful: bool,
+    /// Only the first node runs.
+    pub single_node: bool,
 }
 
 /// The size of a forgetful disk. The journal and sled preallocate space.
@@ -105,6 +107,11 @@ pub fn run_scenario_with(subnet: u8, setup: Setup, scenario: impl AsyncFnOnce(&m
 }
 
 impl World {
+    /// The number of nodes in the cluster.
+    pub fn size(&self) -> usize {
+        if self.setup.single_node { 1 } else { NODES }
+    }
+
     async fn form(&mut self) {
         let pki = self.path("pki");
         let pki = pki.to_str().unwrap();
@@ -117,7 +124,7 @@ impl World {
                 .collect();
             self.proxy = Some(Proxy::start(&ways_in).await);
         }
-        for number in 1..=NODES {
+        for number in 1..=self.size() {
             let (name, address) = (format!("node-{number}"), self.net.address(number));
             self.run(&["pki", "node", &name, "--dir", pki, "--ip", &address]).await;
             std::fs::write(self.path(&format!("{name}.yaml")), self.config(number)).unwrap();
@@ -136,14 +143,14 @@ impl World {
         let config = self.path("node-1.yaml");
         self.root_key = self.run(&["init", "--config", config.to_str().unwrap()]).await.trim().to_owned();
         self.wait_ready(1).await;
-        for number in 2..=NODES {
+        for number in 2..=self.size() {
             let made = self.ctl(1, &["cluster", "join-token"]).await;
             std::fs::write(self.path(&format!("join-{number}.token")), made["token"].as_str().unwrap())
                 .unwrap();
             self.spawn(number);
             self.wait_voters(number).await;
         }
-        for number in 1..=NODES {
+        for number in 1..=self.size() {
             self.wait_ready(number).await;
         }
         let url = format!("http://127.0.0.1:{DEMO_PORT}/mcp");
