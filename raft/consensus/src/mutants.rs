@@ -23,6 +23,11 @@ pub(crate) fn read_index(node: NodeId, found: Option<u64>) -> Option<u64> {
     found
 }
 
+/// Whether an append that is reported early also counts as durable.
+pub(crate) fn publishes_before_sync() -> bool {
+    is(Mutant::PublishedBeforeSync)
+}
+
 /// Returns a snapshot's metadata. With `SnapshotWithoutMembership` the membership is missing.
 pub(crate) fn snapshot_meta(mut meta: SnapshotMeta) -> SnapshotMeta {
     if is(Mutant::SnapshotWithoutMembership) {

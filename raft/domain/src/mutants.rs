@@ -45,10 +45,12 @@ pub enum Mutant {
     ExposureNotRechecked,
     /// A labeled call keeps its tenant's seal mode, so its response can leave before its exposure is committed.
     ExposureNotSealed,
+    /// A single node publishes an entry that it has applied, although the entry is not on disk yet.
+    PublishedBeforeSync,
 }
 
 impl Mutant {
-    pub const ALL: [(Self, &'static str); 19] = [
+    pub const ALL: [(Self, &'static str); 20] = [
         (Self::NoVoteGate, "no-vote-gate"),
         (Self::TtlReclaim, "ttl-reclaim"),
         (Self::RefundAtRestart, "refund-at-restart"),
@@ -68,6 +70,7 @@ impl Mutant {
         (Self::NothingGivenBack, "nothing-given-back"),
         (Self::ExposureNotRechecked, "exposure-not-rechecked"),
         (Self::ExposureNotSealed, "exposure-not-sealed"),
+        (Self::PublishedBeforeSync, "published-before-sync"),
     ];
 
     pub fn parse(text: &str) -> Option<Self> {

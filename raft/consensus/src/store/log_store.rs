@@ -281,6 +281,10 @@ impl RaftLogStorage<TypeConfig> for LogStore {
             .inspect_err(|error| self.durable.failed(error))
             .map_err(io::Error::other)?;
         if let Some(callback) = early {
+            #[cfg(feature = "mutants")]
+            if let Some(last) = last.filter(|_| crate::mutants::publishes_before_sync()) {
+                self.durable.flushed(generation, last);
+            }
             callback.io_completed(Ok(()));
         }
         Ok(())
