@@ -20,16 +20,43 @@ const LINKER_ARGS: &[&str] = if cfg!(all(target_arch = "x86_64", target_os = "li
     &[]
 };
 
+/// The part that a build plays in profile-guided optimization.
+#[derive(Clone, Copy)]
+pub enum Pgo<'a> {
+    Off,
+    /// The binary counts its branches, and writes the counts into this directory when it exits.
+    Instrument(&'a Path),
+    /// The binary is optimized by this profile.
+    Use(&'a Path),
+}
+
+impl Pgo<'_> {
+    /// Returns the flag for rustc.
+    pub fn flag(self) -> Option<String> {
+        match self {
+            Self::Off => None,
+            Self::Instrument(counts) => Some(format!("-Cprofile-generate={}", counts.display())),
+            Self::Use(profile) => Some(format!("-Cprofile-use={}", profile.display())),
+        }
+    }
+}
+
 /// Returns the path of the binary.
-pub fn product(release: &Release, crates: &Crates) -> Result<PathBuf> {
+pub fn product(release: &Release, crates: &Crates, pgo: Pgo<'_>) -> Result<PathBuf> {
     // A directory of its own, because `target/dist`, which cargo would choose, holds the packages.
-    let target = crates.target.join("dist-build");
+    let (directory, what) = match pgo {
+        Pgo::Instrument(_) => ("dist-instrumented", "an instrumented binary"),
+        Pgo::Off | Pgo::Use(_) => ("dist-build", "the binary"),
+    };
+    let target = crates.target.join(directory);
     let maps = path_maps(release, crates, &target)?;
     let flags =
         |name: &str| maps.iter().map(|(from, to)| format!("{name}={}={to}", from.display())).collect();
-    let (rust, c): (Vec<String>, Vec<String>) = (flags("--remap-path-prefix"), flags("-ffile-prefix-map"));
+    let (mut rust, c): (Vec<String>, Vec<String>) =
+        (flags("--remap-path-prefix"), flags("-ffile-prefix-map"));
+    rust.extend(pgo.flag());
     let c: Vec<String> = c.iter().map(|flag| format!("'{}'", flag.replace('\'', r"'\''"))).collect();
-    say("building the binary with link-time optimization, which takes longer than a release build");
+    say(&format!("building {what} with link-time optimization, which takes longer than a release build"));
     Cmd::new(workspace::cargo())
         .args([
             "rustc",
@@ -56,8 +83,7 @@ pub fn product(release: &Release, crates: &Crates) -> Result<PathBuf> {
 
 /// Returns the directories whose paths compilers write into the binary, each with the name that it gets. The last match wins.
 fn path_maps(release: &Release, crates: &Crates, target: &Path) -> Result<Vec<(PathBuf, String)>> {
-    let rustc =
-        |args: &[&str]| Cmd::new(std::env::var("RUSTC").unwrap_or("rustc".to_owned())).args(args).read();
+    let rustc = |args: &[&str]| workspace::rustc().args(args).read();
     let about = rustc(&["--version", "--verbose"])?;
     let commit = about.lines().find_map(|line| line.strip_prefix("commit-hash: "));
     let registries: BTreeSet<&Path> =

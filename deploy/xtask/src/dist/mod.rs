@@ -8,6 +8,7 @@ mod crates;
 mod deb;
 mod image;
 mod payload;
+mod pgo;
 #[cfg(test)]
 mod profile_tests;
 mod release;

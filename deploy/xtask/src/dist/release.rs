@@ -7,10 +7,11 @@ use std::process::ExitCode;
 use anyhow::{Context, Result, anyhow, ensure};
 use clap::Args;
 
+use super::compile::Pgo;
 use super::crates::Crates;
 use super::signature::SigningKey;
 use super::tree::{self, Tree};
-use super::{advisories, compile, deb, image, payload, runtime, sbom};
+use super::{advisories, compile, deb, image, payload, pgo, runtime, sbom};
 use crate::run::{self, Cmd, say};
 use crate::workspace;
 
@@ -43,6 +44,13 @@ pub struct DistArgs {
     /// Packs this build of the checkout instead of making one.
     #[arg(long, value_name = "FILE")]
     binary: Option<PathBuf>,
+    /// Trains an instrumented build on the gateway benchmark and optimizes the binary by its profile, which becomes a
+    /// file of the release. Takes twice as long.
+    #[arg(long, conflicts_with_all = ["binary", "pgo_profile"])]
+    pgo: bool,
+    /// Optimizes the binary by this profile instead of training: the `.profdata` file of the release to reproduce.
+    #[arg(long, value_name = "FILE", conflicts_with = "binary")]
+    pgo_profile: Option<PathBuf>,
     /// Signs the checksums with this SSH private key, or with the key in ssh-agent that belongs to this public key.
     #[arg(long, value_name = "FILE")]
     sign_key: Option<PathBuf>,
@@ -94,6 +102,7 @@ pub fn dist(args: &DistArgs) -> Result<ExitCode> {
     if let Some(binary) = &args.binary {
         ensure!(binary.is_file(), "--binary: {} is no file", binary.display());
     }
+    args.pgo_profile.as_deref().map(pgo::check).transpose()?;
     let key = args.sign_key.as_deref().map(SigningKey::open).transpose()?;
     let crates = Crates::of_product()?;
     let out = std::path::absolute(args.out.clone().unwrap_or_else(|| crates.target.join("dist")))?;
@@ -123,7 +132,7 @@ fn make(args: &DistArgs, release: &Release, crates: &Crates) -> Result<()> {
     let runtime = runtime::gather(release, args.runtime.as_deref())?;
     let binary = match &args.binary {
         Some(given) => std::path::absolute(given)?,
-        None => compile::product(release, crates)?,
+        None => build(args, release, crates)?,
     };
     say("stripping the binary; writing man pages, completions and notices");
     let payload = payload::assemble(release, &binary, crates)?;
@@ -137,6 +146,19 @@ fn make(args: &DistArgs, release: &Release, crates: &Crates) -> Result<()> {
         ];
         threads.into_iter().try_for_each(|thread| thread.join().map_err(|_| anyhow!("packing panicked"))?)
     })
+}
+
+/// Builds the binary, and adds the profile that it was optimized by to the release.
+fn build(args: &DistArgs, release: &Release, crates: &Crates) -> Result<PathBuf> {
+    let profile = match &args.pgo_profile {
+        Some(given) => std::path::absolute(given)?,
+        None if args.pgo => pgo::train(release, crates)?,
+        None => return compile::product(release, crates, Pgo::Off),
+    };
+    let (made, name) = (Tree::new(release.made.clone())?, format!("{}.profdata", release.stem()));
+    made.write(&name, fs::read(&profile).with_context(|| format!("cannot read {}", profile.display()))?)?;
+    // The copy is newer than any earlier build, so cargo cannot keep objects that another profile has optimized.
+    compile::product(release, crates, Pgo::Use(&made.root.join(name)))
 }
 
 /// Writes and signs the checksums, moves everything to `out`, and prints each file with its size.

@@ -1,6 +1,6 @@
 //! Finds an executable on PATH, or installs it from conda-forge.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result};
 
@@ -21,16 +21,26 @@ pub fn find(kit: &Kit, name: &str, spec: &str) -> Result<Option<(PathBuf, String
     let Some(conda) = program() else {
         return Ok(None);
     };
-    let package = spec.split('=').next().unwrap_or(spec);
-    let dir = kit.install(package, spec, |dir| {
+    let bin = install(kit, &conda, spec, &["--no-deps"])
+        .with_context(|| format!("cannot install from conda-forge: put `{name}` on PATH"))?;
+    Ok(Some((bin.join(name), format!("conda-forge, {}", package_of(spec)))))
+}
+
+fn package_of(spec: &str) -> &str {
+    spec.split('=').next().unwrap_or(spec)
+}
+
+/// Installs a package into an environment of its own. Returns the directory of its executables.
+pub fn install(kit: &Kit, conda: &Path, spec: &str, flags: &[&str]) -> Result<PathBuf> {
+    let dir = kit.install(package_of(spec), spec, |dir| {
         Cmd::new(conda)
             // A cache of its own: other peers are installed at the same time, and would wait for its lock.
             .env("CONDA_PKGS_DIRS", dir.join("cache"))
-            .args(["create", "--yes", "--no-deps", "--override-channels", "--channel", "conda-forge"])
+            .args(["create", "--yes", "--override-channels", "--channel", "conda-forge"])
+            .args(flags)
             .args([spec, "--prefix"])
             .args([dir.join("env")])
             .quiet()
-            .with_context(|| format!("cannot install from conda-forge: put `{name}` on PATH"))
     })?;
-    Ok(Some((dir.join("env/bin").join(name), format!("conda-forge, {package}"))))
+    Ok(dir.join("env/bin"))
 }

@@ -14,6 +14,7 @@ mod kit;
 mod kubernetes;
 mod lake;
 mod linters;
+mod llvm;
 mod monitoring;
 mod node;
 mod packaging;
@@ -101,6 +102,11 @@ pub fn ensure_extended() -> Result<Vec<Peer>> {
 /// Finds or installs the executable that the named benchmark compares with, if there is one.
 pub fn ensure_for_bench(bench: &str) -> Result<Option<Peer>> {
     bench_peers::ensure(&kit::Kit::open(directory()?)?, bench)
+}
+
+/// Finds or installs the `llvm-profdata` that matches the compiler, and returns its path.
+pub fn ensure_profdata() -> Result<PathBuf> {
+    llvm::ensure_profdata(&kit::Kit::open(directory()?)?)
 }
 
 /// `cargo xtask peers`.

@@ -1,0 +1,120 @@
+//! Profile-guided optimization: an instrumented build serves the gateway benchmark, and its counts guide the final build.
+//!
+//! No two training runs count the same, so the profile is part of the release, and reproducing a release starts from it.
+
+use std::fs::File;
+use std::io::Read as _;
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context, Result, ensure};
+
+use super::compile::{self, Pgo};
+use super::crates::Crates;
+use super::release::Release;
+use super::tree::{self, Tree};
+use crate::run::{Cmd, say};
+use crate::{peers, workspace};
+
+const BENCHMARK: &str = "gateway";
+/// One and many clients on one and three nodes, with TLS, login tokens, a sink, lists and large results.
+const WORKLOAD: &str = "--seconds 2 --nodes 1,3 --clients 1,32 --production 1,32 --idle 1000 --stages 0";
+/// The first bytes of a merged profile. Source: LLVM, "Instrumentation Profile Format".
+const MAGIC: [u8; 8] = *b"\xfflprofi\x81";
+
+/// Builds and trains an instrumented binary. Returns the path of its profile.
+pub fn train(release: &Release, crates: &Crates) -> Result<PathBuf> {
+    let profdata = peers::ensure_profdata()?;
+    peers::ensure_for_bench(BENCHMARK)?;
+    let counts = crates.target.join("dist-counts");
+    let binary = compile::product(release, crates, Pgo::Instrument(&counts))?;
+    // Build scripts and macros are instrumented too.
+    tree::remove(&counts)?;
+    say("training the instrumented binary, which takes about two minutes");
+    // The debug build of `cargo xtask test` is fast enough to generate the load.
+    Cmd::new(workspace::cargo())
+        .args(["test", "--workspace", "--locked", "--bench", BENCHMARK, "--", "--program"])
+        .args([&binary])
+        .args(WORKLOAD.split(' '))
+        .env("ONLY1MCP_PEERS", peers::directory()?)
+        .must()?;
+    // Outside the release's working directory, so that a failure in a later step does not cost the training.
+    let profile = crates.target.join("dist-trained.profdata");
+    merge(&profdata, &counts, &profile)?;
+    say(&format!("`--pgo-profile {}` builds with this profile again", profile.display()));
+    Ok(profile)
+}
+
+fn merge(profdata: &Path, counts: &Path, profile: &Path) -> Result<()> {
+    let found = tree::files(&Tree::new(counts.to_owned())?.root)?;
+    ensure!(!found.is_empty(), "the instrumented binary wrote no counts to {}", counts.display());
+    // Functions that never ran are left out. With counts of zero, SQL and backups would be optimized for size.
+    Cmd::new(profdata).args(["merge", "--sparse", "--output"]).args([profile, counts]).quiet()
+}
+
+/// Errors: `file` is no profile. rustc would only warn, and build without it.
+pub fn check(file: &Path) -> Result<()> {
+    let mut start = Vec::new();
+    File::open(file)
+        .and_then(|opened| opened.take(MAGIC.len() as u64).read_to_end(&mut start))
+        .with_context(|| format!("--pgo-profile: cannot read {}", file.display()))?;
+    ensure!(
+        start == MAGIC,
+        "--pgo-profile: {} is no profile: pass the .profdata file of a release, or use --pgo to make one",
+        file.display()
+    );
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use std::fs;
+
+    use super::*;
+
+    const PROGRAM: &str = r#"
+        #[inline(never)] fn trained(n: u64) -> u64 { (1..n).map(|n| if n % 97 == 0 { n / 3 } else { n * n }).sum() }
+        #[inline(never)] fn untrained(n: u64) -> u64 { (1..n).product() }
+        fn main() {
+            let n = std::env::args().count() as u64;
+            println!("{}", if n == 1 { trained(n * 100_000) } else { untrained(n) });
+        }
+    "#;
+
+    #[test]
+    fn file_that_is_no_profile_is_refused_with_advice() {
+        let directory = tempfile::tempdir().unwrap();
+        let file = directory.path().join("only1mcp.profdata");
+        assert!(check(&file).unwrap_err().to_string().contains("cannot read"));
+        for content in ["", "SHA256SUMS and more"] {
+            fs::write(&file, content).unwrap();
+            assert!(check(&file).unwrap_err().to_string().contains("use --pgo to make one"));
+        }
+    }
+
+    #[test]
+    fn extended_profile_changes_the_binary_and_reproduces_it_from_any_directory() {
+        let profdata = peers::ensure_profdata().unwrap();
+        let (first, second) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+        let build = |directory: &Path, pgo: Pgo<'_>| {
+            fs::write(directory.join("program.rs"), PROGRAM).unwrap();
+            let flags = ["program.rs", "-Copt-level=2", "-Ccodegen-units=1", "-Clto=thin", "-Cstrip=symbols"];
+            workspace::rustc().dir(directory).args(flags).args(pgo.flag()).read().unwrap();
+            fs::read(directory.join("program")).unwrap()
+        };
+        let counts = first.path().join("counts");
+        let [profile, copy] = [&first, &second].map(|directory| directory.path().join("program.profdata"));
+        build(first.path(), Pgo::Instrument(&counts));
+        assert!(merge(&profdata, &counts, &profile).unwrap_err().to_string().contains("no counts"));
+        Cmd::new(first.path().join("program")).read().unwrap();
+        merge(&profdata, &counts, &profile).unwrap();
+        check(&profile).unwrap();
+        let functions =
+            Cmd::new(&profdata).args(["show", "--all-functions"]).args([&profile]).read().unwrap();
+        assert!(functions.contains("7trained") && !functions.contains("9untrained"), "{functions}");
+
+        fs::copy(&profile, &copy).unwrap();
+        let optimized = build(first.path(), Pgo::Use(&profile));
+        assert!(optimized == build(second.path(), Pgo::Use(&copy)));
+        assert!(optimized != build(second.path(), Pgo::Off));
+    }
+}
