@@ -26,10 +26,22 @@ pub(crate) fn place_record(sealed: &ChainedEvent) -> pb::AuditRecord {
 
 /// Decodes a sealed event. `None` if its payload was dropped, or if its bytes cannot be read, which is logged.
 pub(crate) fn decode_event(sealed: &ChainedEvent) -> Option<AuditEvent> {
+    decode_with(sealed, audit::decode)
+}
+
+/// Does the same without copying the event's texts.
+pub(crate) fn decode_event_borrowed(sealed: &ChainedEvent) -> Option<AuditEvent<&str>> {
+    decode_with(sealed, audit::decode_borrowed)
+}
+
+fn decode_with<'a, E>(
+    sealed: &'a ChainedEvent,
+    decode: fn(&'a [u8]) -> Result<E, audit::CanonicalError>,
+) -> Option<E> {
     if Expired::parse(&sealed.bytes).is_some() {
         return None;
     }
-    audit::decode(&sealed.bytes)
+    decode(&sealed.bytes)
         .inspect_err(|error| tracing::error!(index = sealed.index.0, %error, "unreadable audit event"))
         .ok()
 }

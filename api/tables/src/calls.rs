@@ -74,8 +74,8 @@ impl Completion {
         })
     }
 
-    pub fn is_one(event: &AuditEvent) -> bool {
-        event.action == "call.complete"
+    pub fn is_one(event: &AuditEvent<impl AsRef<str>>) -> bool {
+        event.action.as_ref() == "call.complete"
     }
 }
 

@@ -1,11 +1,18 @@
-//! SHA3-256 for other crates. The `sha3` crate is generic and inlined, so it is compiled with the settings of the crate
+//! SHA3-256 and SHA-256 for other crates. Their crates are generic and inlined, so each is compiled with the settings of the crate
 //! that calls it, and is up to a hundred times slower in one that is not optimized for speed. These functions are
 //! compiled here.
 
+use sha2::Sha256;
 use sha3::digest::common::hazmat::SerializableState as _;
 use sha3::{Digest as _, Sha3_256};
 
 use crate::ids::Digest;
+
+/// Returns the SHA-256 of the concatenated parts. Most CPUs compute it several times faster than SHA3-256.
+#[inline(never)]
+pub fn sha256(parts: &[&[u8]]) -> Digest {
+    Digest(parts.iter().fold(Sha256::new(), Sha256::chain_update).finalize().into())
+}
 
 /// An incremental SHA3-256 hash.
 #[derive(Clone, Debug, Default)]

@@ -29,7 +29,9 @@ impl Alphabet {
     fn allows(self, c: char, first: bool) -> bool {
         match self {
             Alphabet::Slug => c.is_ascii_lowercase() || c.is_ascii_digit() || (c == '-' && !first),
-            Alphabet::Name => c.is_ascii_alphanumeric() || (!first && "-_.@:+/".contains(c)),
+            Alphabet::Name => {
+                c.is_ascii_alphanumeric() || (!first && matches!(c, '-' | '_' | '.' | '@' | ':' | '+' | '/'))
+            }
         }
     }
 
@@ -41,6 +43,7 @@ impl Alphabet {
     }
 }
 
+#[inline]
 fn check(kind: &'static str, text: &str, alphabet: Alphabet, max: usize) -> Result<(), IdError> {
     if text.is_empty() {
         return Err(IdError::Empty { kind });
@@ -48,12 +51,12 @@ fn check(kind: &'static str, text: &str, alphabet: Alphabet, max: usize) -> Resu
     if text.len() > max {
         return Err(IdError::TooLong { kind, len: text.len(), max });
     }
-    for (i, c) in text.chars().enumerate() {
-        if !alphabet.allows(c, i == 0) {
-            return Err(IdError::BadCharacter { kind, found: c, allowed: alphabet.describe() });
-        }
+    // All allowed characters are ASCII, so the first other byte begins a character.
+    let bad = text.bytes().enumerate().position(|(at, byte)| !alphabet.allows(char::from(byte), at == 0));
+    match bad.and_then(|at| text.get(at..)?.chars().next()) {
+        Some(found) => Err(IdError::BadCharacter { kind, found, allowed: alphabet.describe() }),
+        None => Ok(()),
     }
-    Ok(())
 }
 
 macro_rules! text_id {
@@ -245,6 +248,11 @@ number_id!(
     /// Index of the log entry that last changed what decisions depend on.
     Revision);
 
+fn hex_digits<const N: usize>(bytes: [u8; N]) -> [[u8; 2]; N] {
+    let digit = |half: u8| half.wrapping_add(if half < 10 { b'0' } else { b'a' - 10 });
+    bytes.map(|byte| [digit(byte >> 4), digit(byte & 15)])
+}
+
 macro_rules! bytes_id {
     ($(#[$doc:meta])* $name:ident, $len:literal) => {
         $(#[$doc])*
@@ -253,9 +261,7 @@ macro_rules! bytes_id {
 
         impl fmt::Display for $name {
             fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-                let digit = |half: u8| if half < 10 { b'0' + half } else { b'a' + half - 10 };
-                let digits = self.0.map(|byte| [digit(byte >> 4), digit(byte & 15)]);
-                f.write_str(str::from_utf8(digits.as_flattened()).map_err(|_| fmt::Error)?)
+                f.write_str(str::from_utf8(hex_digits(self.0).as_flattened()).map_err(|_| fmt::Error)?)
             }
         }
 
@@ -266,6 +272,11 @@ macro_rules! bytes_id {
         }
 
         impl $name {
+            /// Returns what `Display` writes, without the cost of a formatter.
+            pub fn to_hex(&self) -> String {
+                str::from_utf8(hex_digits(self.0).as_flattened()).unwrap_or_default().to_owned()
+            }
+
             /// Reads the hexadecimal text that `Display` writes; `None` when it is anything else.
             pub fn parse_hex(text: &str) -> Option<Self> {
                 let mut out = [0u8; $len];
@@ -348,6 +359,7 @@ mod tests {
     fn hexadecimal_id_is_read_back_from_its_text() {
         let id = CommandId([0, 1, 0x7f, 0x80, 0xff, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15]);
         assert_eq!(id.to_string(), "00017f80ff05060708090a0b0c0d0e0f");
+        assert_eq!(id.to_hex(), id.to_string());
         assert_eq!(CommandId::parse_hex(&id.to_string()), Some(id));
         for bad in [
             "",

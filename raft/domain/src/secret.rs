@@ -104,6 +104,12 @@ pub fn verify(key: &Secret32, secret: &str, stored: &Digest) -> bool {
     mac(key, secret).0.ct_eq(&stored.0).into()
 }
 
+/// Identifies the arguments of [`verify`] at a fraction of its cost, so that a success can be remembered. It is never
+/// stored, and reveals none of them.
+pub fn fingerprint(key: &Secret32, secret: &str, stored: &Digest) -> Digest {
+    crate::hash::sha256(&[&key.0, &stored.0, secret.as_bytes()])
+}
+
 fn keyed(key: &Secret32, secret: &str) -> SimpleHmac<Sha3_256> {
     let mut hmac = SimpleHmac::<Sha3_256>::new_from_slice(&key.0)
         .unwrap_or_else(|_| unreachable!("HMAC takes keys of any length"));

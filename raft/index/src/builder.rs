@@ -68,7 +68,7 @@ impl IndexBuilder {
             if mark.class == RetentionClass::of(EventKind::AccessGranted) {
                 self.stored.dropped_admissions |= bit(block);
             }
-        } else if let Ok(event) = audit::decode(bytes) {
+        } else if let Ok(event) = audit::decode_borrowed(bytes) {
             self.add_time(block, event.log_time.0);
             let category = self.category(&event);
             self.tenants.entry(event.tenant.clone()).or_default().add(self.segment, block, category, &event);
@@ -84,7 +84,7 @@ impl IndexBuilder {
         }
     }
 
-    fn category(&mut self, event: &AuditEvent) -> u32 {
+    fn category(&mut self, event: &AuditEvent<&str>) -> u32 {
         let values = CATEGORY_FIELDS.map(|name| event.field(name));
         self.key.clear();
         for value in &values {
@@ -111,14 +111,13 @@ impl IndexBuilder {
 }
 
 impl TenantBuilder {
-    fn add(&mut self, segment: Span, block: u32, category: u32, event: &AuditEvent) {
+    fn add(&mut self, segment: Span, block: u32, category: u32, event: &AuditEvent<&str>) {
         *self.categories.entry(category).or_default() |= bit(block);
-        let [actor, item] =
-            [&event.actor.id, &event.resource.id].map(|id| fingerprint(segment, id.as_bytes()));
+        let [actor, item] = [event.actor.id, event.resource.id].map(|id| fingerprint(segment, id.as_bytes()));
         self.actors.push(actor | block);
         self.actors
             .extend(event.impersonator.iter().map(|by| fingerprint(segment, by.id.as_bytes()) | block));
-        if event.call.is_none() || CallId::parse_hex(&event.resource.id) != event.call {
+        if event.call.is_none() || CallId::parse_hex(event.resource.id) != event.call {
             self.items.push(item | block);
         }
         let Some(call) = event.call else { return };

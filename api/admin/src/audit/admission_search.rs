@@ -67,7 +67,7 @@ impl AdmissionSearch {
     }
 
     /// Remembers an event that is filtered. `event` is `None` if its payload was dropped or is unreadable.
-    pub(crate) fn note(&mut self, sealed: &ChainedEvent, event: Option<&AuditEvent>) {
+    pub(crate) fn note(&mut self, sealed: &ChainedEvent, event: Option<&AuditEvent<impl AsRef<str>>>) {
         if !self.extend_read(sealed.index.0) {
             self.read = Span { from: sealed.index.0, to: sealed.index.0 };
         }
@@ -84,7 +84,7 @@ impl AdmissionSearch {
         is_adjacent
     }
 
-    fn remember(&mut self, sealed: &ChainedEvent, event: Option<&AuditEvent>) {
+    fn remember(&mut self, sealed: &ChainedEvent, event: Option<&AuditEvent<impl AsRef<str>>>) {
         let expired = Expired::parse(&sealed.bytes);
         if expired.is_some_and(|expired| expired.class == RetentionClass::of(EventKind::AccessGranted)) {
             self.dropped_to = self.dropped_to.max(sealed.index.0);
@@ -92,10 +92,10 @@ impl AdmissionSearch {
         let Some(event) = event.filter(|event| event.kind == EventKind::AccessGranted) else { return };
         if let Some(call) = event.call {
             let origin = CallOrigin {
-                caller: event.actor.id.clone(),
-                caller_tenant: event.actor.tenant.clone(),
-                item_kind: event.resource.kind.clone(),
-                item: event.resource.id.clone(),
+                caller: event.actor.id.as_ref().to_owned(),
+                caller_tenant: event.actor.tenant.as_ref().to_owned(),
+                item_kind: event.resource.kind.as_ref().to_owned(),
+                item: event.resource.id.as_ref().to_owned(),
             };
             self.origins.insert(call, origin);
         }

@@ -10,7 +10,7 @@ use only1mcp_tables::Completion;
 use super::summary::{ByTenant, Counts, Observation};
 use crate::audit::admission_search::{AdmissionSearch, CallOrigin, PausedSearch, SearchResult};
 use crate::audit::scan_matching;
-use crate::audit_event::decode_event;
+use crate::audit_event::{decode_event, decode_event_borrowed};
 use crate::core::Core;
 use crate::error::AdminError;
 
@@ -68,10 +68,10 @@ impl TrailScan {
         let events = scan_matching(core, &self.probe, &mut left, false).await?.events;
         self.next = if left.is_empty() { head + 1 } else { left.from };
         self.admissions.start_page(None);
-        let mut batch = Batch::default();
+        let mut batch = Batch(Vec::with_capacity(events.len()));
         for chained in &events {
             self.next = chained.index.0 + 1;
-            let event = decode_event(chained);
+            let event = decode_event_borrowed(chained);
             self.admissions.note(chained, event.as_ref());
             let Some(event) = event.filter(|event| event.log_time.0 >= self.period_ms.start) else {
                 continue;
@@ -91,26 +91,26 @@ impl TrailScan {
         &mut self,
         core: &Core,
         chained: &ChainedEvent,
-        event: &AuditEvent,
+        event: &AuditEvent<&str>,
     ) -> Result<Option<Observation>, AdminError> {
         let number = |name| event.detail(name).and_then(|text| text.parse::<u64>().ok());
         let mut observation = Observation { at_ms: event.log_time.0, ..Observation::default() };
-        let is_call = CALL_ACTIONS.contains(&event.action.as_str());
+        let is_call = CALL_ACTIONS.contains(&event.action);
         if is_call && event.kind == EventKind::AccessGranted {
             observation.counts = Counts { calls: 1, ..Counts::default() };
-            observation.principal = principal(&event.tenant, &event.actor.tenant, &event.actor.id);
-            observation.item.clone_from(&event.resource.id);
+            observation.principal = principal(&event.tenant, event.actor.tenant, event.actor.id);
+            event.resource.id.clone_into(&mut observation.item);
             observation.is_tool = event.resource.kind == "tool";
         } else if is_call && event.kind == EventKind::AccessDenied {
             observation.counts = Counts { refusals: number("count").unwrap_or(1), ..Counts::default() };
-            observation.principal = principal(&event.tenant, &event.actor.tenant, &event.actor.id);
-            observation.reason.clone_from(&event.reason);
+            observation.principal = principal(&event.tenant, event.actor.tenant, event.actor.id);
+            event.reason.clone_into(&mut observation.reason);
         } else if let Some(call) = event.call.filter(|_| Completion::is_one(event)) {
             observation.duration_ms =
                 number("duration_ms").filter(|_| event.outcome != EventOutcome::Unknown);
             if event.outcome == EventOutcome::Failure {
                 observation.counts = Counts { errors: 1, ..Counts::default() };
-                observation.reason.clone_from(&event.reason);
+                event.reason.clone_into(&mut observation.reason);
                 if let Some(origin) = Box::pin(self.origin(core, chained.index.0, call)).await? {
                     observation.principal = principal(&event.tenant, &origin.caller_tenant, &origin.caller);
                     (observation.item, observation.is_tool) = (origin.item, origin.item_kind == "tool");

@@ -200,12 +200,11 @@ pub(super) fn check_item(item: &str) -> Check {
 }
 
 fn apply_record(change: &mut Change<'_>, node: NodeId, record: &Record, ordinal: u32) -> RecordApplied {
-    let mut revoked_in_flight = false;
-    let silent = RecordApplied { audit: None, revoked_in_flight };
+    let silent = RecordApplied { audit: None, revoked_in_flight: false };
     let event = match record {
         Record::Admission(admission) => {
             let standing = standing(change, admission);
-            revoked_in_flight = standing == event::AuthorityStatus::Revoked;
+            let revoked_in_flight = standing == event::AuthorityStatus::Revoked;
             if standing == event::AuthorityStatus::Stands {
                 approvals::use_up(change, admission);
                 grant_usage::record_call(change, admission);
@@ -214,7 +213,8 @@ fn apply_record(change: &mut Change<'_>, node: NodeId, record: &Record, ordinal:
             if !revoked_in_flight {
                 exposure::record(change, admission);
             }
-            with_data(event, admission.rules.data.as_deref())
+            let sealed = change.seal(&with_data(event, admission.rules.data.as_deref()));
+            return RecordApplied { audit: Some((sealed.index, sealed.hash)), revoked_in_flight };
         }
         Record::Completion(completion) => {
             let posted = ledger::charge(change, node, completion);
@@ -224,7 +224,7 @@ fn apply_record(change: &mut Change<'_>, node: NodeId, record: &Record, ordinal:
             let sealed = change.seal(&event);
             cost::record_call(change, node, completion, &posted, sealed.index);
             ledger::report_postings(change, node, completion, &posted);
-            return RecordApplied { audit: Some((sealed.index, sealed.hash)), revoked_in_flight };
+            return RecordApplied { audit: Some((sealed.index, sealed.hash)), ..silent };
         }
         Record::Ask(ask) => {
             ledger::lend_or_queue(change, node, ask, ordinal);
@@ -264,7 +264,7 @@ fn apply_record(change: &mut Change<'_>, node: NodeId, record: &Record, ordinal:
         }
     };
     let sealed = change.seal(&event);
-    RecordApplied { audit: Some((sealed.index, sealed.hash)), revoked_in_flight }
+    RecordApplied { audit: Some((sealed.index, sealed.hash)), ..silent }
 }
 
 /// Checks whether the admission is still authorized. INVARIANT: P4

@@ -1,6 +1,6 @@
 //! Builds the audit event of each kind of activity record.
 
-use std::fmt::Write as _;
+use std::borrow::Cow;
 
 use crate::activity::{
     Admission, AuditRead, AuditReadKind, CallOutcome, Caller, Completion, ItemKind, KEY_REFUSED_ACTION,
@@ -9,6 +9,7 @@ use crate::activity::{
 use crate::apply::audit::cut;
 use crate::apply::change::Change;
 use crate::apply::describe::seal_mode;
+use crate::apply::event_text::{EventText, bounded, decimal};
 use crate::apply::kinds::exposure;
 use crate::apply::people::run_as;
 use crate::audit::{AuditEvent, EventActor, EventKind, EventOutcome, EventResource, Severity};
@@ -30,34 +31,51 @@ pub(super) enum AuthorityStatus {
     RevokedLate,
 }
 
-pub(super) fn admission(
+/// A detail of a call's event.
+type CallDetail<'a> = (Cow<'a, str>, Cow<'a, str>);
+
+fn call_detail<'a>(name: &'a str, value: impl Into<Cow<'a, str>>) -> CallDetail<'a> {
+    (name.into(), bounded(value))
+}
+
+fn owned<'a>((name, value): (String, String)) -> CallDetail<'a> {
+    (name.into(), value.into())
+}
+
+pub(super) fn admission<'a>(
     change: &Change<'_>,
     node: NodeId,
-    admission: &Admission,
+    admission: &'a Admission,
     standing: AuthorityStatus,
-) -> AuditEvent {
+) -> AuditEvent<Cow<'a, str>> {
     let event = event_by_caller(change, node, (&admission.caller, &admission.tenant), admission.observed_at);
-    let path: Vec<&str> = admission.role_path.iter().map(|role| role.as_str()).collect();
+    let path: Cow<'a, str> = match admission.role_path.as_slice() {
+        [role] => role.as_str().into(),
+        roles => roles.iter().map(|role| role.as_str()).collect::<Vec<_>>().join(" > ").into(),
+    };
     let mut details = Vec::with_capacity(6 + admission.holds.len());
     details.extend([
-        detail("argument_digest", admission.argument_digest.to_string()),
-        detail("grant", admission.grant.as_str()),
-        detail("role_path", path.join(" > ")),
-        detail("seal_mode", seal_mode(admission.mode)),
-        detail("upstream", admission.upstream.as_str()),
+        call_detail("argument_digest", admission.argument_digest.to_hex()),
+        call_detail("grant", admission.grant.as_str()),
     ]);
-    details.extend(admission.caller.project.as_ref().map(|project| detail("project", project.as_str())));
-    details.extend(admission.holds.iter().map(|hold| amount("held", &hold.account, hold.amount)));
+    details.extend(admission.holds.iter().map(|hold| owned(amount("held", &hold.account, hold.amount))));
+    details.extend(admission.caller.project.as_ref().map(|project| call_detail("project", project.as_str())));
+    details.extend([
+        call_detail("role_path", path),
+        call_detail("seal_mode", seal_mode(admission.mode)),
+        call_detail("upstream", admission.upstream.as_str()),
+    ]);
     let RulesMet { approvals, observed, .. } = &admission.rules;
-    details.extend(joined("approval", approvals).into_iter().chain(joined("would_refuse", observed)));
-    details.extend(flow_details(change, admission));
-    details.extend(findings(&admission.rules.findings));
+    details.extend(joined("approval", approvals).map(owned));
+    details.extend(joined("would_refuse", observed).map(owned));
+    details.extend(flow_details(change, admission).into_iter().map(owned));
+    details.extend(findings(&admission.rules.findings).map(owned));
     if let Some(plan) = &admission.rules.recording {
-        let until = |part: CallPart| Some(detail(part.detail(), plan.of(part)?.expires_at.0.to_string()));
+        let until = |part: CallPart| Some(call_detail(part.detail(), decimal(plan.of(part)?.expires_at.0)));
         details.extend(CallPart::ALL.into_iter().filter_map(until));
     }
     if standing == AuthorityStatus::RevokedLate {
-        details.push(detail("revoked_in_flight", "late"));
+        details.push(call_detail("revoked_in_flight", "late"));
     }
     let event = AuditEvent {
         kind: EventKind::AccessGranted,
@@ -75,7 +93,7 @@ pub(super) fn admission(
     AuditEvent {
         severity: Severity::Warning,
         outcome: EventOutcome::Denied,
-        reason: Reason::RevokedInFlight.code().to_owned(),
+        reason: Reason::RevokedInFlight.code().into(),
         ..event
     }
 }
@@ -85,7 +103,7 @@ pub(super) fn completion(
     node: NodeId,
     completion: &Completion,
     over: &[(Meter, u64)],
-) -> AuditEvent {
+) -> AuditEvent<Cow<'static, str>> {
     let (outcome, reason) = match completion.outcome {
         CallOutcome::Success => (EventOutcome::Success, "success"),
         CallOutcome::ToolError => (EventOutcome::Failure, "tool_error"),
@@ -96,30 +114,30 @@ pub(super) fn completion(
         CallOutcome::Withheld => (EventOutcome::Denied, "withheld"),
         CallOutcome::Unknown => (EventOutcome::Unknown, "unknown"),
     };
+    let mut details = Vec::with_capacity(3 + completion.charges.len());
+    let charged = completion.charges.iter().map(|charge| amount("charged", &charge.account, charge.amount));
+    details.extend(charged.map(owned));
+    details.extend([
+        call_detail("duration_ms", decimal(completion.duration_ms)),
+        call_detail("result_bytes", decimal(completion.result_bytes)),
+        call_detail("result_digest", completion.result_digest.to_hex()),
+    ]);
+    for (meter, units) in over {
+        details.push(owned((format!("over_bound {meter}"), decimal(*units))));
+    }
+    for (what, count) in &completion.taken_out {
+        details.push(owned((cut(&format!("taken_out {what}")), decimal(*count))));
+    }
+    details.extend(findings(&completion.findings).map(owned));
     AuditEvent {
         kind: EventKind::DataAccess,
         tenant: completion.tenant.clone(),
-        action: "call.complete".to_owned(),
-        resource: EventResource { kind: "call".to_owned(), id: completion.call.to_string() },
+        action: "call.complete".into(),
+        resource: EventResource { kind: "call".into(), id: completion.call.to_hex().into() },
         outcome,
-        reason: reason.to_owned(),
+        reason: reason.into(),
         call: Some(completion.call),
-        details: [
-            detail("duration_ms", completion.duration_ms.to_string()),
-            detail("result_bytes", completion.result_bytes.to_string()),
-            detail("result_digest", completion.result_digest.to_string()),
-        ]
-        .into_iter()
-        .chain(completion.charges.iter().map(|charge| amount("charged", &charge.account, charge.amount)))
-        .chain(over.iter().map(|(meter, units)| detail(&format!("over_bound {meter}"), units.to_string())))
-        .chain(
-            completion
-                .taken_out
-                .iter()
-                .map(|(what, count)| (cut(&format!("taken_out {what}")), count.to_string())),
-        )
-        .chain(findings(&completion.findings))
-        .collect(),
+        details,
         actor: node_actor(node),
         ..blank_event(change, node, completion.observed_at)
     }
@@ -155,8 +173,9 @@ fn joined(name: &str, ids: &[impl AsRef<str>]) -> Option<(String, String)> {
 fn amount(what: &str, account: &AccountKey, amount: i128) -> (String, String) {
     // Called several times per call, so the string is preallocated.
     let mut name = String::with_capacity(128);
-    let _ = write!(name, "{what} {account}");
-    (cut_owned(name), amount.to_string())
+    name.extend([what, " "]);
+    account.push_to(&mut name);
+    (bounded(name), decimal(amount))
 }
 
 /// Details of an account that its readers cannot look up once the account or its limit is deleted.
@@ -407,25 +426,20 @@ pub(super) fn notice(change: &Change<'_>, node: NodeId, kind: NoticeKind, text: 
 }
 
 pub(super) fn detail(name: &str, value: impl Into<String>) -> (String, String) {
-    (name.to_owned(), cut_owned(value.into()))
+    (name.to_owned(), bounded(value))
 }
 
-/// Like [`cut`], without copying a text that fits.
-fn cut_owned(text: String) -> String {
-    if text.len() > limits::EVENT_TEXT_BYTES_MAX { cut(&text) } else { text }
-}
-
-fn action(kind: ItemKind, name: &str) -> String {
+fn action<'a, T: EventText<'a>>(kind: ItemKind, name: &str) -> T {
     match kind {
-        ItemKind::Tool => "tools/call".to_owned(),
-        ItemKind::Prompt => "prompts/get".to_owned(),
-        ItemKind::Resource => "resources/read".to_owned(),
-        ItemKind::Administration => format!("admin.{}", rpc(name).0),
-        ItemKind::ApiKey => KEY_REFUSED_ACTION.to_owned(),
+        ItemKind::Tool => "tools/call".into(),
+        ItemKind::Prompt => "prompts/get".into(),
+        ItemKind::Resource => "resources/read".into(),
+        ItemKind::Administration => format!("admin.{}", rpc(name).0).into(),
+        ItemKind::ApiKey => KEY_REFUSED_ACTION.into(),
     }
 }
 
-fn item(kind: ItemKind, name: &str) -> EventResource {
+fn item<'a, T: EventText<'a>>(kind: ItemKind, name: &'a str) -> EventResource<T> {
     let (kind, id) = match kind {
         ItemKind::Tool => ("tool", name),
         ItemKind::Prompt => ("prompt", name),
@@ -433,7 +447,7 @@ fn item(kind: ItemKind, name: &str) -> EventResource {
         ItemKind::Administration => ("rpc", rpc(name).0),
         ItemKind::ApiKey => ("api_key", name),
     };
-    EventResource { kind: kind.to_owned(), id: id.to_owned() }
+    EventResource { kind: kind.into(), id: id.into() }
 }
 
 /// Splits the item of an administrative request into the RPC and the permission.
@@ -442,25 +456,26 @@ fn rpc(name: &str) -> (&str, &str) {
 }
 
 /// Returns an event with the caller's fields set, and without a resource. `tenant` is the one in which the caller acts.
-fn event_by_caller(
+fn event_by_caller<'a, T: EventText<'a>>(
     change: &Change<'_>,
     node: NodeId,
-    (caller, tenant): (&Caller, &TenantId),
+    (caller, tenant): (&'a Caller, &TenantId),
     at: TimestampMs,
-) -> AuditEvent {
-    let via = caller.key.as_ref().map_or_else(|| "session".to_owned(), |key| ["key:", key.as_str()].concat());
+) -> AuditEvent<T> {
+    let via =
+        caller.key.as_ref().map_or_else(|| "session".into(), |key| ["key:", key.as_str()].concat().into());
     AuditEvent {
         tenant: trail(change.state, &caller.tenant, tenant).clone(),
         actor: EventActor {
-            tenant: caller.tenant.as_str().to_owned(),
-            id: caller.principal.as_str().to_owned(),
+            tenant: caller.tenant.as_str().into(),
+            id: caller.principal.as_str().into(),
             via,
         },
         impersonator: run_as::impersonator(change.state, caller.key.as_ref()),
-        request_id: cut(&caller.request_id),
-        session_id: caller.session.map(|id| id.to_string()).unwrap_or_default(),
+        request_id: bounded(caller.request_id.as_str()),
+        session_id: caller.session.map(|id| id.to_hex().into()).unwrap_or_default(),
         ip_address: caller.ip,
-        user_agent: cut(&caller.user_agent),
+        user_agent: bounded(caller.user_agent.as_str()),
         personal: caller.personal.iter().map(|slot| (SlotPart::Context, slot.clone())).collect(),
         ..blank_event(change, node, at)
     }
@@ -475,32 +490,35 @@ pub(super) fn event_by_node(change: &Change<'_>, node: NodeId, at: TimestampMs) 
     }
 }
 
-fn node_actor(node: NodeId) -> EventActor {
-    EventActor { tenant: SYSTEM_TENANT.to_owned(), id: format!("node-{node}"), via: format!("node:{node}") }
+fn node_actor<'a, T: EventText<'a>>(node: NodeId) -> EventActor<T> {
+    let mut digits = itoa::Buffer::new();
+    let number = digits.format(node.0);
+    let [id, via] = ["node-", "node:"].map(|prefix| [prefix, number].concat().into());
+    EventActor { tenant: SYSTEM_TENANT.into(), id, via }
 }
 
 /// Returns an event without actor and resource. It allocates nothing.
-fn blank_event(change: &Change<'_>, node: NodeId, at: TimestampMs) -> AuditEvent {
+fn blank_event<T: Default>(change: &Change<'_>, node: NodeId, at: TimestampMs) -> AuditEvent<T> {
     AuditEvent {
         kind: EventKind::DataAccess,
         severity: Severity::Info,
         tenant: TenantId::system(),
         actor: EventActor::default(),
         impersonator: None,
-        action: String::new(),
+        action: T::default(),
         resource: EventResource::default(),
         outcome: EventOutcome::Success,
-        reason: String::new(),
+        reason: T::default(),
         call: None,
         decision: None,
         revision: None,
         node,
         observed_at: at,
         log_time: change.now(),
-        request_id: String::new(),
-        session_id: String::new(),
+        request_id: T::default(),
+        session_id: T::default(),
         ip_address: None,
-        user_agent: String::new(),
+        user_agent: T::default(),
         geo_location: None,
         before_state: None,
         after_state: None,

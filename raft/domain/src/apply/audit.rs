@@ -1,6 +1,7 @@
 //! Appends the audit event of an administrative command, whether it was applied or rejected.
 
 use crate::apply::change::Change;
+use crate::apply::event_text::EventText;
 use crate::apply::people::run_as;
 use crate::apply::records::{self, ChangeVisitor, Key as _, Kind, WriteConditions, WriteMode};
 use crate::apply::{member, retention};
@@ -130,7 +131,10 @@ pub(super) fn record_change(
 
 /// Returns a copy of a critical event that no command proposed, with the signature of the entry that caused it. `None`
 /// if the event needs no signature.
-pub(super) fn with_origin_signature(change: &Change<'_>, event: &AuditEvent) -> Option<AuditEvent> {
+pub(super) fn with_origin_signature<'e, T: EventText<'e>>(
+    change: &Change<'_>,
+    event: &AuditEvent<T>,
+) -> Option<AuditEvent<T>> {
     let origin = change.entry.origin.as_ref()?;
     let signs = change.state.feature_level() >= limits::FEATURE_LEVEL_SIGNED_CRITICAL;
     if !signs || !carries_entry_signature(&event.action) {
@@ -138,7 +142,8 @@ pub(super) fn with_origin_signature(change: &Change<'_>, event: &AuditEvent) -> 
     }
     let mut event = event.clone();
     event.signature = Some(signature(origin.node, &origin.signature));
-    event.details.push(OriginStatement { node: origin.node, entry: origin.entry }.detail());
+    let (name, value) = OriginStatement { node: origin.node, entry: origin.entry }.detail();
+    event.details.push((name.into(), value.into()));
     Some(event)
 }
 

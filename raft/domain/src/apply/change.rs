@@ -5,9 +5,10 @@ use std::sync::Arc;
 
 use imbl::OrdMap;
 
+use crate::apply::event_text::EventText;
 use crate::apply::records::Kind;
 use crate::apply::{audit, ledger, ledger_defect};
-use crate::audit::{AuditEvent, ChainHead, ChainedEvent, encode};
+use crate::audit::{AuditEvent, ChainHead, ChainedEvent, encode_any};
 use crate::command::{Actor, Entry, Via};
 use crate::cost::{CostPosition, CostRecord};
 use crate::ids::{
@@ -291,9 +292,9 @@ impl<'a> Change<'a> {
     }
 
     /// Appends `event` to the chain. INVARIANT: P3
-    pub(super) fn seal(&mut self, event: &AuditEvent) -> ChainHead {
+    pub(super) fn seal<'e>(&mut self, event: &AuditEvent<impl EventText<'e>>) -> ChainHead {
         let signed = audit::with_origin_signature(self, event);
-        let sealed = self.state.chain.append(encode(signed.as_ref().unwrap_or(event)));
+        let sealed = self.state.chain.append(encode_any(signed.as_ref().unwrap_or(event)));
         self.audit.push(sealed);
         self.state.chain
     }

@@ -1,6 +1,6 @@
 //! Adds what a call records of its declared data to the event of its admission or completion. Feature level 24.
 
-use crate::apply::activity_event::detail;
+use crate::apply::event_text::EventText;
 use crate::apply::validate::{Check, list_of, text};
 use crate::audit::AuditEvent;
 use crate::data_access::DataAccess;
@@ -19,8 +19,12 @@ pub(super) fn check(data: Option<&DataAccess>) -> Check {
 
 /// The subjects always fit. If the event would be too large to store, the last of its findings, mask counts and amounts
 /// make room, and `details_omitted` counts them.
-pub(super) fn with_data(mut event: AuditEvent, data: Option<&DataAccess>) -> AuditEvent {
+pub(super) fn with_data<'e, T: EventText<'e>>(
+    mut event: AuditEvent<T>,
+    data: Option<&DataAccess>,
+) -> AuditEvent<T> {
     let Some(added) = data.map(DataAccess::to_details) else { return event };
+    let added: Vec<(T, T)> = added.into_iter().map(|(name, value)| (name.into(), value.into())).collect();
     let mut bytes: usize = event.details.iter().chain(&added).map(detail_bytes).sum();
     let mut omitted = 0u32;
     while bytes > DETAILS_BYTES_MAX {
@@ -30,10 +34,10 @@ pub(super) fn with_data(mut event: AuditEvent, data: Option<&DataAccess>) -> Aud
         omitted += 1;
     }
     event.details.extend(added);
-    event.details.extend((omitted > 0).then(|| detail("details_omitted", omitted.to_string())));
+    event.details.extend((omitted > 0).then(|| ("details_omitted".into(), omitted.to_string().into())));
     event
 }
 
-fn detail_bytes((name, value): &(String, String)) -> usize {
+fn detail_bytes<'e, T: EventText<'e>>((name, value): &(T, T)) -> usize {
     name.len() + value.len() + DETAIL_OVERHEAD_BYTES
 }

@@ -43,6 +43,7 @@
 //! A part is its length (4 bytes, big-endian) and its text. Parts follow each other without a separator.
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
+use std::ops::Deref;
 
 use crate::audit::event::{AuditEvent, EventActor, EventKind, EventOutcome, EventResource, Severity};
 use crate::ids::{CallId, DecisionId, Digest, NodeId, Revision, SubjectKeyId, TenantId};
@@ -52,6 +53,8 @@ use crate::time::TimestampMs;
 const VERSION: u8 = 1;
 /// The version of an event with encrypted parts.
 const VERSION_SEALED: u8 = 2;
+/// The events of most calls have no more details.
+const USUAL_DETAILS: usize = 8;
 
 /// Why bytes are not a canonical event.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
@@ -68,6 +71,11 @@ pub enum CanonicalError {
 
 /// Encodes `event`. Details are sorted and deduplicated.
 pub fn encode(event: &AuditEvent) -> Vec<u8> {
+    encode_any(event)
+}
+
+/// Does the same for any type of texts. It is not public, so that it is compiled with this crate's optimization.
+pub(crate) fn encode_any(event: &AuditEvent<impl Deref<Target = str>>) -> Vec<u8> {
     let details = sorted_details(&event.details);
     // Measured first, because thousands of events stay in memory until their segment is full.
     let mut length = Writer(0_usize);
@@ -77,7 +85,11 @@ pub fn encode(event: &AuditEvent) -> Vec<u8> {
     out.0
 }
 
-fn write_event(out: &mut Writer<impl Output>, event: &AuditEvent, details: &[[&str; 2]]) {
+fn write_event(
+    out: &mut Writer<impl Output>,
+    event: &AuditEvent<impl Deref<Target = str>>,
+    details: &[[&str; 2]],
+) {
     out.0.put(&[if event.personal.is_empty() { VERSION } else { VERSION_SEALED }]);
     out.field(0x01, &event.kind.number().to_be_bytes());
     out.field(0x02, &[event.severity.number()]);
@@ -87,7 +99,7 @@ fn write_event(out: &mut Writer<impl Output>, event: &AuditEvent, details: &[[&s
         out.texts(0x05, &actor_texts(impersonator));
     }
     out.field(0x06, event.action.as_bytes());
-    out.texts(0x07, &[event.resource.kind.as_str(), event.resource.id.as_str()]);
+    out.texts(0x07, &[&event.resource.kind, &event.resource.id]);
     out.field(0x08, &[event.outcome.number()]);
     out.field(0x09, event.reason.as_bytes());
     out.optional(0x0a, event.call.map(|id| id.0));
@@ -100,10 +112,10 @@ fn write_event(out: &mut Writer<impl Output>, event: &AuditEvent, details: &[[&s
     out.field(0x11, event.session_id.as_bytes());
     out.optional(0x12, event.ip_address.map(address_bytes));
     out.field(0x13, event.user_agent.as_bytes());
-    out.optional(0x14, event.geo_location.as_ref());
-    out.optional(0x15, event.before_state.as_ref());
-    out.optional(0x16, event.after_state.as_ref());
-    out.optional(0x17, event.diff.as_ref());
+    out.optional(0x14, event.geo_location.as_deref());
+    out.optional(0x15, event.before_state.as_deref());
+    out.optional(0x16, event.after_state.as_deref());
+    out.optional(0x17, event.diff.as_deref());
     out.optional(0x18, event.signature.as_ref());
     out.texts(0x19, details.as_flattened());
     if !event.personal.is_empty() {
@@ -116,6 +128,15 @@ fn write_event(out: &mut Writer<impl Output>, event: &AuditEvent, details: &[[&s
 
 /// Decodes what [`encode`] writes, and nothing else: accepted bytes are those that encoding the event gives again.
 pub fn decode(bytes: &[u8]) -> Result<AuditEvent, CanonicalError> {
+    read_event(bytes)
+}
+
+/// Decodes as [`decode`] does, without copying the texts.
+pub fn decode_borrowed(bytes: &[u8]) -> Result<AuditEvent<&str>, CanonicalError> {
+    read_event(bytes)
+}
+
+fn read_event<'a, T: From<&'a str>>(bytes: &'a [u8]) -> Result<AuditEvent<T>, CanonicalError> {
     let mut input = Reader(bytes);
     let [version] = input.array::<1>("version")?;
     if version != VERSION && version != VERSION_SEALED {
@@ -127,7 +148,7 @@ pub fn decode(bytes: &[u8]) -> Result<AuditEvent, CanonicalError> {
         severity: fields
             .number1(0x02, "severity")
             .and_then(|n| known("severity", Severity::from_number(n)))?,
-        tenant: TenantId::new(fields.text(0x03, "tenant")?)
+        tenant: TenantId::new(fields.text::<&str>(0x03, "tenant")?)
             .map_err(|_| fault("tenant", "is no tenant id"))?,
         actor: read_actor(fields.need(0x04, "actor")?, "actor")?,
         impersonator: fields.take(0x05)?.map(|value| read_actor(value, "impersonator")).transpose()?,
@@ -225,12 +246,12 @@ fn push_texts(out: &mut impl Output, texts: &[&str]) {
     }
 }
 
-pub(super) fn actor_texts(actor: &EventActor) -> [&str; 3] {
-    [actor.tenant.as_str(), actor.id.as_str(), actor.via.as_str()]
+pub(super) fn actor_texts(actor: &EventActor<impl Deref<Target = str>>) -> [&str; 3] {
+    [&actor.tenant, &actor.id, &actor.via]
 }
 
-fn sorted_details(details: &[(String, String)]) -> Vec<[&str; 2]> {
-    let mut details: Vec<[&str; 2]> = details.iter().map(|(name, value)| [name.as_str(), value]).collect();
+fn sorted_details<T: Deref<Target = str>>(details: &[(T, T)]) -> Vec<[&str; 2]> {
+    let mut details: Vec<[&str; 2]> = details.iter().map(|(name, value)| [&**name, value]).collect();
     details.sort_unstable();
     details.dedup();
     details
@@ -283,8 +304,8 @@ fn known<T>(field: &'static str, value: Option<T>) -> Result<T, CanonicalError> 
     value.ok_or(fault(field, "is an unknown number"))
 }
 
-fn text(value: &[u8], field: &'static str) -> Result<String, CanonicalError> {
-    std::str::from_utf8(value).map(str::to_owned).map_err(|_| fault(field, "is not UTF-8"))
+fn text<'a, T: From<&'a str>>(value: &'a [u8], field: &'static str) -> Result<T, CanonicalError> {
+    std::str::from_utf8(value).map(T::from).map_err(|_| fault(field, "is not UTF-8"))
 }
 
 fn exact<const N: usize>(value: &[u8], field: &'static str) -> Result<[u8; N], CanonicalError> {
@@ -337,11 +358,15 @@ impl<'a> Fields<'a> {
         }
     }
 
-    fn text(&mut self, tag: u8, field: &'static str) -> Result<String, CanonicalError> {
+    fn text<T: From<&'a str>>(&mut self, tag: u8, field: &'static str) -> Result<T, CanonicalError> {
         self.need(tag, field).and_then(|value| text(value, field))
     }
 
-    fn optional_text(&mut self, tag: u8, field: &'static str) -> Result<Option<String>, CanonicalError> {
+    fn optional_text<T: From<&'a str>>(
+        &mut self,
+        tag: u8,
+        field: &'static str,
+    ) -> Result<Option<T>, CanonicalError> {
         self.take(tag)?.map(|value| text(value, field)).transpose()
     }
 
@@ -354,21 +379,29 @@ impl<'a> Fields<'a> {
     }
 }
 
-fn read_parts<const N: usize>(value: &[u8], field: &'static str) -> Result<[String; N], CanonicalError> {
+fn read_parts<'a, const N: usize>(
+    value: &'a [u8],
+    field: &'static str,
+) -> Result<[&'a str; N], CanonicalError> {
     let mut input = Reader(value);
-    let mut out = [const { String::new() }; N];
+    let mut out = [""; N];
     for slot in &mut out {
         *slot = text(input.part(field).map_err(|_| fault(field, "ends early"))?, field)?;
     }
     if input.0.is_empty() { Ok(out) } else { Err(fault(field, "has trailing bytes")) }
 }
 
-fn read_actor(value: &[u8], field: &'static str) -> Result<EventActor, CanonicalError> {
-    read_parts(value, field).map(|[tenant, id, via]| EventActor { tenant, id, via })
+fn read_actor<'a, T: From<&'a str>>(
+    value: &'a [u8],
+    field: &'static str,
+) -> Result<EventActor<T>, CanonicalError> {
+    let [tenant, id, via] = read_parts(value, field)?.map(T::from);
+    Ok(EventActor { tenant, id, via })
 }
 
-fn read_resource(value: &[u8]) -> Result<EventResource, CanonicalError> {
-    read_parts(value, "resource").map(|[kind, id]| EventResource { kind, id })
+fn read_resource<'a, T: From<&'a str>>(value: &'a [u8]) -> Result<EventResource<T>, CanonicalError> {
+    let [kind, id] = read_parts(value, "resource")?.map(T::from);
+    Ok(EventResource { kind, id })
 }
 
 fn read_address(value: &[u8]) -> Result<IpAddr, CanonicalError> {
@@ -378,17 +411,17 @@ fn read_address(value: &[u8]) -> Result<IpAddr, CanonicalError> {
     exact::<16>(value, "ip_address").map(|v6| IpAddr::V6(Ipv6Addr::from(v6)))
 }
 
-fn read_details(value: &[u8]) -> Result<Vec<(String, String)>, CanonicalError> {
+fn read_details<'a, T: From<&'a str>>(value: &'a [u8]) -> Result<Vec<(T, T)>, CanonicalError> {
     const FIELD: &str = "details";
     let mut input = Reader(value);
-    let mut out: Vec<(String, String)> = Vec::new();
+    let (mut out, mut last) = (Vec::with_capacity(if value.is_empty() { 0 } else { USUAL_DETAILS }), None);
     while !input.0.is_empty() {
         let mut part = || input.part(FIELD).map_err(|_| fault(FIELD, "ends early"));
-        let pair = (text(part()?, FIELD)?, text(part()?, FIELD)?);
-        if out.last().is_some_and(|last| *last >= pair) {
+        let pair: (&str, &str) = (text(part()?, FIELD)?, text(part()?, FIELD)?);
+        if last.replace(pair).is_some_and(|last| last >= pair) {
             return Err(fault(FIELD, "is out of order"));
         }
-        out.push(pair);
+        out.push((pair.0.into(), pair.1.into()));
     }
     Ok(out)
 }

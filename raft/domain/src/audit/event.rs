@@ -148,36 +148,38 @@ impl EventOutcome {
 }
 
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
-pub struct EventActor {
-    pub tenant: String,
-    pub id: String,
+pub struct EventActor<T = String> {
+    pub tenant: T,
+    pub id: T,
     /// How the actor authenticated: key, certificate, socket or node.
-    pub via: String,
+    pub via: T,
 }
 
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
-pub struct EventResource {
+pub struct EventResource<T = String> {
     /// The kind of resource: `tool`, `prompt`, `resource`, `tenant`, `principal`, `api_key`, `role`, `grant`, `rule`,
     /// `upstream`, `node`, `cluster`, `session`, `audit`, `rpc` and others.
-    pub kind: String,
-    pub id: String,
+    pub kind: T,
+    pub id: T,
 }
 
 /// One audit event. The field numbers of its canonical bytes are in `canonical.rs`.
+///
+/// `T` is the type of its texts. Code that handles every event borrows them, which saves about twenty allocations.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct AuditEvent {
+pub struct AuditEvent<T = String> {
     pub kind: EventKind,
     pub severity: Severity,
     /// The tenant to whose trail the event belongs.
     pub tenant: TenantId,
-    pub actor: EventActor,
-    pub impersonator: Option<EventActor>,
+    pub actor: EventActor<T>,
+    pub impersonator: Option<EventActor<T>>,
     /// The action, as the product names it (`tools/call`, `role.put`).
-    pub action: String,
-    pub resource: EventResource,
+    pub action: T,
+    pub resource: EventResource<T>,
     pub outcome: EventOutcome,
     /// The reason code of a refusal, the outcome of a call, or the code of a rejection; empty otherwise.
-    pub reason: String,
+    pub reason: T,
     pub call: Option<CallId>,
     pub decision: Option<DecisionId>,
     pub revision: Option<Revision>,
@@ -185,17 +187,17 @@ pub struct AuditEvent {
     pub node: NodeId,
     pub observed_at: TimestampMs,
     pub log_time: TimestampMs,
-    pub request_id: String,
-    pub session_id: String,
+    pub request_id: T,
+    pub session_id: T,
     pub ip_address: Option<IpAddr>,
-    pub user_agent: String,
-    pub geo_location: Option<String>,
+    pub user_agent: T,
+    pub geo_location: Option<T>,
     /// The record before the change, as JSON text of bounded size.
-    pub before_state: Option<String>,
-    pub after_state: Option<String>,
-    pub diff: Option<String>,
+    pub before_state: Option<T>,
+    pub after_state: Option<T>,
+    pub diff: Option<T>,
     /// Further facts (digests, durations, role path), sorted and without duplicates.
-    pub details: Vec<(String, String)>,
+    pub details: Vec<(T, T)>,
     /// Personal data, each part encrypted for the user it is about.
     pub personal: Vec<(SlotPart, EncryptedSlot)>,
     /// The signature of the node that proposed the event, over [`crate::audit::Statement`]: the node's number (8 bytes,

@@ -2,6 +2,7 @@
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
+use std::ops::Deref;
 
 use super::{AuditEvent, EventKind, EventOutcome, Severity};
 use crate::limits;
@@ -40,9 +41,9 @@ pub fn is_field(name: &str) -> bool {
             .is_some_and(|name| (1..=limits::NAME_BYTES_MAX).contains(&name.len()))
 }
 
-impl AuditEvent {
+impl<T: Deref<Target = str>> AuditEvent<T> {
     pub fn detail(&self, name: &str) -> Option<&str> {
-        self.details.iter().find(|(known, _)| known == name).map(|(_, value)| value.as_str())
+        self.details.iter().find(|(known, _)| **known == *name).map(|(_, value)| &**value)
     }
 
     /// Returns a field as text; empty if it is not set, or encrypted.

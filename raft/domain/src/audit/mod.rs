@@ -12,7 +12,8 @@ mod retention;
 mod signers;
 mod statement;
 
-pub use canonical::{CanonicalError, decode, encode};
+pub(crate) use canonical::encode_any;
+pub use canonical::{CanonicalError, decode, decode_borrowed, encode};
 pub use chain::{ChainError, ChainHead, ChainedEvent, Verifier, event_digest, link};
 pub use digest_key::{DigestKey, Digested};
 pub use event::{AuditEvent, EventActor, EventKind, EventOutcome, EventResource, Severity};

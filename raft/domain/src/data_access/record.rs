@@ -1,6 +1,7 @@
 //! What the admission and the completion of a call record of its declared data, and its form in their audit events.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Deref;
 
 use crate::audit::AuditEvent;
 use crate::ids::SubjectHash;
@@ -75,7 +76,7 @@ impl DataAccess {
     }
 
     /// Returns the hashes among the details of an audit event, as text.
-    pub fn hashes_in(details: &[(String, String)]) -> impl Iterator<Item = &str> {
+    pub fn hashes_in<T: Deref<Target = str>>(details: &[(T, T)]) -> impl Iterator<Item = &str> {
         details
             .iter()
             .filter(|(name, _)| class_of_subjects(name).is_some())

@@ -48,6 +48,24 @@ impl LimitId {
     pub fn counts_permits(&self) -> bool {
         matches!(self, Self::QuotaConcurrency | Self::QuotaConnections)
     }
+
+    /// Returns its text in two parts: the kind with its slash, and the name.
+    pub fn text_parts(&self) -> [&str; 2] {
+        match self {
+            Self::Budget(id) => ["budget/", id.as_str()],
+            Self::QuotaRequests => ["quota/", "requests"],
+            Self::QuotaTokens => ["quota/", "tokens"],
+            Self::TenantRequests => ["tenant/", "requests"],
+            Self::TenantCost => ["tenant/", "cost"],
+            Self::RoleRequests(id) => ["role-requests/", id.as_str()],
+            Self::RoleCost(id) => ["role-cost/", id.as_str()],
+            Self::GrantRequests(id) => ["grant-requests/", id.as_str()],
+            Self::GrantCost(id) => ["grant-cost/", id.as_str()],
+            Self::RuleRate(id) => ["rule-rate/", id.as_str()],
+            Self::QuotaConcurrency => ["quota/", "concurrent"],
+            Self::QuotaConnections => ["quota/", "connections"],
+        }
+    }
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -60,20 +78,7 @@ pub enum LimitIdError {
 
 impl fmt::Display for LimitId {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Budget(id) => write!(f, "budget/{id}"),
-            Self::QuotaRequests => f.write_str("quota/requests"),
-            Self::QuotaTokens => f.write_str("quota/tokens"),
-            Self::TenantRequests => f.write_str("tenant/requests"),
-            Self::TenantCost => f.write_str("tenant/cost"),
-            Self::RoleRequests(id) => write!(f, "role-requests/{id}"),
-            Self::RoleCost(id) => write!(f, "role-cost/{id}"),
-            Self::GrantRequests(id) => write!(f, "grant-requests/{id}"),
-            Self::GrantCost(id) => write!(f, "grant-cost/{id}"),
-            Self::RuleRate(id) => write!(f, "rule-rate/{id}"),
-            Self::QuotaConcurrency => f.write_str("quota/concurrent"),
-            Self::QuotaConnections => f.write_str("quota/connections"),
-        }
+        self.text_parts().into_iter().try_for_each(|part| f.write_str(part))
     }
 }
 
@@ -161,15 +166,23 @@ impl AccountKey {
     pub fn is_sibling(&self, other: &Self) -> bool {
         self.subject == other.subject && self.limit == other.limit && self.tenant == other.tenant
     }
+
+    /// Appends the text that names the account in audit events and messages.
+    pub fn push_to(&self, text: &mut String) {
+        let [kind, name] = self.limit.text_parts();
+        text.extend([self.tenant.as_str(), " ", kind, name]);
+        if !self.subject.is_empty() {
+            text.extend([" of ", &self.subject]);
+        }
+        text.extend([" from ", itoa::Buffer::new().format(self.start.0)]);
+    }
 }
 
 impl fmt::Display for AccountKey {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} {}", self.tenant, self.limit)?;
-        if !self.subject.is_empty() {
-            write!(f, " of {}", self.subject)?;
-        }
-        write!(f, " from {}", self.start.0)
+        let mut text = String::new();
+        self.push_to(&mut text);
+        f.write_str(&text)
     }
 }
 

@@ -43,8 +43,7 @@ impl Ledger {
     /// Returns the account of the same limit and subject whose period contains `at`.
     pub fn account_at(&self, key: &AccountKey, at: TimestampMs) -> Option<(&AccountKey, &Account)> {
         let last = AccountKey { start: at, ..key.clone() };
-        let (found, account) = self.accounts.range(key.first()..=last).next_back()?;
-        (account.end > at).then_some((found, account))
+        self.accounts.get_prev(&last).filter(|(found, account)| account.end > at && found.is_sibling(key))
     }
 
     /// Opens the account if it does not exist. Returns `Some(true)` if it is new, and `Some(false)` if it existed with

@@ -52,10 +52,16 @@ impl Glob {
 
     /// Time: O(pattern x name) in the worst case, both bounded.
     pub fn matches(&self, name: &str) -> bool {
-        let mut parts = self.0.split('*');
-        let Some(first) = parts.next() else { return false };
+        let star = self.0.bytes().position(|byte| byte == b'*');
+        let Some((first, more)) = star.and_then(|at| self.0.split_at_checked(at)) else {
+            return self.as_str() == name;
+        };
         let Some(mut rest) = name.strip_prefix(first) else { return false };
-        let Some(last) = parts.next_back() else { return rest.is_empty() };
+        if more == "*" {
+            return true;
+        }
+        let mut parts = more.split('*');
+        let last = parts.next_back().unwrap_or_default();
         for part in parts {
             let Some(at) = rest.find(part) else { return false };
             rest = rest.get(at + part.len()..).unwrap_or("");

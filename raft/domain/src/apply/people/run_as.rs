@@ -26,14 +26,19 @@ pub(in crate::apply) fn check(change: &Change<'_>, key: &ApiKey) -> Check {
 
 /// Refuses impersonators where a secret would outlive the impersonation and not name them.
 pub(in crate::apply) fn refuse(change: &Change<'_>) -> Check {
-    let is_own = impersonator(change.state, change.actor().key.as_ref()).is_none();
+    let is_own = impersonator::<String>(change.state, change.actor().key.as_ref()).is_none();
     ensure(is_own, "key", "acts as another person, and makes no keys or invitations")
 }
 
 /// The actual user behind the key, for events.
-pub(in crate::apply) fn impersonator(state: &State, key: Option<&ApiKeyId>) -> Option<EventActor> {
+pub(in crate::apply) fn impersonator<T: From<String>>(
+    state: &State,
+    key: Option<&ApiKeyId>,
+) -> Option<EventActor<T>> {
     let by = state.api_keys.get(key?)?.value.run_as.as_ref()?;
-    Some(EventActor { tenant: by.tenant.to_string(), id: by.principal.to_string(), via: "run_as".to_owned() })
+    let [tenant, id, via] =
+        [by.tenant.as_str(), by.principal.as_str(), "run_as"].map(|text| text.to_owned().into());
+    Some(EventActor { tenant, id, via })
 }
 
 /// The run-as keys whose holders are no longer authorized to create them.
