@@ -1,8 +1,9 @@
 //! Batches of a node's activity. A batch contains its records as bytes, because its digest is computed from those
 //! bytes.
 
+use std::mem::take;
+
 use bytes::Buf;
-use bytes::Bytes;
 use only1mcp_domain::activity::{
     Admission, Batch, CallOutcome, Caller, Completion, ItemKind, NoticeKind, Record, Refusal, RulesMet,
     SessionEvent, Unauthenticated,
@@ -11,10 +12,12 @@ use only1mcp_domain::cost::CostOwner;
 use only1mcp_domain::decide::Reason;
 use only1mcp_domain::ids::{Incarnation, NodeId, Revision};
 use only1mcp_domain::limits;
+use only1mcp_domain::model::Tags;
 use only1mcp_domain::time::TimestampMs;
 use prost::Message as _;
 use prost::encoding::{DecodeContext, WireType, decode_key, skip_field};
 
+use super::calls::{read_record, write_record};
 use super::error::{DecodeError, Problem};
 use super::fields::message_list;
 use super::flow::{read_flow, write_flow};
@@ -23,8 +26,12 @@ use super::parts::{
     Decoded, Raw as _, Text as _, enumeration, optional_text, parsed, raw, record, required, text, text_list,
     wire_enum, write_list,
 };
+use super::wire::{Reader, Writer};
 use crate::log::record::Kind;
 use crate::{log, model};
+
+/// The tag of `log::Records.records`.
+const RECORDS: u32 = 1;
 
 wire_enum!(ItemKind, log::ItemKind, "ItemKind", [Tool, Prompt, Resource, Administration, ApiKey]);
 wire_enum!(NoticeKind, log::NoticeKind, "NoticeKind", [Startup, Shutdown, Alarm, Keys]);
@@ -37,22 +44,16 @@ wire_enum!(
 
 /// Encodes the records of a batch. These bytes are journaled, and their SHA3-256 hash is the batch's digest.
 pub fn encode_records(records: &[Record]) -> Vec<u8> {
-    // As `log::Records`, one at a time: each is converted in memory that the one before has just left.
     let mut bytes = Vec::with_capacity(records.len() * 384);
     for record in records {
-        prost::encoding::message::encode(1, &log::Record::from(record), &mut bytes);
+        Writer(&mut bytes).nested(RECORDS, |out| write_record(out, record));
     }
     bytes
 }
 
 /// Reads what [`encode_records`] wrote.
 pub fn decode_records(bytes: &[u8]) -> Result<Vec<Record>, DecodeError> {
-    read_records(Bytes::copy_from_slice(bytes))
-}
-
-/// Reads `log::Records` one at a time. Their ids and digests are not copied on the way.
-fn read_records(mut bytes: Bytes) -> Result<Vec<Record>, DecodeError> {
-    let found = count_records(&bytes)?;
+    let found = count_records(bytes)?;
     for (found, max) in [(found, limits::BATCH_RECORDS_MAX), (bytes.len(), limits::BATCH_BYTES_MAX)] {
         if found > max {
             return Err(DecodeError::new(
@@ -62,10 +63,17 @@ fn read_records(mut bytes: Bytes) -> Result<Vec<Record>, DecodeError> {
         }
     }
     let malformed = |error| DecodeError::invalid("Batch.records", error);
-    let (mut records, mut wire) = (Vec::with_capacity(found), log::Records::default());
-    while bytes.has_remaining() {
-        let (tag, wire_type) = decode_key(&mut bytes).map_err(malformed)?;
-        wire.merge_field(tag, wire_type, &mut bytes, DecodeContext::default()).map_err(malformed)?;
+    let (mut records, mut rest) = (Vec::with_capacity(found), bytes);
+    while !rest.is_empty() {
+        let mut next = Reader(rest);
+        if let Some(record) = next.optional(RECORDS).and_then(read_record) {
+            records.push(record);
+            rest = next.0;
+            continue;
+        }
+        let mut wire = log::Records::default();
+        let (tag, wire_type) = decode_key(&mut rest).map_err(malformed)?;
+        wire.merge_field(tag, wire_type, &mut rest, DecodeContext::default()).map_err(malformed)?;
         if let Some(record) = wire.records.pop() {
             records.push(record.try_into()?);
         }
@@ -80,7 +88,7 @@ fn count_records(mut bytes: &[u8]) -> Decoded<usize> {
     while bytes.has_remaining() {
         let (tag, wire_type) = decode_key(&mut bytes).map_err(malformed)?;
         skip_field(wire_type, tag, &mut bytes, DecodeContext::default()).map_err(malformed)?;
-        count += usize::from(tag == 1 && wire_type == WireType::LengthDelimited);
+        count += usize::from(tag == RECORDS && wire_type == WireType::LengthDelimited);
     }
     Ok(count)
 }
@@ -106,7 +114,7 @@ impl TryFrom<log::Batch> for Batch {
             incarnation: Incarnation(wire.incarnation),
             sequence: wire.sequence,
             digest: raw("Batch.digest", &wire.digest)?,
-            records: read_records(wire.records)?,
+            records: decode_records(&wire.records)?,
         })
     }
 }
@@ -178,12 +186,6 @@ messages! {
 impl From<&Admission> for log::Admission {
     fn from(admission: &Admission) -> Self {
         Self {
-            approvals: write_list(&admission.rules.approvals),
-            conditional: write_list(&admission.rules.conditional),
-            observed: write_list(&admission.rules.observed),
-            findings: message_list::write(&admission.rules.findings),
-            recording: admission.rules.recording.as_deref().map(Into::into),
-            data: admission.rules.data.as_deref().map(Into::into),
             call: admission.call.to_wire(),
             caller: Some((&admission.caller).into()),
             kind: log::ItemKind::from(admission.kind).into(),
@@ -198,63 +200,85 @@ impl From<&Admission> for log::Admission {
             observed_at_ms: admission.observed_at.0,
             tenant: admission.tenant.to_wire(),
             holds: admission.holds.iter().map(Into::into).collect(),
-            quote: admission.quote.as_deref().map(Into::into),
-            tags: admission.tags.clone(),
-            owner: admission.owner.as_deref().map(|owner| log::CostOwner {
-                cost_center: owner.cost_center.clone(),
-                team: owner.team.clone(),
-            }),
-            counts: admission.counts.iter().map(Into::into).collect(),
-            flow: write_flow(admission.rules.flow),
+            ..admission_extras(admission)
         }
+    }
+}
+
+/// Converts only the fields that `calls.rs` does not write.
+pub(super) fn admission_extras(admission: &Admission) -> log::Admission {
+    let RulesMet { approvals, flow, conditional, observed, findings, recording, data } = &admission.rules;
+    log::Admission {
+        quote: admission.quote.as_deref().map(Into::into),
+        tags: admission.tags.clone(),
+        counts: admission.counts.iter().map(Into::into).collect(),
+        approvals: write_list(approvals),
+        conditional: write_list(conditional),
+        observed: write_list(observed),
+        owner: admission
+            .owner
+            .as_deref()
+            .map(|owner| log::CostOwner { cost_center: owner.cost_center.clone(), team: owner.team.clone() }),
+        findings: message_list::write(findings),
+        flow: write_flow(*flow),
+        recording: recording.as_deref().map(Into::into),
+        data: data.as_deref().map(Into::into),
+        ..log::Admission::default()
     }
 }
 
 impl TryFrom<log::Admission> for Admission {
     type Error = DecodeError;
 
-    fn try_from(wire: log::Admission) -> Result<Self, DecodeError> {
-        Ok(Self {
+    fn try_from(mut wire: log::Admission) -> Result<Self, DecodeError> {
+        let admission = Self {
             call: raw("Admission.call", &wire.call)?,
-            caller: record("Admission.caller", wire.caller)?,
+            caller: record("Admission.caller", wire.caller.take())?,
             tenant: text("Admission.tenant", &wire.tenant)?,
             kind: enumeration::<log::ItemKind, _>("Admission.kind", wire.kind)?,
-            item: wire.item,
+            item: take(&mut wire.item),
             upstream: text("Admission.upstream", &wire.upstream)?,
             argument_digest: raw("Admission.argument_digest", &wire.argument_digest)?,
             decision: raw("Admission.decision", &wire.decision)?,
             grant: text("Admission.grant", &wire.grant)?,
             role_path: text_list("Admission.role_path", &wire.role_path)?,
-            rules: RulesMet {
-                flow: read_flow(wire.flow)?,
-                approvals: text_list("Admission.approvals", &wire.approvals)?,
-                conditional: text_list("Admission.conditional", &wire.conditional)?,
-                observed: text_list("Admission.observed", &wire.observed)?,
-                findings: message_list::read("Admission.findings", wire.findings)?,
-                recording: wire.recording.map(TryInto::try_into).transpose()?.map(Box::new),
-                data: wire.data.map(TryInto::try_into).transpose()?.map(Box::new),
-            },
             revision: Revision(wire.revision),
             mode: enumeration::<model::SealMode, _>("Admission.mode", wire.mode)?,
             observed_at: TimestampMs(wire.observed_at_ms),
-            holds: wire.holds.into_iter().map(TryInto::try_into).collect::<Decoded<_>>()?,
-            counts: wire.counts.into_iter().map(TryInto::try_into).collect::<Decoded<_>>()?,
-            quote: wire.quote.map(TryInto::try_into).transpose()?.map(Box::new),
-            tags: wire.tags,
-            owner: wire
-                .owner
-                .map(|owner| CostOwner { cost_center: owner.cost_center, team: owner.team }.into()),
-        })
+            holds: message_list::read("Admission.holds", take(&mut wire.holds))?,
+            rules: RulesMet::default(),
+            counts: Vec::new(),
+            quote: None,
+            tags: Tags::new(),
+            owner: None,
+        };
+        with_admission_extras(admission, wire)
     }
+}
+
+/// Sets the fields that [`admission_extras`] converts.
+pub(super) fn with_admission_extras(admission: Admission, wire: log::Admission) -> Decoded<Admission> {
+    Ok(Admission {
+        rules: RulesMet {
+            flow: read_flow(wire.flow)?,
+            approvals: text_list("Admission.approvals", &wire.approvals)?,
+            conditional: text_list("Admission.conditional", &wire.conditional)?,
+            observed: text_list("Admission.observed", &wire.observed)?,
+            findings: message_list::read("Admission.findings", wire.findings)?,
+            recording: wire.recording.map(TryInto::try_into).transpose()?.map(Box::new),
+            data: wire.data.map(TryInto::try_into).transpose()?.map(Box::new),
+        },
+        counts: message_list::read("Admission.counts", wire.counts)?,
+        quote: wire.quote.map(TryInto::try_into).transpose()?.map(Box::new),
+        tags: wire.tags,
+        owner: wire.owner.map(|owner| CostOwner { cost_center: owner.cost_center, team: owner.team }.into()),
+        ..admission
+    })
 }
 
 impl From<&Completion> for log::Completion {
     fn from(completion: &Completion) -> Self {
-        let taken_out = completion.taken_out.iter().cloned();
         Self {
-            taken_out: taken_out.map(|(what, count)| log::completion::TakenOut { what, count }).collect(),
-            findings: message_list::write(&completion.findings),
-            data: completion.data.as_deref().map(Into::into),
             call: completion.call.to_wire(),
             tenant: completion.tenant.to_wire(),
             outcome: log::CallOutcome::from(completion.outcome).into(),
@@ -263,30 +287,54 @@ impl From<&Completion> for log::Completion {
             duration_ms: completion.duration_ms,
             observed_at_ms: completion.observed_at.0,
             charges: completion.charges.iter().map(Into::into).collect(),
-            cost: completion.cost.as_deref().map(Into::into),
+            ..completion_extras(completion)
         }
+    }
+}
+
+/// Converts only the fields that `calls.rs` does not write.
+pub(super) fn completion_extras(completion: &Completion) -> log::Completion {
+    let taken_out = completion.taken_out.iter().cloned();
+    log::Completion {
+        cost: completion.cost.as_deref().map(Into::into),
+        taken_out: taken_out.map(|(what, count)| log::completion::TakenOut { what, count }).collect(),
+        findings: message_list::write(&completion.findings),
+        data: completion.data.as_deref().map(Into::into),
+        ..log::Completion::default()
     }
 }
 
 impl TryFrom<log::Completion> for Completion {
     type Error = DecodeError;
 
-    fn try_from(wire: log::Completion) -> Result<Self, DecodeError> {
-        Ok(Self {
+    fn try_from(mut wire: log::Completion) -> Result<Self, DecodeError> {
+        let completion = Self {
             call: raw("Completion.call", &wire.call)?,
             tenant: text("Completion.tenant", &wire.tenant)?,
             outcome: enumeration::<log::CallOutcome, _>("Completion.outcome", wire.outcome)?,
             result_digest: raw("Completion.result_digest", &wire.result_digest)?,
-            taken_out: wire.taken_out.into_iter().map(|one| (one.what, one.count)).collect(),
-            findings: message_list::read("Completion.findings", wire.findings)?,
-            data: wire.data.map(TryInto::try_into).transpose()?.map(Box::new),
             result_bytes: wire.result_bytes,
             duration_ms: wire.duration_ms,
             observed_at: TimestampMs(wire.observed_at_ms),
-            charges: wire.charges.into_iter().map(TryInto::try_into).collect::<Decoded<_>>()?,
-            cost: wire.cost.map(TryInto::try_into).transpose()?.map(Box::new),
-        })
+            charges: message_list::read("Completion.charges", take(&mut wire.charges))?,
+            cost: None,
+            taken_out: Vec::new(),
+            findings: Vec::new(),
+            data: None,
+        };
+        with_completion_extras(completion, wire)
     }
+}
+
+/// Sets the fields that [`completion_extras`] converts.
+pub(super) fn with_completion_extras(completion: Completion, wire: log::Completion) -> Decoded<Completion> {
+    Ok(Completion {
+        taken_out: wire.taken_out.into_iter().map(|one| (one.what, one.count)).collect(),
+        findings: message_list::read("Completion.findings", wire.findings)?,
+        data: wire.data.map(TryInto::try_into).transpose()?.map(Box::new),
+        cost: wire.cost.map(TryInto::try_into).transpose()?.map(Box::new),
+        ..completion
+    })
 }
 
 impl From<&Refusal> for log::Refusal {

@@ -27,13 +27,7 @@ impl TryFrom<log::AccountKey> for AccountKey {
     type Error = DecodeError;
 
     fn try_from(wire: log::AccountKey) -> Result<Self, DecodeError> {
-        // In the key of a row, a zero byte marks the end of a text.
-        if wire.subject.contains('\0') {
-            return Err(DecodeError::invalid("AccountKey.subject", "holds a zero byte"));
-        }
-        if wire.subject.len() > limits::SUBJECT_BYTES_MAX {
-            return Err(DecodeError::invalid("AccountKey.subject", "is longer than any subject"));
-        }
+        check_subject(&wire.subject)?;
         Ok(Self {
             tenant: text("AccountKey.tenant", &wire.tenant)?,
             limit: parsed("AccountKey.limit", &wire.limit)?,
@@ -41,6 +35,17 @@ impl TryFrom<log::AccountKey> for AccountKey {
             start: TimestampMs(wire.start_ms),
         })
     }
+}
+
+pub(super) fn check_subject(subject: &str) -> Decoded<&str> {
+    // In the key of a row, a zero byte marks the end of a text.
+    if subject.contains('\0') {
+        return Err(DecodeError::invalid("AccountKey.subject", "holds a zero byte"));
+    }
+    if subject.len() > limits::SUBJECT_BYTES_MAX {
+        return Err(DecodeError::invalid("AccountKey.subject", "is longer than any subject"));
+    }
+    Ok(subject)
 }
 
 messages! {

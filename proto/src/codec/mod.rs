@@ -9,6 +9,7 @@ mod activity;
 mod alert_evaluation;
 mod approval;
 mod audit_read;
+mod calls;
 mod command;
 mod controls;
 mod cost;
@@ -39,6 +40,7 @@ mod singleton_job;
 mod statements;
 mod subject;
 mod upstreams;
+mod wire;
 
 pub use activity::{decode_records, encode_records};
 pub use entry::{append_origin, decode_entry, encode_batch_entry, encode_command, encode_entry};

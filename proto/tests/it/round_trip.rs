@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use only1mcp_domain::activity::Record;
 use only1mcp_domain::audit::AuditEvent;
 use only1mcp_domain::command::{Command, Entry};
 use only1mcp_domain::model::Upstream;
@@ -10,6 +11,7 @@ use only1mcp_proto::codec::{
     encode_entry, encode_outcome, encode_records, encode_row,
 };
 use only1mcp_proto::{log, model};
+use prost::Message as _;
 
 use crate::descriptors::{first_field, oneof_fields};
 use crate::random::Gen;
@@ -57,6 +59,39 @@ fn records_survive_a_round_trip() {
         assert_eq!(decode_records(&encode_records(&records)).unwrap(), records);
     }
     assert_eq!(decode_records(&encode_records(&[])).unwrap(), Vec::new());
+}
+
+#[test]
+fn records_are_written_as_the_generated_types_write_them() {
+    for mut g in generators() {
+        let records = g.records();
+        let generated = log::Records { records: records.iter().map(Into::into).collect() };
+        assert_eq!(encode_records(&records), generated.encode_to_vec());
+    }
+}
+
+/// All nodes must read the same calls from an entry, whatever their version.
+#[test]
+fn damaged_calls_are_read_as_the_generated_types_read_them() {
+    let generated = |bytes: &[u8]| -> Option<Vec<Record>> {
+        log::Records::decode(bytes).ok()?.records.into_iter().map(|record| record.try_into().ok()).collect()
+    };
+    let is_call = |record: &Record| matches!(record, Record::Admission(_) | Record::Completion(_));
+    let (mut accepted, mut refused) = (0, 0);
+    for record in generators().take(3).flat_map(|mut g| g.records()).filter(is_call) {
+        let bytes = encode_records(&[record]);
+        // A key of another field, another wire type, a longer varint, and a default value.
+        let edits =
+            (0..bytes.len().min(600)).flat_map(|at| [0x08, 0x02, 0x80, bytes[at]].map(|mask| (at, mask)));
+        for (at, mask) in edits {
+            let mut damaged = bytes.clone();
+            damaged[at] ^= mask;
+            let read = decode_records(&damaged).ok();
+            assert_eq!(read, generated(&damaged), "byte {at} of {damaged:02x?}");
+            *if read.is_some() { &mut accepted } else { &mut refused } += 1;
+        }
+    }
+    assert!(accepted > 1_000 && refused > 1_000, "{accepted} accepted, {refused} refused");
 }
 
 #[test]
