@@ -1,31 +1,29 @@
 //! Turns the end of a call into its record and its answer.
 
-use std::collections::BTreeMap;
 use std::sync::{Arc, PoisonError};
 use std::time::Duration;
 
 use only1mcp_domain::activity::CallOutcome;
 use only1mcp_domain::decide::Reason;
 use only1mcp_domain::ids::Digest;
-use only1mcp_domain::model::{CallPart, SealMode};
+use only1mcp_domain::model::CallPart;
 use serde_json::value::RawValue;
 use tokio::time::timeout;
 
+use crate::call::receipt::add_receipt;
 use crate::call::run::{End, GatewayCall, SentTo, refuse_unrecorded, upstream_failure, wait_until_sealed};
 use crate::call::usage;
 use crate::config::ms;
 use crate::crypto::digest_of;
 use crate::dispatch::Dispatcher;
 use crate::inspection::{find_subjects, guards_answers, inspect_answer};
-use crate::json::{CANCELLED, Line, Message, RawObject, RpcError, code, notification, number, raw, string};
+use crate::json::{CANCELLED, Line, Message, RawObject, RpcError, code, notification, number, string};
 use crate::mask::{Masked, hides_data, mask_answer};
 use crate::pool::{expose_error, expose_result};
-use crate::ports::{AdmittedCall, CallCompletion, Receipt, Refused, ReportedUsage};
+use crate::ports::{AdmittedCall, CallCompletion, Refused, ReportedUsage};
 use crate::protocol::Method;
 use crate::session::EndReason;
 use crate::upstream::{Connection, UpstreamError};
-
-const RECEIPT: &str = "only1mcp/receipt";
 
 type Concluded = (Line, CallOutcome);
 
@@ -230,12 +228,8 @@ impl GatewayCall {
         if self.is_sessionless {
             crate::sessionless::complete(self.target.method.name(), &mut result);
         }
-        let receipt = ReceiptText::of(&receipt);
-        let meta = match result.object("_meta") {
-            Some(meta) => meta.with(RECEIPT, raw(&receipt)).to_raw(),
-            None => raw(&BTreeMap::from([(RECEIPT, &receipt)])),
-        };
-        let mut line = object.to_line_with("result", &result.with("_meta", meta));
+        add_receipt(&mut result, &receipt);
+        let mut line = object.to_line_with("result", &result);
         line.is_sessionless_result =
             self.is_sessionless && object.names().count() == 3 && object.source("jsonrpc") == Some("\"2.0\"");
         (line, outcome)
@@ -330,40 +324,5 @@ impl GatewayCall {
         dispatcher.lifecycle.tasks.spawn(async move {
             let _ = connection.send(&notification(CANCELLED, Some(params.to_raw()))).await;
         });
-    }
-}
-
-#[derive(serde::Serialize)]
-struct ReceiptText {
-    call: String,
-    node: u64,
-    epoch: u64,
-    revision: u64,
-    mode: &'static str,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    audit_index: Option<u64>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    event_hash: Option<String>,
-    state: &'static str,
-}
-
-impl ReceiptText {
-    fn of(receipt: &Receipt) -> Self {
-        let mode = match receipt.mode {
-            SealMode::Journaled => "journaled",
-            SealMode::Sealed => "sealed",
-            SealMode::BeforeDispatch => "before_dispatch",
-            SealMode::Completion => "completion",
-        };
-        Self {
-            call: receipt.call.to_string(),
-            node: receipt.node.0,
-            epoch: receipt.epoch,
-            revision: receipt.revision.0,
-            mode,
-            audit_index: receipt.audit.map(|(index, _)| index.0),
-            event_hash: receipt.audit.map(|(_, hash)| hash.to_string()),
-            state: if receipt.audit.is_some() { "sealed" } else { "pending" },
-        }
     }
 }

@@ -3,6 +3,7 @@
 mod admit;
 mod conclude;
 mod idle_timeout;
+mod receipt;
 mod run;
 mod running;
 mod target;

@@ -3,9 +3,9 @@
 
 use std::borrow::Cow;
 use std::cmp::Reverse;
-use std::collections::HashMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
+use foldhash::HashMap;
 use only1mcp_domain::ids::TenantId;
 use serde_json::json;
 use serde_json::value::RawValue;

@@ -34,6 +34,10 @@ fn forbidden(reason: Reason) -> Answer {
     error(StatusCode::FORBIDDEN, &RpcError::reason(reason), None)
 }
 
+fn no_session_key() -> Answer {
+    error(StatusCode::SERVICE_UNAVAILABLE, &RpcError::reason(Reason::Stale), None)
+}
+
 /// Returns the 404 after which a client begins a new session. It does not reveal whether the session was closed,
 /// belongs to another caller, or never existed.
 pub(crate) fn session_not_found() -> Answer {
@@ -243,8 +247,9 @@ impl Frontend {
             Ok(None) => return Err(bad_request("Mcp-Session-Id is missing")),
             Err(_) => return Err(bad_request("Mcp-Session-Id is not one value")),
         };
-        let key = self.token_key()?;
-        let token = key.open(text, self.cluster.now_ms()).map_err(|_| session_not_found())?;
+        let key = self.session_control.session_key().ok_or_else(no_session_key)?;
+        let token =
+            self.opened_tokens.open(key, text, self.cluster.now_ms()).map_err(|_| session_not_found())?;
         self.enter_session(&token, caller).map(|()| token)
     }
 
@@ -265,8 +270,7 @@ impl Frontend {
     }
 
     pub(crate) fn token_key(&self) -> Result<TokenKey, Answer> {
-        let key = self.session_control.token_key();
-        key.ok_or_else(|| error(StatusCode::SERVICE_UNAVAILABLE, &RpcError::reason(Reason::Stale), None))
+        self.session_control.token_key().ok_or_else(no_session_key)
     }
 }
 
@@ -296,7 +300,7 @@ pub(super) fn request_id(given: &str) -> String {
     let plain = !given.is_empty()
         && given.len() <= limits::NAME_BYTES_MAX
         && given.bytes().all(|byte| byte.is_ascii_graphic());
-    if plain { given.to_owned() } else { random_id().map(|id| id.to_string()).unwrap_or_default() }
+    if plain { given.to_owned() } else { McpSessionId(rand::random()).to_hex() }
 }
 
 /// Returns a random session id. `None` if the system provides no randomness.

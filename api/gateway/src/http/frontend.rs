@@ -12,7 +12,7 @@ use crate::lifecycle::Lifecycle;
 use crate::metrics::Metrics;
 use crate::placement::{Placement, ProxyPermits};
 use crate::ports::{ClusterView, SessionControl, UpstreamDirectory};
-use crate::session::SessionStore;
+use crate::session::{OpenedTokens, SessionStore};
 use crate::shared::Shared;
 use crate::upstream::HttpClient;
 
@@ -20,6 +20,7 @@ use crate::upstream::HttpClient;
 pub(crate) struct Frontend {
     pub(super) proxy_permits: ProxyPermits,
     pub(super) authenticator: Authenticator,
+    pub(super) opened_tokens: OpenedTokens,
     pub(super) forwarder: Forwarder,
     pub(super) config: Arc<Config>,
     pub(super) metrics: Arc<Metrics>,
@@ -47,6 +48,7 @@ impl Frontend {
         Arc::new(Self {
             proxy_permits: ProxyPermits::default(),
             authenticator: Authenticator::new(shared),
+            opened_tokens: OpenedTokens::default(),
             forwarder: Forwarder::new(shared),
             config: shared.config.clone(),
             metrics: shared.metrics.clone(),

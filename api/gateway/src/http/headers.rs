@@ -53,14 +53,15 @@ pub(crate) fn is_json(headers: &HeaderMap) -> bool {
 
 /// Whether the client accepts all media types in `kinds`. A client without an `Accept` header accepts any.
 pub(crate) fn accepts(headers: &HeaderMap, kinds: &[&str]) -> bool {
-    let values = || headers.get_all(ACCEPT).iter().filter_map(|value| value.to_str().ok());
-    if values().next().is_none() {
-        return true;
-    }
+    let all = headers.get_all(ACCEPT);
     // What MCP tells clients to send.
-    if values().any(|value| value == "application/json, text/event-stream")
+    if all.iter().any(|value| value == "application/json, text/event-stream")
         && kinds.iter().all(|kind| matches!(*kind, "application/json" | "text/event-stream"))
     {
+        return true;
+    }
+    let values = || all.iter().filter_map(|value| value.to_str().ok());
+    if values().next().is_none() {
         return true;
     }
     let ranges = || values().flat_map(|value| value.split(',')).filter_map(|range| range.split(';').next());
@@ -76,7 +77,8 @@ pub(crate) fn accepts(headers: &HeaderMap, kinds: &[&str]) -> bool {
 /// Returns a header's value for audit events, cut to the length that they can hold.
 pub(crate) fn audit_text(headers: &HeaderMap, name: &HeaderName) -> String {
     let value = headers.get(name).and_then(|value| value.to_str().ok()).unwrap_or_default();
-    value.chars().take(limits::EVENT_TEXT_BYTES_MAX).collect()
+    // Every character is one byte.
+    value.get(..limits::EVENT_TEXT_BYTES_MAX).unwrap_or(value).to_owned()
 }
 
 #[cfg(test)]

@@ -135,9 +135,11 @@ impl Frontend {
             // members.
             return Ok(empty(StatusCode::NO_CONTENT));
         }
-        let broadcasts: Vec<_> =
-            elsewhere.into_iter().map(|message| self.forwarder.broadcast(&incoming, message)).collect();
-        join_all(broadcasts).await;
+        if !elsewhere.is_empty() {
+            let broadcasts: Vec<_> =
+                elsewhere.into_iter().map(|message| self.forwarder.broadcast(&incoming, message)).collect();
+            join_all(broadcasts).await;
+        }
         let takes_streams = accepts(&incoming.headers, &["text/event-stream"]);
         // Without a stream only the session's home can put a question.
         let can_be_asked = takes_streams || session.is_some();

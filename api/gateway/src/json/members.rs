@@ -1,5 +1,5 @@
 //! Splits the text of an object into its members, in one pass and without a copy. serde_json reads the values;
-//! punctuation and strings without escapes are read here, because serde does not say where in the text an object lies.
+//! punctuation, plain numbers and strings without escapes are read here, because serde does not say where in the text an object lies.
 
 use bytestring::ByteString;
 use serde::Deserialize as _;
@@ -36,6 +36,13 @@ fn short_string(json: &str) -> Option<&str> {
     json.get(..end + 2).filter(|_| content.get(end) == Some(&b'"'))
 }
 
+/// Returns the digits with which `json` begins, if they are a whole number before a comma or a closing brace.
+fn plain_number(json: &str) -> Option<&str> {
+    let end = json.bytes().position(|byte| !byte.is_ascii_digit()).filter(|end| *end > 0)?;
+    let (number, rest) = json.split_at_checked(end)?;
+    (rest.starts_with([',', '}']) && (end == 1 || !number.starts_with('0'))).then_some(number)
+}
+
 struct MemberParser<'t> {
     text: &'t ByteString,
     rest: &'t str,
@@ -44,7 +51,9 @@ struct MemberParser<'t> {
 impl<'t> MemberParser<'t> {
     /// Skips white space.
     fn rest(&mut self) -> &'t str {
-        self.rest = self.rest.trim_start_matches([' ', '\t', '\n', '\r']);
+        if self.rest.as_bytes().first().is_some_and(|byte| *byte <= b' ') {
+            self.rest = self.rest.trim_start_matches([' ', '\t', '\n', '\r']);
+        }
         self.rest
     }
 
@@ -56,7 +65,10 @@ impl<'t> MemberParser<'t> {
     fn value(&mut self) -> Result<&'t str, BadObject> {
         let rest = self.rest();
         let parse = || <&RawValue>::deserialize(&mut serde_json::Deserializer::from_str(rest)).ok();
-        let value = short_string(rest).or_else(|| parse().map(RawValue::get)).ok_or(BadObject::Syntax)?;
+        let value = short_string(rest)
+            .or_else(|| plain_number(rest))
+            .or_else(|| parse().map(RawValue::get))
+            .ok_or(BadObject::Syntax)?;
         self.rest = self.rest.get(value.len()..).ok_or(BadObject::Syntax)?;
         Ok(value)
     }
@@ -112,7 +124,7 @@ mod tests {
     use super::*;
 
     const SAMPLE: &str =
-        r#" {"id":-1.5e3, "p\u0061rams" :{"a":[1,{}],"b" : "ü\"}" } ,"result":{},"x":null} "#;
+        r#" {"id":-1.5e3, "p\u0061rams" :{"a":[1,{}],"b" : "ü\"}" } ,"result":{},"n":10,"z":0,"x":null} "#;
 
     #[test]
     fn duplicate_is_found_among_few_and_many_members() {

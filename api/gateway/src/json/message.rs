@@ -1,7 +1,5 @@
 //! A JSON-RPC message: its kind and its raw members.
 
-use std::io::Write as _;
-
 use bytes::Bytes;
 use bytestring::ByteString;
 use serde_json::value::RawValue;
@@ -64,7 +62,7 @@ impl Message {
         })?;
         let id = object.get("id").and_then(RequestId::of);
         let invalid = |why| BadMessage::Invalid { id: id.clone(), why };
-        if object.text("jsonrpc").as_deref() != Some("2.0") {
+        if object.source("jsonrpc") != Some("\"2.0\"") && object.text("jsonrpc").as_deref() != Some("2.0") {
             return Err(invalid("jsonrpc must be \"2.0\""));
         }
         let answered = object.source("result").is_some() || object.source("error").is_some();
@@ -148,7 +146,15 @@ pub(crate) fn request(id: Box<RawValue>, method: &str, params: Box<RawValue>) ->
 /// Returns the line of a call. `method` needs no escapes.
 pub(crate) fn request_line(id: u64, method: &'static str, params: &RawObject) -> Line {
     let mut out = LineWriter::for_size(params.size() + 96);
-    let _ = write!(out.text, r#"{{"jsonrpc":"2.0","id":{id},"method":"{method}","params":"#);
+    for part in [
+        r#"{"jsonrpc":"2.0","id":"#,
+        itoa::Buffer::new().format(id),
+        r#","method":""#,
+        method,
+        r#"","params":"#,
+    ] {
+        out.text.extend_from_slice(part.as_bytes());
+    }
     params.write(&mut out, None);
     out.text.push(b'}');
     out.finish()

@@ -107,7 +107,11 @@ impl RawObject {
 
     /// Replaces the member in place, or appends it.
     pub(crate) fn set(&mut self, name: &str, value: Box<RawValue>) {
-        let text = ByteString::from(Box::<str>::from(value));
+        self.set_json(name, Box::<str>::from(value).into());
+    }
+
+    /// Does the same for text that the caller has written as valid JSON.
+    pub(crate) fn set_json(&mut self, name: &str, text: ByteString) {
         match self.members.iter_mut().find(|member| &*member.name == name) {
             Some(member) => (member.text, member.object) = (text, None),
             None => self.members.push(Member { name: name.into(), text, object: None }),

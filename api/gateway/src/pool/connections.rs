@@ -1,8 +1,8 @@
 //! Finds or opens the connection to an upstream.
 
-use std::collections::HashMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
+use foldhash::HashMap;
 use futures_util::FutureExt as _;
 use futures_util::future::BoxFuture;
 use only1mcp_domain::ids::{PrincipalId, TenantId, UpstreamId};
@@ -133,7 +133,7 @@ impl UpstreamPool {
         slot: &Arc<Slot>,
         session: Option<&Arc<Session>>,
     ) -> Result<Arc<Connection>, UpstreamError> {
-        if let Some(connection) = slot.open_connection().filter(|open| open.is_usable()) {
+        if let Some(connection) = slot.open_connection() {
             return Ok(connection);
         }
         let own = session.filter(|_| slot.state.upstream.session_mode == SessionMode::PerSession);

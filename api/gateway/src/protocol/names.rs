@@ -21,7 +21,7 @@ const LETTER_FIRST: &str = "u.";
 const UI: &str = "ui://";
 
 pub(crate) fn expose_name(upstream: &UpstreamId, own: &str) -> String {
-    format!("{upstream}{NAME_SEPARATOR}{own}")
+    [upstream.as_str(), NAME_SEPARATOR, own].concat()
 }
 
 pub(crate) fn expose_uri(upstream: &UpstreamId, own: &str) -> String {
@@ -34,8 +34,9 @@ pub(crate) fn expose_uri(upstream: &UpstreamId, own: &str) -> String {
 
 /// Returns the upstream's id and its own name for the item. `None` if the name has no valid prefix.
 pub(crate) fn split_name(exposed: &str) -> Option<(UpstreamId, &str)> {
-    let (upstream, own) = exposed.split_once(NAME_SEPARATOR)?;
-    Some((UpstreamId::new(upstream).ok()?, own))
+    // An id contains no underscore.
+    let (upstream, rest) = exposed.split_at_checked(exposed.bytes().position(|byte| byte == b'_')?)?;
+    Some((UpstreamId::new(upstream).ok()?, rest.strip_prefix(NAME_SEPARATOR)?))
 }
 
 /// Returns the upstream's id and its own URI for a resource. Accepts all three forms.

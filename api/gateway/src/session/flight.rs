@@ -1,12 +1,13 @@
 //! The requests in flight on this node. They can be cancelled by session and id, whichever node is the session's home.
 
-use std::collections::HashMap;
-use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
+use std::collections::hash_map::Entry;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
+use foldhash::HashMap;
 use only1mcp_domain::decide::Reason;
 use only1mcp_domain::ids::McpSessionId;
 use serde_json::value::RawValue;
-use tokio_util::sync::CancellationToken;
+use tokio::sync::SetOnce;
 
 use crate::json::{RequestId, RpcError, code};
 use crate::ports::CallerInfo;
@@ -38,8 +39,7 @@ impl EndReason {
 
 struct FlightEntry {
     caller: Arc<CallerInfo>,
-    ended: OnceLock<EndReason>,
-    token: CancellationToken,
+    ended: SetOnce<EndReason>,
 }
 
 #[derive(Default)]
@@ -67,21 +67,15 @@ impl Flights {
         max: usize,
     ) -> Result<Flight, InUse> {
         let key = (session, id.key.clone());
-        let mut table = lock(&self.0);
-        if table.entries.contains_key(&key) {
-            return Err(InUse::Id);
-        }
-        let count = table.per_session.entry(session).or_default();
+        let FlightTable { entries, per_session } = &mut *lock(&self.0);
+        let Entry::Vacant(vacant) = entries.entry(key.clone()) else { return Err(InUse::Id) };
+        let count = per_session.entry(session).or_default();
         if *count >= max {
             return Err(InUse::TooMany);
         }
         *count += 1;
-        let entry = Arc::new(FlightEntry {
-            caller: caller.clone(),
-            ended: OnceLock::new(),
-            token: CancellationToken::new(),
-        });
-        table.entries.insert(key.clone(), entry.clone());
+        let entry =
+            vacant.insert(Arc::new(FlightEntry { caller: caller.clone(), ended: SetOnce::new() })).clone();
         Ok(Flight { table: self.0.clone(), key, entry })
     }
 
@@ -137,7 +131,6 @@ impl Flights {
 fn end(entry: &FlightEntry, ended: EndReason) {
     // The first reason is kept.
     let _ = entry.ended.set(ended);
-    entry.token.cancel();
 }
 
 fn lock(table: &Mutex<FlightTable>) -> MutexGuard<'_, FlightTable> {
@@ -154,8 +147,7 @@ pub(crate) struct Flight {
 impl Flight {
     /// Resolves with the reason when the request must end early.
     pub(crate) async fn ended(&self) -> EndReason {
-        self.entry.token.cancelled().await;
-        self.entry.ended.get().cloned().unwrap_or(EndReason::Shutdown)
+        self.entry.ended.wait().await.clone()
     }
 }
 

@@ -6,7 +6,7 @@
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use tokio::sync::watch;
+use tokio::sync::Notify;
 
 use crate::config::Config;
 use crate::json::Line;
@@ -68,7 +68,10 @@ struct LogState {
     newest: u64,
     /// Sequence number up to which events were read.
     read: u64,
+    /// The number of the latest reader.
     reader: u64,
+    /// How many readers are not dropped yet, including those that were replaced.
+    readers: usize,
     finished: bool,
     /// The client has received an event id from which it can resume the stream.
     resumable: bool,
@@ -79,12 +82,19 @@ pub(crate) struct EventLog {
     pub(crate) stream: u64,
     bounds: Bounds,
     state: Mutex<LogState>,
-    changed: watch::Sender<()>,
+    changed: Notify,
+    reader_dropped: Notify,
 }
 
 impl EventLog {
     pub(crate) fn new(stream: u64, bounds: Bounds) -> Arc<Self> {
-        Arc::new(Self { stream, bounds, state: Mutex::default(), changed: watch::Sender::new(()) })
+        Arc::new(Self {
+            stream,
+            bounds,
+            state: Mutex::default(),
+            changed: Notify::new(),
+            reader_dropped: Notify::new(),
+        })
     }
 
     /// Appends a message. Returns false if the stream has ended or is lost.
@@ -100,14 +110,14 @@ impl EventLog {
 
     fn append(&self, message: Line, last: bool) -> bool {
         let taken = self.lock().append(message, last, self.bounds);
-        self.changed.send_replace(());
+        self.changed.notify_waiters();
         taken
     }
 
     /// Ends the stream. Its events can still be read.
     pub(crate) fn finish(&self) {
         self.lock().finished = true;
-        self.changed.send_replace(());
+        self.changed.notify_waiters();
     }
 
     pub(crate) fn is_finished(&self) -> bool {
@@ -122,14 +132,23 @@ impl EventLog {
     /// Resolves when the stream's reader is dropped and no other can follow. The reader must exist before this is
     /// called. Never resolves for a resumable stream, because a disconnect is no cancellation.
     pub(crate) async fn abandoned(&self) {
-        self.changed.closed().await;
-        if self.lock().resumable {
-            std::future::pending::<()>().await;
+        loop {
+            // Created first, so that it sees any change after the check.
+            let dropped = self.reader_dropped.notified();
+            if self.is_abandoned() {
+                return;
+            }
+            dropped.await;
         }
     }
 
+    fn is_abandoned(&self) -> bool {
+        let state = self.lock();
+        state.readers == 0 && !state.resumable
+    }
+
     pub(crate) fn has_reader(&self) -> bool {
-        self.changed.receiver_count() > 0
+        self.lock().readers > 0
     }
 
     /// Creates a reader that continues after event `seen`, or else where the last reader stopped. The previous reader
@@ -137,10 +156,11 @@ impl EventLog {
     pub(crate) fn reader(self: &Arc<Self>, seen: Option<u64>) -> EventReader {
         let mut state = self.lock();
         state.reader += 1;
+        state.readers += 1;
         let (seen, number) = (seen.unwrap_or(state.read).min(state.newest), state.reader);
         drop(state);
-        self.changed.send_replace(());
-        EventReader { log: self.clone(), seen, number, changed: self.changed.subscribe() }
+        self.changed.notify_waiters();
+        EventReader { log: self.clone(), seen, number }
     }
 
     fn lock(&self) -> MutexGuard<'_, LogState> {
@@ -194,7 +214,13 @@ pub(crate) struct EventReader {
     log: Arc<EventLog>,
     seen: u64,
     number: u64,
-    changed: watch::Receiver<()>,
+}
+
+impl Drop for EventReader {
+    fn drop(&mut self) {
+        self.log.lock().readers -= 1;
+        self.log.reader_dropped.notify_waiters();
+    }
 }
 
 impl EventReader {
@@ -215,17 +241,16 @@ impl EventReader {
     /// event.
     pub(crate) async fn next(&mut self) -> Option<Event> {
         loop {
-            self.changed.mark_unchanged();
+            let changed = self.log.changed.notified();
             if let Some(ready) = self.take() {
-                return ready;
+                return ready.inspect(|event| self.seen = event.seq);
             }
-            // `self.log` owns the sender, so it is not dropped.
-            self.changed.changed().await.ok()?;
+            changed.await;
         }
     }
 
     /// Returns `None` if the reader must wait, `Some(None)` if the stream has ended.
-    fn take(&mut self) -> Option<Option<Event>> {
+    fn take(&self) -> Option<Option<Event>> {
         let mut state = self.log.lock();
         if state.reader != self.number {
             return Some(None);
@@ -236,7 +261,6 @@ impl EventReader {
         if event.seq > self.seen + 1 && self.log.bounds.overflow == Overflow::Lose {
             return Some(None);
         }
-        self.seen = event.seq;
         if event.seq > state.read {
             state.read = event.seq;
             state.unread_bytes =

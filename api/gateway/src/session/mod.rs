@@ -2,6 +2,7 @@
 
 mod flight;
 mod log;
+mod opened_tokens;
 mod registry;
 mod state;
 mod stateful;
@@ -10,6 +11,7 @@ mod token;
 
 pub(crate) use flight::{EndReason, Flight, Flights, InUse};
 pub(crate) use log::{Bounds, Event, EventLog, EventReader};
+pub(crate) use opened_tokens::OpenedTokens;
 pub(crate) use registry::{SessionLimitReached, Sessions};
 pub(crate) use state::{SERVER_REQUESTS_MAX, ServerRequest, Session};
 pub(crate) use store::SessionStore;

@@ -1,8 +1,8 @@
 //! The table of sessions whose home is this node.
 
-use std::collections::HashMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 
+use foldhash::HashMap;
 use only1mcp_domain::ids::{McpSessionId, PrincipalId, TenantId};
 
 use crate::config::Config;

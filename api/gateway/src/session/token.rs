@@ -81,8 +81,9 @@ impl TokenKey {
 
     /// Errors: `Forged` if the token was not encrypted with this key, `Expired` if it has expired at `now_ms`.
     pub(crate) fn open(&self, text: &str, now_ms: u64) -> Result<TokenText, TokenError> {
-        let token = self.decrypt(&[LAYOUT], &[LAYOUT], text, TokenText::decode).ok_or(TokenError::Forged)?;
-        if now_ms >= token.expires_at_ms { Err(TokenError::Expired) } else { Ok(token) }
+        self.decrypt(&[LAYOUT], &[LAYOUT], text, TokenText::decode)
+            .ok_or(TokenError::Forged)?
+            .unless_expired(now_ms)
     }
 
     /// Seals what else a client holds for the gateway. It opens only with the same `bound`, which says what it is and whose.
@@ -104,6 +105,10 @@ impl dyn SessionControl {
 }
 
 impl TokenText {
+    pub(super) fn unless_expired(self, now_ms: u64) -> Result<Self, TokenError> {
+        if now_ms >= self.expires_at_ms { Err(TokenError::Expired) } else { Ok(self) }
+    }
+
     fn encode(&self) -> Vec<u8> {
         let mut out = Vec::with_capacity(160);
         out.extend_from_slice(&self.session.0);
@@ -162,10 +167,10 @@ fn take_text<'a>(input: &mut &'a [u8]) -> Option<&'a str> {
 }
 
 #[cfg(test)]
-mod tests {
+pub(super) mod tests {
     use super::*;
 
-    fn token() -> TokenText {
+    pub(in crate::session) fn token() -> TokenText {
         TokenText {
             session: McpSessionId([7; 16]),
             identity: Identity {

@@ -1,9 +1,9 @@
 //! One initialized connection to an upstream, over HTTP or to a process.
 
-use std::collections::HashMap;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
+use foldhash::HashMap;
 use http::HeaderMap;
 use only1mcp_domain::model::{Transport, Upstream};
 use serde_json::value::RawValue;

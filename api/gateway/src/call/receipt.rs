@@ -1,0 +1,75 @@
+//! Writes a call's receipt into its result. No value in it needs an escape, so it is written without a serializer.
+
+use only1mcp_domain::model::SealMode;
+
+use crate::json::RawObject;
+use crate::ports::Receipt;
+
+const RECEIPT: &str = "only1mcp/receipt";
+
+/// Sets the receipt in `_meta`, in place of any that the upstream has sent.
+pub(super) fn add_receipt(result: &mut RawObject, receipt: &Receipt) {
+    let mut json = String::with_capacity(288);
+    if let Some(mut meta) = result.object("_meta") {
+        push_receipt(&mut json, receipt);
+        meta.set_json(RECEIPT, json.into());
+        result.set("_meta", meta.to_raw());
+    } else {
+        json.extend(["{\"", RECEIPT, "\":"]);
+        push_receipt(&mut json, receipt);
+        json.push('}');
+        result.set_json("_meta", json.into());
+    }
+}
+
+fn push_receipt(json: &mut String, receipt: &Receipt) {
+    let mode = match receipt.mode {
+        SealMode::Journaled => "journaled",
+        SealMode::Sealed => "sealed",
+        SealMode::BeforeDispatch => "before_dispatch",
+        SealMode::Completion => "completion",
+    };
+    let mut digits = itoa::Buffer::new();
+    json.extend([r#"{"call":""#, &receipt.call.to_hex(), r#"","node":"#, digits.format(receipt.node.0)]);
+    json.extend([r#","epoch":"#, digits.format(receipt.epoch)]);
+    json.extend([r#","revision":"#, digits.format(receipt.revision.0), r#","mode":""#, mode]);
+    match receipt.audit {
+        Some((index, hash)) => {
+            json.extend([r#"","audit_index":"#, digits.format(index.0)]);
+            json.extend([r#","event_hash":""#, &hash.to_hex(), r#"","state":"sealed"}"#]);
+        }
+        None => json.push_str(r#"","state":"pending"}"#),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use only1mcp_domain::ids::{AuditIndex, CallId, Digest, NodeId, Revision};
+    use serde_json::{Value, json};
+
+    use super::*;
+
+    fn meta_after(result: &str, audit: Option<(AuditIndex, Digest)>) -> Value {
+        let (call, mode) = (CallId([0xab; 16]), SealMode::Journaled);
+        let mut result = RawObject::parse(result).unwrap();
+        add_receipt(
+            &mut result,
+            &Receipt { call, node: NodeId(2), epoch: 0, revision: Revision(7), mode, audit },
+        );
+        serde_json::from_str(result.source("_meta").unwrap()).unwrap()
+    }
+
+    #[test]
+    fn a_receipt_joins_or_replaces_what_the_upstream_has_sent() {
+        let mut receipt = json!({
+            "call": "ab".repeat(16), "node": 2, "epoch": 0, "revision": 7, "mode": "journaled", "state": "pending"
+        });
+        for result in ["{}", r#"{"_meta":7}"#, r#"{"_meta":{"only1mcp/receipt":"forged"}}"#] {
+            assert_eq!(meta_after(result, None), json!({RECEIPT: receipt}));
+        }
+        (receipt["audit_index"], receipt["event_hash"]) = (9.into(), "01".repeat(32).into());
+        receipt["state"] = "sealed".into();
+        let sealed = meta_after(r#"{"_meta":{"a":1}}"#, Some((AuditIndex(9), Digest([1; 32]))));
+        assert_eq!(sealed, json!({"a": 1, RECEIPT: receipt}));
+    }
+}
