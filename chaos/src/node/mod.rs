@@ -25,6 +25,7 @@ mod journal_port;
 pub use client_protocol::{Answer, CallRequest, Request};
 pub use encryption::encryptor;
 pub use host::{RunningNode, SimHost};
+pub(crate) use software::SYNC_MS_MAX;
 pub use software::software;
 pub use watched_stores::is_uncompressed;
 

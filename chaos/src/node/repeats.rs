@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
-use only1mcp_cluster::{AppliedNote, ProposeError};
+use only1mcp_cluster::{AppliedNote, OnSync, ProposeError};
 use only1mcp_domain::State;
 use only1mcp_domain::activity::Record;
 use only1mcp_domain::command::{Command, Entry};
@@ -42,7 +42,7 @@ impl RepeatingPort {
         tokio::spawn(async move {
             sleep(delay).await;
             // The result does not matter, because the batch's sender waits for the first proposal.
-            let _ = inner.propose_batch(entry, records, Instant::now() + REPEAT_WITHIN).await;
+            let _ = inner.propose_batch(entry, records, None, Instant::now() + REPEAT_WITHIN).await;
         });
     }
 }
@@ -118,13 +118,14 @@ impl ClusterPort for RepeatingPort {
         &self,
         entry: Entry,
         records: Bytes,
+        on_sync: Option<OnSync>,
         deadline: Instant,
     ) -> BoxFuture<'_, Result<Result<Outcome, Rejection>, ProposeError>> {
         if tracing::enabled!(tracing::Level::DEBUG) {
             log_batch(self, &entry, &records);
         }
         self.maybe_repeat(&entry, &records);
-        self.inner.propose_batch(entry, records, deadline)
+        self.inner.propose_batch(entry, records, on_sync, deadline)
     }
 
     fn is_alone(&self) -> bool {

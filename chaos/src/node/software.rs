@@ -186,12 +186,15 @@ async fn run_node(host: &Arc<SimHost>, life: Life) -> Result<(), String> {
     }
 }
 
+/// The longest time that a disk without faults takes for a sync.
+pub(crate) const SYNC_MS_MAX: u64 = 250;
+
 /// Syncs pending writes, mostly quickly, and sometimes only after a while.
 async fn sync_disk(host: Arc<SimHost>) {
     loop {
         let pause = {
             let mut times = locked(&host.disk_times);
-            if times.percent(1) { times.ms(20, 250) } else { times.ms(1, 5) }
+            if times.percent(1) { times.ms(20, SYNC_MS_MAX) } else { times.ms(1, 5) }
         };
         tokio::time::sleep(pause).await;
         if !host.is_paused() {

@@ -12,6 +12,7 @@ use only1mcp_enforcer::Clock as _;
 
 use crate::client::Job;
 use crate::faults::Fault;
+use crate::node::SYNC_MS_MAX;
 use crate::registrar::STALENESS_MS_MAX;
 use crate::scenarios::leases;
 use crate::shared::locked;
@@ -116,7 +117,8 @@ fn watch(world: &mut World, cut: &Cut) -> Result<(), String> {
             "node {node} admitted nothing within its bound, so nothing is shown ({clocks:?})"
         ));
     }
-    let wait_ms = world.shared.shape.stale_wait_ms;
+    // A refusal is returned once it is on disk.
+    let wait_ms = world.shared.shape.stale_wait_ms.saturating_add(SYNC_MS_MAX);
     let all = admitted_by(world, cut, admits_ms.saturating_add(wait_ms).saturating_add(2 * SLACK_MS));
     if let Some(late) = all.difference(&in_time).next() {
         return Err(format!(

@@ -92,7 +92,7 @@ impl Scenario {
             "sleep-not-counted" => Self::LeaseSleep,
             "freshness-at-receipt" | "no-revoked-in-flight" => Self::Staleness,
             "exposure-not-rechecked" | "exposure-not-sealed" => Self::Flow,
-            "published-before-sync" => Self::Alone,
+            "published-before-sync" | "sent-before-sync" => Self::Alone,
             _ => Self::Storm,
         }
     }

@@ -14,11 +14,10 @@ use only1mcp_domain::limits;
 use only1mcp_domain::model::{Mask, SealMode};
 use only1mcp_domain::price::Metering;
 use only1mcp_domain::time::TimestampMs;
-use tokio::sync::watch;
 use tokio::time::Instant;
 
 use crate::allowance::Held;
-use crate::batcher::Progress;
+use crate::batcher::{Progress, ProgressReceiver};
 use crate::enforcer::Enforcer;
 use crate::truncate::truncate;
 
@@ -37,7 +36,7 @@ pub struct Admitted {
     digest_key: Option<DigestKey>,
     taken_out: OnceLock<Vec<(String, u64)>>,
     findings: OnceLock<Vec<Finding>>,
-    progress: watch::Receiver<Progress>,
+    progress: ProgressReceiver,
     started: Instant,
     completed: AtomicBool,
     counted: AtomicBool,
@@ -53,7 +52,7 @@ impl Admitted {
         masks: Vec<Arc<Mask>>,
         finder: Option<Arc<SubjectFinder>>,
         digest_key: Option<DigestKey>,
-        progress: watch::Receiver<Progress>,
+        progress: ProgressReceiver,
     ) -> Self {
         held.keep_until_completion();
         let metering = held.plan.priced.metering.clone();
@@ -149,9 +148,9 @@ impl Admitted {
     /// Resolves when the upstream's response may leave the node. INVARIANT: P2
     pub async fn sealed(&self) -> Result<Receipt, Refused> {
         let audit = match self.admission.mode {
-            SealMode::Journaled => match *self.progress.borrow() {
+            SealMode::Journaled => match self.progress.now() {
                 Progress::Applied(applied) => applied.audit,
-                Progress::Queued | Progress::Journaled | Progress::Failed => None,
+                Progress::Queued | Progress::Synced | Progress::Failed => None,
             },
             SealMode::Sealed | SealMode::BeforeDispatch | SealMode::Completion => self.applied().await?,
         };
@@ -166,10 +165,7 @@ impl Admitted {
     }
 
     async fn applied(&self) -> Result<Option<(AuditIndex, Digest)>, Refused> {
-        let mut progress = self.progress.clone();
-        let reached = progress.wait_for(|p| matches!(p, Progress::Applied(_) | Progress::Failed)).await;
-        let reached = reached.map(|progress| *progress).unwrap_or(Progress::Failed);
-        let Progress::Applied(applied) = reached else { return Err(self.refuse(Reason::AuditUnavailable)) };
+        let applied = self.progress.applied().await.ok_or_else(|| self.refuse(Reason::AuditUnavailable))?;
         if !self.counted.swap(true, Ordering::Relaxed) {
             self.enforcer.metrics.committed(self.started.elapsed());
         }
@@ -224,11 +220,8 @@ impl Admitted {
             self.enforcer.intake.submit_required(record, false);
             return Ok(());
         }
-        let mut progress = self.enforcer.intake.submit_required_and_follow(record);
-        match progress.wait_for(|p| matches!(p, Progress::Applied(_) | Progress::Failed)).await {
-            Ok(reached) if matches!(*reached, Progress::Applied(_)) => Ok(()),
-            _ => Err(self.refuse(Reason::AuditUnavailable)),
-        }
+        let progress = self.enforcer.intake.submit_required_and_follow(record);
+        progress.applied().await.map(drop).ok_or_else(|| self.refuse(Reason::AuditUnavailable))
     }
 
     fn completion(

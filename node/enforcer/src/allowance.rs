@@ -83,9 +83,11 @@ impl Enforcer {
             let plan = terms.plan(call, evidence)?;
             Ok((plan.needs(), plan))
         };
-        let (held, mut plan) = self.wait_in_queue(call.id, deadline, plan).await?;
-        plan.drop_lifted_limits(&self.parts.cluster.state(), &held);
-        let (permits, holds) = held.into_iter().partition(|hold| hold.account.limit.counts_permits());
+        let (mut holds, mut plan) = self.wait_in_queue(call.id, deadline, plan).await?;
+        if holds.len() < plan.held().count() {
+            plan.drop_lifted_limits(&self.parts.cluster.state(), &holds);
+        }
+        let permits = holds.extract_if(.., |hold| hold.account.limit.counts_permits()).collect();
         Ok(Held {
             local_allowances: self.local_allowances.clone(),
             call: call.id,
@@ -127,8 +129,9 @@ impl Enforcer {
             entered.disarm();
             return Ok((Vec::new(), plan));
         }
-        let wait = deadline.saturating_duration_since(Instant::now()).min(WAIT_MAX);
-        let until = Instant::now() + wait;
+        let started = Instant::now();
+        let wait = deadline.saturating_duration_since(started).min(WAIT_MAX);
+        let until = started + wait;
         let until_log = now.plus_ms(u64::try_from(wait.as_millis()).unwrap_or(u64::MAX));
         let (answer, records) = self.local_allowances.hold(newest, call, needs, (until, until_log));
         records.into_iter().for_each(|record| self.intake.submit_required(record, true));

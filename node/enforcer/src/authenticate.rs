@@ -34,7 +34,7 @@ impl Enforcer {
         let record =
             view.state.api_keys.get(&id).map(|record| &record.value).filter(|key| key.token.is_none());
         let stored = record.map(|key| key.mac).unwrap_or_default();
-        let right = secret::verify(&cluster.key_hash_key, secret, &stored);
+        let right = self.verified_keys.verify(&cluster.key_hash_key, secret, &stored);
         let key = record.filter(|_| right).ok_or(Reason::KeyUnknown)?;
         key.check(view.now())?;
         Ok((key.tenant.clone(), key.principal.clone(), key.id.clone()))

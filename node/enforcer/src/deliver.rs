@@ -7,7 +7,7 @@
 use std::time::Duration;
 
 use bytes::Bytes;
-use only1mcp_cluster::ProposeError;
+use only1mcp_cluster::{OnSync, ProposeError};
 use only1mcp_domain::command::Entry;
 use only1mcp_domain::outcome::Rejection;
 use tokio::sync::watch;
@@ -41,6 +41,7 @@ pub(crate) enum Delivery {
 pub(crate) async fn deliver(
     parts: Parts,
     (entry, records): (Box<Entry>, Bytes),
+    mut on_sync: Option<OnSync>,
     delivery: watch::Sender<Delivery>,
     mut before: Option<watch::Receiver<Delivery>>,
 ) -> Result<(), String> {
@@ -54,7 +55,12 @@ pub(crate) async fn deliver(
             update(&delivery, Delivery::Sent(attempt, Instant::now()));
             match parts
                 .cluster
-                .propose_batch(Entry::clone(&entry), records.clone(), Instant::now() + PROPOSE_DEADLINE)
+                .propose_batch(
+                    Entry::clone(&entry),
+                    records.clone(),
+                    on_sync.take(),
+                    Instant::now() + PROPOSE_DEADLINE,
+                )
                 .await
             {
                 // Committed, so this node applies it in a moment. The batch is proposed again only if that takes

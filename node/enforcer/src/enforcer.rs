@@ -19,7 +19,7 @@ use crate::admitted::Admitted;
 use crate::allowance::Held;
 use crate::approvals::CallApprovals;
 use crate::audit_reads::AuditReads;
-use crate::batcher::{Intake, Progress};
+use crate::batcher::Intake;
 use crate::call::{CallFacts, CallToAdmit, NotAdmitted};
 use crate::declared::DeclaredCall;
 use crate::freshness::{Freshness, NotFresh, stale_wait, staleness_ms_max};
@@ -33,6 +33,7 @@ use crate::refusals::RefusalAggregator;
 use crate::routes::CompiledRoute;
 use crate::seal_mode::seal_mode;
 use crate::truncate::ITEM_BYTES_MAX;
+use crate::verified_keys::VerifiedKeys;
 use crate::view::{View, ViewCell};
 
 /// Maximum number of effects that a receiver may lag behind.
@@ -59,6 +60,7 @@ pub struct Enforcer {
     pub(crate) freshness: Freshness,
     used: UsedThisMinute,
     pub(crate) refused_keys: UsedThisMinute,
+    pub(crate) verified_keys: VerifiedKeys,
     paces: Arc<Paces>,
     draining: AtomicBool,
     disk_low: AtomicBool,
@@ -83,6 +85,7 @@ impl Enforcer {
             audit_reads: AuditReads::default(),
             used: UsedThisMinute::default(),
             refused_keys: UsedThisMinute::default(),
+            verified_keys: VerifiedKeys::default(),
             paces: Arc::default(),
             draining: AtomicBool::new(false),
             disk_low: AtomicBool::new(false),
@@ -221,7 +224,7 @@ impl Enforcer {
             declared.map_or((None, None), |declared| (Some(declared.access), declared.finder));
         let admission = Box::new(self.admission(&call, &held, &evidence, approvals, data));
         let (admission, record) = (Box::new(admission.for_ending()), Record::Admission(admission));
-        let Ok(mut progress) = self.intake.submit_and_follow(record, true) else {
+        let Ok(progress) = self.intake.submit_and_follow(record, true) else {
             return Err(self.refuse(facts, kind, item, Reason::Overloaded, None));
         };
         let admitted = Admitted::new(
@@ -233,9 +236,8 @@ impl Enforcer {
             digest_key,
             progress.clone(),
         );
-        match progress.wait_for(|p| !matches!(p, Progress::Queued)).await {
-            Ok(reached) if !matches!(*reached, Progress::Failed) => {}
-            _ => return Err(self.refuse(facts, kind, item, Reason::AuditUnavailable, None)),
+        if !progress.synced().await {
+            return Err(self.refuse(facts, kind, item, Reason::AuditUnavailable, None));
         }
         self.metrics.allowed();
         self.record_key(facts);
@@ -364,9 +366,10 @@ impl Enforcer {
         TimestampMs(self.parts.clock.now_ms())
     }
 
+    /// Returns random bytes for an id.
     pub fn random<const N: usize>(&self) -> [u8; N] {
         let mut bytes = [0; N];
-        self.parts.entropy.fill(&mut bytes);
+        self.parts.entropy.fill_id(&mut bytes);
         bytes
     }
 }

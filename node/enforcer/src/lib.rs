@@ -44,6 +44,7 @@ mod seal_mode;
 mod service;
 mod session_permit;
 mod truncate;
+mod verified_keys;
 mod view;
 mod zones;
 

@@ -77,7 +77,7 @@ impl Terms<'_> {
             metering.clone(),
             found,
         )?;
-        let mut touched = Vec::new();
+        let mut touched = Vec::with_capacity(found.len());
         for TouchedLimit { account, limit } in found {
             let Some(amount) = priced.most(limit.measure)? else { continue };
             let (account, end) = self.account_now(account, limit)?;
@@ -146,10 +146,15 @@ impl Terms<'_> {
 impl Plan {
     /// Returns the amounts that the node must hold before the call is sent. An account on which the call costs nothing
     /// needs no slice.
+    pub(crate) fn held(&self) -> impl Iterator<Item = &Hold> {
+        self.touched
+            .iter()
+            .filter(|touched| touched.hard && touched.hold.amount > 0)
+            .map(|touched| &touched.hold)
+    }
+
     pub(crate) fn needs(&self) -> Vec<Need> {
-        let held = self.touched.iter().filter(|touched| touched.hard && touched.hold.amount > 0);
-        let need = |Hold { account, end, amount }: Hold| Need { account, end, amount };
-        held.map(|touched| need(touched.hold.clone())).collect()
+        self.held().cloned().collect()
     }
 
     /// Removes accounts whose limit was removed while the call waited. Nothing is held on them, so nothing may be

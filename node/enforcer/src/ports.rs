@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
-use only1mcp_cluster::{AppliedNote, Background, PersonalPort, ProposeError};
+use only1mcp_cluster::{AppliedNote, Background, OnSync, PersonalPort, ProposeError};
 use only1mcp_domain::command::Entry;
 use only1mcp_domain::ids::NodeId;
 use only1mcp_domain::outcome::{Outcome, Rejection};
@@ -25,6 +25,11 @@ pub trait Clock: Send + Sync + 'static {
 /// Unpredictable bytes.
 pub trait Entropy: Send + Sync + 'static {
     fn fill(&self, bytes: &mut [u8]);
+
+    /// The same for an id, which is no secret and may come from a faster generator.
+    fn fill_id(&self, bytes: &mut [u8]) {
+        self.fill(bytes);
+    }
 }
 
 /// The replicated state machine, as this node sees it.
@@ -48,6 +53,7 @@ pub trait ClusterPort: Send + Sync + 'static {
         &self,
         entry: Entry,
         records: Bytes,
+        on_sync: Option<OnSync>,
         deadline: Instant,
     ) -> BoxFuture<'_, Result<Result<Outcome, Rejection>, ProposeError>>;
     /// Whether this node leads and has no other to replicate to, so that a commit is one write to its own disk.

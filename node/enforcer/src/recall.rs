@@ -10,7 +10,6 @@ use only1mcp_domain::ledger::{AccountKey, LimitId, limit_of_account};
 use only1mcp_domain::time::TimestampMs;
 use tokio::time::{Instant, timeout_at};
 
-use crate::batcher::Progress;
 use crate::enforcer::Enforcer;
 use crate::local_allowances::returns;
 
@@ -43,12 +42,8 @@ impl Enforcer {
         }
         let submitted: Vec<_> =
             returns(&parts).map(|record| self.intake.submit_required_and_follow(record)).collect();
-        for mut progress in submitted {
-            let reached = progress.wait_for(|p| matches!(p, Progress::Applied(_) | Progress::Failed));
-            match timeout_at(deadline, reached).await {
-                Ok(Ok(reached)) if matches!(*reached, Progress::Applied(_)) => {}
-                _ => return Err(RecallUnknown),
-            }
+        for progress in submitted {
+            timeout_at(deadline, progress.applied()).await.ok().flatten().ok_or(RecallUnknown)?;
         }
         Ok(recalled)
     }

@@ -11,7 +11,6 @@ use only1mcp_domain::inspection::Finding;
 use only1mcp_domain::limits::{EVENT_TEXT_BYTES_MAX, FEATURE_LEVEL_INTEROP, FEATURE_LEVEL_PEOPLE};
 use only1mcp_domain::model::{InspectionAction, Provider};
 
-use crate::batcher::Progress;
 use crate::call::{CallFacts, NotAdmitted};
 use crate::enforcer::Enforcer;
 use crate::truncate::{ITEM_BYTES_MAX, truncate};
@@ -75,10 +74,9 @@ impl Enforcer {
     async fn write_durably(&self, refusal: Refusal) {
         let tenant = trail(&self.view().state, &refusal.caller.tenant, &refusal.tenant).clone();
         if let Some(record) = self.fold.refused(refusal, tenant)
-            && let Ok(mut progress) = self.intake.submit_and_follow(record, true)
+            && let Ok(progress) = self.intake.submit_and_follow(record, true)
         {
-            let written = progress.wait_for(|p| !matches!(p, Progress::Queued));
-            let _ = tokio::time::timeout(REFUSAL_WAIT, written).await;
+            let _ = tokio::time::timeout(REFUSAL_WAIT, progress.synced()).await;
         }
     }
 

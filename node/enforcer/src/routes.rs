@@ -2,10 +2,11 @@
 //! The first call compiles it, and later ones find it with one lookup. Routes are invalidated when their source records
 //! change. Each call is still decided, priced and held individually.
 
-use std::collections::HashMap;
-use std::hash::{BuildHasher as _, RandomState};
+use std::hash::BuildHasher as _;
 use std::sync::{Arc, OnceLock, PoisonError, RwLock};
 
+use foldhash::HashMap;
+use foldhash::quality::RandomState;
 use only1mcp_domain::decide::{ResolvedRequest, RolePath};
 use only1mcp_domain::ids::{ApiKeyId, PrincipalId, ProjectId, TenantId, UpstreamId};
 use only1mcp_domain::ledger::TouchedLimit;
@@ -100,7 +101,7 @@ struct Known {
 
 impl Routes {
     pub(crate) fn of(records: Arc<State>) -> Arc<Self> {
-        Arc::new(Self { records, hasher: RandomState::new(), known: RwLock::default() })
+        Arc::new(Self { records, hasher: RandomState::default(), known: RwLock::default() })
     }
 
     /// Whether `state` still has the same records. INVARIANT: P1, P4

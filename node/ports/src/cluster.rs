@@ -6,6 +6,7 @@ use bytes::Bytes;
 use futures_util::TryFutureExt as _;
 use futures_util::future::BoxFuture;
 use only1mcp_cluster::Background;
+use only1mcp_cluster::OnSync;
 use only1mcp_consensus::{AppliedNote, Handle, ProposeError};
 use only1mcp_domain::State;
 use only1mcp_domain::command::Entry;
@@ -57,9 +58,12 @@ impl ClusterPort for ConsensusPort {
         &self,
         entry: Entry,
         records: Bytes,
+        on_sync: Option<OnSync>,
         deadline: Instant,
     ) -> BoxFuture<'_, Result<Result<Outcome, Rejection>, ProposeError>> {
-        Box::pin(self.0.propose_batch(entry, records, deadline).map_ok(|committed| committed.outcome))
+        Box::pin(
+            self.0.propose_batch(entry, records, on_sync, deadline).map_ok(|committed| committed.outcome),
+        )
     }
 
     fn is_alone(&self) -> bool {

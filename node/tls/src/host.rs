@@ -100,6 +100,10 @@ impl only1mcp_enforcer::Entropy for HostEntropy {
     fn fill(&self, bytes: &mut [u8]) {
         (*self).fill(bytes);
     }
+
+    fn fill_id(&self, bytes: &mut [u8]) {
+        rand::fill(bytes);
+    }
 }
 
 #[cfg(all(test, target_os = "linux"))]

@@ -20,7 +20,7 @@ pub use background::Background;
 pub use calls::{Recalled, Receipt, Refused, ReportedUsage};
 pub use notes::{AppliedNote, BatchNote};
 pub use personal::{Encrypting, NoEncryption, NotEncrypted, Opened, PersonalPort, WrappedGenerationKey};
-pub use proposals::{Committed, MembershipError, ProposeError};
+pub use proposals::{Committed, MembershipError, OnSync, ProposeError};
 pub use reads::{AuditReadError, ReadError, RetentionDue, Scrub};
 pub use recordings::{RecordedText, RecordingSearch, RecordingsPort};
 pub use reports::{FileReceiver, Period, ReportAnswer, ReportFailure, ReportFile, ReportPort};

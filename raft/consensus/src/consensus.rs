@@ -120,7 +120,7 @@ impl Consensus {
             Some(opened.durable),
         )
         .with_background(options.background.clone())
-        .with_sole_member(sole_member)
+        .with_sole_member(sole_member.clone())
         .with_digests_every(options.digest_every_entries)
         .with_feature_level_max(options.feature_level_max);
         let promises = Arc::new(Promises::default());
@@ -156,6 +156,7 @@ impl Consensus {
             options,
             raft,
             published,
+            sole_member,
             directory,
             links,
             gate,

@@ -22,6 +22,7 @@ use crate::network::{Directory, Lane, Links, PeerTarget, Promises, UrgentCommits
 use crate::options::{Options, Timing};
 use crate::published::Published;
 use crate::scrub::ScrubState;
+use crate::store::SoleMember;
 use crate::suspension::SuspendDetector;
 use crate::trail::{IndexState, Trail, TrailError, Tree};
 use crate::types::{Member, Raft};
@@ -43,6 +44,7 @@ pub(crate) struct Shared {
     pub gate: Arc<VoteGate>,
     pub leader_contact: Arc<LeaderContact>,
     pub log_was_cut: bool,
+    pub sole_member: SoleMember,
     pub suspend_detector: SuspendDetector,
     pub promises: Arc<Promises>,
     pub stability: MemberStability,
@@ -291,6 +293,10 @@ impl Handle {
             std::future::pending().await
         };
         let _ = timeout_at(until, changed).await;
+    }
+
+    pub(crate) fn sole_member(&self) -> &SoleMember {
+        &self.shared.sole_member
     }
 
     pub(crate) fn urgent_commits(&self) -> &UrgentCommits {

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};
 
+use only1mcp_cluster::OnSync;
 use only1mcp_domain::ids::NodeId;
 use only1mcp_domain::mutants::{Mutant, is};
 
@@ -26,6 +27,14 @@ pub(crate) fn read_index(node: NodeId, found: Option<u64>) -> Option<u64> {
 /// Whether an append that is reported early also counts as durable.
 pub(crate) fn publishes_before_sync() -> bool {
     is(Mutant::PublishedBeforeSync)
+}
+
+/// Returns what to run after a sync. With `SentBeforeSync` it runs now.
+pub(crate) fn on_sync(mut on_sync: Option<OnSync>) -> Option<OnSync> {
+    if let Some(early) = on_sync.take_if(|_| is(Mutant::SentBeforeSync)) {
+        early();
+    }
+    on_sync
 }
 
 /// Returns a snapshot's metadata. With `SnapshotWithoutMembership` the membership is missing.

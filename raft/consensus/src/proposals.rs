@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
+use only1mcp_cluster::OnSync;
 use only1mcp_domain::apply::{change_statement, statement};
 use only1mcp_domain::audit::OriginStatement;
 use only1mcp_domain::command::{Command, Entry, Origin, RecordChange, Signed};
@@ -65,11 +66,15 @@ impl Handle {
         &self,
         entry: Entry,
         records: Bytes,
+        on_sync: Option<OnSync>,
         deadline: Instant,
     ) -> impl Future<Output = Result<Committed, ProposeError>> {
         // Encoded here, so that the future does not carry the entry.
-        let bytes = self.signed(entry, |entry| codec::encode_batch_entry(entry, records));
-        self.propose_bytes(bytes.into(), deadline)
+        let bytes = Bytes::from(self.signed(entry, |entry| codec::encode_batch_entry(entry, records)));
+        if let Some(on_sync) = on_sync {
+            self.sole_member().watch(bytes.clone(), on_sync);
+        }
+        self.propose_bytes(bytes, deadline)
     }
 
     async fn propose_bytes(&self, bytes: Bytes, deadline: Instant) -> Result<Committed, ProposeError> {

@@ -47,10 +47,12 @@ pub enum Mutant {
     ExposureNotSealed,
     /// A single node publishes an entry that it has applied, although the entry is not on disk yet.
     PublishedBeforeSync,
+    /// A single node sends a call before its log has the admission on disk.
+    SentBeforeSync,
 }
 
 impl Mutant {
-    pub const ALL: [(Self, &'static str); 20] = [
+    pub const ALL: [(Self, &'static str); 21] = [
         (Self::NoVoteGate, "no-vote-gate"),
         (Self::TtlReclaim, "ttl-reclaim"),
         (Self::RefundAtRestart, "refund-at-restart"),
@@ -71,6 +73,7 @@ impl Mutant {
         (Self::ExposureNotRechecked, "exposure-not-rechecked"),
         (Self::ExposureNotSealed, "exposure-not-sealed"),
         (Self::PublishedBeforeSync, "published-before-sync"),
+        (Self::SentBeforeSync, "sent-before-sync"),
     ];
 
     pub fn parse(text: &str) -> Option<Self> {

@@ -19,7 +19,8 @@ use only1mcp_proto::codec::encode_records;
 use tokio::sync::watch;
 use tokio::time::Instant;
 
-use super::intake::{Item, Progress, WakeBy};
+use super::intake::{Item, WakeBy};
+use super::progress::{Progress, ProgressSender};
 use super::record_size::approximate_bytes;
 use crate::deliver::Delivery;
 use crate::journal_record::NumberedBatch;
@@ -44,11 +45,12 @@ fn in_flight_max(waiting: usize) -> usize {
     max
 }
 
-/// How long records gather while a batch is being sent, before they are journaled. They gather up to [`LARGER_MAX`]
-/// times as long behind a queue of batches. So a slow quorum, or none, delays only callers that need one.
-const GATHER_TIME: Duration = Duration::from_millis(5);
-/// The next batch gathers this much longer for each waiting one, up to this factor. Otherwise batches would be made
-/// faster than they are taken, and would only be smaller.
+/// How long records gather while a batch is being sent, before they are journaled. So a slow quorum, or none, delays only
+/// callers that need one. A round of a busy cluster fits into it; otherwise its calls would be split over two batches.
+const GATHER_TIME: Duration = Duration::from_millis(10);
+/// Behind a queue of batches, the next one gathers this long for each of them, up to [`LARGER_MAX`] times. Otherwise batches
+/// would be made faster than they are taken, and would only be smaller.
+const GATHER_STEP: Duration = Duration::from_millis(5);
 const LARGER_MAX: u32 = 10;
 /// Maximum number of journaled batches waiting to be sent. When there are more, records queue up, and then callers are
 /// refused.
@@ -58,35 +60,36 @@ pub(super) const QUEUE_MAX: usize = 16 * 1_024;
 /// How long a record that is not urgent waits for others to join it.
 const LINGER: Duration = Duration::from_millis(10);
 /// A batch costs as much as several calls. If the number of urgent records in the last round reached this range, the
-/// next batch waits for as many again, up to the end of the range and for at most [`BATCH_TARGET_WAIT`].
+/// next batch waits for as many again, up to the end of the range. It waits no longer than that round took, and at
+/// most [`BATCH_TARGET_WAIT`].
 const BATCH_TARGET: RangeInclusive<usize> = 4..=16;
-const BATCH_TARGET_WAIT: Duration = Duration::from_millis(2);
+const BATCH_TARGET_WAIT: Duration = Duration::from_millis(5);
 /// How often a single node journals a batch anyway, to free old journal files and their data keys.
 const JOURNAL_INTERVAL: Duration = Duration::from_secs(60);
 
 /// The progress subscribers of a batch's records, in record order.
 #[derive(Clone, Default)]
-pub(super) struct Followers(Arc<[Option<watch::Sender<Progress>>]>);
+pub(super) struct Followers(Arc<[Option<ProgressSender>]>);
 
 impl Followers {
     /// The batch is on this node's disk. INVARIANT: P2 (only then is the call of an admission sent)
-    pub(super) fn journaled(&self) {
+    pub(super) fn synced(&self) {
         for sender in self.0.iter().flatten() {
-            sender.send_replace(Progress::Journaled);
+            sender.send(Progress::Synced);
         }
     }
 
     fn applied(&self, results: &[RecordApplied]) {
         for (sender, applied) in self.0.iter().zip(results) {
             if let Some(sender) = sender {
-                sender.send_replace(Progress::Applied(*applied));
+                sender.send(Progress::Applied(*applied));
             }
         }
     }
 
     fn failed(&self) {
         for sender in self.0.iter().flatten() {
-            sender.send_replace(Progress::Failed);
+            sender.send(Progress::Failed);
         }
     }
 }
@@ -107,6 +110,8 @@ impl FormedBatch {
 /// A batch that is to be sent.
 pub(super) struct OutgoingBatch {
     pub(super) batch: NumberedBatch,
+    /// Its followers, if it is not in the journal and they wait for the log instead.
+    pub(super) unsynced: Option<Followers>,
     pub(super) delivery: watch::Sender<Delivery>,
     /// The delivery of the batch before it, if that one is not applied yet.
     pub(super) before: Option<watch::Receiver<Delivery>>,
@@ -141,10 +146,11 @@ pub(super) struct Batches {
     /// Number of urgent records in `pending`.
     urgent: usize,
     pending_since: Option<Instant>,
-    urgent_since: Option<Instant>,
     /// Number of urgent records in the latest batch, and of those that the next one waits for.
     last_urgent: usize,
     batch_target: usize,
+    /// Until when it waits for them.
+    target_until: Instant,
     /// The place of the latest batch in the journal, and when it was made.
     last_journaled: (u64, Instant),
     /// The batch being flushed to disk.
@@ -171,9 +177,9 @@ impl Batches {
             pending: VecDeque::new(),
             urgent: 0,
             pending_since: None,
-            urgent_since: None,
             last_urgent: 0,
             batch_target: 1,
+            target_until: now,
             last_journaled: (recovered.position, now),
             flushing: None,
             ready: VecDeque::new(),
@@ -210,7 +216,6 @@ impl Batches {
 
     pub(super) fn queue(&mut self, item: Item, now: Instant) {
         self.pending_since.get_or_insert(now);
-        self.urgent_since = self.urgent_since.or(item.urgent.then_some(now));
         self.urgent += usize::from(item.urgent);
         self.pending.push_back(item);
     }
@@ -235,17 +240,17 @@ impl Batches {
             return Some(self.formed_at);
         }
         let behind = u32::try_from(self.ready.len()).map_or(LARGER_MAX, |ready| ready.min(LARGER_MAX));
-        Some((self.sent_at + GATHER_TIME).max(self.formed_at + GATHER_TIME * behind))
+        Some((self.sent_at + GATHER_TIME).max(self.formed_at + GATHER_STEP * behind))
     }
 
     /// Returns when the next batch is to be formed; `None` if that depends on another event.
     fn due_at(&self) -> Option<Instant> {
         let since = self.pending_since?;
         let is_enough = self.urgent >= self.batch_target || self.pending.len() >= limits::BATCH_RECORDS_MAX;
-        let wanted = match self.urgent_since {
+        let wanted = match self.urgent {
             _ if is_enough => since,
-            Some(urgent_since) => urgent_since + BATCH_TARGET_WAIT,
-            None => since + LINGER,
+            0 => since + LINGER,
+            _ => self.target_until,
         };
         Some(wanted.max(self.not_before()?))
     }
@@ -288,7 +293,6 @@ impl Batches {
         if self.pending.is_empty() {
             self.pending_since = None;
         }
-        self.urgent_since = self.urgent_since.filter(|_| self.urgent > 0);
         // An open call is a row of the state.
         if is_alone() && records.iter().all(|record| approximate_bytes(record) <= limits::ROW_BYTES_MAX) {
             records.insert(0, Record::Alone { journaled: self.must_journal(&records, now) });
@@ -339,13 +343,20 @@ impl Batches {
         self.sent_at = now;
         let before = self.in_flight.last_key_value().map(|(_, before)| before.delivery.subscribe());
         let delivery = rest.delivery.clone();
+        let unsynced = rest.position.is_none().then(|| rest.followers.clone());
         self.in_flight.insert(batch.sequence, rest);
-        Some(OutgoingBatch { batch, delivery, before })
+        Some(OutgoingBatch { batch, unsynced, delivery, before })
     }
 
     /// The batch is applied here, each record with this result. Returns what that changes in the local allowances.
-    pub(super) fn applied(&mut self, sequence: u64, results: &[RecordApplied]) -> Option<Posting> {
+    pub(super) fn applied(
+        &mut self,
+        sequence: u64,
+        results: &[RecordApplied],
+        now: Instant,
+    ) -> Option<Posting> {
         self.in_flight.get(&sequence)?.followers.applied(results);
+        self.target_until = now + now.saturating_duration_since(self.formed_at).min(BATCH_TARGET_WAIT);
         let round = self.last_urgent + self.urgent;
         self.batch_target = if round < *BATCH_TARGET.start() { 1 } else { round.min(*BATCH_TARGET.end()) };
         Some(self.end(sequence))

@@ -37,24 +37,41 @@ fn urgent_records_go_at_once_and_others_linger() {
     assert_eq!(batches.due_at(), None);
 }
 
+/// Returns the batches after a round of `calls` urgent records that took `took`, and the end of that round.
+fn after_round(calls: usize, took: Duration) -> (Batches, Instant) {
+    let start = Instant::now();
+    let mut batches = begun(start);
+    (0..calls).for_each(|_| batches.queue(notice(true), start));
+    let sequence = journal(&mut batches, start, 1);
+    batches.next_to_send(start).unwrap();
+    assert_eq!(batches.rest(start), (WakeBy::Nothing, Some(start + GATHER_TIME)));
+    batches.applied(sequence, &[], start + took).unwrap();
+    batches.forget_applied();
+    (batches, start + took)
+}
+
 #[test]
 fn a_batch_waits_for_company_only_after_a_busy_round() {
+    let took = Duration::from_millis(1);
     for (round, waits) in [(*BATCH_TARGET.start() - 1, false), (*BATCH_TARGET.start(), true)] {
-        let now = Instant::now();
-        let mut batches = begun(now);
-        (0..round).for_each(|_| batches.queue(notice(true), now));
-        let sequence = journal(&mut batches, now, 1);
-        batches.next_to_send(now).unwrap();
-        assert_eq!(batches.rest(now), (WakeBy::Nothing, Some(now + GATHER_TIME)));
-        batches.applied(sequence, &[]).unwrap();
-        batches.forget_applied();
-        assert_eq!(batches.rest(now), (WakeBy::Urgent(1), Some(now + LINGER)));
-        assert_eq!(batches.rest(now + LINGER), (WakeBy::Any, None));
+        let (mut batches, now) = after_round(round, took);
+        let lingered = now - took + LINGER;
+        assert_eq!(batches.rest(now), (WakeBy::Urgent(1), Some(lingered)));
+        assert_eq!(batches.rest(lingered), (WakeBy::Any, None));
         batches.queue(notice(true), now);
-        assert_eq!(batches.due_at(), Some(if waits { now + BATCH_TARGET_WAIT } else { now }));
+        assert_eq!(batches.due_at(), Some(if waits { now + took } else { now }));
         (1..round).for_each(|_| batches.queue(notice(true), now));
         assert_eq!(batches.due_at(), Some(now));
     }
+}
+
+#[test]
+fn the_wait_for_company_is_bounded_and_counts_from_the_busy_round() {
+    let (mut batches, ended) = after_round(*BATCH_TARGET.end(), BATCH_TARGET_WAIT * 2);
+    let limit = ended + BATCH_TARGET_WAIT;
+    batches.queue(notice(true), limit - Duration::from_nanos(1));
+    assert!(batches.form(limit - Duration::from_nanos(1), || false).is_none());
+    assert!(batches.form(limit, || false).is_some());
 }
 
 #[test]
@@ -68,7 +85,7 @@ fn an_unjournaled_batch_has_none_before_it_and_none_behind_it() {
     batches.next_to_send(start).unwrap();
     batches.queue(notice(true), start);
     assert!(batches.form(later, || false).is_none());
-    batches.applied(1, &[]).unwrap();
+    batches.applied(1, &[], Instant::now()).unwrap();
     batches.forget_applied();
     assert!(batches.must_journal(&[], start + JOURNAL_INTERVAL));
     journal(&mut batches, later, 1);
@@ -120,7 +137,7 @@ fn the_journal_keeps_what_a_restart_needs() {
     let sequence = journal(&mut batches, now, 9);
     assert!(batches.next_to_send(now).is_some());
     assert_eq!(batches.needed_from(), 7, "the end is not applied yet");
-    assert_eq!(batches.applied(sequence, &[]).unwrap().over, [CallId([1; 16])]);
+    assert_eq!(batches.applied(sequence, &[], Instant::now()).unwrap().over, [CallId([1; 16])]);
     assert_eq!(batches.needed_from(), 9);
     batches.forget_applied();
     assert!(batches.is_idle() && batches.needed_from() == 9);

@@ -5,23 +5,12 @@
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use only1mcp_cluster::PersonalPort;
-use only1mcp_domain::activity::{Record, RecordApplied};
-use tokio::sync::{Notify, watch};
+use only1mcp_domain::activity::Record;
+use tokio::sync::Notify;
 
 use super::batches::QUEUE_MAX;
+use super::progress::{self, ProgressReceiver, ProgressSender};
 use crate::truncate::{caller_of, truncate_texts};
-
-/// The progress of a record.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Progress {
-    Queued,
-    /// On this node's disk.
-    Journaled,
-    /// In the audit chain, and applied by this node's own state machine.
-    Applied(RecordApplied),
-    /// Whether the record was applied will never be known here.
-    Failed,
-}
 
 /// Why a record was not taken.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
@@ -37,7 +26,7 @@ pub(super) struct Item {
     pub(super) record: Record,
     /// Whether its batch is made at once.
     pub(super) urgent: bool,
-    pub(super) progress: Option<watch::Sender<Progress>>,
+    pub(super) progress: Option<ProgressSender>,
 }
 
 impl Item {
@@ -101,10 +90,11 @@ pub(crate) struct Intake {
 pub(crate) struct Submitted(Arc<Shared>);
 
 impl Submitted {
-    pub(super) fn take(&self) -> Vec<Item> {
+    /// Exchanges the submitted records for `empty`, so that the queue does not have to grow again.
+    pub(super) fn take(&self, empty: &mut Vec<Item>) {
         let mut queue = self.0.queue();
         (queue.urgent, queue.wake_by) = (0, WakeBy::Nothing);
-        std::mem::take(&mut queue.items)
+        std::mem::swap(&mut queue.items, empty);
     }
 
     pub(super) fn is_empty(&self) -> bool {
@@ -144,8 +134,8 @@ impl Intake {
     }
 
     /// Submits a required record, and returns its progress. See [`Intake::submit_required`].
-    pub(crate) fn submit_required_and_follow(&self, record: Record) -> watch::Receiver<Progress> {
-        let (sender, receiver) = watch::channel(Progress::Queued);
+    pub(crate) fn submit_required_and_follow(&self, record: Record) -> ProgressReceiver {
+        let (sender, receiver) = progress::channel();
         let _ = self.send(Item { record, urgent: true, progress: Some(sender) }, usize::MAX);
         receiver
     }
@@ -155,8 +145,8 @@ impl Intake {
         &self,
         record: Record,
         urgent: bool,
-    ) -> Result<watch::Receiver<Progress>, ActivityError> {
-        let (sender, receiver) = watch::channel(Progress::Queued);
+    ) -> Result<ProgressReceiver, ActivityError> {
+        let (sender, receiver) = progress::channel();
         self.send(Item { record, urgent, progress: Some(sender) }, QUEUE_MAX)?;
         Ok(receiver)
     }

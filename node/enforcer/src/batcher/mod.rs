@@ -11,6 +11,7 @@
 
 mod batches;
 mod intake;
+mod progress;
 mod record_size;
 
 use std::pin::pin;
@@ -20,7 +21,7 @@ use std::time::Duration;
 use futures_util::StreamExt as _;
 use futures_util::future::BoxFuture;
 use futures_util::stream::FuturesUnordered;
-use only1mcp_cluster::{AppliedNote, BatchNote};
+use only1mcp_cluster::{AppliedNote, BatchNote, OnSync};
 use only1mcp_domain::activity::{Batch, Record, keeps_open_calls};
 use only1mcp_domain::command::{Command, Entry};
 use only1mcp_domain::ids::NodeId;
@@ -35,7 +36,8 @@ use tracing::warn;
 use self::batches::Batches;
 pub use self::intake::ActivityError;
 use self::intake::Item;
-pub(crate) use self::intake::{Intake, Progress, Submitted};
+pub(crate) use self::intake::{Intake, Submitted};
+pub(crate) use self::progress::{Progress, ProgressReceiver};
 pub(crate) use self::record_size::approximate_bytes;
 use crate::deliver::deliver;
 use crate::journal_record::JournalRecord;
@@ -56,6 +58,8 @@ pub(crate) struct Batcher {
     metrics: Arc<Metrics>,
     local_allowances: Arc<LocalAllowances>,
     submitted: Submitted,
+    /// An empty buffer for them.
+    taken: Vec<Item>,
     batches: Batches,
     /// Whether the write to the journal that is in progress succeeded.
     flushed: (mpsc::Sender<bool>, mpsc::Receiver<bool>),
@@ -86,6 +90,7 @@ pub(crate) async fn run(
         metrics,
         local_allowances,
         submitted,
+        taken: Vec::new(),
         batches: Batches::new(recovered, now),
         flushed: mpsc::channel(1),
         deliveries: FuturesUnordered::new(),
@@ -143,7 +148,8 @@ impl Batcher {
     fn take_submitted(&mut self) {
         if self.batches.has_capacity() {
             let now = Instant::now();
-            self.submitted.take().into_iter().for_each(|item| self.batches.queue(item, now));
+            self.submitted.take(&mut self.taken);
+            self.taken.drain(..).for_each(|item| self.batches.queue(item, now));
         }
     }
 
@@ -163,7 +169,7 @@ impl Batcher {
         let Some(formed) = self.batches.form(Instant::now(), is_alone) else { return Ok(()) };
         self.metrics.batch(formed.records.len() - usize::from(keeps_open_calls(&formed.records)));
         if !formed.needs_journal() {
-            // Its calls are sent when it is applied. INVARIANT: P2
+            // Its calls are sent when the log has it on disk. INVARIANT: P2
             self.batches.keep(formed, None);
             self.send();
             return Ok(());
@@ -172,7 +178,7 @@ impl Batcher {
         let flushed = Box::new(move |ok| {
             // The journal thread notifies the calls directly, so that they do not also wait for this task.
             if ok {
-                followers.journaled();
+                followers.synced();
             }
             // Only one flush runs at a time, so the channel has capacity.
             let _ = done.try_send(ok);
@@ -206,6 +212,7 @@ impl Batcher {
             let delivery = deliver(
                 self.parts.clone(),
                 (Box::new(entry), sending.batch.records),
+                sending.unsynced.map(|followers| -> OnSync { Box::new(move || followers.synced()) }),
                 sending.delivery,
                 sending.before,
             );
@@ -237,7 +244,7 @@ impl Batcher {
         let Ok(Outcome::BatchApplied { records }) = outcome else { return };
         // Those that came meanwhile show how busy the node is.
         self.take_submitted();
-        let Some(posting) = self.batches.applied(*sequence, records) else { return };
+        let Some(posting) = self.batches.applied(*sequence, records, Instant::now()) else { return };
         self.posted(*sequence, &posting);
         self.forget_applied();
     }

@@ -8,7 +8,7 @@ use only1mcp_domain::limits;
 use only1mcp_domain::time::TimestampMs;
 use tokio::time::{Duration, Instant};
 
-use super::table::{AllowanceTable, Need, StateAt, Waiting, tenant_of};
+use super::table::{AllowanceTable, Need, StateAt, Waiting, exceeds_pool, tenant_of};
 
 /// How often the request for one call is repeated after another call took what was lent for it.
 pub(super) const ATTEMPTS_MAX: u32 = 16;
@@ -36,35 +36,24 @@ pub(super) struct Slice {
 }
 
 impl AllowanceTable {
-    /// Asks for the next slices before the current ones are used up.
-    pub(super) fn refill(&mut self, now: StateAt<'_>, call: CallId, needs: &[Need]) -> Option<Record> {
-        let state = now.state;
-        let mut parts = Vec::new();
-        for need in needs {
-            let Some(slice) = self.slices.get_mut(&need.account) else { continue };
-            if !slice.used {
-                // The slice was requested before its period began, so the time of the request does not show how long it
-                // lasts.
-                (slice.used, slice.asked_at) = (true, now.at);
-                let renew_at = TimestampMs(slice.end.0.saturating_sub(limits::PERIOD_AHEAD_MS_MAX));
-                self.due.insert((renew_at, need.account.clone()));
-            }
-            let slice = *slice;
-            let low = self.free(state, &need.account) < slice.want / 4;
-            if !low || self.asked.contains(&need.account) {
-                continue;
-            }
-            let Some((limit, account)) =
-                limit_of_account(state, &need.account).zip(state.ledger.accounts.get(&need.account))
-            else {
-                continue;
-            };
-            // When little is left, a slice could sit unused on one node, so each call makes its own request.
-            if account.available(limit.amount) >= slice.want.max(need.amount) {
-                parts.push(self.ask_part(now.at, need));
-            }
+    /// Returns the request for the next slice of an account before the current one is used up. `left` is free after `need`.
+    pub(super) fn refill(&mut self, now: StateAt<'_>, need: &Need, left: i128) -> Option<AskPart> {
+        let slice = self.slices.get_mut(&need.account)?;
+        if !slice.used {
+            // The slice was requested before its period began, so the time of the request does not show how long it
+            // lasts.
+            (slice.used, slice.asked_at) = (true, now.at);
+            let renew_at = TimestampMs(slice.end.0.saturating_sub(limits::PERIOD_AHEAD_MS_MAX));
+            self.due.insert((renew_at, need.account.clone()));
         }
-        ask(call, false, TimestampMs(0), parts)
+        let want = slice.want;
+        if left >= want / 4 || self.asked.contains(&need.account) {
+            return None;
+        }
+        let limit = limit_of_account(now.state, &need.account)?;
+        let available = now.state.ledger.accounts.get(&need.account)?.available(limit.amount);
+        // When little is left, a slice could sit unused on one node, so each call makes its own request.
+        (available >= want.max(need.amount)).then(|| self.ask_part(now.at, need))
     }
 
     pub(super) fn ask_part(&mut self, now: Instant, need: &Need) -> AskPart {
@@ -151,7 +140,7 @@ fn accounts_of(needs: &[Need]) -> Vec<AccountKey> {
 /// Returns the needs that the cluster cannot meet at once, or all of `short` if there are none. Permits come last: every
 /// call of the tenant needs one, and they are free again sooner.
 fn most_scarce(state: &State, short: Vec<Need>) -> Vec<Need> {
-    let is_scarce = |need: &&Need| !need.account.limit.counts_permits() && need.exceeds_pool(state);
+    let is_scarce = |need: &&Need| !need.account.limit.counts_permits() && exceeds_pool(need, state);
     let scarce: Vec<Need> = short.iter().filter(is_scarce).cloned().collect();
     if scarce.is_empty() { short } else { scarce }
 }

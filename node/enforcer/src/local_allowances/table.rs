@@ -13,23 +13,16 @@ use only1mcp_domain::time::TimestampMs;
 use tokio::sync::oneshot;
 use tokio::time::Instant;
 
-use super::asking::{ATTEMPTS_MAX, Slice};
+use super::asking::{ATTEMPTS_MAX, Slice, ask};
 use crate::metrics::Metrics;
 
 /// An amount that a call must hold on one account.
-#[derive(Debug, Clone)]
-pub(crate) struct Need {
-    pub(crate) account: AccountKey,
-    pub(crate) end: TimestampMs,
-    pub(crate) amount: i128,
-}
+pub(crate) type Need = Hold;
 
-impl Need {
-    /// Whether the part of the limit that is neither spent nor lent is too small.
-    pub(super) fn exceeds_pool(&self, state: &State) -> bool {
-        let found = state.ledger.accounts.get(&self.account).zip(limit_of_account(state, &self.account));
-        found.is_some_and(|(account, limit)| account.available(limit.amount) < self.amount)
-    }
+/// Whether the part of the limit that is neither spent nor lent is too small for `need`.
+pub(super) fn exceeds_pool(need: &Need, state: &State) -> bool {
+    let found = state.ledger.accounts.get(&need.account).zip(limit_of_account(state, &need.account));
+    found.is_some_and(|(account, limit)| account.available(limit.amount) < need.amount)
 }
 
 /// Why nothing can be held for a call.
@@ -309,8 +302,8 @@ impl AllowanceTable {
     pub(super) fn serve_queue(&mut self, now: StateAt<'_>, turn: &mut Decisions) {
         let state = now.state;
         let mut blocked: BTreeSet<AccountKey> = BTreeSet::new();
-        let mut kept = VecDeque::new();
-        for mut waiting in std::mem::take(&mut self.line) {
+        for _ in 0..self.line.len() {
+            let Some(mut waiting) = self.line.pop_front() else { break };
             // Its caller is gone, and withdraws it in a moment.
             if waiting.answer.is_closed() {
                 continue;
@@ -335,30 +328,32 @@ impl AllowanceTable {
                 waiting.claimed.clear();
             }
             blocked.extend(waiting.claimed.iter().cloned());
-            kept.push_back(waiting);
+            self.line.push_back(waiting);
         }
-        self.line = kept;
         self.return_wanted(state, turn);
     }
 
     fn serve(&mut self, now: StateAt<'_>, waiting: Waiting, turn: &mut Decisions) {
-        let hold = |need: &Need| Hold { account: need.account.clone(), end: need.end, amount: need.amount };
-        let holds: Vec<Hold> = waiting.needs.iter().map(hold).collect();
-        for (at, hold) in holds.iter().enumerate() {
+        let mut refills = Vec::new();
+        for (at, hold) in waiting.needs.iter().enumerate() {
             // INVARIANT: P1 (committed amounts were lent; checked again at the moment of spending)
-            if self.free(now.state, &hold.account) < hold.amount {
+            let free = self.free(now.state, &hold.account);
+            if free < hold.amount {
                 self.metrics.ledger_broken();
                 tracing::error!(account = %hold.account, "hold exceeds the local allowance; refusing the call");
-                let taken = holds.iter().take(at);
+                let taken = waiting.needs.iter().take(at);
                 taken.for_each(|held| self.commit(&held.account, held.amount.saturating_neg()));
+                turn.records.extend(ask(waiting.call, false, TimestampMs(0), refills));
                 return self.refuse(waiting, Shortage::Overloaded, turn);
             }
             self.commit(&hold.account, hold.amount);
+            refills.extend(self.refill(now, hold, free.saturating_sub(hold.amount)));
         }
+        let holds = waiting.needs;
         // Permits are returned when the call ends, everything else when its completion is applied.
         let held = holds.iter().filter(|hold| !hold.account.limit.counts_permits()).cloned().collect();
         self.held.insert(waiting.call, held);
-        turn.records.extend(self.refill(now, waiting.call, &waiting.needs));
+        turn.records.extend(ask(waiting.call, false, TimestampMs(0), refills));
         turn.answers.push((waiting.call, waiting.answer, Ok(holds)));
     }
 
@@ -392,7 +387,7 @@ impl AllowanceTable {
     pub(super) fn shortage(&self, state: &State, needs: &[Need]) -> Shortage {
         let is_short = |need: &&Need| self.free(state, &need.account) < need.amount;
         // An account with enough left in the cluster's pool is not the reason that the call waits.
-        let exhausted = needs.iter().filter(is_short).find(|need| need.exceeds_pool(state));
+        let exhausted = needs.iter().filter(is_short).find(|need| exceeds_pool(need, state));
         let short = exhausted.or_else(|| needs.iter().find(is_short));
         let Some(need) = short.or(needs.first()) else { return Shortage::Overloaded };
         let (account, end) = (need.account.clone(), need.end);
@@ -408,6 +403,9 @@ impl AllowanceTable {
     fn return_wanted(&mut self, state: &State, turn: &mut Decisions) {
         #[cfg(feature = "mutants")]
         if crate::mutants::keeps_all() {
+            return;
+        }
+        if state.ledger.waiters.is_empty() && self.line.is_empty() {
             return;
         }
         let waiters = state.ledger.waiters.values();

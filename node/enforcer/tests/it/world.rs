@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
-use only1mcp_cluster::{AppliedNote, BatchNote, ProposeError, Refused};
+use only1mcp_cluster::{AppliedNote, BatchNote, OnSync, ProposeError, Refused};
 use only1mcp_domain::State;
 use only1mcp_domain::activity::{ItemKind, Record};
 use only1mcp_domain::command::{Command, Entry, Secret32};
@@ -138,6 +138,7 @@ impl ClusterPort for Cluster {
         &self,
         mut entry: Entry,
         records: Bytes,
+        _on_sync: Option<OnSync>,
         deadline: Instant,
     ) -> BoxFuture<'_, Result<Result<Outcome, Rejection>, ProposeError>> {
         let Command::Activity(batch) = &mut entry.command else { panic!("no batch") };

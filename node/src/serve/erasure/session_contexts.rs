@@ -7,7 +7,7 @@ use std::collections::HashMap;
 use std::net::IpAddr;
 use std::sync::{Mutex, PoisonError};
 
-use only1mcp_domain::hash::Sha3;
+use only1mcp_domain::hash::sha256;
 use only1mcp_domain::ids::{Digest, McpSessionId};
 use only1mcp_domain::model::EncryptedSlot;
 use only1mcp_storage::Key32;
@@ -21,12 +21,12 @@ pub(super) struct SessionContexts(Mutex<HashMap<McpSessionId, (Digest, Encrypted
 
 /// It depends on the person's key, so it is as useless after an erasure as the slot.
 fn fingerprint(key: &Key32, ip: Option<IpAddr>, user_agent: &str) -> Digest {
-    let mut hash = Sha3::default();
-    let ip = ip.map(|ip| ip.to_string()).unwrap_or_default();
-    for part in [key.bytes().as_slice(), ip.as_bytes(), b" ", user_agent.as_bytes()] {
-        hash.update(part);
-    }
-    hash.finish()
+    let address = ip.map(|ip| match ip {
+        IpAddr::V4(v4) => (4, v4.to_ipv6_mapped().octets()),
+        IpAddr::V6(v6) => (6, v6.octets()),
+    });
+    let (version, octets) = address.unwrap_or_default();
+    sha256(&[key.bytes(), &[version], &octets, user_agent.as_bytes()])
 }
 
 impl SessionContexts {

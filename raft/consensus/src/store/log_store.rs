@@ -261,9 +261,15 @@ impl RaftLogStorage<TypeConfig> for LogStore {
         } else {
             (None, Some(callback))
         };
+        let on_sync = early.as_ref().and_then(|_| self.sole_member.as_ref()?.take_watcher(&entries));
+        #[cfg(feature = "mutants")]
+        let on_sync = crate::mutants::on_sync(on_sync);
         let durable = self.durable.clone();
         let generation = durable.generation();
         let flushed = move |result: Result<(), StorageError>| {
+            if let Some(on_sync) = on_sync.filter(|_| result.is_ok()) {
+                on_sync();
+            }
             match (&result, last) {
                 (Ok(()), Some(index)) => durable.flushed(generation, index),
                 (Ok(()), None) => {}

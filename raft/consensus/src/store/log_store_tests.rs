@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use futures_util::FutureExt as _;
 use only1mcp_storage::{Fault, LogPosition, MemDisk, MemOptions};
@@ -13,7 +14,9 @@ use openraft::type_config::TypeConfigExt as _;
 use super::durable::Durable;
 use super::{LogStore, SoleMember};
 use crate::convert;
-use crate::types::{LogId, RaftEntry, RaftMembership, SnapshotMeta, StoredMembership, TypeConfig};
+use crate::types::{
+    EntryBytes, LogId, RaftEntry, RaftMembership, SnapshotMeta, StoredMembership, TypeConfig,
+};
 
 const NODE: u64 = 1;
 
@@ -32,6 +35,7 @@ fn membership(voter: u64, learners: &[u64]) -> RaftMembership {
 struct Fixture {
     disk: MemDisk,
     durable: Durable,
+    sole_member: SoleMember,
     log: LogStore,
 }
 
@@ -46,7 +50,17 @@ impl Fixture {
         disk.pump();
         let last_membership = StoredMembership::new(Some(log_id(0)), members);
         sole_member.applied(&SnapshotMeta { last_log_id: Some(log_id(0)), last_membership });
-        Self { disk, durable, log }
+        Self { disk, durable, sole_member, log }
+    }
+
+    /// Watches the proposal `watched`, appends `appended`, and returns whether the watcher has run.
+    async fn watch(&mut self, watched: &'static str, appended: &'static str) -> impl Fn() -> bool + use<> {
+        let has_run = Arc::new(AtomicBool::new(false));
+        let runs = has_run.clone();
+        self.sole_member.watch(watched.into(), Box::new(move || runs.store(true, Ordering::SeqCst)));
+        let entry = RaftEntry::new(log_id(1), EntryPayload::Normal(EntryBytes(appended.into())));
+        self.log.append([entry], IOFlushed::noop()).await.unwrap();
+        move || has_run.load(Ordering::SeqCst)
     }
 
     async fn completes_before_sync(&mut self, entry: RaftEntry) -> bool {
@@ -102,4 +116,24 @@ async fn new_member_is_added_only_after_early_commits_are_on_disk() {
     assert!((&mut appended).now_or_never().is_none());
     fixture.disk.pump();
     appended.await.unwrap();
+}
+
+#[tokio::test]
+async fn watcher_runs_only_after_a_sole_member_has_synced_its_entry() {
+    let cases = [
+        (membership(NODE, &[]), "batch", None, true),
+        (membership(NODE, &[]), "another batch", None, false),
+        (membership(NODE, &[]), "batch", Some(Fault::Full), false),
+        (membership(NODE, &[2]), "batch", None, false),
+    ];
+    for (members, appended, fault, runs) in cases {
+        let mut fixture = Fixture::with_members(members).await;
+        let has_run = fixture.watch("batch", appended).await;
+        assert!(!has_run());
+        if let Some(fault) = fault {
+            fixture.disk.fail_after(0, fault);
+        }
+        fixture.disk.pump();
+        assert_eq!(has_run(), runs);
+    }
 }

@@ -3,26 +3,53 @@
 //! Such a member commits by its own sync alone. So the log store reports the append as complete at once, and the state
 //! machine applies it to a copy of the state, which it publishes only after the sync. No other node may learn of such a
 //! commit before that, so the log store holds back a change of membership until then.
+//!
+//! The thread that syncs also notifies the calls of the entry, so that they are sent while the state is being published.
 
-use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use crate::types::SnapshotMeta;
+use bytes::Bytes;
+use only1mcp_cluster::OnSync;
+use openraft::EntryPayload;
+
+use crate::types::{RaftEntry, SnapshotMeta};
 
 /// No entry has this index.
 const NO_ENTRY: u64 = u64::MAX;
 
 /// The state machine updates it, and the log store reads it.
-#[derive(Clone, Debug)]
+#[derive(Clone)]
 pub struct SoleMember {
     node: u64,
     /// The index after the last applied entry, if this node was the only member at that entry.
     next: Arc<AtomicU64>,
+    /// The latest proposal that waits for its sync, until it is appended.
+    watched: Arc<Mutex<Option<(Bytes, OnSync)>>>,
 }
 
 impl SoleMember {
     pub fn new(node: u64) -> Self {
-        Self { node, next: Arc::new(AtomicU64::new(NO_ENTRY)) }
+        Self { node, next: Arc::new(AtomicU64::new(NO_ENTRY)), watched: Arc::default() }
+    }
+
+    fn watched(&self) -> MutexGuard<'_, Option<(Bytes, OnSync)>> {
+        self.watched.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Runs `on_sync` once `entry` is on disk, if this node appends it as the only member.
+    pub fn watch(&self, entry: Bytes, on_sync: OnSync) {
+        *self.watched() = Some((entry, on_sync));
+    }
+
+    /// Returns what to run after the sync of `entries`. INVARIANT: P2
+    pub(super) fn take_watcher(&self, entries: &[RaftEntry]) -> Option<OnSync> {
+        let is_among_them = |(watched, _): &mut (Bytes, OnSync)| {
+            entries
+                .iter()
+                .any(|entry| matches!(&entry.payload, EntryPayload::Normal(bytes) if bytes.0 == *watched))
+        };
+        self.watched().take_if(is_among_them).map(|(_, on_sync)| on_sync)
     }
 
     /// Records that the entries up to `meta` are applied and on disk.
