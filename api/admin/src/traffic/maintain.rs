@@ -13,6 +13,9 @@ use crate::ports::Ports;
 
 /// Short enough that new events are still in the open segment, which is in memory.
 const FOLLOW_INTERVAL: Duration = Duration::from_secs(1);
+/// The same after a pass over [`BUSY_EVENTS`] or more, when a segment may fill within seconds.
+const BUSY_FOLLOW_INTERVAL: Duration = Duration::from_millis(100);
+const BUSY_EVENTS: u64 = 256;
 const RETRY_INTERVAL: Duration = Duration::from_secs(30);
 /// Bounds how often requests can cause a search for missing summaries.
 const ROUND_INTERVAL_MIN: Duration = Duration::from_millis(200);
@@ -62,12 +65,14 @@ async fn count_hour(core: &Core) -> Result<(), Failure> {
             traffic.add(batch);
             tokio::task::yield_now().await;
         }
-        traffic.progress.send_replace(Progress { hour, audit_index });
+        let before = traffic.progress.send_replace(Progress { hour, audit_index }).audit_index;
         if now_ms / HOUR_MS > hour {
             let store = Store::new(&**totals, &cluster.view().state);
             return store.save(Slice::Hour(hour), &traffic.summaries()).await.map_err(Failure::Store);
         }
-        let _ = timeout(FOLLOW_INTERVAL, traffic.catch_up.notified()).await;
+        let is_busy = audit_index.saturating_sub(before) >= BUSY_EVENTS;
+        let interval = if is_busy { BUSY_FOLLOW_INTERVAL } else { FOLLOW_INTERVAL };
+        let _ = timeout(interval, traffic.catch_up.notified()).await;
     }
 }
 
