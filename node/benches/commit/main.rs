@@ -1,6 +1,6 @@
 //! Benchmark of one commit: three members of this product append 256 bytes, and three members of etcd put them.
 //!
-//! `cargo xtask bench commit [-- --seconds N | --quick]`. The same client sends the same gRPC call to both leaders.
+//! `cargo xtask bench commit [-- --seconds N --rounds N]`. The same client sends the same gRPC call to both leaders.
 //! Both write to the same disk and sync before they answer. Members use plain TCP among themselves.
 
 #![allow(
@@ -26,6 +26,8 @@ use std::time::{Duration, Instant};
 use common::{Args, Latencies, Table, cpu, memory_mib, temp_dir};
 use etcd_api::Client;
 
+const FLAGS: [(&str, &str, &str); 1] =
+    [("--rounds", "N", "measure both N times, in turns, and show the pair with the median ratio (1)")];
 const CLIENTS: [u32; 3] = [1, 32, 128];
 const BYTES: usize = 256;
 /// The number of keys, which are overwritten again and again, so that only the history of their values grows.
@@ -55,7 +57,7 @@ async fn main() {
         let directory = words.next().unwrap();
         return server::serve(Path::new(&directory)).await;
     }
-    let args = Args::parse("bench commit: one 256-byte append for each request, ours against etcd's", &[]);
+    let args = Args::parse("bench commit: one 256-byte append for each request, ours against etcd's", &FLAGS);
     let directory = temp_dir();
     tokio::select! {
         rows = measure(&args, directory.path()) => print(rows, &args),
@@ -64,17 +66,25 @@ async fn main() {
 }
 
 async fn measure(args: &Args, directory: &Path) -> Vec<Row> {
-    let mut rows = Vec::new();
-    {
-        let mut etcd = etcd::Etcd::start(directory);
-        let leader = etcd.leader().await;
-        for clients in CLIENTS {
-            rows.push(run("etcd", &leader, clients, args, &etcd.pids()).await);
-        }
-    }
+    let rounds = args.own.get("--rounds").map_or(Ok(1), |rounds| rounds.parse::<usize>());
+    let rounds = rounds.unwrap_or_else(|_| panic!("--rounds takes a number")).max(1);
+    let mut etcd = etcd::Etcd::start(directory);
     let (process, address) = server::start(directory);
+    let mut rows = Vec::new();
     for clients in CLIENTS {
-        rows.push(run("only1mcp", &address, clients, args, &[process.pid()]).await);
+        let mut pairs = Vec::new();
+        for _ in 0..rounds {
+            let leader = etcd.leader().await;
+            pairs.push([
+                run("etcd", &leader, clients, args, &etcd.pids()).await,
+                run("only1mcp", &address, clients, args, &[process.pid()]).await,
+            ]);
+        }
+        let ratio = |[etcd, ours]: &[Row; 2]| ours.per_second() / etcd.per_second();
+        pairs.sort_by(|a, b| ratio(a).total_cmp(&ratio(b)));
+        eprintln!("{clients} clients: {:.2} to {:.2} of etcd", ratio(&pairs[0]), ratio(&pairs[rounds - 1]));
+        let failed = pairs.iter().position(|pair| pair.iter().any(|row| row.failed.is_some()));
+        rows.extend(pairs.swap_remove(failed.unwrap_or(rounds / 2)));
     }
     rows
 }

@@ -16,6 +16,7 @@ mod beside;
 mod cluster;
 #[path = "../common/mod.rs"]
 mod common;
+mod disk;
 mod echo;
 mod load;
 mod nginx;
@@ -27,6 +28,7 @@ mod stages;
 
 use std::net::SocketAddr;
 use std::path::Path;
+use std::process::ExitCode;
 
 use beside::Beside;
 use cluster::{BINARY, Cluster, Protection};
@@ -83,7 +85,7 @@ impl Row {
 }
 
 #[tokio::main]
-async fn main() {
+async fn main() -> ExitCode {
     let about = "bench gateway: tools/call direct, through nginx, through one node and through three";
     let mut run = Run { args: Args::parse(about, &FLAGS), rows: Vec::new(), tables: Vec::new() };
     let directory = temp_dir();
@@ -91,11 +93,17 @@ async fn main() {
         () = run.measure(directory.path()) => {}
         () = only1mcp_node::serve::signals::ended() => eprintln!("ended early"),
     }
+    let has_failures = run.rows.iter().any(|row| row.sample.failed > 0);
     print(run.rows, &run.args);
+    println!(
+        "One write and sync of this disk takes {:.3} ms in the median.",
+        disk::sync_ms(directory.path())
+    );
     for (title, table) in run.tables {
         println!("\n{title}\n");
         table.print();
     }
+    if has_failures { ExitCode::FAILURE } else { ExitCode::SUCCESS }
 }
 
 /// Returns the path of the build that is measured.
