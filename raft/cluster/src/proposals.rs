@@ -3,7 +3,7 @@
 use only1mcp_domain::outcome::{Outcome, Rejection};
 
 /// Runs on the log's thread once a proposal is on the disk of a cluster's only member, which commits it. In any other case
-/// it is dropped, so the proposer must also wait for the entry to be applied.
+/// it never runs, so the proposer must also wait for the entry to be applied.
 pub type OnSync = Box<dyn FnOnce() + Send>;
 
 /// A committed entry, and the outcome of applying it.

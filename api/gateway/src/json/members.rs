@@ -1,5 +1,6 @@
 //! Splits the text of an object into its members, in one pass and without a copy. serde_json reads the values;
-//! punctuation, plain numbers and strings without escapes are read here, because serde does not say where in the text an object lies.
+//! punctuation, plain numbers and strings without escapes are read here, because serde does not say where in the text an
+//! object lies.
 
 use bytestring::ByteString;
 use serde::Deserialize as _;
