@@ -5,6 +5,8 @@ mod log_store;
 #[cfg(test)]
 mod log_store_tests;
 mod open;
+#[cfg(test)]
+mod open_tests;
 pub mod rows;
 mod side_tables;
 mod sole_member;

@@ -56,11 +56,8 @@ pub fn open(stores: &Stores, election_ms_max: u64, now: Instant) -> Result<Opene
             (Loaded::empty(), true)
         }
     };
-    if let Some(applied) = loaded.meta.last_log_id.as_ref().map(convert::position)
-        && is_displaced(&*stores.log, applied)?
-    {
-        tracing::warn!(?applied, "entries that another leader displaced are removed from the log");
-        stores.log.truncate_after(log.purged)?;
+    if let Some(applied) = loaded.meta.last_log_id.as_ref().map(convert::position) {
+        remove_displaced(&*stores.log, applied)?;
         log = stores.log.state()?;
     }
     let last = log.last.max(log.purged);
@@ -83,11 +80,21 @@ pub fn open(stores: &Stores, election_ms_max: u64, now: Instant) -> Result<Opene
     })
 }
 
+/// Removes the uncommitted end of a log that conflicts with rows at `applied`. The rows cover whatever was committed of
+/// that end. The committed entries cannot conflict, and the log refuses to truncate them.
+// INVARIANT: P6
+pub(super) fn remove_displaced(log: &dyn RaftLog, applied: LogPosition) -> Result<(), StorageError> {
+    if !is_displaced(log, applied)? {
+        return Ok(());
+    }
+    tracing::warn!(?applied, "entries that another leader displaced are removed from the log");
+    let LogState { committed, purged, .. } = log.state()?;
+    log.truncate_after(committed.max(purged))
+}
+
 /// Returns whether another leader's entries displaced this log's. Rows from a snapshot show it: at their index the log
 /// has another entry, or the log ends earlier with an entry of a later term. Such an entry was never committed, nor was
-/// any after it. Nothing of this log is needed: the rows cover what was committed of it, and Raft counts that as
-/// purged.
-// INVARIANT: P6
+/// any after it.
 fn is_displaced(log: &dyn RaftLog, applied: LogPosition) -> Result<bool, StorageError> {
     let LogState { last, purged, .. } = log.state()?;
     let Some(last) = last.filter(|_| purged.is_none_or(|purged| purged.index < applied.index)) else {
