@@ -10,6 +10,8 @@ use crate::common::{Guard, pick_ports};
 use crate::load::{Client, Target};
 
 const READY: Duration = Duration::from_secs(120);
+/// The bearer token of every request, so that the other gateway can authenticate calls as ours does.
+const KEY: &str = "bench-key";
 
 pub struct Beside {
     address: SocketAddr,
@@ -29,6 +31,7 @@ impl Beside {
                 .current_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join(".."))
                 .env("UPSTREAM", format!("http://{upstream}/mcp"))
                 .env("PORT", address.port().to_string())
+                .env("KEY", KEY)
                 .process_group(0)
                 .stdin(Stdio::null())
                 .stdout(file.try_clone().unwrap())
@@ -46,7 +49,7 @@ impl Beside {
 
     /// Opens an MCP session for each client, and finds the name under which the gateway offers the echo tool.
     pub async fn targets(&self, count: usize) -> Vec<Target> {
-        let mut target = Target::new(self.address, "");
+        let mut target = Target { key: Some(KEY.to_owned()), ..Target::new(self.address, "") };
         let mut client = Client::connect(target.clone()).await;
         client.initialize().await.unwrap();
         let list = r#"{"jsonrpc":"2.0","id":"list","method":"tools/list"}"#;
