@@ -4,7 +4,8 @@
 //! damage from a check, and never returns the content of a replaced file.
 //!
 //! Background tasks read each new segment once, from front to back. A large frame that has been read to its end is not
-//! kept, because they would otherwise keep the cache full.
+//! kept, because they would otherwise keep the cache full. If a first read wants only the end, it either starts a backward
+//! scan or comes from a reader that has followed the segment in memory. Such a frame is kept provisionally, one at a time.
 
 use std::collections::VecDeque;
 use std::ops::Range;
@@ -26,6 +27,8 @@ struct Entry {
     offset: u64,
     stored: Vec<u8>,
     bytes: Arc<Vec<u8>>,
+    /// Only its end has been read so far.
+    is_provisional: bool,
 }
 
 /// Whether a read of `wanted` reaches the end of a large frame.
@@ -50,7 +53,7 @@ impl FrameCache {
         let entry = self.0.remove(self.0.iter().position(same)?)?;
         let bytes = Arc::clone(&entry.bytes);
         if !finishes(&bytes, wanted) {
-            self.0.push_back(entry);
+            self.0.push_back(Entry { is_provisional: false, ..entry });
         }
         Some(bytes)
     }
@@ -63,11 +66,14 @@ impl FrameCache {
         bytes: Arc<Vec<u8>>,
         wanted: &Range<usize>,
     ) {
-        // A first read that wants only the end is the start of a backward scan.
-        if wanted.start == 0 && finishes(&bytes, wanted) {
-            return;
+        let is_provisional = finishes(&bytes, wanted);
+        if is_provisional {
+            if wanted.start == 0 {
+                return;
+            }
+            self.0.retain(|entry| !entry.is_provisional);
         }
-        self.0.push_back(Entry { address, offset, stored, bytes });
+        self.0.push_back(Entry { address, offset, stored, bytes, is_provisional });
         while self.0.len() > FRAMES_MAX
             || self.0.iter().map(|entry| entry.bytes.len()).sum::<usize>() > BYTES_MAX
         {
@@ -104,6 +110,16 @@ mod tests {
             assert_eq!(frames_after(&[&START, &rest]), kept);
             assert_eq!(frames_after(&[&rest, &START]), 1, "a backward scan");
         }
+    }
+
+    #[test]
+    fn reads_of_frame_ends_keep_one_frame_and_do_not_evict_a_backward_scan() {
+        let (mut cache, address) = (FrameCache::default(), Digest::default());
+        let (frame, end) = (Arc::new(vec![0; FRAME_BYTES]), FRAME_BYTES - 1..FRAME_BYTES);
+        cache.insert(address, 0, vec![1], frame.clone(), &end);
+        assert!(cache.get(&address, 0, &[1], &(end.start - 1..end.start)).is_some());
+        (1..=20).for_each(|offset| cache.insert(address, offset, vec![1], frame.clone(), &end));
+        assert_eq!(cache.0.iter().map(|entry| entry.offset).collect::<Vec<_>>(), [0, 20]);
     }
 
     #[test]
