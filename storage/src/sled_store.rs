@@ -5,6 +5,7 @@
 //! - Values above a quarter of a segment go to separate files that are never synced. A leaf holds up to about 20 rows
 //!   (it splits by number, not by size). So segments are 8 MiB, and 20 of the largest rows stay below a quarter.
 //! - That timer also collects sled's garbage. Without it the file keeps growing, so the engine defragments it.
+//! - Memory that a thread has retired stays allocated while that thread is idle, so it is collected after each write.
 //! - It panics on some damage. Every call catches panics and returns `Corrupt`.
 //! - It takes damage anywhere in its file for the unfinished end of its log, and silently returns to the state before
 //!   that place. So after each sync the number of the last synced batch is written to a separate file, `synced`. A
@@ -157,7 +158,7 @@ impl Store {
     }
 
     pub fn apply(&self, batch: sled::Batch) -> Result<(), StorageError> {
-        self.call("write", || self.db.apply_batch(batch))
+        self.call("write", || self.db.apply_batch(batch).inspect(|()| collect_garbage()))
     }
 
     /// Returns the rows of `from..to` as callers' keys and values, after checking them.
@@ -187,7 +188,7 @@ impl Store {
     /// Makes everything written durable, up to the batch that wrote `tally`.
     // INVARIANT: P6
     pub fn sync(&self, tally: Tally) -> Result<(), StorageError> {
-        self.call("flush", || self.db.flush())?;
+        self.call("flush", || self.db.flush().inspect(|_| collect_garbage()))?;
         self.file.sync_data().map_err(|e| StorageError::io("fdatasync", self.directory.join("db"), e))?;
         // The mark is written after the rows, never before. It lies within one sector, so it is written whole or not at
         // all.
@@ -206,6 +207,15 @@ impl Store {
 
     pub fn size_bytes(&self) -> u64 {
         self.db.size_on_disk().unwrap_or(0)
+    }
+}
+
+/// Frees what sled has retired on this thread, such as its write buffers of [`SEGMENT_BYTES`]. A thread otherwise keeps
+/// them until it has retired dozens of objects, which one that rarely writes never does.
+fn collect_garbage() {
+    // Garbage expires after two epochs, and each flush can advance the epoch by one.
+    for _ in 0..3 {
+        crossbeam_epoch::pin().flush();
     }
 }
 

@@ -32,5 +32,6 @@ mod preallocated_log;
 mod reencrypted;
 mod released_log;
 mod segments;
+mod sled_garbage;
 mod support;
 mod torn_log;
