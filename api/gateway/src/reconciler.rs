@@ -67,6 +67,7 @@ pub(crate) async fn reap(reconciler: Arc<Reconciler>) {
         }
         let now_ms = reconciler.cluster.now_ms();
         reconciler.store.copies.remove_expired(now_ms);
+        reconciler.store.opened_tokens.remove_expired(now_ms);
         reconciler.store.sessions.forget_ended();
         reconciler.pool.warm_upstreams();
         reconciler.pool.close_idle_listings();

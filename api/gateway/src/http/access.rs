@@ -248,8 +248,11 @@ impl Frontend {
             Err(_) => return Err(bad_request("Mcp-Session-Id is not one value")),
         };
         let key = self.session_control.session_key().ok_or_else(no_session_key)?;
-        let token =
-            self.opened_tokens.open(key, text, self.cluster.now_ms()).map_err(|_| session_not_found())?;
+        let token = self
+            .store
+            .opened_tokens
+            .open(key, text, self.cluster.now_ms())
+            .map_err(|_| session_not_found())?;
         self.enter_session(&token, caller).map(|()| token)
     }
 

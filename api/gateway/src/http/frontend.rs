@@ -12,7 +12,7 @@ use crate::lifecycle::Lifecycle;
 use crate::metrics::Metrics;
 use crate::placement::{Placement, ProxyPermits};
 use crate::ports::{ClusterView, SessionControl, UpstreamDirectory};
-use crate::session::{OpenedTokens, SessionStore};
+use crate::session::SessionStore;
 use crate::shared::Shared;
 use crate::upstream::HttpClient;
 
@@ -20,7 +20,6 @@ use crate::upstream::HttpClient;
 pub(crate) struct Frontend {
     pub(super) proxy_permits: ProxyPermits,
     pub(super) authenticator: Authenticator,
-    pub(super) opened_tokens: OpenedTokens,
     pub(super) forwarder: Forwarder,
     pub(super) config: Arc<Config>,
     pub(super) metrics: Arc<Metrics>,
@@ -48,7 +47,6 @@ impl Frontend {
         Arc::new(Self {
             proxy_permits: ProxyPermits::default(),
             authenticator: Authenticator::new(shared),
-            opened_tokens: OpenedTokens::default(),
             forwarder: Forwarder::new(shared),
             config: shared.config.clone(),
             metrics: shared.metrics.clone(),

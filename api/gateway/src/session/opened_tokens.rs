@@ -51,6 +51,13 @@ impl OpenedTokens {
         }
         Ok(token)
     }
+
+    /// Forgets expired tokens. Each names its owner, who may have been erased since.
+    pub(crate) fn remove_expired(&self, now_ms: u64) {
+        for slot in self.slots.lock().unwrap_or_else(PoisonError::into_inner).iter_mut() {
+            slot.take_if(|known| now_ms >= known.token.expires_at_ms);
+        }
+    }
 }
 
 #[cfg(test)]
@@ -68,6 +75,16 @@ mod tests {
             assert_eq!(opened.open([1; 32], &text, 1_999), Ok(token()));
             assert_eq!(opened.open([1; 32], &text, 2_000), Err(TokenError::Expired));
             assert_eq!(opened.open([2; 32], &text, 0), Err(TokenError::Forged));
+        }
+    }
+
+    #[test]
+    fn a_token_is_forgotten_when_it_expires() {
+        let opened = OpenedTokens::default();
+        opened.open([1; 32], &TokenKey::new([1; 32]).unwrap().seal(&token()).unwrap(), 0).unwrap();
+        for (now_ms, remembered) in [(1_999, 1), (2_000, 0)] {
+            opened.remove_expired(now_ms);
+            assert_eq!(opened.slots.lock().unwrap().iter().flatten().count(), remembered);
         }
     }
 
