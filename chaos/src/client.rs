@@ -1,4 +1,4 @@
-//! Simulated clients, each on its own host. Callers make one call after another on any node. An administrator writes,
+//! Simulated clients. Callers make one call after another on any node. An administrator writes,
 //! retries uncertain writes under the same command id, and reads back what it wrote.
 
 use std::sync::Arc;

@@ -7,6 +7,7 @@ use std::time::Duration;
 use only1mcp_domain::ids::NodeId;
 use only1mcp_storage::Fault as DiskFault;
 
+use super::clients::Clients;
 use super::judge;
 use super::options::Options;
 use super::shape::Shape;
@@ -40,6 +41,7 @@ pub struct World {
     pub hosts: Vec<Arc<SimHost>>,
     pub rng: Rng,
     sim: turmoil::Sim<'static>,
+    clients: Clients,
     /// Links that lose messages, each with the direction in which it does so at the moment.
     lossy: Vec<(u64, u64, Option<bool>)>,
 }
@@ -87,7 +89,8 @@ impl World {
             let host = host.clone();
             sim.host(host.name.clone(), move || software(host.clone()));
         }
-        let world = Self { options, shared, hosts, rng, sim, lossy: Vec::new() };
+        let clients = Clients::new(&mut sim);
+        let world = Self { options, shared, hosts, rng, sim, clients, lossy: Vec::new() };
         if shape.zones > Duration::ZERO {
             for (a, b) in world.links() {
                 world.set_latency(a, b, shape.latency(a, b));
@@ -263,26 +266,7 @@ impl World {
     }
 
     pub fn client(&mut self, name: String, job: Job) {
-        let rng = self.rng.fork();
-        let shared = self.shared.clone();
-        self.sim.host(name.clone(), move || {
-            let client = Client { name: name.clone(), shared: shared.clone(), rng: rng.clone() };
-            async move {
-                match job {
-                    Job::Call => client.call().await,
-                    Job::Spend => client.spend().await,
-                    Job::Administrate => client.administrate().await,
-                    Job::Intrude => client.intrude().await,
-                    Job::Mislead(mode) => client.mislead(mode).await,
-                    Job::Register => client.register().await,
-                    Job::Replace { replaced_node, new } => client.replace(replaced_node, new).await,
-                    Job::Change(new) => client.change(new).await,
-                    Job::RaiseLevel { after_ms } => client.raise_level(after_ms).await,
-                    Job::Transfer => client.transfer().await,
-                }
-                Ok(())
-            }
-        });
+        self.clients.start(Client { name, shared: self.shared.clone(), rng: self.rng.fork() }, job);
     }
 
     pub fn inflict(&mut self, fault: &Fault) {
