@@ -26,6 +26,8 @@ impl std::fmt::Display for Life {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct ObservedCall {
     pub life: Life,
+    /// The simulation's time when its node received the request.
+    pub requested_ms: u64,
     /// The admission's place in the chain according to the receipt, once the answer was released.
     pub sealed: Option<(AuditIndex, Digest)>,
     /// Its answer was withheld.
@@ -153,8 +155,9 @@ pub struct Oracle {
 }
 
 impl Oracle {
-    pub fn admitted(&mut self, life: Life, call: CallId) -> Result<(), String> {
-        match self.calls.insert(call, ObservedCall { life, sealed: None, withheld: false, used: None }) {
+    pub fn admitted(&mut self, life: Life, call: CallId, requested_ms: u64) -> Result<(), String> {
+        let observed = ObservedCall { life, requested_ms, sealed: None, withheld: false, used: None };
+        match self.calls.insert(call, observed) {
             None => Ok(()),
             Some(other) => Err(format!("call {call} was admitted by {life} and before by {}", other.life)),
         }

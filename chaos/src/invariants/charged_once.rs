@@ -85,7 +85,7 @@ mod tests {
             ended.reason = reason.to_owned();
             let mut oracle = Oracle::default();
             let (call, life) = (ended.call.unwrap(), Life { node: ended.node, number: 1 });
-            oracle.admitted(life, call).unwrap();
+            oracle.admitted(life, call, 0).unwrap();
             oracle.used(call, used);
             check(&[admitted, ended], &oracle)
         };

@@ -24,6 +24,7 @@ pub(super) async fn serve(
 ) -> Option<Answer> {
     let upstream = fixtures::upstream_id().ok()?;
     let exposed_in = locked(&shared.oracle).agent.exposed_in.filter(|_| item == agent::SEND);
+    let requested_ms = shared.time.ms();
     let deadline = Instant::now() + ADMIT_WITHIN;
     let admitted =
         match enforcer.admit(facts, ItemKind::Tool, item, &upstream, Digest([5; 32]), deadline).await {
@@ -40,7 +41,7 @@ pub(super) async fn serve(
             }
         };
     let call = admitted.call();
-    let admitted_once = locked(&shared.oracle).admitted(life, call);
+    let admitted_once = locked(&shared.oracle).admitted(life, call, requested_ms);
     shared.check("each call is admitted once", admitted_once);
     let is_sent = admitted.may_dispatch().await.is_ok();
     // INVARIANT: P9: the request arrived after both responses had left, and nobody has begun to clear the key since.

@@ -154,7 +154,7 @@ impl ClientPort {
         let fresh = locked(&shared.watch).committed.check(asked_ms, STALENESS_MS_MAX, applied);
         shared.check("P4 freshness", fresh);
         let call = admitted.call();
-        let admitted_once = locked(&shared.oracle).admitted(self.life, call);
+        let admitted_once = locked(&shared.oracle).admitted(self.life, call, asked_ms);
         shared.check("each call is admitted once", admitted_once);
         // After a pause between check and dispatch, everything may have changed.
         self.host.admitted();

@@ -4,10 +4,7 @@
 //!
 //! Source: DESIGN, "Freshness and revocation"; "The promises", P4.
 
-use std::collections::BTreeSet;
-
 use only1mcp_domain::decide::Reason;
-use only1mcp_domain::ids::CallId;
 use only1mcp_enforcer::Clock as _;
 
 use crate::client::Job;
@@ -19,9 +16,10 @@ use crate::shared::locked;
 use crate::world::World;
 
 const SERVED_WITHIN_MS: u64 = 5_000;
-/// The time from a call's decision until its client port sees it, or from a partition until no earlier message is in
-/// flight.
-const SLACK_MS: u64 = 100;
+/// The time from a partition until no earlier message is in flight.
+const SLACK_MS: u64 = 20;
+/// Long enough for the client to send several calls.
+const PROBE_MS: u64 = 200;
 const WALL_TIMES_FASTER: u64 = 100;
 const STOOD_STILL_MS: u64 = 60_000;
 
@@ -110,24 +108,25 @@ fn begin(world: &mut World) -> Option<Cut> {
 fn watch(world: &mut World, cut: &Cut) -> Result<(), String> {
     let Cut { node, clocks, .. } = cut;
     let admits_ms = clocks.admits_ms();
-    let before = admitted_by(world, cut, SLACK_MS);
-    let in_time = admitted_by(world, cut, admits_ms.saturating_add(SLACK_MS));
-    if admits_ms > 0 && in_time == before {
-        return Err(format!(
-            "node {node} admitted nothing within its bound, so nothing is shown ({clocks:?})"
-        ));
-    }
-    // A refusal is returned once it is on disk.
+    // An admission or a refusal is returned once it is on disk, so calls are judged by the time of their request.
     let wait_ms = world.shared.shape.stale_wait_ms.saturating_add(SYNC_MS_MAX);
-    let all = admitted_by(world, cut, admits_ms.saturating_add(wait_ms).saturating_add(2 * SLACK_MS));
-    if let Some(late) = all.difference(&in_time).next() {
+    run_until(world, cut, admits_ms.saturating_add(wait_ms).saturating_add(PROBE_MS));
+    let oracle = locked(&world.shared.oracle);
+    let admitted_after = |after_ms: u64| {
+        let from_ms = cut.at_ms.saturating_add(after_ms).saturating_add(SLACK_MS);
+        oracle.calls.iter().filter(move |(_, call)| call.requested_ms > from_ms)
+    };
+    if let Some((late, _)) = admitted_after(admits_ms).next() {
         return Err(format!(
             "node {node} admitted {late} more than {admits_ms} ms after the cut ({clocks:?})"
         ));
     }
-    let oracle = locked(&world.shared.oracle);
-    let is_answered = |call: &&CallId| oracle.calls.get(call).is_some_and(|call| call.sealed.is_some());
-    if let Some(answered) = all.difference(&before).find(is_answered) {
+    if admits_ms > 0 && admitted_after(0).next().is_none() {
+        return Err(format!(
+            "node {node} admitted nothing within its bound, so nothing is shown ({clocks:?})"
+        ));
+    }
+    if let Some((answered, _)) = admitted_after(0).find(|(_, call)| call.sealed.is_some()) {
         return Err(format!("node {node} answered {answered} while it was cut off ({clocks:?})"));
     }
     if !oracle.refused.iter().any(|refused| refused.reason == Reason::Stale.code()) {
@@ -136,8 +135,8 @@ fn watch(world: &mut World, cut: &Cut) -> Result<(), String> {
     Ok(())
 }
 
-/// Runs the world until `after_ms` after the cut. Returns all calls that were admitted until then.
-fn admitted_by(world: &mut World, cut: &Cut, after_ms: u64) -> BTreeSet<CallId> {
+/// Runs the world until `after_ms` after the cut.
+fn run_until(world: &mut World, cut: &Cut, after_ms: u64) {
     while world.now_ms() < cut.at_ms.saturating_add(after_ms) && world.step() {
         let passed_ms = world.now_ms().saturating_sub(cut.at_ms);
         let shown_ms = match cut.clocks {
@@ -150,5 +149,4 @@ fn admitted_by(world: &mut World, cut: &Cut, after_ms: u64) -> BTreeSet<CallId> 
             host.clock.jump(shown_ms.checked_signed_diff(host.clock.now_ms()).unwrap_or(0));
         }
     }
-    locked(&world.shared.oracle).calls.keys().copied().collect()
 }

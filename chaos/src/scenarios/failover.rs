@@ -16,20 +16,29 @@ const FAILOVER_MS_MAX: u64 = 1_340;
 
 pub fn play(world: &mut World) {
     let Some((leader, followers)) = begin(world) else { return };
-    let term = |world: &World| world.running(leader).map(|running| running.handle.status().term);
+    let term = |world: &World| {
+        followers.iter().filter_map(|node| world.running(*node)).map(|node| node.handle.status().term).max()
+    };
     let before = term(world);
     followers.iter().for_each(|follower| world.inflict(&Fault::Hold(leader, *follower)));
     if !world.steps(SILENCE_MS) {
         return;
     }
+    if term(world) != before {
+        return world.shared.violated("liveness", "a slow leader was replaced before an election timeout");
+    }
     followers.iter().for_each(|follower| world.inflict(&Fault::Heal(leader, *follower)));
     if !world.steps(RECOVERY_MS) {
         return;
     }
-    if term(world) != before {
-        return world.shared.violated("liveness", "a slow leader was replaced before an election timeout");
-    }
 
+    // A leader pauses its heartbeats when its lease has expired, so it may have been replaced by now.
+    let (leaders, followers): (Vec<u64>, Vec<u64>) = (1..=3).partition(|node| leads(world, *node));
+    let [leader] = leaders[..] else {
+        return world
+            .shared
+            .violated("liveness", "there is no single leader after the network has recovered");
+    };
     // A crashed host of the simulator answers nothing. A cut link refuses connections, as a host without the process does.
     world.inflict(&Fault::Crash(leader));
     followers.iter().for_each(|follower| world.inflict(&Fault::Cut(leader, *follower)));

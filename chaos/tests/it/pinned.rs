@@ -19,6 +19,8 @@ fn without_the_vote_gate_leases_break() {
 #[test]
 fn extended_only_a_dead_leader_is_replaced_early() {
     crate::must_hold("--seeds 5 --jobs 1 --scenario failover");
+    // The slow leader is replaced after the network has recovered.
+    crate::must_hold("--seeds 1 --from 8000021 --jobs 1 --scenario failover");
 }
 
 /// Clocks run at different rates, so only half of a lease's length is used.
@@ -76,6 +78,8 @@ fn flow_rules_break_without_the_recheck_or_the_seal() {
 #[test]
 fn node_cut_off_refuses_whatever_its_clocks_do() {
     crate::must_hold("--seeds 5 --jobs 1 --scenario cut-off");
+    // A slow sync returns an admission after the bound, although it was decided before.
+    crate::must_hold("--seeds 1 --from 8000033 --jobs 1 --scenario cut-off");
 }
 
 /// A suspended host's monotonic clock stops, and the others elect a leader meanwhile.
