@@ -13,6 +13,9 @@ use crate::workspace;
 /// The cargo profile of packages, in the workspace's `Cargo.toml`.
 pub const PROFILE: &str = "dist";
 
+/// The `CFLAGS` of `.cargo/config.toml`, which cargo ignores when the variable is set.
+pub const WORKSPACE_CFLAGS: &str = "-DMI_ENABLE_LARGE_PAGES=0";
+
 /// Merges functions that compile to the same bytes. Only lld can, which is Rust's default linker on this target.
 const LINKER_ARGS: &[&str] = if cfg!(all(target_arch = "x86_64", target_os = "linux", target_env = "gnu")) {
     &["--", "-C", "link-arg=-Wl,--icf=all"]
@@ -73,7 +76,7 @@ pub fn product(release: &Release, crates: &Crates, pgo: Pgo<'_>) -> Result<PathB
         .args(LINKER_ARGS)
         .env("CARGO_ENCODED_RUSTFLAGS", rust.join("\x1f"))
         .env("CARGO_INCREMENTAL", "0")
-        .env("CFLAGS", c.join(" "))
+        .env("CFLAGS", format!("{WORKSPACE_CFLAGS} {}", c.join(" ")))
         .env("CC_SHELL_ESCAPED_FLAGS", "1")
         // mimalloc prints when it was compiled. Not the commit's time: cargo would keep the objects of an earlier commit.
         .env("SOURCE_DATE_EPOCH", "0")

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use serde_json::Value;
 
-use super::compile::PROFILE;
+use super::compile::{PROFILE, WORKSPACE_CFLAGS};
 use super::crates::PRODUCT;
 use crate::run::Cmd;
 use crate::workspace::{self, list, text_of};
@@ -59,4 +59,10 @@ fn dist_is_stripped_and_fully_optimized_with_lto() {
     assert!(is_stripped(&binary), "{binary}");
     assert_eq!(binary["lto"], "thin");
     assert_eq!(unoptimized, [""; 0]);
+}
+
+#[test]
+fn dist_keeps_the_c_flags_of_other_builds() {
+    let config = include_str!("../../../../.cargo/config.toml");
+    assert!(config.lines().any(|line| line == format!("CFLAGS = {WORKSPACE_CFLAGS:?}")), "{config}");
 }
