@@ -4,33 +4,26 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
-use std::time::Duration;
 
 use bytes::Bytes;
-use only1mcp_cluster::ProposeError;
 use only1mcp_domain::activity::{
     Admission, CallOutcome, Completion, Hold, NoticeKind, Record, keeps_open_calls,
 };
-use only1mcp_domain::command::Command;
 use only1mcp_domain::cost::{Cost, CostSource};
-use only1mcp_domain::ids::{CallId, CommandId, Digest, Incarnation};
+use only1mcp_domain::ids::{CallId, Digest, Incarnation};
 use only1mcp_domain::ledger::Charge;
 use only1mcp_domain::model::PeriodKind;
-use only1mcp_domain::outcome::Outcome;
 use only1mcp_domain::price::{Amounts, PriceBook};
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_domain::{State, limits};
 use only1mcp_proto::codec::{decode_records, encode_records};
 use tokio::sync::oneshot;
-use tokio::time::{Instant, sleep};
 
-use crate::batcher::{approximate_bytes, is_only_member, node_entry};
+use crate::batcher::{approximate_bytes, is_only_member};
+use crate::incarnation;
 use crate::journal_record::{JournalRecord, NumberedBatch};
 use crate::ports::Parts;
 use crate::priced::UTC;
-
-const PROPOSE_DEADLINE: Duration = Duration::from_secs(3);
-const RETRY: Duration = Duration::from_millis(100);
 
 /// The batches that a start passes to the batcher: journaled, numbered from 1, not sent yet.
 #[derive(Debug)]
@@ -47,7 +40,7 @@ pub(crate) struct Recovered {
 pub(crate) async fn recover(parts: &Parts) -> Result<Recovered, String> {
     let (journal, background) = (parts.journal.clone(), parts.cluster.background());
     let contents = background.run(move || JournalContents::read(&journal.read_all()?)).await?;
-    let incarnation = open_incarnation(parts).await?;
+    let incarnation = incarnation::open(parts).await?;
     // The rows on this node's disk may be as old as its journal. Only from here on does the state certainly show
     // everything that was posted.
     let state = parts.cluster.state();
@@ -76,40 +69,6 @@ pub(crate) async fn recover(parts: &Parts) -> Result<Recovered, String> {
     match receiver.await {
         Ok(true) => Ok(Recovered { incarnation, position, batches }),
         _ => Err("the journal could not be written".to_owned()),
-    }
-}
-
-/// Opens an incarnation. All attempts have the same command id, so that one with an unknown result does not open a
-/// second incarnation.
-async fn open_incarnation(parts: &Parts) -> Result<Incarnation, String> {
-    let node = parts.cluster.node();
-    let mut id = [0; 16];
-    parts.entropy.fill(&mut id);
-    let mut applied = parts.cluster.applied();
-    loop {
-        let mut entry = node_entry(parts, Command::OpenIncarnation { node });
-        entry.command_id = Some(CommandId(id));
-        entry.request_digest = Digest([1; 32]);
-        match parts.cluster.propose(entry, Instant::now() + PROPOSE_DEADLINE).await {
-            Ok(Ok(Outcome::IncarnationOpened { incarnation, .. })) => {
-                // What was posted is decided from this node's own state, so it must include the new incarnation.
-                loop {
-                    let state = parts.cluster.state();
-                    if state.activity.get(&node).is_some_and(|a| a.incarnation >= incarnation) {
-                        return Ok(incarnation);
-                    }
-                    if applied.changed().await.is_err() {
-                        return Err("the state machine ended".to_owned());
-                    }
-                }
-            }
-            Ok(Ok(other)) => return Err(format!("opening an incarnation gave {other:?}")),
-            Ok(Err(rejection)) => return Err(format!("the cluster refuses this node: {rejection}")),
-            Err(error @ (ProposeError::Stopped { .. } | ProposeError::TooLarge { .. })) => {
-                return Err(error.to_string());
-            }
-            Err(ProposeError::NotReady | ProposeError::Unknown { .. }) => sleep(RETRY).await,
-        }
     }
 }
 

@@ -11,6 +11,7 @@
 
 mod alone;
 mod fallback;
+mod incarnations;
 mod keys;
 mod lifted_limits;
 mod limits;

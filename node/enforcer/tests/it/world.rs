@@ -20,7 +20,7 @@ use only1mcp_domain::price::{Metering, PriceEntry};
 use only1mcp_domain::state::{Cluster as ClusterRecord, Versioned};
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_enforcer::*;
-use tokio::sync::{broadcast, watch};
+use tokio::sync::{broadcast, oneshot, watch};
 use tokio::time::Instant;
 
 pub const NOW: TimestampMs = TimestampMs(1_800_000_000_000);
@@ -47,12 +47,16 @@ pub struct Cluster {
     round_ms: AtomicU64,
     /// How many of the next batches are lost.
     lost: AtomicU64,
+    /// Takes the next request that opens an incarnation. Its sender gets no answer.
+    intercept: Mutex<Option<oneshot::Sender<Entry>>>,
+    /// Is applied just before the next request that opens an incarnation.
+    pub before_opening: Mutex<Option<Entry>>,
     /// All applied records.
     pub records: Mutex<Vec<Record>>,
 }
 
 impl Cluster {
-    fn apply(&self, entry: &Entry) -> Result<Outcome, Rejection> {
+    pub fn apply(&self, entry: &Entry) -> Result<Outcome, Rejection> {
         let mut current = self.state.lock().unwrap();
         let mut state = State::clone(&current);
         let log_index = state.last_applied + 1;
@@ -119,6 +123,16 @@ impl ClusterPort for Cluster {
         Box::pin(async move {
             if self.cut_off.load(Ordering::SeqCst) && matches!(entry.command, Command::Activity(_)) {
                 return Err(ProposeError::NotReady);
+            }
+            if matches!(entry.command, Command::OpenIncarnation { .. }) {
+                let intercept = self.intercept.lock().unwrap().take();
+                if let Some(intercept) = intercept {
+                    intercept.send(entry).unwrap();
+                    return std::future::pending().await;
+                }
+                if let Some(earlier) = self.before_opening.lock().unwrap().take() {
+                    self.apply(&earlier).unwrap();
+                }
             }
             let round = Duration::from_millis(self.round_ms.load(Ordering::SeqCst));
             if !round.is_zero() {
@@ -231,6 +245,8 @@ impl World {
             log_was_cut: AtomicBool::new(false),
             round_ms: AtomicU64::new(0),
             lost: AtomicU64::new(0),
+            intercept: Mutex::default(),
+            before_opening: Mutex::default(),
             records: Mutex::default(),
         });
         cluster.change(set_up);
@@ -280,6 +296,16 @@ impl World {
         }
         self.cluster.cut_off.store(false, Ordering::SeqCst);
         (self.enforcer, self.running) = start(&self.parts).await;
+    }
+
+    /// Starts a process that dies while its request to open an incarnation is in transit. Returns that request.
+    pub async fn die_while_starting(&self) -> Entry {
+        let (intercept, intercepted) = oneshot::channel();
+        *self.cluster.intercept.lock().unwrap() = Some(intercept);
+        tokio::select! {
+            entry = intercepted => entry.unwrap(),
+            _ = Service::start(self.parts.clone()) => panic!("it started without an incarnation"),
+        }
     }
 
     /// Sets how long each proposal takes from now on.

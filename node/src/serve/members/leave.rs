@@ -2,14 +2,14 @@
 
 use only1mcp_consensus::{Handle, WAS_REMOVED};
 use only1mcp_domain::State;
-use only1mcp_domain::command::Command;
 use only1mcp_domain::ids::NodeId;
 use only1mcp_domain::model::NodeRole;
+use only1mcp_domain::time::TimestampMs;
+use only1mcp_enforcer::close_journal_entry;
 use tokio::time::{Duration, Instant, sleep, timeout, timeout_at};
 
 use crate::serve::erasure::PersonalKeys;
 use crate::serve::members::leadership::hand_over;
-use crate::serve::members::own::propose_own;
 
 const RETRY_PAUSE: Duration = Duration::from_millis(200);
 const PROPOSE_TIMEOUT: Duration = Duration::from_secs(5);
@@ -60,8 +60,9 @@ fn is_readable_by(state: &State, mut nodes: impl Iterator<Item = NodeId>) -> boo
 /// peers ignore it, so another node has to do both steps of the removal.
 pub async fn request_removal(handle: &Handle, deadline: Instant) -> anyhow::Result<()> {
     let node = handle.node();
-    let sealed = propose_own(handle, Command::CloseJournal { node }, PROPOSE_TIMEOUT).await?;
-    sealed.outcome.map_err(|rejection| anyhow::anyhow!("{rejection}"))?;
+    let entry = close_journal_entry(&handle.state(), node, TimestampMs(handle.now_ms()));
+    let closed = handle.propose(entry, Instant::now() + PROPOSE_TIMEOUT).await?;
+    closed.outcome.map_err(|rejection| anyhow::anyhow!("{rejection}"))?;
     let mut last = "no leader is known".to_owned();
     while Instant::now() < deadline {
         let leader = handle.status().leader;
@@ -128,7 +129,6 @@ pub async fn count_removal_reports(handle: &Handle) -> usize {
 mod tests {
     use only1mcp_domain::ids::{Digest, PrincipalId, SubjectKeyId, TenantId};
     use only1mcp_domain::model::{HeldGenerations, Subject, WrappedKey};
-    use only1mcp_domain::time::TimestampMs;
 
     use super::*;
 
