@@ -40,6 +40,7 @@ const DAYS: usize = 30;
 const CALLS_PER_SESSION: usize = 25;
 const REPETITIONS: usize = 5;
 const QUERY_SECONDS_MAX: u64 = 600;
+const REPORT_ATTEMPTS_MAX: usize = 30;
 const DASHBOARD_QUERIES: [&str; 5] =
     ["total_spend_mtd", "spend_by_department", "trend_analysis", "team_spend", "model_usage"];
 /// No summary answers these, so they read every row.
@@ -68,6 +69,19 @@ fn timed(server: &Server<'_>, query: &str) -> (f64, Value) {
     let mut runs: Vec<(f64, Value)> = (0..REPETITIONS).map(run).collect();
     runs.sort_by(|left, right| left.0.total_cmp(&right.0));
     runs.swap_remove(REPETITIONS / 2)
+}
+
+/// Builds the daily totals, which the node would otherwise do during the measurements. Returns the seconds that it took.
+fn build_totals(server: &Server<'_>) -> f64 {
+    let began = Instant::now();
+    for _ in 0..REPORT_ATTEMPTS_MAX {
+        match server.ctl(&format!("cost report --tenant {TENANT} --by project,principal --period 40d")) {
+            Ok(_) => return began.elapsed().as_secs_f64(),
+            // The next request continues where this one timed out.
+            Err(error) => assert!(error.contains("PERIOD_TOO_LONG"), "{error}"),
+        }
+    }
+    panic!("the daily totals were not built after {REPORT_ATTEMPTS_MAX} requests");
 }
 
 fn main() {
@@ -102,8 +116,7 @@ fn main() {
         let [theirs, ratio] = compared.unwrap_or_default();
         table.row(vec![name.to_owned(), format!("{ours:.1}"), theirs, ratio, goal.to_owned()]);
     };
-    // A node that has been running has its totals. This one would build them during the measurements.
-    server.ctl(&format!("cost report --tenant {TENANT} --by project,principal --period 40d")).unwrap();
+    row("first cost report, which builds the daily totals, s", build_totals(&server), None, "");
     let began = Instant::now();
     sql(&server, "SELECT count(*) FROM cost_records");
     row("first query, which builds the columns, s", began.elapsed().as_secs_f64(), None, "");
