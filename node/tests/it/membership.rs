@@ -114,8 +114,8 @@ async fn extended_election_times_change_while_the_cluster_runs() {
         cluster.wait_ready(number).await;
     }
     let answers = load.end().await;
-    // A restarting node answers 503.
-    let waits = ["draining", "session_closed", ": 503 "];
+    // A restarting node answers 503, and interrupts the calls that outlast its drain.
+    let waits = ["draining", "session_closed", "node_leaving", ": 503 "];
     let wait = |refusal: &String| waits.iter().any(|wait| refusal.contains(wait));
     assert!(answers.refused.iter().all(wait), "{:?}", answers.refused.iter().find(|refusal| !wait(refusal)));
     // A restart closes the node's sessions, so open new ones.
