@@ -11,9 +11,7 @@ use only1mcp_consensus::{
     Connector, Consensus, Handle, Handlers, Options, PeerIo, PeerTarget, StartError, Stores, Vitals,
     VitalsSource,
 };
-use only1mcp_domain::command::Command;
 use only1mcp_domain::ids::NodeId;
-use only1mcp_domain::model::NodeRole;
 use only1mcp_enforcer::{Enforcer, Parts, Service, SystemZones};
 use only1mcp_gateway::Gateway;
 use only1mcp_identity::{OwnTokens, Tokens};
@@ -29,7 +27,7 @@ use only1mcp_storage::{DataDirectory, Engine, FileSegments, Journal, Key32, Raft
 use rustls::pki_types::CertificateDer;
 use tokio::net::TcpListener;
 use tokio::task::JoinSet;
-use tokio::time::{Duration, Instant, sleep};
+use tokio::time::{Duration, Instant};
 use tokio_util::sync::CancellationToken;
 
 use crate::config::{NodeConfig, TlsFiles, TrustConfig};
@@ -45,7 +43,7 @@ use crate::serve::members::identity::Identity;
 use crate::serve::members::join::MembershipService;
 use crate::serve::members::leadership::{self, hand_over};
 use crate::serve::members::leave;
-use crate::serve::members::own::propose_own;
+use crate::serve::members::node_record;
 use crate::serve::members::peer_port;
 use crate::serve::members::recall::RecallService;
 use crate::serve::members::timing_change;
@@ -69,8 +67,6 @@ use only1mcp_storage::stores;
 const CONNECT_MS_MAX: u64 = 2_000;
 /// The timeout for a connection to a webhook's or witness's host.
 const OUTBOUND_CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
-const PROPOSE_TIMEOUT: Duration = Duration::from_secs(5);
-const RETRY_PAUSE: Duration = Duration::from_millis(100);
 /// How long a node that leaves waits for another member to copy its last recordings.
 const RECORDINGS_COPY_TIMEOUT: Duration = Duration::from_secs(5);
 
@@ -456,9 +452,9 @@ impl Joined {
         let mark = disk_watch::LowDiskThreshold { low: config.disk_low_bytes };
         let directory = config.data_dir.clone();
         self.tasks.spawn(disk_watch::run(self.handle.clone(), enforcer.clone(), directory, mark));
-        self.tasks.spawn(update_node_record(config.clone(), self.handle.clone()));
+        self.tasks.spawn(node_record::reconcile(config.clone(), self.handle.clone()));
         if config.wants_to_vote() {
-            self.tasks.spawn(become_voter(self.handle.clone()));
+            self.tasks.spawn(node_record::become_voter(self.handle.clone()));
         }
         Ok(Member {
             handle: self.handle,
@@ -618,66 +614,4 @@ fn refuse_lost_log(identity: &Identity, log: &dyn RaftLog) -> anyhow::Result<()>
 
 pub async fn listen(address: std::net::SocketAddr, port: &str) -> anyhow::Result<TcpListener> {
     TcpListener::bind(address).await.with_context(|| format!("cannot listen on {address} ({port}.listen)"))
-}
-
-/// Updates the node's record in the cluster until it has this node's current addresses, place and version.
-async fn update_node_record(config: NodeConfig, handle: Handle) {
-    let node = handle.node();
-    loop {
-        let record = handle.state().nodes.get(&node).map(|record| record.value.clone());
-        let version = env!("CARGO_PKG_VERSION");
-        let known = record.is_some_and(|record| {
-            record.peer_address == config.peer_address()
-                && record.admin_address == config.admin_address()
-                && record.http_address == config.http_address()
-                && record.region == config.region
-                && record.zone == config.zone
-                && record.version == version
-        });
-        if known {
-            return;
-        }
-        let command = Command::UpdateNode {
-            node,
-            peer_address: config.peer_address(),
-            admin_address: config.admin_address(),
-            http_address: config.http_address(),
-            region: config.region.clone(),
-            zone: config.zone.clone(),
-            version: version.to_owned(),
-        };
-        if let Err(error) = propose_own(&handle, command, PROPOSE_TIMEOUT).await {
-            tracing::info!(%error, "the cluster does not have this node's current addresses yet");
-        }
-        sleep(RETRY_PAUSE).await;
-    }
-}
-
-/// Makes this node a voter once it has caught up: first in consensus, then in its record.
-async fn become_voter(handle: Handle) {
-    let node = handle.node();
-    loop {
-        let role = handle.state().nodes.get(&node).map(|record| record.value.role);
-        match role {
-            Some(NodeRole::Voter | NodeRole::Removed) => return,
-            Some(NodeRole::Learner) | None => {}
-        }
-        if role.is_some() {
-            let promoted = handle.promote(node, Instant::now() + PROPOSE_TIMEOUT).await;
-            let recorded = match promoted {
-                Ok(()) => propose_own(
-                    &handle,
-                    Command::SetNodeRole { node, role: NodeRole::Voter },
-                    PROPOSE_TIMEOUT,
-                )
-                .await
-                .map(drop),
-                Err(error) => Err(error.into()),
-            };
-            if let Err(error) = recorded {
-                tracing::info!(%error, "not a voter yet");
-            }
-        }
-        sleep(RETRY_PAUSE).await;
-    }
 }
