@@ -326,6 +326,26 @@ impl Cluster {
         self.wait_ready(number).await;
     }
 
+    /// Restarts all nodes with more time for running calls at a stop. `dev` gives them one second, which is too little
+    /// on a busy machine.
+    pub async fn restart_with_long_drain(&mut self) {
+        self.keep_demo();
+        for number in 1..=3 {
+            self.restart_with_edit(number, "shutdown_ms: 3000", "shutdown_ms: 20000").await;
+        }
+    }
+
+    /// Replaces `old` with `new` in the configuration of a running node, and restarts it.
+    pub async fn restart_with_edit(&mut self, number: usize, old: &str, new: &str) {
+        let file = self.path(&format!("node-{number}.yaml"));
+        let config = std::fs::read_to_string(&file).unwrap();
+        assert!(config.contains(old), "{config}");
+        std::fs::write(&file, config.replace(old, new)).unwrap();
+        self.signal(number, "TERM");
+        self.wait_ended(number).await;
+        self.restart(number).await;
+    }
+
     /// Pauses `dev`. Otherwise it would end with the last node that it started, and the demo server with it.
     pub fn keep_demo(&self) {
         signal(self.dev.as_ref().unwrap().id(), "STOP");

@@ -94,10 +94,28 @@ async fn extended_members_read_consistently_and_leader_follows_its_preference() 
     eventually("the leader is in the preferred zone", async || cluster.leader().await == wanted.1).await;
 }
 
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn restart_updates_the_zone_unless_it_is_too_long() {
+    let mut cluster = Cluster::start(126).await;
+    let zone =
+        async |cluster: &Cluster| cluster.ctl(1, &["cluster", "status"]).await["members"][2]["zone"].clone();
+    let rejections = |cluster: &Cluster| cluster.log("node-3.log").matches("NODE_UPDATE_REJECTED").count();
+    let (longest, too_long) = ("z".repeat(128), "z".repeat(129));
+
+    cluster.restart_with_edit(3, "zone-c", &too_long).await;
+    eventually("the rejection is logged", async || rejections(&cluster) > 0).await;
+    assert_eq!(zone(&cluster).await, "zone-c");
+
+    cluster.restart_with_edit(3, &too_long, &longest).await;
+    eventually("the cluster has the new zone", async || zone(&cluster).await == longest).await;
+    assert_eq!(rejections(&cluster), 1, "the rejected update was retried");
+}
+
 /// The nodes restart one after the other with the new times. Only a restarting node refuses calls.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn extended_election_times_change_while_the_cluster_runs() {
     let mut cluster = Cluster::start(113).await;
+    cluster.restart_with_long_drain().await;
     let load = Load::start(&cluster, &[1, 2, 3], 1).await;
     load.more(20).await;
     let times = ["--heartbeat-ms", "120", "--election-ms-min", "600", "--election-ms-max", "1200"];
@@ -114,8 +132,8 @@ async fn extended_election_times_change_while_the_cluster_runs() {
         cluster.wait_ready(number).await;
     }
     let answers = load.end().await;
-    // A restarting node answers 503, and interrupts the calls that outlast its drain.
-    let waits = ["draining", "session_closed", "node_leaving", ": 503 "];
+    // A restarting node answers 503.
+    let waits = ["draining", "session_closed", ": 503 "];
     let wait = |refusal: &String| waits.iter().any(|wait| refusal.contains(wait));
     assert!(answers.refused.iter().all(wait), "{:?}", answers.refused.iter().find(|refusal| !wait(refusal)));
     // A restart closes the node's sessions, so open new ones.

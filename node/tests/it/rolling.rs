@@ -59,16 +59,7 @@ impl Caller {
 async fn extended_sessions_outlive_a_rolling_restart_and_a_killed_home() {
     let upstream = format!("local={} demo --stdio", env!("CARGO_BIN_EXE_only1mcp"));
     let mut cluster = Cluster::start_with(17, &["--upstream", &upstream]).await;
-    cluster.keep_demo();
-    // The nodes of `dev` give running calls one second to end, which is too little on a busy machine.
-    for number in 1..=3 {
-        let file = cluster.path(&format!("node-{number}.yaml"));
-        let config = std::fs::read_to_string(&file).unwrap();
-        std::fs::write(&file, config.replace("shutdown_ms: 3000", "shutdown_ms: 20000")).unwrap();
-        cluster.signal(number, "TERM");
-        cluster.wait_ended(number).await;
-        cluster.restart(number).await;
-    }
+    cluster.restart_with_long_drain().await;
     let (key, kit) = (cluster.key("developer"), peer("node").join("../..").display().to_string());
     let [balancer, one, two, three] = [4, 1, 2, 3].map(|number| cluster.http_port(number).to_string());
     let url = cluster.mcp_url(4);

@@ -6,9 +6,9 @@ use only1mcp_domain::model::{NodeRecord, NodeRole};
 use tokio::time::{Duration, Instant, sleep};
 
 use crate::config::NodeConfig;
-use crate::serve::members::own::propose_own;
+use crate::serve::members::own::update_own_record;
 
-const PROPOSE_TIMEOUT: Duration = Duration::from_secs(5);
+const PROMOTE_TIMEOUT: Duration = Duration::from_secs(5);
 const RETRY_PAUSE: Duration = Duration::from_millis(100);
 const VERSION: &str = env!("CARGO_PKG_VERSION");
 
@@ -23,8 +23,8 @@ pub async fn reconcile(config: NodeConfig, handle: Handle) {
             }
             continue;
         }
-        if let Err(error) = propose_own(&handle, update(&handle, &config), PROPOSE_TIMEOUT).await {
-            tracing::info!(%error, "the cluster does not have this node's current addresses yet");
+        if update_own_record(&handle, update(&handle, &config), "addresses and location").await.is_break() {
+            return;
         }
         sleep(RETRY_PAUSE).await;
     }
@@ -61,19 +61,11 @@ pub async fn become_voter(handle: Handle) {
             Some(NodeRole::Learner) | None => {}
         }
         if role.is_some() {
-            let promoted = handle.promote(node, Instant::now() + PROPOSE_TIMEOUT).await;
-            let recorded = match promoted {
-                Ok(()) => propose_own(
-                    &handle,
-                    Command::SetNodeRole { node, role: NodeRole::Voter },
-                    PROPOSE_TIMEOUT,
-                )
-                .await
-                .map(drop),
-                Err(error) => Err(error.into()),
-            };
-            if let Err(error) = recorded {
+            let command = Command::SetNodeRole { node, role: NodeRole::Voter };
+            if let Err(error) = handle.promote(node, Instant::now() + PROMOTE_TIMEOUT).await {
                 tracing::info!(%error, "not a voter yet");
+            } else if update_own_record(&handle, command, "voter role").await.is_break() {
+                return;
             }
         }
         sleep(RETRY_PAUSE).await;
@@ -92,6 +84,7 @@ mod tests {
 
     use super::*;
     use crate::serve::members::form::form;
+    use crate::serve::members::own::propose_own;
     use crate::serve::ports::wall_clock::WallClock;
 
     const CONFIG: &str = "

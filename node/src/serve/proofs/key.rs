@@ -13,11 +13,10 @@ use tokio::time::{Duration, sleep};
 use zeroize::Zeroizing;
 
 use crate::host::HostEntropy;
-use crate::serve::members::own::propose_own;
+use crate::serve::members::own::update_own_record;
 use only1mcp_storage::stores;
 
 const PLACE: &str = "signing-key";
-const PROPOSE_TIMEOUT: Duration = Duration::from_secs(5);
 const RETRY_PAUSE: Duration = Duration::from_millis(200);
 
 /// Reads the seed of the directory's signing key; `None` if it has none.
@@ -78,8 +77,8 @@ pub async fn publish_key(handle: Handle, key: Arc<SigningKey>) {
         }
         if record.is_some() && signs(&state) {
             let command = Command::SetSigningKey { node, key: key.public() };
-            if let Err(error) = propose_own(&handle, command, PROPOSE_TIMEOUT).await {
-                tracing::info!(%error, "the cluster does not have this node's signing key yet");
+            if update_own_record(&handle, command, "signing key").await.is_break() {
+                return;
             }
         }
         sleep(RETRY_PAUSE).await;

@@ -161,8 +161,11 @@ async fn assign_jobs(handle: Handle) {
             .collect();
         for only1mcp_sinks::Assignment { job, node, after } in plan(&state, &alive) {
             let job_text = job.to_string();
-            match propose_own(&handle, Command::AssignJob { job, node, after }, PROPOSE_TIMEOUT).await {
-                Ok(_) => tracing::info!(job = job_text, %node, "a singleton job was assigned"),
+            let proposed =
+                propose_own(&handle, Command::AssignJob { job, node, after }, PROPOSE_TIMEOUT).await;
+            match proposed.map(|committed| committed.outcome) {
+                Ok(Ok(_)) => tracing::info!(job = job_text, %node, "a singleton job was assigned"),
+                Ok(Err(reason)) => tracing::info!(job = job_text, %reason, "a job assignment was rejected"),
                 Err(error) => {
                     tracing::info!(job = job_text, %error, "a singleton job could not be assigned yet");
                     break;
