@@ -1,7 +1,8 @@
 //! Benchmark of encryption at rest, signatures and proofs: CPU time of a call in a cluster with them and in one
 //! without. Then the cost of a new data key for a node that has stored a gibibyte.
 //!
-//! `cargo xtask bench protection [-- --seconds N | --quick]`. Both clusters run all the time, and get calls in turn.
+//! `cargo xtask bench protection [-- --seconds N --stored-mib N | --quick]`. Both clusters run all the time, and get
+//! calls in turn.
 
 #![allow(
     clippy::unwrap_used,
@@ -30,6 +31,8 @@ use cluster::{Cluster, Protection};
 use common::{Args, temp_dir};
 use paired::{PAIRS, Paired};
 
+const FLAGS: [(&str, &str, &str); 1] =
+    [("--stored-mib", "N", "the audit trail to fill before the key is rotated (1024)")];
 const CLIENTS: usize = 32;
 const STORED_MIB: u64 = 1_024;
 const STORED_MIB_QUICK: u64 = 8;
@@ -38,7 +41,7 @@ const STORED_MIB_QUICK: u64 = 8;
 async fn main() {
     let args = Args::parse(
         "bench protection: CPU time of a call with encryption, signatures and proofs, and without",
-        &[],
+        &FLAGS,
     );
     let directory = temp_dir();
     tokio::select! {
@@ -48,6 +51,12 @@ async fn main() {
 }
 
 async fn measure(args: &Args, directory: &std::path::Path) {
+    let quick = args.measured < std::time::Duration::from_secs(1);
+    let stored_mib = match args.own.get("--stored-mib") {
+        Some(text) => text.parse().unwrap_or_else(|_| panic!("--stored-mib takes a number")),
+        None if quick => STORED_MIB_QUICK,
+        None => STORED_MIB,
+    };
     let echo = echo::start().await;
     println!(
         "CPU time of a call, all nodes together, {CLIENTS} clients, {PAIRS} pairs of {:?}",
@@ -69,6 +78,5 @@ async fn measure(args: &Args, directory: &std::path::Path) {
         );
         println!("  ratio     {paired}");
     }
-    let quick = args.measured < std::time::Duration::from_secs(1);
-    rotation::measure(directory, echo, args, if quick { STORED_MIB_QUICK } else { STORED_MIB }).await;
+    rotation::measure(directory, echo, args, stored_mib).await;
 }
