@@ -35,6 +35,7 @@ const FLAGS: [(&str, &str, &str); 1] =
     [("--stored-mib", "N", "the audit trail to fill before the key is rotated (1024)")];
 const CLIENTS: usize = 32;
 const STORED_MIB: u64 = 1_024;
+const STORED_MIB_MAX: u64 = 10 * STORED_MIB;
 const STORED_MIB_QUICK: u64 = 8;
 
 #[tokio::main]
@@ -53,7 +54,10 @@ async fn main() {
 async fn measure(args: &Args, directory: &std::path::Path) {
     let quick = args.measured < std::time::Duration::from_secs(1);
     let stored_mib = match args.own.get("--stored-mib") {
-        Some(text) => text.parse().unwrap_or_else(|_| panic!("--stored-mib takes a number")),
+        Some(text) => match text.parse() {
+            Ok(mib @ 1..=STORED_MIB_MAX) => mib,
+            _ => panic!("--stored-mib takes a number from 1 to {STORED_MIB_MAX}"),
+        },
         None if quick => STORED_MIB_QUICK,
         None => STORED_MIB,
     };
