@@ -100,15 +100,21 @@ async fn restart_updates_the_zone_unless_it_is_too_long() {
     let zone =
         async |cluster: &Cluster| cluster.ctl(1, &["cluster", "status"]).await["members"][2]["zone"].clone();
     let rejections = |cluster: &Cluster| cluster.log("node-3.log").matches("NODE_UPDATE_REJECTED").count();
+    let config = cluster.path("node-3.yaml");
+    let check = async || run(&["serve", "--check", "--config", config.to_str().unwrap()]).await;
     let (longest, too_long) = ("z".repeat(128), "z".repeat(129));
 
     cluster.restart_with_edit(3, "zone-c", &too_long).await;
     eventually("the rejection is logged", async || rejections(&cluster) > 0).await;
     assert_eq!(zone(&cluster).await, "zone-c");
+    let (passed, report) = check().await;
+    assert!(!passed && report.contains("would reject") && report.contains("zone"), "{report}");
 
     cluster.restart_with_edit(3, &too_long, &longest).await;
     eventually("the cluster has the new zone", async || zone(&cluster).await == longest).await;
     assert_eq!(rejections(&cluster), 1, "the rejected update was retried");
+    let (_, report) = check().await;
+    assert!(report.contains("membership") && !report.contains("would reject"), "{report}");
 }
 
 /// The nodes restart one after the other with the new times. Only a restarting node refuses calls.

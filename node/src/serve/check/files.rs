@@ -98,6 +98,7 @@ pub async fn keys(config: &NodeConfig, directory: &DirectoryState) -> anyhow::Re
 
 /// Describes how the node is, or will become, a member.
 pub fn membership(config: &NodeConfig, directory: &DirectoryState) -> anyhow::Result<String> {
+    first_entry::check_registration(config)?;
     if let Some(identity) = directory.identity()? {
         return Ok(format!("node {} of cluster {}", identity.node, identity.cluster_name));
     }

@@ -8,6 +8,7 @@ use only1mcp_domain::State;
 use only1mcp_domain::command::{Command, FormCluster, Secret32};
 use only1mcp_domain::ids::{Digest, PrincipalId, TenantId};
 use only1mcp_domain::model::{Principal, PrincipalKind};
+use only1mcp_domain::outcome::Rejection;
 use only1mcp_domain::time::TimestampMs;
 
 use crate::config::NodeConfig;
@@ -22,8 +23,21 @@ pub fn check(config: &NodeConfig, administrator: &str) -> anyhow::Result<()> {
             "{administrator:?} cannot be the administrator's id: {error}. Give a short one, as `mara`, or a mail address"
         )
     })?;
+    apply_to_empty_state(config, &principal)
+        .map_err(|rejection| anyhow::anyhow!("no cluster can be formed: {rejection}"))
+}
+
+/// Errors: a cluster would reject this node's name, addresses or location.
+pub fn check_registration(config: &NodeConfig) -> anyhow::Result<()> {
+    // With default settings and a valid administrator, only the registration can be at fault.
+    let config = NodeConfig { form: None, ..config.clone() };
+    apply_to_empty_state(&config, &PrincipalId::new("root")?)
+        .map_err(|rejection| anyhow::anyhow!("the cluster would reject this node's record: {rejection}"))
+}
+
+fn apply_to_empty_state(config: &NodeConfig, principal: &PrincipalId) -> Result<(), Rejection> {
     let key_hash_key = Secret32([0; 32]);
-    let (administrator_key, _) = new_key(&key_hash_key, &principal, "");
+    let (administrator_key, _) = new_key(&key_hash_key, principal, "");
     let now = TimestampMs(HostClock.now_ms());
     let first = FormCluster {
         cluster_id: Digest::default(),
@@ -46,9 +60,8 @@ pub fn check(config: &NodeConfig, administrator: &str) -> anyhow::Result<()> {
         key_hash_key,
         session_key: Secret32([0; 32]),
     };
-    let entry = socket_entry(&principal, Command::FormCluster(first));
-    let applied = State::default().apply(1, &entry);
-    applied.outcome.map(drop).map_err(|rejection| anyhow::anyhow!("no cluster can be formed: {rejection}"))
+    let entry = socket_entry(principal, Command::FormCluster(first));
+    State::default().apply(1, &entry).outcome.map(drop)
 }
 
 /// Errors: peers would reject the node's certificate, so the node would wait for them forever.
@@ -91,6 +104,7 @@ mod tests {
         ] {
             let error = check(&config(wrong), "root").unwrap_err().to_string();
             assert!(error.contains(named), "{wrong}: {error}");
+            assert_eq!(check_registration(&config(wrong)).is_ok(), wrong.starts_with("form:"), "{wrong}");
         }
     }
 }

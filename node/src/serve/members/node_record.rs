@@ -98,8 +98,7 @@ keys: { file: node.keys }
 ";
     const TIMEOUT: Duration = Duration::from_secs(60);
 
-    #[tokio::test]
-    async fn late_update_from_the_previous_process_is_reverted() {
+    async fn single_node_cluster() -> (NodeConfig, Consensus) {
         let config: NodeConfig = serde_norway::from_str(CONFIG).unwrap();
         let disk = MemDisk::new(MemOptions::default());
         let stores = Stores {
@@ -109,8 +108,22 @@ keys: { file: node.keys }
         };
         let options = Options::new(NodeId(1), &config.name, config.peer_address(), Arc::new(WallClock));
         let consensus = Consensus::start(options, stores, Arc::new(NoPeers)).await.unwrap();
+        form(&config, &consensus.handle(), "root").await.unwrap();
+        (config, consensus)
+    }
+
+    #[tokio::test]
+    async fn rejected_update_is_not_retried() {
+        let (config, consensus) = single_node_cluster().await;
+        let invalid = NodeConfig { zone: "z".repeat(129), ..config };
+        tokio::time::timeout(TIMEOUT, reconcile(invalid, consensus.handle())).await.unwrap();
+        assert_eq!(consensus.handle().state().nodes[&NodeId(1)].value.zone, "new");
+    }
+
+    #[tokio::test]
+    async fn late_update_from_the_previous_process_is_reverted() {
+        let (config, consensus) = single_node_cluster().await;
         let handle = consensus.handle();
-        form(&config, &handle, "root").await.unwrap();
         let zone_at = async |index| {
             let state = handle.wait_applied(index, Instant::now() + TIMEOUT).await.unwrap();
             state.nodes[&NodeId(1)].value.zone.clone()
