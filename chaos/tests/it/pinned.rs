@@ -103,6 +103,8 @@ fn leases_break_with_full_length_or_uncounted_sleep() {
 #[test]
 fn extended_a_node_alone_records_and_charges_every_call_once() {
     crate::must_hold("--seeds 3 --jobs 1 --scenario alone");
+    // The second node leads when it is removed.
+    crate::must_hold("--seeds 1 --from 9200046 --jobs 1 --scenario alone");
 }
 
 /// Every node crashes at each step of migrating cost records, compressing and archiving, and loses unsynced writes. Only

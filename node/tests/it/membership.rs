@@ -117,6 +117,18 @@ async fn restart_updates_the_zone_unless_it_is_too_long() {
     assert!(report.contains("membership") && !report.contains("would reject"), "{report}");
 }
 
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn last_voter_continues_after_its_leader_is_removed() {
+    let cluster = Cluster::start(105).await;
+    cluster.ctl(1, &["cluster", "transfer", "2"]).await;
+    for removed in ["3", "2"] {
+        cluster.ctl(1, &["cluster", "remove", removed, "--lose-journal"]).await;
+    }
+    cluster.ctl(1, &["principal", "create", "later", "--tenant", "acme"]).await;
+    let status = cluster.ctl_text("cluster status").await;
+    assert!(status.contains("leader node 1,"), "{status}");
+}
+
 /// The nodes restart one after the other with the new times. Only a restarting node refuses calls.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn extended_election_times_change_while_the_cluster_runs() {

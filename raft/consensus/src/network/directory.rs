@@ -1,7 +1,7 @@
 //! Names and addresses of nodes. Four sources are asked in this order: the replicated state, Raft's membership in this
 //! node's own log, the members named in the join answer, and nodes that registered members vouch for.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, OnceLock, PoisonError, RwLock};
 
 use only1mcp_domain::ids::NodeId;
@@ -72,6 +72,15 @@ impl Directory {
         }
     }
 
+    /// Returns the name of the removed `node` while the other voters have no quorum without it.
+    pub fn required_voter(&self, node: NodeId) -> Option<String> {
+        let stored = Arc::clone(&self.metrics.get()?.borrow_watched().membership_config);
+        let membership = stored.membership();
+        let is_removed = |id| self.standing(NodeId(id)) == Standing::Removed;
+        let member = membership.get_node(&node.0)?;
+        is_required(membership.get_joint_config(), node, is_removed).then(|| member.name.clone())
+    }
+
     pub fn add_vouched(&self, seed: Seed) {
         self.seeds.write().unwrap_or_else(PoisonError::into_inner).insert(seed.node, seed);
     }
@@ -106,5 +115,33 @@ impl Directory {
             .filter(|id| *id != except && self.standing(*id) != Standing::Removed)
             .filter_map(|id| self.target(id, None))
             .collect()
+    }
+}
+
+/// Whether `node` is in a set of voters whose remaining members are no majority. A joint membership has two sets.
+fn is_required(voter_sets: &[BTreeSet<u64>], node: NodeId, is_removed: impl Fn(u64) -> bool) -> bool {
+    voter_sets.iter().any(|voters| {
+        voters.contains(&node.0) && voters.iter().filter(|id| !is_removed(**id)).count() <= voters.len() / 2
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn removed_node_is_required_only_without_another_majority() {
+        let required = |sets: &[&[u64]], removed: &[u64]| {
+            let sets: Vec<BTreeSet<u64>> = sets.iter().map(|set| set.iter().copied().collect()).collect();
+            is_required(&sets, NodeId(2), |id| removed.contains(&id))
+        };
+        assert!(required(&[&[1, 2]], &[2]));
+        assert!(required(&[&[1, 2], &[1]], &[2]));
+        assert!(required(&[&[1, 2, 3]], &[2, 3]));
+        assert!(!required(&[&[1]], &[2]));
+        assert!(!required(&[&[1, 3]], &[2, 3]));
+        assert!(!required(&[&[1, 2, 3]], &[2]));
+        assert!(!required(&[&[1, 2, 3], &[1, 3]], &[2]));
+        assert!(!required(&[&[1, 2, 3, 4, 5]], &[2, 3]));
     }
 }

@@ -26,6 +26,12 @@ pub const WAS_REMOVED: &str = "it was removed";
 /// How long to wait for a member's answer about a node that is unknown here.
 const VOUCH_WITHIN: Duration = Duration::from_millis(500);
 
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Message {
+    Raft,
+    Other,
+}
+
 #[derive(Clone)]
 pub struct Authorizer {
     node: NodeId,
@@ -57,7 +63,16 @@ impl Authorizer {
 
     /// Returns the node `from` if `identity` is that node's and it is a member.
     pub async fn check_member(&self, identity: &PeerIdentity, from: u64) -> Result<NodeId, Status> {
-        let node = NodeId(from);
+        self.check(identity, NodeId(from), Message::Other).await
+    }
+
+    /// Works as `check_member`, for Raft's own messages. It also accepts a removed voter without which there is no
+    /// quorum: it may be the only node that can lead, and so complete its removal.
+    pub async fn check_raft_peer(&self, identity: &PeerIdentity, from: u64) -> Result<NodeId, Status> {
+        self.check(identity, NodeId(from), Message::Raft).await
+    }
+
+    async fn check(&self, identity: &PeerIdentity, node: NodeId, message: Message) -> Result<NodeId, Status> {
         if identity.node.is_some_and(|proven| proven != node) {
             return Err(refused(identity, node, "its certificate is another node's"));
         }
@@ -68,7 +83,12 @@ impl Authorizer {
         match standing {
             Standing::Known { name, .. } if name == identity.name => Ok(node),
             Standing::Known { .. } => Err(refused(identity, node, "that node has another name")),
-            Standing::Removed => Err(refused(identity, node, WAS_REMOVED)),
+            Standing::Removed => match self.directory.required_voter(node) {
+                Some(name) if message == Message::Raft && name == identity.name => Ok(node),
+                // Not `WAS_REMOVED`, on which the node would stop for good.
+                Some(_) => Err(refused(identity, node, "it is being removed")),
+                None => Err(refused(identity, node, WAS_REMOVED)),
+            },
             Standing::Unknown => Err(refused(identity, node, "it is not registered")),
         }
     }

@@ -70,7 +70,7 @@ impl PeerService {
         self.handlers.recordings.as_deref().ok_or_else(|| Status::unimplemented("no recordings here"))
     }
 
-    /// Works as `check_member`, for messages that also name their receiver.
+    /// Works as `check_member`, for Raft's messages, which also name their receiver.
     async fn check_addressed<T>(
         &self,
         request: Request<T>,
@@ -78,7 +78,8 @@ impl PeerService {
     ) -> Result<T, Status> {
         let (from, to) = names(request.get_ref());
         self.authorizer.check_receiver(to)?;
-        self.check_member(request, |_| from).await
+        self.authorizer.check_raft_peer(&Authorizer::identity(&request)?, from).await?;
+        Ok(request.into_inner())
     }
 }
 
@@ -105,7 +106,7 @@ impl Peer for PeerService {
             let Some(request) = requests.message().await? else { return Ok(None) };
             // Checked for each request, because the sender may be removed while its stream is open.
             authorizer.check_receiver(request.to)?;
-            authorizer.check_member(identity, request.from).await?;
+            authorizer.check_raft_peer(identity, request.from).await?;
             let response = raft.append(request).await?;
             Ok(Some((response, state)))
         });
@@ -138,7 +139,7 @@ impl Peer for PeerService {
         let mut messages = request.into_inner();
         let first = messages.message().await?.ok_or_else(|| Status::invalid_argument("an empty snapshot"))?;
         self.authorizer.check_receiver(first.to)?;
-        self.authorizer.check_member(&identity, first.from).await?;
+        self.authorizer.check_raft_peer(&identity, first.from).await?;
         let vote = crate::convert::vote_from_wire(first.vote)
             .map_err(|error| Status::invalid_argument(error.to_string()))?;
         Ok(Response::new(self.raft.install_snapshot(vote, first.frame, messages).await?))
