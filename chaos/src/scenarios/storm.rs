@@ -128,6 +128,12 @@ pub fn is_in_sync(world: &World) -> bool {
     applied.len() == world.members().count() && applied.windows(2).all(|pair| pair.first() == pair.last())
 }
 
+/// Whether the nodes are in sync, and no log has an entry that still waits for its commit.
+fn is_fully_applied(world: &World) -> bool {
+    let mut running = world.members().filter_map(|host| host.running());
+    is_in_sync(world) && running.all(|node| node.handle.status().last_log == node.handle.status().applied)
+}
+
 /// Reads every index of a node, so that it rebuilds damaged ones. Returns whether all are usable.
 fn read_indexes(running: &RunningNode) -> bool {
     let mut left = Span { from: 1, to: running.handle.state().chain.index.0 };
@@ -236,7 +242,7 @@ pub fn heal(world: &mut World) {
     if !spending::with_one_cut_off(world) || !spending::everywhere(world) {
         return;
     }
-    if !world.until(SETTLE_MS, is_in_sync) || !repair_segments(world) {
+    if !world.until(SETTLE_MS, is_fully_applied) || !repair_segments(world) {
         if !world.shared.is_violated() {
             world.shared.violated("liveness", "the nodes did not catch up with each other");
         }

@@ -50,6 +50,12 @@ fn extended_rot_of_every_kind_is_noticed_and_loses_nothing() {
     }
 }
 
+/// The last refusal is in the leader's log, but not yet committed, when all nodes have applied the same entries.
+#[test]
+fn extended_world_is_judged_after_its_last_commit() {
+    crate::must_hold("--seeds 1 --from 9400816 --jobs 1");
+}
+
 /// A late answer describes the state at the time of the request. A node that treats it as newer decides on state older
 /// than its bound.
 #[test]
