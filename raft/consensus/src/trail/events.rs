@@ -4,7 +4,7 @@ use std::sync::atomic::Ordering;
 
 use only1mcp_domain::State;
 use only1mcp_domain::audit::{self, ChainedEvent};
-use only1mcp_domain::ids::AuditIndex;
+use only1mcp_domain::ids::{AuditIndex, Digest};
 use only1mcp_domain::row::{RowKey, Table};
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_storage::{FileKind, Rows, SegmentName, StorageError, StoredFile, read_segment};
@@ -55,6 +55,16 @@ impl Trail {
             out.extend(read);
         }
         Ok(out)
+    }
+
+    /// Returns the chain's hash after the event `index`.
+    pub(super) fn hash_at(&self, index: AuditIndex) -> Result<Digest, TrailError> {
+        self.ensure_not_installing(index)?;
+        let recent = self.unstored().hashes.get(index);
+        match recent {
+            Some(hash) => Ok(hash),
+            None => Ok(self.events(index, 1)?.first().map(|event| event.hash).unwrap_or_default()),
+        }
     }
 
     /// Returns the log time of a segment's last event. After a drop, the event may have lost it, but the state has it.

@@ -13,6 +13,7 @@ use only1mcp_domain::ids::AuditIndex;
 use only1mcp_domain::limits;
 use only1mcp_domain::row::{RowChange, RowKey, RowValue, Table};
 
+use super::recent_hashes::RecentHashes;
 use crate::types::{LogId, SnapshotMeta};
 
 /// The approximate memory overhead of a row, beyond its entry's size.
@@ -74,6 +75,8 @@ pub(super) struct Unstored {
     is_urgent: bool,
     /// The log and chain positions of the rows on disk.
     pub stored: (Option<LogId>, AuditIndex),
+    /// They outlast their events, but not the installation of a snapshot, whose chain must be read and compared.
+    pub hashes: RecentHashes,
 }
 
 impl Unstored {
@@ -98,6 +101,7 @@ impl Unstored {
         }
         self.open.bytes += bytes + events.iter().map(|event| event.bytes.len()).sum::<usize>();
         (self.open.meta, self.open.head) = (meta, head);
+        events.iter().for_each(|event| self.hashes.push(event));
         if !events.is_empty() {
             self.events.push_back(events.into());
         }
