@@ -1,16 +1,26 @@
 //! An unencrypted in-memory cache of the newest log entries, so that `apply` and replication need not decrypt them.
+//!
+//! Payloads are copied into chunks. A received payload is a slice of a larger network buffer, which it would keep
+//! allocated, and payloads of many sizes would fragment the heap.
 
 use std::collections::VecDeque;
 
+use bytes::{Bytes, BytesMut};
 use only1mcp_domain::limits;
 
 use crate::types::{RaftEntry, RaftVote};
+
+const CHUNK_BYTES: usize = 512 << 10;
+/// A larger payload gets its own allocation, so that at most an eighth of a chunk stays unused.
+const CHUNKED_BYTES_MAX: usize = CHUNK_BYTES / 8;
 
 #[derive(Default)]
 pub(super) struct Tail {
     /// Without gaps, up to the end of the log.
     entries: VecDeque<RaftEntry>,
     bytes: usize,
+    /// The unused part of the newest chunk.
+    chunk: BytesMut,
     /// The vote, once one was saved.
     pub vote: Option<RaftVote>,
 }
@@ -23,12 +33,26 @@ pub(super) fn size_bytes(entry: &RaftEntry) -> usize {
 }
 
 impl Tail {
-    pub fn push(&mut self, entry: RaftEntry) {
+    pub fn push(&mut self, mut entry: RaftEntry) {
+        if let openraft::EntryPayload::Normal(payload) = &mut entry.payload {
+            payload.0 = self.copy(&payload.0);
+        }
         self.bytes += size_bytes(&entry);
         self.entries.push_back(entry);
         while self.bytes > limits::LOG_CACHE_BYTES_MAX {
             self.bytes -= self.entries.pop_front().as_ref().map_or(self.bytes, size_bytes);
         }
+    }
+
+    fn copy(&mut self, payload: &[u8]) -> Bytes {
+        if payload.len() > CHUNKED_BYTES_MAX {
+            return Bytes::copy_from_slice(payload);
+        }
+        if self.chunk.capacity() < payload.len() {
+            self.chunk = BytesMut::with_capacity(CHUNK_BYTES);
+        }
+        self.chunk.extend_from_slice(payload);
+        self.chunk.split().freeze()
     }
 
     /// Keeps the entries whose index is `kept`: those up to a truncation, or after a purge.
@@ -58,12 +82,29 @@ mod tests {
     use super::*;
     use crate::types::EntryBytes;
 
+    fn entry(index: u64, payload: Bytes) -> RaftEntry {
+        RaftEntry {
+            log_id: crate::convert::log_id(LogPosition { term: 1, node: 1, index }),
+            payload: EntryPayload::Normal(EntryBytes(payload)),
+        }
+    }
+
+    #[test]
+    fn entries_do_not_keep_their_network_buffer_allocated() {
+        let buffer: Bytes = (0..=u8::MAX).cycle().take(2 * CHUNKED_BYTES_MAX).collect();
+        // These fill more than one chunk.
+        let lengths = [0, 1, CHUNKED_BYTES_MAX, CHUNKED_BYTES_MAX + 1].repeat(10);
+        let entries =
+            || lengths.iter().enumerate().map(|(at, length)| entry(at as u64, buffer.slice(at..at + length)));
+        let mut tail = Tail::default();
+        entries().for_each(|entry| tail.push(entry));
+        assert!(buffer.is_unique());
+        assert_eq!(tail.read(0, u64::MAX, u64::MAX), Some(entries().collect()));
+    }
+
     #[test]
     fn the_oldest_entries_go_beyond_the_bound() {
-        let entry = |index, bytes| RaftEntry {
-            log_id: crate::convert::log_id(LogPosition { term: 1, node: 1, index }),
-            payload: EntryPayload::Normal(EntryBytes(vec![0; bytes].into())),
-        };
+        let entry = |index, bytes| entry(index, vec![0; bytes].into());
         let found = |tail: &Tail, from| tail.read(from, 9, 9).map(|entries| entries.len());
         let mut tail = Tail::default();
         tail.push(entry(4, 1));
