@@ -46,6 +46,7 @@ mod sled_fragmentation;
 mod sled_generations;
 mod sled_rows;
 mod sled_store;
+mod temporary_thread;
 mod torn_write;
 mod wal;
 

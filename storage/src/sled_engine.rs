@@ -3,6 +3,7 @@
 //! Iteration in sled is not a snapshot: a scan may show part of a concurrent write. There is only one writer, so a
 //! caller that needs a consistent view scans before the next write.
 
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU8, Ordering};
 use std::sync::{Arc, Mutex, RwLock};
@@ -20,6 +21,10 @@ use crate::sled_generations::{
 };
 use crate::sled_rows::{TALLY_KEY, Tally, checked_rows, open_value, rows_end, stored_key, stored_value};
 use crate::sled_store::Store;
+use crate::temporary_thread;
+
+/// A larger batch is written on a temporary thread, which takes far less time to start than the batch to write.
+const INLINE_ROWS_MAX: usize = 128;
 
 /// A row store in sled databases.
 pub struct SledEngine {
@@ -115,6 +120,40 @@ impl SledEngine {
         result
     }
 
+    /// Writes `rows` and their tally atomically.
+    fn write_batch(
+        &self,
+        store: &Store,
+        writer: &mut WriterState,
+        rows: &BTreeMap<Vec<u8>, Option<Vec<u8>>>,
+        durable: bool,
+    ) -> Result<(), StorageError> {
+        let mut tally = writer.tally;
+        tally.batch = tally.batch.saturating_add(1);
+        let mut batch = sled::Batch::default();
+        for (key, value) in rows {
+            let key = stored_key(key);
+            if let Some(old) = store.get(&key)? {
+                open_value(&key, &old)?;
+                tally.remove(&self.guard, (&key, &old));
+                writer.fragmentation.record_change(len64(&old));
+            }
+            match value {
+                Some(value) => {
+                    let stored = stored_value(&key, value);
+                    tally.add(&self.guard, (&key, &stored));
+                    writer.fragmentation.record_change(len64(&stored));
+                    batch.insert(key, stored);
+                }
+                None => batch.remove(key),
+            }
+        }
+        batch.insert(TALLY_KEY, tally.encode(&self.guard)?);
+        store.apply(batch)?;
+        writer.tally = tally;
+        if durable { store.sync(tally) } else { Ok(()) }
+    }
+
     /// Creates the next generation with `rows`.
     fn fill_next(
         &self,
@@ -191,32 +230,9 @@ impl Engine for SledEngine {
             let detail = "the content is incomplete and has to be replaced first".to_owned();
             return Err(StorageError::Refused { operation: "write", detail });
         }
-        self.run(|store| {
-            let mut tally = writer.tally;
-            tally.batch = tally.batch.saturating_add(1);
-            let mut batch = sled::Batch::default();
-            for (key, value) in &rows {
-                let key = stored_key(key);
-                if let Some(old) = store.get(&key)? {
-                    open_value(&key, &old)?;
-                    tally.remove(&self.guard, (&key, &old));
-                    writer.fragmentation.record_change(len64(&old));
-                }
-                match value {
-                    Some(value) => {
-                        let stored = stored_value(&key, value);
-                        tally.add(&self.guard, (&key, &stored));
-                        writer.fragmentation.record_change(len64(&stored));
-                        batch.insert(key, stored);
-                    }
-                    None => batch.remove(key),
-                }
-            }
-            batch.insert(TALLY_KEY, tally.encode(&self.guard)?);
-            store.apply(batch)?;
-            writer.tally = tally;
-            if durable { store.sync(tally) } else { Ok(()) }
-        })?;
+        let state = &mut *writer;
+        let mut write = || self.run(|store| self.write_batch(store, state, &rows, durable));
+        if rows.len() > INLINE_ROWS_MAX { temporary_thread::run("rows-write", write) } else { write() }?;
         if durable { self.defragment_if_due(&mut writer) } else { Ok(()) }
     }
 
