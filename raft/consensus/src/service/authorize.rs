@@ -83,12 +83,11 @@ impl Authorizer {
         match standing {
             Standing::Known { name, .. } if name == identity.name => Ok(node),
             Standing::Known { .. } => Err(refused(identity, node, "that node has another name")),
-            Standing::Removed => match self.directory.required_voter(node) {
-                Some(name) if message == Message::Raft && name == identity.name => Ok(node),
-                // Not `WAS_REMOVED`, on which the node would stop for good.
-                Some(_) => Err(refused(identity, node, "it is being removed")),
-                None => Err(refused(identity, node, WAS_REMOVED)),
-            },
+            Standing::Removed => {
+                let required = self.directory.required_voter(node);
+                let checked = check_removed(required.as_deref(), &identity.name, message);
+                checked.map(|()| node).map_err(|why| refused(identity, node, why))
+            }
             Standing::Unknown => Err(refused(identity, node, "it is not registered")),
         }
     }
@@ -115,7 +114,30 @@ impl Authorizer {
     }
 }
 
+/// Checks a message that `sender` sent as a removed node. `required` is that node's name while the quorum needs it.
+fn check_removed(required: Option<&str>, sender: &str, message: Message) -> Result<(), &'static str> {
+    match required {
+        Some(name) if message == Message::Raft && name == sender => Ok(()),
+        // Not `WAS_REMOVED`, on which the node would stop for good.
+        Some(_) => Err("it is being removed"),
+        None => Err(WAS_REMOVED),
+    }
+}
+
 fn refused(identity: &PeerIdentity, node: NodeId, why: &'static str) -> Status {
     tracing::warn!(name = identity.name, %node, why, "a peer was refused");
     Status::permission_denied(why)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn removed_voter_may_send_only_raft_messages_and_only_while_required() {
+        assert_eq!(check_removed(Some("n2"), "n2", Message::Raft), Ok(()));
+        assert_eq!(check_removed(Some("n2"), "n2", Message::Other), Err("it is being removed"));
+        assert_eq!(check_removed(Some("n2"), "n3", Message::Raft), Err("it is being removed"));
+        assert_eq!(check_removed(None, "n2", Message::Raft), Err(WAS_REMOVED));
+    }
 }
