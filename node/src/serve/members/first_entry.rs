@@ -14,6 +14,7 @@ use only1mcp_domain::time::TimestampMs;
 use crate::config::NodeConfig;
 use crate::host::HostClock;
 use crate::pki;
+use crate::serve::listed::first_key::ADMINISTRATOR;
 use crate::serve::members::form::{new_key, registration, settings, socket_entry};
 
 /// Errors: no cluster can be formed with this configuration, or with this administrator's id.
@@ -31,7 +32,7 @@ pub fn check(config: &NodeConfig, administrator: &str) -> anyhow::Result<()> {
 pub fn check_registration(config: &NodeConfig) -> anyhow::Result<()> {
     // With default settings and a valid administrator, only the registration can be at fault.
     let config = NodeConfig { form: None, ..config.clone() };
-    apply_to_empty_state(&config, &PrincipalId::new("root")?)
+    apply_to_empty_state(&config, &PrincipalId::new(ADMINISTRATOR)?)
         .map_err(|rejection| anyhow::anyhow!("the cluster would reject this node's record: {rejection}"))
 }
 
