@@ -3,7 +3,7 @@
 
 use std::fmt;
 
-use crate::limits;
+use crate::{hex, limits};
 
 /// Why a piece of text is not an identifier.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -249,8 +249,9 @@ number_id!(
     Revision);
 
 fn hex_digits<const N: usize>(bytes: [u8; N]) -> [[u8; 2]; N] {
-    let digit = |half: u8| half.wrapping_add(if half < 10 { b'0' } else { b'a' - 10 });
-    bytes.map(|byte| [digit(byte >> 4), digit(byte & 15)])
+    let mut pairs = [[0; 2]; N];
+    hex::encode(&bytes, &mut pairs);
+    pairs
 }
 
 macro_rules! bytes_id {
@@ -279,14 +280,12 @@ macro_rules! bytes_id {
 
             /// Reads the hexadecimal text that `Display` writes; `None` when it is anything else.
             pub fn parse_hex(text: &str) -> Option<Self> {
-                let mut out = [0u8; $len];
-                let digits = text.bytes().all(|b| matches!(b, b'0'..=b'9' | b'a'..=b'f'));
-                if text.len() != 2 * $len || !digits {
+                let (pairs, _) = text.as_bytes().as_chunks();
+                if text.len() != 2 * $len || hex::trailing_pairs(pairs) != $len {
                     return None;
                 }
-                for (slot, pair) in out.iter_mut().zip(text.as_bytes().chunks_exact(2)) {
-                    *slot = u8::from_str_radix(std::str::from_utf8(pair).ok()?, 16).ok()?;
-                }
+                let mut out = [0u8; $len];
+                hex::decode(pairs, &mut out);
                 Some(Self(out))
             }
         }

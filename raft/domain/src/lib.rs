@@ -16,6 +16,7 @@ pub mod cost;
 pub mod data_access;
 pub mod decide;
 pub mod hash;
+pub mod hex;
 pub mod ids;
 pub mod inspection;
 pub mod ledger;

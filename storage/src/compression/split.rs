@@ -5,6 +5,8 @@
 
 use std::ops::Range;
 
+use only1mcp_domain::hex;
+
 use super::streams::Streams;
 use crate::segment_format::{RECORD_BYTES_MAX, Record};
 
@@ -106,8 +108,7 @@ impl<'a> Splitter<'a> {
     fn hex_suffix(&mut self, value: Range<usize>) {
         let end = value.end;
         let (_, pairs) = self.slice(value).as_rchunks::<2>();
-        let is_hex = |pair: &&[u8; 2]| matches!(pair, [b'0'..=b'9' | b'a'..=b'f', b'0'..=b'9' | b'a'..=b'f']);
-        let count = pairs.iter().rev().take_while(is_hex).count();
+        let count = hex::trailing_pairs(pairs);
         if count >= BINARY_BYTES_MIN {
             self.text_until(end - 2 * count);
             self.done = end;

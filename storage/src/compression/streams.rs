@@ -18,9 +18,9 @@
 //! A record's length and checksum are computed when it ends. Digests are stored although they could be computed too:
 //! that would hash every event on every read.
 
-use std::collections::HashMap;
-
+use foldhash::HashMap;
 use only1mcp_domain::audit::{ChainHead, link};
+use only1mcp_domain::hex;
 use only1mcp_domain::ids::{AuditIndex, Digest};
 
 use crate::segment_format::{RECORD_HEAD_BYTES, Record};
@@ -50,17 +50,9 @@ fn next_head(previous: ChainHead, digest: Digest) -> ChainHead {
     ChainHead { index, hash: link(previous.hash, index, digest) }
 }
 
-fn digit_value(digit: u8) -> u8 {
-    if digit <= b'9' { digit & 0x0f } else { (digit & 0x0f) + 9 }
-}
-
-fn digit(value: u8) -> u8 {
-    if value < 10 { b'0' + value } else { b'a' - 10 + value }
-}
-
 impl Streams {
     pub fn new(text: Vec<u8>, binary: Vec<u8>) -> Self {
-        Self { text, binary, runs: HashMap::new() }
+        Self { text, binary, runs: HashMap::default() }
     }
 
     pub fn push_text(&mut self, mut bytes: &[u8]) {
@@ -86,7 +78,8 @@ impl Streams {
     pub fn push_hex(&mut self, pairs: &[[u8; 2]]) {
         for run in pairs.chunks(RUN_BYTES_MAX) {
             let start = self.binary.len();
-            self.binary.extend(run.iter().map(|[high, low]| (digit_value(*high) << 4) | digit_value(*low)));
+            self.binary.resize(start + run.len(), 0);
+            hex::decode(run, self.binary.get_mut(start..).unwrap_or_default());
             self.end_run(start, HEX, REPEATED_HEX);
         }
     }
@@ -190,9 +183,7 @@ fn push_digits(out: &mut Vec<u8>, bytes: &[u8]) {
     let start = out.len();
     out.resize(start + 2 * bytes.len(), 0);
     let (pairs, _) = out.get_mut(start..).unwrap_or_default().as_chunks_mut::<2>();
-    for (pair, byte) in pairs.iter_mut().zip(bytes) {
-        *pair = [digit(byte >> 4), digit(byte & 0x0f)];
-    }
+    hex::encode(bytes, pairs);
 }
 
 /// Fills in the length and checksum of the open record, which ends where `out` does. Returns the chain's head after it.
