@@ -13,8 +13,8 @@
 //! The address is the SHA3-256 of the inner bytes. They depend on the events alone, so they are equal on every node.
 //! The table gives access to a record without reading those before it, and can be computed again from the records.
 
-use aws_lc_rs::digest::{Context, SHA3_256};
 use only1mcp_domain::audit::{ChainHead, ChainedEvent};
+use only1mcp_domain::hash::Sha3;
 use only1mcp_domain::ids::{AuditIndex, Digest};
 use only1mcp_domain::limits::{ROW_BYTES_MAX, SEGMENT_EVENTS_MAX};
 
@@ -236,13 +236,13 @@ impl<'a> Record<'a> {
 }
 
 /// Computes a segment's address from its inner bytes.
-pub(crate) struct AddressHasher(Context);
+pub(crate) struct AddressHasher(Sha3);
 
 impl AddressHasher {
     pub fn new(inner_head: &[u8]) -> Self {
-        let mut context = Context::new(&SHA3_256);
-        context.update(inner_head);
-        Self(context)
+        let mut hasher = Sha3::default();
+        hasher.update(inner_head);
+        Self(hasher)
     }
 
     pub fn update(&mut self, record: &[u8]) {
@@ -250,7 +250,7 @@ impl AddressHasher {
     }
 
     pub fn finish(self) -> Digest {
-        Digest(self.0.finish().as_ref().first_chunk().copied().unwrap_or_default())
+        self.0.finish()
     }
 }
 
