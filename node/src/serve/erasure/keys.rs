@@ -7,6 +7,7 @@ use std::sync::{Arc, Mutex, PoisonError, RwLock};
 use only1mcp_consensus::Handle;
 use only1mcp_domain::State;
 use only1mcp_domain::activity::Caller;
+use only1mcp_domain::audit::DigestKey;
 use only1mcp_domain::command::Entry;
 use only1mcp_domain::ids::{Digest, PrincipalId, SubjectKeyId, TenantId};
 use only1mcp_domain::limits;
@@ -78,11 +79,17 @@ fn context((id, key): &(SubjectKeyId, Key32), ip: Option<IpAddr>, user_agent: &s
         .ok()
 }
 
+/// A person's key, and the digest key derived from it by their first call. An erasure drops both together.
+struct UnwrappedKey {
+    key: Key32,
+    digest_key: Option<Box<DigestKey>>,
+}
+
 pub struct PersonalKeys {
     handle: Handle,
     store: GenerationStore,
     generations: RwLock<BTreeMap<u32, Key32>>,
-    subject_keys: Mutex<BTreeMap<SubjectKeyId, Key32>>,
+    subject_keys: Mutex<BTreeMap<SubjectKeyId, UnwrappedKey>>,
     residents: Residents,
     contexts: SessionContexts,
 }
@@ -193,9 +200,18 @@ impl PersonalKeys {
         tenant: &TenantId,
         principal: &PrincipalId,
     ) -> Option<(SubjectKeyId, Key32)> {
-        let subject = state.subjects.get(&(tenant.clone(), principal.clone()))?;
-        let wrapped = subject.key.as_ref()?;
-        Some((wrapped.id, self.unwrapped(state, (tenant, principal), wrapped)?))
+        self.with_key(state, (tenant, principal), |id, unwrapped| (id, unwrapped.key.clone()))
+    }
+
+    /// Returns the key for the digests of a person's calls; `None` after the person was erased.
+    pub(super) fn digest_key_of(
+        &self,
+        state: &State,
+        person: (&TenantId, &PrincipalId),
+    ) -> Option<DigestKey> {
+        self.with_key(state, person, |_, UnwrappedKey { key, digest_key }| {
+            DigestKey::clone(digest_key.get_or_insert_with(|| Box::new(DigestKey::of_person(key.bytes()))))
+        })
     }
 
     /// Returns the key of that id; `None` after the person was erased.
@@ -204,15 +220,16 @@ impl PersonalKeys {
         self.of(state, tenant, principal).map(|(_, key)| key)
     }
 
-    fn unwrapped(
+    fn with_key<T>(
         &self,
         state: &State,
         person: (&TenantId, &PrincipalId),
-        wrapped: &WrappedKey,
-    ) -> Option<Key32> {
+        read: impl FnOnce(SubjectKeyId, &mut UnwrappedKey) -> T,
+    ) -> Option<T> {
+        let wrapped = state.subjects.get(&(person.0.clone(), person.1.clone()))?.key.as_ref()?;
         let mut known = self.subject_keys.lock().unwrap_or_else(PoisonError::into_inner);
-        if let Some(key) = known.get(&wrapped.id) {
-            return Some(key.clone());
+        if let Some(unwrapped) = known.get_mut(&wrapped.id) {
+            return Some(read(wrapped.id, unwrapped));
         }
         let tenant = self.residents.of(state, person.0).key().ok()?.map(|(_, key)| key);
         let generation = self.generation(wrapped.generation)?;
@@ -223,8 +240,7 @@ impl PersonalKeys {
         if known.len() >= KNOWN_MAX {
             known.clear();
         }
-        known.insert(wrapped.id, key.clone());
-        Some(key)
+        Some(read(wrapped.id, known.entry(wrapped.id).or_insert(UnwrappedKey { key, digest_key: None })))
     }
 
     /// Drops the keys of erased persons from memory.
@@ -346,7 +362,7 @@ impl PersonalKeys {
         let (key, wrapped) = match known.and_then(|subject| subject.key.as_ref()) {
             Some(wrapped) => {
                 let none = || EncryptError::NoGeneration(wrapped.generation);
-                (self.unwrapped(state, person, wrapped).ok_or_else(none)?, None)
+                (self.of(state, person.0, person.1).ok_or_else(none)?.1, None)
             }
             None => {
                 let (key, wrapped) = self.make(state, person)?;

@@ -56,7 +56,7 @@ impl PersonalPort for PersonalKeys {
     }
 
     fn digest_key(&self, state: &State, tenant: &TenantId, principal: &PrincipalId) -> Option<DigestKey> {
-        self.of(state, tenant, principal).map(|(_, key)| DigestKey::of_person(key.bytes()))
+        self.digest_key_of(state, (tenant, principal))
     }
 
     fn attributes(&self, state: &State, tenant: &TenantId, principal: &PrincipalId) -> Option<Tags> {
