@@ -1,29 +1,33 @@
 //! The HTTP client that all upstreams share: HTTP/1.1 and rustls, trusting the system's authorities and those that the
 //! operator adds.
 
-use std::sync::{Arc, OnceLock};
+use std::error::Error;
+use std::future::poll_fn;
+use std::sync::{Arc, Mutex, OnceLock, Weak};
 use std::time::Duration;
 
-use http::{Request, Response};
+use foldhash::HashMap;
+use http::header::{Entry, HOST};
+use http::uri::{Authority, Scheme};
+use http::{HeaderValue, Request, Response, Uri};
 use hyper::body::Incoming;
 use hyper_rustls::{HttpsConnector, HttpsConnectorBuilder};
-use hyper_util::client::legacy::Client;
 use hyper_util::client::legacy::connect::HttpConnector;
-use hyper_util::rt::{TokioExecutor, TokioTimer};
 use rustls::crypto::aws_lc_rs::default_provider;
 use rustls::pki_types::CertificateDer;
 use rustls::{ClientConfig, RootCertStore};
 use tokio::runtime;
+use tower_service::Service as _;
 
 use crate::json::Line;
 use crate::reach::Reach;
 use crate::upstream::UpstreamError;
+use crate::upstream::keep_alive::{HttpConnection, IdlePool, lock};
 
-/// The calls of a batch are sent together and end together, and the next batch needs as many connections.
-const POOL_IDLE_PER_HOST_MAX: usize = 256;
-const POOL_IDLE: Duration = Duration::from_secs(60);
-/// A node has three runtimes. Any further ones share the last pool.
-const POOLS_MAX: usize = 3;
+/// A node has three runtimes. Any further ones share the last one's pools.
+const RUNTIMES_MAX: usize = 3;
+/// From this many origins on, each new one evicts those without an idle connection.
+const ORIGINS_CACHED_MAX: usize = 4_096;
 
 #[derive(Clone)]
 pub(crate) struct HttpClient {
@@ -31,27 +35,45 @@ pub(crate) struct HttpClient {
     pools: Option<Arc<Pools>>,
 }
 
-type Connector = HttpsConnector<HttpConnector<Reach>>;
-
-/// One connection pool per runtime. A connection is driven by the runtime that opened it, so a call that reused one from
-/// a health check would wake a background thread for each read and write.
+/// The connection pools of each runtime. A connection is driven by the runtime that opened it, so a call that reused one
+/// from a health check would wake a background thread for each read and write.
 struct Pools {
-    connector: Connector,
-    idle_per_host_max: usize,
-    by_runtime: [OnceLock<(runtime::Id, Client<Connector, Line>)>; POOLS_MAX],
+    connector: HttpsConnector<HttpConnector<Reach>>,
+    keeps_connections: bool,
+    by_runtime: [OnceLock<(runtime::Id, Origins)>; RUNTIMES_MAX],
+}
+
+#[derive(Default)]
+struct Origins(Mutex<HashMap<(Scheme, Authority), Arc<IdlePool>>>);
+
+impl Origins {
+    fn pool_of(&self, uri: &Uri) -> Option<Arc<IdlePool>> {
+        let origin = (uri.scheme()?.clone(), uri.authority()?.clone());
+        let mut pools = lock(&self.0);
+        if pools.len() >= ORIGINS_CACHED_MAX && !pools.contains_key(&origin) {
+            pools.retain(|_, pool| !pool.is_empty());
+        }
+        Some(pools.entry(origin).or_default().clone())
+    }
 }
 
 impl Pools {
-    fn current(&self) -> &Client<Connector, Line> {
+    fn current(&self) -> &Origins {
         let runtime = runtime::Handle::current().id();
-        let create = || {
-            let mut builder = Client::builder(TokioExecutor::new());
-            builder.pool_timer(TokioTimer::new()).pool_idle_timeout(POOL_IDLE);
-            (runtime, builder.pool_max_idle_per_host(self.idle_per_host_max).build(self.connector.clone()))
-        };
+        let create = || (runtime, Origins::default());
         let [others @ .., last] = &self.by_runtime;
-        let own = others.iter().map(|pool| pool.get_or_init(create)).find(|(of, _)| *of == runtime);
+        let own = others.iter().map(|pools| pools.get_or_init(create)).find(|(of, _)| *of == runtime);
         &own.unwrap_or_else(|| last.get_or_init(create)).1
+    }
+
+    async fn connect(
+        &self,
+        uri: Uri,
+        pool: Weak<IdlePool>,
+    ) -> Result<HttpConnection, Box<dyn Error + Send + Sync>> {
+        let mut connector = self.connector.clone();
+        poll_fn(|context| connector.poll_ready(context)).await?;
+        Ok(HttpConnection::start(connector.call(uri).await?, pool).await?)
     }
 }
 
@@ -70,20 +92,45 @@ impl HttpClient {
             Arc::new(Pools {
                 connector: builder.https_or_http().enable_http1().wrap_connector(tcp),
                 // Untrusted URLs can name any number of hosts.
-                idle_per_host_max: if reach == Reach::Public { 0 } else { POOL_IDLE_PER_HOST_MAX },
+                keeps_connections: reach != Reach::Public,
                 by_runtime: Default::default(),
             })
         });
         Self { pools }
     }
 
-    pub(crate) async fn send(&self, request: Request<Line>) -> Result<Response<Incoming>, UpstreamError> {
+    /// Sends a request with an absolute URI. It is retried only if none of it was written.
+    pub(crate) async fn send(&self, mut request: Request<Line>) -> Result<Response<Incoming>, UpstreamError> {
         let pools = self.pools.as_ref().ok_or(UpstreamError::Connect { why: "TLS is not available" })?;
-        pools.current().request(request).await.map_err(|error| {
-            let broken = if error.is_connect() { "no connection" } else { "the connection broke" };
-            UpstreamError::Connect { why: tls_error(&error).map_or(broken, why_not_trusted) }
-        })
+        let path = request.uri().path_and_query().cloned().map_or_else(Uri::default, Uri::from);
+        let uri = std::mem::replace(request.uri_mut(), path);
+        if let Entry::Vacant(host) = request.headers_mut().entry(HOST) {
+            host.insert(host_header(&uri).ok_or(UpstreamError::Connect { why: "its URL is not valid" })?);
+        }
+        let broken = |error: hyper::Error| failure(&error, "the connection broke");
+        let pool = pools.keeps_connections.then(|| pools.current().pool_of(&uri)).flatten();
+        while let Some(connection) = pool.as_deref().and_then(IdlePool::take) {
+            match connection.send(request).await {
+                Ok(response) => return Ok(response),
+                Err(mut error) => request = error.take_message().ok_or_else(|| broken(error.into_error()))?,
+            }
+        }
+        let pool = pool.as_ref().map_or_else(Weak::new, Arc::downgrade);
+        let connection = Box::pin(pools.connect(uri, pool)).await;
+        let connection = connection.map_err(|error| failure(&*error, "no connection"))?;
+        connection.send(request).await.map_err(|error| broken(error.into_error()))
     }
+}
+
+/// Returns the host of `uri`, with its port unless that is the default.
+pub(super) fn host_header(uri: &Uri) -> Option<HeaderValue> {
+    let default_port = if uri.scheme() == Some(&Scheme::HTTPS) { 443 } else { 80 };
+    let port = uri.port_u16().filter(|port| *port != default_port).map(|port| format!(":{port}"));
+    [uri.host()?, &port.unwrap_or_default()].concat().parse().ok()
+}
+
+fn failure(error: &(dyn Error + 'static), unless_tls: &'static str) -> UpstreamError {
+    UpstreamError::Connect { why: tls_error(error).map_or(unless_tls, why_not_trusted) }
 }
 
 /// Returns the TLS configuration. Without trusted authorities every https upstream is refused, but http ones still
@@ -111,7 +158,7 @@ pub(crate) fn tls(authorities: &[CertificateDer<'static>]) -> Option<ClientConfi
 }
 
 /// Returns the TLS error that caused a failed request. Connectors wrap it in I/O errors, whose own `source` skips it.
-fn tls_error<'e>(error: &'e (dyn std::error::Error + 'static)) -> Option<&'e rustls::Error> {
+fn tls_error<'e>(error: &'e (dyn Error + 'static)) -> Option<&'e rustls::Error> {
     let mut next = Some(error);
     while let Some(error) = next {
         if let Some(found) = error.downcast_ref() {
@@ -153,11 +200,36 @@ mod tests {
     #[test]
     fn each_runtime_has_its_own_pool_up_to_the_bound() {
         let pools = HttpClient::new(Duration::from_secs(1), &[]).pools.unwrap();
-        let runtimes = [(); POOLS_MAX + 1].map(|()| runtime::Builder::new_current_thread().build().unwrap());
+        let runtimes =
+            [(); RUNTIMES_MAX + 1].map(|()| runtime::Builder::new_current_thread().build().unwrap());
         let pool_of =
             |runtime: &runtime::Runtime| runtime.block_on(async { std::ptr::from_ref(pools.current()) });
         let [first, second, third, fourth] = runtimes.each_ref().map(pool_of);
         assert!(first != second && second != third && first != third);
         assert_eq!((fourth, pool_of(&runtimes[0])), (third, first));
+    }
+
+    #[test]
+    fn unused_origins_are_evicted_at_the_bound() {
+        let origins = Origins::default();
+        let cached_after = |n: usize| {
+            origins.pool_of(&format!("http://host-{n}.test/").parse().unwrap()).unwrap();
+            lock(&origins.0).len()
+        };
+        assert!((1..=ORIGINS_CACHED_MAX).all(|n| cached_after(n) == n));
+        assert_eq!(cached_after(1), ORIGINS_CACHED_MAX);
+        assert_eq!(cached_after(0), 1);
+    }
+
+    #[test]
+    fn host_header_omits_credentials_and_default_ports() {
+        for (uri, host) in [
+            ("http://h:80/a", "h"),
+            ("https://h:443", "h"),
+            ("https://h:80", "h:80"),
+            ("http://user:secret@[::1]:443/", "[::1]:443"),
+        ] {
+            assert_eq!(host_header(&uri.parse().unwrap()).unwrap(), host);
+        }
     }
 }

@@ -13,6 +13,9 @@ mod handshake;
 mod http;
 mod id_scanner;
 mod ids;
+mod keep_alive;
+#[cfg(test)]
+mod keep_alive_tests;
 mod lines;
 mod link;
 mod list_store;

@@ -16,6 +16,7 @@ use tokio_util::sync::CancellationToken;
 
 use crate::json::{BadMessage, Line, Message};
 use crate::upstream::bearer::Bearer;
+use crate::upstream::client::host_header;
 use crate::upstream::redirect::{self, REDIRECTS_MAX};
 use crate::upstream::sse::{MESSAGES, SseEvent, SseParser};
 use crate::upstream::{HttpClient, UpstreamError, UpstreamState};
@@ -174,9 +175,7 @@ impl Wire {
 
     /// Returns `own` with the headers that every request carries.
     fn headers(&self, own: &[(HeaderName, HeaderValue)]) -> HeaderMap {
-        let usual_port = if self.uri.scheme_str() == Some("https") { 443 } else { 80 };
-        let port = self.uri.port_u16().filter(|port| *port != usual_port).map(|port| format!(":{port}"));
-        let host = [self.uri.host().unwrap_or_default(), &port.unwrap_or_default()].concat().parse().ok();
+        let host = host_header(&self.uri);
         let known = [(HOST, host.as_ref()), (SESSION, self.session.get()), (VERSION, self.version.get())];
         let known = known.into_iter().filter_map(|(name, value)| Some((name, value?.clone())));
         let mut headers = HeaderMap::new();

@@ -113,7 +113,8 @@ impl Gateway {
             .with_root_certificates(roots)
             .with_no_client_auth();
         let connector = HttpsConnectorBuilder::new().with_tls_config(config).https_or_http().enable_http1();
-        Ok(Self(Client::builder(TokioExecutor::new()).build(connector.build())))
+        // The gateway may close an idle connection just as the browser returns, and a code can be redeemed only once.
+        Ok(Self(Client::builder(TokioExecutor::new()).pool_max_idle_per_host(0).build(connector.build())))
     }
 
     /// Returns the answer, which must be JSON.
