@@ -48,6 +48,7 @@ export async function until(holds) {
 
 export async function listen(handler, port = 0) {
   const server = http.createServer(handler).listen(port, '127.0.0.1');
+  server.keepAliveTimeout = 0;
   await once(server, 'listening');
   return `http://127.0.0.1:${server.address().port}`;
 }
