@@ -39,6 +39,18 @@ fn row_bytes_max_and_row_key_bytes_max() {
     rows(&MemDisk::new(MemOptions::default()).engine());
 }
 
+/// A batch of more than 128 rows is written on another thread.
+#[test]
+fn inline_rows_max() {
+    for count in [128_u8, 129] {
+        let directory = tempfile::tempdir().unwrap();
+        let rows = (0..count).map(|n| (vec![n], Some(vec![n]))).collect();
+        SledEngine::open(directory.path()).unwrap().write(rows, true).unwrap();
+        let stored = SledEngine::open(directory.path()).unwrap().scan(&[0], &[u8::MAX], 200).unwrap();
+        assert_eq!(stored, (0..count).map(|n| (vec![n], vec![n])).collect::<Vec<_>>());
+    }
+}
+
 fn log_record(log: &dyn RaftLog) {
     let record = |index, len| {
         let position = LogPosition { term: 1, node: 1, index };

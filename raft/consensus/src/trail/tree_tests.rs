@@ -153,3 +153,22 @@ fn previous_checkpoint_is_read_from_disk_only_after_a_snapshot() {
     trail.begin_at(&meta, head.index);
     assert_eq!(tree.at(1).unwrap().1, forked.hash);
 }
+
+#[test]
+fn only_recent_heads_are_cached_and_older_ones_are_computed_again() {
+    let disk = MemDisk::new(MemOptions::default());
+    let trail = Arc::new(Trail::new(Arc::new(disk.engine()), Arc::new(disk.segments()), 100_000, Vec::new()));
+    let (meta, mut head, count) = (SnapshotMeta::default(), ChainHead::default(), RECENT_HEADS as u64);
+    trail.begin_at(&meta, head.index);
+    let events = (0..=count).map(|_| head.append(vec![1])).collect();
+    trail.push(Produced { events, ..Default::default() }, meta, head.index).unwrap();
+    let tree = Tree::load(trail).unwrap();
+    while tree.add_events().unwrap() {}
+
+    let heads: Vec<TreeHead> = (1..=count).map(|size| tree.at(size).unwrap().0).collect();
+    assert!(heads.iter().all(|head| tree.kept().heads.contains(head)));
+    tree.at(count + 1).unwrap();
+    assert!(!tree.kept().heads.contains(&heads[0]));
+    assert_eq!(tree.at(1).unwrap().0, heads[0]);
+    assert_eq!(tree.kept().heads.len(), RECENT_HEADS);
+}
