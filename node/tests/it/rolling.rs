@@ -1,7 +1,7 @@
 //! Four client libraries keep one session each, and call without a pause, while every node is restarted.
 
 use std::process::Stdio;
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, Mutex, PoisonError};
 
 use tokio::io::{AsyncBufReadExt as _, BufReader};
 use tokio::process::{Child, Command};
@@ -55,12 +55,24 @@ impl Caller {
     }
 }
 
+impl Drop for Caller {
+    fn drop(&mut self) {
+        if std::thread::panicking() {
+            let lines = self.lines.lock().unwrap_or_else(PoisonError::into_inner);
+            let last = lines.iter().rev().take(5).rev().collect::<Vec<_>>();
+            eprintln!("{} printed {} unchecked lines, ending with {last:#?}", self.name, lines.len());
+        }
+    }
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn extended_sessions_outlive_a_rolling_restart_and_a_killed_home() {
     let upstream = format!("local={} demo --stdio", env!("CARGO_BIN_EXE_only1mcp"));
     let mut cluster = Cluster::start_with(17, &["--upstream", &upstream]).await;
     cluster.restart_with_long_drain().await;
-    let (key, kit) = (cluster.key("developer"), peer("node").join("../..").display().to_string());
+    // The callers make more calls the longer the restarts take, and a developer has only 1,000 an hour.
+    cluster.ctl(1, &["tenant", "update", "acme", "--quota", "max_requests_per_minute=unlimited"]).await;
+    let (key, kit) = (cluster.key("admin"), peer("node").join("../..").display().to_string());
     let [balancer, one, two, three] = [4, 1, 2, 3].map(|number| cluster.http_port(number).to_string());
     let url = cluster.mcp_url(4);
     let mut callers =
