@@ -17,6 +17,7 @@ use rustls::crypto::aws_lc_rs::default_provider;
 use rustls::pki_types::CertificateDer;
 use rustls::{ClientConfig, RootCertStore};
 use tokio::runtime;
+use tokio::time::timeout;
 use tower_service::Service as _;
 
 use crate::json::Line;
@@ -39,6 +40,8 @@ pub(crate) struct HttpClient {
 /// from a health check would wake a background thread for each read and write.
 struct Pools {
     connector: HttpsConnector<HttpConnector<Reach>>,
+    /// Covers name resolution, TCP and the TLS handshake.
+    connect_timeout: Duration,
     keeps_connections: bool,
     by_runtime: [OnceLock<(runtime::Id, Origins)>; RUNTIMES_MAX],
 }
@@ -73,7 +76,8 @@ impl Pools {
     ) -> Result<HttpConnection, Box<dyn Error + Send + Sync>> {
         let mut connector = self.connector.clone();
         poll_fn(|context| connector.poll_ready(context)).await?;
-        Ok(HttpConnection::start(connector.call(uri).await?, pool).await?)
+        let stream = timeout(self.connect_timeout, connector.call(uri)).await??;
+        Ok(HttpConnection::start(stream, pool).await?)
     }
 }
 
@@ -87,10 +91,12 @@ impl HttpClient {
             let mut tcp = HttpConnector::new_with_resolver(reach);
             tcp.enforce_http(false);
             tcp.set_nodelay(true);
+            // The connector divides this among a host's addresses.
             tcp.set_connect_timeout(Some(connect));
             let builder = HttpsConnectorBuilder::new().with_tls_config(tls);
             Arc::new(Pools {
                 connector: builder.https_or_http().enable_http1().wrap_connector(tcp),
+                connect_timeout: connect,
                 // Untrusted URLs can name any number of hosts.
                 keeps_connections: reach != Reach::Public,
                 by_runtime: Default::default(),
@@ -195,7 +201,53 @@ fn why_not_trusted(error: &rustls::Error) -> &'static str {
 
 #[cfg(test)]
 mod tests {
+    use http::StatusCode;
+    use hyper_util::rt::TokioIo;
+    use tokio::io::{AsyncBufReadExt as _, AsyncRead, AsyncWrite, AsyncWriteExt as _, BufReader, duplex};
+    use tokio::net::TcpListener;
+
     use super::*;
+
+    fn get(url: &str) -> Request<Line> {
+        Request::get(url).body(Line::default()).unwrap()
+    }
+
+    /// Answers one request, and returns its first line.
+    async fn answer(stream: impl AsyncRead + AsyncWrite + Unpin) -> String {
+        let mut lines = BufReader::new(stream).lines();
+        let first = lines.next_line().await.unwrap().unwrap();
+        while !lines.next_line().await.unwrap().unwrap().is_empty() {}
+        lines.get_mut().write_all(b"HTTP/1.1 204 No Content\r\n\r\n").await.unwrap();
+        first
+    }
+
+    #[tokio::test]
+    async fn a_request_that_a_closed_connection_did_not_write_is_sent_on_a_new_one() {
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let url = format!("http://{}/mcp", listener.local_addr().unwrap());
+        let client = HttpClient::new(Duration::from_secs(60), &[]);
+        let pool = client.pools.as_ref().unwrap().current().pool_of(&url.parse().unwrap()).unwrap();
+        let (near, mut far) = duplex(1024);
+        let connection = HttpConnection::start(TokioIo::new(near), Arc::downgrade(&pool)).await.unwrap();
+        tokio::join!(connection.send(get("/")), answer(&mut far)).0.unwrap();
+        while pool.is_empty() {
+            tokio::task::yield_now().await;
+        }
+        let served = tokio::spawn(async move { answer(listener.accept().await.unwrap().0).await });
+        // The connection's task cannot run before the request has taken it from the pool.
+        drop(far);
+        assert_eq!(client.send(get(&url)).await.unwrap().status(), StatusCode::NO_CONTENT);
+        assert_eq!(served.await.unwrap(), "GET /mcp HTTP/1.1");
+    }
+
+    #[tokio::test]
+    async fn the_connect_timeout_ends_a_tls_handshake_that_gets_no_answer() {
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let request = get(&format!("https://{}/mcp", listener.local_addr().unwrap()));
+        let client = HttpClient::new(Duration::from_millis(200), &[]);
+        let sent = timeout(Duration::from_secs(60), client.send(request)).await.expect("it waits forever");
+        assert_eq!(sent.unwrap_err(), UpstreamError::Connect { why: "no connection" });
+    }
 
     #[test]
     fn each_runtime_has_its_own_pool_up_to_the_bound() {
