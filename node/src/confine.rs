@@ -14,6 +14,8 @@ use only1mcp_sandbox::Policy;
 use rustix::process::{Resource, Rlimit, getpid, setpriority_process, setrlimit};
 use rustix::thread::{CpuSet, sched_getaffinity, sched_setaffinity};
 
+use crate::test_settings::test_setting;
+
 /// The shell's exit code for a command that exists but cannot be executed.
 const NOT_RUN: u8 = 126;
 /// The lowest priority: however many busy processes a tenant has, the node goes first. INVARIANT: P7
@@ -27,12 +29,23 @@ pub(crate) struct ConfineArgs {
     /// Number of CPUs that the command may use, at least one.
     #[arg(long)]
     cpus: Option<usize>,
+    /// Does not lower the priority of a command that has limits.
+    #[arg(long)]
+    keep_priority: bool,
     /// What the command may access, as JSON.
     #[arg(long, value_parser = parse_policy)]
     sandbox: Option<Box<Policy>>,
     /// The command and its arguments.
     #[arg(required = true, last = true)]
     command: Vec<OsString>,
+}
+
+/// Returns the arguments with which a node starts every confined process.
+///
+/// Tests run several clusters that saturate the CPUs, where a process at the lowest priority needs minutes to start.
+pub(crate) fn base_args() -> Vec<String> {
+    let keeps_priority = test_setting("ONLY1MCP_TEST_KEEP_PRIORITY") == Some(true);
+    ["confine"].into_iter().chain(keeps_priority.then_some("--keep-priority")).map(str::to_owned).collect()
 }
 
 fn parse_policy(text: &str) -> Result<Box<Policy>, serde_json::Error> {
@@ -77,7 +90,9 @@ fn restrict(args: &ConfineArgs) -> Result<(), String> {
 }
 
 fn set_limits(args: &ConfineArgs) -> rustix::io::Result<()> {
-    setpriority_process(None, NICE)?;
+    if !args.keep_priority {
+        setpriority_process(None, NICE)?;
+    }
     if let Some(mib) = args.memory_mib {
         let bytes = mib.saturating_mul(1 << 20);
         setrlimit(Resource::Data, Rlimit { current: Some(bytes), maximum: Some(bytes) })?;

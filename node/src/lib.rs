@@ -19,6 +19,7 @@ pub mod serve;
 #[cfg(feature = "sql")]
 mod sql_engine;
 mod telemetry;
+mod test_settings;
 mod witness;
 
 pub use only1mcp_ctl::{self as ctl, audit_verify};

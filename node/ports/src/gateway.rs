@@ -30,6 +30,8 @@ pub struct GatewayPort {
     logins: Logins,
     recorder: Arc<Recorder>,
     sandbox: Arc<Layout>,
+    /// The arguments that make this binary confine a process, before those of the limits and the sandbox.
+    confine_args: Vec<String>,
 }
 
 impl GatewayPort {
@@ -40,9 +42,9 @@ impl GatewayPort {
         (tokens, own): (Arc<Tokens>, Arc<OwnTokens>),
         logins: Logins,
         recorder: Arc<Recorder>,
-        sandbox: Arc<Layout>,
+        (sandbox, confine_args): (Arc<Layout>, Vec<String>),
     ) -> Self {
-        Self { enforcer, cluster, personal, tokens, own, logins, recorder, sandbox }
+        Self { enforcer, cluster, personal, tokens, own, logins, recorder, sandbox, confine_args }
     }
 }
 

@@ -38,7 +38,7 @@ use crate::serve::http::certificates::Certificates;
 use crate::serve::http::front::Front;
 use crate::serve::http::readiness::Readiness;
 use crate::serve::http::{admin_port, metrics, network};
-use crate::serve::members::feature_level::{feature_level_max, test_setting};
+use crate::serve::members::feature_level::feature_level_max;
 use crate::serve::members::identity::Identity;
 use crate::serve::members::join::MembershipService;
 use crate::serve::members::leadership::{self, hand_over};
@@ -60,6 +60,7 @@ use crate::serve::watch::clock_watch;
 use crate::serve::watch::disk_watch;
 use crate::serve::watch::follow_directory::{DirectoryStatus, Follower};
 use crate::serve::watch::singleton_jobs;
+use crate::test_settings::test_setting;
 use crate::tls::{self, CertificateStore, ExpectedPeer, NodeConnector};
 use only1mcp_storage::stores;
 
@@ -328,7 +329,7 @@ impl Joined {
             (tokens, own),
             logins,
             self.recorder.clone(),
-            sandbox.clone(),
+            (sandbox.clone(), crate::confine::base_args()),
         ));
         let limits = only1mcp_gateway::Config {
             body_bytes_max: config.http.body_bytes_max,

@@ -14,6 +14,8 @@ use crate::mcp::Client;
 pub const BINARY: &str = env!("CARGO_BIN_EXE_only1mcp");
 /// A deadline that ends a test that hangs. It does not measure speed.
 pub const PATIENCE: Duration = Duration::from_secs(90);
+/// Keeps a node's child processes at its own priority. At the lowest one, the tests that run beside it starve them.
+pub const KEEP_PRIORITY: &str = "ONLY1MCP_TEST_KEEP_PRIORITY";
 const POLL: Duration = Duration::from_millis(30);
 
 /// Nodes are numbered from 1, as in their names.
@@ -66,6 +68,7 @@ impl Cluster {
             .args(["dev", "--base-port", &base_port.to_string(), "--dir"])
             .arg(directory.path())
             .args(args)
+            .env(KEEP_PRIORITY, "true")
             .envs(variables.iter().copied())
             .stdin(Stdio::null())
             .stdout(log.try_clone().unwrap())
@@ -305,6 +308,7 @@ impl Cluster {
         let child = Command::new(BINARY)
             .args(["serve", "--until-stdin-closes", "--config"])
             .arg(self.path(&format!("node-{number}.yaml")))
+            .env(KEEP_PRIORITY, "true")
             .envs(environment.iter().copied())
             .stdin(Stdio::piped())
             .stdout(log.try_clone().unwrap())

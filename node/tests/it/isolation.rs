@@ -2,7 +2,7 @@
 
 use serde_json::json;
 
-use crate::cluster::{BINARY, Cluster, eventually};
+use crate::cluster::{BINARY, Cluster, KEEP_PRIORITY, eventually};
 use crate::http;
 use crate::mcp::Client;
 
@@ -34,8 +34,10 @@ fn parents(cluster: &Cluster) -> Vec<usize> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn calls_run_where_the_tenant_says() {
-    let (mut front, own) =
-        tokio::join!(Cluster::start_at(14_600, &[], &[]), Cluster::start_at(14_700, &["--nodes", "1"], &[]));
+    let (mut front, own) = tokio::join!(
+        Cluster::start_at(14_600, &[], &[(KEEP_PRIORITY, "false")]),
+        Cluster::start_at(14_700, &["--nodes", "1"], &[])
+    );
     physical(&front, &own).await;
     hybrid(&mut front).await;
 }

@@ -64,7 +64,7 @@ pub async fn tenant_quotas_limit_input_storage_and_processes(cluster: &Cluster) 
     let limits_file = cluster.path("limits");
     let script = format!(
         "grep -E 'Max data size' /proc/self/limits >{0}; grep Cpus_allowed_list /proc/self/status >>{0}; \
-         exec {BINARY} demo --stdio",
+         echo Nice $(nice) >>{0}; exec {BINARY} demo --stdio",
         limits_file.display()
     );
     let add = ["upstream", "add", "--tenant", "acme", "child", "--command", "/bin/sh"];
@@ -80,6 +80,8 @@ pub async fn tenant_quotas_limit_input_storage_and_processes(cluster: &Cluster) 
     assert!(limits.lines().any(|line| line.matches(&bytes).count() == 2), "soft and hard limit: {limits}");
     let cpus = limits.lines().find_map(|line| line.strip_prefix("Cpus_allowed_list:")).unwrap().trim();
     assert!(cpus.parse::<usize>().is_ok(), "more than one CPU: {cpus}");
+    let own = format!("Nice {}", rustix::process::getpriority_process(None).unwrap());
+    assert!(limits.lines().any(|line| line == own), "other tests can starve the process: {limits}");
 }
 
 pub async fn cost_records_carry_the_allowed_tags(cluster: &Cluster) {

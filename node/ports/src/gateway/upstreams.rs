@@ -103,8 +103,8 @@ impl UpstreamAccess for GatewayPort {
         if flags.is_empty() {
             return Ok(None);
         }
-        flags.insert(0, "confine".to_owned());
+        let args = [self.confine_args.clone(), flags].concat();
         // The running binary, even if its file was replaced.
-        Ok(Some(Confinement { program: "/proc/self/exe".into(), args: flags, variables }))
+        Ok(Some(Confinement { program: "/proc/self/exe".into(), args, variables }))
     }
 }

@@ -8,7 +8,7 @@ use only1mcp_bucket::{BucketUrl, S3Archive, find_access};
 use only1mcp_consensus::ArchiveOptions;
 
 use crate::config::ArchiveConfig;
-use crate::serve::members::feature_level::test_setting;
+use crate::test_settings::test_setting;
 
 const DAY_MS: u64 = 24 * 3_600_000;
 const INTERVAL_MS: u64 = 30_000;

@@ -34,15 +34,8 @@ impl SqlPort for ChildProcesses {
         let (memory_mib, cpu_seconds) = (SQL_MEMORY_BYTES_MAX >> 20, time_limit.as_secs() + 2);
         let sandbox = serde_json::to_string(&self.sandbox)?;
         let mut child = Command::new(OWN_BINARY)
-            .args([
-                "confine",
-                "--memory-mib",
-                &memory_mib.to_string(),
-                "--sandbox",
-                &sandbox,
-                "--",
-                OWN_BINARY,
-            ])
+            .args(crate::confine::base_args())
+            .args(["--memory-mib", &memory_mib.to_string(), "--sandbox", &sandbox, "--", OWN_BINARY])
             .args(["sql-engine", "--cpu-seconds", &cpu_seconds.to_string()])
             .env_clear()
             // By default the allocator maps more at once than the process may have.
