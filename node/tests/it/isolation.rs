@@ -35,22 +35,29 @@ fn parents(cluster: &Cluster) -> Vec<usize> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn calls_run_where_the_tenant_says() {
     let (mut front, own) = tokio::join!(
-        Cluster::start_at(14_600, &[], &[(KEEP_PRIORITY, "false")]),
-        Cluster::start_at(14_700, &["--nodes", "1"], &[])
+        Cluster::start_at(14_600, &[], &[]),
+        Cluster::start_at(14_700, &["--nodes", "1"], &[(KEEP_PRIORITY, "false")])
     );
+    tenant_processes_have_the_lowest_priority(&own).await;
     physical(&front, &own).await;
     hybrid(&mut front).await;
+}
+
+/// The process does as little as possible, because the tests that run beside it leave it almost no CPU time.
+async fn tenant_processes_have_the_lowest_priority(cluster: &Cluster) {
+    let script = format!("exec nice > {}", cluster.path("nice").display());
+    let add = ["upstream", "add", "nice", "--tenant", "acme", "--sandbox", "disabled", "--warm", "--no-try"];
+    cluster.ctl(1, &[&add[..], &["--command", "/bin/sh", "--arg=-c", "--arg", &script]].concat()).await;
+    eventually("the process gives way to the node", async || cluster.log("nice") == "19\n").await;
+    cluster.ctl(1, &["upstream", "remove", "nice", "--tenant", "acme"]).await;
 }
 
 async fn hybrid(cluster: &mut Cluster) {
     let (acme, globex) = (cluster.key("admin"), cluster.file["tenants"][1]["keys"]["admin"].clone());
     let mut begun_before = cluster.client(1, &acme).await;
     cluster.ctl(1, &["tenant", "update", "acme", "--dedicated-node", "3", "--wait"]).await;
-    let script = format!(
-        "echo $PPID >> {}; nice > {}; exec {BINARY} demo --stdio",
-        cluster.path("parents").display(),
-        cluster.path("nice").display()
-    );
+    let parents_file = cluster.path("parents");
+    let script = format!("echo $PPID >> {}; exec {BINARY} demo --stdio", parents_file.display());
     let add = [
         "upstream",
         "add",
@@ -64,13 +71,9 @@ async fn hybrid(cluster: &mut Cluster) {
         &script,
         "--wait",
     ];
-    let mut add = [&add[..], &["--allow-read", BINARY]].concat();
-    let outputs = ["parents", "nice"].map(|name| cluster.path(name));
-    for path in &outputs {
-        std::fs::write(path, "").unwrap();
-        add.extend(["--allow-write", path.to_str().unwrap()]);
-    }
-    cluster.ctl(1, &add).await;
+    std::fs::write(&parents_file, "").unwrap();
+    let sandbox = ["--allow-read", BINARY, "--allow-write", parents_file.to_str().unwrap()];
+    cluster.ctl(1, &[&add[..], &sandbox].concat()).await;
     for node in 1..=3 {
         let mut client = cluster.client(node, &acme).await;
         echo(&mut client, "own__echo").await;
@@ -78,7 +81,6 @@ async fn hybrid(cluster: &mut Cluster) {
     }
     echo(&mut begun_before, "own__echo").await;
     assert_eq!((calls(cluster).await, parents(cluster)), ([0.0, 0.0, 7.0], vec![3]));
-    assert_eq!(cluster.log("nice").trim(), "19", "a tenant's process must give way to the node");
     let mut other = cluster.client(3, globex.as_str().unwrap()).await;
     echo(&mut other, "demo__echo").await;
     assert_eq!(calls(cluster).await[2], 7.0, "another tenant's call ran on the dedicated node");
