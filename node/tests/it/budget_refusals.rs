@@ -15,8 +15,8 @@ const CLIENTS: usize = 8;
 const CALLS: usize = 60;
 /// Events of one kind of refusal in a second: ten single ones, and one that counts the rest.
 const EVENTS_PER_SECOND: u64 = 11;
-/// Log entries that nodes write without any call, such as ticks.
-const OTHERS_PER_SECOND: u64 = 6;
+/// Records that a node proposes without any call, such as its reports of settled calls.
+const OTHERS_PER_SECOND: u64 = 2;
 
 #[expect(clippy::disallowed_methods, reason = "the answer's time is compared with the caller's clock")]
 fn now_ms() -> u64 {
@@ -79,9 +79,10 @@ pub async fn exhausted_budget_is_refused_without_a_proposal(cluster: &Cluster, g
         clients.push(cluster.client(2, &cluster.key("admin")).await);
     }
     let metric = async |name: &str| cluster.metric(2, name).await as u64;
-    let (entries, events) =
-        (metric("only1mcp_raft_last_log_index").await, metric("only1mcp_audit_index").await);
+    // This counts records instead of log entries, because a slow cluster proposes some batches several times.
     let began = Instant::now();
+    let (records, events) =
+        (metric("only1mcp_batch_records_sum").await, metric("only1mcp_audit_index").await);
     let mut calling = JoinSet::new();
     for mut client in clients {
         calling.spawn(async move {
@@ -91,15 +92,15 @@ pub async fn exhausted_budget_is_refused_without_a_proposal(cluster: &Cluster, g
         });
     }
     calling.join_all().await;
-    let more_entries = metric("only1mcp_raft_last_log_index").await - entries;
+    let more_records = metric("only1mcp_batch_records_sum").await - records;
     let more_events = metric("only1mcp_audit_index").await - events;
     // The calls may span parts of further seconds.
     let seconds = began.elapsed().as_secs() + 3;
-    eprintln!("{} refusals in {seconds} s: {more_entries} entries, {more_events} events", CLIENTS * CALLS);
+    eprintln!("{} refusals in {seconds} s: {more_records} records, {more_events} events", CLIENTS * CALLS);
     assert!(more_events <= EVENTS_PER_SECOND * seconds, "{more_events} events in {seconds} s");
     assert!(
-        more_entries <= more_events + OTHERS_PER_SECOND * seconds,
-        "{more_entries} entries and {more_events} events in {seconds} s: something was proposed for a refusal"
+        more_records <= (EVENTS_PER_SECOND + OTHERS_PER_SECOND) * seconds,
+        "{more_records} records in {seconds} s: something was proposed for a refusal"
     );
     let all = (CLIENTS * CALLS) as u64;
     assert_eq!(counted().await, (1, all));

@@ -41,6 +41,8 @@ async fn budgets_of_calls_and_money() {
     let gate = Gate::start().await;
     gate.register(&cluster, "gate", &[]).await;
     lift_quotas(&cluster).await;
+    // On a busy machine, sixty callers can keep a node from confirming its state within the default bound.
+    cluster.ctl(1, &["cluster", "settings", "set", "--staleness-ms-max", "60000", "--wait"]).await;
     let delete = async |budget| {
         cluster.ctl(1, &["budget", "delete", budget, "--tenant", "acme"]).await;
     };

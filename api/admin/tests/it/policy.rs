@@ -1,5 +1,7 @@
 //! Tests of the Policy service: cases, rehearsals on a trail that the tests write, and warnings.
 
+use std::time::Duration;
+
 use only1mcp_domain::activity::{Record, Refusal};
 use only1mcp_domain::decide::Reason;
 use only1mcp_domain::ids::{RuleId, TenantId};
@@ -8,7 +10,7 @@ use only1mcp_files::{Document, read};
 use only1mcp_proto::admin as pb;
 use pb::policy_client::PolicyClient;
 use pb::rehearse_policy_response::Part;
-use tonic::{Code, Status};
+use tonic::{Code, Request, Status};
 
 use crate::audit_calls::{Journal, admitted};
 use crate::memory::NOW_MS;
@@ -51,6 +53,9 @@ async fn problems(world: &World, text: &str) -> Result<Vec<String>, Status> {
     let document = file(text);
     let cases = document.cases.iter().map(|one| one.case.clone()).collect();
     let request = pb::TestPolicyRequest { tenant: String::new(), change: Some(document.request()), cases };
+    let mut request = Request::new(request);
+    // The largest change can exceed the default deadline on a busy machine.
+    request.set_timeout(Duration::from_secs(120));
     let results = client(world, world.key("acme/admin")).test_policy(request).await?.into_inner().results;
     assert!(results.iter().all(|result| result.passed == result.problem.is_empty()));
     Ok(results.into_iter().map(|result| result.problem).collect())
