@@ -34,8 +34,7 @@ async fn apply(cluster: &Cluster, records: Value) {
     cluster.ctl(1, &["apply", "--tenant", "acme", "--wait", "-f", file.to_str().unwrap()]).await;
 }
 
-/// Registers a process as a shared upstream, and returns a developer's client. A tenant's own process would have the
-/// lowest priority, and hardly start on a busy machine.
+/// Registers a process as a shared upstream, and returns a developer's client.
 async fn add_process(cluster: &Cluster, id: &str, program: &Path, args: &[&str]) -> Client {
     let add = ["upstream", "add", id, "--wait", "--no-try", "--command", program.to_str().unwrap()];
     let args = args.iter().flat_map(|arg| ["--arg", arg]);

@@ -3,7 +3,7 @@
 
 use std::path::PathBuf;
 
-use crate::cluster::{Cluster, PATIENCE};
+use crate::cluster::{Cluster, PATIENCE, eventually};
 use crate::steps::{Steps, step};
 
 /// The path of the program that starts a peer.
@@ -74,7 +74,13 @@ async fn the_npm_inspector_works_through_the_gateway(cluster: &Cluster) {
         let common = ["--cli", &url, "--transport", "http", "--header", &header];
         succeed("mcp-inspector", &[common.as_slice(), more].concat()).await
     };
-    let listed = inspect(&["--method", "tools/list"]).await;
+    // A list leaves out an upstream that takes more than five seconds to start.
+    let mut listed = String::new();
+    eventually("the reference server has started", async || {
+        listed = inspect(&["--method", "tools/list"]).await;
+        listed.contains("everything__")
+    })
+    .await;
     for tool in ["everything__echo", "everything__get-sum", "demo__echo"] {
         assert!(listed.contains(&format!("\"{tool}\"")), "{tool} is not in:\n{listed}");
     }

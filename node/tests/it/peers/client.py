@@ -14,7 +14,11 @@ from mcp.shared.exceptions import MCPError
 async def main(url: str, key: str) -> None:
     async with create_mcp_http_client(headers={"Authorization": f"Bearer {key}"}) as http:
         async with Client(streamable_http_client(url, http_client=http)) as client:
-            tools = {tool.name: tool for tool in (await client.list_tools()).tools}
+            for _ in range(90):
+                tools = {tool.name: tool for tool in (await client.list_tools()).tools}
+                if "everything__echo" in tools:
+                    break
+                await asyncio.sleep(1)
             for name in ("everything__echo", "everything__get-sum", "demo__echo", "demo__progress"):
                 assert name in tools, (name, sorted(tools))
             assert "demo__admin_only" not in tools, "a restricted tool is listed"
