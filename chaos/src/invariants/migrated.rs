@@ -3,12 +3,14 @@
 //! Source: DESIGN, "History": each node moves its cost records "oldest segment first: write, read back, record the name,
 //! delete the rows"; "Storage": "a background pass converts older files".
 
+use only1mcp_domain::ids::Digest;
 use only1mcp_domain::limits::FEATURE_LEVEL_GROWTH;
 use only1mcp_domain::row::{RowValue, Table};
 use only1mcp_proto::codec::decode_row;
 use only1mcp_storage::{EncryptedEngine, Engine as _, Segments as _};
 
 use crate::node::{SEGMENT_EVENTS, SimHost, encryptor, is_uncompressed};
+use crate::shared::locked;
 
 /// A segment that was being closed, and one that was being fetched, when the level was raised. They wait for the next
 /// pass, an hour later.
@@ -42,7 +44,13 @@ pub fn check(host: &SimHost) -> Result<(), String> {
 
     let files = host.disk.segments();
     let addresses = files.addresses().map_err(|error| text(&error))?;
-    match addresses.iter().filter(|address| is_uncompressed(&files, address)).count() {
+    // A damaged file cannot be compressed before it is repaired, which the storm checks afterwards.
+    let is_damaged = |address: &Digest| {
+        let oracle = locked(&host.shared.oracle);
+        oracle.rotten_segments.iter().any(|(node, damaged, _)| (*node, damaged) == (host.node, address))
+    };
+    match addresses.iter().filter(|address| is_uncompressed(&files, address) && !is_damaged(address)).count()
+    {
         count if count > UNCOMPRESSED_MAX => Err(format!("{count} files are not compressed")),
         _ => Ok(()),
     }

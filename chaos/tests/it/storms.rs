@@ -119,6 +119,12 @@ fn extended_seeds_46_to_50_hold() {
     storms(46);
 }
 
+/// Three files of one node are damaged before the feature level is raised.
+#[test]
+fn extended_damaged_files_need_not_be_compressed() {
+    crate::must_hold("--seeds 1 --jobs 1 --from 1798691001063");
+}
+
 /// Otherwise no failure could be reproduced.
 #[test]
 fn extended_same_seed_prints_the_same_bytes() {
