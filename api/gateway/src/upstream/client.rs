@@ -2,7 +2,6 @@
 //! operator adds.
 
 use std::error::Error;
-use std::future::poll_fn;
 use std::sync::{Arc, Mutex, OnceLock, Weak};
 use std::time::Duration;
 
@@ -11,18 +10,17 @@ use http::header::{Entry, HOST};
 use http::uri::{Authority, Scheme};
 use http::{HeaderValue, Request, Response, Uri};
 use hyper::body::Incoming;
-use hyper_rustls::{HttpsConnector, HttpsConnectorBuilder};
 use hyper_util::client::legacy::connect::HttpConnector;
 use rustls::crypto::aws_lc_rs::default_provider;
 use rustls::pki_types::CertificateDer;
 use rustls::{ClientConfig, RootCertStore};
 use tokio::runtime;
-use tokio::time::timeout;
-use tower_service::Service as _;
+use tokio::time::error::Elapsed;
 
 use crate::json::Line;
 use crate::reach::Reach;
 use crate::upstream::UpstreamError;
+use crate::upstream::connect::{self, BoxError};
 use crate::upstream::keep_alive::{HttpConnection, IdlePool, lock};
 
 /// A node has three runtimes. Any further ones share the last one's pools.
@@ -39,9 +37,9 @@ pub(crate) struct HttpClient {
 /// The connection pools of each runtime. A connection is driven by the runtime that opened it, so a call that reused one
 /// from a health check would wake a background thread for each read and write.
 struct Pools {
-    connector: HttpsConnector<HttpConnector<Reach>>,
-    /// Covers name resolution, TCP and the TLS handshake.
-    connect_timeout: Duration,
+    tcp: HttpConnector<Reach>,
+    tls: Arc<ClientConfig>,
+    handshake_timeout: Duration,
     keeps_connections: bool,
     by_runtime: [OnceLock<(runtime::Id, Origins)>; RUNTIMES_MAX],
 }
@@ -69,14 +67,8 @@ impl Pools {
         &own.unwrap_or_else(|| last.get_or_init(create)).1
     }
 
-    async fn connect(
-        &self,
-        uri: Uri,
-        pool: Weak<IdlePool>,
-    ) -> Result<HttpConnection, Box<dyn Error + Send + Sync>> {
-        let mut connector = self.connector.clone();
-        poll_fn(|context| connector.poll_ready(context)).await?;
-        let stream = timeout(self.connect_timeout, connector.call(uri)).await??;
+    async fn connect(&self, uri: Uri, pool: Weak<IdlePool>) -> Result<HttpConnection, BoxError> {
+        let stream = connect::open(self.tcp.clone(), self.tls.clone(), self.handshake_timeout, uri).await?;
         Ok(HttpConnection::start(stream, pool).await?)
     }
 }
@@ -93,10 +85,10 @@ impl HttpClient {
             tcp.set_nodelay(true);
             // The connector divides this among a host's addresses.
             tcp.set_connect_timeout(Some(connect));
-            let builder = HttpsConnectorBuilder::new().with_tls_config(tls);
             Arc::new(Pools {
-                connector: builder.https_or_http().enable_http1().wrap_connector(tcp),
-                connect_timeout: connect,
+                tcp,
+                tls: Arc::new(tls),
+                handshake_timeout: connect,
                 // Untrusted URLs can name any number of hosts.
                 keeps_connections: reach != Reach::Public,
                 by_runtime: Default::default(),
@@ -136,6 +128,9 @@ pub(super) fn host_header(uri: &Uri) -> Option<HeaderValue> {
 }
 
 fn failure(error: &(dyn Error + 'static), unless_tls: &'static str) -> UpstreamError {
+    if error.is::<Elapsed>() {
+        return UpstreamError::Connect { why: "the TLS handshake timed out" };
+    }
     UpstreamError::Connect { why: tls_error(error).map_or(unless_tls, why_not_trusted) }
 }
 
@@ -205,6 +200,7 @@ mod tests {
     use hyper_util::rt::TokioIo;
     use tokio::io::{AsyncBufReadExt as _, AsyncRead, AsyncWrite, AsyncWriteExt as _, BufReader, duplex};
     use tokio::net::TcpListener;
+    use tokio::time::timeout;
 
     use super::*;
 
@@ -230,9 +226,12 @@ mod tests {
         let (near, mut far) = duplex(1024);
         let connection = HttpConnection::start(TokioIo::new(near), Arc::downgrade(&pool)).await.unwrap();
         tokio::join!(connection.send(get("/")), answer(&mut far)).0.unwrap();
-        while pool.is_empty() {
-            tokio::task::yield_now().await;
-        }
+        let pooled = async {
+            while pool.is_empty() {
+                tokio::task::yield_now().await;
+            }
+        };
+        timeout(Duration::from_secs(60), pooled).await.expect("the connection never returned to the pool");
         let served = tokio::spawn(async move { answer(listener.accept().await.unwrap().0).await });
         // The connection's task cannot run before the request has taken it from the pool.
         drop(far);
@@ -246,7 +245,7 @@ mod tests {
         let request = get(&format!("https://{}/mcp", listener.local_addr().unwrap()));
         let client = HttpClient::new(Duration::from_millis(200), &[]);
         let sent = timeout(Duration::from_secs(60), client.send(request)).await.expect("it waits forever");
-        assert_eq!(sent.unwrap_err(), UpstreamError::Connect { why: "no connection" });
+        assert_eq!(sent.unwrap_err(), UpstreamError::Connect { why: "the TLS handshake timed out" });
     }
 
     #[test]

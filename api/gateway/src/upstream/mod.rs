@@ -4,6 +4,7 @@
 
 mod bearer;
 mod client;
+mod connect;
 mod connection;
 mod error;
 mod exchange;
