@@ -39,6 +39,9 @@ use load::Target;
 use nginx::Nginx;
 use rows::{BESIDE, Row, median, print};
 
+/// Ends the name of a row of the build of `--before`.
+const BEFORE: &str = ", before";
+
 const FLAGS: [(&str, &str, &str); 9] = [
     ("--idle", "N", "the idle sessions whose memory is measured (100000); 0 leaves out all large cases"),
     (
@@ -142,6 +145,7 @@ impl Run {
         drop(beside);
         let clients = self.numbers("--production", "1,32");
         if !clients.contains(&0) {
+            Box::pin(self.compare_credentials(echo, most)).await;
             let table = Box::pin(production::measure(temp_dir().path(), echo, &clients, &self.args)).await;
             self.tables.push((
                 "As in production, on one node. Each row keeps what those above added.".to_owned(),
@@ -158,7 +162,7 @@ impl Run {
         most: usize,
         beside: Option<&Beside>,
     ) {
-        let before = self.args.own.get("--before").map(|path| (path.as_str(), ", before"));
+        let before = self.args.own.get("--before").map(|path| (path.as_str(), BEFORE));
         let mut builds = Vec::new();
         for (program, label) in before.into_iter().chain([(program(&self.args), "")]) {
             let (directory, size) = (temp_dir(), u16::try_from(nodes).unwrap());
@@ -196,6 +200,22 @@ impl Run {
         }
     }
 
+    /// Measures calls with a login token relative to calls with an API key, on one node.
+    async fn compare_credentials(&mut self, echo: SocketAddr, most: usize) {
+        let directory = temp_dir();
+        let cluster =
+            Cluster::start_with(program(&self.args), directory.path(), 1, echo, 1, Protection::All).await;
+        cluster.set_limits();
+        let with_key = Target { path: "/t/acme/mcp", session: None, ..cluster.targets[0].clone() };
+        let with_token = Target { key: Some(with_key.login_token().await), ..with_key.clone() };
+        let mut gateways = Vec::new();
+        for (route, target) in [("API key", with_key), ("login token", with_token)] {
+            let targets = production::clients_like(&target, most).await;
+            gateways.push(Gateway { route, targets, pids: cluster.pids(), cluster: Some(&cluster) });
+        }
+        self.compare(&gateways).await;
+    }
+
     /// Measures the last gateway relative to the others. They take turns, so that a busy machine disturbs them alike.
     async fn compare(&mut self, gateways: &[Gateway<'_>]) {
         let (measured, others) = gateways.split_last().unwrap();
@@ -220,7 +240,8 @@ impl Run {
             }
         }
         for (other, table) in others.iter().zip(ratios) {
-            let (route, other) = (measured.route, if other.cluster.is_some() { "before" } else { BESIDE });
+            let route = measured.route;
+            let other = if other.route.ends_with(BEFORE) { "before" } else { other.route };
             let title = format!("{route}, relative to {other}: the median of the rounds, and their range");
             self.tables.push((title, table));
         }

@@ -80,7 +80,7 @@ pub async fn measure(directory: &Path, echo: SocketAddr, clients: &[usize], args
 }
 
 /// Returns clients with a session each, if their protocol has sessions.
-async fn clients_like(target: &Target, count: usize) -> Vec<Target> {
+pub async fn clients_like(target: &Target, count: usize) -> Vec<Target> {
     let mut targets = vec![target.clone(); count];
     for client in targets.iter_mut().filter(|client| !client.is_sessionless) {
         client.session = Client::connect(target.clone()).await.initialize().await.unwrap();
