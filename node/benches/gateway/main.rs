@@ -145,7 +145,7 @@ impl Run {
         drop(beside);
         let clients = self.numbers("--production", "1,32");
         if !clients.contains(&0) {
-            Box::pin(self.compare_credentials(echo, most)).await;
+            Box::pin(self.compare_credentials(echo, &clients)).await;
             let table = Box::pin(production::measure(temp_dir().path(), echo, &clients, &self.args)).await;
             self.tables.push((
                 "As in production, on one node. Each row keeps what those above added.".to_owned(),
@@ -185,7 +185,7 @@ impl Run {
             pids: cluster.pids(),
             cluster: Some(cluster),
         }));
-        self.compare(&gateways).await;
+        self.compare(&gateways, &self.clients()).await;
         let staged = self.numbers("--stages", "1,32");
         for (route, cluster, directory) in &builds {
             for clients in self.clients().into_iter().filter(|clients| staged.contains(clients)) {
@@ -201,8 +201,8 @@ impl Run {
     }
 
     /// Measures calls with a login token relative to calls with an API key, on one node.
-    async fn compare_credentials(&mut self, echo: SocketAddr, most: usize) {
-        let directory = temp_dir();
+    async fn compare_credentials(&mut self, echo: SocketAddr, clients: &[usize]) {
+        let (directory, most) = (temp_dir(), clients.iter().copied().max().unwrap());
         let cluster =
             Cluster::start_with(program(&self.args), directory.path(), 1, echo, 1, Protection::All).await;
         cluster.set_limits();
@@ -213,14 +213,14 @@ impl Run {
             let targets = production::clients_like(&target, most).await;
             gateways.push(Gateway { route, targets, pids: cluster.pids(), cluster: Some(&cluster) });
         }
-        self.compare(&gateways).await;
+        self.compare(&gateways, clients).await;
     }
 
     /// Measures the last gateway relative to the others. They take turns, so that a busy machine disturbs them alike.
-    async fn compare(&mut self, gateways: &[Gateway<'_>]) {
+    async fn compare(&mut self, gateways: &[Gateway<'_>], counts: &[usize]) {
         let (measured, others) = gateways.split_last().unwrap();
         let mut ratios: Vec<Table> = others.iter().map(|_| Table::new(&paired::HEAD)).collect();
-        for clients in self.clients() {
+        for &clients in counts {
             let mut rounds: Vec<Vec<Row>> = gateways.iter().map(|_| Vec::new()).collect();
             for _ in 0..self.numbers("--rounds", "1")[0].max(1) {
                 for (Gateway { route, targets, pids, cluster }, rows) in gateways.iter().zip(&mut rounds) {
