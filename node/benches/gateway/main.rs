@@ -23,6 +23,7 @@ mod nginx;
 mod paired;
 mod perf;
 mod production;
+mod relay;
 mod rows;
 mod sizes;
 mod stages;
@@ -37,6 +38,7 @@ use common::process::status_mib;
 use common::{Args, Table, memory_mib, temp_dir};
 use load::Target;
 use nginx::Nginx;
+use relay::Relay;
 use rows::{BESIDE, Row, median, print};
 
 /// Ends the name of a row of the build of `--before`.
@@ -64,6 +66,12 @@ const FLAGS: [(&str, &str, &str); 9] = [
 
 #[tokio::main]
 async fn main() -> ExitCode {
+    if let [_, flag, upstream, file] = &std::env::args().collect::<Vec<_>>()[..]
+        && flag == relay::FLAG
+    {
+        relay::serve(upstream, Path::new(file)).unwrap();
+        return ExitCode::SUCCESS;
+    }
     let about = "bench gateway: tools/call direct, through nginx, through one node and through three";
     let mut run = Run {
         args: Args::parse(about, &FLAGS),
@@ -100,7 +108,7 @@ struct Gateway<'a> {
     route: &'a str,
     targets: Vec<Target>,
     pids: Vec<u32>,
-    /// `None` for the gateway of `--beside`.
+    /// `None` for the relay and the gateway of `--beside`.
     cluster: Option<&'a Cluster>,
 }
 
@@ -186,6 +194,9 @@ impl Run {
             cluster: Some(cluster),
         }));
         self.compare(&gateways, &self.clients()).await;
+        if nodes == 1 && self.clients().contains(&1) {
+            self.compare_with_relay(gateways, echo).await;
+        }
         let staged = self.numbers("--stages", "1,32");
         for (route, cluster, directory) in &builds {
             for clients in self.clients().into_iter().filter(|clients| staged.contains(clients)) {
@@ -200,19 +211,29 @@ impl Run {
         }
     }
 
+    /// Measures a lone call through each build relative to its lower bound.
+    async fn compare_with_relay(&mut self, gateways: Vec<Gateway<'_>>, echo: SocketAddr) {
+        let directory = temp_dir();
+        let relay = Relay::start(directory.path(), echo);
+        for build in gateways.into_iter().filter(|gateway| gateway.cluster.is_some()) {
+            let targets = vec![Target::new(relay.address, "echo")];
+            let relay = Gateway { route: "syncing relay", targets, pids: vec![relay.pid()], cluster: None };
+            self.compare(&[relay, build], &[1]).await;
+        }
+    }
+
     /// Measures calls with a login token relative to calls with an API key, on one node.
     async fn compare_credentials(&mut self, echo: SocketAddr, clients: &[usize]) {
         let (directory, most) = (temp_dir(), clients.iter().copied().max().unwrap());
-        let cluster =
-            Cluster::start_with(program(&self.args), directory.path(), 1, echo, 1, Protection::All).await;
-        cluster.set_limits();
-        let with_key = Target { path: "/t/acme/mcp", session: None, ..cluster.targets[0].clone() };
-        let with_token = Target { key: Some(with_key.login_token().await), ..with_key.clone() };
-        let mut gateways = Vec::new();
-        for (route, target) in [("API key", with_key), ("login token", with_token)] {
-            let targets = production::clients_like(&target, most).await;
-            gateways.push(Gateway { route, targets, pids: cluster.pids(), cluster: Some(&cluster) });
-        }
+        let cluster = production::start(directory.path(), echo, most, &self.args).await;
+        let with_key = production::clients_with_key(&cluster);
+        let with_token = production::clients_with_token(&with_key).await;
+        let gateways = [("API key", with_key), ("login token", with_token)].map(|(route, targets)| Gateway {
+            route,
+            targets,
+            pids: cluster.pids(),
+            cluster: Some(&cluster),
+        });
         self.compare(&gateways, clients).await;
     }
 
@@ -232,7 +253,7 @@ impl Run {
                 table.row(paired::row(clients, rows, measured_rounds));
             }
             for row in rounds.into_iter().map(median) {
-                // The other gateway runs with every cluster size, and gets one row.
+                // A gateway that is in several comparisons gets one row.
                 let is_listed = self.rows.iter().any(|own| own.route == row.route && own.clients == clients);
                 if !is_listed || row.sample.failed > 0 {
                     self.rows.push(row);

@@ -27,13 +27,11 @@ use crate::load::{self, Client, Target};
 const UPSTREAM_DELAY: Duration = Duration::from_millis(50);
 
 pub async fn measure(directory: &Path, echo: SocketAddr, clients: &[usize], args: &Args) -> Table {
-    let mut cluster = Cluster::start_with(crate::program(args), directory, 1, echo, 1, Protection::All).await;
-    cluster.set_limits();
+    let mut cluster = start(directory, echo, clients.iter().copied().max().unwrap(), args).await;
     let head = ["", "clients", "calls/s", "p50 ms", "p99 ms", "CPU µs/call", "x first row", "failed"];
     let (mut table, mut first) = (Table::new(&head), Vec::new());
-    let mut rows = async |name: &str, cluster: &Cluster, target: &Target| {
+    let mut rows = async |name: &str, cluster: &Cluster, targets: &[Target]| {
         eprintln!("{name} …");
-        let targets = clients_like(target, clients.iter().copied().max().unwrap()).await;
         for (position, count) in clients.iter().enumerate() {
             let mut sample = load::run(&targets[..*count], args, &cluster.pids()).await;
             sample.first_failure.iter().for_each(|why| eprintln!("failed: {why}"));
@@ -51,15 +49,16 @@ pub async fn measure(directory: &Path, echo: SocketAddr, clients: &[usize], args
         }
     };
 
-    let mut target = Target { path: "/t/acme/mcp", session: None, ..cluster.targets[0].clone() };
-    rows("an API key", &cluster, &target).await;
-    target.key = Some(target.login_token().await);
-    rows("a login token instead", &cluster, &target).await;
-    target.is_sessionless = true;
-    rows("and MCP 2026-07-28", &cluster, &target).await;
+    let with_key = clients_with_key(&cluster);
+    rows("an API key", &cluster, &with_key).await;
+    let with_token = clients_with_token(&with_key).await;
+    rows("a login token instead", &cluster, &with_token).await;
+    let mut target = Target { session: None, is_sessionless: true, ..with_token[0].clone() };
+    let count = with_token.len();
+    rows("and MCP 2026-07-28", &cluster, &vec![target.clone(); count]).await;
 
     let received_bytes = attach_sink(&cluster, directory).await;
-    rows("and an OTLP sink", &cluster, &target).await;
+    rows("and an OTLP sink", &cluster, &vec![target.clone(); count]).await;
     assert!(received_bytes.load(Ordering::Relaxed) > 0, "the sink received nothing");
 
     let (acceptor, connector) = certificate(directory);
@@ -74,15 +73,29 @@ pub async fn measure(directory: &Path, echo: SocketAddr, clients: &[usize], args
     ] {
         let port = echo::start_with(Some(acceptor.clone()), delay).await.port();
         cluster.add_upstream(tool.trim_end_matches("__echo"), &format!("https://localhost:{port}/mcp"));
-        rows(name, &cluster, &Target { tool, ..target.clone() }).await;
+        rows(name, &cluster, &vec![Target { tool, ..target.clone() }; count]).await;
     }
     table
 }
 
-/// Returns clients with a session each, if their protocol has sessions.
-pub async fn clients_like(target: &Target, count: usize) -> Vec<Target> {
-    let mut targets = vec![target.clone(); count];
-    for client in targets.iter_mut().filter(|client| !client.is_sessionless) {
+/// Starts one node with limits, and with a session for each client.
+pub async fn start(directory: &Path, echo: SocketAddr, clients: usize, args: &Args) -> Cluster {
+    let cluster =
+        Cluster::start_with(crate::program(args), directory, 1, echo, clients, Protection::All).await;
+    cluster.set_limits();
+    cluster
+}
+
+/// Returns the cluster's clients, at the tenant's endpoint, for which login tokens are issued.
+pub fn clients_with_key(cluster: &Cluster) -> Vec<Target> {
+    cluster.targets.iter().map(|target| Target { path: "/t/acme/mcp", ..target.clone() }).collect()
+}
+
+/// Returns as many clients with a login token, and a new session for each.
+pub async fn clients_with_token(with_key: &[Target]) -> Vec<Target> {
+    let target = Target { key: Some(with_key[0].login_token().await), session: None, ..with_key[0].clone() };
+    let mut targets = vec![target.clone(); with_key.len()];
+    for client in &mut targets {
         client.session = Client::connect(target.clone()).await.initialize().await.unwrap();
     }
     targets
