@@ -1,4 +1,5 @@
-//! The layout rules, which no linter checks: the length of files, and the directories and files at the top level.
+//! The layout rules, which no linter checks: the length of files, the directories and files at the top level,
+//! and test settings in benchmarks.
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -32,6 +33,7 @@ pub fn broken_rules(root: &Path) -> Result<Vec<String>> {
         }
         let bytes = std::fs::read(&path).with_context(|| format!("cannot read {name}"))?;
         broken.extend(too_long(name, &bytes));
+        broken.extend(test_setting_in_benchmark(name, &bytes));
     }
     broken.extend(top_level.into_iter().filter_map(|(name, is_directory)| misplaced(name, is_directory)));
     Ok(broken)
@@ -43,6 +45,12 @@ fn too_long(name: &str, bytes: &[u8]) -> Option<String> {
     let lines = text.lines().count();
     (lines > FILE_LINES_MAX)
         .then(|| format!("{name} has {lines} lines; split it, {FILE_LINES_MAX} is the most a file may have"))
+}
+
+/// Release builds ignore test settings, so such a benchmark would not measure what it claims.
+fn test_setting_in_benchmark(name: &str, bytes: &[u8]) -> Option<String> {
+    (name.contains("/benches/") && String::from_utf8_lossy(bytes).contains("ONLY1MCP_TEST_"))
+        .then(|| format!("{name} uses an ONLY1MCP_TEST_* variable, which release builds ignore"))
 }
 
 fn misplaced(name: &str, is_directory: bool) -> Option<String> {
@@ -61,6 +69,14 @@ mod tests {
         assert_eq!(too_long("a.rs", "x\n".repeat(FILE_LINES_MAX).as_bytes()), None);
         assert!(too_long("a.rs", "x\n".repeat(FILE_LINES_MAX + 1).as_bytes()).unwrap().contains("701 lines"));
         assert_eq!(too_long("a.bin", &[0xff; 2_000]), None);
+    }
+
+    #[test]
+    fn benchmarks_may_not_use_test_settings() {
+        let source = br#"command.env("ONLY1MCP_TEST_DAYS_AHEAD", "1");"#;
+        assert!(test_setting_in_benchmark("node/benches/pack/main.rs", source).is_some());
+        assert_eq!(test_setting_in_benchmark("node/tests/it/proofs.rs", source), None);
+        assert_eq!(test_setting_in_benchmark("node/benches/pack/main.rs", b"ONLY1MCP_KEY"), None);
     }
 
     #[test]

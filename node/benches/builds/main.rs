@@ -31,7 +31,7 @@ use futures_util::future::join_all;
 use tempfile::TempDir;
 use tokio::task::block_in_place;
 
-use cluster::{BINARY, Cluster, Protection};
+use cluster::{BINARY, Cluster, Encryption};
 use common::{Args, Table, temp_dir};
 use load::{Client, PING, Target};
 
@@ -113,7 +113,7 @@ fn megabytes(path: &Path) -> f64 {
 impl Build {
     async fn start(program: &str, upstream: SocketAddr, calls: usize) -> Self {
         let dir = temp_dir();
-        let cluster = Cluster::start_with(program, dir.path(), 1, upstream, CLIENTS, Protection::All).await;
+        let cluster = Cluster::start_with(program, dir.path(), 1, upstream, CLIENTS, Encryption::On).await;
         cluster.set_limits();
         join_all(cluster.targets.iter().map(|target| async move {
             let mut client = Client::connect(target.clone()).await;

@@ -24,22 +24,18 @@ pub struct Cluster {
     process: Guard,
 }
 
-/// Whether nodes protect what they store and send.
+/// Whether nodes encrypt what they store. Signatures and proofs cannot be turned off.
 #[derive(Clone, Copy, Debug)]
-pub enum Protection {
-    All,
-    /// No encryption, signatures or proofs.
+pub enum Encryption {
+    On,
     #[allow(dead_code, reason = "not every benchmark compares")]
-    None,
+    Off,
 }
-
-/// The last feature level without signatures and proofs.
-const UNSIGNED: u32 = only1mcp_domain::limits::FEATURE_LEVEL_SIGNING - 1;
 
 impl Cluster {
     #[allow(dead_code, reason = "not every benchmark measures this build alone")]
     pub async fn start(directory: &Path, nodes: u16, upstream: SocketAddr, clients: usize) -> Self {
-        Self::start_with(BINARY, directory, nodes, upstream, clients, Protection::All).await
+        Self::start_with(BINARY, directory, nodes, upstream, clients, Encryption::On).await
     }
 
     pub async fn start_with(
@@ -48,19 +44,15 @@ impl Cluster {
         nodes: u16,
         upstream: SocketAddr,
         clients: usize,
-        protection: Protection,
+        encryption: Encryption,
     ) -> Self {
-        let dir: PathBuf = directory.join(format!("cluster-{nodes}-{protection:?}"));
+        let dir: PathBuf = directory.join(format!("cluster-{nodes}-{encryption:?}"));
         let log = dir.with_extension("log");
         let file = std::fs::File::create(&log).unwrap();
-        let mut command = Command::new(program);
-        if matches!(protection, Protection::None) {
-            command.env("ONLY1MCP_TEST_FEATURE_LEVEL_MAX", UNSIGNED.to_string());
-        }
         let process = Guard::start(
-            command
+            Command::new(program)
                 .args(["dev", "--nodes", &nodes.to_string(), "--base-port", &pick_ports(41).to_string()])
-                .args(matches!(protection, Protection::None).then_some("--plaintext"))
+                .args(matches!(encryption, Encryption::Off).then_some("--plaintext"))
                 .arg("--dir")
                 .arg(&dir)
                 .stdin(Stdio::null())

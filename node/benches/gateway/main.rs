@@ -33,7 +33,7 @@ use std::path::Path;
 use std::process::ExitCode;
 
 use beside::Beside;
-use cluster::{BINARY, Cluster, Protection};
+use cluster::{BINARY, Cluster, Encryption};
 use common::process::status_mib;
 use common::{Args, Table, memory_mib, temp_dir};
 use load::Target;
@@ -175,7 +175,7 @@ impl Run {
         for (program, label) in before.into_iter().chain([(program(&self.args), "")]) {
             let (directory, size) = (temp_dir(), u16::try_from(nodes).unwrap());
             let cluster =
-                Cluster::start_with(program, directory.path(), size, echo, most, Protection::All).await;
+                Cluster::start_with(program, directory.path(), size, echo, most, Encryption::On).await;
             cluster.set_limits();
             cluster.seal_mode("sealed").await;
             let route = format!("{nodes} node{}{label}", if nodes == 1 { "" } else { "s" });

@@ -19,7 +19,7 @@ use serde_json::json;
 use tokio::net::TcpListener;
 use tokio_rustls::{TlsAcceptor, TlsConnector};
 
-use crate::cluster::{Cluster, Protection};
+use crate::cluster::{Cluster, Encryption};
 use crate::common::{Args, Table};
 use crate::echo;
 use crate::load::{self, Client, Target};
@@ -81,7 +81,7 @@ pub async fn measure(directory: &Path, echo: SocketAddr, clients: &[usize], args
 /// Starts one node with limits, and with a session for each client.
 pub async fn start(directory: &Path, echo: SocketAddr, clients: usize, args: &Args) -> Cluster {
     let cluster =
-        Cluster::start_with(crate::program(args), directory, 1, echo, clients, Protection::All).await;
+        Cluster::start_with(crate::program(args), directory, 1, echo, clients, Encryption::On).await;
     cluster.set_limits();
     cluster
 }

@@ -3,7 +3,7 @@
 use std::net::SocketAddr;
 use std::path::Path;
 
-use crate::cluster::{Cluster, Protection};
+use crate::cluster::{Cluster, Encryption};
 use crate::common::{Args, Table, memory_mib};
 use crate::load::{self, Client, LIST, Target};
 use crate::nginx::Nginx;
@@ -12,7 +12,7 @@ const UPSTREAMS: usize = 50;
 const AT_WORK: usize = 1_000;
 
 pub async fn measure(directory: &Path, echo: SocketAddr, nginx: &Nginx, idle: usize, args: &Args) -> Table {
-    let cluster = Cluster::start_with(crate::program(args), directory, 1, echo, 1, Protection::All).await;
+    let cluster = Cluster::start_with(crate::program(args), directory, 1, echo, 1, Encryption::On).await;
     cluster.set_limits();
     cluster.ctl(&["tenant", "update", "acme", "--quota", "max_connections=unlimited"]);
     cluster.ctl(&["upstream", "remove", "demo"]);

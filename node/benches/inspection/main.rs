@@ -28,7 +28,7 @@ use std::time::{Duration, Instant};
 
 use serde_json::{Value, json};
 
-use cluster::{BINARY, Cluster, Protection};
+use cluster::{BINARY, Cluster, Encryption};
 use common::{Args, Table, cpu, temp_dir};
 use load::{Client, Target};
 
@@ -97,7 +97,7 @@ async fn measure(args: &Args, directory: &Path) {
     for (number, (_, program, rules)) in rows.iter().enumerate() {
         let directory = directory.join(number.to_string());
         std::fs::create_dir(&directory).unwrap();
-        let cluster = Cluster::start_with(program, &directory, 1, upstream, CLIENTS, Protection::All).await;
+        let cluster = Cluster::start_with(program, &directory, 1, upstream, CLIENTS, Encryption::On).await;
         cluster.set_limits();
         set_rules(&cluster, *rules);
         clusters.push((cluster, Vec::new()));

@@ -1,5 +1,5 @@
-//! Benchmark of encryption at rest, signatures and proofs: CPU time of a call in a cluster with them and in one
-//! without. Then the cost of a new data key for a node that has stored a gibibyte.
+//! Benchmark of encryption at rest: CPU time of a call in a cluster with it and in one without. Then the cost of a new
+//! data key for a node that has stored a gibibyte.
 //!
 //! `cargo xtask bench protection [-- --seconds N --stored-mib N | --quick]`. Both clusters run all the time, and get
 //! calls in turn.
@@ -27,7 +27,7 @@ mod load;
 mod paired;
 mod rotation;
 
-use cluster::{Cluster, Protection};
+use cluster::{Cluster, Encryption};
 use common::{Args, temp_dir};
 use paired::{PAIRS, Paired};
 
@@ -40,10 +40,8 @@ const STORED_MIB_QUICK: u64 = 8;
 
 #[tokio::main]
 async fn main() {
-    let args = Args::parse(
-        "bench protection: CPU time of a call with encryption, signatures and proofs, and without",
-        &FLAGS,
-    );
+    let args =
+        Args::parse("bench protection: CPU time of a call with encryption at rest, and without", &FLAGS);
     let directory = temp_dir();
     tokio::select! {
         () = measure(&args, directory.path()) => {}
@@ -67,14 +65,14 @@ async fn measure(args: &Args, directory: &std::path::Path) {
         args.measured
     );
     for nodes in [1, 3] {
-        let all = Cluster::start(directory, nodes, echo, CLIENTS).await;
-        let none =
-            Cluster::start_with(cluster::BINARY, directory, nodes, echo, CLIENTS, Protection::None).await;
-        for cluster in [&all, &none] {
+        let encrypted = Cluster::start(directory, nodes, echo, CLIENTS).await;
+        let plaintext =
+            Cluster::start_with(cluster::BINARY, directory, nodes, echo, CLIENTS, Encryption::Off).await;
+        for cluster in [&encrypted, &plaintext] {
             cluster.set_limits();
             cluster.seal_mode("sealed").await;
         }
-        let (with, without) = ((&all, &all.targets[..]), (&none, &none.targets[..]));
+        let (with, without) = ((&encrypted, &encrypted.targets[..]), (&plaintext, &plaintext.targets[..]));
         let paired = Paired::measure(&format!("{nodes} nodes"), with, without, args).await;
         println!(
             "\n{nodes} nodes, sealed\n  without   {:.0} µs\n  with      {:.0} µs",

@@ -23,11 +23,11 @@ pub async fn measure(directory: &Path, echo: SocketAddr, args: &Args, mebibytes:
     let cluster = Cluster::start(&directory, 1, echo, FILLERS).await;
     cluster.set_limits();
     cluster.seal_mode("sealed").await;
-    let own = directory.join("cluster-1-All");
+    let config = cluster.first_config();
     let filling =
         Args { measured: FILL_STEP.min(args.measured * 4), warm_up: Duration::ZERO, ..args.clone() };
     loop {
-        let stored = size(&own.join("node-1/segments"));
+        let stored = size(&config.with_file_name("node-1").join("segments"));
         eprintln!("{} of {mebibytes} MiB are stored …", stored >> 20);
         if stored >> 20 >= mebibytes {
             break;
@@ -35,7 +35,7 @@ pub async fn measure(directory: &Path, echo: SocketAddr, args: &Args, mebibytes:
         load::run(&cluster.targets, &filling, &cluster.pids()).await;
     }
     let mut before = callers(&cluster, args, async || true).await;
-    cluster.run_command(&["keys", "rotate", "--config", own.join("node-1.yaml").to_str().unwrap()]);
+    cluster.run_command(&["keys", "rotate", "--config", config.to_str().unwrap()]);
     let (began, rounds) = (Instant::now(), "only1mcp_reseal_rounds_total");
     let mut during = callers(&cluster, args, async || cluster.metric(rounds).await > 0.0).await;
     let took = began.elapsed().as_secs();

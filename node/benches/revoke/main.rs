@@ -30,7 +30,7 @@ use futures_util::future::join_all;
 use tokio::task::JoinSet;
 use tokio::time::{Duration, Instant, sleep};
 
-use cluster::{Cluster, Protection};
+use cluster::{Cluster, Encryption};
 use common::{Args, Latencies, Table, temp_dir};
 use load::{Client, Target};
 use operator::Operator;
@@ -64,7 +64,7 @@ async fn measure(args: &Args, directory: &std::path::Path) {
     let by_default = if args.measured < Duration::from_secs(1) { QUICK_ROUNDS } else { ROUNDS };
     let rounds = args.own.get("--rounds").map_or(by_default, |rounds| rounds.parse().unwrap());
     let echo = echo::start().await;
-    let cluster = Cluster::start_with(program, directory, 3, echo, LOAD_CLIENTS, Protection::All).await;
+    let cluster = Cluster::start_with(program, directory, 3, echo, LOAD_CLIENTS, Encryption::On).await;
     cluster.set_limits();
     let tenant = cluster.about["tenants"][0]["id"].as_str().unwrap();
     let permission = ["--permission", "ToolExecute(bench__echo)", "--wait"];

@@ -26,7 +26,7 @@ mod load;
 use tokio::time::{Duration, Instant, sleep};
 
 use abuse::{Abuse, Abuser};
-use cluster::{Cluster, Protection};
+use cluster::{Cluster, Encryption};
 use common::{Args, Latencies, Table, temp_dir};
 use load::{Client, Target};
 
@@ -51,7 +51,7 @@ async fn main() {
 async fn measure(args: &Args, directory: &std::path::Path) {
     let program = args.own.get("--program").map_or(cluster::BINARY, String::as_str);
     let echo = echo::start().await;
-    let cluster = Cluster::start_with(program, directory, 3, echo, NEIGHBOUR_CLIENTS, Protection::All).await;
+    let cluster = Cluster::start_with(program, directory, 3, echo, NEIGHBOUR_CLIENTS, Encryption::On).await;
     cluster.set_limits();
     let mut table = Table::new(&[
         "ten times",
