@@ -33,6 +33,8 @@ fn extended_fast_clocks_break_no_lease() {
 #[test]
 fn extended_cluster_survives_the_loss_of_a_region() {
     crate::must_hold("--reproduce 2 --scenario regions");
+    // An hour ends during the failover, while calls wait for their first allowances.
+    crate::must_hold("--reproduce 1798800040040 --scenario regions");
 }
 
 /// A bit flips in the log, the vote, the journal, a row and a segment. It is noticed, and nothing acknowledged is lost:

@@ -15,7 +15,7 @@ use tokio::time::Instant;
 
 use crate::call::{CallToAdmit, NotAdmitted};
 use crate::enforcer::Enforcer;
-use crate::local_allowances::{LocalAllowances, Need, QueueGuard};
+use crate::local_allowances::{LocalAllowances, Need, QueueGuard, Shortage};
 use crate::needs::{Plan, Terms};
 
 /// The longest that a call waits for allowances that are lent to other nodes.
@@ -109,35 +109,40 @@ impl Enforcer {
     }
 
     /// Enters `call`, determines its needs at the time it is given, and waits until it holds them: at most until
-    /// `deadline`, and no longer than `WAIT_MAX`.
+    /// `deadline`, and no longer than `WAIT_MAX`. If one of its periods ends meanwhile, it starts over in the next.
     async fn wait_in_queue<T>(
         &self,
         call: CallId,
         deadline: Instant,
-        needs: impl FnOnce(&Terms<'_>) -> Result<(Vec<Need>, T), NotAdmitted>,
+        needs: impl Fn(&Terms<'_>) -> Result<(Vec<Need>, T), NotAdmitted>,
     ) -> Result<(Vec<Hold>, T), NotAdmitted> {
         let newest = || self.parts.cluster.state();
-        let (now, entered, needs, plan) = {
-            let (state, view) = (newest(), self.view());
-            let now = self.local_allowances.enter(call, view.now());
-            let entered = EntryGuard { local_allowances: Some(self.local_allowances.clone()), call };
-            let (personal, zones) = (&*self.parts.personal, &*self.parts.zones);
-            let (needs, plan) = needs(&Terms { state: &state, view: &view, personal, zones, now })?;
-            (now, entered, needs, plan)
-        };
-        if needs.is_empty() {
+        let mut started = Instant::now();
+        let until = deadline.min(started + WAIT_MAX);
+        loop {
+            let (now, entered, needs, plan) = {
+                let (state, view) = (newest(), self.view());
+                // The view may lag behind the state, and must not choose a period that is over there.
+                let now = self.local_allowances.enter(call, view.now().max(state.log_time));
+                let entered = EntryGuard { local_allowances: Some(self.local_allowances.clone()), call };
+                let (personal, zones) = (&*self.parts.personal, &*self.parts.zones);
+                let (needs, plan) = needs(&Terms { state: &state, view: &view, personal, zones, now })?;
+                (now, entered, needs, plan)
+            };
+            if needs.is_empty() {
+                entered.disarm();
+                return Ok((Vec::new(), plan));
+            }
+            let wait = until.saturating_duration_since(started);
+            let until_log = now.plus_ms(u64::try_from(wait.as_millis()).unwrap_or(u64::MAX));
+            let (answer, records) = self.local_allowances.hold(newest, call, needs, (until, until_log));
+            records.into_iter().for_each(|record| self.intake.submit_required(record, true));
             entered.disarm();
-            return Ok((Vec::new(), plan));
+            match QueueGuard::new(self.local_allowances.clone(), call, answer).wait(until, newest).await {
+                Err(Shortage::PeriodOver { .. }) if Instant::now() < until => started = Instant::now(),
+                result => return Ok((result?, plan)),
+            }
         }
-        let started = Instant::now();
-        let wait = deadline.saturating_duration_since(started).min(WAIT_MAX);
-        let until = started + wait;
-        let until_log = now.plus_ms(u64::try_from(wait.as_millis()).unwrap_or(u64::MAX));
-        let (answer, records) = self.local_allowances.hold(newest, call, needs, (until, until_log));
-        records.into_iter().for_each(|record| self.intake.submit_required(record, true));
-        entered.disarm();
-        let held = QueueGuard::new(self.local_allowances.clone(), call, answer).wait(until, newest).await?;
-        Ok((held, plan))
     }
 }
 

@@ -124,7 +124,9 @@ impl From<Shortage> for NotAdmitted {
     fn from(shortage: Shortage) -> Self {
         let (reason, account, end) = match shortage {
             Shortage::Exceeded { account, end } => (Reason::BudgetExceeded, account, end),
-            Shortage::Unavailable { account, end } => (Reason::BudgetUnavailable, account, end),
+            Shortage::Unavailable { account, end } | Shortage::PeriodOver { account, end } => {
+                (Reason::BudgetUnavailable, account, end)
+            }
             Shortage::Concurrency { account, end } => match account.limit {
                 LimitId::QuotaConnections => (Reason::ConnectionsExceeded, account, end),
                 _ => (Reason::ConcurrencyExceeded, account, end),

@@ -32,6 +32,8 @@ pub(crate) enum Shortage {
     Exceeded { account: AccountKey, end: TimestampMs },
     /// The rest is lent to other nodes and was not returned in time.
     Unavailable { account: AccountKey, end: TimestampMs },
+    /// The period of this account ended while the call waited. The call may ask again for the next one.
+    PeriodOver { account: AccountKey, end: TimestampMs },
     /// As many calls run as are allowed, and none ended in time.
     Concurrency { account: AccountKey, end: TimestampMs },
     /// The tenant already has as many accounts as it may have.
@@ -359,6 +361,10 @@ impl AllowanceTable {
 
     /// Returns why a call need not wait any longer, if so.
     fn final_shortage(&self, now: StateAt<'_>, waiting: &Waiting) -> Option<Shortage> {
+        // The cluster neither opens an account nor queues a call for a period that is over.
+        if let Some(need) = waiting.needs.iter().find(|need| need.end <= now.state.log_time) {
+            return Some(Shortage::PeriodOver { account: need.account.clone(), end: need.end });
+        }
         let ledger = &now.state.ledger;
         for need in &waiting.needs {
             let limit = limit_of_account(now.state, &need.account).map_or(0, |limit: Limit| limit.amount);

@@ -63,6 +63,25 @@ async fn max_requests_per_minute() {
     .await;
 }
 
+/// The cluster opens no account for a period that is over, so the call must ask again for the next one.
+#[tokio::test(start_paused = true)]
+async fn call_that_waits_while_its_period_ends_counts_in_the_next() {
+    let began = Instant::now();
+    let world = World::new(|state| {
+        grant(state, "a", Constraints::default());
+        tenant(state).quotas.max_requests_per_minute = Quota::AtMost(1);
+    })
+    .await;
+    sleep_until(began + Duration::from_millis(MINUTE - 50)).await;
+    world.set_round_trip_ms(200);
+    let (first, ()) = tokio::join!(call(&world), async {
+        sleep_until(began + Duration::from_millis(MINUTE)).await;
+        world.cluster.change(|state| state.log_time = NOW.plus_ms(MINUTE));
+    });
+    assert_eq!(first, Ok(()));
+    assert_eq!(call(&world).await, Err((Reason::BudgetExceeded, "quota/requests".to_owned(), 2 * MINUTE)));
+}
+
 #[tokio::test(start_paused = true)]
 async fn max_tokens_per_day() {
     admits_exactly("quota/tokens", 2, REST_OF_DAY, |state| {
