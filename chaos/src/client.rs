@@ -43,6 +43,8 @@ pub(crate) async fn send_request(node: u64, request: &Request) -> Option<Answer>
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Job {
     Call,
+    /// Calls this node until one call is answered.
+    Probe(u64),
     /// Makes calls of the tight tenant, and at the end spends the rest of its budget.
     Spend,
     Administrate,
@@ -120,6 +122,23 @@ impl Client {
             }
             let answer = answer.map_or("no answer".to_owned(), |answer| answer.to_string());
             self.shared.trace.line(&self.name, format_args!("n{node} {call}: {answer}"));
+        }
+    }
+
+    /// Calls `node` as a permitted caller, until a call is answered or clients have to stop.
+    pub async fn probe(mut self, node: u64) {
+        while !self.is_over() {
+            sleep(self.rng.ms(5, 80)).await;
+            let Some(caller) = self.rng.pick(&fixtures::CALLERS) else { return };
+            let (tenant, principal) = ("acme".to_owned(), (*caller).to_owned());
+            let call =
+                Request::Call(CallRequest { tenant, principal, work_ms: 5, gives_up: false, used: None });
+            if send_request(node, &call).await == Some(Answer::Sealed) {
+                self.shared.trace.line(&self.name, format_args!("n{node} {call}: {}", Answer::Sealed));
+                let mut oracle = locked(&self.shared.oracle);
+                oracle.answered_calls = oracle.answered_calls.saturating_add(1);
+                return;
+            }
         }
     }
 

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use only1mcp_consensus::Timing;
 
+use crate::client::Job;
 use crate::faults::Fault;
 use crate::scenarios::{leases, storm};
 use crate::shared::locked;
@@ -21,6 +22,9 @@ const CALM_MS: u64 = 2_000;
 /// How long the region is lost: longer than three elections and a call's timeout, so that the others continue without
 /// it.
 const LOST_MS: u64 = 15_000;
+/// Callers also choose the lost node, and then wait ten seconds. If none was answered this long after the loss, another
+/// client calls a surviving node.
+const PROBE_AFTER_MS: u64 = 10_000;
 
 pub fn play(world: &mut World) {
     if !world.form() {
@@ -34,11 +38,18 @@ pub fn play(world: &mut World) {
         return world.shared.violated("liveness", "nobody leads a cluster without faults");
     };
     let answered = locked(&world.shared.oracle).answered_calls;
+    let is_silent = |world: &World| locked(&world.shared.oracle).answered_calls == answered;
     world.inflict(&Fault::Crash(leader));
-    if !world.steps(LOST_MS) {
+    if !world.steps(PROBE_AFTER_MS) {
         return;
     }
-    if locked(&world.shared.oracle).answered_calls == answered {
+    if is_silent(world) {
+        world.client("pr".to_owned(), Job::Probe(leader % 3 + 1));
+    }
+    if !world.steps(LOST_MS - PROBE_AFTER_MS) {
+        return;
+    }
+    if is_silent(world) {
         return world.shared.violated("liveness", "no call was answered while a region was lost");
     }
     world.inflict(&Fault::Restart(leader));

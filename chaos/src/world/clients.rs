@@ -41,6 +41,7 @@ impl Clients {
 async fn run(client: Client, job: Job) {
     match job {
         Job::Call => client.call().await,
+        Job::Probe(node) => client.probe(node).await,
         Job::Spend => client.spend().await,
         Job::Administrate => client.administrate().await,
         Job::Intrude => client.intrude().await,

@@ -35,6 +35,8 @@ fn extended_cluster_survives_the_loss_of_a_region() {
     crate::must_hold("--reproduce 2 --scenario regions");
     // An hour ends during the failover, while calls wait for their first allowances.
     crate::must_hold("--reproduce 1798800040040 --scenario regions");
+    // Every caller is waiting for the lost node, so only the probe shows that the others serve.
+    crate::must_hold("--reproduce 1798810010041 --scenario regions");
 }
 
 /// A bit flips in the log, the vote, the journal, a row and a segment. It is noticed, and nothing acknowledged is lost:
