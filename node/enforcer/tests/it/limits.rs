@@ -63,23 +63,55 @@ async fn max_requests_per_minute() {
     .await;
 }
 
+/// Makes a first call, which must be admitted although a period ends at `end` while it waits for its allowances.
 /// The cluster opens no account for a period that is over, so the call must ask again for the next one.
-#[tokio::test(start_paused = true)]
-async fn call_that_waits_while_its_period_ends_counts_in_the_next() {
+async fn call_across(end: u64, set_up: impl FnOnce(&mut State)) -> World {
     let began = Instant::now();
     let world = World::new(|state| {
         grant(state, "a", Constraints::default());
-        tenant(state).quotas.max_requests_per_minute = Quota::AtMost(1);
+        set_up(state);
     })
     .await;
-    sleep_until(began + Duration::from_millis(MINUTE - 50)).await;
+    advance(began + Duration::from_millis(end - 50) - Instant::now()).await;
     world.set_round_trip_ms(200);
     let (first, ()) = tokio::join!(call(&world), async {
-        sleep_until(began + Duration::from_millis(MINUTE)).await;
-        world.cluster.change(|state| state.log_time = NOW.plus_ms(MINUTE));
+        sleep_until(began + Duration::from_millis(end)).await;
+        world.cluster.change(|state| state.log_time = NOW.plus_ms(end));
     });
     assert_eq!(first, Ok(()));
+    world
+}
+
+#[tokio::test(start_paused = true)]
+async fn call_that_waits_while_its_period_ends_counts_in_the_next() {
+    let world =
+        call_across(MINUTE, |state| tenant(state).quotas.max_requests_per_minute = Quota::AtMost(1)).await;
     assert_eq!(call(&world).await, Err((Reason::BudgetExceeded, "quota/requests".to_owned(), 2 * MINUTE)));
+}
+
+#[tokio::test(start_paused = true)]
+async fn priced_call_that_waits_past_midnight_is_charged_to_the_next_day() {
+    let world = call_across(REST_OF_DAY, |state| {
+        metering(state, Some(10));
+        price(state, "1");
+        tenant(state).constraints.cost_limit_daily_pico_usd = Some(20 * USD - 1);
+    })
+    .await;
+    let resets = REST_OF_DAY + 24 * HOUR;
+    assert_eq!(call(&world).await, Err((Reason::BudgetExceeded, "tenant/cost".to_owned(), resets)));
+}
+
+#[tokio::test(start_paused = true)]
+async fn call_that_asks_again_is_charged_once_to_a_longer_period() {
+    let world = call_across(MINUTE, |state| {
+        metering(state, Some(10));
+        price(state, "1");
+        tenant(state).quotas.max_requests_per_minute = Quota::AtMost(100);
+        tenant(state).constraints.cost_limit_daily_pico_usd = Some(20 * USD);
+    })
+    .await;
+    assert_eq!(call(&world).await, Ok(()));
+    assert_eq!(call(&world).await, Err((Reason::BudgetExceeded, "tenant/cost".to_owned(), REST_OF_DAY)));
 }
 
 #[tokio::test(start_paused = true)]
