@@ -43,6 +43,8 @@ use rows::{BESIDE, Row, median, print};
 
 /// Ends the name of a row of the build of `--before`.
 const BEFORE: &str = ", before";
+/// A node allows a principal 256 sessions, and a production client has two: with a key and with a token.
+const PRODUCTION_CLIENTS_MAX: usize = 128;
 
 const FLAGS: [(&str, &str, &str); 9] = [
     ("--idle", "N", "the idle sessions whose memory is measured (100000); 0 leaves out all large cases"),
@@ -79,6 +81,10 @@ async fn main() -> ExitCode {
         idle_heaps: Vec::new(),
         tables: Vec::new(),
     };
+    if run.production_clients().iter().any(|clients| *clients > PRODUCTION_CLIENTS_MAX) {
+        eprintln!("error: --production takes at most {PRODUCTION_CLIENTS_MAX} clients");
+        return ExitCode::from(2);
+    }
     let directory = temp_dir();
     tokio::select! {
         () = run.measure(directory.path()) => {}
@@ -132,6 +138,10 @@ impl Run {
         self.numbers("--clients", "1,32,128")
     }
 
+    fn production_clients(&self) -> Vec<usize> {
+        self.numbers("--production", "1,32")
+    }
+
     async fn measure(&mut self, directory: &Path) {
         let (echo, most) = (echo::start().await, self.clients().into_iter().max().unwrap());
         let plain = |address| vec![Target::new(address, "echo"); most];
@@ -151,7 +161,7 @@ impl Run {
             self.measure_clusters(nodes, echo, most, beside.as_ref()).await;
         }
         drop(beside);
-        let clients = self.numbers("--production", "1,32");
+        let clients = self.production_clients();
         if !clients.contains(&0) {
             Box::pin(self.compare_credentials(echo, &clients)).await;
             let table = Box::pin(production::measure(temp_dir().path(), echo, &clients, &self.args)).await;

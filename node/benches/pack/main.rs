@@ -41,6 +41,7 @@ fn main() {
             ("--calls", "N", "the calls in the year (10000000)"),
             ("--days", "N", "the days of the history, at most 365 (365)"),
             ("--cache", "DIR", "keep the filled data directory there, and reuse it in later runs"),
+            ("--program", "FILE", "measure this build of only1mcp"),
             (
                 "--recompute",
                 "yes|no",
@@ -61,7 +62,8 @@ fn main() {
     let (people, upstreams) = if quick { (50, 20) } else { (5_000, 500) };
     let sessions_per_day = number("--calls", 10_000_000, 3_000).div_ceil(days * CALLS_PER_SESSION);
     let workload = Workload { people, upstreams, sessions_per_day, calls_per_session: CALLS_PER_SESSION };
-    let (directory, program) = (temp_dir(), Path::new(env!("CARGO_BIN_EXE_only1mcp")));
+    let program = Path::new(args.own.get("--program").map_or(env!("CARGO_BIN_EXE_only1mcp"), String::as_str));
+    let directory = temp_dir();
     let History { site, filled, .. } =
         History::prepare(directory.path(), args.own.get("--cache").map(Path::new), workload, days as u64);
     let start = || Server::start(program, &site, 1, &filled.operator_key).unwrap();

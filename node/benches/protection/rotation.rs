@@ -32,7 +32,8 @@ pub async fn measure(directory: &Path, echo: SocketAddr, args: &Args, mebibytes:
         if stored >> 20 >= mebibytes {
             break;
         }
-        load::run(&cluster.targets, &filling, &cluster.pids()).await;
+        let sample = load::run(&cluster.targets, &filling, &cluster.pids()).await;
+        assert!(sample.latencies.count() > 0, "no call fills the trail: {:?}", sample.first_failure);
     }
     let mut before = callers(&cluster, args, async || true).await;
     cluster.run_command(&["keys", "rotate", "--config", config.to_str().unwrap()]);
