@@ -135,9 +135,7 @@ impl Client {
                 Request::Call(CallRequest { tenant, principal, work_ms: 5, gives_up: false, used: None });
             if send_request(node, &call).await == Some(Answer::Sealed) {
                 self.shared.trace.line(&self.name, format_args!("n{node} {call}: {}", Answer::Sealed));
-                let mut oracle = locked(&self.shared.oracle);
-                oracle.answered_calls = oracle.answered_calls.saturating_add(1);
-                return;
+                return self.count_served();
             }
         }
     }
