@@ -154,4 +154,13 @@ mod tests {
         assert!(!at_least("20.20.2", NODE_MIN));
         assert!(!at_least("", NODE_MIN));
     }
+
+    #[test]
+    fn pages_that_run_the_inspector_name_its_node_version() {
+        let required = format!("Node.js {}.{} or newer", NODE_MIN.0, NODE_MIN.1);
+        for page in ["README.md", "deploy/manual/getting-started/connect-a-client.md"] {
+            let text = fs::read_to_string(crate::workspace::root().unwrap().join(page)).unwrap();
+            assert!(text.contains(INSPECTOR) && text.contains(&required), "{page} must say: {required}");
+        }
+    }
 }
