@@ -11,6 +11,8 @@ use tokio_stream::wrappers::ReceiverStream;
 use tonic::transport::Channel;
 use tonic::{Response, Status, Streaming};
 
+use super::connector::PeerTarget;
+
 /// How long single calls are used after a stream has failed.
 const REOPEN_AFTER: Duration = Duration::from_secs(2);
 
@@ -21,6 +23,8 @@ pub(super) struct AppendStream {
 }
 
 struct OpenStream {
+    /// The stream keeps its connection open, so it must be closed when the peer's address changes.
+    target: PeerTarget,
     requests: mpsc::Sender<AppendEntriesRequest>,
     // The mutex is never locked. It only makes the stream `Sync`, which openraft demands of a network.
     responses: tokio::sync::Mutex<Streaming<AppendEntriesResponse>>,
@@ -31,13 +35,14 @@ impl AppendStream {
     /// taken for that of a later request. INVARIANT: P6, P8
     pub(super) async fn send(
         &mut self,
+        target: &PeerTarget,
         client: impl Fn() -> PeerClient<Channel>,
         request: AppendEntriesRequest,
     ) -> Result<Response<AppendEntriesResponse>, Status> {
         if self.failed_at.is_none_or(|at| at.elapsed() >= REOPEN_AFTER) {
-            let answered = match self.open.take() {
+            let answered = match self.open.take().filter(|open| open.target == *target) {
                 Some(open) => open.exchange(request.clone()).await,
-                None => Box::pin(OpenStream::open(client(), request.clone())).await,
+                None => Box::pin(OpenStream::open(target.clone(), client(), request.clone())).await,
             };
             if let Some((open, response)) = answered {
                 (self.open, self.failed_at) = (Some(open), None);
@@ -51,13 +56,14 @@ impl AppendStream {
 
 impl OpenStream {
     async fn open(
+        target: PeerTarget,
         mut client: PeerClient<Channel>,
         first: AppendEntriesRequest,
     ) -> Option<(Box<Self>, AppendEntriesResponse)> {
         let (requests, receiver) = mpsc::channel(1);
         requests.try_send(first).ok()?;
         let responses = client.append_stream(ReceiverStream::new(receiver)).await.ok()?.into_inner();
-        Box::new(Self { requests, responses: responses.into() }).receive().await
+        Box::new(Self { target, requests, responses: responses.into() }).receive().await
     }
 
     async fn exchange(

@@ -265,7 +265,7 @@ impl RaftNetworkV2<TypeConfig> for RaftPeer {
         let previous = rpc.prev_log_id.as_ref().map(|id| id.index);
         let last = rpc.entries.last().map(|entry| entry.log_id.index).or(previous);
         let (target, links, lane) = (self.target(), &self.links, self.lane);
-        let send = self.appends.send(|| links.client(&target, lane), request);
+        let send = self.appends.send(&target, || links.client(&target, lane), request);
         let answer = tokio::time::timeout(within, send).await;
         links.report(&target, lane, answer.is_err());
         let answer = self.check_answer(RPCTypes::AppendEntries, within, answer)?;

@@ -8,6 +8,7 @@
     reason = "tests may fail loudly"
 )]
 
+mod address_change;
 mod archive;
 mod cluster;
 mod compare;
