@@ -4,8 +4,10 @@ use std::cell::Cell;
 use std::path::{Path, PathBuf};
 use std::pin::Pin;
 use std::process::ExitCode;
+use std::sync::LazyLock;
 
 use clap::{CommandFactory as _, Parser, Subcommand};
+use only1mcp_domain::limits::FEATURE_LEVEL_MAX;
 use tokio::time::{Duration, sleep, timeout};
 
 use crate::config::NodeConfig;
@@ -15,12 +17,15 @@ use crate::{audit_verify, confine, ctl, demo, dev, doctor, keys, offline, pki, p
 /// How long `init` waits for the node to become ready after printing the key.
 const READY: Duration = Duration::from_secs(10);
 
+static VERSION: LazyLock<String> =
+    LazyLock::new(|| format!("{} (feature level {FEATURE_LEVEL_MAX})", env!("CARGO_PKG_VERSION")));
+
 /// A clustered MCP gateway: authenticates callers, authorizes each tool by role, and records every call in a
 /// replicated hash chain.
 ///
 /// Try `only1mcp dev --tour`: a guided tour of a three-node cluster on this machine.
 #[derive(Debug, Parser)]
-#[command(name = "only1mcp", version, propagate_version = true)]
+#[command(name = "only1mcp", version = VERSION.as_str(), propagate_version = true)]
 struct Cli {
     #[command(subcommand)]
     command: Command,

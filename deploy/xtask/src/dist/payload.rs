@@ -32,7 +32,11 @@ pub fn assemble(release: &Release, binary: &Path, crates: &Crates) -> Result<Pat
         .with_context(|| format!("{} is no program for this machine", binary.display()))?;
     let (said, wanted) =
         (Cmd::new(&program).args(["--version"]).read()?, format!("only1mcp {}", release.version));
-    ensure!(said == wanted, "{} is not {wanted}: build it from this checkout", binary.display());
+    ensure!(
+        said.starts_with(&format!("{wanted} ")),
+        "{} is not {wanted}: build it from this checkout",
+        binary.display()
+    );
 
     let man = payload.root.join("share/man/man1");
     Cmd::new(&program).args([Path::new("man"), &man]).read()?;

@@ -195,7 +195,13 @@ async fn status(session: &Session) -> anyhow::Result<()> {
         }));
     }
     let leader = answer.leader.map_or_else(|| "none known".to_owned(), |leader| format!("node {leader}"));
-    line(&format!("cluster {} ({}), epoch {}", answer.cluster_name, hex(&answer.cluster_id), answer.epoch))?;
+    line(&format!(
+        "cluster {} ({}), epoch {}, feature level {}",
+        answer.cluster_name,
+        hex(&answer.cluster_id),
+        answer.epoch,
+        answer.feature_level
+    ))?;
     line(&format!(
         "leader {leader}, term {}, applied {}, committed {}, policy revision {}, audit index {}; as node {} sees it",
         answer.term,

@@ -111,3 +111,9 @@ fn policy_history_keeps_more_from_its_level() {
     raised.must(put(grant("acme", "g", "bot", "viewer")));
     assert!(!is_complete(&raised.state));
 }
+
+/// Nodes recognize another release by its version.
+#[test]
+fn minor_version_is_the_newest_feature_level() {
+    assert_eq!(env!("CARGO_PKG_VERSION_MINOR"), only1mcp_domain::limits::FEATURE_LEVEL_MAX.to_string());
+}
