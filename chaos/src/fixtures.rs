@@ -111,6 +111,7 @@ pub fn key(tenant: &TenantId, owner: &str) -> Result<ApiKey, IdError> {
         login: None,
         run_as: None,
         self_service: None,
+        terms: None,
     })
 }
 
@@ -332,6 +333,7 @@ pub fn write(command_id: [u8; 16], command: Command) -> Result<Entry, IdError> {
             user_agent: "sim".to_owned(),
             personal: None,
             request_id: String::new(),
+            conditions_met: None,
         },
         command_id: Some(CommandId(command_id)),
         request_digest: Digest(digest),

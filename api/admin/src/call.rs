@@ -92,6 +92,7 @@ impl AdminCall {
             user_agent: self.user_agent.clone(),
             personal: None,
             request_id: self.request_id.clone(),
+            conditions_met: None,
         }
     }
 

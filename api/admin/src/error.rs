@@ -315,7 +315,9 @@ fn rejection_code(rejection: &Rejection) -> Code {
         Rejection::NotFound { .. } => Code::NotFound,
         Rejection::AlreadyExists { .. } => Code::AlreadyExists,
         Rejection::RevisionMismatch { .. } => Code::Aborted,
-        Rejection::Forbidden { .. } | Rejection::Escalation { .. } => Code::PermissionDenied,
+        Rejection::Forbidden { .. } | Rejection::Escalation { .. } | Rejection::BeyondEntitlement { .. } => {
+            Code::PermissionDenied
+        }
         Rejection::Invalid { .. } | Rejection::Cycle { .. } => Code::InvalidArgument,
         Rejection::LimitReached { .. } | Rejection::QuotaExceeded { .. } => Code::ResourceExhausted,
         Rejection::NotFormed {}

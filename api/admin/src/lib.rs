@@ -6,6 +6,7 @@
 //! steps that all RPCs share), `rpc/table.rs` (the permission and handler of each) and `write.rs` (how a change is made
 //! exactly once).
 
+mod actor;
 mod alerts;
 mod approvals;
 mod audit;

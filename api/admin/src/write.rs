@@ -151,7 +151,7 @@ impl Core {
         };
         self.authorize_command(call, &view, &command)?;
         let entry = Entry {
-            actor: call.actor(),
+            actor: self.actor_of_entry(call, &view),
             command_id: Some(draft.command_id),
             request_digest: draft.request_digest,
             observed_at: TimestampMs(self.ports.host.now_ms()),

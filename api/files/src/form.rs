@@ -5,8 +5,8 @@ use prost_reflect::{EnumDescriptor, FieldDescriptor, Kind as Type, MessageDescri
 
 /// Fields that the server sets and that files omit.
 const STAMPS: [&str; 6] = ["created_at_ms", "created_by", "updated_at_ms", "next_at_ms", "version", "status"];
-/// Fields with encrypted data, which files omit too.
-const ENCRYPTED: [&str; 3] = ["personal", "key", "secrets"];
+/// Fields that only stored records have, such as encrypted data. Files omit them too.
+const INTERNAL: [&str; 4] = ["personal", "key", "secrets", "issued_by"];
 
 /// Defaults for omitted fields: the message, the field, and the value. `id` stands for the record's id.
 pub(crate) const DEFAULTS: [(&str, &str, &str); 15] = [
@@ -136,7 +136,7 @@ pub(crate) fn fields(message: &MessageDescriptor) -> impl Iterator<Item = (Strin
     fields
         .into_iter()
         .filter(|field| !STAMPS.contains(&field.name()))
-        .filter(|field| !ENCRYPTED.contains(&field.name()) || field.parent_message().name() == "Sink")
+        .filter(|field| !INTERNAL.contains(&field.name()) || field.parent_message().name() == "Sink")
         .map(|field| (name_in_file(field.name()), field))
 }
 

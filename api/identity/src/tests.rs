@@ -121,6 +121,7 @@ fn key(id: &str, claims: &[(&str, &str)], jwks: &str) -> ApiKey {
         login: None,
         run_as: None,
         self_service: None,
+        terms: None,
     }
 }
 

@@ -120,6 +120,7 @@ impl LoginStore {
             login: Some(Box::new(login)),
             run_as: None,
             self_service: None,
+            terms: None,
         };
         Ok(NewLogin { link, groups: named(provider, &person.groups), person: record, key })
     }
@@ -204,6 +205,7 @@ impl LoginStore {
                 user_agent: visit.user_agent.clone(),
                 personal: None,
                 request_id: String::new(),
+                conditions_met: None,
             },
             command_id: None,
             request_digest: Digest::default(),

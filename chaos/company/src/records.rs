@@ -95,6 +95,7 @@ pub fn offer(tenant: &TenantId) -> Result<Command> {
         for_ms_max: TEMPORARY_ROLE_DAYS * DAY_MS,
         break_glass: false,
         description: String::new(),
+        issued_by: None,
     }))
 }
 

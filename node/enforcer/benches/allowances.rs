@@ -143,6 +143,7 @@ impl Log {
             user_agent: String::new(),
             personal: None,
             request_id: String::new(),
+            conditions_met: None,
         };
         let (command_id, request_digest, observed_at) = (None, Digest::default(), START);
         let entry =

@@ -118,6 +118,7 @@ pub fn records(tenant: &TenantId) -> Result<Vec<Command>> {
             for_ms_max,
             break_glass: false,
             description: format!("Sample data: {description}"),
+            issued_by: None,
         })
     };
     let warehouse = offer("warehouse", "analyst", 8 * HOUR_MS, "the data warehouse, for a single analysis")?;

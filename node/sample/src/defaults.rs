@@ -85,6 +85,7 @@ pub fn key(tenant: &TenantId, owner: &PrincipalId, id: [u8; 8], mac: Digest, now
         login: None,
         run_as: None,
         self_service: None,
+        terms: None,
     }
 }
 

@@ -53,6 +53,7 @@ impl Node {
             user_agent: "only1mcp-ctl".to_owned(),
             personal: None,
             request_id: CommandId(HostEntropy.bytes()).to_string(),
+            conditions_met: None,
         };
         let mut entry = Entry {
             actor,

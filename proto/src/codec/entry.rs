@@ -8,6 +8,7 @@ use only1mcp_domain::time::TimestampMs;
 use prost::Message as _;
 
 use super::error::DecodeError;
+use super::fields::boxed_message;
 use super::parts::{
     Raw as _, Text as _, fixed, message, optional_raw, optional_text, parsed, raw, record, required, text,
     write_text,
@@ -130,6 +131,7 @@ impl From<&Actor> for log::Actor {
             user_agent: actor.user_agent.clone(),
             personal: actor.personal.as_ref().map(Into::into),
             request_id: actor.request_id.clone(),
+            conditions_met: boxed_message::write(&actor.conditions_met),
         }
     }
 }
@@ -154,6 +156,7 @@ impl TryFrom<log::Actor> for Actor {
             user_agent: wire.user_agent,
             personal: wire.personal.map(TryInto::try_into).transpose()?,
             request_id: wire.request_id,
+            conditions_met: boxed_message::read("Actor.conditions_met", wire.conditions_met)?,
         })
     }
 }

@@ -137,6 +137,9 @@ codecs! {
     optional_message[D: TryFrom<W, Error = DecodeError>, W: for<'a> From<&'a D>] Option<D> => Option<W>,
         |value| value.as_ref().map(W::from),
         |_, wire| wire.map(D::try_from).transpose();
+    boxed_message[D: TryFrom<W, Error = DecodeError>, W: for<'a> From<&'a D>] Option<Box<D>> => Option<Box<W>>,
+        |value| value.as_deref().map(|value| Box::new(W::from(value))),
+        |_, wire| wire.map(|wire| D::try_from(*wire).map(Box::new)).transpose();
     message_list[D: TryFrom<W, Error = DecodeError>, W: for<'a> From<&'a D>] Vec<D> => Vec<W>,
         |value| value.iter().map(W::from).collect(),
         |_, wire| wire.into_iter().map(D::try_from).collect();

@@ -18,6 +18,7 @@ use only1mcp_domain::model::{Exposure, ToolLabel};
 use only1mcp_domain::model::{Framework, RetentionPolicy};
 
 use super::error::DecodeError;
+use super::fields::boxed_message;
 use super::parts::{Text as _, required, text};
 use crate::model;
 use crate::model::plain_record::Kind;
@@ -25,10 +26,10 @@ use crate::model::plain_record::Kind;
 /// `plain_records!` uses one name for a kind's type and for its message.
 type Matter = only1mcp_domain::model::AlertInstance;
 
-/// Converts the kinds of `records.proto`. A field is an identifier (after `in`), the same on both sides, sealed (after `+`), or a
-/// list of messages (in brackets). The kinds in the first line have conversions of their own.
+/// Converts the kinds of `records.proto`. A field is an identifier (after `in`), the same on both sides, sealed (after `+`), a
+/// list of messages (in brackets), or an optional message (after `/`). The kinds in the first line have conversions of their own.
 macro_rules! plain_records {
-    ([$($own:ident),*] $($kind:ident in { $($id:ident),* } { $($field:ident),* } $(+ $sealed:ident)? $([$list:ident])?)*) => {
+    ([$($own:ident),*] $($kind:ident in { $($id:ident),* } { $($field:ident),* } $(+ $sealed:ident)? $([$list:ident])? $(/ $optional:ident)?)*) => {
         /// Returns the record's message, with its secrets; `None` for kinds with a message of their own in log and rows.
         pub fn write_plain(record: &AnyRecord) -> Option<model::PlainRecord> {
             let kind = match record {
@@ -37,6 +38,7 @@ macro_rules! plain_records {
                     $($field: record.$field.clone(),)*
                     $($sealed: Some((&record.$sealed).into()),)?
                     $($list: record.$list.iter().map(Into::into).collect(),)?
+                    $($optional: boxed_message::write(&record.$optional),)?
                 }.into()),)*
                 $(AnyRecord::$own(record) => Kind::$own(record.into()),)*
                 _ => return None,
@@ -70,6 +72,7 @@ macro_rules! plain_records {
                         $($field: record.$field,)*
                         $($sealed: record.$sealed.unwrap_or_default().try_into()?,)?
                         $($list: record.$list.into_iter().map(TryInto::try_into).collect::<Result<_, _>>()?,)?
+                        $($optional: boxed_message::read(stringify!($optional), record.$optional)?,)?
                     }),)*
                     $(Kind::$own(record) => Self::$own($own::try_from(record)?),)*
                 })
@@ -104,7 +107,7 @@ plain_records! {
     Checker in { tenant, id } {
         r#type, url, secret, timeout_ms, fail_open, language, entities, score_percent_min, description
     }
-    Credential in { tenant, id } { methods, names, version, invitation, invited_at_ms, failures, locked_until } + secrets
+    Credential in { tenant, id } { methods, names, version, invitation, invited_at_ms, failures, locked_until } + secrets / issued_by
     ScimUser in { tenant, id, provider } { names, groups, active, deleted } + profile
     ScimGroup in { tenant, id, provider } { name, external_id, created_at_ms, updated_at_ms }
     VirtualServer in { tenant, id } { title, description, upstream, items, names, descriptions, tools_max, most_used }
@@ -228,13 +231,16 @@ impl model::PlainRecord {
         }
     }
 
-    /// Replaces the record's secrets by what `shown` returns, and takes out those of people.
+    /// Replaces the record's secrets by what `shown` returns, and takes out those of people, and issuers.
     pub fn replace_secrets(&mut self, shown: impl Fn(&str) -> String) {
         for (secret, _) in self.secrets().into_iter().filter(|(secret, _)| !secret.is_empty()) {
             *secret = shown(secret);
         }
         match &mut self.kind {
-            Some(Kind::Credential(of)) => (of.secrets, of.names, of.invitation) = Default::default(),
+            Some(Kind::Credential(of)) => {
+                (of.secrets, of.names, of.invitation, of.issued_by) = Default::default()
+            }
+            Some(Kind::AccessOffer(of)) => of.issued_by = None,
             Some(Kind::UpstreamLogin(of)) => of.secrets = None,
             Some(Kind::Approval(of)) => of.secrets = None,
             Some(Kind::ScimUser(of)) => (of.profile, of.names) = Default::default(),

@@ -46,6 +46,12 @@ impl From<&Rejection> for log::Rejection {
             Rejection::BatchMismatch { sequence } => Kind::BatchMismatch(*sequence),
             Rejection::LastAdministrator {} => Kind::LastAdministrator(nothing),
             Rejection::Escalation { permission } => Kind::Escalation(permission.clone()),
+            Rejection::BeyondEntitlement { permission, problem } => {
+                Kind::BeyondEntitlement(log::BeyondEntitlement {
+                    permission: permission.clone(),
+                    problem: problem.clone(),
+                })
+            }
             Rejection::TenantClosed { tenant } => Kind::TenantClosed(tenant.clone()),
             Rejection::QuotaExceeded { quota, max } => {
                 Kind::QuotaExceeded(log::QuotaExceeded { quota: quota.clone(), max: *max })
@@ -96,6 +102,9 @@ impl TryFrom<log::Rejection> for Rejection {
             Kind::BatchMismatch(sequence) => Self::BatchMismatch { sequence },
             Kind::LastAdministrator(_) => Self::LastAdministrator {},
             Kind::Escalation(permission) => Self::Escalation { permission },
+            Kind::BeyondEntitlement(r) => {
+                Self::BeyondEntitlement { permission: r.permission, problem: r.problem }
+            }
             Kind::TenantClosed(tenant) => Self::TenantClosed { tenant },
             Kind::QuotaExceeded(r) => Self::QuotaExceeded { quota: r.quota, max: r.max },
             Kind::PartRefused(r) => Self::PartRefused {

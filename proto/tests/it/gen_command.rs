@@ -20,6 +20,7 @@ impl Gen {
             user_agent: self.text(),
             personal: None,
             request_id: self.text(),
+            conditions_met: None,
         }
     }
 

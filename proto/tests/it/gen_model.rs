@@ -186,6 +186,7 @@ impl Gen {
             login: None,
             run_as: None,
             self_service: None,
+            terms: None,
         }
     }
 

@@ -122,6 +122,7 @@ impl Gen {
                 for_ms_max: g.number(),
                 break_glass: g.flag(),
                 description: g.text(),
+                issued_by: None,
             }
             .into(),
             Approval {

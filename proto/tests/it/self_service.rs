@@ -29,6 +29,7 @@ fn self_service_key_keeps_its_bytes() {
         login: None,
         run_as: None,
         self_service: Some(Box::new(origin)),
+        terms: None,
     };
     let row = RowValue::from(Versioned { revision: 7, value: key });
     let stored = golden("row.self_service_key.v1.hex", &encode_row(&row));

@@ -46,6 +46,8 @@ pub struct Actor {
     pub personal: Option<EncryptedSlot>,
     /// Correlates the event with logs and with the caller's own records.
     pub request_id: String,
+    /// Decides which conditional rights the request can give to others (P10). Feature level 25.
+    pub conditions_met: Option<Box<crate::model::ConditionsMet>>,
 }
 
 /// One log entry.
@@ -78,6 +80,7 @@ impl Entry {
                 user_agent: String::new(),
                 personal: None,
                 request_id: String::new(),
+                conditions_met: None,
             },
             command_id: None,
             request_digest: Digest::default(),

@@ -4,6 +4,7 @@
 mod checkers;
 mod controls;
 mod data_access;
+mod escalation;
 mod frameworks;
 mod incidents;
 mod inspection;
@@ -18,6 +19,7 @@ mod sql;
 pub use checkers::*;
 pub use controls::*;
 pub use data_access::*;
+pub use escalation::*;
 pub use frameworks::*;
 pub use incidents::*;
 pub use inspection::*;

@@ -83,6 +83,7 @@ rejections! {
     TenantClosed { tenant: String } = 22, "TENANT_CLOSED", "tenant {tenant:?} is closed";
     PartRefused { position: u64, by: Box<Rejection> } = 23, "PART_REFUSED", "change {position}: {by}";
     OtherSource { kind: String, id: String, owner: String } = 24, "OTHER_SOURCE", "{kind} {id:?} belongs to the source {owner:?}: change it there, or take it over";
+    BeyondEntitlement { permission: String, problem: String } = 25, "ESCALATION", "the permission {permission} cannot be given: {problem}";
     QuotaExceeded { quota: String, max: u64 } = 50, "QUOTA_EXCEEDED", "the tenant's quota {quota}={max} leaves no room for this: delete something, or ask the operators for a higher one";
     RetentionTooEarly { class: String, days: u64 } = 103, "RETENTION_TOO_EARLY", "audit events of class {class:?} are kept for {days} days: not all of these are so old";
     JobFenced { assigned_at: u64 } = 30, "DUTY_FENCED", "the duty was given anew at log index {assigned_at}";

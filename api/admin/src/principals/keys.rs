@@ -4,7 +4,7 @@ use imbl::OrdMap;
 use only1mcp_domain::command::{Command, RecordCommand};
 use only1mcp_domain::ids::{ApiKeyId, PrincipalId, TenantId};
 use only1mcp_domain::limits;
-use only1mcp_domain::model::{ApiKey, Glob, TokenRule};
+use only1mcp_domain::model::{ApiKey, Glob, KeyTerms, TokenRule};
 use only1mcp_domain::outcome::Rejection;
 use only1mcp_domain::secret;
 use only1mcp_domain::state::{State, Versioned};
@@ -75,7 +75,12 @@ pub(crate) async fn create(
         let (id, text, mac) = generate_key(draft, view, &bytes)?;
         // A key that tokens prove has no secret, so nobody learns what its hash was made from.
         let text = if token.is_none() { text } else { String::new() };
-        let expires_at = (message.ttl_ms != 0).then(|| draft.now.plus_ms(message.ttl_ms));
+        let after = |ms: u64| (ms != 0).then(|| draft.now.plus_ms(ms));
+        let renewable_until = after(message.renewable_for_ms);
+        if renewable_until.is_some() {
+            wire::check_level("renewable_for_ms", limits::FEATURE_LEVEL_AUTHORITY, view)?;
+        }
+        let expires_at = after(message.ttl_ms).into_iter().chain(renewable_until).min();
         new_key = Some(NewKey { id: id.clone(), text, expires_at });
         Ok(Command::Record(RecordCommand::CreateApiKey(ApiKey {
             id,
@@ -94,6 +99,7 @@ pub(crate) async fn create(
             login: None,
             run_as: None,
             self_service: None,
+            terms: KeyTerms { renewable_until, ..KeyTerms::default() }.boxed(),
         })))
     });
     let result = write.await?;
@@ -123,10 +129,12 @@ pub(crate) async fn rotate(
         let old = find_key(view, &tenant, &old_id)?;
         let (id, text, mac) = generate_key(draft, view, &bytes)?;
         let lifetime_ms = match message.ttl_ms {
-            0 => old.expires_at.map(|at| at.since_ms(old.created_at)),
+            0 => old.lifetime_ms(),
             ttl_ms => Some(ttl_ms),
         };
-        let expires_at = lifetime_ms.map(|ms| draft.now.plus_ms(ms));
+        // Reduced and not refused, so that a service that always asks for more keeps its access.
+        let expiry_max = view.state.successor_expiry_max(&core.actor_in_context(call, view), old, draft.now);
+        let expires_at = lifetime_ms.map(|ms| draft.now.plus_ms(ms)).into_iter().chain(expiry_max).min();
         let overlap_until = draft.now.plus_ms(message.overlap_ms);
         let new = ApiKey {
             id: id.clone(),
@@ -138,7 +146,8 @@ pub(crate) async fn rotate(
             rotated_from: Some(old_id.clone()),
             ..old.clone()
         };
-        new_key = Some((NewKey { id, text, expires_at }, overlap_until));
+        let old_ends = old.expires_at.into_iter().chain(old.revoked_at).fold(overlap_until, Ord::min);
+        new_key = Some((NewKey { id, text, expires_at }, old_ends));
         Ok(Command::RotateApiKey { old: old_id, new, overlap_until })
     });
     let result = write.await?;

@@ -46,6 +46,7 @@ pub(crate) async fn run_as(
             login: None,
             run_as: Some(Box::new(run_as)),
             self_service: None,
+            terms: None,
         })))
     });
     answer.result = write.await?;

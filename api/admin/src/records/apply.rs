@@ -384,7 +384,7 @@ impl Applier {
         let list = list.map(|write| RecordChange { write, signature: None }).collect();
         let changes = Changes { source: self.source.clone(), take_over: self.message.take_over, list };
         Entry {
-            actor: self.call.actor(),
+            actor: self.core.actor_of_entry(&self.call, &self.view),
             command_id: Some(self.draft.command_id),
             request_digest: self.draft.request_digest,
             observed_at: TimestampMs(self.core.ports.host.now_ms()),

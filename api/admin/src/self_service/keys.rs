@@ -95,6 +95,7 @@ pub(crate) async fn create(
             login: None,
             run_as: None,
             self_service: Some(Box::default()),
+            terms: None,
         })))
     });
     let result = write.await?;

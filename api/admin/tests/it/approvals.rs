@@ -37,6 +37,7 @@ pub fn apply(world: &World, (tenant, principal, via): (&str, &str, Via), command
         user_agent: String::new(),
         personal: None,
         request_id: String::new(),
+        conditions_met: None,
     };
     let (request_digest, observed_at) = (Digest::default(), TimestampMs(NOW_MS));
     let entry = Entry {
@@ -123,6 +124,7 @@ async fn parked() -> World {
         for_ms_max: 1_800_000,
         break_glass: false,
         description: String::new(),
+        issued_by: None,
     };
     let id = RecordId::new("glass").unwrap();
     put(&world, AccessOffer { id, askers: vec![role("lead")], break_glass: true, ..offer.clone() });

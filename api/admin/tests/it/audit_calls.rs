@@ -46,6 +46,7 @@ impl<'w> Journal<'w> {
             user_agent: String::new(),
             personal: None,
             request_id: String::new(),
+            conditions_met: None,
         };
         let entry = Entry {
             actor,

@@ -29,6 +29,7 @@ fn apply(world: &World, via: Via, command: Command) {
         user_agent: String::new(),
         personal: None,
         request_id: String::new(),
+        conditions_met: None,
     };
     let (request_digest, observed_at) = (Digest::default(), TimestampMs(NOW_MS));
     let entry = Entry {

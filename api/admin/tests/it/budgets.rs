@@ -163,6 +163,7 @@ pub fn by_node(command: Command) -> Entry {
             user_agent: String::new(),
             personal: None,
             request_id: String::new(),
+            conditions_met: None,
         },
         command_id: None,
         request_digest: Digest::default(),

@@ -122,6 +122,7 @@ fn form(memory: &Memory) -> String {
         login: None,
         run_as: None,
         self_service: None,
+        terms: None,
     };
     let node = RegisterNode {
         token: None,
@@ -151,6 +152,7 @@ fn form(memory: &Memory) -> String {
         user_agent: String::new(),
         personal: None,
         request_id: String::new(),
+        conditions_met: None,
     };
     let entry = Entry {
         actor,

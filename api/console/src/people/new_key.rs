@@ -18,6 +18,9 @@ use crate::widgets::ctl_command;
 const LIFETIMES: [(&str, &str); 5] =
     [("90", "90 days"), ("7", "7 days"), ("30", "30 days"), ("365", "1 year"), ("0", "Never")];
 
+const FINAL_DATES: [(&str, &str); 5] =
+    [("0", "Never"), ("7", "7 days"), ("30", "30 days"), ("90", "90 days"), ("365", "1 year")];
+
 /// Returns the items of a field that lists them with commas.
 pub(super) fn comma_list(form: &Params, field: &str) -> Vec<String> {
     form.get(field).split(',').map(str::trim).filter(|item| !item.is_empty()).map(str::to_owned).collect()
@@ -39,6 +42,8 @@ async fn form(visit: &Visit, rejection: &Rejection) -> Outcome {
         (Field::text("label", "Name").value(value("label")).error(rejection.error("label")).required()
             .hint("Where the key is used, such as “CI pipeline”."))
         (Field::select("days", "Expires after", LIFETIMES).value(value("days")).error(rejection.error("days")))
+        (Field::select("final_days", "Rotation ends after", FINAL_DATES).value(value("final_days")).error(rejection.error("final_days"))
+            .hint("A key can replace itself by one with the same lifetime. No replacement lasts beyond this."))
         (Field::text("tools", "Limit to tools").value(value("tools")).error(rejection.error("tools")).code()
             .hint("Optional. Names or patterns such as github__*, separated by commas. Such a key cannot administer."))
         div.actions { button.button.primary { "Create key" } (visit.link_button(&person::path(id), "", "Cancel")) }
@@ -60,6 +65,11 @@ pub(super) async fn submit(visit: &Visit) -> Outcome {
     let Ok(days) = visit.form.get("days").parse::<u16>() else {
         return form(visit, &Rejection::at("days", "Choose one of the lifetimes.")).await;
     };
+    let Ok(final_days) =
+        Some(visit.form.get("final_days")).filter(|days| !days.is_empty()).map_or(Ok(0), str::parse::<u16>)
+    else {
+        return form(visit, &Rejection::at("final_days", "Choose one of the durations.")).await;
+    };
     let id = visit.params.get("id");
     let request = pb::CreateKeyRequest {
         // The key is valid on every node by the time it is shown.
@@ -68,6 +78,7 @@ pub(super) async fn submit(visit: &Visit) -> Outcome {
         principal: id.to_owned(),
         label: visit.form.get("label").to_owned(),
         ttl_ms: u64::from(days) * DAY_MS,
+        renewable_for_ms: u64::from(final_days) * DAY_MS,
         tools: comma_list(&visit.form, "tools"),
         ..Default::default()
     };

@@ -32,7 +32,8 @@ const VERBS: [(&str, &str, &str); 15] = [
 ];
 
 /// Actions whose sentence needs no object, likewise.
-const PHRASES: [(&str, &str, &str); 14] = [
+const PHRASES: [(&str, &str, &str); 15] = [
+    ("api_key.withhold_grant", "withheld a grant from an API key", "withhold a grant from an API key"),
     ("session.open", "opened an MCP session", "open an MCP session"),
     ("session.end", "ended an MCP session", "end an MCP session"),
     ("session.close", "closed an MCP session", "close an MCP session"),

@@ -215,6 +215,7 @@ async fn an_impersonator_gets_no_signed_identity() {
         login: None,
         run_as: Some(Box::new(by)),
         self_service: None,
+        terms: None,
     };
     world.fake.state.lock().unwrap().api_keys.insert(key, Versioned { revision: 1, value });
     let answer = world.ann().await.call(1, "up__t", json!({})).await;

@@ -34,6 +34,12 @@ fn invited<'h>(
             site.refused("This invitation was used or has expired. Ask your administrator for a new one.")
         );
     };
+    if site.state.check_inviter(&site.tenant.id, &person).is_err() {
+        flow.port.failed(Some(provider), visit.source, "the inviter can no longer invite this person");
+        return Err(site.refused(
+            "Your access or that of the person who invited you has changed. Ask your administrator for a new invitation.",
+        ));
+    }
     Credentials::open(flow, (site, provider), &person, visit).map_err(|stop| stop.answer(site))
 }
 

@@ -65,6 +65,7 @@ impl Watched {
             for_ms_max: HOUR_MS,
             break_glass,
             description: String::new(),
+            issued_by: None,
         });
         let wanted =
             if break_glass { ApprovalSubject::BreakGlass(role) } else { ApprovalSubject::Role(role) };

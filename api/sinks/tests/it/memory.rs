@@ -238,6 +238,7 @@ impl Memory {
             user_agent: String::new(),
             personal: None,
             request_id: String::new(),
+            conditions_met: None,
         };
         let entry = Entry {
             actor,
@@ -351,6 +352,7 @@ impl Memory {
             user_agent: String::new(),
             personal: None,
             request_id: String::new(),
+            conditions_met: None,
         };
         let entry = Entry {
             actor,
@@ -472,6 +474,7 @@ fn form() -> Command {
         login: None,
         run_as: None,
         self_service: None,
+        terms: None,
     };
     let node = RegisterNode {
         token: None,

@@ -30,6 +30,9 @@ pub(crate) enum Command {
         /// default. A self-service key is valid for as long as the policy allows.
         #[arg(long, value_parser = lifetime_ms)]
         ttl: Option<u64>,
+        /// The time beyond which no rotation extends the key, as 2027-06-30 or 180d; none by default.
+        #[arg(long, value_name = "TIME", value_parser = lifetime_ms, requires = "principal")]
+        renewable_until: Option<u64>,
         /// Limit the key to this project. May be repeated.
         #[arg(long)]
         project: Vec<String>,
@@ -65,7 +68,7 @@ pub(crate) enum Command {
         #[arg(long, value_parser = lifetime_ms, default_value = "0s")]
         overlap: u64,
         /// How long the new key is valid, or the time at which it expires; by default, the lifetime that the old key
-        /// was created with.
+        /// was created with. Without the permission UserModify, that is also the maximum.
         #[arg(long, value_parser = lifetime_ms)]
         ttl: Option<u64>,
         #[command(flatten)]
@@ -144,7 +147,17 @@ pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<(
             let send = || async { session.self_service().create_own_key(request.clone()).await };
             report_created(session, session.send(send).await?, None)
         }
-        Command::Create { principal: Some(principal), tenant, label, ttl, project, tool, token, write } => {
+        Command::Create {
+            principal: Some(principal),
+            tenant,
+            label,
+            ttl,
+            renewable_until,
+            project,
+            tool,
+            token,
+            write,
+        } => {
             let request = pb::CreateKeyRequest {
                 options: write.options(),
                 tenant,
@@ -154,6 +167,7 @@ pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<(
                 projects: project,
                 tools: tool,
                 token: token.rule()?,
+                renewable_for_ms: renewable_until.unwrap_or_default(),
             };
             let send = || async { session.principals().create_key(request.clone()).await };
             report_created(session, session.send(send).await?, request.token.as_ref())
@@ -174,8 +188,12 @@ pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<(
                 "id": answer.key_id, "key": answer.key, "old_valid_until": until,
                 "expires_at": answer.expires_at_ms.map(time_text),
             });
+            let expiry = answer
+                .expires_at_ms
+                .map(|at| format!(", the new one at {}", time_text(at)))
+                .unwrap_or_default();
             let sentence = format!(
-                "key {} is made and shown this once; the old one expires at {until}\n{}",
+                "key {} is made and shown this once; the old one expires at {until}{expiry}\n{}",
                 answer.key_id, answer.key
             );
             session.report_write(&sentence, answer.result, record)
@@ -285,6 +303,7 @@ async fn all(session: &Session, tenant: &str, principal: &str) -> anyhow::Result
 
 fn to_json(record: &pb::KeyRecord) -> Value {
     let Some(key) = &record.key else { return Value::Null };
+    let terms = key.terms.clone().unwrap_or_default();
     json!({
         "id": key.id,
         "tenant": key.tenant,
@@ -308,6 +327,9 @@ fn to_json(record: &pb::KeyRecord) -> Value {
         "impersonator": key.run_as.as_ref().map(|by| format!("{}/{}", by.tenant, by.principal)),
         "reason": key.run_as.as_ref().map(|by| &by.reason),
         "self_service": key.self_service.is_some(),
+        "renewable_until": terms.renewable_until_ms.map(time_text),
+        "issued_by": terms.issued_by.as_ref().map(|by| format!("{}/{}", by.tenant, by.principal)),
+        "withheld_grants": terms.withheld_grants,
         "revision": record.revision,
     })
 }

@@ -33,6 +33,7 @@ fn key_with_text() -> (ApiKey, String) {
         login: None,
         run_as: None,
         self_service: None,
+        terms: None,
     };
     (key, text)
 }

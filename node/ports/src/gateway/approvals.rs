@@ -56,7 +56,17 @@ impl GatewayPort {
             facts(caller);
         let via = Via::Node(self.node());
         let mut entry = Entry {
-            actor: Actor { tenant, principal, key, via, ip, user_agent, personal: None, request_id },
+            actor: Actor {
+                tenant,
+                principal,
+                key,
+                via,
+                ip,
+                user_agent,
+                personal: None,
+                request_id,
+                conditions_met: None,
+            },
             ..Entry::of_node(self.node(), self.enforcer.now(), Command::Approval(change.into()))
         };
         self.personal.seal_entry(&mut entry).await.ok()?;

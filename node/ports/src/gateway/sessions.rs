@@ -50,6 +50,7 @@ impl SessionControl for GatewayPort {
                     user_agent: facts.user_agent.clone(),
                     personal: None,
                     request_id: facts.request_id.clone(),
+                    conditions_met: None,
                 },
                 command_id: Some(CommandId(session.0)),
                 request_digest: Digest([2; 32]),

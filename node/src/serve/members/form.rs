@@ -62,6 +62,7 @@ pub fn socket_entry(principal: &PrincipalId, command: Command) -> Entry {
             user_agent: String::new(),
             personal: None,
             request_id: String::new(),
+            conditions_met: None,
         },
         command_id: Some(CommandId(HostEntropy.bytes())),
         request_digest: Digest::default(),
@@ -95,6 +96,7 @@ pub(super) fn new_key(hash_key: &Secret32, principal: &PrincipalId, label: &str)
         login: None,
         run_as: None,
         self_service: None,
+        terms: None,
     };
     (key, text)
 }

@@ -4,6 +4,7 @@ use only1mcp_domain::model::{ApiKey, JoinToken, Login, RunAs, SelfService, Token
 use only1mcp_domain::time::TimestampMs;
 
 use crate::codec::error::DecodeError;
+use crate::codec::fields::boxed_message;
 use crate::codec::parts::{
     Decoded, Raw as _, Text as _, optional_text, raw, required, text, text_list, write_list, write_text,
 };
@@ -35,6 +36,7 @@ impl From<&ApiKey> for model::ApiKeyInfo {
                 provider: write_text(own.provider.as_ref()),
                 parent: write_text(own.parent.as_ref()),
             }),
+            terms: boxed_message::write(&key.terms),
         }
     }
 }
@@ -142,6 +144,7 @@ impl TryFrom<log::StoredApiKey> for ApiKey {
             login: info.login.map(|login| read_login(login, &wire.provider_token)).transpose()?,
             run_as: info.run_as.map(read_run_as).transpose()?,
             self_service: info.self_service.as_ref().map(read_self_service).transpose()?,
+            terms: boxed_message::read("ApiKeyInfo.terms", info.terms)?,
         })
     }
 }

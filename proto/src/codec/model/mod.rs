@@ -8,6 +8,7 @@ mod constraint;
 mod event;
 mod grant;
 mod inspection;
+mod issuer;
 mod node;
 mod policy;
 pub(crate) mod price;

@@ -12,6 +12,6 @@ messages! {
     }
     AccessOffer <=> model::AccessOffer {
         tenant: text, id: text, askers: text_list, roles: text_list, tools: text_list, approvers: approvers,
-        for_ms_max, break_glass, description,
+        for_ms_max, break_glass, description, issued_by: boxed_message,
     }
 }

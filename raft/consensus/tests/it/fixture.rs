@@ -436,6 +436,7 @@ async fn add_tokens(world: &mut World) {
         login: None,
         run_as: None,
         self_service: None,
+        terms: None,
     };
     world.command(1, Command::Record(RecordCommand::CreateApiKey(key.clone())), Via::ApiKey).await;
     let text = str::to_owned;

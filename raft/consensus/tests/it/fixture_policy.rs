@@ -67,6 +67,7 @@ pub async fn add(world: &mut World) {
             for_ms_max: 60_000,
             break_glass: true,
             description: description(),
+            issued_by: None,
         }
         .into(),
     ];

@@ -26,6 +26,7 @@ fn tick(node: u64) -> Entry {
             user_agent: String::new(),
             request_id: String::new(),
             personal: None,
+            conditions_met: None,
         },
         command_id: None,
         request_digest: Digest([1; 32]),

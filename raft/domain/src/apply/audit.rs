@@ -252,7 +252,10 @@ fn event(change: &Change<'_>, target: Target, result: Result<&Report, &Rejection
 }
 
 fn rejected(event: AuditEvent, actor: &Actor, rejection: &Rejection) -> AuditEvent {
-    let denied = matches!(rejection, Rejection::Forbidden { .. } | Rejection::Escalation { .. });
+    let denied = matches!(
+        rejection,
+        Rejection::Forbidden { .. } | Rejection::Escalation { .. } | Rejection::BeyondEntitlement { .. }
+    );
     // A refused outsider is recorded in the trail of its own tenant, so that it cannot fill another tenant's trail.
     let tenant = if denied && !actor.tenant.is_system() { actor.tenant.clone() } else { event.tenant };
     AuditEvent {

@@ -166,7 +166,7 @@ fn is_own_disconnect(state: &State, request: &TokenChange, actor: &Actor) -> boo
 }
 
 fn has_scoped_key(state: &State, actor: &Actor) -> bool {
-    actor.key.as_ref().and_then(|id| state.api_keys.get(id)).is_some_and(|record| record.value.is_scoped())
+    state.key_of(actor).is_some_and(|key| key.is_scoped())
 }
 
 /// A principal may rotate and revoke its own keys without further permission. A scoped key may do so only to itself,
@@ -224,14 +224,15 @@ fn describe(need: &Required) -> String {
     }
 }
 
-/// Checks that the actor holds every permission that it gives to somebody else.
+/// Checks that the actor holds every permission that it gives to somebody else. `escalation` compares the terms.
 /// Errors: `Escalation`, which names the first permission of `given` that the actor lacks.
 pub(super) fn may_give(change: &Change<'_>, tenant: &TenantId, given: &Holdings) -> Result<(), Rejection> {
     let (state, actor) = (change.judged_by(), change.actor());
-    if !change.is_judged || is_operator(state, actor) {
+    let held = if change.checks_escalation() {
+        change.entitlement(tenant)?.permissions()
+    } else if !change.is_judged || is_operator(state, actor) {
         return Ok(());
-    }
-    let held = if actor.tenant == *tenant {
+    } else if actor.tenant == *tenant {
         Holdings::of(state, tenant, &actor.principal, state.log_time)
     } else {
         Holdings::default()
@@ -257,8 +258,7 @@ fn is_operator(state: &State, actor: &Actor) -> bool {
 
 /// Whether the actor came by a key that only calls tools. Such a key may administer nothing.
 fn has_tool_scope(state: &State, actor: &Actor) -> bool {
-    let key = actor.key.as_ref().and_then(|id| state.api_keys.get(id));
-    key.is_some_and(|record| record.value.is_for_tools_only())
+    state.key_of(actor).is_some_and(|key| key.is_for_tools_only())
 }
 
 /// Whether the actor's identity is valid: its tenant is active, the principal exists and is enabled, and the key it

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use imbl::OrdMap;
 
+use crate::apply::escalation::Steps;
 use crate::apply::event_text::EventText;
 use crate::apply::records::Kind;
 use crate::apply::{audit, ledger, ledger_defect};
@@ -44,6 +45,7 @@ pub(super) struct Change<'a> {
     before: Option<State>,
     /// False in a dry run for a caller who may read but not write.
     pub(super) is_judged: bool,
+    pub(super) steps: Steps,
 }
 
 /// A point to which a change can be rolled back.
@@ -74,6 +76,7 @@ impl<'a> Change<'a> {
             months: BTreeSet::new(),
             before: None,
             is_judged: true,
+            steps: Steps::default(),
         }
     }
 

@@ -3,6 +3,7 @@
 
 use crate::apply::audit::{self, Report};
 use crate::apply::change::Change;
+use crate::apply::escalation::{credentials, withheld};
 use crate::apply::holdings::has_administrator;
 use crate::apply::kinds::agreement;
 use crate::apply::kinds::check_result;
@@ -31,6 +32,7 @@ impl State {
         let approved_on = approvals::Dependencies::of(self);
         let mut reviewed = reviews::Before::of(self);
         let needed = grant_usage::needed_by(self, entry);
+        let grants_before = self.grants.clone();
         let mut change = Change::new(self, entry, log_index);
         change.update_log_time();
         let outcome = answer_or_run(&mut change);
@@ -48,6 +50,7 @@ impl State {
         memory::forget_expired(&mut change);
         ledger::forget_accounts(&mut change);
         reviews::follow_grants(&mut change, &mut reviewed);
+        withheld::follow_grants(&mut change, &grants_before);
         past::keep(&mut change, before, outcome.is_ok());
         change.finish(outcome)
     }
@@ -82,6 +85,7 @@ fn run_or_roll_back(change: &mut Change<'_>) -> Result<Report, Rejection> {
         return Err(Rejection::NotFormed {});
     }
     authority::check(change.state, command, change.actor())?;
+    credentials::check_key_issuer(change)?;
     if let Command::Activity(batch) = command {
         // It appends events while it runs, so it cannot be rolled back. It checks the whole batch before it changes
         // anything.

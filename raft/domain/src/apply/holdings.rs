@@ -67,6 +67,10 @@ impl Holdings {
         self
     }
 
+    pub(super) fn iter(&self) -> impl Iterator<Item = &Permission> {
+        self.0.iter()
+    }
+
     /// Whether `permission` is held in the principal's own tenant.
     pub fn has(&self, permission: &Permission) -> bool {
         let any = |list: &[Permission]| list.iter().any(|p| self.0.contains(p));

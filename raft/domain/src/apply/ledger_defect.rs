@@ -126,6 +126,7 @@ mod tests {
                 user_agent: String::new(),
                 personal: None,
                 request_id: String::new(),
+                conditions_met: None,
             },
             command_id: None,
             request_digest: Digest::default(),

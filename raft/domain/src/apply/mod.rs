@@ -16,6 +16,7 @@ mod data_event;
 mod describe;
 mod dispatch;
 mod epoch;
+mod escalation;
 mod event_text;
 mod force_close;
 mod grant_usage;

@@ -30,7 +30,7 @@ use crate::decide::resolved_request::RequestRecords;
 use crate::decide::roles::InheritancePath;
 use crate::decide::tenant::{CompiledGrant, CompiledPrincipal, CompiledTenant};
 use crate::decide::{Action, CompiledPolicy, Decision, Denial, Evidence, Reason, Request, RolePath};
-use crate::ids::{ProjectId, RoleId, RuleId};
+use crate::ids::{ProjectId, RuleId};
 use crate::model::{ApiKey, InspectionRule, Permission};
 use crate::standing;
 
@@ -58,8 +58,8 @@ pub(super) struct IdentifiedCaller<'p> {
     pub(super) target: &'p CompiledTenant,
     /// True for an operator who acts in another tenant than `system`.
     pub(super) cross_tenant: bool,
-    /// The only granted roles that allow something, by the scopes of a token. Empty: all.
-    only_roles: &'p [RoleId],
+    /// It can exclude some of the principal's grants.
+    key: Option<&'p ApiKey>,
     executing: Option<&'p [CachedPath]>,
 }
 
@@ -174,15 +174,13 @@ impl<'p> RequestRecords<'p> {
         let principal = self.principal.ok_or(Reason::PrincipalUnknown)?;
         standing::check_principal(Some(principal.enabled))?;
         let key = request.caller().check_key(facts.now, |_| self.key)?;
-        let only_roles =
-            key.and_then(|key| key.login.as_ref()).map(|login| &*login.roles).unwrap_or_default();
         if let Some(key) = key {
             check_scope(key, request, facts)?;
         }
         if facts.project.is_some() && !names_one(&principal.projects, facts.project) {
             return Err(Reason::ProjectNotAllowed.into());
         }
-        Ok(IdentifiedCaller { principal, home, target, cross_tenant, only_roles, executing: self.executing })
+        Ok(IdentifiedCaller { principal, home, target, cross_tenant, key, executing: self.executing })
     }
 }
 
@@ -210,7 +208,7 @@ impl<'p> IdentifiedCaller<'p> {
     }
 
     fn counts(&self, grant: &CompiledGrant) -> bool {
-        self.only_roles.is_empty() || self.only_roles.contains(&grant.role)
+        self.key.is_none_or(|key| key.counts_grant(&grant.id, &grant.role))
     }
 
     /// Runs step 6.
@@ -249,8 +247,18 @@ impl<'p> IdentifiedCaller<'p> {
                 _ => {}
             }
         }
-        let absent = if self.cross_tenant { Reason::CrossTenant } else { Reason::NoPermission };
-        waived.ok_or_else(|| nearest.map_or(absent.into(), |nearest| nearest.refusal(facts)))
+        waived.ok_or_else(|| {
+            nearest.map_or_else(|| self.why_no_path(wanted).into(), |nearest| nearest.refusal(facts))
+        })
+    }
+
+    fn why_no_path(&self, wanted: HashedAction<'_>) -> Reason {
+        let withheld = self.key.map(ApiKey::withheld_grants).unwrap_or_default();
+        let paths = || self.principal.covering_paths(wanted, self.cross_tenant);
+        if !withheld.is_empty() && paths().any(|(_, (grant, ..))| withheld.contains(&grant.id)) {
+            return Reason::KeyScope;
+        }
+        if self.cross_tenant { Reason::CrossTenant } else { Reason::NoPermission }
     }
 
     /// Returns every path that covers the action, and every broken one, in the order of grant and role ids.

@@ -10,6 +10,7 @@ mod calls;
 mod changes;
 mod clauses;
 mod compiled;
+mod conditions_met;
 mod covering_paths;
 mod directory;
 mod evaluate;

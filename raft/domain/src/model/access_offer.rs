@@ -1,7 +1,7 @@
 //! Access offers: the roles and tools that users may request, and who approves the requests.
 
 use crate::ids::{RecordId, RoleId, TenantId};
-use crate::model::{ApprovalSubject, Approvers, Glob};
+use crate::model::{ApprovalSubject, Approvers, Glob, Issuer};
 
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct AccessOffer {
@@ -18,6 +18,8 @@ pub struct AccessOffer {
     /// Its roles are granted immediately, without approval.
     pub break_glass: bool,
     pub description: String,
+    /// Its author. Set by `apply`, from feature level 25.
+    pub issued_by: Option<Box<Issuer>>,
 }
 
 impl AccessOffer {

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use crate::ids::{ApiKeyId, Digest, PrincipalId, ProjectId, RecordId, TenantId};
-use crate::model::{Glob, Login};
+use crate::ids::{ApiKeyId, Digest, GrantId, PrincipalId, ProjectId, RecordId, RoleId, TenantId};
+use crate::model::{Glob, Issuer, KeyTerms, Login};
 use crate::time::TimestampMs;
 
 /// An API key without its secret. `mac` is the HMAC-SHA3-256 of the secret under the cluster's key-hash key. The
@@ -35,6 +35,8 @@ pub struct ApiKey {
     pub run_as: Option<Box<RunAs>>,
     /// Set if the owner created the key under the tenant's login policy. Such a key only calls tools.
     pub self_service: Option<Box<SelfService>>,
+    /// Feature level 25.
+    pub terms: Option<Box<KeyTerms>>,
 }
 
 /// How the owner was authenticated when it created a self-service key. Set by `apply`.
@@ -57,6 +59,25 @@ impl ApiKey {
         self.is_for_tools_only()
             || !self.projects.is_empty()
             || self.login.as_ref().is_some_and(|login| !login.roles.is_empty())
+            || !self.withheld_grants().is_empty()
+    }
+
+    /// Whether one of the owner's grants counts for requests with this key.
+    pub fn counts_grant(&self, grant: &GrantId, role: &RoleId) -> bool {
+        self.login.as_ref().is_none_or(|login| login.roles.is_empty() || login.roles.contains(role))
+            && !self.withheld_grants().contains(grant)
+    }
+
+    pub fn withheld_grants(&self) -> &[GrantId] {
+        self.terms.as_ref().map(|terms| &*terms.withheld_grants).unwrap_or_default()
+    }
+
+    pub fn issuer(&self) -> Option<&Issuer> {
+        self.terms.as_ref()?.issued_by.as_ref()
+    }
+
+    pub fn renewable_until(&self) -> Option<TimestampMs> {
+        self.terms.as_ref()?.renewable_until
     }
 
     /// The identity provider on which the key depends: that of a login, or of the login that created it.

@@ -2,7 +2,7 @@
 
 use crate::ids::{PrincipalId, RecordId, TenantId};
 use crate::limits;
-use crate::model::{Confidential, Counter, Method};
+use crate::model::{Confidential, Counter, Issuer, Method};
 use crate::state::State;
 use crate::time::TimestampMs;
 use std::collections::BTreeMap;
@@ -24,6 +24,8 @@ pub struct Credential {
     /// The keyed hash of an open invitation; empty if there is none.
     pub invitation: String,
     pub invited_at_ms: u64,
+    /// Who issued the invitation. Feature level 25.
+    pub issued_by: Option<Box<Issuer>>,
     /// Failures in a row, by the name of their counter.
     pub failures: BTreeMap<String, u32>,
     /// Log time. Units: milliseconds.
@@ -69,6 +71,7 @@ impl State {
             invited_at_ms: 0,
             failures: BTreeMap::new(),
             locked_until: BTreeMap::new(),
+            issued_by: None,
         })
     }
 }

@@ -23,6 +23,7 @@ fn offer() -> AccessOffer {
         for_ms_max: 2 * HOUR_MS,
         break_glass: false,
         description: String::new(),
+        issued_by: None,
     }
 }
 

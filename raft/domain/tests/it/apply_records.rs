@@ -52,6 +52,7 @@ fn actor(tenant: &str, principal: &str, key: Option<&str>, via: Via) -> Actor {
         user_agent: "ctl/1".to_owned(),
         personal: None,
         request_id: "r-1".to_owned(),
+        conditions_met: None,
     }
 }
 
@@ -175,6 +176,7 @@ pub fn key(tenant: &str, owner: &str, id: &str) -> ApiKey {
         login: None,
         run_as: None,
         self_service: None,
+        terms: None,
     }
 }
 

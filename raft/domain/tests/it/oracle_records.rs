@@ -123,6 +123,7 @@ pub fn key(tenant: &TenantId, principal: &str, id: ApiKeyId) -> ApiKey {
         login: None,
         run_as: None,
         self_service: None,
+        terms: None,
     }
 }
 

@@ -285,6 +285,7 @@ impl World {
                 user_agent: String::new(),
                 personal: None,
                 request_id: String::new(),
+                conditions_met: None,
             },
             command_id: None,
             request_digest: Digest::default(),

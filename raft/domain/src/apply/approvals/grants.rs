@@ -2,6 +2,7 @@
 //! a standing approval gets an empty one.
 
 use crate::apply::change::Change;
+use crate::apply::escalation::offers;
 use crate::apply::holdings::role;
 use crate::apply::kinds::grant::sweep_surplus;
 use crate::apply::kinds::tenant::already_exists;
@@ -52,6 +53,7 @@ pub(super) fn give(change: &mut Change<'_>, approval: &mut Approval, for_ms: u64
         return Err(already_exists(Grant::NAME, grant.id.as_str()));
     }
     grant.check(change.state, None, &())?;
+    offers::check_redemption(change, approval, &grant)?;
     (approval.status, approval.ends_at, approval.grant) =
         (ApprovalStatus::Granted, ends_at, Some(grant.id.clone()));
     change.policy_changed(Some(&grant.tenant));

@@ -3,6 +3,7 @@
 use crate::apply::authority::may_give;
 use crate::apply::call_conditions::known_roles;
 use crate::apply::change::Change;
+use crate::apply::escalation::offers;
 use crate::apply::holdings::{Holdings, reachable_roles};
 use crate::apply::json::Object;
 use crate::apply::records::{CountBound, Kind, sum, texts};
@@ -38,6 +39,7 @@ impl Kind for AccessOffer {
             texts(self.askers.iter().chain(&self.roles)),
             texts(&self.tools),
             self.approvers.size_bytes(),
+            self.issued_by.as_ref().map_or(0, |author| author.size_bytes()),
         ])
     }
 
@@ -52,6 +54,10 @@ impl Kind for AccessOffer {
             .flag("break_glass", self.break_glass)
             .text("description", &self.description)
             .bounded()
+    }
+
+    fn since_level(&self) -> u32 {
+        if self.issued_by.is_some() { limits::FEATURE_LEVEL_AUTHORITY } else { Self::SINCE_LEVEL }
     }
 
     fn check(&self, state: &State, _old: Option<&Self>, (): &()) -> Check {
@@ -80,12 +86,12 @@ impl Kind for AccessOffer {
     }
 
     /// The creator of an offer counts as the grantor, so approvers need not hold the permissions.
-    fn accept(&self, change: &mut Change<'_>, _old: Option<&Self>, (): &()) -> Result<Self, Rejection> {
+    fn accept(&self, change: &mut Change<'_>, old: Option<&Self>, (): &()) -> Result<Self, Rejection> {
         let (state, tenant) = (&*change.state, &self.tenant);
         let roles: Vec<RoleId> =
             self.roles.iter().flat_map(|id| reachable_roles(state, tenant, id)).collect();
         let tools = self.tools.iter().cloned().map(Permission::ToolExecute);
         may_give(change, tenant, &Holdings::of_roles(state, tenant, &roles).with(tools))?;
-        Ok(self.clone())
+        if change.checks_escalation() { offers::issue(change, self, old) } else { Ok(self.clone()) }
     }
 }

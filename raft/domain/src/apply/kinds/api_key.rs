@@ -4,6 +4,7 @@ use crate::apply::audit::Report;
 use crate::apply::authority::{Required, may_give};
 use crate::apply::change::Change;
 use crate::apply::cluster::administrator_grant;
+use crate::apply::escalation::{credentials, rotation};
 use crate::apply::holdings::{Holdings, is_past};
 use crate::apply::json::Object;
 use crate::apply::kinds::principal::find;
@@ -59,6 +60,7 @@ impl Kind for ApiKey {
                 .as_ref()
                 .map_or(0, |by| texts([by.tenant.as_str(), by.principal.as_str(), &by.reason])),
             self.self_service.as_ref().map_or(0, |own| sum([texts(&own.provider), texts(&own.parent)])),
+            self.terms.as_ref().map_or(0, |terms| terms.size_bytes()),
         ])
     }
 
@@ -79,7 +81,10 @@ impl Kind for ApiKey {
                 "impersonator",
                 self.run_as.as_ref().map(|by| format!("{}/{}", by.tenant, by.principal)),
             )
-            .optional("reason", self.run_as.as_ref().map(|by| &by.reason));
+            .optional("reason", self.run_as.as_ref().map(|by| &by.reason))
+            .optional_number("renewable_until_ms", at(self.renewable_until()))
+            .optional("issued_by", self.issuer().map(|issuer| issuer.name()))
+            .some_texts("withheld_grants", self.withheld_grants());
         match &self.self_service {
             Some(own) => fields.flag("self_service", true).optional("parent", own.parent.as_ref()).bounded(),
             None => fields.bounded(),
@@ -87,6 +92,9 @@ impl Kind for ApiKey {
     }
 
     fn since_level(&self) -> u32 {
+        if self.terms.is_some() {
+            return limits::FEATURE_LEVEL_AUTHORITY;
+        }
         if self.self_service.is_some() {
             return limits::FEATURE_LEVEL_CONSOLE;
         }
@@ -123,15 +131,16 @@ impl Kind for ApiKey {
 
     fn accept(&self, change: &mut Change<'_>, _old: Option<&Self>, (): &()) -> Result<Self, Rejection> {
         ensure(self.login.is_none(), "login", "is not made by an administrator")?;
-        if self.self_service.is_some() {
-            let key = own_key::accept(change, self)?;
-            return check_capacity(change, &key, None).map(|()| key);
-        }
-        run_as::check(change, self)?;
-        // A key's creator can act as its owner.
-        may_act_as(change, &self.tenant, &self.principal)?;
-        check_capacity(change, self, None)?;
-        Ok(self.clone())
+        let key = if self.self_service.is_some() {
+            own_key::accept(change, self)?
+        } else {
+            run_as::check(change, self)?;
+            // A key's creator can act as its owner.
+            holds_permissions_of(change, &self.tenant, &self.principal)?;
+            self.clone()
+        };
+        let key = if change.checks_escalation() { credentials::issue_key(change, &key)? } else { key };
+        check_capacity(change, &key, None).map(|()| key)
     }
 
     fn after_put(
@@ -219,7 +228,7 @@ pub(in crate::apply) fn rotate(
         "old",
         "is a self-service key, which is not rotated: create another key and revoke this one",
     )?;
-    may_act_as(change, &old.tenant, &old.principal)?;
+    holds_permissions_of(change, &old.tenant, &old.principal)?;
     let new = ApiKey {
         principal: old.principal.clone(),
         projects: old.projects.clone(),
@@ -228,10 +237,16 @@ pub(in crate::apply) fn rotate(
         ..new.clone()
     };
     records::check(change.state, &new, None, &())?;
+    let (new, replaced) =
+        if change.checks_escalation() { rotation::succeed(change, &old, new)? } else { (new, Vec::new()) };
     let ends = overlap_until.max(now);
     let ending = ApiKey { revoked_at: Some(old.revoked_at.map_or(ends, |at| at.min(ends))), ..old.clone() };
     let level = change.state.feature_level();
-    let report = Report::changed(Some(ending.describe(level)), Some(new.describe(level)));
+    let mut report = Report::changed(Some(ending.describe(level)), Some(new.describe(level)));
+    for unused in replaced.iter().map(|key| revoked(key, now)) {
+        report = own_key::end_with_parent(change, &unused, report).detail("replaced_key", unused.id.as_str());
+        change.put(unused);
+    }
     check_capacity(change, &new, Some(&old.id))?;
     attribution::inherit(change, &old.id, &new);
     exposure::inherit(change, &old.id, &new);
@@ -333,8 +348,13 @@ pub(in crate::apply) fn check_capacity(
     Ok(())
 }
 
-/// Checks that a secret of the principal would not escalate the actor's privileges.
+/// Checks that logging in as the principal would not escalate the actor's privileges.
 pub(in crate::apply) fn may_act_as(change: &Change<'_>, tenant: &TenantId, principal: &PrincipalId) -> Check {
+    holds_permissions_of(change, tenant, principal)?;
+    if change.checks_escalation() { credentials::check_login(change, tenant, principal) } else { Ok(()) }
+}
+
+fn holds_permissions_of(change: &Change<'_>, tenant: &TenantId, principal: &PrincipalId) -> Check {
     run_as::refuse(change)?;
     let actor = change.actor();
     if actor.tenant == *tenant && actor.principal == *principal {

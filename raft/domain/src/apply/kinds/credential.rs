@@ -28,7 +28,8 @@ impl Kind for Credential {
     /// Excludes the counters: a tenant at its storage quota must not get uncounted guesses.
     fn size_bytes(&self) -> usize {
         let ids = texts([self.tenant.as_str(), self.id.as_str(), &self.invitation]);
-        sum([ids, self.secrets.size_bytes(), texts(self.methods.iter().chain(&self.names))])
+        let inviter = self.issued_by.as_ref().map_or(0, |inviter| inviter.size_bytes());
+        sum([ids, inviter, self.secrets.size_bytes(), texts(self.methods.iter().chain(&self.names))])
     }
 
     fn describe(&self, _level: u32) -> String {

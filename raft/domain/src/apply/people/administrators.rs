@@ -106,6 +106,7 @@ pub(in crate::apply) fn is_lasting_administrator(
 fn can_administer(state: &State, key: &ApiKey) -> bool {
     key.check(state.log_time).is_ok()
         && !key.is_for_tools_only()
+        && key.withheld_grants().is_empty()
         && key.run_as.is_none()
         && key.login.is_none()
 }

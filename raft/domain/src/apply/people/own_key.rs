@@ -86,7 +86,7 @@ impl State {
     }
 
     /// A short-lived token of another issuer must not become a long-lived secret.
-    fn can_create_keys(&self, used: &ApiKey) -> bool {
+    pub(in crate::apply) fn can_create_keys(&self, used: &ApiKey) -> bool {
         let is_interactive = used.login.as_ref().is_none_or(|login| {
             let provider = self.plain.providers.get(&(used.tenant.clone(), login.provider.clone()));
             !login.waits && provider.is_some_and(|provider| provider.value.protocol() != Protocol::Tokens)

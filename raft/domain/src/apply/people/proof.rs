@@ -4,6 +4,7 @@
 
 use crate::apply::audit::Report;
 use crate::apply::change::Change;
+use crate::apply::escalation::credentials;
 use crate::apply::kinds::api_key;
 use crate::apply::people::{login, person, run_as};
 use crate::apply::records::{Kind as _, fits_row};
@@ -63,7 +64,8 @@ pub(in crate::apply) fn prove(change: &mut Change<'_>, proof: &Proof) -> Result<
                 "invitation",
                 "replaces no second factor",
             )?;
-            credential.invitation.clear();
+            change.state.check_inviter(tenant, principal)?;
+            (credential.invitation, credential.issued_by) = Default::default();
             report = person::revoke(change, (tenant, principal), comes_from_login, report);
         }
         AuthStep::Added | AuthStep::Changed | AuthStep::Removed => {
@@ -145,7 +147,12 @@ pub(in crate::apply) fn reset(change: &mut Change<'_>, reset: &Reset) -> Result<
     let Reset { tenant, principal, factors, invitation } = reset;
     person::ensure_supported(change.state, tenant)?;
     person::find(change.state, tenant, principal)?;
-    api_key::may_act_as(change, tenant, principal)?;
+    // Lifting a lock gives nobody a credential.
+    if change.checks_escalation() && !*factors && invitation.is_none() {
+        run_as::refuse(change)?;
+    } else {
+        api_key::may_act_as(change, tenant, principal)?;
+    }
     let old = change.state.credential(tenant, principal);
     let is_own = (&change.actor().tenant, &change.actor().principal) == (tenant, principal);
     let guards = *factors || old.has_second_factor();
@@ -156,7 +163,7 @@ pub(in crate::apply) fn reset(change: &mut Change<'_>, reset: &Reset) -> Result<
     new.version = new.version.saturating_add(1);
     if *factors {
         new.methods.retain(|name| name == Method::Password.name() && invitation.is_none());
-        new.invitation.clear();
+        (new.invitation, new.issued_by) = Default::default();
     }
     if new.methods.is_empty() {
         new.secrets = Confidential::default();
@@ -165,6 +172,8 @@ pub(in crate::apply) fn reset(change: &mut Change<'_>, reset: &Reset) -> Result<
         let problem = "logs in at the company's provider, and a password here would outlast its leaving";
         ensure(!belongs_to_company(change.state, reset), "principal", problem)?;
         (new.invitation, new.invited_at_ms) = (hash.to_string(), change.now().0);
+        new.issued_by = credentials::inviter(change, tenant, principal);
+        new.issued_by.iter().try_for_each(|_| fits_row(&new))?;
     }
     let level = change.state.feature_level();
     let report = Report::changed(Some(old.describe(level)), Some(new.describe(level)));

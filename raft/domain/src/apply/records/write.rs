@@ -3,6 +3,7 @@
 use crate::apply::audit::Report;
 use crate::apply::call_conditions;
 use crate::apply::change::Change;
+use crate::apply::escalation;
 use crate::apply::kinds::tenant::{already_exists, ensure_open, not_found, quotas};
 use crate::apply::records::size::fits_row;
 use crate::apply::records::{Key as _, Kind};
@@ -56,6 +57,7 @@ pub(in crate::apply) fn put<T: Kind>(
     let report = Report::changed(old.as_ref().map(|old| old.describe(level)), Some(new.describe(level)));
     change.put(new.clone());
     let report = new.after_put(change, old.as_ref(), options, report)?;
+    escalation::records::check_put(change, &new)?;
     T::announce(change, new.tenant());
     Ok(report)
 }
@@ -97,6 +99,7 @@ pub(in crate::apply) fn delete<T: Kind>(
     let report = Report::changed(Some(old.value.describe(change.state.feature_level())), None);
     change.remove::<T>(key);
     let report = old.value.after_delete(change, report);
+    escalation::records::check_delete(change, &old.value)?;
     T::announce(change, old.value.tenant());
     Ok(report)
 }

@@ -1,0 +1,97 @@
+//! The successor of a key. Rotation needs no permission, so it must neither prolong nor multiply a key.
+
+use super::credentials;
+use super::entitlement::Entitlement;
+use super::rights::Steps;
+use super::terms::{is_within, lower};
+use crate::apply::change::Change;
+use crate::apply::records::fits_row;
+use crate::apply::validate::{Check, ensure, invalid};
+use crate::command::Actor;
+use crate::model::{ApiKey, KeyTerms, Permission};
+use crate::outcome::Rejection;
+use crate::state::State;
+use crate::time::TimestampMs;
+
+impl ApiKey {
+    /// The duration that the key was created with; `None` if it never expires.
+    pub fn lifetime_ms(&self) -> Option<u64> {
+        self.expires_at.map(|at| at.since_ms(self.created_at))
+    }
+}
+
+impl State {
+    /// Returns the latest expiry that `actor` can give a successor of `old` that is created at `now`.
+    pub fn successor_expiry_max(&self, actor: &Actor, old: &ApiKey, now: TimestampMs) -> Option<TimestampMs> {
+        let as_before = old.lifetime_ms().filter(|_| !manages(self, actor, old)).map(|ms| now.plus_ms(ms));
+        lower(as_before, old.renewable_until())
+    }
+}
+
+/// Whether the actor could as well create a new key. Somebody else's key is rotated only with that permission.
+fn manages(state: &State, actor: &Actor, key: &ApiKey) -> bool {
+    let steps = Steps::default();
+    let is_limited = state.key_of(actor).is_some_and(|used| used.is_scoped() || used.issuer().is_some());
+    let entitled = Entitlement::of_request(state, actor, &key.tenant, &steps);
+    (&actor.tenant, &actor.principal) != (&key.tenant, &key.principal)
+        || (!is_limited && entitled.is_ok_and(|entitled| entitled.allows(&Permission::UserModify)))
+}
+
+/// Checks a successor. Returns it with its terms, and the earlier successors that it replaces.
+pub(in crate::apply) fn succeed(
+    change: &Change<'_>,
+    old: &ApiKey,
+    new: ApiKey,
+) -> Result<(ApiKey, Vec<ApiKey>), Rejection> {
+    let (state, actor) = (&*change.state, change.actor());
+    // The proposer's estimate of log time can be slightly ahead.
+    let expiry_max = state.successor_expiry_max(actor, old, change.now().max(new.created_at));
+    ensure(is_within(new.expires_at, expiry_max), "ttl", "is longer than the old key allows")?;
+    let replaced = replaceable_successors(change, old)?;
+    let mut new = ApiKey { terms: old.terms.clone(), ..new };
+    if manages(state, actor, old) {
+        new = credentials::issue_key(change, &new)?;
+    } else {
+        check_own(change, old)?;
+    }
+    let terms = new.terms.as_deref().cloned().unwrap_or_default();
+    new.terms = KeyTerms { rotated_by: actor.key.clone(), ..terms }.boxed();
+    fits_row(&new).map(|()| (new, replaced))
+}
+
+/// A caller who lost the response rotates the old key again. Anybody else who holds the old key must not get a successor.
+fn replaceable_successors(change: &Change<'_>, old: &ApiKey) -> Result<Vec<ApiKey>, Rejection> {
+    if old.revoked_at.is_none() {
+        return Ok(Vec::new());
+    }
+    let keys = change.state.keys_of(&old.tenant, &old.principal);
+    let live: Vec<&ApiKey> = keys
+        .filter(|key| key.rotated_from.as_ref() == Some(&old.id) && key.check(change.now()).is_ok())
+        .collect();
+    ensure(!live.is_empty(), "old", "was already rotated, and its successor has ended: use the newest key")?;
+    let is_replaceable = |key: &ApiKey| {
+        let rotated_by = key.terms.as_ref().and_then(|terms| terms.rotated_by.as_ref());
+        key.last_used_at.is_none() && key.revoked_at.is_none() && rotated_by == change.actor().key.as_ref()
+    };
+    match live.iter().find(|key| !is_replaceable(key)) {
+        Some(key) => Err(invalid("old", format!("was already rotated: rotate its successor {}", key.id))),
+        None => Ok(live.into_iter().cloned().collect()),
+    }
+}
+
+/// Checks a rotation by the owner without `UserModify`.
+fn check_own(change: &Change<'_>, old: &ApiKey) -> Check {
+    ensure(old.check(change.now()).is_ok(), "old", "has expired: ask an administrator for a new key")?;
+    let Some(used) = change.state.key_of(change.actor()).filter(|used| used.id != old.id) else {
+        return Ok(());
+    };
+    let is_as_strong = used.revoked_at.is_none()
+        && is_within(old.lifetime_ms(), used.lifetime_ms())
+        && is_within(old.renewable_until(), used.renewable_until())
+        && used.issuer().is_none_or(|issuer| old.issuer() == Some(issuer));
+    if change.state.can_create_keys(used) && (used.login.is_some() || is_as_strong) {
+        return Ok(());
+    }
+    let permission = "UserModify, a login, or a key that lasts as long as the one to rotate".to_owned();
+    Err(Rejection::Forbidden { permission })
+}

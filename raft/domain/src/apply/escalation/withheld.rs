@@ -1,0 +1,95 @@
+//! Whoever issued a key has seen its secret, and would gain every role that its owner gets later. So a new grant counts
+//! for such a key only if the issuer could have given it. The key keeps working for everything else.
+
+use imbl::OrdMap;
+use imbl::ordmap::DiffItem;
+
+use super::entitlement::{Entitlement, Recipient};
+use crate::apply::activity_event::{detail, event_by_node};
+use crate::apply::change::Change;
+use crate::apply::records::fits_row;
+use crate::apply::validate::Check;
+use crate::audit::{AuditEvent, EventKind, EventResource, Severity};
+use crate::ids::{GrantId, TenantId};
+use crate::limits;
+use crate::model::{ApiKey, Approval, Grant, Issuer};
+use crate::state::Versioned;
+
+/// Runs after every entry, so that it sees the grants of logins, SCIM and approvals too.
+pub(in crate::apply) fn follow_grants(
+    change: &mut Change<'_>,
+    before: &OrdMap<(TenantId, GrantId), Versioned<Grant>>,
+) {
+    if before.ptr_eq(&change.state.grants) || change.state.feature_level() < limits::FEATURE_LEVEL_AUTHORITY {
+        return;
+    }
+    let after = change.state.grants.clone();
+    for item in before.diff(&after) {
+        let (old, new) = match item {
+            DiffItem::Add(_, new) => (None, Some(&new.value)),
+            DiffItem::Remove(_, old) => (Some(&old.value), None),
+            DiffItem::Update { old: (_, old), new: (_, new) } => (Some(&old.value), Some(&new.value)),
+        };
+        if old.map(|old| (&old.principal, &old.role)) != new.map(|new| (&new.principal, &new.role)) {
+            old.into_iter().for_each(|grant| forget(change, grant));
+            new.into_iter().for_each(|grant| withhold(change, grant));
+        }
+    }
+}
+
+fn issued_keys(change: &Change<'_>, grant: &Grant) -> Vec<ApiKey> {
+    let keys = change.state.keys_of(&grant.tenant, &grant.principal);
+    keys.filter(|key| key.issuer().is_some() && key.check(change.now()).is_ok()).cloned().collect()
+}
+
+fn forget(change: &mut Change<'_>, grant: &Grant) {
+    for mut key in
+        issued_keys(change, grant).into_iter().filter(|key| key.withheld_grants().contains(&grant.id))
+    {
+        key.terms.iter_mut().for_each(|terms| terms.withheld_grants.retain(|id| *id != grant.id));
+        change.put(key);
+        change.policy_changed(Some(&grant.tenant));
+    }
+}
+
+fn withhold(change: &mut Change<'_>, grant: &Grant) {
+    // An approver has allowed this one tool to whoever asked for it, usually with that very key.
+    if [grant.id.as_str(), grant.role.as_str()].iter().all(|id| id.starts_with(Approval::MADE_ID_PREFIX)) {
+        return;
+    }
+    for key in issued_keys(change, grant) {
+        let Some(issuer) = key.issuer().filter(|issuer| could_give(change, issuer, &key, grant).is_err())
+        else {
+            continue;
+        };
+        let mut limited = key.clone();
+        limited.terms.iter_mut().for_each(|terms| terms.withheld_grants.push(grant.id.clone()));
+        let fits = fits_row(&limited).is_ok();
+        let event = AuditEvent {
+            kind: EventKind::PermissionChanged,
+            severity: Severity::Warning,
+            tenant: key.tenant.clone(),
+            action: if fits { "api_key.withhold_grant" } else { "api_key.revoke" }.to_owned(),
+            resource: EventResource { kind: "api_key".to_owned(), id: key.id.to_string() },
+            details: vec![
+                detail("principal", key.principal.as_str()),
+                detail("grant", grant.id.as_str()),
+                detail("issued_by", issuer.name()),
+            ],
+            ..event_by_node(change, change.node(), change.now())
+        };
+        change.put(if fits { limited } else { ApiKey { revoked_at: Some(change.now()), ..key } });
+        change.policy_changed(Some(&grant.tenant));
+        change.seal(&event);
+    }
+}
+
+fn could_give(change: &Change<'_>, issuer: &Issuer, key: &ApiKey, grant: &Grant) -> Check {
+    // A scoped login can be the issuer of its owner's key, and the grant must not justify itself.
+    let mut issuer = issuer.clone();
+    issuer.excluded_grants.push(grant.id.clone());
+    let rights = change.rights(&grant.tenant);
+    let mut given = rights.with_reach(rights.of_grant(grant, None)?)?;
+    given.iter_mut().for_each(|right| right.end_at(key.renewable_until()));
+    Entitlement::of(&issuer, rights)?.check(&[], &given, Recipient::Other)
+}

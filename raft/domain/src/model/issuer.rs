@@ -1,0 +1,50 @@
+//! Who issued a key, an invitation or an access offer. These outlast their request, so its authority is kept with them.
+
+use crate::ids::{ApiKeyId, GrantId, PrincipalId, RoleId, TenantId};
+use crate::time::TimestampMs;
+
+/// The conditions that a request has met, as the admitting node found. `apply` knows neither addresses nor local times.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub struct ConditionsMet {
+    pub second_factor: bool,
+    /// The caller's grants that have networks or a time window, and whose networks and window hold.
+    pub grants: Vec<GrantId>,
+    /// The same for the caller's roles.
+    pub roles: Vec<RoleId>,
+}
+
+/// The principal behind a request, and the limits of its credential. Its rights are looked up whenever they are needed.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Issuer {
+    pub tenant: TenantId,
+    pub principal: PrincipalId,
+    /// Distinguishes the principal from a later one with the same id.
+    pub principal_created_at: TimestampMs,
+    pub conditions_met: ConditionsMet,
+    /// The principal's grants that did not count for its credential.
+    pub excluded_grants: Vec<GrantId>,
+    /// The credential gives nothing beyond this time, because it was itself issued with rights that expire.
+    pub until: Option<TimestampMs>,
+    /// The request had `GlobalAdmin` without expiry or limits.
+    pub administrator: bool,
+}
+
+/// What limits a key and its successors, besides its scope and expiry.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub struct KeyTerms {
+    /// No successor is valid beyond this time.
+    pub renewable_until: Option<TimestampMs>,
+    /// The key or login that made this one by rotation. Set by `apply`, like the following fields.
+    pub rotated_by: Option<ApiKeyId>,
+    /// Who has seen the secret besides the owner, unless that was an administrator.
+    pub issued_by: Option<Issuer>,
+    /// The owner's later grants that the issuer could not have given. They do not count for this key.
+    pub withheld_grants: Vec<GrantId>,
+}
+
+impl KeyTerms {
+    /// `None` if nothing is set.
+    pub fn boxed(self) -> Option<Box<Self>> {
+        (self != Self::default()).then(|| Box::new(self))
+    }
+}
