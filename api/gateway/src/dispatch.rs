@@ -13,16 +13,18 @@ use tokio::time::timeout;
 use crate::call::{Admitter, GatewayCall, Running, Target, run};
 use crate::catalogue::{CALL_TOOL, Catalogue, FIND_TOOLS, LOG_IN};
 use crate::config::{Config, ms};
+use crate::delivery::Deliveries;
 use crate::inspection::CheckerClient;
 use crate::json::{
-    CANCELLED, Kind, Message, RawObject, RequestId, RpcError, code, response, string_of, tool_text,
+    CANCELLED, Kind, Message, RawObject, RequestId, RpcError, code, notification, response, string_of,
+    tool_text,
 };
 use crate::lifecycle::Lifecycle;
 use crate::metrics::Metrics;
 use crate::placement::Placement;
 use crate::pool::{UpstreamPool, server_request_number};
 use crate::ports::{CallPolicy, CallerInfo, ClusterView, HomeNodes, SessionControl, UpstreamDirectory};
-use crate::protocol::{ListKind, Method};
+use crate::protocol::{ListKind, Method, forwarded};
 use crate::session::{Bounds, EventLog, EventReader, Flight, InUse, Session, SessionStore};
 use crate::sessionless::ParkedCalls;
 use crate::shared::Shared;
@@ -69,6 +71,7 @@ pub(crate) struct Dispatcher {
     pub(crate) waiters: Waiters,
     pub(crate) questions: Questions,
     pub(crate) results: Results,
+    pub(crate) deliveries: Deliveries,
     pub(crate) checkers: Arc<CheckerClient>,
     pub(crate) config: Arc<Config>,
     pub(crate) metrics: Arc<Metrics>,
@@ -100,6 +103,7 @@ impl Dispatcher {
             waiters: Waiters::default(),
             questions: Questions::default(),
             results: Results::default(),
+            deliveries: Deliveries::new(shared),
             checkers: Arc::new(CheckerClient::new(shared.config.clone(), shared.metrics.clone())),
             config: shared.config.clone(),
             metrics: shared.metrics.clone(),
@@ -275,7 +279,10 @@ impl Dispatcher {
     }
 
     async fn handle_notification(self: &Arc<Self>, sender: &Sender, method: &str, message: Message) -> Reply {
-        let Some(params) = message.params() else { return Reply::Accepted };
+        let params = match forwarded::notification_params(&message) {
+            Ok(params) => params,
+            Err(error) => return Reply::Refused(StatusCode::BAD_REQUEST, error),
+        };
         match method {
             CANCELLED => {
                 if let Some(id) = params.get("requestId").and_then(RequestId::of) {
@@ -293,12 +300,15 @@ impl Dispatcher {
                 let params = params.with("progressToken", token);
                 // Awaited, so that progress stays in order and does not arrive after the client's answer.
                 if let Some(connection) = connection.upgrade() {
-                    let _ = connection.send(&message.object.with("params", params.to_raw())).await;
+                    let _ = connection.send(&notification(method, Some(params.to_raw()))).await;
                 }
             }
             // The gateway itself has sent this notification to each upstream.
             "notifications/initialized" => {}
-            _ => return self.forward_notification(sender, method, &message.object).await,
+            _ => {
+                let params = message.object.source("params").map(|_| params.to_raw());
+                return self.forward_notification(sender, method, &notification(method, params)).await;
+            }
         }
         Reply::Accepted
     }
@@ -357,7 +367,10 @@ impl Dispatcher {
                 .filter(|call| server_request.concerns(&connection, call.sink.stream));
             waiting.for_each(|call| call.silence.interrupt());
         }
-        self.send_to_upstream(server_request.connection.upgrade(), object.with("id", server_request.id));
+        self.send_to_upstream(
+            server_request.connection.upgrade(),
+            forwarded::answer(server_request.id, &object),
+        );
     }
 
     /// Sends a message to an upstream in the background, so that the client does not wait for it.

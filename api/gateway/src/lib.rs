@@ -11,6 +11,7 @@ mod call;
 mod catalogue;
 mod config;
 mod crypto;
+mod delivery;
 mod dispatch;
 mod gateway;
 mod http;

@@ -156,6 +156,11 @@ pub trait AdmittedCall: Send + Sync {
         false
     }
 
+    /// Whether its item has a label that exposes the caller's key.
+    fn exposes(&self) -> bool {
+        false
+    }
+
     /// The masks that the answer must pass.
     fn masks(&self) -> &[Arc<Mask>];
 

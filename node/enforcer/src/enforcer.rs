@@ -244,15 +244,19 @@ impl Enforcer {
         Ok(admitted.hand_out())
     }
 
+    pub(crate) async fn wait_until_fresh(&self, tenant: &TenantId, deadline: Instant) -> Result<(), Reason> {
+        let bound = staleness_ms_max(&self.view);
+        let until = deadline.min(Instant::now() + stale_wait(&self.view));
+        self.freshness.wait(tenant, bound, until).await.map_err(|not_fresh| match not_fresh {
+            NotFresh::Stale => Reason::Stale,
+            NotFresh::QueueFull => Reason::Overloaded,
+        })
+    }
+
     /// Waits for a fresh view, decides on it, and holds what the call needs.
     async fn allow(&self, call: &CallToAdmit<'_>, deadline: Instant) -> Result<Allowed, NotAdmitted> {
         self.takes_calls(call.item)?;
-        let bound = staleness_ms_max(&self.view);
-        let until = deadline.min(Instant::now() + stale_wait(&self.view));
-        self.freshness.wait(&call.facts.tenant, bound, until).await.map_err(|not_fresh| match not_fresh {
-            NotFresh::Stale => Reason::Stale,
-            NotFresh::QueueFull => Reason::Overloaded,
-        })?;
+        self.wait_until_fresh(&call.facts.tenant, deadline).await?;
         let view = self.view();
         let of_call = CallApprovals::find(&view, call.facts, call.item, call.argument_digest);
         let (approved, approvals) = of_call.approved();

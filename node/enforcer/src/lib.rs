@@ -18,6 +18,7 @@ mod declared;
 mod deliver;
 mod digests;
 mod enforcer;
+mod expose;
 mod fallback;
 mod freshness;
 mod incarnation;

@@ -61,7 +61,12 @@ impl Cluster {
         Self::start_program(program, 20_000 + 100 * number, &[], &[]).await
     }
 
-    async fn start_program(program: &str, base_port: u16, args: &[&str], variables: &[(&str, &str)]) -> Self {
+    pub async fn start_program(
+        program: &str,
+        base_port: u16,
+        args: &[&str],
+        variables: &[(&str, &str)],
+    ) -> Self {
         let directory = tempfile::tempdir().unwrap();
         let log = std::fs::File::create(directory.path().join("dev.log")).unwrap();
         let dev = Command::new(program)

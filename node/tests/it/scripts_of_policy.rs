@@ -1,6 +1,6 @@
 //! Policy as its users meet it, on three nodes. What the scripts do and expect stands in `peers/policy/`; each has a tenant of its own.
 
-use crate::cluster::Cluster;
+use crate::cluster::{BINARY, Cluster};
 use crate::scripts::run;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -19,4 +19,20 @@ async fn approvals_for_approvers_and_for_callers() {
     let cluster = Cluster::start_at(15_100, &[], &[]).await;
     // The last one kills a node.
     run(&cluster, "policy", &["approvals", "notices", "flow", "wait"]).await;
+}
+
+/// Starts the binary in `ONLY1MCP_BIN`, so that another build can be tried.
+async fn start_named_binary(base_port: u16) -> Cluster {
+    let binary = std::env::var("ONLY1MCP_BIN").unwrap_or_else(|_| BINARY.to_owned());
+    Cluster::start_program(&binary, base_port, &[], &[]).await
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn only_what_was_decided_is_forwarded_and_delivered() {
+    run(&start_named_binary(15_700).await, "policy", &["variants/quick", "resources", "deliveries"]).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn extended_servers_execute_only_admitted_variants() {
+    run(&start_named_binary(15_800).await, "policy", &["variants/long"]).await;
 }

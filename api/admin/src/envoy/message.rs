@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 use only1mcp_domain::activity::ItemKind;
+use only1mcp_domain::decide::folded_name;
 use only1mcp_domain::limits;
 use only1mcp_proto::envoy::HttpRequest;
 use serde::Deserialize;
@@ -143,7 +144,7 @@ fn members<'a>(object: &Members<'a>, name: &str) -> Result<Members<'a>, &'static
     let members: Option<Members<'a>> =
         serde_json::from_str(text).map_err(|_| "parameters must be an object")?;
     let members = members.unwrap_or_default();
-    let folded = |name: &str| name.to_lowercase().to_uppercase();
+    let folded = |name: &str| folded_name(name).collect::<String>();
     let deciding = DECIDING.map(folded);
     if members.keys().any(|name| !DECIDING.contains(&name.as_str()) && deciding.contains(&folded(name))) {
         return Err("a parameter differs from a known one in case alone");

@@ -137,7 +137,7 @@ impl Impact {
     /// Whether the change may bear on a caller's calls of `item`; with `None`, of any item.
     pub(super) fn affects(&self, caller: &(TenantId, PrincipalId), item: Option<&str>) -> bool {
         let (home, principal) = caller;
-        let matches = |tools: &Glob| item.is_none_or(|item| tools.matches(item));
+        let matches = |tools: &Glob| item.is_none_or(|item| tools.restricts(item));
         let upstream = item.and_then(split_item).map(|(upstream, _)| upstream);
         let held = self.states.iter().flat_map(|state| {
             let grants = state.lookup.grants_of(home, principal);
@@ -212,7 +212,7 @@ fn for_item(constraints: &Constraints, item: Option<&str>) -> Constraints {
         let mut calls = CallConditions::clone(calls);
         calls
             .arguments
-            .retain(|one| one.tools.as_ref().zip(item).is_none_or(|(tools, item)| tools.matches(item)));
+            .retain(|one| one.tools.as_ref().zip(item).is_none_or(|(tools, item)| tools.restricts(item)));
         calls.shared()
     });
     Constraints { calls, max_requests_per_hour: None, cost_limit_daily_pico_usd: None, ..constraints.clone() }

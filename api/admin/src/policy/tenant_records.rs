@@ -44,7 +44,7 @@ pub(super) fn with_inherited<'s>(
 /// Whether the role itself has a permission that is about calling the item.
 pub(super) fn names_item(role: &Role, item: &str) -> bool {
     role.permissions.iter().any(|permission| match permission {
-        Permission::ToolExecute(pattern) => pattern.matches(item),
+        Permission::ToolExecute(pattern) => pattern.allows(item),
         other => matches!(other, Permission::ToolAll | Permission::GlobalAdmin),
     })
 }

@@ -25,6 +25,9 @@ use crate::protocol::Method;
 use crate::session::EndReason;
 use crate::upstream::{Connection, UpstreamError};
 
+/// During a call of this length, the exposure from its admission may have expired or been cleared.
+const LONG_CALL: Duration = Duration::from_millis(250);
+
 type Concluded = (Line, CallOutcome);
 
 impl GatewayCall {
@@ -202,6 +205,14 @@ impl GatewayCall {
             Ok(receipt) => receipt,
             Err(refused) => return self.conclude_withheld(dispatcher, admitted, ending, &refused).await,
         };
+        // INVARIANT: P9
+        if took >= LONG_CALL
+            && admitted.exposes()
+            && let Err(refused) =
+                dispatcher.policy.expose(&self.caller, self.target.kind, &self.target.item).await
+        {
+            return self.conclude_withheld(dispatcher, admitted, ending, &refused).await;
+        }
         let body = message.object.source("result").or_else(|| message.object.source("error"));
         admitted.record_content(CallPart::Result, body.unwrap_or_default(), is_masked);
         if let Err(refused) = self.complete(dispatcher, admitted, ending).await {

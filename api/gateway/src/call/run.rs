@@ -15,6 +15,7 @@ use crate::call::IdleTimeout;
 use crate::call::admit::Admitted;
 use crate::call::target::Target;
 use crate::config::ms;
+use crate::delivery::Origin;
 use crate::dispatch::Dispatcher;
 use crate::inspection::{guards_answers, inspect_interim};
 use crate::json::{Kind, Line, Message, RawObject, RequestId, RpcError, code, request_line};
@@ -133,6 +134,7 @@ pub(crate) async fn attempt(dispatcher: &Arc<Dispatcher>, call: &GatewayCall) ->
         };
     admitted.record_content(CallPart::Arguments, call.sent_arguments(&*admitted), false);
     let target = &call.target;
+    call.sink.add_origin(Origin::of_call(target, &*admitted));
     let sent = SentTo::default();
     let end = tokio::select! {
         // Checked first: a closed session closes its connections too, which is not the upstream's failure.
@@ -323,6 +325,9 @@ async fn forward_interim(
     message: Message,
 ) -> Result<(), Refused> {
     admitted.sealed().await?;
+    let Ok(origins) = dispatcher.deliveries.release_of_task(session, connection, &message).await else {
+        return Ok(());
+    };
     let Some(message) = without_data(hides_data(admitted.masks()), connection, message).await else {
         return Ok(());
     };
@@ -340,7 +345,7 @@ async fn forward_interim(
     };
     let Some(outgoing) = outgoing else { return Ok(()) };
     dispatcher.policy.pace(&call.caller.tenant, outgoing.message.len() as u64).await;
-    if !call.sink.push(outgoing.message) {
+    if !call.sink.push_from(outgoing.message, &origins) {
         // The client's stream has ended. The call continues.
         if let (Some(number), Some(session)) = (outgoing.server_request, session) {
             reject_server_request(session, number).await;

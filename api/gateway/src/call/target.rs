@@ -2,6 +2,7 @@
 
 use bytestring::ByteString;
 use only1mcp_domain::activity::ItemKind;
+use only1mcp_domain::decide::normalize_uri;
 use only1mcp_domain::ids::{Digest, UpstreamId};
 use only1mcp_domain::limits;
 use only1mcp_domain::model::{Tags, VirtualServer, is_tag_key, is_tag_value};
@@ -10,7 +11,7 @@ use serde_json::value::RawValue;
 use crate::crypto::digest_of;
 use crate::json::{RawObject, RpcError, code, number, string};
 use crate::ports::CallInspection;
-use crate::protocol::{Method, expose_name, split_name, split_uri};
+use crate::protocol::{Method, expose_name, forwarded, split_name, split_uri};
 
 /// The member of `_meta` that holds tags for the cost record, as an object of strings.
 pub(crate) const TAGS: &str = "only1mcp/tags";
@@ -19,9 +20,6 @@ pub(crate) const PURPOSE: &str = "only1mcp/purpose";
 
 /// Marks the parameters of a call that was unwrapped from `call_tool`. It only restricts, so a client may set it too.
 pub(crate) const WRAPPED: &str = "only1mcp/wrapped";
-
-/// The members of `params` and of `ref` that decisions depend on.
-const DECIDING: [&str; 7] = ["name", "uri", "arguments", "argument", "ref", "type", "task"];
 
 #[derive(Clone)]
 pub(crate) struct Target {
@@ -57,10 +55,9 @@ impl Target {
         let invalid = |why: &str| RpcError::new(code::INVALID_PARAMS, why);
         let is_wrapped = params.source(WRAPPED).is_some();
         params.remove(WRAPPED);
+        let params = forwarded::params(params)?;
         let reference = params.object("ref");
-        if params.names().chain(reference.iter().flat_map(RawObject::names)).any(differs_in_case) {
-            return Err(invalid("a parameter differs from a known one only in case"));
-        }
+        reference.iter().try_for_each(forwarded::check_names)?;
         let of_resource = match method {
             Method::ReadResource | Method::Subscribe | Method::Unsubscribe => true,
             Method::CallTool | Method::GetPrompt => false,
@@ -70,6 +67,9 @@ impl Target {
                 Some(_) | None => return Err(invalid("ref must name a prompt or a resource")),
             },
         };
+        if method == Method::Complete && of_resource {
+            forwarded::check_template_values(&params)?;
+        }
         let holder = reference.as_ref().filter(|_| method == Method::Complete).unwrap_or(&params);
         let (member, bytes_max) = if of_resource {
             ("uri", limits::RESOURCE_URI_BYTES_MAX)
@@ -88,6 +88,7 @@ impl Target {
             (None, false) => split(&requested_name),
         };
         let (upstream, own_name) = match found {
+            Some((upstream, uri)) if of_resource => (Some(upstream), normalize_uri(&uri)),
             Some((upstream, own_name)) => (Some(upstream), own_name),
             None => (None, requested_name.clone()),
         };
@@ -154,10 +155,19 @@ impl Target {
     /// `needs_progress` asks for progress even if the client did not.
     pub(crate) fn params_for_upstream(&self, id: u64, needs_progress: bool) -> RawObject {
         let mut params = self.params.clone();
-        let member = if self.kind == ItemKind::Resource { "uri" } else { "name" };
+        // A state from elsewhere could stand for other arguments than those that were decided on.
+        params.remove("requestState");
+        let (member, other) = if self.kind == ItemKind::Resource { ("uri", "name") } else { ("name", "uri") };
+        let name_item = |holder: &mut RawObject| {
+            holder.remove(other);
+            holder.set(member, string(&self.own_name));
+        };
         match self.params.object("ref").filter(|_| self.method == Method::Complete) {
-            Some(reference) => params.set("ref", reference.with(member, string(&self.own_name)).to_raw()),
-            None => params.set(member, string(&self.own_name)),
+            Some(mut reference) => {
+                name_item(&mut reference);
+                params.set("ref", reference.to_raw());
+            }
+            None => name_item(&mut params),
         }
         if needs_progress || self.progress.is_some() {
             let meta = params.object("_meta").unwrap_or_default();
@@ -165,13 +175,6 @@ impl Target {
         }
         params
     }
-}
-
-/// Some parsers ignore the case of names, Go's for one. Their servers would read a member that no rule has seen.
-/// INVARIANT: P5
-fn differs_in_case(name: &str) -> bool {
-    let folded = || name.chars().flat_map(char::to_uppercase).flat_map(char::to_lowercase);
-    !DECIDING.contains(&name) && DECIDING.iter().any(|known| folded().eq(known.chars()))
 }
 
 fn tags_of(sent_tags: &RawObject) -> Tags {

@@ -48,7 +48,11 @@ impl Frontend {
                 session.resume(stream, seen).ok_or_else(unknown)?
             }
         };
-        let options = StreamOptions { ids: true, primed: token.version.primes_streams() };
+        let options = StreamOptions {
+            ids: true,
+            primed: token.version.primes_streams(),
+            later_reader: Some(Arc::new(caller)),
+        };
         Ok(streamed(events(self, reader, None, &options)))
     }
 

@@ -166,7 +166,11 @@ impl Frontend {
         batch: bool,
         takes_streams: bool,
     ) -> Result<Answer, Answer> {
-        let options = StreamOptions { ids: sender.session.is_some(), primed: token.version.primes_streams() };
+        let options = StreamOptions {
+            ids: sender.session.is_some(),
+            primed: token.version.primes_streams(),
+            later_reader: None,
+        };
         let one = if batch { None } else { messages.pop() };
         if let Some(message) = one {
             return match self.dispatcher.dispatch(sender, message).await {
@@ -292,7 +296,7 @@ pub(super) async fn last_message(sender: &Sender, mut reader: EventReader) -> Op
             return Some(event.message);
         }
         if let Some(session) = &sender.session {
-            session.notify_client(event.message);
+            session.notify_client_from(event.message, &event.origins);
         }
     }
 }

@@ -11,6 +11,7 @@ use tokio::time::timeout;
 
 use crate::call::{Running, Target};
 use crate::config::ms;
+use crate::delivery::Origins;
 use crate::dispatch::Sender;
 use crate::http::Frontend;
 use crate::http::answer::{Answer, empty, error, json};
@@ -129,6 +130,7 @@ impl Frontend {
             seq: 0,
             message,
             last: status.is_some(),
+            origins: Origins::default(),
         });
         Ok(streamed(written(self, events.boxed(), None)))
     }

@@ -12,6 +12,7 @@ use tokio::time::timeout;
 use crate::config::ms;
 use crate::http::Frontend;
 use crate::http::answer::Answer;
+use crate::ports::CallerInfo;
 use crate::session::{Event, EventReader};
 
 const ACCEL_BUFFERING: HeaderName = HeaderName::from_static("x-accel-buffering");
@@ -23,6 +24,8 @@ pub(crate) struct StreamOptions {
     pub(crate) ids: bool,
     /// Whether the stream begins with an id, so that a client can resume it before the first event.
     pub(crate) primed: bool,
+    /// The caller, if its request is not the one that caused the events. Each event is then released as it is read.
+    pub(crate) later_reader: Option<Arc<CallerInfo>>,
 }
 
 /// Counts an open stream until it is dropped.
@@ -51,7 +54,14 @@ pub(crate) fn events(
         Ok(Bytes::from(format!("id: {}-{}\ndata: \n\n", reader.stream(), reader.seen_before(&ready))))
     });
     let number = options.ids.then(|| reader.stream());
-    let rest = stream::unfold(reader, |mut reader| async { Some((reader.next().await?, reader)) });
+    let state = (reader, frontend.clone(), options.later_reader.clone());
+    let rest = stream::unfold(state, |(mut reader, frontend, caller)| async move {
+        let event = match &caller {
+            Some(caller) => frontend.dispatcher.deliveries.next_event(caller, &mut reader).await?,
+            None => reader.next().await?,
+        };
+        Some((event, (reader, frontend, caller)))
+    });
     stream::iter(first).chain(written(frontend, stream::iter(ready).chain(rest).boxed(), number)).boxed()
 }
 

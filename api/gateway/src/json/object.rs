@@ -54,6 +54,11 @@ impl RawObject {
         self.members.iter().map(|member| &*member.name)
     }
 
+    /// The values that are strings.
+    pub(crate) fn texts(&self) -> impl Iterator<Item = String> {
+        self.members.iter().filter_map(|member| unquote(&member.text))
+    }
+
     /// The member `name` if it is a string.
     pub(crate) fn text(&self, name: &str) -> Option<String> {
         unquote(self.source(name)?)

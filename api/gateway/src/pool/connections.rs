@@ -9,6 +9,7 @@ use only1mcp_domain::ids::{PrincipalId, TenantId, UpstreamId};
 use only1mcp_domain::model::{SessionMode, Upstream};
 
 use crate::config::Config;
+use crate::delivery::Deliveries;
 use crate::json::RawObject;
 use crate::lifecycle::Lifecycle;
 use crate::placement::Placement;
@@ -47,6 +48,7 @@ pub(crate) struct UpstreamPool {
     pub(crate) connector: Connector,
     pub(super) config: Arc<Config>,
     pub(super) lifecycle: Arc<Lifecycle>,
+    pub(super) deliveries: Deliveries,
     pub(super) policy: Arc<dyn CallPolicy>,
     pub(super) directory: Arc<dyn UpstreamDirectory>,
     pub(super) upstream_access: Arc<dyn UpstreamAccess>,
@@ -59,6 +61,7 @@ impl UpstreamPool {
     pub(crate) fn new(shared: &Shared, placement: &Arc<Placement>, store: &Arc<SessionStore>) -> Arc<Self> {
         Arc::new(Self {
             table: Mutex::default(),
+            deliveries: Deliveries::new(shared),
             shared_listings: SharedListings::default(),
             connector: Connector {
                 client: shared.client.clone(),

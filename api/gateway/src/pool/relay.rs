@@ -61,7 +61,10 @@ pub(crate) fn notification_out(
         }
         // INVARIANT: P4
         "notifications/resources/updated"
-            if session.is_some_and(|session| !may_follow(pool, session, connection, &message)) =>
+            if session.is_some_and(|session| {
+                let uri = message.params().and_then(|params| params.text("uri")).unwrap_or_default();
+                !may_follow(pool, session, connection, &uri)
+            }) =>
         {
             return None;
         }
@@ -98,11 +101,9 @@ pub(crate) fn notification_out(
     Some(message.object.to_line())
 }
 
-/// Whether the session's caller could still subscribe to the resource that has changed.
-fn may_follow(pool: &UpstreamPool, session: &Session, connection: &Connection, updated: &Message) -> bool {
-    let (caller, uri) =
-        (&session.caller, updated.params().and_then(|params| params.text("uri")).unwrap_or_default());
-    let item = crate::protocol::expose_name(&connection.upstream.id, &uri);
+/// Whether the session's caller could still subscribe to the resource.
+pub(super) fn may_follow(pool: &UpstreamPool, session: &Session, connection: &Connection, uri: &str) -> bool {
+    let (caller, item) = (&session.caller, crate::protocol::expose_name(&connection.upstream.id, uri));
     let server = caller
         .server
         .as_ref()

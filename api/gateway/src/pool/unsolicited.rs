@@ -13,7 +13,7 @@ use crate::config::ms;
 use crate::inspection::{CallInspection, inspect_interim};
 use crate::json::{Kind, Message, RawObject, notification, string};
 use crate::mask::{hides_data, without_data};
-use crate::pool::relay::{Outgoing, notification_out, reject_server_request, request_out};
+use crate::pool::relay::{Outgoing, may_follow, notification_out, reject_server_request, request_out};
 use crate::pool::{ActiveCall, Slot, UpstreamPool};
 use crate::protocol::ListKind;
 use crate::session::Session;
@@ -76,6 +76,11 @@ async fn send_subscriptions(pool: &UpstreamPool, slot: &Weak<Slot>, connection: 
     let (Some(slot), Some(connection)) = (slot.upgrade(), connection.upgrade()) else { return };
     let within = ms(pool.config.list_ms_max);
     for uri in slot.subscriptions() {
+        // INVARIANT: P4
+        let session = slot.owner().and_then(Weak::upgrade);
+        if session.is_some_and(|session| !may_follow(pool, &session, &connection, &uri)) {
+            continue;
+        }
         let params = RawObject::default().with("uri", string(&uri));
         let subscribed = timeout(within, connection.ask("resources/subscribe", params.to_raw())).await;
         if !matches!(subscribed, Ok(Ok(_))) {
@@ -104,6 +109,7 @@ async fn handle_message(
         }
         return;
     }
+    let Ok(origins) = pool.deliveries.release_of_task(session, connection, &message).await else { return };
     let Some(message) = without_data(slot.may_be_masked(&message), connection, message).await else { return };
     let Some(message) = inspect_unattributed(slot, connection, message).await else { return };
     let asks_for_roots = message.method() == "roots/list";
@@ -142,13 +148,13 @@ async fn handle_message(
     } else {
         active.first()
     };
-    if through_call.is_some_and(|call| call.sink.push(outgoing.message.clone())) {
+    if through_call.is_some_and(|call| call.sink.push_from(outgoing.message.clone(), &origins)) {
         return;
     }
     match outgoing.server_request.filter(|_| session.is_implied()) {
         Some(_) if asks_for_roots => drop(slot.hold_question(Some(outgoing.message))),
         Some(number) => reject_server_request(session, number).await,
-        None => session.notify_client(outgoing.message),
+        None => session.notify_client_from(outgoing.message, &origins),
     }
 }
 

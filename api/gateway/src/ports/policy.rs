@@ -17,6 +17,15 @@ pub trait CallPolicy: Send + Sync + 'static {
     /// what an earlier call has begun may go on.
     fn may_call(&self, caller: &CallerInfo, item: &str) -> bool;
 
+    /// Waits for a fresh state, and until the caller's key is exposed to the item's labels from now on. Content of an
+    /// earlier call of the item may leave after that. INVARIANT: P4, P9
+    fn expose<'a>(
+        &'a self,
+        caller: &'a CallerInfo,
+        kind: ItemKind,
+        item: &'a str,
+    ) -> BoxFuture<'a, Result<(), Refused>>;
+
     /// Whether decisions on the caller can depend on a tool's annotations.
     fn asks_for_hints(&self, caller: &CallerInfo) -> bool;
 

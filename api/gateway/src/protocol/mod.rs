@@ -3,6 +3,7 @@
 pub(crate) mod alias;
 pub(crate) mod apps;
 mod cursor;
+pub(crate) mod forwarded;
 pub(crate) mod headers;
 mod initialize;
 mod items;

@@ -9,6 +9,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use tokio::sync::Notify;
 
 use crate::config::Config;
+use crate::delivery::{Origin, Origins};
 use crate::json::Line;
 
 #[derive(Clone, Debug)]
@@ -17,6 +18,7 @@ pub(crate) struct Event {
     pub(crate) seq: u64,
     pub(crate) message: Line,
     pub(crate) last: bool,
+    pub(crate) origins: Origins,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -75,6 +77,8 @@ struct LogState {
     finished: bool,
     /// The client has received an event id from which it can resume the stream.
     resumable: bool,
+    /// Those of all further events.
+    origins: Origins,
 }
 
 pub(crate) struct EventLog {
@@ -99,17 +103,31 @@ impl EventLog {
 
     /// Appends a message. Returns false if the stream has ended or is lost.
     pub(crate) fn push(&self, message: impl Into<Line>) -> bool {
+        self.push_from(message, &Origins::default())
+    }
+
+    /// Appends a message that has further origins than the stream's.
+    pub(crate) fn push_from(&self, message: impl Into<Line>, origins: &Origins) -> bool {
         // A piece would keep all of its buffer alive, which the bounds do not count.
-        self.append(message.into().into_bytes().into(), false)
+        self.append(message.into().into_bytes().into(), origins, false)
     }
 
     /// Appends the last message and ends the stream.
     pub(crate) fn push_last(&self, message: impl Into<Line>) -> bool {
-        self.append(message.into(), true)
+        self.append(message.into(), &Origins::default(), true)
     }
 
-    fn append(&self, message: Line, last: bool) -> bool {
-        let taken = self.lock().append(message, last, self.bounds);
+    /// Records that further events may have content of this origin.
+    pub(crate) fn add_origin(&self, origin: Origin) {
+        self.lock().origins.add(origin);
+    }
+
+    pub(crate) fn origins(&self) -> Origins {
+        self.lock().origins.clone()
+    }
+
+    fn append(&self, message: Line, origins: &Origins, last: bool) -> bool {
+        let taken = self.lock().append(message, origins, last, self.bounds);
         self.changed.notify_waiters();
         taken
     }
@@ -169,7 +187,7 @@ impl EventLog {
 }
 
 impl LogState {
-    fn append(&mut self, message: Line, last: bool, bounds: Bounds) -> bool {
+    fn append(&mut self, message: Line, more: &Origins, last: bool, bounds: Bounds) -> bool {
         if self.finished {
             return false;
         }
@@ -177,7 +195,9 @@ impl LogState {
         self.bytes += message.len();
         self.unread_bytes += message.len();
         self.finished = last;
-        self.events.push_back(Event { seq: self.newest, message, last });
+        let mut origins = self.origins.clone();
+        more.iter().for_each(|origin| origins.add(origin.clone()));
+        self.events.push_back(Event { seq: self.newest, message, last, origins });
         let unread = |state: &Self| usize::try_from(state.newest - state.read).unwrap_or(usize::MAX);
         // The newest event is always kept, whatever its size. Messages have a bound of their own.
         while unread(self) > 1
@@ -226,6 +246,10 @@ impl Drop for EventReader {
 impl EventReader {
     pub(crate) fn stream(&self) -> u64 {
         self.log.stream
+    }
+
+    pub(crate) fn origins(&self) -> Origins {
+        self.log.origins()
     }
 
     pub(crate) fn make_resumable(&self) {

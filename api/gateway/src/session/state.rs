@@ -13,6 +13,7 @@ use tokio_util::sync::CancellationToken;
 
 use crate::config::Config;
 use crate::crypto::digest_of;
+use crate::delivery::Origins;
 use crate::json::{Line, notification};
 use crate::pool::{Leases, Slot};
 use crate::ports::{CallerInfo, SessionPermit};
@@ -153,10 +154,15 @@ impl Session {
 
     /// Sends a message that belongs to no request.
     pub(crate) fn notify_client(&self, message: Line) {
+        self.notify_client_from(message, &Origins::default());
+    }
+
+    /// Does the same for a message with content of calls.
+    pub(crate) fn notify_client_from(&self, message: Line, origins: &Origins) {
         if self.is_implied() {
             self.listeners.notify_client(message);
         } else {
-            self.stream.push(message);
+            self.stream.push_from(message, origins);
         }
     }
 

@@ -133,6 +133,9 @@ impl Dispatcher {
                 self.policy.refuse(caller, target.kind, &target.item, Reason::RevokedInFlight).await;
             return only(self.last_step(&envelope, RpcError::refused(&refused).to_response(None)));
         }
+        if let Err(error) = self.deliveries.release_all(caller, &call.reader.origins()).await {
+            return only(self.last_step(&envelope, error.to_response(None)));
+        }
         let responses = target.params.object("inputResponses");
         let Some(input) = responses
             .and_then(|all| if question.method() == ALL_QUESTIONS { Some(all) } else { all.object(KEY) })

@@ -8,15 +8,16 @@ use only1mcp_domain::model::Upstream;
 use serde::{Deserialize, Serialize};
 
 use crate::call::GatewayCall;
+use crate::delivery::{Checks, Origin};
 use crate::dispatch::Dispatcher;
-use crate::json::{RawObject, string};
+use crate::json::{Message, RawObject, string};
 use crate::ports::CallerInfo;
+use crate::protocol::forwarded::RELATED;
 use crate::protocol::{Method, split_name};
 use crate::session::Session;
 use crate::upstream::{Connection, UpstreamError, UpstreamSession};
 use crate::waiting::ParkedTask;
 
-pub(crate) const RELATED: &str = "io.modelcontextprotocol/related-task";
 const LISTED_MAX: usize = 64;
 
 /// What a client's id holds. Nodes of different versions read it.
@@ -27,6 +28,9 @@ pub(crate) struct Task {
     pub(crate) id: String,
     /// When the upstream was registered. Another one may get its name.
     since: u64,
+    /// When its owner was created, for the same reason. Ids from earlier versions lack it.
+    #[serde(default)]
+    owner_since: Option<u64>,
     pub(super) session: Option<UpstreamSession>,
     pub(super) instance: Option<[u8; 8]>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -36,7 +40,12 @@ pub(crate) struct Task {
 impl Task {
     pub(crate) fn parked(item: &str, approval: &RecordId, upstream: &Upstream, parked: ParkedTask) -> Self {
         let (item, id, since) = (item.to_owned(), approval.to_string(), upstream.created_at.0);
-        Self { item, id, since, session: None, instance: None, parked: Some(parked) }
+        Self { item, id, since, owner_since: None, session: None, instance: None, parked: Some(parked) }
+    }
+
+    /// What the upstream sends about its task has passed no check.
+    pub(super) fn origin(&self) -> Origin {
+        Origin::of_tool(&self.item, Checks::default())
     }
 
     pub(super) fn upstream(&self) -> Option<UpstreamId> {
@@ -74,6 +83,17 @@ impl SessionTasks {
         let is_it =
             |(_, task): &&(String, Task)| task.id == own && task.upstream().as_ref() == Some(upstream);
         self.lock().iter().find(is_it).map(|(shown, _)| shown.clone())
+    }
+
+    /// Returns the origin of an upstream's request or notification that belongs to one of the tasks.
+    pub(crate) fn origin_of(&self, upstream: &UpstreamId, message: &Message) -> Option<Origin> {
+        let params = message.object.inner("params")?;
+        let own =
+            params.text("taskId").or_else(|| params.object("_meta")?.object(RELATED)?.text("taskId"))?;
+        let all = self.lock();
+        let (_, task) =
+            all.iter().find(|(_, task)| task.id == own && task.upstream().as_ref() == Some(upstream))?;
+        Some(task.origin())
     }
 
     /// Names the task to which an upstream's message belongs as the client knows it.
@@ -132,6 +152,7 @@ impl Dispatcher {
             item: call.target.item.clone(),
             id,
             since: connection.upstream.created_at.0,
+            owner_since: None,
             session: connection.session(),
             instance: connection.instance,
             parked: None,
@@ -148,6 +169,7 @@ impl Dispatcher {
 
     /// Returns the client's id of a task that the call has made, and lists it in the session.
     pub(crate) fn show_task(&self, call: &GatewayCall, task: &Task) -> Option<String> {
+        let task = &Task { owner_since: self.owner_since(&call.caller), ..task.clone() };
         let shown = self.session_control.token_key()?.encrypt_value(&owner(&call.caller), task)?;
         if let Some(session) = call.session.as_ref().filter(|_| !call.is_sessionless) {
             session.tasks.add(&shown, task);
@@ -157,7 +179,13 @@ impl Dispatcher {
     }
 
     pub(super) fn open_task(&self, caller: &CallerInfo, shown: &str) -> Option<Task> {
-        self.session_control.token_key()?.decrypt_value(&owner(caller), shown)
+        let task: Task = self.session_control.token_key()?.decrypt_value(&owner(caller), shown)?;
+        (task.owner_since.is_none() || task.owner_since == self.owner_since(caller)).then_some(task)
+    }
+
+    fn owner_since(&self, CallerInfo { identity, .. }: &CallerInfo) -> Option<u64> {
+        let key = (identity.tenant.clone(), identity.principal.clone());
+        self.cluster.state().principals.get(&key).map(|principal| principal.value.created_at.0)
     }
 
     pub(crate) fn remember_tasks(&self, session: &Session, ids: &[String]) {

@@ -4,5 +4,5 @@
 mod ids;
 mod requests;
 
-pub(crate) use ids::{RELATED, SessionTasks, Task};
+pub(crate) use ids::{SessionTasks, Task};
 pub(crate) use requests::TaskRequest;

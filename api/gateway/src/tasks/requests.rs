@@ -13,9 +13,11 @@ use tokio::time::timeout;
 use super::ids::Task;
 use crate::call::upstream_failure;
 use crate::config::ms;
+use crate::delivery::Origin;
 use crate::dispatch::{Dispatcher, Sender};
 use crate::json::{Kind, Message, RawObject, RequestId, RpcError, raw, string};
 use crate::pool::{expose_questions, notification_out, request_out};
+use crate::protocol::forwarded;
 use crate::protocol::links::{expose_content, expose_meta};
 use crate::session::{EventLog, Flight};
 use crate::upstream::{Connection, Inbound, InitializeParams, UpstreamError};
@@ -86,14 +88,8 @@ impl Dispatcher {
         let upstream = task.upstream().and_then(|id| self.directory.upstream(&caller.tenant, &id));
         let upstream = upstream.filter(|found| task.is_of(found)).ok_or_else(unknown)?;
         let check_right = || async {
-            if self.policy.may_call(caller, &task.item)
-                && caller.server.as_ref().is_none_or(|server| server.offers(&task.item))
-            {
-                return crate::mask::check_task(self, caller, &task.item, task.parked.as_ref());
-            }
-            Err(RpcError::refused(
-                &self.policy.refuse(caller, ItemKind::Tool, &task.item, Reason::NoPermission).await,
-            ))
+            self.deliveries.check_right(caller, ItemKind::Tool, &task.item).await?;
+            crate::mask::check_task(self, caller, &task.item, task.parked.as_ref())
         };
         check_right().await?;
         session.iter().filter(|_| !is_sessionless).for_each(|session| session.tasks.add(&shown, &task));
@@ -104,13 +100,14 @@ impl Dispatcher {
         // The result is waited for as long as the task takes.
         let within =
             ms(if method == "tasks/result" { limits::CALL_TIMEOUT_MS_MAX } else { upstream.call_timeout_ms });
-        let params = params.with("taskId", string(&task.id));
+        let params = forwarded::params(params)?.with("taskId", string(&task.id));
         let answer = timeout(within, self.exchange_about(request, (&upstream, &task), method, &params)).await;
+        // An error can have the upstream's text too.
+        self.release_for(request, task.origin()).await?;
         let mut answer = answer.unwrap_or(Err(UpstreamError::TimedOut)).map_err(|error| match error {
             UpstreamError::SessionLost { .. } | UpstreamError::StateLost => unknown(),
             error => upstream_failure(&error, upstream.id.as_str(), session.as_deref()),
         })?;
-        check_right().await?;
         if let Some(mut result) = answer.object("result") {
             if result.source("taskId").is_some() {
                 result.set("taskId", string(&shown));
@@ -122,6 +119,13 @@ impl Dispatcher {
         }
         session.iter().for_each(|session| session.tasks.show_related(&upstream.id, &mut answer, "result"));
         Ok(answer)
+    }
+
+    /// Lets content of a task into the request's stream.
+    pub(crate) async fn release_for(&self, request: &TaskRequest, origin: Origin) -> Result<(), RpcError> {
+        self.deliveries.release(&request.sender.caller, &origin).await?;
+        request.sink.add_origin(origin);
+        Ok(())
     }
 
     async fn exchange_about(
@@ -158,7 +162,13 @@ impl Dispatcher {
         let _permit = slot.state.permit(ms(upstream.call_timeout_ms)).await.ok_or(UpstreamError::TimedOut)?;
         let mut exchange = connection.request(method, params).await;
         loop {
-            let outgoing = match exchange.next().await {
+            let inbound = exchange.next().await;
+            if matches!(inbound, Inbound::Interim(_))
+                && let Err(error) = self.release_for(request, task.origin()).await
+            {
+                return Ok(error.to_object(request.id.raw.clone()));
+            }
+            let outgoing = match inbound {
                 Inbound::Answer(answer) => return Ok(answer.object),
                 Inbound::Failed(error) => return Err(error),
                 Inbound::Interim(message @ Message { kind: Kind::Request { .. }, .. }) => {

@@ -11,6 +11,7 @@ use serde::{Deserialize, Serialize};
 use tokio::time::{Duration, Instant};
 use tokio_util::sync::CancellationToken;
 
+use crate::delivery::Checks;
 use crate::dispatch::Dispatcher;
 use crate::json::Message;
 use crate::peer_rpc;
@@ -34,6 +35,11 @@ pub(super) enum Stage {
     Answered {
         at_ms: u64,
         answer: String,
+        #[serde(default)]
+        passed: Checks,
+        /// The call was not admitted, so the answer has nothing of the upstream.
+        #[serde(default)]
+        is_refusal: bool,
     },
 }
 
@@ -45,8 +51,8 @@ struct StageMessage {
     stage: Option<Stage>,
 }
 
-/// An upstream's request to the client of a running task.
-pub(super) type Question = (Arc<Session>, Arc<Message>);
+/// An upstream's request to the client of a running task, and the checks that it has passed.
+pub(super) type Question = (Arc<Session>, Arc<Message>, Checks);
 
 struct TaskEntry {
     approval: RecordId,
@@ -192,7 +198,12 @@ mod tests {
             let results = Results::default();
             let set = |number, stage| results.set(&names(number).0, &names(number).1, stage);
             let has = |number| results.stage(&names(number).0, &names(number).1).is_some();
-            let answered = || Stage::Answered { at_ms: 0, answer: "x".repeat(bytes) };
+            let answered = || Stage::Answered {
+                at_ms: 0,
+                answer: "x".repeat(bytes),
+                passed: Checks::default(),
+                is_refusal: false,
+            };
             set(0, Stage::Running);
             (1..=count).for_each(|number| drop(set(number, answered())));
             assert!(has(1));

@@ -17,12 +17,14 @@ use super::results::{KEPT, Stage};
 use super::wait::{LOOK_EVERY, WAITING_MAX};
 use super::{PendingApproval, Verdict};
 use crate::call::GatewayCall;
+use crate::delivery::Origin;
 use crate::dispatch::Dispatcher;
 use crate::json::{Message, RawObject, RpcError, code, number, raw, string, string_of};
 use crate::mask::has_masks;
 use crate::pool::server_request_number;
+use crate::protocol::forwarded::RELATED;
 use crate::protocol::modern::ALL_QUESTIONS;
-use crate::tasks::{RELATED, Task, TaskRequest};
+use crate::tasks::{Task, TaskRequest};
 
 const POLL_MS: u64 = 1_000;
 /// The member of `_meta` that names the approval for which a task waits.
@@ -111,7 +113,8 @@ impl Dispatcher {
         Ok(Message::with_result(result.to_raw()).object)
     }
 
-    /// With `runs`, begins the call if it is approved.
+    /// With `runs`, begins the call if it is approved, and releases what it has returned. Without, the status must not
+    /// reach the client.
     async fn status_of_task(
         self: &Arc<Self>,
         about: &TaskQuery<'_>,
@@ -132,17 +135,25 @@ impl Dispatcher {
             let answer = Message::of_line(error.to_response(None).into()).map(|message| message.object);
             TaskStatus::Answered(self.cluster.now_ms(), answer.unwrap_or_default())
         };
+        let release = |passed| self.release_for(about.request, Origin::of_tool(about.item, passed));
         Ok(match (stage, pending) {
-            (Some(Stage::Answered { at_ms, answer }), _) => {
+            (Some(Stage::Answered { at_ms, answer, passed, is_refusal }), _) => {
+                if runs && !is_refusal {
+                    release(passed).await?;
+                }
                 TaskStatus::Answered(at_ms, RawObject::parse(answer).unwrap_or_default())
             }
             (Some(Stage::Cancelled), _) => TaskStatus::Cancelled,
             (Some(Stage::Running), _) => {
-                let question = self.results.question(tenant, id).filter(|(session, question)| {
+                let question = self.results.question(tenant, id).filter(|(session, question, _)| {
                     let number = question.request_id().and_then(|id| server_request_number(&id.raw));
                     session.id == sender.id && number.is_some_and(|number| session.awaits(number))
                 });
-                question.map_or(TaskStatus::Running, |(_, question)| TaskStatus::Asking(question))
+                let Some((_, question, passed)) = question.filter(|_| runs) else {
+                    return Ok(TaskStatus::Running);
+                };
+                release(passed).await?;
+                TaskStatus::Asking(question)
             }
             (None, None) => failed(ended(about.item, id)),
             (None, Some(pending)) if pending.verdict == Verdict::Refused => {
@@ -228,7 +239,7 @@ impl Dispatcher {
     /// Passes the client's input on to the upstream that has asked for it.
     fn update_parked(&self, about: &TaskQuery<'_>) -> RawObject {
         let TaskRequest { sender, params, .. } = about.request;
-        if let Some((session, question)) = self.results.question(&sender.caller.tenant, &about.approval)
+        if let Some((session, question, _)) = self.results.question(&sender.caller.tenant, &about.approval)
             && let Some((id, all)) = question.request_id().zip(params.object("inputResponses"))
             && let Some(input) =
                 if question.method() == ALL_QUESTIONS { Some(all) } else { all.object(&key_of(&question)) }

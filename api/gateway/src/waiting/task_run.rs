@@ -91,7 +91,7 @@ impl Dispatcher {
         cancelled: CancellationToken,
     ) {
         let (tenant, session, request) = (call.caller.tenant.clone(), call.session.clone(), call.id.clone());
-        let of = call.caller.session;
+        let (of, item) = (call.caller.session, call.target.item.clone());
         // A standing approval would let two nodes run it. Each has claimed the task before it asks, so one at least yields.
         if self.exchange_stage(&tenant, &id, None).await.is_some() {
             call.sink.finish();
@@ -104,8 +104,8 @@ impl Dispatcher {
             let questions = async {
                 while let Some(event) = reader.next().await {
                     let asked = Message::of_line(event.message).filter(|one| one.request_id().is_some());
-                    if let Some(question) = session.clone().zip(asked.map(Arc::new)) {
-                        self.results.ask(&tenant, &id, question);
+                    if let Some((session, question)) = session.clone().zip(asked.map(Arc::new)) {
+                        self.results.ask(&tenant, &id, (session, question, event.origins.passed_by(&item)));
                     }
                 }
             };
@@ -123,6 +123,7 @@ impl Dispatcher {
             session.remove_server_requests(call.sink.stream);
             session.forget_stream(call.sink.stream);
         }
+        let passed = call.sink.origins().passed_by(&item);
         drop(call);
         let answer = String::from_utf8_lossy(&line.into_bytes()).into_owned();
         if outcome.is_err_and(|reason| is_retryable(reason, &answer)) {
@@ -132,7 +133,8 @@ impl Dispatcher {
             return;
         }
         // The others learn it first, so an end that a client has seen outlasts this node.
-        let ended = Stage::Answered { at_ms: self.cluster.now_ms(), answer };
+        let ended =
+            Stage::Answered { at_ms: self.cluster.now_ms(), answer, passed, is_refusal: outcome.is_err() };
         let mut shared = std::pin::pin!(self.exchange_stage(&tenant, &id, Some(ended.clone())));
         let is_late = timeout(SHARED_WITHIN, &mut shared).await.is_err();
         self.results.set(&tenant, &id, ended);

@@ -358,6 +358,15 @@ impl CallPolicy for Fake {
         !self.denied.lock().unwrap().contains(item)
     }
 
+    fn expose<'a>(
+        &'a self,
+        _: &'a CallerInfo,
+        _: ItemKind,
+        _: &'a str,
+    ) -> BoxFuture<'a, Result<(), Refused>> {
+        Box::pin(async { Ok(()) })
+    }
+
     fn asks_for_hints(&self, _: &CallerInfo) -> bool {
         *self.asks_for_hints.lock().unwrap()
     }

@@ -1,4 +1,4 @@
-//! Tests of notifications that have no meaning for the gateway, in both directions. They pass unchanged, and only to
+//! Tests of notifications that have no meaning for the gateway, in both directions. They pass only to
 //! where they are allowed.
 
 use std::sync::atomic::Ordering;
@@ -38,8 +38,9 @@ async fn custom_notification_reaches_only_admitted_upstreams() {
     neighbour.call(3, "used__t", json!({})).await;
     let text = r#"{"jsonrpc":"2.0","x-top":1.50,"method":"notifications/x-team/note","params":{"n": 1.000,"big":98765432109876543210,"_meta":{"k":1e5}},"after":[ ]}"#;
     assert_eq!(notify(&client, text).await, 202);
-    // The upstream has received it once and unchanged by the time it is answered.
-    assert_eq!(other.texts(CUSTOM), [text]);
+    // The upstream has received it once by the time it is answered: the same values in a new envelope.
+    let sent = r#"{"jsonrpc":"2.0","method":"notifications/x-team/note","params":{"n":1.000,"big":98765432109876543210,"_meta":{"k":1e5}}}"#;
+    assert_eq!(other.texts(CUSTOM), [sent]);
     assert_eq!(*listed.initialized.lock().unwrap(), 1);
     assert!(listed.texts(CUSTOM).is_empty() && all.texts(CUSTOM).is_empty());
     world.shutdown().await;

@@ -45,6 +45,10 @@ impl AdmittedCall for EnforcedCall {
         self.0.depends_on_exposure()
     }
 
+    fn exposes(&self) -> bool {
+        !self.0.admission().rules.flow.sources().is_empty()
+    }
+
     fn masks(&self) -> &[Arc<Mask>] {
         self.0.masks()
     }

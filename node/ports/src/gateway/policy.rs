@@ -32,6 +32,15 @@ impl CallPolicy for GatewayPort {
         }
     }
 
+    fn expose<'a>(
+        &'a self,
+        caller: &'a CallerInfo,
+        kind: ItemKind,
+        item: &'a str,
+    ) -> BoxFuture<'a, Result<(), Refused>> {
+        Box::pin(async move { self.enforcer.expose(&facts(caller), kind, item).await })
+    }
+
     fn asks_for_hints(&self, caller: &CallerInfo) -> bool {
         let policy = &self.enforcer.view().policy;
         policy.asks_for_hints(&caller.tenant) || policy.asks_for_hints(&caller.identity.tenant)

@@ -76,7 +76,7 @@ pub(super) fn record_call(change: &mut Change<'_>, admission: &Admission) {
     let deciding = admission.role_path.last().and_then(|id| role(state, tenant, id));
     let is_cross_tenant = *tenant != admission.tenant;
     let mut held = deciding.into_iter().flat_map(|role| &role.permissions);
-    let used = held.find(|permission| executes(permission, &admission.item, is_cross_tenant));
+    let used = held.find(|permission| executes(state, permission, &admission.item, is_cross_tenant));
     if let Some(activity) = after_use(state, &key, used.into_iter()) {
         put(change, key, activity);
     }

@@ -10,7 +10,7 @@ use std::collections::BTreeSet;
 
 use crate::activity::{Admission, Caller};
 use crate::apply::holdings::{grants, is_built_in, is_past, reachable_roles, role};
-use crate::decide::{CallDestination, split_item, upstream_in};
+use crate::decide::{CallDestination, Matching, split_item, upstream_in};
 use crate::ids::{GrantId, ProjectId, RoleId, RuleId, TenantId};
 use crate::lookup::{of_tenant, records_of_tenant};
 use crate::model::{CallConditions, Constraints, DenySubject, Grant, Permission, Role};
@@ -59,7 +59,8 @@ fn identity_stands(state: &State, caller: &Caller, item: &str) -> bool {
 fn key_covers(state: &State, caller: &Caller, item: &str) -> bool {
     let key = caller.key.as_ref().and_then(|id| state.api_keys.get(id)).map(|record| &record.value);
     key.is_some_and(|key| {
-        let tool = key.tools.is_empty() || key.tools.iter().any(|glob| glob.matches(item));
+        let tool =
+            key.tools.is_empty() || key.tools.iter().any(|glob| Matching::of(state).allows(glob, item));
         tool && in_scope(&key.projects, caller.project.as_ref())
     })
 }
@@ -80,18 +81,18 @@ fn path_stands(state: &State, admission: &Admission) -> bool {
         .iter()
         .zip(admission.role_path.iter().skip(1))
         .all(|(role, next)| role.inherits_from.contains(next));
-    let covers = |permission| executes(permission, &admission.item, is_cross_tenant(admission));
+    let covers = |permission| executes(state, permission, &admission.item, is_cross_tenant(admission));
     grant_stands
         && linked
         && roles.iter().all(|role| project_allowed(&role.constraints, project.as_ref()))
         && roles.last().is_some_and(|last| last.permissions.iter().any(covers))
 }
 
-pub(super) fn executes(permission: &Permission, item: &str, cross_tenant: bool) -> bool {
+pub(super) fn executes(state: &State, permission: &Permission, item: &str, cross_tenant: bool) -> bool {
     match permission {
         Permission::GlobalAdmin => true,
         Permission::ToolAll => !cross_tenant,
-        Permission::ToolExecute(glob) => !cross_tenant && glob.matches(item),
+        Permission::ToolExecute(glob) => !cross_tenant && Matching::of(state).allows(glob, item),
         _ => false,
     }
 }
@@ -181,8 +182,10 @@ fn item_stands(state: &State, admission: &Admission) -> bool {
 /// Whether the item has no label that the admitting node did not know of. INVARIANT: P9
 fn labels_stand(state: &State, admission: &Admission) -> bool {
     let known = admission.rules.flow.labels;
-    of_tenant(&state.plain.tool_labels, &admission.tenant)
-        .all(|record| known.includes(record.labels) || !record.covers(&admission.item))
+    of_tenant(&state.plain.tool_labels, &admission.tenant).all(|record| {
+        known.includes(record.labels)
+            || !Matching::of(state).covers(&record.tools, &record.except_tools, &admission.item)
+    })
 }
 
 /// Whether no deny rule matches and every restriction is met by one of the caller's roles. For an operator in another
@@ -195,7 +198,7 @@ fn rules_allow(state: &State, admission: &Admission) -> bool {
     let mut memberships = Memberships { state, caller, conditions, any: None, effective: None };
     let denied = records_of_tenant(&state.denies, tenant).any(|(_, record)| {
         let rule = &record.value;
-        rule.tools.matches(item)
+        Matching::of(state).restricts(&rule.tools, item)
             && !rule.observe
             && rule.is_in_force(state.log_time)
             && conditions.apply(record.revision, rule.when.as_deref())
@@ -209,7 +212,7 @@ fn rules_allow(state: &State, admission: &Admission) -> bool {
     !denied
         && records_of_tenant(&state.restrictions, tenant).all(|((_, id), record)| {
             let rule = &record.value;
-            let applies = rule.tools.matches(item)
+            let applies = Matching::of(state).restricts(&rule.tools, item)
                 && !rule.observe
                 && (conditions.apply(record.revision, rule.when.as_deref())
                     || admission.rules.conditional.contains(id));

@@ -7,7 +7,7 @@ use std::fmt;
 use serde::de::{Deserializer as _, MapAccess, SeqAccess, Visitor};
 use serde_json::value::RawValue;
 
-use crate::decide::number;
+use crate::decide::{folded_name, number};
 
 const ANY: &str = "*";
 
@@ -37,10 +37,6 @@ pub(super) fn scalar(json: &str) -> Option<Cow<'_, str>> {
         .then(|| number(json).map_or(Cow::Borrowed(json), |exact| Cow::Owned(exact.normalize().to_string())))
 }
 
-fn folded(name: &str) -> impl Iterator<Item = char> {
-    name.chars().flat_map(char::to_uppercase).flat_map(char::to_lowercase)
-}
-
 /// Parses one level, and keeps the children that `step` names.
 struct Children<'s> {
     step: &'s str,
@@ -68,7 +64,8 @@ impl<'j> Visitor<'j> for Children<'_> {
         let mut found = Vec::new();
         // Names are read as raw text, so that one with a broken escape does not hide its neighbors.
         while let Some((name, value)) = object.next_entry::<&'j RawValue, &'j RawValue>()? {
-            if self.step == ANY || scalar(name.get()).is_some_and(|name| folded(&name).eq(folded(self.step)))
+            if self.step == ANY
+                || scalar(name.get()).is_some_and(|name| folded_name(&name).eq(folded_name(self.step)))
             {
                 found.push(value.get());
             }

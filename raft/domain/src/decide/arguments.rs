@@ -180,23 +180,30 @@ pub(crate) fn number(text: &str) -> Option<Decimal> {
     .ok()
 }
 
+fn is_plain_ascii(name: &str) -> bool {
+    name.bytes().all(|byte| matches!(byte, 1..=0x7f))
+}
+
 fn position(step: &str) -> Option<usize> {
     let is_plain = step.bytes().all(|byte| byte.is_ascii_digit()) && (step == "0" || !step.starts_with('0'));
     step.parse().ok().filter(|_| is_plain)
 }
 
+/// Returns a member's name as the laxest parsers compare it: without case, and only up to a zero byte.
+pub fn folded_name(name: &str) -> impl Iterator<Item = char> {
+    let letters = name.chars().take_while(|c| *c != '\0').map(|c| if c == 'İ' { 'i' } else { c });
+    letters.flat_map(char::to_uppercase).flat_map(char::to_lowercase)
+}
+
 impl Members {
     /// Some readers take the first of two equal names, some the last, and Go's ignores case.
     fn get(&self, wanted: &SmolStr) -> Result<&Node, NoValue> {
-        fn folded(name: &str) -> impl Iterator<Item = char> {
-            name.chars().flat_map(char::to_uppercase).flat_map(char::to_lowercase)
-        }
         let is_ascii = wanted.is_ascii();
         let mut found = None;
         for (name, node) in &self.all {
-            let is_alike = match is_ascii && (self.are_ascii || name.is_ascii()) {
+            let is_alike = match is_ascii && (self.are_ascii || is_plain_ascii(name)) {
                 true => name.eq_ignore_ascii_case(wanted),
-                false => folded(name).eq(folded(wanted)),
+                false => folded_name(name).eq(folded_name(wanted)),
             };
             if is_alike && (name != wanted || found.replace(node).is_some()) {
                 return Err(NoValue::Unreadable);
@@ -248,7 +255,7 @@ impl<'a> Visitor<'a> for JsonLevel<'a> {
             }
             members.push((name, self.node(value)));
         }
-        let are_ascii = members.iter().all(|(name, _)| name.is_ascii());
+        let are_ascii = members.iter().all(|(name, _)| is_plain_ascii(name));
         Ok(Inner::Members(Members { all: members, are_ascii }))
     }
 }

@@ -45,7 +45,7 @@ fn rule_text(state: &State, request: &Request<'_>, denial: &Denial) -> Option<St
     let (id, item) = (denial.rule.as_ref()?, request.action.item()?);
     let when = |when: Option<&CallConditions>| when.map(|when| format!(" when {}", when_text(when, item)));
     let key = (request.tenant.clone(), id.clone());
-    let deny = state.denies.get(&key).map(|rule| &rule.value).filter(|rule| rule.tools.matches(item));
+    let deny = state.denies.get(&key).map(|rule| &rule.value).filter(|rule| rule.tools.restricts(item));
     let is_restricted = matches!(denial.reason, Reason::ToolRestricted | Reason::ApprovalRequired);
     if let Some(deny) = deny.filter(|_| !is_restricted) {
         let whom = match &deny.subject {
@@ -179,7 +179,7 @@ fn parts(all: &CallConditions) -> Vec<(CallConditions, String)> {
 
 /// Says which calls of `item` a rule concerns.
 pub(super) fn when_text(when: &CallConditions, item: &str) -> String {
-    let concerns = |part: &CallConditions| tools_of(part).is_none_or(|tools| tools.matches(item));
+    let concerns = |part: &CallConditions| tools_of(part).is_none_or(|tools| tools.restricts(item));
     let texts = parts(when).into_iter().filter(|(part, _)| concerns(part)).map(|(_, text)| text);
     let text = texts.collect::<Vec<_>>().join(" and ");
     if text.is_empty() { "it is called".to_owned() } else { text }

@@ -77,7 +77,7 @@ impl CompiledPrincipal {
         wanted: HashedAction<'w>,
         global_only: bool,
     ) -> CoveringPaths<'_, 'w> {
-        let probe = wanted.item().map(Probe::of);
+        let probe = wanted.indexed_item().map(Probe::of);
         CoveringPaths { principal: self, wanted, global_only, probe, passed: 0, left: PathSet::default() }
     }
 

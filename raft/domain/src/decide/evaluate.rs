@@ -12,7 +12,7 @@
 //!    For administration by operators only the conditions of `system` count, so that they can help a tenant that locked
 //!    itself out;
 //! 7. explicit denies, lowest rule id first;
-//! 8. the item's upstream: known, enabled, the item not disabled;
+//! 8. the item's upstream: known, enabled, the item not disabled, its URI not ambiguous;
 //! 9. role paths. If none allows, the path that is nearest to allowing gives its hardest failure, in the order of
 //!    `Failures::REASONS`. If none covers the action the reason is `NoPermission`, or `CrossTenant` in another tenant;
 //! 10. tool restrictions, lowest rule id first;
@@ -29,6 +29,7 @@ use crate::decide::permissions::HashedAction;
 use crate::decide::resolved_request::RequestRecords;
 use crate::decide::roles::InheritancePath;
 use crate::decide::tenant::{CompiledGrant, CompiledPrincipal, CompiledTenant};
+use crate::decide::uri::ambiguity;
 use crate::decide::{Action, CompiledPolicy, Decision, Denial, Evidence, Reason, Request, RolePath};
 use crate::ids::{ProjectId, RuleId};
 use crate::model::{ApiKey, InspectionRule, Permission};
@@ -112,6 +113,12 @@ impl CompiledPolicy {
         if let Some(item) = item {
             caller.pass_denies(request, item, &facts)?;
             named.offered.usable?;
+            if let Some(why) = ambiguity(item.text) {
+                return Err(DenialDetail {
+                    clause: Some(why.to_owned()),
+                    ..Reason::ArgumentNotAllowed.into()
+                });
+            }
         }
         let chosen = caller.choose_path(wanted, &facts)?;
         let passed = item.map(|item| caller.pass_restrictions(item, &facts)).transpose()?.unwrap_or_default();
@@ -189,7 +196,7 @@ fn check_scope(key: &ApiKey, request: &Request<'_>, facts: &Facts<'_>) -> Result
         || (facts.call.unknown.project && facts.call.lenient)
         || facts.project.is_some_and(|p| key.projects.contains(p));
     let tool = key.tools.is_empty()
-        || request.action.item().is_some_and(|item| key.tools.iter().any(|glob| glob.matches(item)));
+        || request.action.item().is_some_and(|item| key.tools.iter().any(|glob| glob.allows(item)));
     let administers = key.self_service.is_some() && matches!(request.action, Action::Administer(_));
     if project && tool && !administers { Ok(()) } else { Err(Reason::KeyScope) }
 }

@@ -94,7 +94,7 @@ impl FieldCheck {
     }
 
     pub(super) fn concerns(&self, target: &ItemTarget<'_>) -> bool {
-        self.tools.as_ref().is_none_or(|tools| tools.matches(target.item))
+        self.tools.as_ref().is_none_or(|tools| tools.restricts(target.item))
     }
 
     /// `default` applies to a `*` for which the condition does not say how many values must match.

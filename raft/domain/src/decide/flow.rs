@@ -42,7 +42,7 @@ impl FlowRules {
     pub(super) fn of_call(&self, item: Hashed<'_>, exposure: Option<FlowLabels>) -> CallFlow {
         let records = self.labels.matching(item).map(|(_, record)| &**record);
         let flow = records
-            .filter(|record| !record.except_tools.iter().any(|tools| tools.matches(item.text)))
+            .filter(|record| !record.except_tools.iter().any(|tools| tools.allows(item.text)))
             .fold(CallFlow::default(), CallFlow::with);
         let is_guarded = self.guards.matching(item).any(|(_, wanted)| flow.labels.meet(*wanted));
         CallFlow { decided_on: is_guarded.then(|| exposure.unwrap_or(FlowLabels::SOURCES)), ..flow }

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use crate::decide::index::Index;
+use crate::decide::uri::Resource;
 use crate::decide::{CompiledPolicy, Reason};
 use crate::ids::{RecordId, TenantId, UpstreamId};
 use crate::model::{Environment, Tenant, Upstream, VirtualServer};
@@ -27,6 +28,18 @@ struct CompiledUpstream {
     enabled: bool,
     environment: Environment,
     disabled_tools: Index<String, ()>,
+}
+
+impl CompiledUpstream {
+    /// `name` is the item's own name.
+    fn disables(&self, item: &str, name: &str) -> bool {
+        let Upstream { id, disabled_tools, .. } = &*self.record;
+        self.disabled_tools.contains(name)
+            || Resource::of(item).is_some_and(|uri| {
+                let mut names = disabled_tools.iter().filter(|name| !name.contains('*'));
+                names.any(|name| uri.is_restricted_by(&format!("{id}{SEPARATOR}{name}")))
+            })
+    }
 }
 
 /// A tenant's own upstreams, and which of the shared ones it may see.
@@ -70,7 +83,7 @@ impl Upstreams {
         };
         let usable = match upstream.enabled {
             false => Err(Reason::UpstreamDisabled),
-            true if upstream.disabled_tools.contains(name) => Err(Reason::ToolDisabled),
+            true if upstream.disables(item, name) => Err(Reason::ToolDisabled),
             true => Ok(()),
         };
         ItemAvailability { usable, environment: upstream.environment }

@@ -2,6 +2,7 @@
 
 use crate::decide::Action;
 use crate::decide::index::{Hashed, Index, head};
+use crate::decide::uri::{Resource, is_uri};
 use crate::model::{Glob, Permission};
 
 /// The administrative permissions that `GlobalRead` covers.
@@ -29,6 +30,11 @@ impl<'a> HashedAction<'a> {
             Self::Execute(item) | Self::View(item) => Some(item),
             Self::Administer(_) => None,
         }
+    }
+
+    /// The item, unless it is a URI, which filters could know under another spelling.
+    pub(super) fn indexed_item(self) -> Option<Hashed<'a>> {
+        self.item().filter(|item| !is_uri(item.text))
     }
 }
 
@@ -100,6 +106,10 @@ impl ToolPatterns {
 
     /// The least pattern that matches.
     fn first(&self, item: Hashed<'_>) -> Option<&Glob> {
+        if let Some(uri) = Resource::of(item.text) {
+            let all = self.exact.iter().map(|(glob, ())| glob).chain(self.globs.iter().map(|one| &one.glob));
+            return all.filter(|glob| uri.is_allowed_by(glob.as_str())).min();
+        }
         let exact = self.exact.find(item).map(|(glob, ())| glob);
         let glob = self.globs.iter().find(|pattern| pattern.matches(item)).map(|pattern| &pattern.glob);
         match (exact, glob) {

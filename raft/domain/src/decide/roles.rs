@@ -82,7 +82,9 @@ pub(super) struct RoleClosure {
 impl RoleClosure {
     /// Returns the positions of the paths that may cover the action, in order, and of broken ones.
     pub(super) fn candidates(&self, wanted: HashedAction<'_>) -> PathSet {
-        wanted.item().map_or_else(|| PathSet::first(self.paths.len()), |item| self.filter.select(item))
+        wanted
+            .indexed_item()
+            .map_or_else(|| PathSet::first(self.paths.len()), |item| self.filter.select(item))
     }
 
     /// Whether the role is reached, for a deny rule: conditions are ignored.

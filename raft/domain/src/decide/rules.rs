@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 
 use crate::decide::index::{Hashed, Index};
 use crate::decide::permissions::Prefix;
+use crate::decide::uri::Resource;
 use crate::ids::RuleId;
 use crate::model::Glob;
 
@@ -16,21 +17,29 @@ pub(super) struct Rules<R> {
     exact: Index<String, Box<[usize]>>,
     /// Ascending by position.
     globs: Box<[(Prefix, Glob, usize)]>,
+    /// The pattern of each rule. URIs have many spellings, so no index finds their rules.
+    patterns: Box<[Glob]>,
 }
 
 impl<R> Default for Rules<R> {
     fn default() -> Self {
-        Self { rules: Box::default(), exact: Index::default(), globs: Box::default() }
+        Self {
+            rules: Box::default(),
+            exact: Index::default(),
+            globs: Box::default(),
+            patterns: Box::default(),
+        }
     }
 }
 
 impl<R> Rules<R> {
     /// `rules` come in ascending order of their ids.
     pub(super) fn new(rules: impl IntoIterator<Item = (RuleId, Glob, R)>) -> Self {
-        let (mut kept, mut globs) = (Vec::new(), Vec::new());
+        let (mut kept, mut globs, mut patterns) = (Vec::new(), Vec::new(), Vec::new());
         let mut exact: BTreeMap<String, Vec<usize>> = BTreeMap::new();
         for (at, (id, glob, rule)) in rules.into_iter().enumerate() {
             kept.push((id, rule));
+            patterns.push(glob.clone());
             if glob.is_exact() {
                 exact.entry(glob.as_str().to_owned()).or_default().push(at);
             } else {
@@ -41,6 +50,7 @@ impl<R> Rules<R> {
             rules: kept.into(),
             exact: Index::new(exact.into_iter().map(|(name, at)| (name, at.into()))),
             globs: globs.into(),
+            patterns: patterns.into(),
         }
     }
 
@@ -72,10 +82,20 @@ impl<R> Rules<R> {
     }
 
     fn by_pattern(&self, item: Hashed<'_>) -> impl Iterator<Item = usize> {
-        let globs = self.globs.iter();
+        let of_uri = if self.patterns.is_empty() { None } else { self.by_uri(item.text) };
+        let globs = if of_uri.is_some() { [].iter() } else { self.globs.iter() };
         globs
             .filter(move |(prefix, glob, _)| prefix.admits(item) && glob.matches(item.text))
             .map(|(.., at)| *at)
+            .chain(of_uri.unwrap_or_default())
+    }
+
+    /// Returns the positions that [`Rules::by_name`] does not find. `None` if the item is not a URI.
+    fn by_uri(&self, item: &str) -> Option<Vec<usize>> {
+        let uri = Resource::of(item)?;
+        let others =
+            self.patterns.iter().enumerate().filter(|(_, glob)| glob.as_str() != item || !glob.is_exact());
+        Some(others.filter(|(_, glob)| uri.is_restricted_by(glob.as_str())).map(|(at, _)| at).collect())
     }
 }
 

@@ -128,7 +128,7 @@ fn concerned(
 
 fn times_of_denies(state: &State, request: &Request<'_>) -> Vec<TimestampMs> {
     let denies = of_tenant(&state.denies, request.tenant).map(|(_, deny)| deny);
-    let denies = denies.filter(|deny| request.action.item().is_some_and(|item| deny.tools.matches(item)));
+    let denies = denies.filter(|deny| request.action.item().is_some_and(|item| deny.tools.restricts(item)));
     denies.flat_map(|deny| [deny.starts_at, deny.expires_at]).flatten().collect()
 }
 

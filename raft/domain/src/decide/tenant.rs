@@ -12,6 +12,7 @@ use crate::decide::items::Upstreams;
 use crate::decide::roles::{InheritancePath, RoleCache, RoleClosure, RoleCompiler};
 use crate::decide::scan::of_tenant;
 use crate::decide::tool_rules::ToolRules;
+use crate::decide::uri::Resource;
 use crate::ids::{GrantId, PrincipalId, ProjectId, RecordId, RoleId, TenantId};
 use crate::model::{Environment, Grant, PrincipalKind, SealMode, StandingApproval, Tenant, TenantStatus};
 use crate::state::State;
@@ -223,7 +224,12 @@ impl CompiledTenant {
     }
 
     pub(super) fn seal_mode(&self, item: Option<Hashed<'_>>) -> SealMode {
-        let tool = item.and_then(|item| self.tool_seal_modes.find(item));
+        let by_uri = |item| {
+            let uri = Resource::of(item)?;
+            let mut modes = self.tool_seal_modes.iter().filter(|(name, _)| !name.contains('*'));
+            modes.find(|(name, _)| uri.is_restricted_by(name))
+        };
+        let tool = item.and_then(|item| self.tool_seal_modes.find(item).or_else(|| by_uri(item.text)));
         tool.map_or(self.seal_mode, |(_, mode)| *mode)
     }
 }

@@ -62,7 +62,7 @@ pub fn uses(state: &State, call: &CallUse<'_>) -> Vec<TouchedLimit> {
     touch(home, LimitId::GrantCost(call.path.grant.clone()), principal);
     for rule in state.lookup.rated(call.tenant) {
         let key = (call.tenant.clone(), rule.clone());
-        if state.restrictions.get(&key).is_some_and(|record| record.value.tools.matches(call.item)) {
+        if state.restrictions.get(&key).is_some_and(|record| record.value.tools.restricts(call.item)) {
             touch(call.tenant, LimitId::RuleRate(rule.clone()), Arc::from(""));
         }
     }
@@ -101,7 +101,7 @@ fn budget_subject(budget: &Budget, call: &CallUse<'_>) -> Option<Arc<str>> {
             // A principal of another tenant may have the same name.
             call.principal == principal && call.caller_tenant == call.tenant
         })
-        && scope.tools.as_ref().is_none_or(|tools| tools.matches(call.item))
+        && scope.tools.as_ref().is_none_or(|tools| tools.restricts(call.item))
         && scope.upstream.as_ref().is_none_or(|upstream| call.upstream == upstream)
         && scope.model.as_ref().is_none_or(|model| call.model == model)
         && scope.cost_center.as_ref().is_none_or(|center| call.cost_center == center);

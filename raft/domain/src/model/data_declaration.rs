@@ -1,5 +1,6 @@
 //! Data declarations, which say that calls of some tools carry health data or customers' personal data.
 
+use crate::decide::Matching;
 use crate::ids::{RecordId, TenantId};
 use crate::inspection::Finding;
 use crate::lookup::of_tenant;
@@ -73,8 +74,7 @@ impl DataDeclaration {
     }
 
     pub fn covers(&self, item: &str) -> bool {
-        let matches = |tools: &Glob| tools.matches(item);
-        self.tools.iter().any(matches) && !self.except_tools.iter().any(matches)
+        Matching::Uris.covers(&self.tools, &self.except_tools, item)
     }
 
     /// Whether it accounts for a finding of `class` in a call of `item`. Health data includes personal data.

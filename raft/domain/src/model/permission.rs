@@ -50,11 +50,16 @@ impl Glob {
         literal.starts_with(&start) || (!self.is_exact() && start.starts_with(literal))
     }
 
-    /// Time: O(pattern x name) in the worst case, both bounded.
+    /// Compares literally. An item may be a URI, so decisions use [`Glob::allows`] and [`Glob::restricts`].
     pub fn matches(&self, name: &str) -> bool {
-        let star = self.0.bytes().position(|byte| byte == b'*');
-        let Some((first, more)) = star.and_then(|at| self.0.split_at_checked(at)) else {
-            return self.as_str() == name;
+        Self::text_matches(&self.0, name)
+    }
+
+    /// Time: O(pattern x name) in the worst case, both bounded.
+    pub(crate) fn text_matches(pattern: &str, name: &str) -> bool {
+        let star = pattern.bytes().position(|byte| byte == b'*');
+        let Some((first, more)) = star.and_then(|at| pattern.split_at_checked(at)) else {
+            return pattern == name;
         };
         let Some(mut rest) = name.strip_prefix(first) else { return false };
         if more == "*" {

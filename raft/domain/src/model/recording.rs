@@ -77,7 +77,7 @@ impl RecordingPlan {
 
 impl RecordingRule {
     pub fn covers(&self, item: &str) -> bool {
-        self.tools.matches(item) && !self.except_tools.iter().any(|except| except.matches(item))
+        self.tools.restricts(item) && !self.except_tools.iter().any(|except| except.allows(item))
     }
 
     /// Returns `plan`, extended to what this rule asks for `part`.

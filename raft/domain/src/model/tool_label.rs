@@ -1,5 +1,6 @@
 //! Tool labels, which say what a tool does with data. Flow rules are denies and restrictions with conditions on them.
 
+use crate::decide::Matching;
 use crate::ids::{RecordId, TenantId};
 use crate::limits;
 use crate::model::{Glob, named};
@@ -92,8 +93,7 @@ pub struct ToolLabel {
 
 impl ToolLabel {
     pub fn covers(&self, item: &str) -> bool {
-        let matches = |tools: &Glob| tools.matches(item);
-        self.tools.iter().any(matches) && !self.except_tools.iter().any(matches)
+        Matching::Uris.covers(&self.tools, &self.except_tools, item)
     }
 }
 

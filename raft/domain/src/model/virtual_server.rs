@@ -1,5 +1,6 @@
 //! Virtual servers: a selection of items served at its own URL. Policy refers to the items by their real names.
 
+use crate::decide::Matching;
 use crate::ids::{RecordId, TenantId, UpstreamId};
 use crate::model::Glob;
 use std::collections::BTreeMap;
@@ -51,9 +52,13 @@ impl VirtualServer {
     }
 
     pub fn offers(&self, item: &str) -> bool {
+        self.offers_by(Matching::Uris, item)
+    }
+
+    pub(crate) fn offers_by(&self, matching: Matching, item: &str) -> bool {
         let is_of_upstream =
             self.upstream.is_empty() || item.split_once("__").is_some_and(|(id, _)| id == self.upstream);
-        let matches = |pattern| Glob::new(pattern).is_ok_and(|glob| glob.matches(item));
+        let matches = |pattern| Glob::new(pattern).is_ok_and(|glob| matching.allows(&glob, item));
         is_of_upstream && (self.items.is_empty() || self.items.iter().any(matches))
     }
 

@@ -100,8 +100,8 @@ impl PriceBook {
     /// Returns the metering of a tool, if there is one.
     pub fn metering(&self, tenant: &TenantId, tool: &str) -> Option<&Arc<Metering>> {
         self.own_first(tenant, |own| {
-            let matching = own.meterings.candidates(tool).filter(|metering| metering.tools.matches(tool));
-            matching.max_by_key(|metering| (exactness(&metering.tools), &metering.id))
+            let matching = own.meterings.candidates(tool).filter(|metering| metering.tools.prices(tool));
+            matching.max_by_key(|metering| (exactness(&metering.tools, tool), &metering.id))
         })
     }
 
@@ -164,9 +164,9 @@ impl TenantRecords {
     /// Returns the newest price of the most exact pattern that has a valid one.
     fn tool(&self, tool: &str, at: TimestampMs) -> Option<&PriceEntry> {
         let valid =
-            self.tools.candidates(tool).filter(|(glob, entry)| entry.valid_from <= at && glob.matches(tool));
-        let best =
-            valid.max_by_key(|(glob, entry)| (exactness(glob), entry.valid_from, entry.version, &entry.id));
+            self.tools.candidates(tool).filter(|(glob, entry)| entry.valid_from <= at && glob.prices(tool));
+        let best = valid
+            .max_by_key(|(glob, entry)| (exactness(glob, tool), entry.valid_from, entry.version, &entry.id));
         best.map(|(_, entry)| entry.as_ref())
     }
 
@@ -181,8 +181,8 @@ impl TenantRecords {
 
 /// The order of patterns by exactness: a plain name before any pattern, a pattern with more letters before one with
 /// fewer, then by the pattern itself.
-fn exactness(glob: &Glob) -> (bool, usize, &Glob) {
-    (glob.is_exact(), glob.as_str().bytes().filter(|byte| *byte != b'*').count(), glob)
+fn exactness<'g>(glob: &'g Glob, tool: &str) -> (bool, usize, bool, &'g Glob) {
+    (glob.is_exact(), glob.as_str().bytes().filter(|byte| *byte != b'*').count(), glob.matches(tool), glob)
 }
 
 /// Returns the newest record that is already valid.

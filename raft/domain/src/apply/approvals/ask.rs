@@ -32,7 +32,8 @@ pub(super) fn park(
     }
     check_item(item)?;
     let found = change.state.call_rule(&request.tenant, rule);
-    let found = found.filter(|found| found.requires_approval && found.tools.matches(item));
+    let matching = crate::decide::Matching::of(change.state);
+    let found = found.filter(|found| found.requires_approval && matching.restricts(found.tools, item));
     let found = found.ok_or_else(|| not_found("restriction that asks for an approval", rule.as_str()))?;
     let lasts_ms = Some(found.approval_ms).filter(|ms| *ms > 0).unwrap_or(limits::APPROVAL_MS);
     let wanted = ApprovalSubject::Call { item: item.to_owned(), digest };

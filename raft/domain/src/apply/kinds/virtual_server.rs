@@ -5,6 +5,7 @@ use crate::apply::json::Object;
 use crate::apply::kinds::catalogue::check_search;
 use crate::apply::records::{CountBound, Kind, sum, texts};
 use crate::apply::validate::{Check, description, distinct, ensure, filled, invalid, list, long_list, text};
+use crate::decide::Matching;
 use crate::ids::{RecordId, TenantId, UpstreamId};
 use crate::limits;
 use crate::model::{Permission, VirtualServer};
@@ -76,7 +77,7 @@ impl Kind for VirtualServer {
         for (field, changed) in [("names", &self.names), ("descriptions", &self.descriptions)] {
             list(field, changed.len())?;
             ensure(
-                changed.keys().all(|real| self.offers(real)),
+                changed.keys().all(|real| self.offers_by(Matching::Literal, real)),
                 field,
                 "has a key that is not UPSTREAM__NAME of one of the items",
             )?;

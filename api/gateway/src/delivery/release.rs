@@ -1,0 +1,119 @@
+//! Releases content of an earlier call: its reader must still have the right, the content must have passed the checks
+//! that apply to the reader now, and the reader's key is exposed first. INVARIANT: P4, P9
+
+use std::sync::Arc;
+
+use only1mcp_domain::activity::ItemKind;
+use only1mcp_domain::data_access::DeclaredData;
+use only1mcp_domain::decide::{Decision, Reason};
+use only1mcp_domain::model::CallPart;
+use serde_json::json;
+
+use super::{Checks, Origin, Origins};
+use crate::json::{Message, RpcError, code};
+use crate::ports::{CallPolicy, CallerInfo, ClusterView};
+use crate::session::{Event, EventReader, Session};
+use crate::shared::Shared;
+use crate::upstream::Connection;
+
+pub(crate) struct Deliveries {
+    policy: Arc<dyn CallPolicy>,
+    cluster: Arc<dyn ClusterView>,
+}
+
+impl Deliveries {
+    pub(crate) fn new(shared: &Shared) -> Self {
+        Self { policy: shared.policy.clone(), cluster: shared.cluster.clone() }
+    }
+
+    /// Errors: the content is withheld.
+    pub(crate) async fn release(&self, caller: &CallerInfo, origin: &Origin) -> Result<(), RpcError> {
+        self.check(caller, origin).await?;
+        self.policy.expose(caller, origin.kind, &origin.item).await.map_err(|why| RpcError::refused(&why))?;
+        // Only now is the state known to be fresh. The first check keeps withheld content from exposing the key.
+        self.check(caller, origin).await
+    }
+
+    pub(crate) async fn release_all(&self, caller: &CallerInfo, origins: &Origins) -> Result<(), RpcError> {
+        for origin in origins.iter() {
+            self.release(caller, origin).await?;
+        }
+        Ok(())
+    }
+
+    /// Releases an upstream's message if it belongs to a task of the session. A withheld request is declined.
+    pub(crate) async fn release_of_task(
+        &self,
+        session: Option<&Arc<Session>>,
+        connection: &Connection,
+        message: &Message,
+    ) -> Result<Origins, RpcError> {
+        let mut origins = Origins::default();
+        let origin = session.and_then(|session| session.tasks.origin_of(&connection.upstream.id, message));
+        let Some((session, origin)) = session.zip(origin) else { return Ok(origins) };
+        let released = self.release(&session.caller, &origin).await;
+        if let (Err(_), Some(id)) = (&released, message.request_id()) {
+            let error = RpcError::new(code::BAD_REQUEST, "the client cannot be asked");
+            let _ = Box::pin(connection.send(&error.to_object(id.raw.clone()))).await;
+        }
+        origins.add(origin);
+        released.map(|()| origins)
+    }
+
+    /// Returns the next event that the caller may read. A withheld answer becomes an error, and other withheld events
+    /// are skipped. While this node cannot decide the stream ends, so that the client resumes it.
+    pub(crate) async fn next_event(&self, caller: &CallerInfo, reader: &mut EventReader) -> Option<Event> {
+        loop {
+            let event = reader.next().await?;
+            let Err(error) = self.release_all(caller, &event.origins).await else { return Some(event) };
+            if error.data.as_ref().and_then(|data| data.get("retry")?.as_bool()) == Some(true) {
+                return None;
+            }
+            if event.last {
+                let answer = Message::of_line(event.message)?.object;
+                return Some(Event { message: error.to_response(answer.get("id")).into(), ..event });
+            }
+        }
+    }
+
+    /// Errors: no call of the item could be allowed to the caller at this address. The refusal is recorded.
+    pub(crate) async fn check_right(
+        &self,
+        caller: &CallerInfo,
+        kind: ItemKind,
+        item: &str,
+    ) -> Result<(), RpcError> {
+        if self.policy.may_call(caller, item)
+            && caller.server.as_ref().is_none_or(|server| server.offers(item))
+        {
+            return Ok(());
+        }
+        Err(RpcError::refused(&self.policy.refuse(caller, kind, item, Reason::NoPermission).await))
+    }
+
+    async fn check(
+        &self,
+        caller: &CallerInfo,
+        Origin { kind, item, passed }: &Origin,
+    ) -> Result<(), RpcError> {
+        self.check_right(caller, *kind, item).await?;
+        let state = self.cluster.state();
+        let finder =
+            DeclaredData::of(&state, &caller.tenant, item).and_then(|data| data.finder(CallPart::Result));
+        match self.policy.may_view(caller, item, None) {
+            Decision::Allow(evidence) if passed.include(&Checks::required(&evidence, finder.is_some())) => {
+                Ok(())
+            }
+            Decision::Allow(_) | Decision::Deny(_) => Err(not_checked()),
+        }
+    }
+}
+
+fn not_checked() -> RpcError {
+    let (reason, ask) = ("answer_not_checked", "make a new call, if it is safe to repeat");
+    let message = format!(
+        "the call has run, but its answer is withheld ({reason}): it has not passed a mask, inspection rule or data \
+         declaration that applies now; {ask}"
+    );
+    RpcError::new(code::REFUSED, message).with_data(json!({"code": reason, "ask": ask, "retry": false}))
+}

@@ -1,0 +1,148 @@
+//! Exposes a key that is about to receive content of an earlier call. The record is an admission that has no arguments,
+//! holds nothing and costs nothing, so `apply` checks and orders it like any other. INVARIANT: P9
+
+use only1mcp_cluster::Refused;
+use only1mcp_domain::activity::{Admission, CallOutcome, Completion, ItemKind, Record, RulesMet};
+use only1mcp_domain::decide::{Action, Decision, Denial, Evidence, Reason, split_item};
+use only1mcp_domain::ids::{CallId, DecisionId, Digest, UpstreamId};
+use only1mcp_domain::model::{CallFlow, FlowLabels, SealMode, Tags};
+use tokio::time::{Duration, Instant, timeout_at};
+
+use crate::call::{CallFacts, NotAdmitted};
+use crate::enforcer::Enforcer;
+use crate::judge::Evaluator;
+
+const WAIT_MAX: Duration = Duration::from_secs(10);
+/// A change of policy can void the admission, which is then decided again.
+const ATTEMPTS_MAX: usize = 3;
+/// An exposure is renewed at most this often within its duration, so that polling does not fill the trail.
+const RENEWALS_MAX: u64 = 100;
+
+impl Enforcer {
+    /// Resolves when the caller may still use the item, and its key's exposure to the item's labels is committed.
+    pub async fn expose(&self, facts: &CallFacts, kind: ItemKind, item: &str) -> Result<(), Refused> {
+        match self.try_expose(facts, kind, item).await {
+            Ok(()) => Ok(()),
+            Err(why) => Err(self.refuse_admission(facts, kind, item, why).await),
+        }
+    }
+
+    async fn try_expose(&self, facts: &CallFacts, kind: ItemKind, item: &str) -> Result<(), NotAdmitted> {
+        let deadline = Instant::now() + WAIT_MAX;
+        for _ in 0..ATTEMPTS_MAX {
+            self.wait_until_fresh(&facts.tenant, deadline).await?;
+            let evidence = self.decide_delivery(facts, item)?;
+            if self.is_exposed(facts, evidence.flow) {
+                return Ok(());
+            }
+            let admission = self.delivery(facts, kind, item, &evidence).ok_or(Reason::UpstreamUnknown)?;
+            let committed = timeout_at(deadline, self.commit_delivery(Box::new(admission))).await;
+            if committed.ok().flatten().ok_or(Reason::AuditUnavailable)? {
+                return Ok(());
+            }
+        }
+        Err(Reason::Stale.into())
+    }
+
+    /// The call itself has used up the approvals that it needed.
+    fn decide_delivery(&self, facts: &CallFacts, item: &str) -> Result<Evidence, Denial> {
+        let view = self.view();
+        let mut judge = Evaluator { lenient: true, ..self.judge(&view, facts) };
+        loop {
+            match judge.decide(Action::Execute(item), None) {
+                Decision::Allow(evidence) => return Ok(evidence),
+                Decision::Deny(Denial { reason: Reason::ApprovalRequired, rule: Some(rule), .. })
+                    if !judge.approved.contains(&rule) =>
+                {
+                    judge.approved.push(rule);
+                }
+                Decision::Deny(denial) => return Err(denial),
+            }
+        }
+    }
+
+    fn is_exposed(&self, facts: &CallFacts, flow: CallFlow) -> bool {
+        // The view may not show the call's own admission yet.
+        let state = self.parts.cluster.state();
+        let until = state.log_time.plus_ms(flow.exposure_ms - flow.exposure_ms / RENEWALS_MAX);
+        let calls = facts.key.iter().flat_map(|key| state.exposing_calls(&facts.caller_tenant, key));
+        let lasting: FlowLabels =
+            calls.filter(|call| call.expires_at >= until).map(|call| call.label).collect();
+        lasting.includes(flow.sources())
+    }
+
+    fn delivery(
+        &self,
+        facts: &CallFacts,
+        kind: ItemKind,
+        item: &str,
+        evidence: &Evidence,
+    ) -> Option<Admission> {
+        Some(Admission {
+            call: CallId(self.random()),
+            caller: facts.caller(),
+            tenant: facts.tenant.clone(),
+            kind,
+            item: item.to_owned(),
+            upstream: UpstreamId::new(split_item(item)?.0).ok()?,
+            argument_digest: Digest::default(),
+            decision: DecisionId(self.random()),
+            grant: evidence.path.grant.clone(),
+            role_path: evidence.path.roles.clone(),
+            revision: evidence.revision,
+            mode: SealMode::Sealed,
+            observed_at: self.now(),
+            holds: Vec::new(),
+            quote: None,
+            counts: Vec::new(),
+            tags: Tags::default(),
+            owner: None,
+            rules: RulesMet { flow: CallFlow { decided_on: None, ..evidence.flow }, ..RulesMet::default() },
+        })
+    }
+
+    /// Returns whether the admission stands; `None` if it could not be recorded.
+    async fn commit_delivery(&self, admission: Box<Admission>) -> Option<bool> {
+        let completion = Completion {
+            call: admission.call,
+            tenant: admission.tenant.clone(),
+            outcome: CallOutcome::Withheld,
+            result_digest: Digest::default(),
+            result_bytes: 0,
+            duration_ms: 0,
+            observed_at: admission.observed_at,
+            charges: Vec::new(),
+            cost: None,
+            taken_out: Vec::new(),
+            findings: Vec::new(),
+            data: None,
+        };
+        let progress = self.intake.submit_and_follow(Record::Admission(admission), true).ok()?;
+        let mut open = OpenDelivery { enforcer: self, completion };
+        if progress.applied().await?.revoked_in_flight {
+            let applied = self.parts.cluster.state().last_applied;
+            self.wait_view(applied).await;
+            return Some(false);
+        }
+        open.succeed();
+        Some(true)
+    }
+}
+
+/// Completes the admission when it is dropped, also if the caller stops waiting. INVARIANT: P3
+struct OpenDelivery<'e> {
+    enforcer: &'e Enforcer,
+    completion: Completion,
+}
+
+impl OpenDelivery<'_> {
+    fn succeed(&mut self) {
+        self.completion.outcome = CallOutcome::Success;
+    }
+}
+
+impl Drop for OpenDelivery<'_> {
+    fn drop(&mut self) {
+        self.enforcer.intake.submit_required(Record::Completion(self.completion.clone()), false);
+    }
+}

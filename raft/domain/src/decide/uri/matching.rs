@@ -1,0 +1,124 @@
+//! Matches patterns with items. For an item that is not a URI, everything here equals [`Glob::matches`].
+
+use std::borrow::Cow;
+use std::cell::OnceCell;
+
+use super::canonical::canonical;
+use super::escapes::decode_fully;
+use super::parts::{before, is_uri};
+use super::readings::Readings;
+use crate::limits;
+use crate::model::Glob;
+use crate::state::State;
+
+/// An item that is a URI. Its forms are computed when the first pattern needs them.
+pub(in crate::decide) struct Resource<'i> {
+    item: &'i str,
+    canonical: OnceCell<Cow<'i, str>>,
+    readings: OnceCell<Readings>,
+}
+
+impl<'i> Resource<'i> {
+    pub(in crate::decide) fn of(item: &'i str) -> Option<Self> {
+        is_uri(item).then(|| Self { item, canonical: OnceCell::new(), readings: OnceCell::new() })
+    }
+
+    /// See [`Glob::allows`].
+    pub(in crate::decide) fn is_allowed_by(&self, pattern: &str) -> bool {
+        let matches = |pattern: &str, item: &str| {
+            Glob::text_matches(pattern, item) && Glob::text_matches(pattern, addressed_part(pattern, item))
+        };
+        self.shares_upstream(pattern)
+            && (matches(pattern, self.item)
+                || (!is_about_spelling(pattern) && matches(&canonical(pattern), self.canonical())))
+    }
+
+    /// See [`Glob::restricts`].
+    pub(in crate::decide) fn is_restricted_by(&self, pattern: &str) -> bool {
+        let matches_a_form = |pattern: &str| {
+            Glob::text_matches(pattern, self.canonical())
+                || self.readings.get_or_init(|| Readings::of(self.canonical())).any_matches(pattern)
+        };
+        self.shares_upstream(pattern)
+            && (Glob::text_matches(pattern, self.item)
+                || (!is_about_spelling(pattern) && matches_a_form(&canonical(pattern))))
+    }
+
+    fn canonical(&self) -> &str {
+        self.canonical.get_or_init(|| canonical(self.item))
+    }
+
+    /// Rules out most patterns before anything is decoded.
+    fn shares_upstream(&self, pattern: &str) -> bool {
+        self.item.starts_with(before(pattern, &['_', '*']))
+    }
+}
+
+/// Whether the pattern looks for a way to write URIs, as `*/../*` and `*%2F*` do. Its canonical form would match most.
+fn is_about_spelling(pattern: &str) -> bool {
+    let Some(start) = pattern.strip_suffix('*') else { return false };
+    let last = start.rsplit('*').next().unwrap_or_default();
+    let decoded = decode_fully(last).unwrap_or_default();
+    let is_unusual = last.contains(['%', '\\']) || last.contains("//") || last.contains("./");
+    decoded.ends_with("/../") || (is_unusual && !decoded.contains(char::is_alphanumeric))
+}
+
+/// Cuts off a query or fragment that the pattern does not speak of, so that `*.md` does not match `key.pem#.md`.
+fn addressed_part<'i>(pattern: &str, item: &'i str) -> &'i str {
+    if pattern.contains('#') {
+        item
+    } else if pattern.contains(['?', '=', '&']) {
+        before(item, &['#'])
+    } else {
+        before(item, &['?', '#'])
+    }
+}
+
+impl Glob {
+    /// Whether the pattern of a permission, scope or exception matches the item.
+    pub fn allows(&self, item: &str) -> bool {
+        Resource::of(item).map_or_else(|| self.matches(item), |uri| uri.is_allowed_by(self.as_str()))
+    }
+
+    /// Whether the pattern of a rule or limit matches the item, however its server reads it.
+    pub fn restricts(&self, item: &str) -> bool {
+        Resource::of(item).map_or_else(|| self.matches(item), |uri| uri.is_restricted_by(self.as_str()))
+    }
+
+    /// Whether the pattern of a price or metering matches the item. A suffix can neither avoid nor select one.
+    pub fn prices(&self, item: &str) -> bool {
+        if is_uri(item) { self.restricts(addressed_part(self.as_str(), item)) } else { self.matches(item) }
+    }
+}
+
+/// How `apply` matches patterns, which all nodes must do alike.
+#[derive(Clone, Copy)]
+pub(crate) enum Matching {
+    Literal,
+    Uris,
+}
+
+impl Matching {
+    pub(crate) fn of(state: &State) -> Self {
+        if state.feature_level() >= limits::FEATURE_LEVEL_AUTHORITY { Self::Uris } else { Self::Literal }
+    }
+
+    pub(crate) fn allows(self, pattern: &Glob, item: &str) -> bool {
+        match self {
+            Self::Literal => pattern.matches(item),
+            Self::Uris => pattern.allows(item),
+        }
+    }
+
+    pub(crate) fn restricts(self, pattern: &Glob, item: &str) -> bool {
+        match self {
+            Self::Literal => pattern.matches(item),
+            Self::Uris => pattern.restricts(item),
+        }
+    }
+
+    /// Whether a rule for `tools`, apart from `except`, applies to the item.
+    pub(crate) fn covers(self, tools: &[Glob], except: &[Glob], item: &str) -> bool {
+        tools.iter().any(|one| self.restricts(one, item)) && !except.iter().any(|one| self.allows(one, item))
+    }
+}

@@ -1,0 +1,82 @@
+//! The ways in which servers read a URI that the standards call different: they decode slashes, merge them, and ignore
+//! the query, a part of the authority, or the case of a file's name. A reading has the form `scheme:/host/a/b`.
+
+use super::canonical::host_and_port;
+use super::escapes::decode_fully;
+use super::parts::{Parts, before, split_port};
+use crate::model::Glob;
+
+pub(super) struct Readings {
+    is_file: bool,
+    with_host: Vec<String>,
+    /// For patterns without a host, whose server need not look at one.
+    without_host: Vec<String>,
+}
+
+impl Readings {
+    /// `item` is canonical.
+    pub(super) fn of(item: &str) -> Self {
+        let item = item.replace('*', "%2A");
+        let parts = Parts::of(&item);
+        let path = before(parts.rest, &['?', '#']);
+        let stems = path.split('/').map(|segment| before(segment, &[';'])).collect::<Vec<_>>().join("/");
+        let mut paths = vec![parts.rest, before(parts.rest, &['#']), path, &stems];
+        if parts.authority.is_none() {
+            paths.push(path.trim_start_matches('/'));
+        }
+        paths.dedup();
+        let without_user = parts.authority.and_then(|authority| authority.rsplit('@').next());
+        let mut hosts = vec![parts.authority, without_user];
+        if !parts.is_web() {
+            hosts.push(without_user.map(|authority| split_port(authority).0));
+        }
+        hosts.dedup();
+        let is_file = parts.is_file();
+        let all =
+            |authority| paths.iter().map(move |rest| reading(Parts { authority, rest, ..parts }, is_file));
+        Self {
+            is_file,
+            with_host: hosts.into_iter().flat_map(all).collect(),
+            without_host: all(Some("")).collect(),
+        }
+    }
+
+    /// `pattern` is canonical.
+    pub(super) fn any_matches(&self, pattern: &str) -> bool {
+        let parts = Parts::of(pattern);
+        let pattern = reading(parts, self.is_file);
+        let lacks_host = parts.authority.map_or_else(|| parts.rest.starts_with('/'), str::is_empty);
+        let without_host = self.without_host.iter().filter(|_| lacks_host);
+        let is_exact = !pattern.contains('*');
+        let trimmed = if is_exact { pattern.trim_end_matches('/') } else { &pattern };
+        self.with_host.iter().chain(without_host).any(|reading| {
+            Glob::text_matches(&pattern, reading)
+                || Glob::text_matches(trimmed, reading.trim_end_matches('/'))
+        })
+    }
+}
+
+fn reading(parts: Parts<'_>, is_file: bool) -> String {
+    let path = host_and_port(&parts) + parts.rest;
+    let mut path = decode_fully(&path).unwrap_or(path).replace('\\', "/");
+    if is_file {
+        // URL parsers read the drive `C|` as `C:`.
+        path = path.to_lowercase().replace('|', ":");
+    }
+    let mut segments = Vec::new();
+    for segment in path.split('/') {
+        match segment {
+            "" | "." => {}
+            ".." => drop(segments.pop()),
+            // Windows ignores dots and spaces at the end of a name.
+            name if is_file => segments.push(name.trim_end_matches(['.', ' '])),
+            name => segments.push(name),
+        }
+    }
+    if path.ends_with('/') {
+        segments.push("");
+    }
+    let is_rooted = parts.authority.is_some() || parts.is_file() || parts.is_web() || path.starts_with('/');
+    let root = if is_rooted { "/" } else { "" };
+    [parts.prefix, &parts.lowercase_scheme(), root, &segments.join("/")].concat()
+}
