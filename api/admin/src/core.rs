@@ -4,11 +4,10 @@
 use only1mcp_chargeback::PreviewCache;
 use only1mcp_domain::apply::{Required, required};
 use only1mcp_domain::command::Command;
-use only1mcp_domain::decide::{Action, Context, Decision, Request as Question};
+use only1mcp_domain::decide::{Action, Context, Decision, Reason, Request as Question};
 use only1mcp_domain::ids::{CommandId, DecisionId, TenantId};
 use only1mcp_domain::limits;
 use only1mcp_domain::model::Permission;
-use only1mcp_domain::standing::CallerId;
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_proto::admin as pb;
 use only1mcp_totals::ReportCache;
@@ -16,10 +15,10 @@ use tokio::sync::Semaphore;
 use tonic::Request;
 
 use crate::authority::{self, RequiredAuthority};
-use crate::call::{AdminCall, Identity};
+use crate::call::AdminCall;
 use crate::credential::{Credentials, bearer};
 use crate::error::AdminError;
-use crate::large_requests::LargeRequests;
+use crate::gate::LargeRequests;
 use crate::long_read::LongReads;
 use crate::page::Pins;
 use crate::people::MailIndex;
@@ -67,7 +66,8 @@ impl Core {
         }
     }
 
-    /// Authenticates a request and returns it with its message, in which persons are named by their ids.
+    /// Returns the caller and the message, in which persons are named by their ids. The caller passes the gate again,
+    /// because its credential may have expired while the body arrived.
     pub(crate) async fn open<T: Send + 'static>(
         &self,
         method: &'static str,
@@ -85,13 +85,13 @@ impl Core {
         message: &'a mut (dyn std::any::Any + Send),
     ) -> futures_util::future::BoxFuture<'a, Result<AdminCall, AdminError>> {
         Box::pin(async move {
-            let mut call = self.authenticate(method, &head).await?;
+            let mut call = self.enter(method, &head).await?;
             self.resolve_people(&mut call, message).await?;
             Ok(call)
         })
     }
 
-    /// Authenticates a request by its head. This is not generic, so that it is compiled once and not per method.
+    /// Authenticates a request by its head. It is the first step of [`Core::enter`].
     pub(crate) async fn authenticate(
         &self,
         method: &'static str,
@@ -227,7 +227,7 @@ impl Core {
             Some((permission, tenant)) => {
                 !matches!(self.decide(call, view, &tenant, permission), Decision::Deny(_))
             }
-            None => self.check_identity(call, view).is_ok(),
+            None => self.check_conditions(call, view, need).is_ok(),
         }
     }
 
@@ -241,20 +241,10 @@ impl Core {
         need: &RequiredAuthority,
     ) -> Result<(), AdminError> {
         let Some((permission, tenant)) = need.resolve(tenant) else {
-            return self.check_identity(call, view);
+            return self.authorize_caller(call, view, need);
         };
         let Decision::Deny(denial) = self.decide(call, view, &tenant, permission) else { return Ok(()) };
-        let decision = DecisionId(self.random_id().0);
-        self.ports.host.record_refusal(AdminRefusal {
-            decision,
-            caller: call.caller(),
-            tenant: tenant.clone(),
-            method: call.method,
-            permission: permission.clone(),
-            reason: denial.reason,
-            revision: denial.revision,
-            at: TimestampMs(self.ports.host.now_ms()),
-        });
+        let decision = self.record_refusal(call, view, &tenant, permission, denial.reason);
         Err(AdminError::Denied {
             reason: denial.reason,
             decision,
@@ -265,6 +255,28 @@ impl Core {
         })
     }
 
+    pub(crate) fn record_refusal(
+        &self,
+        call: &AdminCall,
+        view: &View,
+        tenant: &TenantId,
+        permission: &Permission,
+        reason: Reason,
+    ) -> DecisionId {
+        let decision = DecisionId(self.random_id().0);
+        self.ports.host.record_refusal(AdminRefusal {
+            decision,
+            caller: call.caller(),
+            tenant: tenant.clone(),
+            method: call.method,
+            permission: permission.clone(),
+            reason,
+            revision: view.policy.revision(),
+            at: TimestampMs(self.ports.host.now_ms()),
+        });
+        decision
+    }
+
     /// Returns the evaluator's decision, without recording a refusal.
     pub(crate) fn decide(
         &self,
@@ -273,7 +285,18 @@ impl Core {
         tenant: &TenantId,
         permission: &Permission,
     ) -> Decision {
-        view.policy.decide(&Question {
+        view.policy.decide(&self.question(call, view, tenant, permission))
+    }
+
+    /// Describes the call to the evaluator.
+    pub(crate) fn question<'a>(
+        &'a self,
+        call: &'a AdminCall,
+        view: &View,
+        tenant: &'a TenantId,
+        permission: &'a Permission,
+    ) -> Question<'a> {
+        Question {
             tenant,
             caller_tenant: &call.identity.tenant,
             principal: &call.identity.principal,
@@ -288,15 +311,7 @@ impl Core {
                 zones: &*self.ports.zones,
                 call: Default::default(),
             },
-        })
-    }
-
-    /// Checks that the caller's principal, tenant and key are still valid, for methods that need no permission.
-    fn check_identity(&self, call: &AdminCall, view: &View) -> Result<(), AdminError> {
-        let Identity { tenant, principal, key, .. } = &call.identity;
-        let caller = CallerId { tenant, principal, key: key.as_ref() };
-        let checked = view.policy.check_caller(caller, view.now);
-        checked.map_err(|reason| AdminError::Unauthenticated { reason })
+        }
     }
 
     pub(crate) fn read_info(&self, view: &View) -> Option<pb::ReadInfo> {

@@ -36,6 +36,15 @@ pub enum AdminError {
         permission: Permission,
         tenant: String,
     },
+    /// A condition of the caller's tenant, or the scope of its key, refuses a method that needs no permission.
+    #[error("{method} is refused in tenant {tenant}: {}; decision {decision}", reason.ask())]
+    CallerRefused {
+        reason: Reason,
+        decision: DecisionId,
+        revision: Revision,
+        method: &'static str,
+        tenant: String,
+    },
     /// No permission would help: a rule or an offer names who may.
     #[error("{detail}; decision {decision}")]
     NotEntitled { code: &'static str, detail: String, decision: DecisionId },
@@ -155,7 +164,9 @@ impl AdminError {
     /// Returns the stable public code.
     pub fn code(&self) -> String {
         let code = match self {
-            Self::Unauthenticated { reason } | Self::Denied { reason, .. } => {
+            Self::Unauthenticated { reason }
+            | Self::Denied { reason, .. }
+            | Self::CallerRefused { reason, .. } => {
                 return reason.code().to_ascii_uppercase();
             }
             Self::Rejected(rejection) => rejection.code(),
@@ -198,7 +209,9 @@ impl AdminError {
     fn grpc_code(&self) -> Code {
         match self {
             Self::Unauthenticated { .. } | Self::NoCredentials => Code::Unauthenticated,
-            Self::Denied { .. } | Self::NotEntitled { .. } => Code::PermissionDenied,
+            Self::Denied { .. } | Self::CallerRefused { .. } | Self::NotEntitled { .. } => {
+                Code::PermissionDenied
+            }
             Self::Rejected(rejection) => rejection_code(rejection),
             Self::InRecord { error, .. } => error.grpc_code(),
             Self::Sql(error) => error.grpc_code(),
@@ -252,6 +265,7 @@ impl AdminError {
             | Self::Unauthenticated { .. }
             | Self::NoCredentials
             | Self::Denied { .. }
+            | Self::CallerRefused { .. }
             | Self::NotEntitled { .. }
             | Self::Rejected(_)
             | Self::Chargeback(_)
@@ -281,6 +295,12 @@ impl AdminError {
                 ("policy_revision", revision.to_string()),
                 ("method", (*method).to_owned()),
                 ("permission", permission.text()),
+                ("tenant", tenant.clone()),
+            ],
+            Self::CallerRefused { decision, revision, method, tenant, .. } => vec![
+                ("decision", decision.to_string()),
+                ("policy_revision", revision.to_string()),
+                ("method", (*method).to_owned()),
                 ("tenant", tenant.clone()),
             ],
             Self::OutcomeUnknown { command_id } => vec![

@@ -1,4 +1,4 @@
-//! What the HTTP/JSON transport needs of administration: authentication, and the permissions for its OpenAPI document.
+//! What the HTTP/JSON transport needs of administration: the gate, and the permissions for its OpenAPI document.
 
 use std::sync::Arc;
 
@@ -9,20 +9,18 @@ use tonic::{Request, Status};
 
 use crate::authority::{self, RequiredAuthority};
 use crate::core::Core;
-use crate::large_requests;
 
 pub(crate) struct JsonHost(pub(crate) Arc<Core>);
 
 impl AdminHost for JsonHost {
-    /// Checks only who the caller is. The handler authorizes the request, and records a refusal.
-    fn authenticate(&self, head: Request<()>) -> BoxFuture<'_, Result<(), Status>> {
-        Box::pin(async move {
-            self.0.authenticate(authority::REFLECTION, &head).await.map(drop).map_err(Status::from)
-        })
+    fn enter<'a>(&'a self, path: &'a str, head: Request<()>) -> BoxFuture<'a, Result<(), Status>> {
+        // The responses at other paths describe the API, as reflection does.
+        let method = authority::method_at(path).unwrap_or(authority::REFLECTION);
+        Box::pin(async move { self.0.enter(method, &head).await.map(drop).map_err(Status::from) })
     }
 
-    fn admit_large(&self, head: Request<()>) -> BoxFuture<'_, Result<Permit, Status>> {
-        Box::pin(async move { large_requests::admit(&self.0, head).await.map_err(Status::from) })
+    fn admit_large<'a>(&'a self, path: &'a str, head: Request<()>) -> BoxFuture<'a, Result<Permit, Status>> {
+        Box::pin(async move { self.0.admit_large(path, &head).await.map_err(Status::from) })
     }
 
     fn openapi(&self) -> String {
@@ -41,10 +39,10 @@ fn describe_authority(method: &str) -> String {
         Some(RequiredAuthority::InSystem(permission)) => {
             format!("Permission: `{}` in the tenant `system`.", permission.text())
         }
-        Some(RequiredAuthority::OfCommand(permission)) => {
+        Some(RequiredAuthority::OfCommand(permission) | RequiredAuthority::OwnKeyOr(permission)) => {
             format!("Permission: depends on the change; usually `{}`.", permission.text())
         }
-        Some(RequiredAuthority::Authenticated) => {
+        Some(RequiredAuthority::Authenticated | RequiredAuthority::OfGateway | RequiredAuthority::Member) => {
             "Permission: none, or those of the records that the request concerns.".to_owned()
         }
         None => String::new(),

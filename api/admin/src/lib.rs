@@ -2,9 +2,9 @@
 //!
 //! This crate handles administrative requests (credentials, authority, consistency, command ids, pages, errors) and
 //! builds the services' messages. It decides nothing itself: the evaluator of `only1mcp-domain` authorizes requests,
-//! and every change is a command that the domain applies. It never sees consensus or storage. Start at `core.rs` (the
-//! steps that all RPCs share), `rpc/table.rs` (the permission and handler of each) and `write.rs` (how a change is made
-//! exactly once).
+//! and every change is a command that the domain applies. It never sees consensus or storage. Start at `gate` (what
+//! every request passes first), `core.rs` (the steps that all RPCs share), `rpc/table.rs` (the authority and handler of
+//! each) and `write.rs` (how a change is made exactly once).
 
 mod actor;
 mod alerts;
@@ -27,16 +27,16 @@ mod decisions;
 mod envoy;
 pub mod error;
 mod external;
-mod guard;
+mod gate;
 mod health;
 mod hex;
 mod incidents;
 mod json_transport;
-mod large_requests;
 mod long_read;
 mod not_enforced;
 mod packs;
 mod page;
+mod patterns;
 mod people;
 mod permission_names;
 mod policy;

@@ -12,10 +12,9 @@ use crate::authority;
 use crate::core::Core;
 use crate::envoy::EnvoyService;
 use crate::external::ExternalAuthorizer;
-use crate::guard::Guarded;
+use crate::gate::{Gated, grpc_size_gate};
 use crate::health::HealthService;
 use crate::json_transport::JsonHost;
-use crate::large_requests::grpc_gate;
 use crate::ports::Ports;
 use crate::rpc::{self, SERVICES};
 
@@ -32,18 +31,24 @@ pub fn routes(ports: Ports) -> Result<Routes, tonic_reflection::server::Error> {
             .with_service_name("grpc.health.v1.Health");
         SERVICES.iter().fold(builder, |builder, service| builder.with_service_name(*service))
     };
-    let method = authority::REFLECTION;
-    let reflection_v1 = Guarded { core: core.clone(), method, inner: reflection().build_v1()? };
-    let reflection_v1alpha = Guarded { core: core.clone(), method, inner: reflection().build_v1alpha()? };
+    let method_at = |_: &str| Some(authority::REFLECTION);
+    let reflection_v1 = Gated { core: core.clone(), method_at, inner: reflection().build_v1()? };
+    let reflection_v1alpha = Gated { core: core.clone(), method_at, inner: reflection().build_v1alpha()? };
     let health = HealthService::new(core.ports.host.clone(), SERVICES);
     let external = Arc::new(ExternalAuthorizer::new(core.clone()));
     let mut router = Routes::default().into_axum_router().merge(crate::authzen::router(external.clone()));
-    let (servers, gate) = (rpc::servers(&core), grpc_gate(core.clone()));
+    let (servers, size_gate) = (rpc::servers(&core), grpc_size_gate(core.clone()));
     for server in &servers {
-        router = router.route_service(&format!("/{}/{{*rest}}", server.name()), server.with_gate(&gate));
+        let gated = Gated {
+            core: core.clone(),
+            method_at: authority::method_at,
+            inner: server.with_gate(&size_gate),
+        };
+        router = router.route_service(&format!("/{}/{{*rest}}", server.name()), gated);
     }
+    let envoy = AuthorizationServer::new(EnvoyService(external));
     let grpc = Routes::from(router)
-        .add_service(AuthorizationServer::new(EnvoyService(external)))
+        .add_service(Gated { core: core.clone(), method_at: |_| Some(authority::ENVOY_CHECK), inner: envoy })
         .add_service(HealthServer::new(health))
         .add_service(reflection_v1)
         .add_service(reflection_v1alpha);

@@ -27,6 +27,7 @@ use crate::core::Core;
 use crate::error::AdminError;
 use crate::page::{Cursor, filter_digest, page_size};
 use crate::ports::View;
+use crate::search::Search;
 use crate::upstream_record::unchanged_put;
 use crate::upstreams::visible_upstreams;
 use crate::wire;
@@ -66,17 +67,15 @@ struct SearchedMembers {
 }
 
 impl InventoryEntry {
-    /// `words` are in lower case.
-    fn has_words(&self, words: &[&str]) -> bool {
-        if words.is_empty() {
+    fn matches(&self, search: &Search) -> bool {
+        if search.is_empty() {
             return true;
         }
         let SearchedMembers { title, description, annotations } =
             serde_json::from_str(self.definition.get()).unwrap_or_default();
         let texts =
             [self.name.clone(), text(&title, ""), text(&annotations, "/title"), text(&description, "")];
-        let searched = texts.join(" ").to_lowercase();
-        words.iter().all(|word| searched.contains(word))
+        search.matches(&texts.each_ref().map(String::as_str))
     }
 }
 
@@ -118,6 +117,7 @@ pub(crate) async fn list(
 ) -> Result<pb::ListToolsResponse, AdminError> {
     let (tenant, size) = (call.tenant(&message.tenant)?, page_size(message.page_size)?);
     let (caller, view) = caller(core, call, &tenant, &message.project).await?;
+    let search = Search::parse(&message.query)?;
     let of_name = split_item(&message.name).map_or("", |(upstream, _)| upstream);
     let upstream: Option<UpstreamId> =
         wire::optional_id("upstream", if message.upstream.is_empty() { of_name } else { &message.upstream })?;
@@ -141,10 +141,8 @@ pub(crate) async fn list(
     };
     let Inventory { tools, unavailable } = result.ok_or_else(refused)?;
 
-    let query = message.query.to_lowercase();
-    let words: Vec<&str> = query.split_whitespace().collect();
     let matches = |tool: &InventoryEntry| {
-        (message.name.is_empty() || tool.name == message.name) && tool.has_words(&words)
+        (message.name.is_empty() || tool.name == message.name) && tool.matches(&search)
     };
     let by_name: BTreeMap<_, _> =
         tools.into_iter().filter(matches).map(|tool| (tool.name.clone(), tool)).collect();

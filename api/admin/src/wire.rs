@@ -12,6 +12,7 @@ use only1mcp_domain::time::Zones;
 use only1mcp_proto::model as m;
 
 use crate::error::AdminError;
+use crate::patterns;
 use crate::ports::View;
 
 /// Keeps from the log what older versions do not know, while the feature level admits them.
@@ -96,7 +97,7 @@ pub(crate) fn seal_mode(mode: SealMode) -> i32 {
 /// Checks that all nodes know all fields of the record, and that its regular expressions compile.
 pub(crate) fn check_record(record: &AnyRecord, view: &View) -> Result<(), AdminError> {
     check_level(&record.name().kind, record.since_level(), view)?;
-    record.check_patterns().map_err(|why| AdminError::invalid("pattern", why))
+    patterns::conditions_of(record).map_or(Ok(()), patterns::check_conditions)
 }
 
 /// Checks that all nodes know the constraints, and that their time zone exists. The proposer does this, because `apply` has
@@ -112,7 +113,7 @@ pub(crate) fn check_constraints(
     }
     if let Some(calls) = &constraints.calls {
         check_level("calls", calls.since_level(), view)?;
-        calls.check_patterns().map_err(|why| AdminError::invalid("pattern", why))?;
+        patterns::check_conditions(calls)?;
     }
     let Some(window) = &constraints.time_window else { return Ok(()) };
     if zones.local(&window.zone, view.now).is_some() {

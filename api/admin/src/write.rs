@@ -141,7 +141,7 @@ impl Core {
         if let Some(log_index) = self.earlier_outcome(call, message, &draft, &view, &tenant)? {
             return self.finish(call, &draft, log_index).await;
         }
-        if !matches!(self.need(call)?, RequiredAuthority::OfCommand(_)) {
+        if !matches!(self.need(call)?, RequiredAuthority::OfCommand(_) | RequiredAuthority::OwnKeyOr(_)) {
             self.authorize(call, &view, &tenant)?;
         }
         let command = match build(&draft, &view) {

@@ -8,6 +8,8 @@ use crate::descriptors;
 
 /// `Apply` takes 200,000 records, and some of them have lists of their own.
 const ENTRIES_MAX: usize = 500_000;
+/// A JSON value takes two bytes or more, and up to a few hundred when it is parsed.
+pub(crate) const JSON_VALUES_MAX: usize = 1_500_000;
 /// The decoder refuses deeper messages.
 const DEPTH_MAX: usize = 100;
 
@@ -20,6 +22,20 @@ pub fn check_entries(path: &str, request: &[u8]) -> Result<(), TooManyEntries> {
     let method = descriptors::methods().into_iter().find(|method| descriptors::path(method) == path);
     let mut left = ENTRIES_MAX;
     method.map_or(Ok(()), |method| count(&method.input(), request, DEPTH_MAX, &mut left))
+}
+
+/// Counts the elements and members in JSON without parsing it. An empty array or object counts as having one.
+pub(crate) fn count_json_values(json: &[u8]) -> usize {
+    let (mut bytes, mut is_in_string, mut values) = (json.iter(), false, 0);
+    while let Some(byte) = bytes.next() {
+        match byte {
+            b'"' => is_in_string = !is_in_string,
+            b'\\' => drop(bytes.next()),
+            b',' | b'[' | b'{' if !is_in_string => values += 1,
+            _ => {}
+        }
+    }
+    values
 }
 
 /// Subtracts the message's entries from `left`.
@@ -78,6 +94,17 @@ mod tests {
             assert_eq!(check_entries(APPLY, &request), expected);
         }
         assert_eq!(check_entries(APPLY, &[0xff]), Ok(()));
+    }
+
+    #[test]
+    fn json_values_max() {
+        assert_eq!(count_json_values(br#"{"a": [1, "\",[{", "\\"], "b": 2}"#), 5);
+        let input = descriptors::methods().remove(0).input();
+        for (values, is_refused) in [(JSON_VALUES_MAX, false), (JSON_VALUES_MAX + 1, true)] {
+            // The parser stops at the first byte.
+            let error = crate::json::read(&input, ",0".repeat(values).as_bytes()).unwrap_err();
+            assert_eq!(error.to_string().contains("values; split it"), is_refused, "{error}");
+        }
     }
 
     #[test]

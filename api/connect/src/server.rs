@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, OnceLock};
+use std::time::Duration;
 
 use axum::body::Body;
 use axum::extract::{Request, State};
@@ -17,7 +18,8 @@ use http::{HeaderValue, Method};
 use only1mcp_files::did_you_mean;
 use only1mcp_proto::grpc::{Permit, SMALL_REQUEST_BYTES_MAX, Server};
 use prost_reflect::{DynamicMessage, MethodDescriptor};
-use tonic::Status;
+use tokio::sync::Semaphore;
+use tonic::{Code, Status};
 
 use crate::entries::check_entries;
 use crate::error::RequestError;
@@ -25,14 +27,22 @@ use crate::request::{self, Encoding, JSON, PROTOBUF};
 use crate::{descriptors, events, json};
 
 const OPENAPI_PATH: &str = "/openapi.json";
+/// Bodies that are parsed at once. It exceeds the number of large requests, so that they cannot block small ones.
+const CONVERSIONS_MAX: usize = 4;
+/// How long the body of a refused request is discarded before the response is sent.
+const DISCARD_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// What this transport needs of administration, apart from the handlers.
 pub trait AdminHost: Send + Sync + 'static {
-    /// Checks the credentials of a request.
-    fn authenticate(&self, head: tonic::Request<()>) -> BoxFuture<'_, Result<(), Status>>;
+    /// Checks the caller of a request to `path`, before the body is read.
+    fn enter<'a>(&'a self, path: &'a str, head: tonic::Request<()>) -> BoxFuture<'a, Result<(), Status>>;
 
-    /// Waits until a large request may be decoded. gRPC requests share the permits.
-    fn admit_large(&self, head: tonic::Request<()>) -> BoxFuture<'_, Result<Permit, Status>>;
+    /// Checks that the caller may send a large request, and waits until it may be decoded. gRPC requests share the permits.
+    fn admit_large<'a>(
+        &'a self,
+        path: &'a str,
+        head: tonic::Request<()>,
+    ) -> BoxFuture<'a, Result<Permit, Status>>;
 
     /// Returns the OpenAPI document.
     fn openapi(&self) -> String;
@@ -44,12 +54,15 @@ struct Transport {
     /// By path. It is built at the first request, so that a node's start does not decode the descriptors.
     methods: OnceLock<BTreeMap<String, MethodDescriptor>>,
     openapi: OnceLock<Bytes>,
+    conversions: Arc<Semaphore>,
 }
 
 /// Serves `servers` as HTTP/JSON too, beside the routes of `router`. From then on its gRPC services get only requests
 /// with gRPC's content type, which no web page can send.
 pub fn add_json_transport(router: Router, servers: Vec<Server>, host: Arc<dyn AdminHost>) -> Router {
-    let transport = Transport { servers, host, methods: OnceLock::new(), openapi: OnceLock::new() };
+    let conversions = Arc::new(Semaphore::new(CONVERSIONS_MAX));
+    let transport =
+        Transport { servers, host, methods: OnceLock::new(), openapi: OnceLock::new(), conversions };
     router.fallback(not_found).layer(from_fn_with_state(Arc::new(transport), intercept))
 }
 
@@ -99,13 +112,21 @@ impl Transport {
         })
     }
 
-    async fn authenticate(&self, head: tonic::Request<()>) -> Result<(), RequestError> {
-        request::check_origin(head.metadata().as_ref())?;
-        Ok(self.host.authenticate(head).await?)
+    async fn enter(&self, head: &Parts) -> Result<(), RequestError> {
+        request::check_origin(&head.headers)?;
+        Ok(self.host.enter(head.uri.path(), request::to_grpc(head, ())).await?)
+    }
+
+    /// Returns a permit if `content` is large.
+    async fn admit(&self, head: &Parts, content: &[u8]) -> Result<Option<Permit>, RequestError> {
+        if content.len() <= SMALL_REQUEST_BYTES_MAX {
+            return Ok(None);
+        }
+        Ok(Some(self.host.admit_large(head.uri.path(), request::to_grpc(head, ())).await?))
     }
 
     async fn openapi(&self, head: Parts) -> Result<Response, RequestError> {
-        self.authenticate(request::to_grpc(&head, ())).await?;
+        self.enter(&head).await?;
         if head.method != Method::GET {
             return Err(RequestError::WrongHttpMethod { allowed: "GET" });
         }
@@ -115,7 +136,12 @@ impl Transport {
 
     async fn call(&self, mut head: Parts, body: Body) -> Result<Response, RequestError> {
         // Without credentials nothing is read or parsed, and nothing is learned about the API.
-        self.authenticate(request::to_grpc(&head, ())).await?;
+        if let Err(error) = self.enter(&head).await {
+            if matches!(&error, RequestError::Handler(status) if status.code() != Code::Unauthenticated) {
+                discard(body).await;
+            }
+            return Err(error);
+        }
         let (method, server) = self.find(head.uri.path())?;
         if head.method != Method::POST {
             return Err(RequestError::WrongHttpMethod { allowed: "POST" });
@@ -128,21 +154,23 @@ impl Transport {
         let bytes_max = server.request_bytes_max();
         let body =
             axum::body::to_bytes(body, bytes_max).await.map_err(|_| RequestError::TooLarge { bytes_max })?;
-        let permit = match body.len() > SMALL_REQUEST_BYTES_MAX {
-            true => Some(self.host.admit_large(request::to_grpc(&head, ())).await?),
-            false => None,
-        };
+        let permit = self.admit(&head, &body).await?;
+        let slot = self.conversions.clone().acquire_owned().await.map_err(|_| RequestError::Internal)?;
         let converted = method.clone();
         // Thousands of records take a while, in which other requests must go on. The work keeps the permit, because it
         // continues if the client disconnects.
-        let conversion =
-            tokio::task::spawn_blocking(move || (to_protobuf(&converted, encoding, body), permit));
-        let (message, _permit) = conversion.await.map_err(|_| RequestError::Internal)?;
+        let conversion = tokio::task::spawn_blocking(move || {
+            let _slot = slot;
+            (to_protobuf(&converted, encoding, body), permit)
+        });
+        let (message, permit) = conversion.await.map_err(|_| RequestError::Internal)?;
         let message = message?;
         // The limit holds for both forms.
         if message.len() > bytes_max {
             return Err(RequestError::TooLarge { bytes_max });
         }
+        // A small file can expand to a large message.
+        let _permit = if permit.is_some() { permit } else { self.admit(&head, &message).await? };
         let pending = server.dispatch(head.uri.path(), request::to_grpc(&head, message));
         let mut responses = pending.ok_or(RequestError::Internal)?.await?.into_inner();
         if method.is_server_streaming() {
@@ -154,6 +182,13 @@ impl Transport {
             Encoding::Protobuf => ([(CONTENT_TYPE, PROTOBUF)], encoded).into_response(),
         })
     }
+}
+
+/// Reads a body without keeping it. An HTTP/1.1 client that is still sending would otherwise get a reset, not the response.
+async fn discard(body: Body) {
+    let mut chunks = body.into_data_stream();
+    let reading = async { while let Some(Ok(_)) = chunks.next().await {} };
+    let _ = tokio::time::timeout(DISCARD_TIMEOUT, reading).await;
 }
 
 /// Checks the request's message, and returns it as protobuf.

@@ -22,9 +22,8 @@ pub(crate) fn read(reader: &mut Reader<'_>, node: &Node, tenant: &str) {
     };
     let mut draft = Draft::of(reader, &secondary);
     let steps = draft.take("lifecycle");
-    for step in items(reader, steps).iter().chain(&archive) {
-        draft.add(reader, step);
-    }
+    let steps = items(reader, steps);
+    draft.add(reader, steps.iter().chain(&archive));
     for (theirs, ours) in [
         ("transition_to_ia", "infrequent_after_days"),
         ("transition_to_glacier", "glacier_after_days"),

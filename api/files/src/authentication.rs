@@ -87,6 +87,9 @@ fn address_of_entity(reader: &mut Reader<'_>, providers: &[Node]) -> Option<Node
 fn provider(reader: &mut Reader<'_>, mut item: Node, address: Option<&Node>, tenant: &str) {
     let Some(provider) = kind("provider") else { return };
     let address = address.filter(|_| item.get("address").is_none());
+    if reader.has_given_up() || !reader.may_copy(item.at, address.map_or(0, Node::size_bytes)) {
+        return;
+    }
     if let Value::Map(entries) = &mut item.value {
         entries.extend(address.map(|node| (Key { at: node.at, text: "address".to_owned() }, node.clone())));
         if let Some((_, Node { value: Value::Text(issuer), .. })) =

@@ -57,6 +57,9 @@ pub(crate) fn read(reader: &mut Reader<'_>, file: &Arc<str>, list: &Node, tenant
 }
 
 fn one(reader: &mut Reader<'_>, file: &Arc<str>, node: &Node, tenant: &str) -> Option<Case> {
+    if !reader.may_add(node.at, tenant) {
+        return None;
+    }
     take(reader, node, FIELDS)?;
     let mut text = |name: &str| given(node, name).and_then(|node| reader.plain_text(node));
     let actions = [

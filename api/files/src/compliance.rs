@@ -139,6 +139,9 @@ pub(crate) fn read_soc2(reader: &mut Reader<'_>, node: &Node, tenant: &str) {
     for (category, fields) in optional_entries(reader, criteria) {
         let Some([listed]) = take(reader, &fields, ["controls"]) else { continue };
         for item in items(reader, listed) {
+            if !reader.may_copy(item.at, category.text.len()) {
+                return;
+            }
             let mut draft = control(reader, &item, &category.text);
             draft.set("category", &category.text);
             controls.push(draft.into_node());

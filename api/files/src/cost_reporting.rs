@@ -117,6 +117,9 @@ fn statements(reader: &mut Reader<'_>, node: &Node, tenant: &str) {
                           ledger; to deliver the rows of this query, add a schedule with `report: sql`";
             reader.remark(query.at, remark);
         }
+        if !reader.may_copy(name.at, frequency.as_ref().map_or(0, String::len)) {
+            return;
+        }
         draft.set("report", "statements");
         draft.set("frequency", frequency.as_deref().unwrap_or("monthly"));
         channels(reader, &mut draft, tenant);

@@ -41,6 +41,9 @@ fn provider(reader: &mut Reader<'_>, name: &str, mut draft: Draft, address: Opti
     if let Some(entity) = draft.take("entity_id") {
         reader.remark(entity.at, "the provider's entity_id is read from its metadata");
     }
+    if !reader.may_copy(draft.at, address.map_or(0, str::len)) {
+        return;
+    }
     address.iter().for_each(|address| draft.set("address", address));
     let needs = [
         (!draft.has("address"), "`address`, where browsers reach the gateway"),

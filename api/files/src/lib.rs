@@ -6,6 +6,7 @@
 
 mod audit_storage;
 mod authentication;
+mod bounds;
 mod cases;
 mod compliance;
 mod cost_reporting;

@@ -2,7 +2,8 @@
 
 /// Returns ` (did you mean …?)`, or nothing if no word is near.
 pub fn did_you_mean<'w>(typed: &str, known: impl IntoIterator<Item = &'w str>) -> String {
-    let distance = |word: &'w str| (edits(&typed.to_lowercase(), &word.to_lowercase()), word);
+    let lowercase = typed.to_lowercase();
+    let distance = |word: &'w str| (edits(&lowercase, &word.to_lowercase()), word);
     match known.into_iter().map(distance).min() {
         Some((edits, word)) if edits <= 2.max(typed.chars().count() / 3) => {
             format!(" (did you mean {word:?}?)")

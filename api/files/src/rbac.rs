@@ -2,7 +2,7 @@
 //! single
 //! tools. Source: specification, `rbac-config.yaml`.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::nearest::did_you_mean;
 use crate::read::Reader;
@@ -48,24 +48,21 @@ pub(crate) fn read(reader: &mut Reader<'_>, node: &Node, tenant: &str) {
 /// Creates each person once, with all projects that the file gives them, if there is nobody with that email address.
 fn persons(reader: &mut Reader<'_>, items: &[Node], tenant: &str) {
     let Some(person) = kind("principal") else { return };
-    let mut projects: BTreeMap<String, (Node, Vec<Node>)> = BTreeMap::new();
+    let mut projects: BTreeMap<String, (Node, Vec<Node>, BTreeSet<&String>)> = BTreeMap::new();
     for item in items {
         let Some(user) = item.get("user") else { continue };
         let Some(mail) = reader.plain_text(user) else { continue };
-        let (_, all) = projects.entry(mail).or_insert_with(|| (user.clone(), Vec::new()));
+        let (_, all, seen) =
+            projects.entry(mail).or_insert_with(|| (user.clone(), Vec::new(), BTreeSet::new()));
         if let Some(Node { value: Value::List(more), .. }) = item.get("projects") {
             for project in more {
-                let same = |known: &Node| match (&known.value, &project.value) {
-                    (Value::Text(known), Value::Text(project)) => known == project,
-                    _ => false,
-                };
-                if !all.iter().any(same) {
+                if !matches!(&project.value, Value::Text(name) if !seen.insert(name)) {
                     all.push(project.clone());
                 }
             }
         }
     }
-    for (mail, (user, projects)) in projects {
+    for (mail, (user, projects, _)) in projects {
         let projects = Node::new(user.at, Value::List(projects));
         let mut fields = vec![("id", user.clone()), ("projects", projects)];
         if mail.contains('@') {
@@ -87,7 +84,12 @@ fn assignment(reader: &mut Reader<'_>, item: &Node, tenant: &str) {
     };
     let Some(grant) = kind("grant") else { return };
     let conditions = conditions.map(with_plain_names);
+    let shared = [&conditions, &projects, &expires].into_iter().flatten().chain([&user]);
+    let shared_bytes = shared.map(Node::size_bytes).sum();
     for role in roles {
+        if !reader.may_copy(role.at, shared_bytes) {
+            return;
+        }
         let mut fields = vec![("principal", user.clone()), ("role", role)];
         fields.extend(conditions.clone().map(|conditions| ("conditions", conditions)));
         fields.extend(projects.clone().map(|projects| ("projects", projects)));

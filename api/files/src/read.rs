@@ -1,6 +1,7 @@
 //! Reads records from the text of a file.
 
-use std::collections::HashMap;
+use std::cell::Cell;
+use std::collections::{BTreeSet, HashMap};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -11,6 +12,7 @@ use prost_reflect::{
     DynamicMessage, FieldDescriptor, MapKey, MessageDescriptor, ReflectMessage as _, Value as Wire,
 };
 
+use crate::bounds::Bounds;
 use crate::document::{DesiredRecord, Document};
 use crate::error::{FileError, Position};
 use crate::form::{
@@ -28,6 +30,11 @@ const FAULTS_MAX: usize = 20;
 
 /// Where values come from that a file only names.
 pub trait Sources {
+    /// Whether a server reads the text for a client. It may then expand only in proportion to its size.
+    fn is_request(&self) -> bool {
+        false
+    }
+
     /// The value of `${NAME}`. Errors: why there is none.
     fn variable(&self, name: &str) -> Result<String, String>;
 
@@ -46,6 +53,10 @@ pub trait Sources {
 pub struct NoSources;
 
 impl Sources for NoSources {
+    fn is_request(&self) -> bool {
+        true
+    }
+
     fn variable(&self, name: &str) -> Result<String, String> {
         Err(format!("holds the variable {name}"))
     }
@@ -77,9 +88,8 @@ fn read_by(
     sources: &dyn Sources,
     read: impl Fn(&mut Reader<'_>, &Node),
 ) -> Result<Document, Vec<FileError>> {
-    let documents = parse(file, text).map_err(|fault| vec![fault])?;
-    let mut reader =
-        Reader { file, name: file.into(), sources, faults: Vec::new(), out: Document::default() };
+    let mut reader = Reader::new(file, text, sources);
+    let documents = parse(file, text, reader.bounds).map_err(|fault| vec![fault])?;
     reader.out.empty_files.extend(documents.is_empty().then(|| file.to_owned()));
     documents.iter().for_each(|document| read(&mut reader, document));
     reader.out.normalize();
@@ -88,7 +98,7 @@ fn read_by(
 
 /// Checks one text for a field. Errors: what is wrong with it.
 pub(crate) fn check_value(field: &FieldDescriptor, text: &str, sources: &dyn Sources) -> Result<(), String> {
-    let reader = Reader { file: "", name: "".into(), sources, faults: Vec::new(), out: Document::default() };
+    let reader = Reader::new("", text, sources);
     reader.one(field, &Node::text(Position::default(), text)).map(drop).map_err(|error| error.problem)
 }
 
@@ -116,15 +126,51 @@ pub(crate) struct Reader<'r> {
     pub(crate) sources: &'r dyn Sources,
     faults: Vec<FileError>,
     out: Document,
+    bounds: Bounds,
+    /// What has been counted towards `bounds`.
+    shared_bytes: Cell<usize>,
+    records: usize,
+    remarked: BTreeSet<String>,
 }
 
-impl Reader<'_> {
+impl<'r> Reader<'r> {
+    fn new(file: &'r str, text: &str, sources: &'r dyn Sources) -> Self {
+        let bounds = if sources.is_request() { Bounds::of_request(text) } else { Bounds::LOCAL };
+        let (faults, out, shared_bytes, records, remarked) = Default::default();
+        Self { file, name: file.into(), sources, faults, out, bounds, shared_bytes, records, remarked }
+    }
+
+    fn is_beyond_bounds(&self) -> bool {
+        self.shared_bytes.get() > self.bounds.shared_bytes || self.records > self.bounds.records
+    }
+
+    /// Whether reading on is pointless, because the file has failed and no further error would be reported.
+    pub(crate) fn has_given_up(&self) -> bool {
+        self.faults.len() >= FAULTS_MAX || (self.is_beyond_bounds() && !self.faults.is_empty())
+    }
+
+    fn count_copy(&self, at: Position, bytes: usize) -> Result<(), FileError> {
+        self.shared_bytes.set(self.shared_bytes.get().saturating_add(bytes));
+        if self.is_beyond_bounds() { Err(self.fault(at, self.bounds.problem)) } else { Ok(()) }
+    }
+
+    /// Must be called before a value is copied into one of several records. If it returns false, the file has failed.
+    pub(crate) fn may_copy(&mut self, at: Position, bytes: usize) -> bool {
+        !self.has_given_up() && self.count_copy(at, bytes).map_err(|fault| self.faults.push(fault)).is_ok()
+    }
+
+    /// Like [`Self::may_copy`], for a further record or case of `tenant`.
+    pub(crate) fn may_add(&mut self, at: Position, tenant: &str) -> bool {
+        self.records += 1;
+        self.may_copy(at, tenant.len())
+    }
+
     fn fault(&self, at: Position, problem: impl Into<String>) -> FileError {
         FileError { file: self.file.to_owned(), at, problem: problem.into() }
     }
 
     pub(crate) fn report(&mut self, at: Position, problem: impl Into<String>) {
-        if self.faults.len() < FAULTS_MAX {
+        if !self.has_given_up() {
             let fault = self.fault(at, problem);
             self.faults.push(fault);
         }
@@ -135,7 +181,7 @@ impl Reader<'_> {
     }
 
     pub(crate) fn remark_once(&mut self, at: Position, what: &str) {
-        if !self.out.remarks.iter().any(|remark| remark.ends_with(what)) {
+        if self.remarked.insert(what.to_owned()) {
             self.remark(at, what);
         }
     }
@@ -195,6 +241,9 @@ impl Reader<'_> {
     }
 
     fn unknown_group(&mut self, key: &Key) {
+        if self.has_given_up() {
+            return;
+        }
         let (group, known) = (&key.text, known_groups());
         let near = did_you_mean(group, known.iter().copied());
         self.report(
@@ -217,6 +266,9 @@ impl Reader<'_> {
 
     /// Reads a record and keeps it.
     pub(crate) fn record(&mut self, kind: &Kind, node: &Node, tenant: &str, only_if_missing: bool) {
+        if !self.may_add(node.at, tenant) {
+            return;
+        }
         match self.build(kind, node, tenant) {
             Ok(record) => self.out.records.push(DesiredRecord {
                 record,
@@ -225,8 +277,7 @@ impl Reader<'_> {
                 only_if_missing,
                 is_optional: false,
             }),
-            Err(fault) if self.faults.len() < FAULTS_MAX => self.faults.push(fault),
-            Err(_) => {}
+            Err(fault) => self.faults.push(fault),
         }
     }
 
@@ -454,7 +505,7 @@ impl Reader<'_> {
         match self.text(node, false) {
             Ok(text) => Some(text),
             Err(fault) => {
-                self.faults.push(fault);
+                self.report(fault.at, fault.problem);
                 None
             }
         }
@@ -487,11 +538,14 @@ impl Reader<'_> {
             let Some((name, after)) = after.split_once('}') else { break };
             let (name, default) =
                 name.split_once(":-").map_or((name, None), |(name, default)| (name, Some(default)));
+            // Looking a variable up copies it.
+            self.count_copy(node.at, 0)?;
             let value = match (self.sources.variable(name), default) {
                 (Ok(value), _) => value,
                 (Err(_), Some(default)) => default.to_owned(),
                 (Err(problem), None) => return Err(self.fault(node.at, problem)),
             };
+            self.count_copy(node.at, value.len())?;
             out += before;
             out += &value;
             rest = after;

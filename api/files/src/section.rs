@@ -1,5 +1,7 @@
 //! Helpers for the readers that rewrite the specification's sections as records.
 
+use std::collections::BTreeSet;
+
 use crate::error::Position;
 use crate::kind::{Kind, kinds};
 use crate::nearest::did_you_mean;
@@ -21,6 +23,9 @@ pub(crate) fn take<const N: usize>(
     item: &Node,
     known: [&'static str; N],
 ) -> Option<[Option<Node>; N]> {
+    if reader.has_given_up() {
+        return None;
+    }
     let Value::Map(entries) = &item.value else {
         reader.report(item.at, format!("is {}, not a mapping", item.what()));
         return None;
@@ -44,19 +49,22 @@ pub(crate) struct Draft {
 impl Draft {
     pub(crate) fn of(reader: &mut Reader<'_>, node: &Node) -> Self {
         let mut draft = Self { at: node.at, entries: Vec::new() };
-        draft.add(reader, node);
+        draft.add(reader, [node]);
         draft
     }
 
-    pub(crate) fn add(&mut self, reader: &mut Reader<'_>, node: &Node) {
-        match &node.value {
-            Value::Map(entries) => {
-                if let Some((key, _)) = entries.iter().find(|(key, _)| self.has(&key.text)) {
-                    reader.report(key.at, format!("{} is given twice for one bucket", key.text));
-                }
-                self.entries.extend_from_slice(entries);
+    /// Adds the fields of several mappings.
+    pub(crate) fn add<'n>(&mut self, reader: &mut Reader<'_>, nodes: impl IntoIterator<Item = &'n Node>) {
+        let mut names: BTreeSet<String> = self.entries.iter().map(|(key, _)| key.text.clone()).collect();
+        for node in nodes {
+            let Value::Map(entries) = &node.value else {
+                reader.report(node.at, format!("is {}, not a mapping", node.what()));
+                continue;
+            };
+            if let Some((key, _)) = entries.iter().find(|(key, _)| !names.insert(key.text.clone())) {
+                reader.report(key.at, format!("{} is given twice for one bucket", key.text));
             }
-            _ => reader.report(node.at, format!("is {}, not a mapping", node.what())),
+            self.entries.extend_from_slice(entries);
         }
     }
 

@@ -2,11 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use only1mcp_text::{
-    YAML_EXPANSION_BYTES_MAX, YAML_TOO_LARGE, YAML_VALUE_BYTES, looks_like_json, yaml_fault,
-};
+use only1mcp_text::{YAML_VALUE_BYTES, looks_like_json, yaml_fault};
 use saphyr_parser::{Event, Parser, ScalarStyle, Span};
 
+use crate::bounds::Bounds;
 use crate::error::{FileError, Position};
 use crate::json_tree;
 
@@ -58,6 +57,27 @@ impl Node {
         }
     }
 
+    /// What a copy of the value costs.
+    pub(crate) fn size_bytes(&self) -> usize {
+        let content = match &self.value {
+            Value::Null => 0,
+            Value::Text(text) => text.len(),
+            Value::List(items) => items.iter().map(Self::size_bytes).sum(),
+            Value::Map(entries) => entries.iter().map(|(key, node)| key.text.len() + node.size_bytes()).sum(),
+        };
+        YAML_VALUE_BYTES + content
+    }
+
+    /// The number of levels below the value.
+    fn height(&self) -> usize {
+        let below = match &self.value {
+            Value::Null | Value::Text(_) => None,
+            Value::List(items) => items.iter().map(Self::height).max(),
+            Value::Map(entries) => entries.iter().map(|(_, node)| node.height()).max(),
+        };
+        below.map_or(0, |height| height + 1)
+    }
+
     /// The value under a key of a mapping.
     pub(crate) fn get(&self, name: &str) -> Option<&Node> {
         match &self.value {
@@ -72,24 +92,25 @@ fn position(span: Span) -> Position {
 }
 
 /// Returns the documents of a text.
-pub(crate) fn parse(file: &str, text: &str) -> Result<Vec<Node>, FileError> {
+pub(crate) fn parse(file: &str, text: &str, bounds: Bounds) -> Result<Vec<Node>, FileError> {
     match looks_like_json(text).then(|| json_tree::check(file, text)) {
         Some(Ok(())) => json_tree::parse(file, text),
         // YAML also reads JSON with comments or trailing commas.
-        Some(Err(as_json)) => parse_yaml(file, text)
+        Some(Err(as_json)) => parse_yaml(file, text, bounds)
             .map_err(|as_yaml| if as_yaml.problem.starts_with(NO_YAML) { as_json } else { as_yaml }),
-        None => parse_yaml(file, text)
+        None => parse_yaml(file, text, bounds)
             .map_err(|fault| FileError { problem: yaml_fault(text, &fault.problem), ..fault }),
     }
 }
 
-fn parse_yaml(file: &str, text: &str) -> Result<Vec<Node>, FileError> {
+fn parse_yaml(file: &str, text: &str, bounds: Bounds) -> Result<Vec<Node>, FileError> {
     // JSON may be indented with tabs, which YAML does not take.
     let is_json = text.trim_start().starts_with(['{', '[']);
     let spaced = is_json.then(|| text.replace('\t', " "));
     let mut builder = Builder {
         file,
         events: Parser::new_from_str(spaced.as_deref().unwrap_or(text)),
+        bounds,
         values: 0,
         bytes: 0,
         copied_bytes: 0,
@@ -110,6 +131,7 @@ fn parse_yaml(file: &str, text: &str) -> Result<Vec<Node>, FileError> {
 struct Builder<'t> {
     file: &'t str,
     events: Parser<'t, saphyr_parser::StrInput<'t>>,
+    bounds: Bounds,
     values: usize,
     /// The size of the tree so far.
     bytes: usize,
@@ -126,7 +148,16 @@ impl<'t> Builder<'t> {
 
     fn next(&mut self) -> Result<(Event<'t>, Span), FileError> {
         match self.events.next() {
-            Some(Ok(event)) => Ok(event),
+            Some(Ok((event, span))) => {
+                // The parser copies the prefix of a `%TAG` directive into each tag.
+                if let Event::Scalar(.., Some(tag))
+                | Event::SequenceStart(_, Some(tag))
+                | Event::MappingStart(_, Some(tag)) = &event
+                {
+                    self.count_copy(tag.handle.len(), position(span))?;
+                }
+                Ok((event, span))
+            }
             Some(Err(error)) => {
                 let marker = error.marker();
                 let at = Position { line: marker.line(), column: marker.col().saturating_add(1) };
@@ -147,18 +178,23 @@ impl<'t> Builder<'t> {
     /// Must be called before the copy is made.
     fn count_copy(&mut self, bytes: usize, at: Position) -> Result<(), FileError> {
         self.copied_bytes = self.copied_bytes.saturating_add(bytes);
-        if self.copied_bytes > YAML_EXPANSION_BYTES_MAX {
-            Err(self.fault(at, YAML_TOO_LARGE))
+        if self.copied_bytes > self.bounds.alias_bytes {
+            Err(self.fault(at, self.bounds.problem))
         } else {
             Ok(())
         }
     }
 
-    fn node(&mut self, event: Event<'t>, span: Span, depth: usize) -> Result<Node, FileError> {
-        let at = position(span);
+    fn check_depth(&self, depth: usize, at: Position) -> Result<(), FileError> {
         if depth > DEPTH_MAX {
             return Err(self.fault(at, format!("is nested more than {DEPTH_MAX} deep")));
         }
+        Ok(())
+    }
+
+    fn node(&mut self, event: Event<'t>, span: Span, depth: usize) -> Result<Node, FileError> {
+        let at = position(span);
+        self.check_depth(depth, at)?;
         let (before, bytes_before) = (self.values, self.bytes);
         self.count(1, at)?;
         self.bytes += YAML_VALUE_BYTES;
@@ -189,6 +225,7 @@ impl<'t> Builder<'t> {
                 self.bytes += bytes;
                 let (node, ..) =
                     self.anchors.get(&anchor).ok_or_else(|| self.fault(at, "names an unknown anchor"))?;
+                self.check_depth(depth + node.height(), at)?;
                 return Ok(Node { at, ..node.clone() });
             }
             _ => return Err(self.fault(at, "ends too early")),
@@ -204,6 +241,7 @@ impl<'t> Builder<'t> {
 
     fn entries(&mut self, depth: usize) -> Result<Vec<(Key, Node)>, FileError> {
         let mut entries: Vec<(Key, Node)> = Vec::new();
+        let mut seen: BTreeMap<String, Position> = BTreeMap::new();
         loop {
             let (event, span) = self.next()?;
             let at = position(span);
@@ -220,14 +258,16 @@ impl<'t> Builder<'t> {
                 let Value::Map(included) = node.value else {
                     return Err(self.fault(at, "`<<` includes mappings only"));
                 };
-                let missing =
-                    included.into_iter().filter(|(key, _)| !entries.iter().any(|(k, _)| k.text == key.text));
-                let missing: Vec<_> = missing.collect();
-                entries.extend(missing);
+                for (key, node) in included {
+                    if !seen.contains_key(&key.text) {
+                        seen.insert(key.text.clone(), key.at);
+                        entries.push((key, node));
+                    }
+                }
                 continue;
             }
-            if let Some((first, _)) = entries.iter().find(|(key, _)| key.text == text) {
-                return Err(self.fault(at, format!("{text:?} stands here twice, first at {}", first.at)));
+            if let Some(first) = seen.insert(text.clone(), at) {
+                return Err(self.fault(at, format!("{text:?} stands here twice, first at {first}")));
             }
             entries.push((Key { at, text }, node));
         }
@@ -237,6 +277,10 @@ impl<'t> Builder<'t> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    fn parse(file: &str, text: &str) -> Result<Vec<Node>, FileError> {
+        super::parse(file, text, Bounds::LOCAL)
+    }
 
     #[test]
     fn values_know_their_places() {

@@ -118,7 +118,7 @@ async fn answer(
     let (head, body) = request.into_parts();
     let is_json = is_json(&head.headers);
     let head = tonic::Request::from_parts(MetadataMap::from_headers(head.headers), head.extensions, ());
-    let call = external.core.authenticate(endpoint.method, &head).await?;
+    let call = external.core.enter(endpoint.method, &head).await?;
     if !is_json {
         return Err(AdminError::invalid("Content-Type", "must be application/json"));
     }

@@ -16,7 +16,7 @@ use tonic::{Request, Response, Status};
 
 use super::answer;
 use super::message::{self, RequestedItem, header};
-use crate::authority::{OTHERS_RIGHTS, RequiredAuthority};
+use crate::authority::{ENVOY_CHECK, OTHERS_RIGHTS, RequiredAuthority};
 use crate::call::{AdminCall, Identity};
 use crate::core::Core;
 use crate::credential::check_key;
@@ -32,7 +32,7 @@ pub(crate) struct EnvoyService(pub(crate) Arc<ExternalAuthorizer>);
 #[tonic::async_trait]
 impl Authorization for EnvoyService {
     async fn check(&self, request: Request<CheckRequest>) -> Result<Response<CheckResponse>, Status> {
-        let (call, message) = self.0.core.open("Authorization/Check", request).await?;
+        let (call, message) = self.0.core.open(ENVOY_CHECK, request).await?;
         let attributes = message.attributes.unwrap_or_default();
         let checking =
             self.0.answer(call, Length::Single, |core, call, view| check(core, call, view, attributes));

@@ -113,7 +113,13 @@ impl Resolver<'_> {
             _ if !view.state.tenants.contains_key(tenant) => {
                 core.may(call, view, tenant, &RequiredAuthority::InSystem(Permission::GlobalRead))
             }
-            Ok(RequiredAuthority::Authenticated | RequiredAuthority::OfCommand(_)) => MAY_LOOK_UP
+            Ok(
+                RequiredAuthority::Authenticated
+                | RequiredAuthority::OfGateway
+                | RequiredAuthority::Member
+                | RequiredAuthority::OfCommand(_)
+                | RequiredAuthority::OwnKeyOr(_),
+            ) => MAY_LOOK_UP
                 .into_iter()
                 .any(|permission| core.may(call, view, tenant, &RequiredAuthority::InTenant(permission))),
             need => need.is_ok_and(|need| core.may(call, view, tenant, need)),

@@ -35,7 +35,7 @@ pub(crate) async fn who_am_i(
     let methods = AUTHORITY.iter().filter(|(_, need)| match need.resolve(&tenant) {
         Some((permission, place)) if place == tenant => permissions.contains(&permission),
         Some((permission, _)) => in_system.contains(&permission),
-        None => true,
+        None => core.may(call, &view, &tenant, need),
     });
     let sees_reviews = Access::of(core, call, &view, &tenant).is_concerned(&view.state, &tenant);
     let methods = methods.filter(|(name, _)| sees_reviews || !name.starts_with("AccessReviews/"));

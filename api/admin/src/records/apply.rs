@@ -1,6 +1,6 @@
 //! Compares wanted records with the stored ones, and makes all changes that are needed as one.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use only1mcp_domain::apply::{Required, required_for_change};
@@ -24,13 +24,14 @@ use super::people::People;
 use super::retention;
 use super::to_wire::{RecordPresenter, Secrets, without_stamps};
 use crate::authority::RequiredAuthority;
+use crate::background::in_background;
 use crate::call::AdminCall;
 use crate::core::Core;
 use crate::error::{self, AdminError};
 use crate::policy::Lint;
 use crate::ports::{Consistency, DryRun, ProposeError, View, WriteFailure};
-use crate::wire;
 use crate::write::Draft;
+use crate::{patterns, wire};
 
 /// The most warnings of one answer.
 const WARNINGS_MAX: usize = 100;
@@ -85,6 +86,7 @@ pub(crate) async fn apply(
         return Err(AdminError::TooOld);
     }
     let dry_run = request.dry_run(&mut plan).await?;
+    request.compile_rules(&plan).await?;
     let differences = request.differences(&plan, &dry_run.state);
     let warning = request.clone();
     let warned = spawn_blocking(move || (warning.warnings(&plan, &dry_run.state), plan)).await;
@@ -134,6 +136,7 @@ pub(crate) async fn applied_to_copy(
         let dry_run = spawn_blocking(move || state.dry_run(&entry, authorize)).await;
         let (after, outcome) = dry_run.map_err(|_| AdminError::Stopped)?;
         outcome.map_err(|refused| request.refused(&part, refused))?;
+        request.compile_rules(&part).await?;
         state = Arc::new(after);
     }
     Ok(state)
@@ -189,7 +192,8 @@ impl Applier {
             let mut record = wanted.record.clone().unwrap_or_default();
             people.redirect(call, &mut record)?;
             let shown_name = name_in_message(&record);
-            let built = context.build(record).map_err(|error| in_record(position, &shown_name, error))?;
+            let built = context.build(record, &|record| self.authorize_parsing(position, record));
+            let built = built.map_err(|error| in_record(position, &shown_name, error))?;
             let name = built.0.name();
             if named.insert(name.clone(), position).is_some() {
                 let twice = AdminError::invalid(&name.kind, "is described twice");
@@ -285,9 +289,13 @@ impl Applier {
 
     fn plan_deletions(&self, named: &BTreeMap<RecordName, u32>, plan: &mut Plan) -> Result<(), AdminError> {
         let state = &self.view.state;
+        let mut deleted = BTreeSet::new();
         for (position, name) in (0u32..).zip(&self.message.delete) {
             let name = read_name(&self.call, Some(name.clone()))?;
-            self.add_deletion(plan, name, Some(position))?;
+            // Each deletion holds a copy of the stored record.
+            if deleted.insert(name.clone()) {
+                self.add_deletion(plan, name, Some(position))?;
+            }
         }
         let Some(source) = self.source.as_ref().filter(|_| self.message.prune) else {
             if self.message.prune {
@@ -327,6 +335,30 @@ impl Applier {
         let is_expected = before.is_some() || self.draft.if_revision.is_some_and(|revision| revision != 0);
         let needed = PlannedChange { name, position, write, before, new_secret: None, forbidden: false };
         self.add(plan, needed, is_expected)
+    }
+
+    /// Refuses a caller who may neither read nor change the record.
+    fn authorize_parsing(&self, position: u32, record: &AnyRecord) -> Result<(), AdminError> {
+        let name = record.name();
+        let (tenant, need) = self.reading(&name);
+        if self.core.may(&self.call, &self.view, &tenant, &need) {
+            return Ok(());
+        }
+        let write = RecordWrite::Put { record: Box::new(record.clone()), if_revision: None };
+        self.authorize(&name, Some(position), &write, true).map(drop)
+    }
+
+    /// Compiles the plan's inspection rules. It must follow the dry run, which checks their number and size.
+    async fn compile_rules(&self, plan: &Plan) -> Result<(), AdminError> {
+        for needed in &plan.needed {
+            let RecordWrite::Put { record, .. } = &needed.write else { continue };
+            let AnyRecord::InspectionRule(rule) = &**record else { continue };
+            let (rule, place) = (rule.clone(), (needed.name.kind.clone(), needed.name.name.clone()));
+            let compiled =
+                in_background(&self.call, move |is_wanted| patterns::check_inspection_rule(&rule, is_wanted));
+            compiled.await.map_err(|error| in_record(needed.position.unwrap_or(u32::MAX), &place, error))?;
+        }
+        Ok(())
     }
 
     /// One forbidden change refuses all. Who only asks what would change, or changes nothing, may instead be allowed to
@@ -522,6 +554,9 @@ pub(super) fn check_kind(kind: &str) -> Result<(), AdminError> {
 }
 
 fn in_record(position: u32, (kind, name): &(String, String), error: AdminError) -> AdminError {
+    if matches!(error, AdminError::InRecord { .. }) {
+        return error;
+    }
     AdminError::InRecord { position, kind: kind.clone(), name: name.clone(), error: Box::new(error) }
 }
 

@@ -6,7 +6,7 @@ use base64::prelude::BASE64_STANDARD;
 use only1mcp_domain::command::Secret32;
 use only1mcp_domain::hash::Sha3;
 use only1mcp_domain::limits;
-use only1mcp_domain::model::{AnyRecord, AttributionTarget, Grant, Tenant, Upstream};
+use only1mcp_domain::model::{AnyRecord, AttributionTarget, Detector, Grant, Tenant, Upstream};
 use only1mcp_domain::secret;
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_proto::admin as pb;
@@ -20,6 +20,9 @@ use crate::{budgets, hex, prices, principals, roles, tenants, upstreams, webhook
 /// A record, and the text of a secret that was made for it.
 pub(super) type Built = (AnyRecord, Option<String>);
 
+/// Refuses a record before the documents, keys and templates in it are parsed.
+type Authorize<'a> = &'a dyn Fn(&AnyRecord) -> Result<(), AdminError>;
+
 /// Returns the id under which an attribution is stored. Invalid text is left for validation to refuse.
 pub(super) fn attribution_id(text: &str) -> String {
     let id = AttributionTarget::parse(text).and_then(AttributionTarget::id);
@@ -27,7 +30,7 @@ pub(super) fn attribution_id(text: &str) -> String {
 }
 
 impl RecordContext<'_> {
-    pub(super) fn build(&self, record: pb::Record) -> Result<Built, AdminError> {
+    pub(super) fn build(&self, record: pb::Record, authorize: Authorize<'_>) -> Result<Built, AdminError> {
         let (call, state) = (self.call, &self.view.state);
         let kind = record.kind.ok_or_else(|| AdminError::invalid("record", "is of no kind"))?;
         let record: AnyRecord = match kind {
@@ -77,17 +80,14 @@ impl RecordContext<'_> {
                 rate.into()
             }
             Kind::Webhook(webhook) => return self.webhook(webhook),
-            Kind::Plain(record) => self.plain(record)?,
+            Kind::Plain(record) => self.plain(record, authorize)?,
         };
         wire::check_record(&record, self.view)?;
         Ok((record, None))
     }
 
-    fn plain(&self, record: m::PlainRecord) -> Result<AnyRecord, AdminError> {
+    fn plain(&self, record: m::PlainRecord, authorize: Authorize<'_>) -> Result<AnyRecord, AdminError> {
         let mut message = record.within(self.call.identity.tenant.as_str());
-        if let Some(m::plain_record::Kind::Provider(provider)) = &mut message.kind {
-            prepare_saml(provider)?;
-        }
         if let Some(m::plain_record::Kind::Sink(sink)) = &mut message.kind {
             super::sink_defaults::fill(sink, &self.view.state);
         }
@@ -95,9 +95,14 @@ impl RecordContext<'_> {
             attribution.id = attribution_id(&attribution.id);
         }
         let record: AnyRecord = wire::record("record", Some(message.clone()))?;
+        authorize(&record)?;
+        if let Some(m::plain_record::Kind::Provider(provider)) = &mut message.kind {
+            prepare_saml(provider)?;
+        }
         if let AnyRecord::InspectionRule(rule) = &record
-            && let Some(why) = only1mcp_inspection::Scanner::new(rule, &[]).error()
+            && let Some(name) = rule.detectors.iter().find(|name| Detector::select(name).is_empty())
         {
+            let why = format!("{name:?} is not a detector; there are {}", Detector::names());
             return Err(AdminError::invalid("inspection_rule", why));
         }
         if let AnyRecord::StatementPolicy(policy) = &record {

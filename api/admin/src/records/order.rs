@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use only1mcp_domain::ids::{RoleId, TenantId};
+use only1mcp_domain::limits::ROLE_DEPTH_MAX;
 use only1mcp_domain::model::{AnyRecord, RecordName, Role};
 
 /// Kinds that refer to others, after those. No kind refers to the remaining ones.
@@ -41,8 +42,8 @@ impl CreationOrder {
     }
 }
 
-/// Returns the number of roles on the longest path to a role without parents in `parents`. A cycle terminates the path;
-/// `apply` rejects it.
+/// Returns the number of roles on the longest path to a role without parents in `parents`. A cycle or too many levels
+/// terminate the path; `apply` rejects both.
 fn depth(
     role: &(TenantId, RoleId),
     parents: &BTreeMap<(TenantId, RoleId), &[RoleId]>,
@@ -52,7 +53,7 @@ fn depth(
     if let Some(depth) = known.get(role) {
         return *depth;
     }
-    let Some(above) = parents.get(role).filter(|_| open.len() < parents.len() && open.insert(role.clone()))
+    let Some(above) = parents.get(role).filter(|_| open.len() <= ROLE_DEPTH_MAX && open.insert(role.clone()))
     else {
         return 0;
     };
@@ -118,6 +119,17 @@ mod tests {
             ("principal", "p"),
         ];
         assert_eq!(sorted(&roles, &names), ["p", "a", "b", "c", "g", "x"]);
+    }
+
+    #[test]
+    fn long_chain_of_roles_does_not_overflow_the_stack() {
+        let chain = |length: usize| -> Vec<Role> {
+            (0..length).map(|n| role(&format!("r{n}"), &[&format!("r{}", n + 1)])).collect()
+        };
+        assert_eq!(CreationOrder::new(chain(20_000).iter()).0.len(), 20_000);
+        let depths: BTreeSet<usize> =
+            CreationOrder::new(chain(ROLE_DEPTH_MAX).iter()).0.into_values().collect();
+        assert_eq!(depths.len(), ROLE_DEPTH_MAX);
     }
 
     #[test]

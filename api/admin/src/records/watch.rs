@@ -23,9 +23,11 @@ const BUFFERED: usize = 64;
 pub(crate) async fn watch(
     core: Arc<Core>,
     call: AdminCall,
-    message: pb::WatchRecordsRequest,
+    mut message: pb::WatchRecordsRequest,
 ) -> Result<RecordStream, AdminError> {
     message.kinds.iter().try_for_each(|kind| check_kind(kind))?;
+    message.kinds.sort_unstable();
+    message.kinds.dedup();
     let tenant = call.tenant(&message.tenant)?;
     let view = core.view(&call, None).await?;
     core.authorize(&call, &view, &tenant)?;

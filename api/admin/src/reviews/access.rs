@@ -20,7 +20,7 @@ use crate::subjects::open_principal;
 #[derive(Clone)]
 pub(crate) struct Access {
     pub(super) sees_all: bool,
-    /// The caller, if it belongs to the tenant and its key is not limited to tools.
+    /// The caller, if it belongs to the tenant and its key is not scoped.
     caller: Option<PrincipalId>,
 }
 
@@ -29,8 +29,7 @@ impl Access {
         let permissions = [Permission::AuditView, Permission::RoleAssign];
         let sees_all = permissions.into_iter().any(|one| core.may(call, view, tenant, &InTenant(one)));
         let key = call.identity.key.as_ref().and_then(|id| view.state.api_keys.get(id));
-        let may_review =
-            call.identity.tenant == *tenant && key.is_none_or(|key| !key.value.is_for_tools_only());
+        let may_review = call.identity.tenant == *tenant && key.is_none_or(|key| !key.value.is_scoped());
         Self { sees_all, caller: may_review.then(|| call.identity.principal.clone()) }
     }
 

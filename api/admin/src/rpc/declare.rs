@@ -1,6 +1,7 @@
 //! The macros that turn the table of RPCs into gRPC servers, the authority table and the `Write` implementations.
 
-/// Declares services. Each RPC is one row: `unary|stream METHOD: need => handler[, write kind];`.
+/// Declares services. Each RPC is one row: `unary|stream METHOD: need => handler[, write kind];`. The `need` also
+/// selects the checks of the gate, and a row without one does not compile.
 ///
 /// The write kinds are `write(Request)`, `conditional(Request)` if it supports `if_revision`, and
 /// `secret(Request id_function)` if its response shows a secret once.
@@ -30,7 +31,7 @@ macro_rules! services {
     };
 }
 
-/// Adds one RPC to a server. The request is authenticated before its handler runs. A streaming handler outlives the
+/// Adds one RPC to a server. The request passes the gate before its handler runs. A streaming handler outlives the
 /// request, so it owns its arguments.
 macro_rules! register {
     (unary $server:ident, $core:ident, $method:path, $handler:path) => {

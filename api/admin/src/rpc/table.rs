@@ -1,4 +1,4 @@
-//! Declares every RPC once: its method, the permission that it needs, its handler, and whether it writes.
+//! Declares every RPC once: its method, the authority that it needs, its handler, and whether it writes.
 //!
 //! The permission is checked before anything about the request's subject is looked up. A write's command is then also
 //! checked against the domain's own table, which `apply` consults again. A test compares this table with the service
@@ -18,7 +18,9 @@ use tokio_stream::wrappers::ReceiverStream;
 use tonic::Response;
 
 use super::declare::{register, services};
-use crate::authority::RequiredAuthority::{self, Authenticated, InSystem, InTenant, OfCommand};
+use crate::authority::RequiredAuthority::{
+    self, Authenticated, InSystem, InTenant, Member, OfCommand, OfGateway, OwnKeyOr,
+};
 use crate::core::Core;
 use crate::write::impl_write;
 use crate::{
@@ -69,8 +71,8 @@ services! {
         unary CREATE_KEY: InTenant(UserModify) => principals::keys::create, secret(CreateKeyRequest key_id);
         unary LIST_KEYS: InTenant(GlobalRead) => principals::keys::list;
         // A caller's own key needs no permission.
-        unary ROTATE_KEY: OfCommand(UserModify) => principals::keys::rotate, secret(RotateKeyRequest key_id);
-        unary REVOKE_KEY: OfCommand(UserModify) => principals::keys::revoke, write(RevokeKeyRequest);
+        unary ROTATE_KEY: OwnKeyOr(UserModify) => principals::keys::rotate, secret(RotateKeyRequest key_id);
+        unary REVOKE_KEY: OwnKeyOr(UserModify) => principals::keys::revoke, write(RevokeKeyRequest);
         unary RESET_CREDENTIAL: InTenant(UserModify) => principals::reset::reset,
             write(ResetCredentialRequest);
         unary RUN_AS: InTenant(UserImpersonate) => principals::run_as::run_as, secret(RunAsRequest key_id);
@@ -115,13 +117,13 @@ services! {
     Records in records_methods, request_bytes_max = RECORDS_REQUEST_BYTES_MAX {
         unary TRY_PROVIDER: InTenant(GlobalAdmin) => records::handlers::try_provider;
         // Each record is checked by itself: changes by the domain's table, reading by `records/access.rs`.
-        unary APPLY: Authenticated => records::apply::apply, conditional(ApplyRequest);
-        unary GET_RECORD: Authenticated => records::read::get;
-        unary LIST_RECORDS: Authenticated => records::read::list;
+        unary APPLY: Member => records::apply::apply, conditional(ApplyRequest);
+        unary GET_RECORD: Member => records::read::get;
+        unary LIST_RECORDS: Member => records::read::list;
         unary LIST_KINDS: Authenticated => records::kinds::list;
         unary DELETE_RECORD: OfCommand(GlobalAdmin) => records::read::delete,
             conditional(DeleteRecordRequest);
-        stream WATCH_RECORDS: Authenticated => records::watch::watch;
+        stream WATCH_RECORDS: Member => records::watch::watch;
         unary GET_SCHEMA: Authenticated => records::handlers::get_schema;
     }
 
@@ -136,13 +138,13 @@ services! {
 
     Approvals in approvals_methods {
         // Rules and offers define who is authorized (`approvals/visibility.rs`).
-        unary LIST_APPROVALS: Authenticated => approvals::read::list;
-        unary GET_APPROVAL: Authenticated => approvals::read::get;
-        unary DECIDE_APPROVAL: Authenticated => approvals::decide::decide, write(DecideApprovalRequest);
-        unary END_APPROVAL: Authenticated => approvals::decide::end, write(EndApprovalRequest);
-        unary LIST_OFFERS: Authenticated => approvals::ask::offers;
-        unary ASK_FOR_ACCESS: Authenticated => approvals::ask::ask, write(AskForAccessRequest);
-        unary BREAK_GLASS: Authenticated => approvals::ask::break_glass, write(BreakGlassRequest);
+        unary LIST_APPROVALS: Member => approvals::read::list;
+        unary GET_APPROVAL: Member => approvals::read::get;
+        unary DECIDE_APPROVAL: Member => approvals::decide::decide, write(DecideApprovalRequest);
+        unary END_APPROVAL: Member => approvals::decide::end, write(EndApprovalRequest);
+        unary LIST_OFFERS: Member => approvals::ask::offers;
+        unary ASK_FOR_ACCESS: Member => approvals::ask::ask, write(AskForAccessRequest);
+        unary BREAK_GLASS: Member => approvals::ask::break_glass, write(BreakGlassRequest);
     }
 
     Policy in policy_methods, request_bytes_max = RECORDS_REQUEST_BYTES_MAX {
@@ -172,7 +174,7 @@ services! {
     // The gateway decides what the caller may list and call.
     Tools in tools_methods {
         unary LIST_TOOLS: Authenticated => crate::tools::list;
-        unary CALL_TOOL: Authenticated => crate::tools::call;
+        unary CALL_TOOL: OfGateway => crate::tools::call;
     }
 
     Traffic in traffic_methods {
@@ -251,7 +253,7 @@ services! {
 
     Sql in sql_methods {
         // The permissions are those of the tables that the query reads.
-        stream RUN_QUERY: Authenticated => crate::sql::handlers::run;
+        stream RUN_QUERY: Member => crate::sql::handlers::run;
         unary DESCRIBE_TABLES: Authenticated => crate::sql::handlers::describe_tables;
     }
 
@@ -287,9 +289,9 @@ services! {
 
     // A review names its reviewers, who need no permission: see `reviews/access.rs`.
     AccessReviews in access_reviews_methods {
-        unary LIST_CAMPAIGNS: Authenticated => crate::reviews::campaigns::list;
-        unary LIST_REVIEW_ITEMS: Authenticated => crate::reviews::items::list;
-        unary DECIDE_GRANTS: Authenticated => crate::reviews::campaigns::decide, write(DecideGrantsRequest);
+        unary LIST_CAMPAIGNS: Member => crate::reviews::campaigns::list;
+        unary LIST_REVIEW_ITEMS: Member => crate::reviews::items::list;
+        unary DECIDE_GRANTS: Member => crate::reviews::campaigns::decide, write(DecideGrantsRequest);
         unary START_CAMPAIGN: InTenant(RoleAssign) => crate::reviews::campaigns::start,
             write(StartCampaignRequest);
         unary CLOSE_CAMPAIGN: InTenant(RoleAssign) => crate::reviews::campaigns::close,

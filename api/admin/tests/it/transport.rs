@@ -10,7 +10,8 @@ use crate::world::World;
 const MIB: usize = 1 << 20;
 
 async fn code_of(world: &World, method: &str, message: Vec<u8>) -> Code {
-    call(world, None, &format!("/only1mcp.admin.v1.{method}"), message).await.unwrap_err().code()
+    let answer = call(world, Some(&world.root_key), &format!("/only1mcp.admin.v1.{method}"), message).await;
+    answer.map_or_else(|status| status.code(), |_| Code::Ok)
 }
 
 /// Returns a valid message of `size` bytes, 3 to 256 MiB. Its only field is unknown to every request.
@@ -44,7 +45,7 @@ async fn request_size_is_limited_per_service() {
     for (method, limit) in
         [("Tenants/GetTenant", 4 * MIB), ("Records/Apply", 16 * MIB), ("Policy/TestPolicy", 16 * MIB)]
     {
-        assert_eq!(code_of(&world, method, message_of(limit)).await, Code::Unauthenticated, "{method}");
+        assert_eq!(code_of(&world, method, message_of(limit)).await, Code::Ok, "{method}");
         assert_eq!(code_of(&world, method, message_of(limit + 1)).await, Code::OutOfRange, "{method}");
     }
 }
@@ -54,7 +55,8 @@ async fn request_with_too_many_entries_is_refused_before_it_is_decoded() {
     let world = World::new().await;
     let one = pb::ApplyRequest { records: vec![Default::default()], ..Default::default() }.encode_to_vec();
     let (key, message) = (Some(world.root_key.as_str()), one.repeat(8 * MIB / one.len()));
-    assert_eq!(code_of(&world, "Records/Apply", message.clone()).await, Code::Unauthenticated);
+    let anonymous = call(&world, None, "/only1mcp.admin.v1.Records/Apply", message.clone()).await;
+    assert_eq!(anonymous.unwrap_err().code(), Code::Unauthenticated);
     let refused = call(&world, key, "/only1mcp.admin.v1.Records/Apply", message).await.unwrap_err();
     assert!(refused.code() == Code::InvalidArgument && refused.message().contains("entries"), "{refused}");
 }

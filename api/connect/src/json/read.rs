@@ -13,6 +13,7 @@ use prost_reflect::{
 use serde_json::Value;
 
 use super::extensions::{self, FILE_MEMBER};
+use crate::entries::{JSON_VALUES_MAX, count_json_values};
 use crate::error::RequestError;
 
 /// How much of a name from the request an error repeats.
@@ -23,6 +24,9 @@ pub(crate) fn read(descriptor: &MessageDescriptor, body: &[u8]) -> Result<Vec<u8
     let body = body.strip_prefix("\u{feff}".as_bytes()).unwrap_or(body);
     if body.trim_ascii().is_empty() {
         return Ok(Vec::new());
+    }
+    if body.len() > JSON_VALUES_MAX && count_json_values(body) > JSON_VALUES_MAX {
+        return Err(RequestError::invalid("", format!("has more than {JSON_VALUES_MAX} values; split it")));
     }
     Ok(message(descriptor, &serde_json::from_slice(body)?, "")?.encode_to_vec())
 }

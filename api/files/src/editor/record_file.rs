@@ -20,6 +20,10 @@ pub struct Secrets(pub BTreeMap<String, String>);
 
 /// An editor runs on a server, whose environment and files must stay out of reach.
 impl Sources for Secrets {
+    fn is_request(&self) -> bool {
+        true
+    }
+
     fn variable(&self, name: &str) -> Result<String, String> {
         let missing = || {
             format!(

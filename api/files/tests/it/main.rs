@@ -10,6 +10,7 @@
 )]
 
 mod authentication;
+mod bounds;
 mod compliance;
 mod cost_reporting;
 mod directory;

@@ -5,11 +5,12 @@ use std::collections::BTreeSet;
 
 use only1mcp_domain::decide::CompiledPolicy;
 use only1mcp_domain::ids::TenantId;
-use only1mcp_domain::model::{AnyRecord, CallConditions, DenyRule, Glob, RecordName, ToolRestriction};
+use only1mcp_domain::model::{AnyRecord, DenyRule, Glob, RecordName, ToolRestriction};
 use only1mcp_domain::state::State;
 
 use super::known::KnownTargets;
 use crate::core::Core;
+use crate::patterns::conditions_of;
 use crate::policy::tenant_records::of_tenant;
 use crate::ports::View;
 
@@ -36,17 +37,6 @@ impl Code {
             Self::UnsafePrefix => "unsafe_prefix",
             Self::OrdinaryText => "ordinary_text",
         }
-    }
-}
-
-fn conditions_of(record: &AnyRecord) -> Option<&CallConditions> {
-    match record {
-        AnyRecord::Tenant(tenant) => tenant.constraints.calls.as_deref(),
-        AnyRecord::Role(role) => role.constraints.calls.as_deref(),
-        AnyRecord::Grant(grant) => grant.conditions.calls.as_deref(),
-        AnyRecord::Deny(rule) => rule.when.as_deref(),
-        AnyRecord::Restriction(rule) => rule.when.as_deref(),
-        _ => None,
     }
 }
 

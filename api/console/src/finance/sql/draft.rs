@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use maud::{Markup, html};
 use only1mcp_dashboards::parameter_names;
 use only1mcp_design::Field;
+use only1mcp_domain::limits::SQL_QUERY_BYTES_MAX;
 use only1mcp_proto::admin as pb;
 
 use super::saved::is_saved_query;
@@ -38,8 +39,16 @@ impl Draft {
         Self { query: query.replace("\r\n", "\n"), params, saved: saved.to_owned() }
     }
 
-    pub(super) fn of_form(visit: &Visit) -> Self {
-        Self::new(visit.form.get("query"), parameters_in(&visit.form), visit.form.get("saved"))
+    /// Errors: the query is far beyond the server's limit, so it is neither parsed nor shown again.
+    pub(super) fn of_form(visit: &Visit) -> Result<Self, ConsoleError> {
+        let query = visit.form.get("query");
+        // Browsers send two bytes for a line break.
+        if query.len() > 2 * SQL_QUERY_BYTES_MAX {
+            return Err(ConsoleError::Invalid(format!(
+                "The query has more than {SQL_QUERY_BYTES_MAX} bytes. Shorten it."
+            )));
+        }
+        Ok(Self::new(query, parameters_in(&visit.form), visit.form.get("saved")))
     }
 
     /// Reads `query`, or else the query of `dashboard` and `widget`.

@@ -44,7 +44,7 @@ async fn failed(visit: &Visit, draft: &Draft, error: ConsoleError) -> Outcome {
 }
 
 pub(super) async fn show(visit: &Visit) -> Outcome {
-    let draft = Draft::of_form(visit);
+    let draft = Draft::of_form(visit)?;
     match Box::pin(result(visit, &draft)).await {
         Ok(result) => editor::page(visit, &draft, "", result).await?.reply(),
         Err(error) => failed(visit, &draft, error).await,
@@ -119,7 +119,7 @@ fn csv_chunk(rows: &[pb::SqlRow]) -> Vec<u8> {
 }
 
 pub(super) async fn download(visit: &Visit) -> Outcome {
-    let draft = Draft::of_form(visit);
+    let draft = Draft::of_form(visit)?;
     let name = if draft.saved.is_empty() { "query" } else { draft.saved.as_str() };
     let begun = async { result_csv(start(visit, &draft, SQL_TIME_MS_MAX).await?, name).await };
     match Box::pin(begun).await {

@@ -65,7 +65,7 @@ pub(super) fn delete_button(visit: &Visit, query: &Dashboard) -> Markup {
 
 /// The editor's form has no name, so it first leads to a form that asks for one.
 pub(super) async fn save(visit: &Visit) -> Outcome {
-    let (draft, all) = (Draft::of_form(visit), dashboards::all(visit).await?);
+    let (draft, all) = (Draft::of_form(visit)?, dashboards::all(visit).await?);
     let opened = all.iter().find(|query| query.id.as_str() == draft.saved && is_saved_query(query));
     if visit.form.iter().all(|(field, _)| field != "name") {
         return form(visit, &draft, opened.map_or("", title), "", "").reply();

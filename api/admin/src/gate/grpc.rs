@@ -1,5 +1,4 @@
-//! Wraps a service so that only requests with valid credentials reach it. Our own services authenticate for themselves,
-//! because they need the caller's identity. The guard is for the reflection service, which is not ours.
+//! Puts the gate before a gRPC service, so that the body of a refused request is not read.
 
 use std::convert::Infallible;
 use std::sync::Arc;
@@ -12,25 +11,20 @@ use tonic::metadata::MetadataMap;
 use tonic::server::NamedService;
 
 use crate::core::Core;
-use crate::error::AdminError;
 
 #[derive(Clone)]
-pub(crate) struct Guarded<S> {
+pub(crate) struct Gated<S> {
     pub(crate) core: Arc<Core>,
-    pub(crate) method: &'static str,
+    /// Returns the method that is served at a path.
+    pub(crate) method_at: fn(&str) -> Option<&'static str>,
     pub(crate) inner: S,
 }
 
-impl<S: NamedService> NamedService for Guarded<S> {
+impl<S: NamedService> NamedService for Gated<S> {
     const NAME: &'static str = S::NAME;
 }
 
-async fn check(core: &Core, method: &'static str, head: tonic::Request<()>) -> Result<(), AdminError> {
-    let call = core.authenticate(method, &head).await?;
-    core.authorize(&call, &core.ports.cluster.view(), &call.identity.tenant)
-}
-
-impl<S> Service<http::Request<Body>> for Guarded<S>
+impl<S> Service<http::Request<Body>> for Gated<S>
 where
     S: Service<http::Request<Body>, Response = http::Response<Body>, Error = Infallible>
         + Clone
@@ -50,13 +44,14 @@ where
         // The instance that was polled ready must take the call.
         let unready = self.inner.clone();
         let mut inner = std::mem::replace(&mut self.inner, unready);
-        let (core, method) = (self.core.clone(), self.method);
+        let (core, method) = (self.core.clone(), (self.method_at)(request.uri().path()));
         let mut head = tonic::Request::new(());
         *head.metadata_mut() = MetadataMap::from_headers(request.headers().clone());
         *head.extensions_mut() = request.extensions().clone();
         Box::pin(async move {
-            match check(&core, method, head).await {
-                Ok(()) => inner.call(request).await,
+            let Some(method) = method else { return Ok(tonic::Status::unimplemented("").into_http()) };
+            match core.enter(method, &head).await {
+                Ok(_) => inner.call(request).await,
                 Err(error) => Ok(tonic::Status::from(error).into_http()),
             }
         })
