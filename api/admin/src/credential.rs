@@ -43,13 +43,10 @@ impl Credentials {
     ) -> Result<Identity, AdminError> {
         let presented = bearer(request.metadata())?;
         let certificate = request.extensions().get::<ClientIdentity>();
+        let issued_at = request.extensions().get::<crate::ports::CertificateIssuedAt>();
+        let issued_at = TimestampMs(issued_at.map_or(0, |at| at.ms));
         let holder = |certificate: &ClientIdentity| {
-            index.authenticated(
-                &*ports.personal,
-                &ports.cluster.view().state,
-                &certificate.tenant,
-                &certificate.principal,
-            )
+            index.certified(&*ports.personal, &ports.cluster.view().state, certificate, issued_at)
         };
         let Some(presented) = presented else {
             let certificate = certificate.ok_or(AdminError::NoCredentials)?;

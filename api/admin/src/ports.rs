@@ -49,6 +49,12 @@ pub struct ClientIdentity {
     pub second_factor: bool,
 }
 
+/// When the certificate of the [`ClientIdentity`] was issued. Without it, the certificate counts as arbitrarily old.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct CertificateIssuedAt {
+    pub ms: u64,
+}
+
 /// The address that the request came from. The listener puts it into the request's extensions. Without it the
 /// connection's own address counts.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

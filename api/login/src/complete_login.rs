@@ -144,6 +144,14 @@ impl LoginStore {
                     "your account is provisioned as {provisioned} now, ask your administrator to delete {known}"
                 )));
             }
+            // The directory has given the account name of a deleted user to a new one.
+            (Some(known), Some(provisioned))
+                if state.feature_level() >= limits::FEATURE_LEVEL_AUTHORITY
+                    && state.is_deleted_by(provider, &known)
+                    && !state.is_deleted_by(provider, &provisioned) =>
+            {
+                Some(provisioned)
+            }
             (None, None) if !provider.scim_principal.is_empty() => {
                 let why = "your account was not provisioned by SCIM, or has a different name than this login";
                 return Err(LoginError::Refused(why.to_owned()));

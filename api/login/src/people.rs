@@ -87,7 +87,7 @@ pub(crate) fn provisioned(state: &State, provider: &Provider, person: &Person) -
     let by_mail = address.flat_map(|address| [("userName", address), ("email", address)]);
     let provisioned =
         by_alias.chain(by_mail).flat_map(|(attribute, name)| scim_named(state, provider, attribute, name));
-    let is_deleted = |id: &PrincipalId| state.scim_user(provider, id).is_some_and(|user| user.value.deleted);
+    let is_deleted = |id: &PrincipalId| state.is_deleted_by(provider, id);
     provisioned.filter(|id| state.is_provisioned_by(provider, id)).min_by_key(is_deleted)
 }
 

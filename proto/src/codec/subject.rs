@@ -156,6 +156,7 @@ pub(super) fn write_subject(
         key: subject.key.as_ref().map(Into::into),
         hold: subject.hold.clone(),
         erased: subject.erased.as_ref().map(Into::into),
+        vacated_at_ms: subject.vacated_at.map(|at| at.0),
     }
 }
 
@@ -167,6 +168,7 @@ pub(super) fn read_subject(wire: log::SubjectRow) -> Decoded<RowValue> {
             key: wire.key.map(TryInto::try_into).transpose()?,
             hold: wire.hold,
             erased: wire.erased.map(Into::into),
+            vacated_at: wire.vacated_at_ms.map(TimestampMs),
         },
     })
 }

@@ -100,8 +100,12 @@ impl Gen {
 
     pub fn subject_rows(&self) -> Vec<RowValue> {
         let mut g = self.separate(SEPARATE + 2);
-        let subject =
-            Subject { key: g.option(Gen::wrapped_key), hold: g.text(), erased: g.option(Gen::erased) };
+        let subject = Subject {
+            key: g.option(Gen::wrapped_key),
+            hold: g.text(),
+            erased: g.option(Gen::erased),
+            vacated_at: None,
+        };
         let erasure = Erasure {
             generation: g.number32(),
             check: g.option(Gen::digest),

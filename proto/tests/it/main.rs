@@ -55,3 +55,4 @@ mod released;
 mod round_trip;
 mod secrets;
 mod self_service;
+mod vacated;

@@ -72,6 +72,8 @@ pub struct CostHistory<'a, S> {
     /// Log time. No later record has an earlier time.
     pub(crate) now: TimestampMs,
     pub(crate) expired_before: TimestampMs,
+    /// See [`CostHistory::since`].
+    pub(crate) since: TimestampMs,
     /// About when the cluster was formed. It only paces the search for records.
     pub(crate) formed_at: TimestampMs,
     pub(crate) bounds: Bounds,
@@ -88,6 +90,7 @@ impl<'a, S: Source> CostHistory<'a, S> {
             secret: state.cluster.as_ref().map_or(Secret32([0; 32]), |cluster| cluster.session_key.clone()),
             now: state.log_time,
             expired_before: state.retention.costs_expired_before,
+            since: TimestampMs(0),
             formed_at: state
                 .tenants
                 .get(&TenantId::system())
@@ -100,6 +103,11 @@ impl<'a, S: Source> CostHistory<'a, S> {
 
     pub fn with_bounds(self, bounds: Bounds) -> Self {
         Self { bounds, ..self }
+    }
+
+    /// Leaves earlier records out of reports and pages. Scans keep them, because shared totals are built from scans.
+    pub fn since(self, since: TimestampMs) -> Self {
+        Self { since, ..self }
     }
 
     /// Lets reports continue those in `cache`, and adds them to it.

@@ -32,7 +32,7 @@ impl<S: Source> CostHistory<'_, S> {
     /// Returns the first `size` records of a selection, or fewer if it takes too many reads to find them.
     pub async fn page(&self, selection: &Selection<'_>, size: usize) -> Result<RecordPage, S::Error> {
         let (mut page, mut read) = (RecordPage::default(), 0);
-        let mut from = selection.from.max(first_position(self.expired_before));
+        let mut from = selection.from.max(first_position(self.expired_before.max(self.since)));
         let to = selection.to.min(self.now.plus_ms(1));
         while from.at < to {
             let day_end = round_down(from.at, DAY_MS).plus_ms(DAY_MS).min(to);

@@ -62,7 +62,7 @@ impl<S: Source> CostHistory<'_, S> {
         grouping: Grouping<'_>,
         limit: Option<&LimitId>,
     ) -> Result<Report, S::Error> {
-        let (start, ended) = (from.max(self.expired_before), to.min(self.now));
+        let (start, ended) = (from.max(self.expired_before).max(self.since), to.min(self.now));
         let cache = self.cache.map(|cache| {
             let limit = limit.map(ToString::to_string);
             (cache, self.report_key(&format!("{} {limit:?} {}", start.0, grouping.describe())))

@@ -65,7 +65,7 @@ async fn send(
         supports_filter: true,
     };
     outlet.send(part(Part::Header(header))).await?;
-    let mut scan = history.scan(from, to);
+    let mut scan = history.scan(from.max(scope.since(call, view)), to);
     let (mut records, mut sum) = (0, PicoUsd::ZERO);
     while let Some(page) = scan.page().await? {
         // The export stops when the caller loses permission to view costs.

@@ -36,6 +36,7 @@ pub(crate) async fn costs(
     let _walk = core.long_reads.begin()?;
     let source = PortSource { ports: &core.ports, deadline: Some(call.deadline) };
     let history = CostHistory::new(&source, &view.state, &scope.tenant).with_cache(&core.cost_reports);
+    let history = history.since(scope.since(call, &view));
     let forecast = forecast_costs(&history, &filter, month, now).await?;
     let text = format!("forecast=month{}", scope.text());
     record_cost_read(core, call, AuditReadKind::CostReport, &scope.tenant, text, forecast.records)?;

@@ -37,6 +37,7 @@ pub(crate) async fn list(
     let _walk = core.long_reads.begin()?;
     let source = PortSource { ports: &core.ports, deadline: Some(call.deadline) };
     let history = CostHistory::new(&source, &view.state, &scope.tenant).with_cache(&core.cost_reports);
+    let history = history.since(scope.since(call, &view));
     let page = Box::pin(history.page(&selection, size)).await?;
     let text = format!("from_ms={} to_ms={} page_size={size}{}", from.at.0, to.0, scope.text());
     record_cost_read(core, call, AuditReadKind::CostExport, &scope.tenant, text, page.records.len() as u64)?;

@@ -35,6 +35,7 @@ pub(crate) async fn report(
     let _walk = core.long_reads.begin()?;
     let source = PortSource { ports: &core.ports, deadline: Some(call.deadline) };
     let history = CostHistory::new(&source, &view.state, &scope.tenant).with_cache(&core.cost_reports);
+    let history = history.since(scope.since(call, &view));
     let mut report = history.breakdown(&query).await?;
     let mut previous = None;
     if let Some(compared) = &compared {

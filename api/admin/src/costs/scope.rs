@@ -3,6 +3,7 @@
 use only1mcp_domain::ids::TenantId;
 use only1mcp_domain::limits::{REPORT_DIMENSIONS_MAX, RESOURCE_URI_BYTES_MAX};
 use only1mcp_domain::model::{Permission, is_tag_key};
+use only1mcp_domain::time::TimestampMs;
 use only1mcp_proto::admin as pb;
 use only1mcp_totals::{Attribute, Condition, Dimension, principal_key};
 use pb::CostDimension as By;
@@ -38,6 +39,16 @@ impl Scope {
             return core.authorize(call, view, &self.tenant);
         }
         core.authorize_need(call, view, &self.tenant, &RequiredAuthority::InTenant(Permission::CostViewOwn))
+    }
+
+    /// The time of the first record in scope. One's own calls exclude those of an earlier holder of the id.
+    pub(super) fn since(&self, call: &AdminCall, view: &View) -> TimestampMs {
+        let caller = &call.identity;
+        if self.own.is_some() {
+            view.state.held_since(&caller.tenant, &caller.principal)
+        } else {
+            TimestampMs(0)
+        }
     }
 
     /// Errors: `Invalid` if the request's filter is.

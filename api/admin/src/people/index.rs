@@ -11,6 +11,9 @@ use only1mcp_domain::hash::Sha3;
 use only1mcp_domain::ids::{PrincipalId, TenantId};
 use only1mcp_domain::model::{Principal, PrincipalKind, SlotPart};
 use only1mcp_domain::state::{State, Versioned};
+use only1mcp_domain::time::TimestampMs;
+
+use crate::ports::ClientIdentity;
 
 /// Begins the id of a person who was created under a email address.
 const ID_PREFIX: &str = "person-";
@@ -105,6 +108,32 @@ impl MailIndex {
         let mut found = self.find(personal, state, tenant, name.as_str());
         found.retain(|id| id.as_str().starts_with(ID_PREFIX));
         found.pop().filter(|_| found.is_empty())
+    }
+
+    /// Returns the holder of a certificate, unless it may have been issued to an earlier holder of the id or address.
+    pub(crate) fn certified(
+        &self,
+        personal: &dyn PersonalPort,
+        state: &State,
+        ClientIdentity { tenant, principal: name, .. }: &ClientIdentity,
+        issued_at: TimestampMs,
+    ) -> Option<PrincipalId> {
+        let id = self.authenticated(personal, state, tenant, name)?;
+        if [&id, name].into_iter().any(|id| state.vacated_at(tenant, id).is_some_and(|at| issued_at <= at)) {
+            return None;
+        }
+        let created_at = state.principals.get(&(tenant.clone(), id.clone()))?.value.created_at;
+        if !name.as_str().contains('@') || created_at <= issued_at {
+            return Some(id);
+        }
+        // The addresses of deleted people are not kept, so anybody who left in between may have had this one.
+        let has_predecessor = state
+            .subjects
+            .range((tenant.clone(), PrincipalId::new(format!("{ID_PREFIX}0")).ok()?)..)
+            .take_while(|((of, id), _)| of == tenant && id.as_str().starts_with(ID_PREFIX))
+            .filter_map(|(_, subject)| subject.vacated_at.or(subject.erased.map(|erased| erased.at)))
+            .any(|left_at| (issued_at..=created_at).contains(&left_at));
+        (!has_predecessor).then_some(id)
     }
 
     /// Returns an unused id for a new person. On one node, a dry run and the write after it get the same one.

@@ -74,7 +74,9 @@ pub(crate) async fn update_principal(
         if !view.state.principals.contains_key(&key) {
             return Err(AdminError::not_found_in("principal", (&key.0, &key.1)));
         }
-        let principal = RecordContext { core, call, view }.complete(principal)?;
+        let context = RecordContext { core, call, view };
+        context.check_address(&principal)?;
+        let principal = context.complete(principal)?;
         Ok(Command::Record(RecordCommand::UpdatePrincipal { principal, if_revision: draft.if_revision }))
     });
     Ok(pb::UpdatePrincipalResponse { result: write.await? })

@@ -193,7 +193,8 @@ impl Applier {
             people.redirect(call, &mut record)?;
             let shown_name = name_in_message(&record);
             let built = context.build(record, &|record| self.authorize_parsing(position, record));
-            let built = built.map_err(|error| in_record(position, &shown_name, error))?;
+            let at_position = |error| in_record(position, &shown_name, error);
+            let mut built = built.map_err(at_position)?;
             let name = built.0.name();
             if named.insert(name.clone(), position).is_some() {
                 let twice = AdminError::invalid(&name.kind, "is described twice");
@@ -201,8 +202,16 @@ impl Applier {
             }
             let known_otherwise = people.known_as(&name.tenant, &name.name).is_some();
             let stays = wanted.only_if_missing && (view.state.record(&name).is_some() || known_otherwise);
+            // An edit of a known revision is not stale.
+            let is_edit = self.draft.if_revision.is_some();
+            let stays = stays || !(is_edit || context.follow_directory(&mut built.0, &mut plan.warnings));
+            let person =
+                if let AnyRecord::Principal(person) = &built.0 { Some(person.clone()) } else { None };
             let (needed, differs) = self.compare(name, position, built)?;
             self.add(&mut plan, needed, differs && !stays)?;
+            if let Some(person) = person.filter(|_| differs && !stays && !message.dry_run) {
+                context.check_address(&person).map_err(at_position)?;
+            }
         }
         self.plan_deletions(&named, &mut plan)?;
         for needed in &plan.needed {

@@ -4,6 +4,7 @@
 mod access;
 pub(crate) mod apply;
 mod defaults;
+mod directory;
 mod from_wire;
 pub(crate) mod handlers;
 pub(crate) mod kinds;

@@ -67,6 +67,12 @@ impl Access {
         }
     }
 
+    /// The time of the first cost record to read. One's own exclude those of an earlier holder of the id.
+    pub(super) fn costs_since(&self, view: &View) -> only1mcp_domain::time::TimestampMs {
+        let caller = self.own_costs.as_ref().map(|_| &self.call.identity);
+        caller.map(|caller| view.state.held_since(&caller.tenant, &caller.principal)).unwrap_or_default()
+    }
+
     /// Whether the query has read `cost_records`, and got only the caller's rows.
     pub(super) fn has_read_own_costs(&self) -> bool {
         self.own_costs.is_some() && self.recorded.contains(&AuditReadKind::CostExport)

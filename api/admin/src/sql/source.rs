@@ -70,7 +70,8 @@ impl TableScan {
             ("cost_records", only_principal) => {
                 let source = PortSource { ports: &core.ports, deadline: None };
                 let history = CostHistory::new(&source, &view.state, tenant);
-                Source::Costs(Box::new(CostScan::new(&history, &scan, only_principal)?))
+                let costs = CostScan::new(&history, &scan, only_principal)?;
+                Source::Costs(Box::new(costs.since(access.costs_since(view))))
             }
             ("audit_log", None) => {
                 let mut events = Box::new(EventScan::new(tenant, head, &scan));

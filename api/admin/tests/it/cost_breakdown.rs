@@ -97,7 +97,7 @@ async fn apply(world: &World, text: &str) {
     world.records(world.key("acme/admin")).apply(request).await.unwrap();
 }
 
-async fn export(world: &World, key: &str, own: bool) -> Result<Vec<i128>, Status> {
+pub async fn export(world: &World, key: &str, own: bool) -> Result<Vec<i128>, Status> {
     let request = pb::ExportCostsRequest { own, ..Default::default() };
     let (mut parts, mut costs) = (world.costs(key).export_costs(request).await?.into_inner(), Vec::new());
     while let Some(part) = parts.message().await? {

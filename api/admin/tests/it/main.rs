@@ -20,6 +20,7 @@ mod cost_history;
 mod costs;
 mod coverage;
 mod directory;
+mod endings;
 mod errors;
 mod frameworks;
 mod gate;

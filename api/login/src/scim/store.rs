@@ -80,26 +80,31 @@ impl ScimStore<'_> {
         Ok(find())
     }
 
-    /// Returns the record that a new user has already: it has logged in, was given roles under its mail address, or
-    /// is back under its old external id. A name alone may have been given to somebody else.
+    /// Returns the record that a new user has already: it has logged in, or was given roles under its mail address.
+    /// From feature level 25 a deleted user never returns, because any of its names may now be somebody else's.
     fn known(&self, state: &State, user: &User) -> Option<PrincipalId> {
         let (provider, address) = (&self.provider, user.email());
         let is_free =
             |id: &PrincipalId| !state.plain.scim_users.contains_key(&(provider.tenant.clone(), id.into()));
-        let is_deleted =
-            |id: &PrincipalId| state.scim_user(provider, id).is_some_and(|user| user.value.deleted);
+        let may_return = state.feature_level() < limits::FEATURE_LEVEL_AUTHORITY;
+        let returns = |id: &PrincipalId| may_return && state.is_deleted_by(provider, id);
+        let is_present = |id: &PrincipalId| {
+            let record = state.principals.get(&(provider.tenant.clone(), id.clone()));
+            state.has_logged_in_at(provider, id)
+                && (may_return || record.is_some_and(|one| one.value.enabled))
+        };
         let subjects =
             [user.external_id(), user.user_name()].into_iter().filter(|_| people::has_own_subjects(provider));
         let mut came = subjects.filter_map(|subject| people::linked(state, provider, subject).cloned());
         let may_be = |id: &PrincipalId| {
             people::is_trusted(provider, address)
                 && is_free(id)
-                && (state.has_never_logged_in(&provider.tenant, id) || state.has_logged_in_at(provider, id))
+                && (state.has_never_logged_in(&provider.tenant, id) || is_present(id))
         };
         scim_named(state, provider, "externalId", user.external_id())
             .into_iter()
-            .find(is_deleted)
-            .or_else(|| came.find(|id| is_free(id) || is_deleted(id)))
+            .find(returns)
+            .or_else(|| came.find(|id| is_free(id) || returns(id)))
             .or_else(|| self.store.by_mail(state, provider, address, may_be))
     }
 

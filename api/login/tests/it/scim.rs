@@ -84,3 +84,12 @@ async fn member_leaves_although_the_new_name_is_taken() {
     assert_eq!(directory.send("PUT", &format!("Groups/{id}"), renamed).await.0, 409);
     assert!(!directory.has_role(&ada));
 }
+
+#[tokio::test]
+async fn user_with_the_names_of_a_deleted_one_is_a_new_principal() {
+    let directory = Directory::new();
+    let user = json!({"userName": "jmarsh@example.com", "externalId": "jmarsh"});
+    let leaver = directory.create("Users", user.clone()).await;
+    assert_eq!(directory.send("DELETE", &format!("Users/{leaver}"), json!({})).await.0, 204);
+    assert_ne!(directory.create("Users", user).await, leaver);
+}

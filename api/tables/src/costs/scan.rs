@@ -33,6 +33,8 @@ pub struct CostScan {
     to: TimestampMs,
     next: CostPosition,
     part_rows: u64,
+    /// Earlier rows are read from the records, because their parts include rows that must not be returned.
+    parts_from: TimestampMs,
 }
 
 /// Rows that were read from the records.
@@ -61,7 +63,25 @@ impl CostScan {
         let start = round_down(from, if from < round_down(now, DAY_MS) { DAY_MS } else { HOUR_MS });
         let to = TimestampMs(scan.to_ms).min(now.plus_ms(1));
         let next = first_position(if from < to { start } else { to });
-        Ok(Self { columns, positions, summary, only_principal, from, to, next, part_rows: PART_ROWS })
+        Ok(Self {
+            columns,
+            positions,
+            summary,
+            only_principal,
+            from,
+            to,
+            next,
+            part_rows: PART_ROWS,
+            parts_from: TimestampMs(0),
+        })
+    }
+
+    /// Returns no row before `since`, not even among those outside the period.
+    pub fn since(self, since: TimestampMs) -> Self {
+        if since <= self.next.at {
+            return self;
+        }
+        Self { next: first_position(since), parts_from: round_down(since, DAY_MS).plus_ms(DAY_MS), ..self }
     }
 
     /// Sets the number of rows at which a part ends. It must be the same for all scans of one store.
@@ -75,10 +95,13 @@ impl CostScan {
         if self.next.at >= self.to {
             return Ok(None);
         }
-        let (batch, next) = if let Some(extent) = Extent::of(self.next.at, history.now()) {
+        let uses_parts = self.next.at >= self.parts_from;
+        let extent = Extent::of(self.next.at, history.now()).filter(|_| uses_parts);
+        let (batch, next) = if let Some(extent) = extent {
             self.read_part(history, Address { from: self.next, extent }).await?
         } else {
-            let Decoded { rows, next, .. } = self.decode(history, &self.positions, self.to).await?;
+            let to = if uses_parts { self.to } else { self.to.min(self.parts_from) };
+            let Decoded { rows, next, .. } = self.decode(history, &self.positions, to).await?;
             (self.with_counts(rows.finish()), next)
         };
         self.next = next;

@@ -1,7 +1,7 @@
 //! `ctl export`: the records of a tenant as a file that `ctl apply` takes.
 
 use clap::Args;
-use only1mcp_domain::model::Approval;
+use only1mcp_domain::model::{Approval, Grant};
 use only1mcp_files::{SecretPlaceholder, groups, kind_named, to_yaml};
 use only1mcp_proto::admin::{self as pb, record::Kind};
 use tonic::Code;
@@ -24,8 +24,10 @@ pub(crate) struct ExportArgs {
 }
 
 pub(super) async fn export(session: &Session, args: ExportArgs) -> anyhow::Result<()> {
-    let all: Vec<String> =
+    let mut all: Vec<String> =
         groups().into_iter().filter_map(|group| Some(kind_named(group).ok()?.name.clone())).collect();
+    // Logins create links, and a file must not restore one that has ended.
+    all.retain(|kind| kind != "link");
     let kinds = if args.kind.is_empty() { &all } else { &args.kind };
     let mut records = Vec::new();
     for kind in kinds {
@@ -40,16 +42,18 @@ pub(super) async fn export(session: &Session, args: ExportArgs) -> anyhow::Resul
             Err(status) => return Err(status.into()),
         }
     }
-    records.retain(|record| !is_made_by_approval(record));
+    records.retain(|record| !is_derived(record));
     let text = to_yaml(&records, SecretPlaceholder::Variables)?;
     let source = args.source.map(|source| format!("source: {source}\n")).unwrap_or_default();
     line(&format!("{source}{}", text.trim_end()))
 }
 
-/// Applied again, such a record would bring back what has ended or was withdrawn.
-fn is_made_by_approval(record: &pb::Record) -> bool {
+/// Whether an approval or a group made the record. Applied again, it would bring back what has ended.
+fn is_derived(record: &pb::Record) -> bool {
     match &record.kind {
-        Some(Kind::Grant(grant)) => grant.id.starts_with(Approval::MADE_ID_PREFIX),
+        Some(Kind::Grant(grant)) => {
+            grant.id.starts_with(Approval::MADE_ID_PREFIX) || Grant::is_group_id(&grant.id)
+        }
         Some(Kind::Role(role)) => role.id.starts_with(Approval::MADE_ID_PREFIX),
         _ => false,
     }

@@ -6,7 +6,7 @@ use axum::Router;
 use axum::extract::{Request, State};
 use axum::middleware::{Next, from_fn_with_state};
 use axum::response::Response;
-use only1mcp_admin::ports::{ClientIdentity, SourceAddress};
+use only1mcp_admin::ports::{CertificateIssuedAt, ClientIdentity, SourceAddress};
 use only1mcp_network::{Guard, Port};
 use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
@@ -44,6 +44,7 @@ async fn identify(State(second_factor): State<bool>, mut request: Request, next:
         request.extensions_mut().insert(SourceAddress(info.remote.ip()));
         if let Some(CertIdentity::Admin { tenant, principal }) = info.identity {
             request.extensions_mut().insert(ClientIdentity { tenant, principal, second_factor });
+            request.extensions_mut().insert(CertificateIssuedAt { ms: info.issued_at_ms });
         }
     }
     next.run(request).await

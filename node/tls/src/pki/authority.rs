@@ -16,7 +16,7 @@ use super::PkiError;
 use super::identity::{admin_urn, node_urn};
 
 /// How long before their creation certificates become valid, for hosts whose clocks are behind.
-const BACKDATED_S: u64 = 3_600;
+pub(super) const BACKDATED_S: u64 = 3_600;
 /// The longest validity, enough for a root of twenty years.
 /// Units: days.
 pub const VALID_DAYS_MAX: u32 = 7_305;

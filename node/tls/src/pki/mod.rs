@@ -21,7 +21,7 @@ pub use error::PkiError;
 pub use files::{CA_BUNDLE_FILE, CA_KEY_FILE, CertificateFiles, Overwrite, PkiDirectory, write_private};
 pub use identity::{CertIdentity, node_urn};
 pub use join_secret::JoinSecret;
-pub use node_certificate::{check_node_certificate, valid_from_ms};
+pub use node_certificate::{check_node_certificate, issued_at_ms, valid_from_ms};
 
 #[cfg(test)]
 mod tests;

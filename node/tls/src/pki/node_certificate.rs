@@ -65,6 +65,12 @@ fn valid_at(leaf: &CertificateDer<'_>) -> Result<UnixTime, Error> {
     Ok(UnixTime::since_unix_epoch(Duration::from_millis(from_ms.saturating_add(1_000))))
 }
 
+/// Returns when the cluster's authority issued the certificate, rounded down to a second.
+/// Errors: `NotACertificate`.
+pub fn issued_at_ms(der: &[u8]) -> Result<u64, PkiError> {
+    Ok(valid_from_ms(der)?.saturating_add(super::authority::BACKDATED_S * 1_000))
+}
+
 /// Returns the time from which the certificate is valid.
 /// Units: milliseconds since the Unix epoch.
 /// Errors: `NotACertificate`.

@@ -11,7 +11,7 @@ use tokio_rustls::server::TlsStream;
 use tonic::transport::server::Connected;
 
 use super::Screened;
-use crate::pki::CertIdentity;
+use crate::pki::{CertIdentity, issued_at_ms};
 
 /// The client of a connection. Every request over the connection has it among its extensions.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -20,6 +20,8 @@ pub struct ConnectionInfo {
     pub remote: SocketAddr,
     /// The identity in the verified client certificate. `None` without one.
     pub identity: Option<CertIdentity>,
+    /// When that certificate was issued; 0 without one.
+    pub issued_at_ms: u64,
     pub encrypted: bool,
 }
 
@@ -41,7 +43,12 @@ impl Io {
     pub(super) fn plain(stream: TcpStream, screened: Screened) -> Self {
         Self {
             stream: Stream::Plain(stream),
-            info: ConnectionInfo { remote: screened.remote, identity: None, encrypted: false },
+            info: ConnectionInfo {
+                remote: screened.remote,
+                identity: None,
+                issued_at_ms: 0,
+                encrypted: false,
+            },
             screened,
         }
     }
@@ -51,9 +58,11 @@ impl Io {
         screened: Screened,
         identity: Option<CertIdentity>,
     ) -> Self {
+        let leaf = stream.get_ref().1.peer_certificates().and_then(|chain| chain.first());
+        let issued_at_ms = leaf.and_then(|der| issued_at_ms(der).ok()).unwrap_or(0);
         Self {
             stream: Stream::Tls(Box::new(stream)),
-            info: ConnectionInfo { remote: screened.remote, identity, encrypted: true },
+            info: ConnectionInfo { remote: screened.remote, identity, issued_at_ms, encrypted: true },
             screened,
         }
     }

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use crate::apply::audit::Report;
 use crate::apply::change::Change;
 use crate::apply::kinds::price::free_calls;
+use crate::apply::people::leftovers;
 use crate::apply::validate::{at_most, ensure, filled, invalid, revision, text};
 use crate::apply::{describe, member, records};
 use crate::command::FormCluster;
@@ -128,11 +129,12 @@ pub(super) fn set_settings(
     revision(if_revision, cluster.settings.revision)?;
     let old = &cluster.settings.value;
     check_settings(settings, Some(old))?;
+    let level_before = old.feature_level;
     let report = Report::changed(Some(describe::settings(old)), Some(describe::settings(settings)));
     let settings = Versioned { revision: change.log_index, value: settings.clone() };
     change.put_cluster(Cluster { settings, ..cluster });
     change.effect(Effect::SettingsChanged);
-    Ok(report)
+    leftovers::end_all(change, level_before, report)
 }
 
 fn check_settings(settings: &ClusterSettings, old: Option<&ClusterSettings>) -> Result<(), Rejection> {

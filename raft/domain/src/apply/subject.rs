@@ -197,7 +197,7 @@ fn mark_erased(change: &mut Change<'_>, person: PersonId, erased: Erased) -> Rep
     } else {
         report
     };
-    change.put_subject(person, Subject { key: None, hold: String::new(), erased: Some(erased) });
+    change.put_subject(person, Subject { erased: Some(erased), ..Subject::default() });
     report
 }
 

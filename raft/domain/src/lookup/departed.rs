@@ -40,7 +40,7 @@ impl Departed {
 
 impl State {
     /// Whether the principal is left out of the tenant's number of users.
-    pub(crate) fn has_departed(&self, user: &User) -> bool {
+    pub fn has_departed(&self, user: &User) -> bool {
         let Departed { disabled, deleted, .. } = &self.lookup.departed;
         self.feature_level() >= limits::FEATURE_LEVEL_GROWTH
             && disabled.contains(user)

@@ -25,6 +25,16 @@ pub struct Grant {
 }
 
 impl Grant {
+    /// Whether the id is one that a group mapping generates.
+    pub fn is_group_id(id: &str) -> bool {
+        let digest = id.strip_prefix("login-").or_else(|| id.strip_prefix("scim-"));
+        digest.is_some_and(|digest| digest.len() == 32 && digest.bytes().all(|byte| byte.is_ascii_hexdigit()))
+    }
+
+    pub fn is_from_group(&self) -> bool {
+        Self::is_group_id(self.id.as_str())
+    }
+
     pub fn is_in_force(&self, now: TimestampMs) -> bool {
         now.is_between(self.starts_at, self.expires_at)
     }

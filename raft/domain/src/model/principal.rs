@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use crate::ids::{PrincipalId, ProjectId, TenantId};
 use crate::model::Personal;
+use crate::state::State;
 use crate::time::TimestampMs;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -30,4 +31,17 @@ pub struct Principal {
     pub enabled: bool,
     pub created_at: TimestampMs,
     pub updated_at: TimestampMs,
+}
+
+impl State {
+    /// When the id last lost its holder. What was issued for the id until then belongs to somebody else.
+    pub fn vacated_at(&self, tenant: &TenantId, id: &PrincipalId) -> Option<TimestampMs> {
+        self.subjects.get(&(tenant.clone(), id.clone()))?.vacated_at
+    }
+
+    /// The time from which records under this id are about its current holder.
+    pub fn held_since(&self, tenant: &TenantId, id: &PrincipalId) -> TimestampMs {
+        let holder = self.vacated_at(tenant, id).and(self.principals.get(&(tenant.clone(), id.clone())));
+        holder.map_or(TimestampMs(0), |holder| holder.value.created_at)
+    }
 }

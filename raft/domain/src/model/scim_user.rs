@@ -23,6 +23,15 @@ pub struct ScimUser {
 }
 
 impl State {
+    /// Whether a directory has deactivated or deleted the user.
+    pub fn is_deprovisioned(&self, tenant: &TenantId, person: &PrincipalId) -> bool {
+        self.plain.scim_users.get(&(tenant.clone(), person.into())).is_some_and(|user| !user.value.active)
+    }
+
+    pub fn is_deleted_by(&self, provider: &Provider, person: &PrincipalId) -> bool {
+        self.scim_user(provider, person).is_some_and(|user| user.value.deleted)
+    }
+
     /// Includes deleted users.
     pub fn scim_user(&self, provider: &Provider, person: &PrincipalId) -> Option<&Versioned<ScimUser>> {
         let found = self.plain.scim_users.get(&(provider.tenant.clone(), person.into()));

@@ -145,6 +145,8 @@ pub struct Subject {
     /// The reason of a legal hold, which keeps the user from being erased. Empty if there is none.
     pub hold: String,
     pub erased: Option<Erased>,
+    /// When the id last lost its holder, by deletion or by adoption. Feature level 25.
+    pub vacated_at: Option<TimestampMs>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

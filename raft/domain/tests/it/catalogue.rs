@@ -15,7 +15,7 @@ fn up() -> UpstreamId {
     UpstreamId::new("up").unwrap()
 }
 
-fn with_oauth(change: impl FnOnce(&mut OAuth)) -> Upstream {
+pub fn with_oauth(change: impl FnOnce(&mut OAuth)) -> Upstream {
     let mut oauth =
         Box::new(OAuth { address: "https://mcp.example.com".to_owned(), ..OAuth::new(Flow::Login) });
     change(&mut oauth);

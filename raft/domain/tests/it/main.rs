@@ -38,6 +38,7 @@ mod escalation;
 mod escalation_keys;
 mod escalation_oracle;
 mod escalation_random;
+mod endings;
 mod flow;
 mod frameworks;
 mod fuzz_conditions;

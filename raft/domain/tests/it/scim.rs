@@ -12,7 +12,7 @@ use crate::apply_world::*;
 use crate::login_policy::with;
 use crate::logins::*;
 
-fn company() -> Provider {
+pub fn company() -> Provider {
     let projects = [("engineering".to_owned(), "rocket".to_owned())].into();
     Provider { scim_principal: "bot".to_owned(), projects, ..provider() }
 }
@@ -31,12 +31,12 @@ fn command(world: &World, id: &str, what: Provisioned) -> Command {
     }))
 }
 
-fn provision(world: &mut World, id: &str, what: Provisioned) -> Result<(), Rejection> {
+pub fn provision(world: &mut World, id: &str, what: Provisioned) -> Result<(), Rejection> {
     world.submit(&by_key("acme", "bot"), command(world, id, what)).outcome.map(drop)
 }
 
 /// All have the same user name.
-fn user(id: &str, enabled: bool) -> Provisioned {
+pub fn user(id: &str, enabled: bool) -> Provisioned {
     let person = Box::new(Principal { enabled, projects: Vec::new(), ..principal("acme", id) });
     Provisioned::User { person, profile: Confidential::default(), names: vec!["name".to_owned()] }
 }
@@ -46,12 +46,12 @@ fn group(name: &str, joined: &[&str], left: &[&str]) -> Provisioned {
     Provisioned::Group { name: name.to_owned(), external_id: String::new(), joined, left }
 }
 
-fn eve(world: &World) -> &Principal {
+pub fn eve(world: &World) -> &Principal {
     &world.state.principals[&(tenant_id("acme"), principal_id("eve"))].value
 }
 
 /// Eve is an engineer, by SCIM and by her login `k1`.
-fn with_eve() -> World {
+pub fn with_eve() -> World {
     let mut world = with(company());
     provision(&mut world, "eve", user("eve", true)).unwrap();
     provision(&mut world, "g1", group("engineering", &["eve"], &[])).unwrap();

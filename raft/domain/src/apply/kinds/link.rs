@@ -1,13 +1,17 @@
 //! Validation and event descriptions of links between provider accounts and principals.
 
+use crate::apply::audit::Report;
+use crate::apply::change::Change;
 use crate::apply::json::Object;
 use crate::apply::kinds::principal;
+use crate::apply::people::withdrawal;
 use crate::apply::records::{CountBound, Kind, texts};
 use crate::apply::validate::Check;
 use crate::ids::{RecordId, TenantId};
 use crate::limits;
 use crate::lookup::Lookup;
 use crate::model::{Link, Permission};
+use crate::outcome::Rejection;
 use crate::state::State;
 
 impl Kind for Link {
@@ -38,6 +42,24 @@ impl Kind for Link {
 
     fn check(&self, state: &State, _old: Option<&Self>, (): &()) -> Check {
         principal::find(state, &self.tenant, &self.principal).map(drop)
+    }
+
+    fn after_put(
+        &self,
+        change: &mut Change<'_>,
+        old: Option<&Self>,
+        (): &(),
+        report: Report,
+    ) -> Result<Report, Rejection> {
+        if let Some(old) = old.filter(|old| old.principal != self.principal) {
+            withdrawal::follow_link(change, old);
+        }
+        Ok(report)
+    }
+
+    fn after_delete(&self, change: &mut Change<'_>, report: Report) -> Report {
+        withdrawal::follow_link(change, self);
+        report
     }
 
     fn index(lookup: &mut Lookup, old: Option<&Self>, new: Option<&Self>) {

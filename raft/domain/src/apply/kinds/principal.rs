@@ -1,12 +1,13 @@
 //! Principals: users and service accounts.
 
 use crate::apply::audit::Report;
-use crate::apply::authority::Required;
+use crate::apply::authority::{Required, check_needed};
 use crate::apply::change::Change;
 use crate::apply::describe::texts_by_name;
 use crate::apply::json::Object;
 use crate::apply::kinds::tenant::not_found;
 use crate::apply::kinds::{api_key, attribution};
+use crate::apply::people::ending;
 use crate::apply::records::{CountBound, Kind, WriteMode, check_capacity, sum, texts};
 use crate::apply::subject;
 use crate::apply::validate::{Check, distinct, ensure, filled, list, text};
@@ -14,7 +15,7 @@ use crate::audit::EventKind;
 use crate::command::Command;
 use crate::ids::{ApiKeyId, GrantId, PrincipalId, RecordId, TenantId};
 use crate::limits;
-use crate::lookup::Lookup;
+use crate::lookup::{Lookup, of_tenant};
 use crate::model::{
     ApiKey, AttributionTarget, Credential, Grant, Link, Permission, Principal, PrincipalKind, Quota,
     ResourceQuotas, ScimUser, SlotPart,
@@ -128,17 +129,24 @@ impl Kind for Principal {
         if by_hand && old.is_some() && self.enabled && can_be_claimed(change.state, self) {
             api_key::may_act_as(change, &self.tenant, &self.id)?;
         }
+        if by_hand && ending::is_supported(change.state) {
+            check_return(change, self, old)?;
+        }
         let accepted = subject::accept_record(change, self)?;
         Ok(Self { created_at: old.map_or(self.created_at, |old| old.created_at), ..accepted })
     }
 
     fn after_put(
         &self,
-        _change: &mut Change<'_>,
+        change: &mut Change<'_>,
         old: Option<&Self>,
         (): &(),
-        report: Report,
+        mut report: Report,
     ) -> Result<Report, Rejection> {
+        if !self.enabled && old.is_some_and(|old| old.enabled) && ending::is_supported(change.state) {
+            let keys = ending::end_sessions(change, (&self.tenant, &self.id));
+            report = report.detail("ended_logins", keys.to_string());
+        }
         Ok(report
             .personal(SlotPart::Before, old.and_then(|old| old.personal.as_ref()))
             .personal(SlotPart::After, self.personal.as_ref()))
@@ -147,6 +155,9 @@ impl Kind for Principal {
     /// The grants and keys of a principal are deleted with it.
     fn after_delete(&self, change: &mut Change<'_>, report: Report) -> Report {
         let report = report.personal(SlotPart::Before, self.personal.as_ref());
+        if ending::is_supported(change.state) {
+            ending::vacate(change, (&self.tenant, &self.id));
+        }
         delete_grants_and_keys(change, &self.tenant, &self.id, report)
     }
 
@@ -164,11 +175,27 @@ impl State {
     }
 }
 
+/// Checks an administrator's write that reuses an id, or overrules a directory.
+fn check_return(change: &Change<'_>, new: &Principal, old: Option<&Principal>) -> Check {
+    let Some(old) = old else {
+        let is_held = change.state.subjects.get(&new.key()).is_some_and(|subject| !subject.hold.is_empty());
+        return ensure(!is_held, "id", "is reserved for a deleted principal: choose another id");
+    };
+    if change.is_judged && new.enabled && !old.enabled && change.state.is_deprovisioned(&new.tenant, &new.id)
+    {
+        let need = Required::within(&new.tenant, Permission::GlobalAdmin);
+        return check_needed(change.judged_by(), &need, change.actor());
+    }
+    Ok(())
+}
+
 /// Whether a first login can claim the record by its email address.
 fn can_be_claimed(state: &State, person: &Principal) -> bool {
     state.feature_level() >= limits::FEATURE_LEVEL_PEOPLE
         && person.kind == PrincipalKind::Person
-        && state.login_providers(&person.tenant).any(|provider| !provider.mail_domains.is_empty())
+        && of_tenant(&state.plain.providers, &person.tenant).any(|provider| {
+            !provider.mail_domains.is_empty() && (provider.enabled || ending::is_supported(state))
+        })
         && state.has_never_logged_in(&person.tenant, &person.id)
 }
 

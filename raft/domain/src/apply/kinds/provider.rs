@@ -6,7 +6,7 @@ use crate::apply::audit::Report;
 use crate::apply::change::Change;
 use crate::apply::json::Object;
 use crate::apply::kinds::role;
-use crate::apply::people::provision;
+use crate::apply::people::{ending, provision, withdrawal};
 use crate::apply::records::{CountBound, Kind, sum, texts};
 use crate::apply::validate::{
     Check, distinct, domain, ensure, filled, invalid, list, long_list, safe_url, text,
@@ -111,7 +111,18 @@ impl Kind for Provider {
         (): &(),
         report: Report,
     ) -> Result<Report, Rejection> {
-        if let Some(old) = old.filter(|old| (&old.roles, &old.projects) != (&self.roles, &self.projects)) {
+        let is_final = ending::is_supported(change.state);
+        let Some(old) = old else {
+            if is_final {
+                // Earlier feature levels kept the links of a deleted provider.
+                withdrawal::end_links(change, self, None);
+            }
+            return Ok(report);
+        };
+        let report = withdrawal::follow_provider(change, old, Some(self), report);
+        if (&old.roles, &old.projects) != (&self.roles, &self.projects)
+            || (is_final && old.provisions() != self.provisions())
+        {
             provision::remap_groups(change, old, self)?;
         }
         Ok(report)
@@ -119,6 +130,6 @@ impl Kind for Provider {
 
     fn after_delete(&self, change: &mut Change<'_>, report: Report) -> Report {
         provision::forget(change, self);
-        report
+        withdrawal::follow_provider(change, self, None, report)
     }
 }

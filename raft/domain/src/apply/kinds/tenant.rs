@@ -186,6 +186,9 @@ pub(in crate::apply) fn set_status(
     let report = Report::changed(Some(old.value.describe(level)), Some(new.describe(level)))
         .detail("status", status_name(status))
         .severity(Severity::Warning);
+    if status == TenantStatus::Active && old.value.status != status {
+        crate::apply::people::ending::resume_tenant(change, id);
+    }
     change.put(new);
     change.policy_changed(Some(id));
     Ok(report)

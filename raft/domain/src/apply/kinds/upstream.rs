@@ -181,7 +181,10 @@ impl Kind for Upstream {
     fn after_delete(&self, change: &mut Change<'_>, report: Report) -> Report {
         tool_pin::forget(change, &self.tenant, &self.id);
         upstream_login::forget(change, |state, login| {
-            login.upstream == self.id && upstream_in(state, &login.tenant, &self.id).is_none()
+            // A shared upstream of the same id may take its place.
+            let is_own =
+                login.tenant == self.tenant && state.feature_level() >= limits::FEATURE_LEVEL_AUTHORITY;
+            login.upstream == self.id && (is_own || upstream_in(state, &login.tenant, &self.id).is_none())
         });
         report
     }

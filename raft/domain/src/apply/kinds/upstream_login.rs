@@ -5,6 +5,7 @@ use crate::apply::change::Change;
 use crate::apply::json::Object;
 use crate::apply::kinds::principal;
 use crate::apply::kinds::tenant::not_found;
+use crate::apply::people::ending;
 use crate::apply::records::{CountBound, Kind, fits_row, sum, texts};
 use crate::apply::validate::{Check, ensure, invalid, revision};
 use crate::audit::EventKind;
@@ -18,7 +19,9 @@ use crate::state::State;
 
 pub(in crate::apply) fn keep(change: &mut Change<'_>, request: &TokenChange) -> Result<Report, Rejection> {
     let TokenChange { tenant, principal, upstream, step, .. } = request;
-    principal::find(change.state, tenant, principal)?;
+    let is_enabled = principal::find(change.state, tenant, principal)?.value.enabled;
+    // The browser may return from the upstream after the person was disabled.
+    ensure(is_enabled || !ending::is_supported(change.state), "principal", "is disabled")?;
     let with_oauth =
         upstream_in(change.state, tenant, upstream).filter(|found| found.handling.oauth.is_some());
     with_oauth.ok_or_else(|| not_found("upstream", upstream.as_str()))?;
@@ -54,7 +57,7 @@ pub(in crate::apply) fn keep(change: &mut Change<'_>, request: &TokenChange) -> 
 }
 
 /// Removes the logins of one principal.
-pub(super) fn forget_of(change: &mut Change<'_>, tenant: &TenantId, principal: &PrincipalId) {
+pub(in crate::apply) fn forget_of(change: &mut Change<'_>, tenant: &TenantId, principal: &PrincipalId) {
     let ids: Vec<RecordId> =
         lookup::of(&change.state.lookup.upstream_logins_of, tenant, principal).cloned().collect();
     ids.into_iter().for_each(|id| change.remove::<UpstreamLogin>(&(tenant.clone(), id)));

@@ -8,6 +8,7 @@ use crate::apply::audit::Report;
 use crate::apply::change::Change;
 use crate::apply::kinds::grant::sweep_surplus;
 use crate::apply::kinds::principal;
+use crate::apply::people::ending;
 use crate::apply::validate::{at_most, invalid, list, long_list};
 use crate::ids::{Digest, GrantId, PrincipalId, ProjectId, RoleId};
 use crate::limits;
@@ -35,8 +36,18 @@ impl Provider {
         projects.filter_map(|(_, project)| ProjectId::new(project).ok()).collect()
     }
 
+    /// Whether some group gives the project.
+    pub fn maps_project(&self, project: &str) -> bool {
+        self.projects.values().any(|mapped| mapped == project)
+    }
+
+    /// Whether its directory can report changes by SCIM.
+    pub(in crate::apply) fn provisions(&self) -> bool {
+        self.enabled && !self.scim_principal.is_empty()
+    }
+
     /// Contains a space, so it cannot collide with any other grant creator.
-    fn grantor(&self, source: GroupSource) -> String {
+    pub(super) fn grantor(&self, source: GroupSource) -> String {
         match source {
             GroupSource::AtLogin => format!("provider {}", self.id),
             GroupSource::ByScim => format!("scim {}", self.id),
@@ -85,7 +96,7 @@ pub(super) fn follow_login(
     }
     let changes = give_roles(change, provider, person, &roles, GroupSource::AtLogin)?;
     let all: Vec<String> = provider.projects.keys().cloned().collect();
-    let own = [groups, &scim_groups(change.state, provider, person)].concat();
+    let own = [groups, &current_scim_groups(change.state, provider, person).unwrap_or_default()].concat();
     let projects =
         move_projects(change, provider, person, (&provider.projects_of(&all), &provider.projects_of(&own)))?;
     Ok(MembershipChanges { projects, ..changes })
@@ -100,6 +111,27 @@ pub(super) fn scim_groups(state: &State, provider: &Provider, person: &Principal
         .filter(|name| !name.is_empty())
         .cloned()
         .collect()
+}
+
+/// Like [`scim_groups`]; `None` if the user gets nothing by SCIM, not even what `*` maps to.
+pub(super) fn current_scim_groups(
+    state: &State,
+    provider: &Provider,
+    person: &PrincipalId,
+) -> Option<Vec<String>> {
+    let user = &state.scim_user(provider, person)?.value;
+    let counts =
+        if ending::is_supported(state) { user.active && provider.provisions() } else { !user.deleted };
+    counts.then(|| scim_groups(state, provider, person))
+}
+
+/// The projects that SCIM gives the user, by the provider's stored record.
+pub(super) fn scim_projects(state: &State, provider: &Provider, person: &PrincipalId) -> BTreeSet<ProjectId> {
+    let stored =
+        state.plain.providers.get(&(provider.tenant.clone(), provider.id.clone())).map(|one| &one.value);
+    let given =
+        stored.and_then(|stored| Some(stored.projects_of(&current_scim_groups(state, stored, person)?)));
+    given.unwrap_or_default()
 }
 
 /// Removes the user from the projects `from` and adds them to `to`. Returns all their projects, if these changed.
@@ -181,7 +213,7 @@ pub(super) fn give_roles(
 }
 
 /// The same for the same provider, user and role.
-fn grant_id(
+pub(super) fn grant_id(
     provider: &Provider,
     person: &PrincipalId,
     role: &RoleId,

@@ -4,12 +4,13 @@ use crate::apply::audit::Report;
 use crate::apply::change::Change;
 use crate::apply::kinds::tenant::{already_exists, ensure_open, not_found};
 use crate::apply::kinds::{api_key, principal};
-use crate::apply::people::{expiry, groups, person};
+use crate::apply::people::{ending, expiry, groups, person, withdrawal};
 use crate::apply::records::{self, WriteConditions, WriteMode};
 use crate::apply::validate::{Check, ensure, invalid};
 use crate::audit::{EventKind, Severity};
 use crate::ids::{ApiKeyId, PrincipalId, RecordId, TenantId};
 use crate::limits;
+use crate::lookup::of_tenant;
 use crate::model::{ApiKey, Link, Login, NewLogin, PrincipalKind, Protocol, Provider, Renewal};
 use crate::outcome::Rejection;
 use crate::state::State;
@@ -112,6 +113,9 @@ pub(in crate::apply) fn renew(change: &mut Change<'_>, renewal: &Renewal) -> Res
 fn dismiss(change: &mut Change<'_>, provider: &Provider, id: &PrincipalId) -> Result<Report, Rejection> {
     person::ensure_supported(change.state, &provider.tenant)?;
     let roles = groups::give_roles(change, provider, id, &Default::default(), groups::GroupSource::AtLogin)?;
+    if ending::is_supported(change.state) {
+        withdrawal::leave_projects(change, (provider, None), id);
+    }
     let report =
         Report::changed(None, None).kind(EventKind::LogoutUser).detail("provider", provider.id.as_str());
     let report = roles.add_to_report(report.detail("reason", "the provider does not confirm the login"));
@@ -163,11 +167,21 @@ fn settle_link(
     provider: &Provider,
 ) -> Result<Report, Rejection> {
     let (tenant, owner) = (&key.tenant, &key.principal);
+    let is_final = ending::is_supported(change.state);
     if provider.protocol() == Protocol::Password {
+        let is_external = is_final && change.state.belongs_to_company(tenant, owner);
+        ensure(!is_external, "principal", "logs in at the company's provider, not with a password")?;
         let is_own = !change.state.credential(tenant, owner).names.is_empty();
         return ensure(is_own, "principal", "was not invited").map(|()| Report::changed(None, None));
     }
-    let known = change.state.linked_person(tenant, id).cloned();
+    // The directory may have given the account name of a deleted user to a new one.
+    let is_replaced = |known: &PrincipalId| {
+        is_final
+            && change.state.is_deleted_by(provider, known)
+            && change.state.is_provisioned_by(provider, owner)
+            && known != owner
+    };
+    let known = change.state.linked_person(tenant, id).filter(|known| !is_replaced(known)).cloned();
     let may_change = change.state.feature_level() >= limits::FEATURE_LEVEL_PEOPLE;
     // A record with another creation time belongs to someone else, and the new user's id collided with it.
     let stored = principal::find(change.state, tenant, owner).ok().map(|stored| stored.value.created_at);
@@ -178,7 +192,12 @@ fn settle_link(
         new => (Report::changed(None, None), new.as_ref()),
     };
     let report = match (known, new) {
-        (Some(known), None) if known == *owner => return Ok(report),
+        (Some(known), None) if known == *owner => {
+            if !(is_final && is_orphaned(change.state, tenant, id)) {
+                return Ok(report);
+            }
+            report
+        }
         // A concurrent login of the same user won.
         (Some(_), _) => return Err(already_exists("link", id.as_str())),
         (None, Some(person)) => {
@@ -198,7 +217,8 @@ fn settle_link(
                 "principal",
                 "is nobody who is expected",
             )?;
-            report.detail("first_login", "expected")
+            let report = report.detail("first_login", "expected");
+            if is_provisioned { report } else { ending::adopt(change, (tenant, owner), report) }
         }
     };
     let link = Link {
@@ -209,6 +229,14 @@ fn settle_link(
     };
     records::put(change, &link, WriteConditions::default(), &())?;
     Ok(report)
+}
+
+/// Whether the link's provider was deleted below feature level 25, which kept links.
+fn is_orphaned(state: &State, tenant: &TenantId, link: &RecordId) -> bool {
+    let link = state.plain.links.get(&(tenant.clone(), link.clone()));
+    link.is_some_and(|link| {
+        !state.plain.providers.contains_key(&(tenant.clone(), link.value.provider.clone()))
+    })
 }
 
 /// Removes the user's expired logins, and revokes the oldest ones if the key limit is reached.
@@ -252,7 +280,16 @@ impl State {
     pub fn has_logged_in_at(&self, provider: &Provider, person: &PrincipalId) -> bool {
         let links = self.lookup.links_of(&provider.tenant, person);
         let mut links = links.filter_map(|id| self.plain.links.get(&(provider.tenant.clone(), id.clone())));
-        links.any(|link| link.value.provider == provider.id)
+        links.any(|link| link.value.provider == provider.id && !link.value.has_ended())
+    }
+
+    /// Whether an external provider decides when the user leaves. A disabled one can be enabled again.
+    pub(super) fn belongs_to_company(&self, tenant: &TenantId, person: &PrincipalId) -> bool {
+        of_tenant(&self.plain.providers, tenant).any(|provider| {
+            provider.protocol() != Protocol::Password
+                && (provider.enabled || ending::is_supported(self))
+                && (self.has_logged_in_at(provider, person) || self.scim_user(provider, person).is_some())
+        })
     }
 
     /// Whether the provider has provisioned the user by SCIM and the user has not logged in there yet.

@@ -12,10 +12,9 @@ use crate::apply::validate::{ensure, invalid, revision};
 use crate::audit::{EventKind, Severity};
 use crate::limits;
 use crate::model::{
-    ApiKey, AuthStep, Confidential, Counter, Credential, Login, Method, Proof, Protocol, Reset, StoredSecrets,
+    ApiKey, AuthStep, Confidential, Counter, Credential, Login, Method, Proof, Reset, StoredSecrets,
 };
 use crate::outcome::Rejection;
-use crate::state::State;
 use crate::time::TimestampMs;
 
 impl Proof {
@@ -170,7 +169,7 @@ pub(in crate::apply) fn reset(change: &mut Change<'_>, reset: &Reset) -> Result<
     }
     if let Some((_, hash)) = invitation {
         let problem = "logs in at the company's provider, and a password here would outlast its leaving";
-        ensure(!belongs_to_company(change.state, reset), "principal", problem)?;
+        ensure(!change.state.belongs_to_company(tenant, principal), "principal", problem)?;
         (new.invitation, new.invited_at_ms) = (hash.to_string(), change.now().0);
         new.issued_by = credentials::inviter(change, tenant, principal);
         new.issued_by.iter().try_for_each(|_| fits_row(&new))?;
@@ -188,12 +187,4 @@ pub(in crate::apply) fn reset(change: &mut Change<'_>, reset: &Reset) -> Result<
 /// Whether somebody who stole the user's password could have obtained the key.
 fn comes_from_login(key: &ApiKey) -> bool {
     key.provider().is_some()
-}
-
-fn belongs_to_company(state: &State, Reset { tenant, principal, .. }: &Reset) -> bool {
-    let mut providers =
-        state.login_providers(tenant).filter(|provider| provider.protocol() != Protocol::Password);
-    providers.any(|provider| {
-        state.has_logged_in_at(provider, principal) || state.scim_user(provider, principal).is_some()
-    })
 }

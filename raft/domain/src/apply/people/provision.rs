@@ -6,12 +6,13 @@ use crate::apply::audit::Report;
 use crate::apply::change::Change;
 use crate::apply::kinds::tenant::{already_exists, not_found};
 use crate::apply::people::groups::{self, GroupSource};
-use crate::apply::people::{login, person};
+use crate::apply::people::{ending, login, person, withdrawal};
 use crate::apply::records::{self, Kind as _, WriteConditions, WriteMode, fits_row};
 use crate::apply::validate::{Check, at_most, ensure, filled, invalid, revision, text};
 use crate::ids::{PrincipalId, ProjectId, RecordId};
 use crate::model::{
-    Confidential, Grant, Principal, PrincipalKind, Provider, Provision, Provisioned, ScimGroup, ScimUser,
+    Confidential, Grant, Link, Principal, PrincipalKind, Provider, Provision, Provisioned, ScimGroup,
+    ScimUser,
 };
 use crate::outcome::Rejection;
 use crate::state::State;
@@ -68,6 +69,8 @@ fn put_user(
         stored.as_ref().filter(|stored| !stored.value.deleted).map_or(0, |stored| stored.revision),
     )?;
     let stored = stored.map(|stored| stored.value);
+    let is_final = ending::is_supported(change.state);
+    ensure(!(is_final && change.state.is_deleted_by(provider, id)), "user", "was deleted: create a new one")?;
     if change.state.has_departed(&person.key()) {
         records::check_capacity::<Principal>(change.state, tenant)?;
     }
@@ -79,6 +82,9 @@ fn put_user(
     } else {
         records::put(change, person, WriteConditions { must: WriteMode::Create, if_revision: None }, &())?
     };
+    if created_at.is_some() && stored.is_none() && change.state.lookup.links_of(tenant, id).next().is_none() {
+        report = ending::adopt(change, (tenant, id), report);
+    }
     let new = ScimUser {
         tenant: tenant.clone(),
         id: request.id.clone(),
@@ -94,7 +100,8 @@ fn put_user(
     if !active {
         report = person::revoke(change, (tenant, id), |_| true, report);
     }
-    Ok(follow(change, provider, id, &BTreeSet::new())?.add_to_report(report))
+    let before = if is_final { projects(change.state, provider, id) } else { BTreeSet::new() };
+    Ok(follow(change, provider, id, &before)?.add_to_report(report))
 }
 
 /// The principal is disabled, not deleted: its history is kept until it is erased.
@@ -112,7 +119,11 @@ fn delete_user(change: &mut Change<'_>, provider: &Provider, id: &PrincipalId) -
         ..old
     });
     let report = person::revoke(change, (&provider.tenant, id), |_| true, report);
-    Ok(follow(change, provider, id, &before)?.add_to_report(report))
+    let report = follow(change, provider, id, &before)?.add_to_report(report);
+    if !ending::is_supported(change.state) {
+        return Ok(report);
+    }
+    Ok(report.detail("deleted_grants", ending::depart(change, (&provider.tenant, id)).join(" ")))
 }
 
 fn put_group(
@@ -217,7 +228,7 @@ fn follow(
     id: &PrincipalId,
     before: &BTreeSet<ProjectId>,
 ) -> Result<groups::MembershipChanges, Rejection> {
-    let names = user(change.state, provider, id).map(|_| groups::scim_groups(change.state, provider, id));
+    let names = groups::current_scim_groups(change.state, provider, id);
     let given = names.map(|names| (provider.roles_of(change.state, &names), provider.projects_of(&names)));
     let (roles, projects) = given.unwrap_or_default();
     let changes = groups::give_roles(change, provider, id, &roles, GroupSource::ByScim)?;
@@ -246,6 +257,13 @@ pub(in crate::apply) fn forget(change: &mut Change<'_>, provider: &Provider) {
     for key in users {
         for grant in groups::granted(change.state, provider, &(&key.1).into(), GroupSource::ByScim) {
             change.remove::<Grant>(&grant.key());
+        }
+        if ending::is_supported(change.state) {
+            let id = (&key.1).into();
+            withdrawal::leave_projects(change, (provider, None), &id);
+            if change.state.is_deprovisioned(&provider.tenant, &id) {
+                change.put(Link::ended(provider, &id));
+            }
         }
         change.remove::<ScimUser>(&key);
     }

@@ -9,6 +9,7 @@ use crate::apply::audit::Report;
 use crate::apply::authority::Required;
 use crate::apply::change::Change;
 use crate::apply::kinds::tenant::ensure_open;
+use crate::apply::records::references::Refers;
 use crate::apply::validate::{Check, at_most};
 use crate::audit::EventKind;
 use crate::ids::{ApiKeyId, TenantId};
@@ -66,7 +67,7 @@ pub(in crate::apply) type CountBound = (fn(u32) -> usize, &'static str);
 
 /// The rules of one record kind.
 pub(in crate::apply) trait Kind:
-    Stored + Into<AnyRecord> + Clone + PartialEq + Debug
+    Stored + Refers + Into<AnyRecord> + Clone + PartialEq + Debug
 {
     /// The prefix of its event actions (`role.put`), and its name in requests.
     const NAME: &'static str;

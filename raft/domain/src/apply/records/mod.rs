@@ -8,6 +8,7 @@ mod changes;
 mod command;
 mod kind;
 mod read;
+mod references;
 mod size;
 mod source;
 mod store;

@@ -49,6 +49,7 @@ impl State {
                 self.lookup.lifetimes.update(name, lifetime, is_stored);
             }
         }
+        super::references::index(&mut self.lookup, old, new);
         T::index(&mut self.lookup, old, new);
     }
 

@@ -50,6 +50,7 @@ pub(in crate::apply) fn put<T: Kind>(
     let old = old.map(|old| old.value);
     check(change.state, record, old.as_ref(), options)?;
     if old.is_none() {
+        super::references::check_vacant(change.state, record.tenant(), T::NAME, key.name())?;
         check_capacity::<T>(change.state, record.tenant())?;
     }
     let new = record.accept(change, old.as_ref(), options)?;

@@ -1,0 +1,112 @@
+//! Ends what a person holds when the record is disabled, or passes to somebody else. Records are revoked or deleted, not
+//! just ignored, so enabling something again restores none of them. INVARIANT: P4
+
+use crate::apply::audit::Report;
+use crate::apply::change::Change;
+use crate::apply::kinds::upstream_login;
+use crate::apply::people::run_as;
+use crate::ids::{GrantId, PrincipalId, TenantId};
+use crate::limits;
+use crate::model::{ApiKey, Constraints, Credential, Grant, Subject};
+use crate::state::State;
+
+pub(in crate::apply) type PersonRef<'p> = (&'p TenantId, &'p PrincipalId);
+
+/// Whether the feature level has the rules of this module and of `withdrawal.rs`.
+pub(in crate::apply) fn is_supported(state: &State) -> bool {
+    state.feature_level() >= limits::FEATURE_LEVEL_AUTHORITY
+}
+
+/// Revokes the principal's valid keys that `ends` chooses. Returns their number.
+pub(super) fn end_keys(
+    change: &mut Change<'_>,
+    (tenant, id): PersonRef<'_>,
+    ends: impl Fn(&ApiKey) -> bool,
+) -> usize {
+    let now = change.now();
+    let keys = change.state.keys_of(tenant, id).filter(|key| key.check(now).is_ok() && ends(key));
+    let keys: Vec<ApiKey> = keys.cloned().collect();
+    let count = keys.len();
+    for key in keys {
+        // All external tokens of a caller share one login. Until it expires, new tokens could not start another.
+        let is_shared = key.login.as_ref().is_some_and(|login| !login.roles.is_empty());
+        let expires_at = if is_shared { Some(now) } else { key.expires_at };
+        change.put(ApiKey { revoked_at: Some(now), expires_at, ..key });
+    }
+    count
+}
+
+/// Ends the sessions and the invitation of a disabled principal. Returns the number of revoked keys.
+pub(in crate::apply) fn end_sessions(change: &mut Change<'_>, person: PersonRef<'_>) -> usize {
+    end_invitation(change, person);
+    upstream_login::forget_of(change, person.0, person.1);
+    end_keys(change, person, |key| key.provider().is_some() || key.run_as.is_some())
+}
+
+pub(super) fn end_invitation(change: &mut Change<'_>, (tenant, id): PersonRef<'_>) {
+    let old = change.state.credential(tenant, id);
+    if !old.invitation.is_empty() {
+        change.put(Credential { invitation: String::new(), version: old.version.saturating_add(1), ..old });
+    }
+}
+
+/// Ends the logins from before a suspension. They last until now, so that their callers learn why they are refused.
+pub(in crate::apply) fn resume_tenant(change: &mut Change<'_>, tenant: &TenantId) {
+    if !is_supported(change.state) {
+        return;
+    }
+    for id in &principal_ids(change.state, tenant) {
+        end_keys(change, (tenant, id), |key| key.login.is_some() || key.run_as.is_some());
+    }
+}
+
+pub(super) fn principal_ids(state: &State, tenant: &TenantId) -> Vec<PrincipalId> {
+    state.principals_of(tenant).map(|one| one.id.clone()).collect()
+}
+
+/// Records that the id has lost its holder. That voids client certificates, which the state cannot revoke.
+pub(in crate::apply) fn vacate(change: &mut Change<'_>, (tenant, id): PersonRef<'_>) {
+    let key = (tenant.clone(), id.clone());
+    let known = change.state.subjects.get(&key).cloned().unwrap_or_default();
+    let vacated_at = Some(change.now().max(change.entry.observed_at));
+    change.put_subject(key, Subject { vacated_at, ..known });
+}
+
+/// Ends every credential that is not a key.
+fn end_credentials(change: &mut Change<'_>, (tenant, id): PersonRef<'_>) {
+    change.remove::<Credential>(&(tenant.clone(), id.into()));
+    upstream_login::forget_of(change, tenant, id);
+    run_as::revoke_held_by(change, tenant, id);
+    vacate(change, (tenant, id));
+}
+
+/// Empties the record of a person whom the directory has deleted. Returns the deleted grants.
+pub(super) fn depart(change: &mut Change<'_>, (tenant, id): PersonRef<'_>) -> Vec<String> {
+    end_credentials(change, (tenant, id));
+    let grants: Vec<GrantId> = change.state.lookup.grants_of(tenant, id).cloned().collect();
+    grants.iter().for_each(|grant| change.remove::<Grant>(&(tenant.clone(), grant.clone())));
+    grants.iter().map(ToString::to_string).collect()
+}
+
+/// Hands a prepared record to the person whom a provider names. Only an address connects the two, so whoever holds the
+/// record's credentials may be somebody else. INVARIANT: P10
+pub(super) fn adopt(change: &mut Change<'_>, person: PersonRef<'_>, report: Report) -> Report {
+    if !is_supported(change.state) || has_every_right(change.state, person) {
+        return report;
+    }
+    end_credentials(change, person);
+    let keys = end_keys(change, person, |_| true);
+    report.detail("keys_revoked_by_adoption", keys.to_string())
+}
+
+/// Such a person gains nothing from a directory, and may hold the tenant's only administrator key.
+fn has_every_right(state: &State, (tenant, id): PersonRef<'_>) -> bool {
+    let ids = state.lookup.grants_of(tenant, id);
+    ids.filter_map(|id| state.grants.get(&(tenant.clone(), id.clone()))).map(|one| &one.value).any(|grant| {
+        grant.role.as_str() == "admin"
+            && grant.is_in_force(state.log_time)
+            && grant.expires_at.is_none()
+            && grant.projects.is_empty()
+            && grant.conditions == Constraints::default()
+    })
+}

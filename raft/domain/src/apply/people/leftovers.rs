@@ -1,0 +1,78 @@
+//! Runs once, when a cluster reaches feature level 25: ends what earlier levels kept of disabled and deleted providers
+//! and people.
+
+use crate::apply::audit::Report;
+use crate::apply::change::Change;
+use crate::apply::holdings::has_administrator;
+use crate::apply::people::ending;
+use crate::apply::people::groups::{self, GroupSource};
+use crate::apply::records::Kind as _;
+use crate::apply::validate::ensure;
+use crate::limits;
+use crate::lookup::of_tenant;
+use crate::model::{Grant, Protocol};
+use crate::outcome::Rejection;
+use crate::standing::is_provider_enabled;
+
+/// Errors: no operator would be left.
+pub(in crate::apply) fn end_all(
+    change: &mut Change<'_>,
+    level_before: u32,
+    report: Report,
+) -> Result<Report, Rejection> {
+    if level_before >= limits::FEATURE_LEVEL_AUTHORITY || !ending::is_supported(change.state) {
+        return Ok(report);
+    }
+    let before = change.state.clone();
+    for grant in before.grants.values().filter(|grant| grant.value.is_from_group()) {
+        settle_grant(change, &grant.value);
+    }
+    let mut keys = 0;
+    for (key, record) in &before.principals {
+        let person = (&key.0, &key.1);
+        keys += ending::end_keys(change, person, |key| !is_provider_enabled(&before.plain.providers, key));
+        if !before.login_providers(&key.0).any(|provider| provider.protocol() == Protocol::Password) {
+            ending::end_invitation(change, person);
+        }
+        if !record.value.enabled {
+            keys += ending::end_sessions(change, person);
+        }
+        if before.has_departed(key) {
+            ending::depart(change, person);
+        }
+    }
+    for ((tenant, id), subject) in &before.subjects {
+        if subject.erased.is_none() && !before.principals.contains_key(&(tenant.clone(), id.clone())) {
+            ending::vacate(change, (tenant, id));
+        }
+    }
+    ensure(
+        has_administrator(change.state) || !has_administrator(&before),
+        "feature_level",
+        "would end the last operator's role, which no enabled provider maps: grant admin directly first",
+    )?;
+    change.policy_changed(None);
+    let grants = before.grants.len().saturating_sub(change.state.grants.len());
+    Ok(report.detail("revoked_key_count", keys.to_string()).detail("deleted_grant_count", grants.to_string()))
+}
+
+/// Deletes a grant that its provider no longer gives. One that an applied export made manual returns to its provider.
+fn settle_grant(change: &mut Change<'_>, grant: &Grant) {
+    let source =
+        if grant.id.as_str().starts_with("scim-") { GroupSource::ByScim } else { GroupSource::AtLogin };
+    let (state, person) = (&*change.state, &grant.principal);
+    let owner = of_tenant(&state.plain.providers, &grant.tenant)
+        .find(|one| groups::grant_id(one, person, &grant.role, source).is_ok_and(|id| id == grant.id));
+    let giver = owner.filter(|owner| match source {
+        GroupSource::AtLogin => owner.enabled && owner.roles.values().any(|role| role == grant.role.as_str()),
+        GroupSource::ByScim => groups::current_scim_groups(state, owner, person)
+            .is_some_and(|names| owner.roles_of(state, &names).contains(&grant.role)),
+    });
+    match giver.map(|giver| giver.grantor(source)) {
+        None => change.remove::<Grant>(&grant.key()),
+        Some(created_by) if created_by != grant.created_by => {
+            change.put(Grant { created_by, ..grant.clone() })
+        }
+        Some(_) => {}
+    }
+}

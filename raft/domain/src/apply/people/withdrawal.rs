@@ -1,0 +1,122 @@
+//! Takes back what an identity provider gave, when it is disabled, changed or deleted. INVARIANT: P4
+
+use crate::apply::audit::Report;
+use crate::apply::change::Change;
+use crate::apply::people::ending;
+use crate::apply::people::groups::{self, GroupSource};
+use crate::apply::records::Kind as _;
+use crate::ids::{PrincipalId, RoleId};
+use crate::lookup::of_tenant;
+use crate::model::{Credential, Grant, Link, Principal, Protocol, Provider};
+
+/// Follows a provider's change from `old` to `new`; `None` if it was deleted. Grants by SCIM are left to `provision.rs`.
+pub(in crate::apply) fn follow_provider(
+    change: &mut Change<'_>,
+    old: &Provider,
+    new: Option<&Provider>,
+    report: Report,
+) -> Report {
+    let kept = new.filter(|new| new.enabled && new.realm() == old.realm());
+    let is_same = kept.is_some_and(|kept| (&kept.roles, &kept.projects) == (&old.roles, &old.projects));
+    if is_same || !ending::is_supported(change.state) {
+        return report;
+    }
+    let tenant = &old.tenant;
+    let has_passwords = |provider: &Provider| provider.protocol() == Protocol::Password;
+    let ends_invitations = has_passwords(old) && !change.state.login_providers(tenant).any(has_passwords);
+    let ends_passwords =
+        has_passwords(old) && !of_tenant(&change.state.plain.providers, tenant).any(has_passwords);
+    let (mut keys, mut grants) = (0, 0);
+    for id in &ending::principal_ids(change.state, tenant) {
+        let is_own = has_passwords(old) && !change.state.credential(tenant, id).names.is_empty();
+        if is_own || change.state.has_logged_in_at(old, id) {
+            leave_projects(change, (old, kept), id);
+        }
+        keys += end_logins(change, (old, kept), id);
+        grants += end_grants(change, (old, kept), id);
+        if is_own && ends_passwords {
+            change.remove::<Credential>(&(tenant.clone(), id.into()));
+            change.put(Link::ended(old, id));
+        } else if ends_invitations {
+            ending::end_invitation(change, (tenant, id));
+        }
+    }
+    if new.is_none() {
+        let same_accounts = |other: &&Provider| other.realm() == old.realm();
+        let successor = of_tenant(&change.state.plain.providers, tenant).find(same_accounts).cloned();
+        end_links(change, old, successor.as_ref());
+    }
+    report.detail("revoked_key_count", keys.to_string()).detail("deleted_grant_count", grants.to_string())
+}
+
+/// Ends the links under the provider's id, or moves them to another record for the same issuer.
+pub(in crate::apply) fn end_links(
+    change: &mut Change<'_>,
+    provider: &Provider,
+    successor: Option<&Provider>,
+) {
+    let links = of_tenant(&change.state.plain.links, &provider.tenant);
+    let links: Vec<Link> =
+        links.filter(|link| link.provider == provider.id && !link.has_ended()).cloned().collect();
+    for link in links {
+        if let Some(successor) = successor {
+            change.put(Link { provider: successor.id.clone(), ..link });
+        } else {
+            change.remove::<Link>(&link.key());
+            change.put(Link::ended(provider, &link.principal));
+        }
+    }
+}
+
+/// Takes back what came through a link that was deleted or reassigned, because no later login would.
+pub(in crate::apply) fn follow_link(change: &mut Change<'_>, link: &Link) {
+    if !ending::is_supported(change.state) || link.has_ended() {
+        return;
+    }
+    let all = || of_tenant(&change.state.plain.providers, &link.tenant);
+    let realm = all().find(|one| one.id == link.provider).map(Provider::realm);
+    // Providers with the same issuer share their links.
+    let providers: Vec<Provider> = all().filter(|one| Some(one.realm()) == realm).cloned().collect();
+    for provider in &providers {
+        leave_projects(change, (provider, None), &link.principal);
+        end_logins(change, (provider, None), &link.principal);
+        end_grants(change, (provider, None), &link.principal);
+    }
+}
+
+/// A provider as it was, and as it is if it still vouches for the person.
+type Transition<'p> = (&'p Provider, Option<&'p Provider>);
+
+fn still_maps(kept: Option<&Provider>, role: &RoleId) -> bool {
+    kept.is_some_and(|kept| kept.roles.values().any(|mapped| mapped == role.as_str()))
+}
+
+fn end_logins(change: &mut Change<'_>, (old, kept): Transition<'_>, id: &PrincipalId) -> usize {
+    ending::end_keys(change, (&old.tenant, id), |key| {
+        let mut roles = key.login.iter().flat_map(|login| &login.roles);
+        key.provider() == Some(&old.id) && (kept.is_none() || roles.any(|role| !still_maps(kept, role)))
+    })
+}
+
+/// The groups of a login are not stored, so a role that some group still maps to stays until the next login or refresh.
+fn end_grants(change: &mut Change<'_>, (old, kept): Transition<'_>, id: &PrincipalId) -> usize {
+    let mut grants = groups::granted(change.state, old, id, GroupSource::AtLogin);
+    grants.retain(|grant| !still_maps(kept, &grant.role));
+    grants.iter().for_each(|grant| change.remove::<Grant>(&grant.key()));
+    grants.len()
+}
+
+/// Removes the person from the projects that the provider no longer maps.
+pub(super) fn leave_projects(change: &mut Change<'_>, (old, kept): Transition<'_>, id: &PrincipalId) {
+    let Some(stored) = change.state.principals.get(&(old.tenant.clone(), id.clone())) else { return };
+    let (person, by_scim) = (&stored.value, groups::scim_projects(change.state, old, id));
+    let mut projects = person.projects.clone();
+    projects.retain(|project| {
+        let maps = |provider: &Provider| provider.maps_project(project.as_str());
+        !maps(old) || kept.is_some_and(maps) || by_scim.contains(project)
+    });
+    if projects != person.projects {
+        let person = Principal { projects, ..person.clone() };
+        change.put(person);
+    }
+}

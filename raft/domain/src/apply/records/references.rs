@@ -1,0 +1,141 @@
+//! Keeps a reference from passing to a later holder of an id.
+//!
+//! A reference never blocks a deletion, because offboarding must not wait. Nor does the deletion edit it, because an
+//! empty list of approvers or askers admits more people. Instead, the id cannot be created again while a record names it.
+
+use std::sync::Arc;
+
+use crate::apply::records::{Key as _, Kind};
+use crate::apply::validate::Check;
+use crate::ids::TenantId;
+use crate::lookup::{self, Lookup, set_member};
+use crate::model::{self, Approvers, DenySubject, Principal, Role};
+use crate::outcome::Rejection;
+use crate::state::State;
+use crate::{limits, price};
+
+/// The tenant of a referenced record, and `KIND ID`.
+type Reference = (TenantId, String);
+
+/// Every [`Kind`] must declare its references.
+pub(in crate::apply) trait Refers {
+    /// Returns the principals and roles that get something from this record, and whose deletion it outlasts.
+    fn references(&self) -> Vec<Reference>;
+}
+
+pub(super) fn index<T: Kind>(lookup: &mut Lookup, old: Option<&T>, new: Option<&T>) {
+    for (record, is_stored) in [(old, false), (new, true)] {
+        let Some(record) = record else { continue };
+        for (tenant, target) in record.references() {
+            let by = format!("{} {} of {}", T::NAME, record.key().name(), record.tenant());
+            set_member(&mut lookup.references, (tenant, target, by), is_stored);
+        }
+    }
+}
+
+/// Checks that no record still names a former holder of a new record's id.
+/// Errors: `InUse`.
+pub(super) fn check_vacant(state: &State, tenant: &TenantId, kind: &str, id: String) -> Check {
+    let target = format!("{kind} {id}");
+    match lookup::of(&state.lookup.references, tenant, &target).next() {
+        Some(by) if state.feature_level() >= limits::FEATURE_LEVEL_AUTHORITY => Err(Rejection::InUse {
+            kind: format!("the id of the deleted {kind}"),
+            id,
+            by: format!("{by}: remove it there first, or choose another id"),
+        }),
+        _ => Ok(()),
+    }
+}
+
+fn to<T: Kind>(tenant: &TenantId, ids: impl IntoIterator<Item = impl AsRef<str>>) -> Vec<Reference> {
+    ids.into_iter().map(|id| (tenant.clone(), format!("{} {}", T::NAME, id.as_ref()))).collect()
+}
+
+fn to_approvers(tenant: &TenantId, Approvers { roles, principals, relays }: &Approvers) -> Vec<Reference> {
+    [to::<Role>(tenant, roles), to::<Principal>(tenant, principals.iter().chain(relays))].concat()
+}
+
+impl Refers for model::AccessOffer {
+    fn references(&self) -> Vec<Reference> {
+        let roles = to::<Role>(&self.tenant, self.askers.iter().chain(&self.roles));
+        [roles, to_approvers(&self.tenant, &self.approvers)].concat()
+    }
+}
+
+impl Refers for model::AccessReview {
+    fn references(&self) -> Vec<Reference> {
+        to::<Principal>(&self.tenant, self.all_reviewers())
+    }
+}
+
+impl Refers for model::DenyRule {
+    fn references(&self) -> Vec<Reference> {
+        match &self.subject {
+            DenySubject::Principal(id) => to::<Principal>(&self.tenant, [id]),
+            DenySubject::Role(_) | DenySubject::Everyone => Vec::new(),
+        }
+    }
+}
+
+impl Refers for model::InspectionRule {
+    fn references(&self) -> Vec<Reference> {
+        [to::<Role>(&self.tenant, &self.except_roles), to_approvers(&self.tenant, &self.approvers)].concat()
+    }
+}
+
+impl Refers for model::Mask {
+    fn references(&self) -> Vec<Reference> {
+        to::<Role>(&self.tenant, &self.except_roles)
+    }
+}
+
+impl Refers for model::Provider {
+    fn references(&self) -> Vec<Reference> {
+        let scim = Some(&self.scim_principal).filter(|id| !id.is_empty());
+        [to::<Role>(&self.tenant, self.roles.values()), to::<Principal>(&self.tenant, scim)].concat()
+    }
+}
+
+impl Refers for model::Schedule {
+    fn references(&self) -> Vec<Reference> {
+        to::<Principal>(&self.run_as_tenant(), [&self.run_as])
+    }
+}
+
+impl Refers for model::ToolRestriction {
+    fn references(&self) -> Vec<Reference> {
+        [to::<Role>(&self.tenant, &self.allowed_roles), to_approvers(&self.tenant, &self.approvers)].concat()
+    }
+}
+
+macro_rules! without_references {
+    ($($kind:ty),* $(,)?) => {$(
+        impl Refers for $kind {
+            fn references(&self) -> Vec<Reference> {
+                Vec::new()
+            }
+        }
+    )*};
+}
+
+// These end with the principal that they name, or prevent the deletion of the role.
+without_references! {
+    model::ApiKey, model::Approval, model::Attribution, model::Baseline, model::Credential, model::Exposure,
+    model::Grant, model::Link, Role, model::ScimUser, model::UpstreamLogin,
+}
+
+// These only limit or observe whoever has an id.
+without_references! {
+    model::Alert, model::AlertInstance, model::Budget, model::Incident, model::LoginPolicy, model::RecordingRule,
+    model::ReviewCampaign, model::Sink,
+}
+
+// These name no principal or role, except as an author.
+without_references! {
+    model::Agreement, model::Catalogue, model::CheckResult, model::Checker, model::ClosedMonth, model::Dashboard,
+    model::DataDeclaration, model::Decoy, model::EvidenceDocument, model::Framework, model::NetworkRule, model::Note,
+    Principal, model::ProcessingActivity, model::Project, model::RetentionPolicy, model::ScheduleState,
+    model::ScimGroup, model::Sender, model::StatementPolicy, model::Tenant, model::ToolLabel, model::ToolPin,
+    model::Upstream, model::VirtualServer, model::Webhook,
+    Arc<price::Discount>, price::ExchangeRate, Arc<price::Metering>, Arc<price::PriceEntry>,
+}

@@ -1,0 +1,332 @@
+//! What has ended stays ended, and a new person inherits nothing. Most tests also check that the level before keeps its
+//! results, on which replicas of an older release depend.
+
+use only1mcp_domain::command::Command;
+use only1mcp_domain::ids::Digest;
+use only1mcp_domain::limits::*;
+use only1mcp_domain::model::*;
+
+use crate::apply_world::*;
+use crate::approvals::{self, by, delete, id};
+use crate::logins::*;
+use crate::scim::{company, eve, provision, user, with_eve};
+
+/// Asserts that `leaks` holds only below the feature level.
+#[track_caller]
+fn assert_closed(world: &World, leaks: impl Fn(&mut World) -> bool) {
+    for level in [FEATURE_LEVEL_AUTHORITY - 1, FEATURE_LEVEL_AUTHORITY] {
+        let mut world = world.clone();
+        set_level(&mut world, level);
+        assert_eq!(leaks(&mut world), level < FEATURE_LEVEL_AUTHORITY, "at level {level}");
+        world.assert_mirrored();
+    }
+}
+
+fn accepts(world: &mut World, command: Command) -> bool {
+    world.submit(&operator(), command).outcome.is_ok()
+}
+
+/// Eve is an engineer by her login `k1`, and has the API key `k2`.
+fn logged_in() -> World {
+    let mut world = at_level(FEATURE_LEVEL_AUTHORITY - 1);
+    world.must(put(company()));
+    log_in(&mut world, login("l1", "eve", "k1", &["engineering"], true)).unwrap();
+    world.must(put(key("acme", "eve", "k2")));
+    world
+}
+
+fn passwords(enabled: bool) -> Command {
+    let new = Provider::new(tenant_id("acme"), id("own"));
+    put(Provider { r#type: "password".into(), address: provider().address, enabled, ..new })
+}
+
+fn invite(person: &str) -> Command {
+    let invitation = Some((key_id("invitation"), Digest([7; 32])));
+    let (tenant, principal) = (tenant_id("acme"), principal_id(person));
+    Command::ResetCredential(Reset { tenant, principal, factors: false, invitation })
+}
+
+fn set_enabled(person: &str, enabled: bool) -> Command {
+    put(Principal { enabled, ..principal("acme", person) })
+}
+
+fn ways_to_end_a_provider() -> [Command; 4] {
+    [
+        put(Provider { enabled: false, ..company() }),
+        put(Provider { issuer: "https://other.example".into(), ..company() }),
+        delete("provider", "company"),
+        delete("link", "l1"),
+    ]
+}
+
+#[test]
+fn no_login_returns() {
+    let status = |status| Command::SetTenantStatus { tenant: tenant_id("acme"), status, if_revision: None };
+    let others = [
+        (set_enabled("eve", false), set_enabled("eve", true)),
+        (status(TenantStatus::Suspended), status(TenantStatus::Active)),
+    ];
+    for (off, on) in ways_to_end_a_provider().map(|off| (off, put(company()))).into_iter().chain(others) {
+        assert_closed(&logged_in(), |world| {
+            world.must(off.clone());
+            world.must(on.clone());
+            assert!(is_good(world, "k2"), "an administrator's key only pauses");
+            is_good(world, "k1")
+        });
+    }
+}
+
+#[test]
+fn roles_and_projects_of_a_login_end_with_their_provider() {
+    let unmapped = put(Provider { roles: Default::default(), projects: Default::default(), ..company() });
+    for off in ways_to_end_a_provider().into_iter().chain([unmapped]) {
+        assert_closed(&logged_in(), |world| {
+            world.must(off.clone());
+            world.must(put(company()));
+            !roles(world, "eve").is_empty() || eve(world).projects.iter().any(|one| one.as_str() == "rocket")
+        });
+    }
+}
+
+#[test]
+fn other_changes_of_a_provider_end_nothing() {
+    let (mut world, mut changed) = (logged_in(), Provider { client_secret: "new".into(), ..company() });
+    set_level(&mut world, FEATURE_LEVEL_AUTHORITY);
+    changed.roles.remove("audit");
+    world.must(put(changed));
+    assert!(is_good(&world, "k1"));
+    assert_eq!(roles(&world, "eve"), ["developer", "viewer"]);
+}
+
+#[test]
+fn scim_gives_roles_only_while_it_can_take_them() {
+    for off in
+        [Provider { enabled: false, ..company() }, Provider { scim_principal: String::new(), ..company() }]
+    {
+        assert_closed(&with_eve(), |world| {
+            world.must(put(off.clone()));
+            let is_kept = !roles(world, "eve").is_empty() || !eve(world).projects.is_empty();
+            world.must(put(company()));
+            assert!(roles(world, "eve").contains(&"developer".to_owned()) && eve(world).projects.len() == 1);
+            is_kept
+        });
+    }
+}
+
+#[test]
+fn new_provider_reaches_no_old_principal() {
+    assert_closed(&logged_in(), |world| {
+        world.must(delete("provider", "company"));
+        world.must(put(company()));
+        ["l1", "l2"].iter().any(|link| log_in(world, login(link, "eve", "k3", &[], false)).is_ok())
+    });
+}
+
+#[test]
+fn administrator_can_move_people_to_another_provider() {
+    let mut world = logged_in();
+    set_level(&mut world, FEATURE_LEVEL_AUTHORITY);
+    let (mut renamed, staff) = (world.clone(), Provider { id: id("staff"), ..company() });
+    renamed.must(put(staff.clone()));
+    renamed.must(delete("provider", "company"));
+    assert!(
+        renamed.state.has_logged_in_at(&staff, &principal_id("eve")) && roles(&renamed, "eve").is_empty()
+    );
+
+    world.must(delete("provider", "company"));
+    world.must(put(company()));
+    world.must(delete("link", Link::ended_id(&principal_id("eve")).as_str()));
+    log_in(&mut world, login("l2", "eve", "k3", &[], false)).unwrap();
+}
+
+#[test]
+fn external_tokens_start_a_new_login_after_a_pause() {
+    let mut world = at_level(FEATURE_LEVEL_AUTHORITY);
+    let Provider { tenant, id, issuer, roles, .. } = provider();
+    let tokens = Provider {
+        r#type: "tokens".into(),
+        audience: "mcp".into(),
+        issuer,
+        roles,
+        ..Provider::new(tenant, id)
+    };
+    for is_first in [true, false] {
+        world.must(put(tokens.clone()));
+        let mut new = login("l1", "eve", "k1", &[], is_first);
+        new.key.login.as_mut().unwrap().roles = vec![role_id("viewer")];
+        log_in(&mut world, new).unwrap();
+        world.must(put(Provider { enabled: false, ..tokens.clone() }));
+        assert!(!is_good(&world, "k1"));
+    }
+}
+
+#[test]
+fn no_invitation_returns() {
+    for off in [passwords(false), delete("provider", "own"), set_enabled("dev", false)] {
+        assert_closed(&logged_in(), |world| {
+            for command in
+                [passwords(true), invite("dev"), off.clone(), passwords(true), set_enabled("dev", true)]
+            {
+                world.must(command);
+            }
+            world.state.credential(&tenant_id("acme"), &principal_id("dev")).is_invited(world.state.log_time)
+        });
+    }
+}
+
+#[test]
+fn user_of_a_disabled_provider_gets_no_password() {
+    assert_closed(&logged_in(), |world| {
+        world.must(put(Provider { enabled: false, ..company() }));
+        accepts(world, invite("eve"))
+    });
+}
+
+#[test]
+fn user_deleted_by_scim_keeps_nothing_and_never_returns() {
+    assert_closed(&with_eve(), |world| {
+        world.must(put(grant("acme", "direct", "eve", "admin")));
+        world.must(put(crate::catalogue::with_oauth(|_| {})));
+        let connect = Command::KeepTokens(Box::new(TokenChange {
+            tenant: tenant_id("acme"),
+            principal: principal_id("eve"),
+            upstream: upstream_id("up"),
+            step: TokenStep::LoggedIn,
+            revision: 0,
+            secrets: None,
+        }));
+        world.submit(&node(1), connect.clone()).outcome.unwrap();
+        provision(world, "eve", Provisioned::UserGone).unwrap();
+        world.submit(&node(1), connect);
+        !roles(world, "eve").is_empty()
+            || !world.state.plain.upstream_logins.is_empty()
+            || provision(world, "eve", user("eve", true)).is_ok()
+    });
+}
+
+#[test]
+fn newcomer_logs_in_under_the_account_name_of_a_deleted_user() {
+    let mut world = with_eve();
+    set_level(&mut world, FEATURE_LEVEL_AUTHORITY);
+    provision(&mut world, "eve", Provisioned::UserGone).unwrap();
+    assert!(log_in(&mut world, login("l1", "dev", "k2", &[], false)).is_err());
+    provision(&mut world, "jim", user("jim", true)).unwrap();
+    log_in(&mut world, login("l1", "jim", "k2", &[], false)).unwrap();
+    assert_eq!(world.state.linked_person(&tenant_id("acme"), &id("l1")), Some(&principal_id("jim")));
+}
+
+#[test]
+fn only_an_administrator_overrules_a_deactivation() {
+    assert_closed(&with_eve(), |world| {
+        world.must(put_role("acme", "desk", &["UserModify"], &["developer"]));
+        world.must(put(grant("acme", "g", "dev", "desk")));
+        provision(world, "eve", user("eve", false)).unwrap();
+        let enable = put(Principal { enabled: true, ..eve(world).clone() });
+        let by_desk = world.submit(&by("dev"), enable.clone()).outcome.is_ok();
+        world.submit(&by("ann"), enable).outcome.unwrap();
+        by_desk || !roles(world, "eve").is_empty()
+    });
+}
+
+#[test]
+fn adoption_ends_the_credentials_of_a_prepared_record() {
+    for by_scim in [true, false] {
+        let adopt = |world: &mut World, who: &str| {
+            if by_scim {
+                provision(world, who, user(who, true)).unwrap();
+            } else {
+                log_in(world, login("l2", who, "k3", &[], false)).unwrap();
+            }
+        };
+        assert_closed(&logged_in(), |world| {
+            let mut other = world.clone();
+            adopt(&mut other, "ann");
+            assert!(is_good(&other, "key-ann"), "an administrator gains nothing");
+            adopt(world, "dev");
+            assert!(
+                roles(world, "dev").contains(&"developer".to_owned()) && (by_scim || is_good(world, "k3"))
+            );
+            is_good(world, "key-dev")
+                || world.state.vacated_at(&tenant_id("acme"), &principal_id("dev")).is_none()
+        });
+    }
+    let mut world = logged_in();
+    set_level(&mut world, FEATURE_LEVEL_AUTHORITY);
+    provision(&mut world, "eve", user("eve", true)).unwrap();
+    assert!(is_good(&world, "k1") && is_good(&world, "k2"), "her login has proved who she is");
+}
+
+#[test]
+fn id_is_not_reused_while_a_record_names_it() {
+    let (acme, mut world) = (tenant_id("acme"), approvals::world());
+    set_level(&mut world, FEATURE_LEVEL_AUTHORITY - 1);
+    let service = |id: &str| put(Principal { kind: PrincipalKind::Service, ..principal("acme", id) });
+    let sink = Sink::new(acme.clone(), id("chat"), SinkType::Slack);
+    let schedule = Schedule::new(acme.clone(), id("costs"), ReportKind::CostReport, Frequency::Daily);
+    let mapping = [("ops".into(), "mapped".into())].into();
+    for command in ["reviewer", "reporter", "directory", "denied"].map(service).into_iter().chain([
+        delete("grant", "g-boss"),
+        put_role("acme", "mapped", &[], &[]),
+        put(AccessReview::new(acme, id("autumn"), vec!["reviewer".into()])),
+        put(Sink { secret: "https://chat.example/hook".into(), ..sink }),
+        put(Schedule { sinks: vec!["chat".into()], run_as: "reporter".into(), ..schedule }),
+        put(Provider { scim_principal: "directory".into(), roles: mapping, ..provider() }),
+        deny("acme", "no", "*", DenySubject::Principal(principal_id("denied"))),
+    ]) {
+        world.must(command);
+    }
+    for (kind, name, referrer) in [
+        ("principal", "eve", ("restriction", "careful")),
+        ("principal", "bot", ("restriction", "careful")),
+        ("principal", "reviewer", ("access_review", "autumn")),
+        ("principal", "reporter", ("schedule", "costs")),
+        ("principal", "directory", ("provider", "company")),
+        ("principal", "denied", ("deny", "no")),
+        ("role", "lead", ("restriction", "careful")),
+        ("role", "mapped", ("provider", "company")),
+    ] {
+        assert_closed(&world, |world| {
+            let create = if kind == "role" { put_role("acme", name, &[], &[]) } else { service(name) };
+            world.must(delete(kind, name));
+            let refusal = world.submit(&operator(), create.clone()).outcome.err();
+            world.must(delete(referrer.0, referrer.1));
+            world.must(create);
+            !refusal.is_some_and(|why| why.to_string().contains(referrer.1))
+        });
+    }
+}
+
+#[test]
+fn id_under_a_legal_hold_is_not_reused() {
+    assert_closed(&logged_in(), |world| {
+        world.must(Command::HoldSubject {
+            tenant: tenant_id("acme"),
+            principal: principal_id("dev"),
+            hold: "case".into(),
+        });
+        world.must(delete("principal", "dev"));
+        accepts(world, set_enabled("dev", true))
+    });
+}
+
+#[test]
+fn upgrade_ends_what_earlier_levels_kept() {
+    for off in [put(Provider { enabled: false, ..company() }), delete("provider", "company")] {
+        let mut world = logged_in();
+        world.must(off);
+        assert_closed(&world, |world| is_good(world, "k1") || !roles(world, "eve").is_empty());
+    }
+    let mut world = with_eve();
+    world.must(put(grant("acme", "direct", "eve", "admin")));
+    provision(&mut world, "eve", Provisioned::UserGone).unwrap();
+    assert_closed(&world, |world| !roles(world, "eve").is_empty());
+
+    let mut world = logged_in();
+    for grant in world.state.grants.clone().values().filter(|grant| grant.value.is_from_group()) {
+        world.must(put(Grant { created_by: "system/root".into(), ..grant.value.clone() }));
+    }
+    assert_closed(&world, |world| {
+        log_in(world, login("l1", "eve", "k3", &[], false)).unwrap();
+        roles(world, "eve") != ["viewer"]
+    });
+}
