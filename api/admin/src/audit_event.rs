@@ -5,11 +5,16 @@ use only1mcp_proto::admin as pb;
 use only1mcp_proto::model as m;
 
 use crate::core::Core;
-use crate::subjects::open_event;
+use crate::subjects::{Context, open_event};
 
 /// Builds the record of an event with its content.
-pub(crate) fn full_record(core: &Core, sealed: &ChainedEvent, event: &AuditEvent) -> pb::AuditRecord {
-    let event = open_event(core, &core.ports.cluster.view().state, event);
+pub(crate) fn full_record(
+    core: &Core,
+    sealed: &ChainedEvent,
+    event: &AuditEvent,
+    context: Context,
+) -> pb::AuditRecord {
+    let event = open_event(core, &core.ports.cluster.view().state, event, context);
     pb::AuditRecord { sealed: Some(sealed.into()), event: Some(event), ..Default::default() }
 }
 

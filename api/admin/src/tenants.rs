@@ -5,7 +5,8 @@ use std::ops::Bound;
 use only1mcp_domain::State;
 use only1mcp_domain::command::{Command, RecordCommand};
 use only1mcp_domain::ids::TenantId;
-use only1mcp_domain::model::{ResourceQuotas, Tenant, TenantStatus, TenantTier};
+use only1mcp_domain::limits;
+use only1mcp_domain::model::{Purge, ResourceQuotas, Tenant, TenantStatus, TenantTier};
 use only1mcp_domain::state::Versioned;
 use only1mcp_proto::admin as pb;
 use only1mcp_proto::model as m;
@@ -19,7 +20,13 @@ use crate::records::RecordContext;
 use crate::wire;
 
 fn to_wire(state: &State, record: &Versioned<Tenant>) -> pb::TenantRecord {
+    let purge = match state.purge_of(&record.value.id) {
+        None => "",
+        Some(Purge::Records { .. } | Purge::Events { .. }) => "running",
+        Some(Purge::Done { .. }) => "done",
+    };
     pb::TenantRecord {
+        purge: purge.to_owned(),
         tenant: Some(m::Tenant { key: None, ..(&record.value).into() }),
         revision: record.revision,
         not_enforced: not_enforced::tenant(state, &record.value),
@@ -133,6 +140,19 @@ pub(crate) async fn set_tenant_status(
         Ok(Command::SetTenantStatus { tenant, status, if_revision: draft.if_revision })
     });
     Ok(pb::SetTenantStatusResponse { result: write.await? })
+}
+
+pub(crate) async fn purge_tenant(
+    core: &Core,
+    call: &AdminCall,
+    message: pb::PurgeTenantRequest,
+) -> Result<pb::PurgeTenantResponse, AdminError> {
+    let tenant = wire::id("tenant", &message.tenant)?;
+    let write = core.write(call, &message, TenantId::system(), |_, view| {
+        wire::check_level("purge", limits::FEATURE_LEVEL_AUTHORITY, view)?;
+        Ok(Command::PurgeTenant { tenant })
+    });
+    Ok(pb::PurgeTenantResponse { result: write.await? })
 }
 
 pub(crate) async fn list_templates(

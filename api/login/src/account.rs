@@ -83,7 +83,8 @@ impl PendingLogin<'_> {
     fn with_impersonators<'s>(&self, page: Page<'s>) -> Page<'s> {
         self.keys().filter_map(|key| Some((key, key.run_as.as_ref()?))).fold(page, |page, (key, by)| {
             let until = key.revoked_at.or(key.expires_at).map(time_text).unwrap_or_default();
-            let detail = format!("{} to {until}. Reason: {}", time_text(key.created_at), by.reason);
+            let reason = self.flow.port.reveal(&self.site.state, &key.tenant, &by.reason);
+            let detail = format!("{} to {until}. Reason: {reason}", time_text(key.created_at));
             page.row(by.principal.as_str(), &detail, None)
         })
     }

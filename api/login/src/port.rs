@@ -58,6 +58,11 @@ pub trait LoginPort: Send + Sync + 'static {
     /// Returns the text, which is empty if it was erased; `None` if this node cannot read it.
     fn open(&self, state: &State, sealed: &Confidential) -> Option<String>;
 
+    /// Returns a text of the tenant with its erasable parts decrypted.
+    fn reveal(&self, _state: &State, _tenant: &only1mcp_domain::ids::TenantId, text: &str) -> String {
+        text.to_owned()
+    }
+
     /// Returns the upstream with its secrets; `None` if this node cannot read them.
     fn open_upstream(&self, state: &State, upstream: &Upstream) -> Option<Upstream>;
 

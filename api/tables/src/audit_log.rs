@@ -14,7 +14,7 @@ pub static AUDIT_LOG: Table = Table {
     description: "One row per audit event. The completion of a call has the actor and resource of its admission.",
     permissions: &[Permission::AuditView],
     columns: AuditRow::COLUMNS,
-    restricted: &[("ip_address", Permission::AuditExport), ("user_agent", Permission::AuditExport)],
+    restricted: &[("ip_address", CONTEXT_PERMISSION), ("user_agent", CONTEXT_PERMISSION)],
     view: None,
 };
 
@@ -53,3 +53,6 @@ columns! { row: AuditRow;
         => Value::object(row.event.details.iter().map(|detail| (&detail.0, &detail.1)));
     hash: Text, "The event's hash in the chain." => row.hash.to_string();
 }
+
+/// The permission to read callers' addresses and user agents.
+pub const CONTEXT_PERMISSION: Permission = Permission::AuditExport;

@@ -14,6 +14,7 @@ pub mod protocol;
 mod schema;
 mod value;
 
+pub use audit_log::CONTEXT_PERMISSION;
 pub use audit_log::{AUDIT_LOG, AuditRow};
 pub use batch::{Batch, BatchBuilder, Malformed, Vector};
 pub use calls::{CALLS, CallRow, Completion, USER_ACCESS_SUMMARY};

@@ -104,6 +104,10 @@ impl LoginPort for LoginCluster {
         }
     }
 
+    fn reveal(&self, state: &State, tenant: &only1mcp_domain::ids::TenantId, text: &str) -> String {
+        self.personal.reveal(state, tenant, text)
+    }
+
     fn open_upstream(&self, state: &State, upstream: &Upstream) -> Option<Upstream> {
         self.personal.upstream(state, upstream)
     }

@@ -64,6 +64,7 @@ mod joiner;
 mod joining;
 mod kubernetes;
 mod ledger;
+mod lifecycle;
 mod listed;
 mod load;
 mod logins;

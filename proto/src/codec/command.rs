@@ -212,6 +212,7 @@ fn write(command: &Command) -> Kind {
         Command::SetRetention { days, if_revision } => {
             Kind::SetRetention(log::SetRetention { days: Some(days.into()), if_revision: *if_revision })
         }
+        Command::PurgeTenant { tenant } => Kind::PurgeTenant(log::PurgeTenant { tenant: tenant.to_wire() }),
         Command::RunRetention => Kind::RunRetention(log::Nothing {}),
         Command::DropPayloads { fence, drop } => {
             Kind::DropPayloads(log::DropPayloads { fence: *fence, drop: Some((&**drop).into()) })
@@ -324,6 +325,7 @@ impl TryFrom<log::Command> for Command {
             Kind::WantGeneration(_) => Self::WantGeneration,
             Kind::AdoptKeys(c) => Self::AdoptKeys(Box::new(c.try_into()?)),
             Kind::SetRetention(c) => retention::read_set(c)?,
+            Kind::PurgeTenant(c) => Self::PurgeTenant { tenant: text("PurgeTenant.tenant", &c.tenant)? },
             Kind::RunRetention(_) => Self::RunRetention,
             Kind::DropPayloads(c) => retention::read_drop(c)?,
             Kind::PutBudget(c) => Self::Record(RecordCommand::PutBudget {

@@ -4,14 +4,15 @@ use std::sync::Arc;
 
 use only1mcp_domain::audit::{DropRule, RetentionClass};
 use only1mcp_domain::command::Command;
-use only1mcp_domain::ids::AuditIndex;
-use only1mcp_domain::model::{AppliedDrop, PayloadDrop, Retention, RetentionDays};
+use only1mcp_domain::ids::{AuditIndex, TenantId};
+use only1mcp_domain::model::{AppliedDrop, PayloadDrop, Purge, Retention, RetentionDays, TenantRetention};
 use only1mcp_domain::row::RowValue;
 use only1mcp_domain::time::TimestampMs;
 
 use super::error::{DecodeError, Problem};
 use super::parts::{Decoded, Raw as _, Text as _, raw, record, required, text};
 use crate::log;
+use crate::log::tenant_retention_row::Purge as Stage;
 
 impl From<&RetentionDays> for log::RetentionDays {
     fn from(days: &RetentionDays) -> Self {
@@ -58,6 +59,8 @@ impl From<&PayloadDrop> for log::PayloadDrop {
                     principal: principal.to_wire(),
                 })
                 .collect(),
+            held_tenants: drop.rule.held_tenants.iter().map(TenantId::to_wire).collect(),
+            purged: drop.rule.purged.iter().map(TenantId::to_wire).collect(),
             newest_ms: drop.newest.0,
             dropped: drop.dropped,
             digest: drop.digest.to_wire(),
@@ -89,6 +92,8 @@ impl TryFrom<log::PayloadDrop> for PayloadDrop {
             rule: DropRule {
                 classes: wire.classes.iter().map(|number| class(*number)).collect::<Decoded<_>>()?,
                 held: held.collect::<Decoded<_>>()?,
+                held_tenants: tenants("PayloadDrop.held_tenants", &wire.held_tenants)?,
+                purged: tenants("PayloadDrop.purged", &wire.purged)?,
             },
             newest: TimestampMs(wire.newest_ms),
             dropped: wire.dropped,
@@ -134,4 +139,39 @@ pub(super) fn write_dropped(dropped: &AppliedDrop) -> log::DroppedRow {
 pub(super) fn read_dropped(wire: log::DroppedRow) -> Decoded<RowValue> {
     let drop = record("DroppedRow.drop", wire.drop)?;
     Ok(RowValue::Dropped(Arc::new(AppliedDrop { drop, record: AuditIndex(wire.record) })))
+}
+
+fn tenants(field: &'static str, ids: &[String]) -> Decoded<Vec<TenantId>> {
+    ids.iter().map(|id| text(field, id)).collect()
+}
+
+pub(super) fn write_of_tenant(tenant: &TenantId, own: &TenantRetention) -> log::TenantRetentionRow {
+    let purge = own.purge.as_ref().map(|purge| match purge {
+        Purge::Records { last_erased } => {
+            Stage::Records(last_erased.as_ref().map(ToString::to_string).unwrap_or_default())
+        }
+        Purge::Events { last } => Stage::Events(last.0),
+        Purge::Done { last } => Stage::Done(last.0),
+    });
+    log::TenantRetentionRow {
+        tenant: tenant.to_wire(),
+        costs_expired_before_ms: own.costs_expired_before.0,
+        purge,
+    }
+}
+
+pub(super) fn read_of_tenant(wire: log::TenantRetentionRow) -> Decoded<RowValue> {
+    let purge = match wire.purge {
+        None => None,
+        Some(Stage::Records(id)) => {
+            let last_erased =
+                (!id.is_empty()).then(|| text("TenantRetentionRow.records", &id)).transpose()?;
+            Some(Purge::Records { last_erased })
+        }
+        Some(Stage::Events(last)) => Some(Purge::Events { last: AuditIndex(last) }),
+        Some(Stage::Done(last)) => Some(Purge::Done { last: AuditIndex(last) }),
+    };
+    let retention =
+        TenantRetention { costs_expired_before: TimestampMs(wire.costs_expired_before_ms), purge };
+    Ok(RowValue::TenantRetention { tenant: text("TenantRetentionRow.tenant", &wire.tenant)?, retention })
 }

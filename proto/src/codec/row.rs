@@ -122,6 +122,9 @@ fn write(row: &RowValue) -> Option<Kind> {
         }
         RowValue::Erasure(erasure) => Kind::Erasure(erasure.into()),
         RowValue::Retention(row) => Kind::Retention(retention::write_retention(row)),
+        RowValue::TenantRetention { tenant, retention: own } => {
+            Kind::TenantRetention(retention::write_of_tenant(tenant, own))
+        }
         RowValue::Dropped(dropped) => Kind::Dropped(retention::write_dropped(dropped)),
         RowValue::GrantActivity(row) => Kind::GrantActivity(reviews::write_activity(row)),
         RowValue::Past(row) => Kind::Past(log::PastRow { part: Some(write_past(row)) }),
@@ -201,6 +204,7 @@ fn read(kind: Kind) -> Decoded<RowValue> {
         Kind::Retention(r) => retention::read_retention(r)?,
         Kind::Dropped(r) => retention::read_dropped(r)?,
         Kind::Past(r) => RowValue::Past(read_past(required("PastRow.part", r.part)?)?),
+        Kind::TenantRetention(r) => retention::read_of_tenant(r)?,
         Kind::GrantActivity(r) => RowValue::GrantActivity(reviews::read_activity(r)?),
         // Read above.
         Kind::Tenant(_)

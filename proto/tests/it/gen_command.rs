@@ -101,6 +101,7 @@ impl Gen {
         entries.push(separate.entry(Command::AdmitListed { node, replaces }));
         entries.extend(self.policy_entries());
         entries.push(self.interop_entry());
+        entries.push(self.purge_entry());
         entries.push(self.sandbox_entry());
         entries.push(self.close_month_entry());
         entries.push(self.review_entry());

@@ -5,7 +5,9 @@ use std::sync::Arc;
 use only1mcp_domain::audit::{DropRule, RetentionClass};
 use only1mcp_domain::command::{Command, Entry};
 use only1mcp_domain::ids::AuditIndex;
-use only1mcp_domain::model::{AppliedDrop, JobId, PayloadDrop, Retention, RetentionDays, SingletonJob};
+use only1mcp_domain::model::{
+    AppliedDrop, JobId, PayloadDrop, Purge, Retention, RetentionDays, SingletonJob, TenantRetention,
+};
 use only1mcp_domain::outcome::Rejection;
 use only1mcp_domain::row::RowValue;
 
@@ -15,6 +17,8 @@ use crate::random::Gen;
 const SEPARATE: u64 = 220;
 /// The same for the retention of cost records.
 const COSTS: u64 = 70;
+/// The same for purges.
+const PURGES: u64 = 250;
 
 impl Gen {
     fn retention_days(&mut self) -> RetentionDays {
@@ -34,6 +38,7 @@ impl Gen {
             rule: DropRule {
                 classes: self.list(|g| g.pick(&RetentionClass::ALL)),
                 held: self.list(|g| (g.tenant_id(), g.principal_id())),
+                ..DropRule::default()
             },
             newest: self.time(),
             dropped: self.number32(),
@@ -82,6 +87,30 @@ impl Gen {
             RowValue::Retention(Retention { days, costs_expired_before: g.time(), ..Retention::default() }),
             RowValue::Corrected { tenant, record, part: g.number32(), posted_at: g.time() },
         ]
+    }
+
+    pub fn purge_entry(&self) -> Entry {
+        let mut g = self.separate(PURGES);
+        let tenant = g.tenant_id();
+        g.entry(Command::PurgeTenant { tenant })
+    }
+
+    pub fn purge_rows(&self) -> Vec<RowValue> {
+        let mut g = self.separate(PURGES + 1);
+        let (last, last_erased, mut drop) =
+            (AuditIndex(g.number()), g.option(Gen::principal_id), g.payload_drop());
+        (drop.rule.held_tenants, drop.rule.purged) = (g.list(Gen::tenant_id), g.list(Gen::tenant_id));
+        let stages = [
+            None,
+            Some(Purge::Records { last_erased }),
+            Some(Purge::Events { last }),
+            Some(Purge::Done { last }),
+        ];
+        let rows = stages.map(|purge| RowValue::TenantRetention {
+            tenant: g.tenant_id(),
+            retention: TenantRetention { costs_expired_before: g.time(), purge },
+        });
+        rows.into_iter().chain([RowValue::Dropped(Arc::new(AppliedDrop { drop, record: last }))]).collect()
     }
 
     pub fn retention_rejections(&self) -> Vec<Rejection> {

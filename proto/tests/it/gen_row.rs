@@ -30,6 +30,7 @@ impl Gen {
         all.extend(self.subject_rows());
         all.extend(self.retention_rows());
         all.extend(self.cost_retention_rows());
+        all.extend(self.purge_rows());
         all.extend(self.resident_rows());
         all.extend(self.later_webhook_rows());
         all.extend(self.change_rows());

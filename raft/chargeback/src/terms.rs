@@ -61,7 +61,7 @@ pub fn next_open_month(state: &State, tenant: &TenantId) -> Option<Month> {
     if state.is_closing(last) {
         return Some(month);
     }
-    let (kept_from, zone) = (state.retention.costs_expired_before, zone_of(state, tenant));
+    let (kept_from, zone) = (state.costs_expired_before(tenant), zone_of(state, tenant));
     if last.ends_at_ms >= kept_from.0 {
         return Some(month.next());
     }
@@ -145,7 +145,7 @@ fn period(
             start = TimestampMs(*ends_at_ms);
         }
     }
-    if start < state.retention.costs_expired_before {
+    if start < state.costs_expired_before(tenant) {
         return Err(ChargebackError::RecordsExpired { month });
     }
     match next_open_month(state, tenant) {

@@ -6,9 +6,10 @@ use std::pin::Pin;
 
 use only1mcp_domain::State;
 use only1mcp_domain::activity::Caller;
-use only1mcp_domain::audit::DigestKey;
+use only1mcp_domain::audit::{AuditEvent, DigestKey};
 use only1mcp_domain::command::Entry;
 use only1mcp_domain::decide::Reason;
+use only1mcp_domain::erasable::{self, Erasable};
 use only1mcp_domain::ids::{PrincipalId, TenantId};
 use only1mcp_domain::model::{EncryptedSlot, SlotPart, Tags, Upstream};
 
@@ -79,6 +80,21 @@ pub trait PersonalPort: Send + Sync + 'static {
 
     /// Decrypts a part with the keys of `state`. Data that is erased in that state cannot be decrypted.
     fn open(&self, state: &State, part: SlotPart, slot: &EncryptedSlot) -> Opened;
+
+    /// Decrypts an erasable text of `tenant`, or returns why it cannot, such as `[erased]`.
+    fn open_erasable(&self, _state: &State, _tenant: &TenantId, text: Erasable<'_>) -> String {
+        text.to_string()
+    }
+
+    /// Returns a text of `tenant` with its erasable parts decrypted.
+    fn reveal(&self, state: &State, tenant: &TenantId, text: &str) -> String {
+        erasable::replace(text, |found| self.open_erasable(state, tenant, found))
+    }
+
+    /// Returns an event with its erasable texts decrypted. Its digest covers only the original.
+    fn reveal_event<'e>(&self, state: &State, event: &'e AuditEvent) -> Cow<'e, AuditEvent> {
+        event.replace_erasable(|found| self.open_erasable(state, &event.tenant, found))
+    }
 
     /// Returns the key for the digests of a person's calls; `None` if the person has none, or this node cannot open it.
     fn digest_key(&self, _state: &State, _tenant: &TenantId, _principal: &PrincipalId) -> Option<DigestKey> {

@@ -328,6 +328,12 @@ pub enum Command {
         drop: Box<PayloadDrop>,
     },
 
+    // apply/purge.rs
+    /// Begins to delete the data of a closed tenant. Feature level 25.
+    PurgeTenant {
+        tenant: TenantId,
+    },
+
     // apply/session.rs
     CloseMcpSession {
         tenant: TenantId,

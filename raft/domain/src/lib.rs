@@ -15,6 +15,8 @@ pub mod copy_on_write;
 pub mod cost;
 pub mod data_access;
 pub mod decide;
+pub mod erasable;
+pub mod free_text;
 pub mod hash;
 pub mod hex;
 pub mod ids;

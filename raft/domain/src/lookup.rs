@@ -240,9 +240,9 @@ where
 
 /// Like [`of_tenant`], with keys and revisions.
 pub(crate) fn records_of_tenant<'m, I, V>(
-    map: &'m OrdMap<(TenantId, I), Versioned<V>>,
+    map: &'m OrdMap<(TenantId, I), V>,
     tenant: &'m TenantId,
-) -> impl Iterator<Item = (&'m (TenantId, I), &'m Versioned<V>)>
+) -> impl Iterator<Item = (&'m (TenantId, I), &'m V)>
 where
     I: Ord + AsRef<str>,
 {

@@ -70,10 +70,11 @@ pub enum Table {
     Past = 115,
     /// The use of grants, and the open campaigns that decided on them.
     GrantActivity = 116,
+    TenantRetention = 120,
 }
 
 impl Table {
-    pub const ALL: [Self; 40] = [
+    pub const ALL: [Self; 41] = [
         Self::Meta,
         Self::Tenants,
         Self::Principals,
@@ -114,6 +115,7 @@ impl Table {
         Self::OpenCalls,
         Self::Past,
         Self::GrantActivity,
+        Self::TenantRetention,
     ];
 
     /// The tables that are not part of the state and exist only in the row store, ascending. `apply` only ever adds to
@@ -275,6 +277,10 @@ impl RowKey {
         Self::of(Table::Erasure).bytes(&[META])
     }
 
+    pub fn tenant_retention(tenant: &TenantId) -> Self {
+        Self::of(Table::TenantRetention).text(tenant)
+    }
+
     /// The one row of `Table::Retention`.
     pub fn retention() -> Self {
         Self::of(Table::Retention).bytes(&[META])
@@ -421,6 +427,10 @@ pub enum RowValue {
     },
     Past(PolicyHistoryRow),
     GrantActivity(GrantActivityRow),
+    TenantRetention {
+        tenant: TenantId,
+        retention: crate::model::TenantRetention,
+    },
 }
 
 impl RowValue {
@@ -452,6 +462,7 @@ impl RowValue {
             Self::SingletonJob { id, .. } => RowKey::job(id),
             Self::Subject { tenant, principal, .. } => RowKey::subject(tenant, principal),
             Self::Erasure(_) => RowKey::erasure(),
+            Self::TenantRetention { tenant, .. } => RowKey::tenant_retention(tenant),
             Self::Retention(_) => RowKey::retention(),
             Self::Dropped(dropped) => RowKey::dropped(dropped.drop.first, dropped.drop.number),
             Self::Past(row) => row.key(),

@@ -107,6 +107,7 @@ pub struct State {
     pub subjects: OrdMap<(TenantId, PrincipalId), Subject>,
     pub erasure: Erasure,
     pub retention: Retention,
+    pub tenant_retention: OrdMap<TenantId, crate::model::TenantRetention>,
     /// The records of dropped audit payloads, by the first event of the segment and the number of the drop.
     pub dropped: OrdMap<(AuditIndex, u32), Arc<AppliedDrop>>,
     /// Earlier versions of the records that affect decisions.

@@ -89,8 +89,8 @@ impl<'a, S: Source> CostHistory<'a, S> {
             // Before a cluster is formed there are no records, and no span has ended.
             secret: state.cluster.as_ref().map_or(Secret32([0; 32]), |cluster| cluster.session_key.clone()),
             now: state.log_time,
-            expired_before: state.retention.costs_expired_before,
             since: TimestampMs(0),
+            expired_before: state.costs_expired_before(tenant),
             formed_at: state
                 .tenants
                 .get(&TenantId::system())

@@ -32,6 +32,7 @@ fn info(visibility: &Visibility<'_>, approval: &Approval) -> pb::ApprovalInfo {
     let sees_names = visibility.sees_names(approval);
     let named = [&approval.principal].into_iter().chain(&decider).chain(&approvers.principals);
     let requester = sees_names.then(|| visibility.person(&approval.principal)).flatten();
+    let Approval { reason, answer, .. } = crate::subjects::open_approval(visibility.core, state, approval);
     pb::ApprovalInfo {
         may_end: visibility.may_end(approval),
         names: describe::names(visibility, named.filter(|_| sees_names)),
@@ -44,12 +45,12 @@ fn info(visibility: &Visibility<'_>, approval: &Approval) -> pb::ApprovalInfo {
         arguments_digest: digest.into(),
         rule: approval.rule.to_string(),
         status: approval.status.name().to_owned(),
-        reason: approval.reason.clone(),
+        reason,
         for_ms: approval.for_ms,
         asked_at_ms: approval.asked_at.0,
         ends_at_ms: approval.ends_at.0,
         decided_by: approval.decided_by.clone(),
-        answer: approval.answer.clone(),
+        answer,
         grant: approval.grant.as_ref().map(ToString::to_string).unwrap_or_default(),
         approver_roles: texts(&approvers.roles),
         approver_principals: texts(&approvers.principals),

@@ -16,7 +16,7 @@ use crate::subjects::open_principal;
 static READS_ALL: RequiredAuthority = RequiredAuthority::InTenant(Permission::GlobalRead);
 
 pub(super) struct Visibility<'a> {
-    core: &'a Core,
+    pub(super) core: &'a Core,
     call: &'a AdminCall,
     pub(super) view: &'a View,
     tenant: &'a TenantId,

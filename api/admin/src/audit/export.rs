@@ -23,6 +23,7 @@ use crate::call::AdminCall;
 use crate::core::Core;
 use crate::error::AdminError;
 use crate::long_read::{ResponseSender, ResponseStream};
+use crate::subjects::Context;
 
 /// Messages that are buffered until the caller takes them.
 const BUFFERED: usize = 64;
@@ -221,7 +222,7 @@ fn export_record(
         return Ok(pb::AuditRecord { expired, ..place_record(sealed) });
     }
     Ok(match decode_event(sealed) {
-        Some(event) if trail.includes(&event.tenant) => full_record(core, sealed, &event),
+        Some(event) if trail.includes(&event.tenant) => full_record(core, sealed, &event, Context::Shown),
         Some(_) => place_record(sealed),
         // The event cannot be read, so its tenant is unknown. Operators get its bytes, to find out why.
         None if *trail == Trail::Everyone => unreadable_record(sealed),

@@ -8,10 +8,12 @@ use only1mcp_proto::admin as pb;
 
 use super::Trail;
 use super::admission_search::{AdmissionSearch, PausedSearch, SearchResult};
+use crate::authority::RequiredAuthority;
 use crate::call::AdminCall;
 use crate::core::Core;
 use crate::error::AdminError;
-use crate::subjects::{open_event, open_principal};
+use crate::ports::View;
+use crate::subjects::{Context, open_event, open_principal};
 
 #[derive(PartialEq, Debug)]
 pub(super) enum Match {
@@ -36,6 +38,8 @@ pub(super) struct Filter {
     /// In lower case.
     words: Vec<String>,
     join_calls: bool,
+    /// A condition is on the address or the user agent.
+    searches_context: bool,
 }
 
 impl Filter {
@@ -80,6 +84,7 @@ impl Filter {
         Ok(Self {
             probe: Probe::from(selector).during(filter.from_ms, to_ms),
             fields: conditions,
+            searches_context: fields.contains_key("ip_address") || fields.contains_key("user_agent"),
             words: filter.text.split_whitespace().map(str::to_lowercase).collect(),
             trail,
             principal: filter.principal.clone(),
@@ -90,6 +95,21 @@ impl Filter {
             to_ms,
             join_calls: filter.join_calls,
         })
+    }
+
+    /// Returns whether the caller gets addresses and user agents.
+    /// Errors: `Denied` if not and the filter tests one, because its matches would reveal the value.
+    pub(super) fn authorize_context(
+        &self,
+        core: &Core,
+        call: &AdminCall,
+        view: &View,
+    ) -> Result<Context, AdminError> {
+        let tenant = self.trail.authority();
+        if self.searches_context {
+            core.authorize_need(call, view, &tenant, &RequiredAuthority::InTenant(Context::PERMISSION))?;
+        }
+        Ok(Context::of(core, call, view, &tenant))
     }
 
     /// Decides whether the event at `index` matches. If the filter names a kind or an outcome, the event that records a
@@ -141,12 +161,17 @@ impl Filter {
     }
 
     fn matches_content(&self, core: &Core, event: &AuditEvent) -> bool {
+        let revealed = event
+            .has_erasable()
+            .then(|| core.ports.personal.reveal_event(&core.ports.cluster.view().state, event));
+        let event = revealed.as_deref().unwrap_or(event);
         let field = |name: &str| {
             if !PERSONAL_FIELDS.contains(&name) {
                 return event.field(name);
             }
             let state = core.ports.cluster.view().state;
-            let parts = (!event.personal.is_empty()).then(|| open_event(core, &state, event).personal);
+            let parts = (!event.personal.is_empty())
+                .then(|| open_event(core, &state, event, Context::Shown).personal);
             let mut inside = parts.into_iter().flatten().rev().flat_map(|part| part.inside);
             let own = inside
                 .find(|field| field.name == name)

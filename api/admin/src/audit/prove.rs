@@ -16,6 +16,7 @@ use crate::audit_event::{decode_event, full_record, place_record};
 use crate::call::AdminCall;
 use crate::core::Core;
 use crate::error::AdminError;
+use crate::subjects::Context;
 
 fn path_bytes(hashes: Vec<Digest>) -> Vec<bytes::Bytes> {
     hashes.into_iter().map(|hash| hash.0.to_vec().into()).collect()
@@ -89,7 +90,9 @@ pub(crate) async fn event(
         false => Trail::Of(call.identity.tenant.clone()),
     };
     let record = match decode_event(sealed) {
-        Some(event) if trail.includes(&event.tenant) => full_record(core, sealed, &event),
+        Some(event) if trail.includes(&event.tenant) => {
+            full_record(core, sealed, &event, Context::of(core, call, &view, &trail.authority()))
+        }
         _ => {
             let expired = expired_payload(&view.state, sealed).filter(|_| trail == Trail::Everyone);
             pb::AuditRecord { expired, ..place_record(sealed) }

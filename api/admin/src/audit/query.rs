@@ -47,6 +47,7 @@ pub(crate) async fn query(
         let need = RequiredAuthority::InTenant(Permission::AuditExport);
         core.authorize_need(call, &view, &filter.trail.authority(), &need)?;
     }
+    let context = filter.authorize_context(core, call, &view)?;
     let _walk = (message.search_ms > SHORT_SEARCH_MS_MAX).then(|| core.long_reads.begin()).transpose()?;
     let digest =
         filter_digest(call, &[&hex::encode(&requested.encode_to_vec()), &message.oldest_first.to_string()]);
@@ -83,7 +84,7 @@ pub(crate) async fn query(
                 }
                 match filter.matches(core, &mut search, (sealed.index.0, event)).await? {
                     Match::Yes(origin) => {
-                        let record = pb::AuditRecord { origin, ..full_record(core, sealed, event) };
+                        let record = pb::AuditRecord { origin, ..full_record(core, sealed, event, context) };
                         bytes += record.encoded_len();
                         records.push(record);
                     }
@@ -104,7 +105,14 @@ pub(crate) async fn query(
     }
     let found = records.len() as u64;
     let kind = if message.export { AuditReadKind::Export } else { AuditReadKind::Query };
-    record_trail_read(core, call, kind, &filter.trail, filter_text(&requested), found)?;
+    record_trail_read(
+        core,
+        call,
+        kind,
+        &filter.trail,
+        filter_text(&view.state, &filter.trail, &requested),
+        found,
+    )?;
     let next_page_token =
         if left.is_empty() { String::new() } else { next_token(&view, (left, paused_at), digest) };
     let reached_ms = match left.is_empty() || message.search_ms == 0 {

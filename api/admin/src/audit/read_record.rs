@@ -1,8 +1,9 @@
 //! Records each reading of the audit trail, or of a tenant's costs, as an event before any of the data is sent.
 
+use only1mcp_domain::State;
 use only1mcp_domain::activity::{AuditRead, AuditReadKind};
-use only1mcp_domain::audit::PERSONAL_FIELDS;
-use only1mcp_domain::ids::TenantId;
+use only1mcp_domain::free_text::{OMITTED, without_addresses};
+use only1mcp_domain::ids::{PrincipalId, TenantId};
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_proto::admin as pb;
 
@@ -51,7 +52,7 @@ pub(crate) fn record_read(
         caller: call.caller(),
         tenant,
         everyone,
-        asked,
+        asked: without_addresses(&asked),
         events,
         count: 1,
         first_at: now,
@@ -60,8 +61,39 @@ pub(crate) fn record_read(
     if core.ports.host.record_audit_read(read) { Ok(()) } else { Err(AdminError::Overloaded) }
 }
 
+/// Fields whose values the product defines or generates.
+const CODED_FIELDS: [&str; 10] = [
+    "action",
+    "call",
+    "decision",
+    "kind",
+    "node",
+    "outcome",
+    "resource_kind",
+    "session_id",
+    "severity",
+    "via",
+];
+
+/// Whether a search term is a code or an id. Any other can be a name, which nothing could erase from the event.
+fn is_recordable(state: &State, trail: &Trail, field: &str, term: &str) -> bool {
+    let is_principal = || {
+        PrincipalId::new(term).is_ok_and(|id| {
+            let person = (trail.authority(), id);
+            state.principals.contains_key(&person) || state.subjects.contains_key(&person)
+        })
+    };
+    let is_tool = term.contains("__") && term.chars().all(|c| c.is_ascii_alphanumeric() || "_-*".contains(c));
+    !term.contains('@')
+        && match field {
+            "principal" | "actor" | "impersonator" => is_principal(),
+            "item" => is_tool || is_principal(),
+            _ => CODED_FIELDS.contains(&field),
+        }
+}
+
 /// Formats the fields of a filter that are set.
-pub(super) fn filter_text(filter: &pb::AuditFilter) -> String {
+pub(super) fn filter_text(state: &State, trail: &Trail, filter: &pb::AuditFilter) -> String {
     let texts = [
         ("principal", &filter.principal),
         ("kind", &filter.kind),
@@ -78,11 +110,10 @@ pub(super) fn filter_text(filter: &pb::AuditFilter) -> String {
     let numbers = numbers.into_iter().filter(|(_, number)| *number != 0);
     let set: Vec<String> = texts
         .chain(filter.fields.iter().map(|(name, pattern)| (name.as_str(), pattern)))
-        // Nothing could erase from this event whose address or name was looked for.
         .map(|(name, text)| {
             format!(
                 "{name}={}",
-                if PERSONAL_FIELDS.contains(&name) || text.contains('@') { "…" } else { text }
+                if is_recordable(state, trail, name, text) { text.as_str() } else { OMITTED }
             )
         })
         .chain((!filter.text.is_empty()).then(|| "text=…".to_owned()))

@@ -81,7 +81,7 @@ pub(crate) async fn show(
         dropped: state.dropped.values().map(|dropped| u64::from(dropped.drop.dropped)).sum(),
         records: records.iter().filter(|record| record.0 > 0).count().try_into().unwrap_or(u64::MAX),
         cost_days: days.costs,
-        costs_expired_before_ms: state.retention.costs_expired_before.0,
+        costs_expired_before_ms: state.costs_expired_before(&call.identity.tenant).0,
     })
 }
 
@@ -169,6 +169,8 @@ pub(crate) async fn plan(
         segments,
         next_index,
         costs_due_before_ms: costs_due_before.unwrap_or_default().0,
-        costs_held: costs_due_before.is_some() && !view.state.persons_under_legal_hold().is_empty(),
+        costs_held: costs_due_before.is_some()
+            && view.state.feature_level() < only1mcp_domain::limits::FEATURE_LEVEL_AUTHORITY
+            && !view.state.persons_under_legal_hold().is_empty(),
     })
 }

@@ -38,11 +38,12 @@ pub(crate) async fn watch(
     requested.tenant = message.tenant;
     let filter = Filter::parse(&call, &requested)?;
     let view = core.read(&call, None, &filter.trail.authority()).await?;
+    filter.authorize_context(&core, &call, &view)?;
     let permit = core.watches.clone().try_acquire_owned().map_err(|_| AdminError::Overloaded)?;
     let next = if message.from_index == 0 { view.state.chain.index.0 + 1 } else { message.from_index };
     let mut text = format!("from index {next} on");
     if requested != (pb::AuditFilter { tenant: requested.tenant.clone(), ..Default::default() }) {
-        text = format!("{text} {}", filter_text(&requested));
+        text = format!("{text} {}", filter_text(&view.state, &filter.trail, &requested));
     }
     record_trail_read(&core, &call, AuditReadKind::Watch, &filter.trail, text, 0)?;
     let (sender, records) = mpsc::channel(BUFFERED);
@@ -73,6 +74,7 @@ async fn follow(
         applied.borrow_and_update();
         let view = core.ports.cluster.view();
         core.authorize(call, &view, &filter.trail.authority())?;
+        let context = filter.authorize_context(core, call, &view)?;
         let head = view.state.chain.index.0;
         while next <= head {
             let mut left = Span { from: next, to: head };
@@ -91,7 +93,7 @@ async fn follow(
                     }
                 };
                 let Match::Yes(origin) = matched else { continue };
-                let record = Some(pb::AuditRecord { origin, ..full_record(core, sealed, &event) });
+                let record = Some(pb::AuditRecord { origin, ..full_record(core, sealed, &event, context) });
                 if sender.send(Ok(pb::WatchAuditResponse { record })).await.is_err() {
                     return Ok(());
                 }

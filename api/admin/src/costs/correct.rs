@@ -25,7 +25,7 @@ pub(crate) async fn correct(
     let view = core.read(call, None, &tenant).await?;
     let place = id::parse(&message.record);
     let place = place.ok_or_else(|| AdminError::invalid("record", "is no id of a cost record"))?;
-    view.state.ensure_cost_record_kept(place)?;
+    view.state.ensure_cost_record_kept(&tenant, place)?;
     let source = PortSource { ports: &core.ports, deadline: None };
     let found = CostHistory::new(&source, &view.state, &tenant).find(place).await?;
     let record = found.ok_or_else(|| AdminError::not_found_in("cost record", (&tenant, &message.record)))?;

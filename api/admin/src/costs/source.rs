@@ -54,7 +54,7 @@ impl Source for PortSource<'_> {
         self.before_read().await?;
         let records = self.ports.cluster.cost_scan(tenant, from, to, limit).await;
         // The files of records that expired after the request began may already be deleted.
-        if from.at < self.ports.cluster.view().state.retention.costs_expired_before {
+        if from.at < self.ports.cluster.view().state.costs_expired_before(tenant) {
             return Err(AdminError::CostsExpired);
         }
         records.map_err(|failure| match failure {

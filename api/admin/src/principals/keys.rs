@@ -230,7 +230,7 @@ pub(crate) async fn list(
         owner.is_some_and(|owner| !owner.value.enabled)
     };
     let records = rows.into_iter().map(|record| pb::KeyRecord {
-        key: Some((&record.value).into()),
+        key: Some((&crate::subjects::open_key(core, &list.view.state, &record.value)).into()),
         revision: record.revision,
         status: status(&record.value, now).to_owned(),
         principal_disabled: is_disabled(&record.value),

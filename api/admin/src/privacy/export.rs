@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use only1mcp_cluster::Opened;
+use only1mcp_domain::State;
 use only1mcp_domain::audit::{AuditEvent, ChainedEvent};
 use only1mcp_domain::model::{Confidential, Permission, SlotPart};
 use only1mcp_domain::time::TimestampMs;
@@ -26,7 +27,7 @@ use crate::error::AdminError;
 use crate::long_read::ResponseSender;
 use crate::ports::View;
 use crate::recordings::read::read_call;
-use crate::subjects::{open_event, open_principal};
+use crate::subjects::{Context, open_approval, open_event, open_key, open_principal};
 
 /// How long the search for the events of one recorded call may take.
 const RECORDING_SEARCH: Duration = Duration::from_mins(2);
@@ -34,6 +35,7 @@ const RECORDING_SEARCH: Duration = Duration::from_mins(2);
 const FREQUENT_KINDS: &str = "AccessGranted|AccessDenied|DataAccess|LoginSuccess|AuditLogAccess";
 
 const PROFILE_OMITTED: &str = "The SCIM profile and the phone number: they need AuditExport.";
+const CONTEXT_OMITTED: &str = "IP addresses and user agents: they need AuditExport.";
 const ARGUMENTS_OMITTED: &str =
     "The arguments of calls that await approval. Only the person's own export has them.";
 const OWN_OMISSIONS: [&str; 2] = [
@@ -116,6 +118,9 @@ impl Export {
                     .to_owned(),
             );
         }
+        if !self.may_read(Context::PERMISSION) {
+            omitted.insert(CONTEXT_OMITTED.to_owned());
+        }
         let mut decrypt = |what: Encrypted, text: &Confidential| {
             let (is_readable, omission) = match what {
                 Encrypted::Profile => (self.may_read(Permission::AuditExport), PROFILE_OMITTED),
@@ -135,8 +140,25 @@ impl Export {
         };
         let record = state.principals.get(&person.key());
         let account = record.map(|record| (open_principal(core, state, &record.value), record.revision));
-        write_records(writer, (state, person), status, account, &mut decrypt);
+        write_records(writer, (&self.with_reasons(), person), status, account, &mut decrypt);
         omitted.into_iter().collect()
+    }
+
+    /// Returns a copy of the state in which the reasons in the person's records are decrypted.
+    fn with_reasons(&self) -> State {
+        let (state, Person { tenant, id, .. }) = (&*self.view.state, &self.person);
+        let mut copy = state.clone();
+        for key in state.lookup.keys_of(tenant, id) {
+            if let Some(record) = copy.api_keys.get_mut(key) {
+                record.value = open_key(&self.core, state, &record.value);
+            }
+        }
+        for approval in state.approvals_of(tenant, id) {
+            if let Some(record) = copy.plain.approvals.get_mut(&(tenant.clone(), approval.id.clone())) {
+                record.value = open_approval(&self.core, state, approval);
+            }
+        }
+        copy
     }
 
     /// Reads the next events that may match, and moves `left` past them.
@@ -172,6 +194,7 @@ impl Export {
         let mut left = Span { from: 1, to: self.view.state.chain.index.0 };
         let (mut selection, mut recorded) = (EventSelection::new(&self.person), RecordedCalls::default());
         let mut list = out.writer.begin(&sections::EVENTS);
+        let context = if self.may_read(Context::PERMISSION) { Context::Shown } else { Context::Withheld };
         while !left.is_empty() {
             let events = self.next_events(&probe, &mut left).await?;
             let state = self.authorized_view()?.state;
@@ -180,7 +203,12 @@ impl Export {
                     let first = if recorded.count == 0 { sealed.index.0 } else { recorded.first };
                     recorded = RecordedCalls { count: recorded.count + 1, first, last: sealed.index.0 };
                 }
-                let open = |event: &AuditEvent| open_event(&self.core, &state, event).personal;
+                let open = |event: &AuditEvent| open_event(&self.core, &state, event, context).personal;
+                let event = if event.has_erasable() {
+                    self.core.ports.personal.reveal_event(&state, &event).into_owned()
+                } else {
+                    event
+                };
                 if let Some(shown) = selection.select(&state, &sealed, event, open) {
                     out.writer.push(&mut list, &shown);
                 }

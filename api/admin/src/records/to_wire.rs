@@ -12,7 +12,7 @@ use pb::record::Kind;
 use crate::call::AdminCall;
 use crate::core::Core;
 use crate::ports::View;
-use crate::subjects::open_principal;
+use crate::subjects::{open_approval, open_key, open_principal};
 use crate::upstream_record::RecordBuilder;
 use crate::{budgets, hex, prices, webhooks};
 
@@ -37,10 +37,16 @@ pub(super) struct RecordPresenter<'w> {
 impl RecordPresenter<'_> {
     /// Shows a record of `state`, or one that could be stored there.
     pub(super) fn show(&self, state: &State, record: &AnyRecord) -> pb::Record {
-        let kind = match record {
+        let opened = match record {
+            AnyRecord::Approval(approval) => {
+                Some(AnyRecord::Approval(open_approval(self.core, state, approval)))
+            }
+            _ => None,
+        };
+        let kind = match opened.as_ref().unwrap_or(record) {
             AnyRecord::Tenant(tenant) => Some(Kind::Tenant(m::Tenant { key: None, ..tenant.into() })),
             AnyRecord::Principal(record) => Some(Kind::Principal(open_principal(self.core, state, record))),
-            AnyRecord::ApiKey(key) => Some(Kind::ApiKey(key.into())),
+            AnyRecord::ApiKey(key) => Some(Kind::ApiKey((&open_key(self.core, state, key)).into())),
             AnyRecord::Role(role) => Some(Kind::Role(role.into())),
             AnyRecord::Grant(grant) => Some(Kind::Grant(grant.into())),
             AnyRecord::Restriction(rule) => Some(Kind::Restriction(rule.into())),

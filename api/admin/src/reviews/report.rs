@@ -73,7 +73,7 @@ impl Reader {
         let to = if campaign.is_closed() { campaign.last_index } else { head };
         self.scan(&Probe::from(outcomes), Span { from: campaign.first_index, to }, |index, event| {
             if let Some(event) = event {
-                tally.add_outcome(index, event);
+                tally.add_outcome(index, &self.core.ports.personal.reveal_event(&self.view.state, event));
             }
         })
         .await?;

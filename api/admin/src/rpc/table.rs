@@ -56,6 +56,7 @@ services! {
             conditional(UpdateTenantRequest);
         unary SET_TENANT_STATUS: InSystem(GlobalAdmin) => tenants::set_tenant_status,
             conditional(SetTenantStatusRequest);
+        unary PURGE_TENANT: InSystem(GlobalAdmin) => tenants::purge_tenant, write(PurgeTenantRequest);
         unary LIST_TEMPLATES: Authenticated => tenants::list_templates;
     }
 

@@ -54,11 +54,18 @@ impl Run<'_> {
         let dashboard = found.ok_or_else(|| ReportFailure::retryable("the dashboard is deleted"))?;
         let mut page = DashboardView::new(&dashboard, &self.schedule.params, view.now.0);
         let of_run = query_parameters(self.schedule, self.period);
+        let mut errors = Vec::new();
         for widget in &dashboard.widgets {
             // The page shows the period of the run, not the dashboard's default for it.
             page.params.extend(parameters(&widget.query, &of_run));
             let result = self.collect(&widget.query, &page.params).await;
+            errors.extend(result.as_ref().err().cloned());
             page.widgets.push(WidgetView::new(widget, result.map_err(|error| error.to_string())));
+        }
+        if errors.len() == dashboard.widgets.len()
+            && let Some(first) = errors.into_iter().next()
+        {
+            return Err(failed(first));
         }
         dashboard_report(&page, &self.name, files).await
     }

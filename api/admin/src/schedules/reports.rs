@@ -18,6 +18,7 @@ use crate::core::Core;
 use crate::costs;
 use crate::error::AdminError;
 use crate::ports::Ports;
+use crate::sql::SqlError;
 use crate::statements::NodeStatements;
 
 /// It has its own limit on concurrent long reads, so schedules that are due at the same time do not crowd out
@@ -67,7 +68,14 @@ impl ReportPort for ScheduledReports {
 }
 
 pub(super) fn failed(error: AdminError) -> ReportFailure {
-    ReportFailure::retryable(format!("{error} ({})", error.code()))
+    // The engine's messages quote values, and this text goes into the chain, the log and the schedule's state.
+    let text = match &error {
+        AdminError::Sql(SqlError::Invalid(_) | SqlError::Failed(_)) => {
+            "the query failed: run it with `ctl sql` to see why".to_owned()
+        }
+        other => other.to_string(),
+    };
+    ReportFailure::retryable(format!("{text} ({})", error.code()))
 }
 
 pub(super) struct Run<'r> {

@@ -34,7 +34,7 @@ pub(crate) async fn list(
     let mut keys: Vec<_> = ids.filter_map(|id| view.state.api_keys.get(id)).collect();
     keys.sort_by_key(|record| Reverse(record.value.created_at));
     let records = keys.into_iter().map(|record| pb::KeyRecord {
-        key: Some((&record.value).into()),
+        key: Some((&crate::subjects::open_key(core, &view.state, &record.value)).into()),
         revision: record.revision,
         status: status(&record.value, view.now).to_owned(),
         principal_disabled: false,

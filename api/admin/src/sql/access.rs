@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use only1mcp_domain::activity::AuditReadKind;
-use only1mcp_domain::audit::PERSONAL_FIELDS;
+use only1mcp_domain::free_text::{OMITTED, sql_shape};
 use only1mcp_domain::ids::TenantId;
 use only1mcp_domain::model::Permission;
 use only1mcp_tables::{COST_RECORDS, Table};
@@ -119,48 +119,8 @@ impl Access {
     }
 }
 
-/// Returns a query in one line, with its parameters. Nothing could erase a name or an address from an event, so words
-/// with `@` are hidden, and so are all strings and parameter values of a query that names a personal column.
+/// Returns the names of a query's parameters, and its text without values.
 pub(super) fn describe(query: &str, parameters: &BTreeMap<String, String>) -> String {
-    let lowercase = query.to_lowercase();
-    let is_personal = PERSONAL_FIELDS.iter().chain(&["attributes"]).any(|column| lowercase.contains(column));
-    let query = if is_personal { without_strings(query) } else { query.to_owned() };
-    let values =
-        parameters.iter().map(|(name, value)| format!("${name}={}", if is_personal { "…" } else { value }));
-    let text = values.chain([query]).fold("sql:".to_owned(), |text, part| text + " " + &part);
-    text.split_whitespace()
-        .map(|word| if word.contains('@') { "…" } else { word })
-        .collect::<Vec<_>>()
-        .join(" ")
-}
-
-/// Hides what stands between quotes. After a comment, a backslash or `$$` they cannot be paired without a parser, so the
-/// rest is hidden too.
-fn without_strings(query: &str) -> String {
-    let end = ["--", "/*", "\\", "$$"].into_iter().filter_map(|start| query.find(start)).min();
-    let start = end.and_then(|end| query.get(..end)).unwrap_or(query);
-    let parts =
-        start.split('\'').enumerate().map(|(position, part)| if position % 2 == 0 { part } else { "'…'" });
-    parts.chain(end.map(|_| "…")).collect()
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn description_has_no_personal_data() {
-        let parameters = BTreeMap::from([("who".to_owned(), "Ann".to_owned())]);
-        for (query, expected) in [
-            (
-                "SELECT 1\n  FROM calls WHERE role = 'admin'",
-                "sql: $who=Ann SELECT 1 FROM calls WHERE role = 'admin'",
-            ),
-            ("SELECT 'ann@example.com' AS a", "sql: $who=Ann SELECT … AS a"),
-            ("SELECT IP_ADDRESS = '192.0.2.1' OR a = 'b'", "sql: $who=… SELECT IP_ADDRESS = '…' OR a = '…'"),
-            ("SELECT 1 -- Ann's\n WHERE display_name = 'Ann'", "sql: $who=… SELECT 1 …"),
-        ] {
-            assert_eq!(describe(query, &parameters), expected);
-        }
-    }
+    let names = parameters.keys().map(|name| format!("${name}={OMITTED}"));
+    names.chain([sql_shape(query)]).fold("sql:".to_owned(), |text, part| text + " " + &part)
 }

@@ -103,6 +103,13 @@ impl EventScan {
                 if self.reads_personal_data {
                     open_context(core, &mut event);
                 }
+                if event.has_erasable() {
+                    event = core
+                        .ports
+                        .personal
+                        .reveal_event(&core.ports.cluster.view().state, &event)
+                        .into_owned();
+                }
                 if self.omits_patients {
                     omit_patients(&mut event);
                 }

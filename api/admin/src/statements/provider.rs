@@ -31,7 +31,7 @@ pub(crate) async fn sum_usage(
     }
     let (from, to) = (TimestampMs(message.from_ms), TimestampMs(message.to_ms));
     period::check(from, to)?;
-    if from < state.retention.costs_expired_before {
+    if from < state.costs_expired_before(&tenant) {
         return Err(AdminError::invalid("from_ms", "reaches back to cost records that have expired"));
     }
     let read = core.long_reads.begin()?;

@@ -1,9 +1,13 @@
 //! Erasure of personal data, legal holds, and renewal of the key generation.
 
+use only1mcp_domain::Rejection;
 use only1mcp_domain::command::Command;
+use only1mcp_domain::erasable;
 use only1mcp_domain::ids::{PrincipalId, TenantId};
+use only1mcp_domain::model::Permission;
 use only1mcp_proto::admin as pb;
 
+use crate::authority::RequiredAuthority;
 use crate::call::AdminCall;
 use crate::core::Core;
 use crate::error::AdminError;
@@ -16,9 +20,20 @@ pub(crate) async fn erase_subject(
 ) -> Result<pb::EraseSubjectResponse, AdminError> {
     let tenant: TenantId = call.tenant(&message.tenant)?;
     let principal: PrincipalId = wire::id("principal", &message.principal)?;
-    let write =
-        core.write(call, &message, tenant.clone(), |_, _| Ok(Command::EraseSubject { tenant, principal }));
-    Ok(pb::EraseSubjectResponse { result: write.await? })
+    let write = core.write(call, &message, tenant.clone(), |_, _| {
+        Ok(Command::EraseSubject { tenant: tenant.clone(), principal })
+    });
+    let mut result = write.await;
+    if let Err(AdminError::Rejected(Rejection::InUse { by, .. })) = &mut result {
+        // Like `GetSubject`, it shows the reason of a hold only with this permission.
+        let view = core.ports.cluster.view();
+        *by = if core.may(call, &view, &tenant, &RequiredAuthority::InTenant(Permission::GlobalRead)) {
+            core.ports.personal.reveal(&view.state, &tenant, by)
+        } else {
+            erasable::replace(by, |_| "[withheld]".to_owned())
+        };
+    }
+    Ok(pb::EraseSubjectResponse { result: result? })
 }
 
 pub(crate) async fn hold_subject(

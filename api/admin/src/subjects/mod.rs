@@ -6,4 +6,4 @@ pub(crate) mod key_table;
 mod open;
 pub(crate) mod status;
 
-pub(crate) use open::{open_event, open_principal};
+pub(crate) use open::{Context, open_approval, open_event, open_key, open_principal};

@@ -1,20 +1,63 @@
 //! Opens the sealed personal data of a record, for a caller who was authorized to read the record.
 
 use only1mcp_domain::audit::AuditEvent;
-use only1mcp_domain::model::{Principal, SlotPart};
+use only1mcp_domain::ids::TenantId;
+use only1mcp_domain::model::{ApiKey, Approval, Permission, Principal, SlotPart};
 use only1mcp_domain::state::State;
 use only1mcp_proto::model as m;
 
+use crate::authority::RequiredAuthority;
+use crate::call::AdminCall;
 use crate::core::Core;
+use crate::ports::View;
 use only1mcp_cluster::Opened;
 
+/// Whether a reader gets the addresses and user agents in events.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Context {
+    Shown,
+    Withheld,
+}
+
+impl Context {
+    /// What reading or searching them needs, on every path. The SQL table declares it.
+    pub(crate) const PERMISSION: Permission = only1mcp_tables::CONTEXT_PERMISSION;
+
+    pub(crate) fn of(core: &Core, call: &AdminCall, view: &View, tenant: &TenantId) -> Self {
+        if core.may(call, view, tenant, &RequiredAuthority::InTenant(Self::PERMISSION)) {
+            Self::Shown
+        } else {
+            Self::Withheld
+        }
+    }
+}
+
+/// Returns a key with the reason of its impersonation decrypted.
+pub(crate) fn open_key(core: &Core, state: &State, key: &ApiKey) -> ApiKey {
+    let mut key = key.clone();
+    if let Some(by) = &mut key.run_as {
+        by.reason = core.ports.personal.reveal(state, &key.tenant, &by.reason);
+    }
+    key
+}
+
+/// Returns an approval with its reason and its answer decrypted.
+pub(crate) fn open_approval(core: &Core, state: &State, approval: &Approval) -> Approval {
+    let reveal = |text: &str| core.ports.personal.reveal(state, &approval.tenant, text);
+    Approval { reason: reveal(&approval.reason), answer: reveal(&approval.answer), ..approval.clone() }
+}
+
 /// Converts an event to its API message, with its sealed parts opened as far as this node can.
-pub(crate) fn open_event(core: &Core, state: &State, event: &AuditEvent) -> m::AuditEvent {
-    let mut message = m::AuditEvent::from(event);
+pub(crate) fn open_event(core: &Core, state: &State, event: &AuditEvent, context: Context) -> m::AuditEvent {
+    let mut message = m::AuditEvent::from(&*core.ports.personal.reveal_event(state, event));
     for ((part, slot), personal) in event.personal.iter().zip(&mut message.personal) {
         let opened = core.ports.personal.open(state, *part, slot);
         personal.status = opened.status().into_owned();
         if let Opened::Open { fields, attributes } = opened {
+            if *part == SlotPart::Context && context == Context::Withheld {
+                "withheld".clone_into(&mut personal.status);
+                continue;
+            }
             let detail = |(name, value)| m::EventDetail { name, value };
             let attributes = attributes.into_iter().map(|(name, value)| (format!("attribute {name}"), value));
             personal.inside = fields.into_iter().chain(attributes).map(detail).collect();

@@ -46,7 +46,7 @@ pub(crate) fn describe(
         principal: key.1.to_string(),
         status: status.to_owned(),
         generation: generation.or(erased.map(|erased| erased.generation)).unwrap_or(0),
-        hold: subject.hold,
+        hold: core.ports.personal.reveal(&view.state, &key.0, &subject.hold),
         erased_at_ms: erased.map_or(0, |erased| erased.at.0),
         unrecoverable_since_ms: erased.and_then(|erased| erased.unrecoverable_since).map_or(0, |at| at.0),
     })

@@ -46,6 +46,9 @@ pub(crate) async fn summarize(
         format!("call summary days={days}"),
         0,
     )?;
+    if view.state.purge_of(&tenant).is_some() {
+        return Ok(pb::SummarizeCallsResponse { read: core.read_info(&view), ..Default::default() });
+    }
 
     let (traffic, now_ms) = (&core.ports.traffic, view.state.log_time.0);
     let hour = now_ms / HOUR_MS;

@@ -176,7 +176,7 @@ async fn every_reading_is_recorded_first() {
             text("admin"),
             text("acme"),
             false,
-            text("kind=RoleAssigned item=g* from_index=2"),
+            text("kind=RoleAssigned item=… from_index=2"),
             found,
         ),
         (AuditReadKind::Verify, text("admin"), text("acme"), false, text("index 4 to 6"), 3),

@@ -120,7 +120,7 @@ async fn dropped_payloads_are_hidden_and_the_chain_verifies() {
         from: Digest([1; 32]),
         address: Digest([2; 32]),
         bytes: 1,
-        rule: DropRule { classes: vec![RetentionClass::Default], held: Vec::new() },
+        rule: DropRule { classes: vec![RetentionClass::Default], ..DropRule::default() },
         // The proposer names this drop. Each node checks it against its own events.
         newest: TimestampMs(0),
         dropped: 1,

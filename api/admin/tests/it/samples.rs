@@ -90,6 +90,7 @@ pub fn sample(method: &str, tenant: &str) -> Vec<u8> {
         "Tenants/SetTenantStatus" => pb::SetTenantStatusRequest {
             tenant: t(), status: m::TenantStatus::Active.into(), ..Default::default()
         },
+        "Tenants/PurgeTenant" => pb::PurgeTenantRequest { tenant: t(), ..Default::default() },
         "Tenants/ListTemplates" => pb::ListTemplatesRequest {},
         "Principals/CreatePrincipal" => pb::CreatePrincipalRequest {
             principal: Some(m::Principal {

@@ -163,7 +163,7 @@ async fn statements_whose_payloads_were_dropped_have_expired() {
         from: Digest([1; 32]),
         address: Digest([2; 32]),
         bytes: 1,
-        rule: DropRule { classes: vec![RetentionClass::Compliance], held: Vec::new() },
+        rule: DropRule { classes: vec![RetentionClass::Compliance], ..DropRule::default() },
         newest: TimestampMs(0),
         dropped: 1,
         digest: Digest([3; 32]),

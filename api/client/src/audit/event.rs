@@ -1,6 +1,7 @@
 //! Decoded events, and the search for them across pages.
 
 use only1mcp_domain::audit::{self, AuditEvent};
+use only1mcp_domain::erasable;
 use only1mcp_domain::ids::Digest;
 use only1mcp_domain::model::CallPart;
 use only1mcp_proto::admin as pb;
@@ -32,18 +33,31 @@ impl AuditError {
 #[derive(Clone, Debug)]
 pub struct Event {
     pub index: u64,
-    /// Decoded from the bytes that the chain covers.
+    /// Decoded from the bytes that the chain covers. Only its erasable texts are as the server decrypted them.
     pub content: AuditEvent,
     /// As the server sent it, with the hashes and the decrypted personal data.
     pub record: pb::AuditRecord,
+}
+
+fn copy_decrypted(content: &mut AuditEvent, opened: &only1mcp_proto::model::AuditEvent) {
+    let details =
+        content.details.iter_mut().zip(&opened.details).map(|((_, own), shown)| (own, &shown.value));
+    let before = content.before_state.iter_mut().zip(&opened.before_state);
+    let after = content.after_state.iter_mut().zip(&opened.after_state);
+    for (own, shown) in details.chain(before).chain(after).filter(|(own, _)| erasable::is_in(own)) {
+        own.clone_from(shown);
+    }
 }
 
 impl Event {
     pub fn decode(record: pb::AuditRecord) -> Result<Self, AuditError> {
         let sealed = record.sealed.as_ref().ok_or_else(AuditError::incomplete)?;
         let index = sealed.index;
-        let content = audit::decode(&sealed.canonical)
+        let mut content = audit::decode(&sealed.canonical)
             .map_err(|error| AuditError::Other(format!("event {index} cannot be read: {error}")))?;
+        if let Some(opened) = &record.event {
+            copy_decrypted(&mut content, opened);
+        }
         Ok(Self { index, content, record })
     }
 

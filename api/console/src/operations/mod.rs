@@ -19,7 +19,7 @@ use only1mcp_proto::admin::cluster_methods::{FINISH_UPGRADE, READ_METRICS, STATU
 use only1mcp_proto::admin::principals_methods::RESET_CREDENTIAL;
 use only1mcp_proto::admin::schedules_methods::{LIST_SCHEDULES, RUN_SCHEDULE};
 use only1mcp_proto::admin::sinks_methods::{LIST_SINKS, TEST_SINK};
-use only1mcp_proto::admin::tenants_methods::{CREATE_TENANT, LIST_TENANTS, SET_TENANT_STATUS};
+use only1mcp_proto::admin::tenants_methods::{CREATE_TENANT, LIST_TENANTS, PURGE_TENANT, SET_TENANT_STATUS};
 
 use crate::route::{Route, Section};
 
@@ -48,6 +48,7 @@ pub(crate) fn routes() -> Vec<Route> {
         Route::get("tenants/{id}", |visit| Box::pin(tenant::show(visit))).needs(&LIST_TENANTS),
         Route::post("tenants/{id}/suspend", |visit| Box::pin(tenant::suspend(visit)))
             .needs(&SET_TENANT_STATUS),
+        Route::post("tenants/{id}/purge", |visit| Box::pin(tenant::purge(visit))).needs(&PURGE_TENANT),
         Route::post("tenants/{id}/resume", |visit| Box::pin(tenant::resume(visit))).needs(&SET_TENANT_STATUS),
         Route::post("tenants/{id}/invite", |visit| Box::pin(tenant::invite(visit)))
             .needs(&LIST_TENANTS)

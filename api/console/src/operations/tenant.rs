@@ -44,6 +44,11 @@ async fn page(visit: &Visit, notice: Markup) -> Result<Page, ConsoleError> {
         @if tenant.status() == TenantStatus::Suspended {
             (callout(Tone::Warning, "Every call and login of this tenant is refused. Its records are kept."))
         }
+        @if record.purge == "running" {
+            (callout(Tone::Info, "The tenant's data is being deleted."))
+        } @else if record.purge == "done" {
+            (callout(Tone::Info, "The tenant is purged. Its ID cannot be used again."))
+        }
         @for setting in &record.not_enforced {
             (callout(Tone::Info, html! { "Stored but not enforced: " (findings::sentence(setting)) }))
         }
@@ -61,7 +66,7 @@ async fn page(visit: &Visit, notice: Markup) -> Result<Page, ConsoleError> {
     Ok(Page::new(&tenant.name)
         .parent("Tenants", visit.url("tenants"))
         .badge(status_badge(&tenant))
-        .action(actions(visit, &id, &tenant))
+        .action(html! { @if record.purge.is_empty() { (actions(visit, &id, &tenant)) } })
         .action(switch)
         .add(notice)
         .add(warnings)
@@ -133,7 +138,14 @@ fn actions(visit: &Visit, id: &TenantId, tenant: &Tenant) -> Markup {
             };
             visit.confirm(&path(id_text, "resume"), "", "Resume", &format!("Resume {name}?"), consequence)
         }
-        TenantStatus::Closed => Markup::default(),
+        TenantStatus::Closed => {
+            let consequence = html! {
+                p { "Deletes the tenant's records, personal data, cost records and audit events, whatever their retention. This cannot be undone." }
+                (Field::text("confirmation", "Type the tenant's ID to confirm").required())
+                (ctl_command(&["tenant", "purge", id_text, "--yes"]))
+            };
+            visit.confirm(&path(id_text, "purge"), "danger", "Purge", &format!("Purge {name}?"), consequence)
+        }
     }
 }
 
@@ -151,6 +163,17 @@ pub(super) async fn suspend(visit: &Visit) -> Outcome {
 
 pub(super) async fn resume(visit: &Visit) -> Outcome {
     set_status(visit, TenantStatus::Active, "The tenant is active again.").await
+}
+
+pub(super) async fn purge(visit: &Visit) -> Outcome {
+    let tenant = id(visit)?.to_string();
+    if visit.form.get("confirmation") != tenant {
+        let notice = callout(Tone::Warning, "Nothing was deleted: what you typed is not the tenant's ID.");
+        return Box::pin(page(visit, notice)).await?.status(StatusCode::UNPROCESSABLE_ENTITY).reply();
+    }
+    let request = pb::PurgeTenantRequest { options: Some(visit.write_options()), tenant: tenant.clone() };
+    visit.admin.repeat(|| async { visit.admin.tenants().purge_tenant(request.clone()).await }).await?;
+    Reply::redirect(visit.url(&path(&tenant, "")), "The purge has begun.")
 }
 
 async fn set_status(visit: &Visit, status: TenantStatus, notice: &str) -> Outcome {

@@ -220,7 +220,9 @@ impl Narrator {
         if let Some((_, past, infinitive)) = PHRASES.into_iter().find(|(known, ..)| *known == action) {
             return (past, infinitive, Markup::default());
         }
-        let label = state(event, "label");
+        let label = Some(state(event, "label"))
+            .filter(|label| label != only1mcp_domain::free_text::OMITTED)
+            .unwrap_or_default();
         let object = match resource.kind.as_str() {
             "principal" => whom("the account of "),
             "api_key" => {

@@ -86,7 +86,9 @@ impl StdioLink {
                     || "its process closed its standard streams".to_owned(),
                     |status| format!("its process ended with {status}"),
                 );
-                tracing::warn!(upstream = name, how, said = stderr_log.for_log(), "an upstream's process ended");
+                tracing::warn!(upstream = name, how, "an upstream's process ended");
+                // It can quote the arguments of calls, which nothing could erase from a log.
+                tracing::debug!(upstream = name, said = stderr_log.for_log(), "its last output");
                 pending.end(&UpstreamError::Ended { how });
             }
         });

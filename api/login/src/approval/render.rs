@@ -75,15 +75,16 @@ impl ApprovalCase<'_> {
 
     fn with_facts<'s>(&self, page: Page<'s>) -> Page<'s> {
         let approval = &self.approval;
+        let shown = |text: &str| visible(&self.store.port.reveal(&self.view.state, &approval.tenant, text));
         page.facts(&[
             ("Requested by", self.named(&approval.principal)),
             ("Request", link_request(approval)),
-            ("Reason", visible(&approval.reason)),
+            ("Reason", shown(&approval.reason)),
             ("Rule", approval.rule.to_string()),
             ("Created", time_text(approval.asked_at)),
             ("Expires", time_text(approval.ends_at)),
             ("Decided by", self.decider()),
-            ("Comment", visible(&approval.answer)),
+            ("Comment", shown(&approval.answer)),
         ])
     }
 

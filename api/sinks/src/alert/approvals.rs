@@ -4,6 +4,7 @@
 use std::borrow::Cow;
 
 use jiff::SignedDuration;
+use only1mcp_cluster::PersonalPort;
 use only1mcp_domain::State;
 use only1mcp_domain::audit::{AuditEvent, EventOutcome};
 use only1mcp_domain::ids::{RecordId, TenantId};
@@ -89,8 +90,8 @@ impl<'a> ApprovalFields<'a> {
         }
     }
 
-    fn is_among(&self, selection: &Selection) -> bool {
-        selection.holds(|name| self.field(name))
+    fn is_among(&self, personal: &dyn PersonalPort, selection: &Selection) -> bool {
+        selection.holds(|name| personal.reveal(self.state, self.tenant, &self.field(name)).into())
     }
 
     fn subject(&self, alert: &Alert) -> String {
@@ -98,13 +99,27 @@ impl<'a> ApprovalFields<'a> {
     }
 
     fn instance(&self, alert: &Alert, index: u64) -> AlertInstance {
-        AlertInstance { count: 1, ..rule::instance(alert, &|name| self.field(name), index, self.at_ms) }
+        AlertInstance {
+            count: 1,
+            ..rule::instance_at_level(
+                self.state.feature_level(),
+                alert,
+                &|name| self.field(name),
+                index,
+                self.at_ms,
+            )
+        }
     }
 }
 
 /// Reports the unresolved approvals in `state` to the tracker. Pending ones start firing here, including those older
 /// than the alert.
-pub(super) fn follow(tracker: &mut InstanceTracker, state: &State, selection: &Selection) {
+pub(super) fn follow(
+    personal: &dyn PersonalPort,
+    tracker: &mut InstanceTracker,
+    state: &State,
+    selection: &Selection,
+) {
     let alert = tracker.alert.clone();
     let all: Vec<&Approval> = if alert.tenants.is_empty() {
         state.approvals(&alert.tenant).collect()
@@ -118,7 +133,7 @@ pub(super) fn follow(tracker: &mut InstanceTracker, state: &State, selection: &S
     };
     let lasting = all.into_iter().filter(lasts).map(|approval| ApprovalFields::of_record(state, approval));
     let mut subjects = Vec::new();
-    for asked in lasting.filter(|asked| asked.is_among(selection)) {
+    for asked in lasting.filter(|asked| asked.is_among(personal, selection)) {
         let subject = asked.subject(&alert);
         if !is_of_glass && !tracker.open.contains_key(&subject) && tracker.open.len() < tracker.instances_max
         {
@@ -135,6 +150,7 @@ pub(super) fn is_step(event: &AuditEvent) -> bool {
 
 /// Break-glass fires on its event, because the elevation may expire before the state is next read.
 pub(super) fn observe(
+    personal: &dyn PersonalPort,
     tracker: &mut InstanceTracker,
     state: &State,
     selection: &Selection,
@@ -147,7 +163,7 @@ pub(super) fn observe(
         "approval.break_glass" => {
             let is_new =
                 tracker.alert.watch() == AlertSource::BreakGlass && !tracker.open.contains_key(&subject);
-            if is_new && asked.is_among(selection) {
+            if is_new && asked.is_among(personal, selection) {
                 tracker.begin(asked.instance(&tracker.alert, index));
             }
             return;
@@ -158,5 +174,5 @@ pub(super) fn observe(
         "approval.end" => format!("Ended: {}.", event.reason.replace('_', " ")),
         _ => return,
     };
-    tracker.conclude(&subject, &outcome);
+    tracker.conclude(state.feature_level(), &subject, &outcome);
 }

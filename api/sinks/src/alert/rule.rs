@@ -3,8 +3,8 @@
 use std::borrow::Cow;
 
 use only1mcp_capacity::WARNING_PERCENT;
-use only1mcp_domain::limits;
 use only1mcp_domain::model::{Alert, AlertInstance, AlertSource, fill_template};
+use only1mcp_domain::{erasable, limits};
 
 use crate::batch::DAY_MS;
 use crate::form::{cut, or, time};
@@ -138,6 +138,17 @@ pub(super) fn subject(alert: &Alert, fields: Fields<'_>) -> String {
 
 /// `{count}` is substituted when a notification is sent.
 pub(super) fn instance(alert: &Alert, fields: Fields<'_>, index: u64, at_ms: u64) -> AlertInstance {
+    instance_at_level(0, alert, fields, index, at_ms)
+}
+
+/// Like [`instance`], with the room that the feature level has for erasable text.
+pub(super) fn instance_at_level(
+    level: u32,
+    alert: &Alert,
+    fields: Fields<'_>,
+    index: u64,
+    at_ms: u64,
+) -> AlertInstance {
     let subject = subject(alert, fields);
     let value = |name: &str| match name {
         "count" => None,
@@ -148,7 +159,8 @@ pub(super) fn instance(alert: &Alert, fields: Fields<'_>, index: u64, at_ms: u64
         _ => Some(plain(cut(&fields(name), limits::ALERT_TEXT_BYTES_MAX))),
     };
     let filled = |template, bytes_max| {
-        or(cut(&fill_template(template, value), bytes_max).trim(), alert.id.as_str()).to_owned()
+        or(erasable::cut(level, &fill_template(template, value), bytes_max).trim(), alert.id.as_str())
+            .to_owned()
     };
     AlertInstance {
         title: filled(&alert.title, limits::LABEL_BYTES_MAX),

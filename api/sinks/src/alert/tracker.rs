@@ -8,7 +8,6 @@ use only1mcp_domain::limits;
 use only1mcp_domain::model::{Alert, AlertInstance, AlertSource, AlertStep};
 
 use super::rule::{self, Fields, HOUR_MS};
-use crate::form::cut;
 
 /// The subject of the overflow instance, which represents all instances above the limit. It is not a valid tenant id.
 const OTHERS: &str = "(others)";
@@ -138,10 +137,11 @@ impl InstanceTracker {
     }
 
     /// Puts the outcome at the start of an instance's remaining notifications.
-    pub(super) fn conclude(&mut self, subject: &str, outcome: &str) {
+    pub(super) fn conclude(&mut self, level: u32, subject: &str, outcome: &str) {
         let Some(instance) = self.open.get_mut(subject) else { return };
         let text = format!("{}\n{}", rule::plain(outcome).trim_end(), instance.text);
-        cut(&text, limits::ALERT_TEXT_BYTES_MAX).clone_into(&mut instance.text);
+        only1mcp_domain::erasable::cut(level, &text, limits::ALERT_TEXT_BYTES_MAX)
+            .clone_into(&mut instance.text);
         self.changed.insert(subject.to_owned());
     }
 

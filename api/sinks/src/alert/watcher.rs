@@ -156,6 +156,7 @@ impl Watcher<'_> {
                 Batch::read(&*self.shared.port, (self.position, head), EVENTS_MAX, &steps, wants).await?;
             for item in &batch.items {
                 approvals::observe(
+                    self.shared.node.personal(),
                     &mut self.tracker,
                     state,
                     &self.selection,
@@ -165,7 +166,7 @@ impl Watcher<'_> {
             }
             self.position = batch.to;
         }
-        approvals::follow(&mut self.tracker, state, &self.selection);
+        approvals::follow(self.shared.node.personal(), &mut self.tracker, state, &self.selection);
         Ok(())
     }
 

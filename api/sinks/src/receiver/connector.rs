@@ -82,6 +82,7 @@ impl Connector {
             Batch::read(&*self.shared.port, range, items_max, &self.probe(), |event| self.wants(event))
                 .await?;
         self.withhold_patients(&mut batch);
+        self.show_reasons(&mut batch);
         Ok(batch)
     }
 

@@ -17,6 +17,7 @@ mod otlp;
 mod pagerduty;
 mod patients;
 mod postgres;
+mod reasons;
 mod report;
 mod s3;
 mod servicenow;

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use anyhow::Context as _;
 use clap::{Args, Subcommand};
-use only1mcp_domain::audit::{self, ChainedEvent};
+use only1mcp_domain::audit::ChainedEvent;
 use only1mcp_domain::ids::AuditIndex;
 use only1mcp_proto::admin as pb;
 use serde_json::{Value, json};
@@ -346,8 +346,7 @@ pub(super) fn sealed(record: &pb::AuditRecord) -> anyhow::Result<ChainedEvent> {
 /// Decodes an event from its canonical bytes, and adds a few fields for tables.
 pub(crate) fn to_json(record: &pb::AuditRecord) -> anyhow::Result<Value> {
     let sealed = sealed(record)?;
-    let event =
-        audit::decode(&sealed.bytes).with_context(|| format!("event {} cannot be read", sealed.index))?;
+    let event = only1mcp_client::audit::Event::decode(record.clone())?.content;
     Ok(only1mcp_privacy::json::event(&sealed, &event, personal(record)))
 }
 

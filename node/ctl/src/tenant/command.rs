@@ -51,6 +51,8 @@ pub(crate) enum Command {
     Activate(StatusArgs),
     /// Suspends a tenant permanently. Its id cannot be used again.
     Close(StatusArgs),
+    /// Deletes a closed tenant's records, personal data, cost records and audit events. It cannot be undone.
+    Purge(super::purge::PurgeArgs),
     /// Shows the quotas with which tenants of each tier start.
     Templates,
 }
@@ -241,6 +243,7 @@ pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<(
         Command::Suspend(args) => set_status(session, args, Suspended, "suspended").await,
         Command::Activate(args) => set_status(session, args, Active, "active").await,
         Command::Close(args) => set_status(session, args, Closed, "closed").await,
+        Command::Purge(args) => super::purge::run(session, args).await,
         Command::Templates => templates(session).await,
     }
 }
@@ -275,7 +278,7 @@ async fn create(session: &Session, id: String, fields: TenantFields, write: Writ
     Ok(())
 }
 
-async fn get(session: &Session, tenant: String) -> anyhow::Result<pb::TenantRecord> {
+pub(super) async fn get(session: &Session, tenant: String) -> anyhow::Result<pb::TenantRecord> {
     let request = pb::GetTenantRequest { consistency: session.consistency(), tenant };
     session
         .tenants()
@@ -406,6 +409,7 @@ pub(super) fn to_json(record: &pb::TenantRecord) -> Value {
         "name": tenant.name,
         "tier": tier_name(tenant.tier()),
         "status": status,
+        "purge": (!record.purge.is_empty()).then_some(&record.purge),
         "seal_mode": seal_mode_name(tenant.seal_mode()),
         "tool_seal_modes": tools,
         "isolation": isolation(tenant.isolation_mode.as_ref()),

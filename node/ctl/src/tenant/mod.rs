@@ -9,6 +9,7 @@ mod place;
 mod plan;
 mod progress;
 mod provision;
+mod purge;
 mod run;
 mod undo;
 mod welcome;

@@ -27,7 +27,7 @@ fn own<'v>(view: &'v View, caller: &CallerInfo, id: &RecordId) -> Option<&'v App
     found.filter(|found| (&found.tenant, &found.principal) == (&who.tenant, &who.principal))
 }
 
-fn pending(view: &View, approval: &Approval) -> PendingApproval {
+fn pending(port: &GatewayPort, view: &View, approval: &Approval) -> PendingApproval {
     PendingApproval {
         id: approval.id.clone(),
         rule: approval.rule.clone(),
@@ -37,7 +37,7 @@ fn pending(view: &View, approval: &Approval) -> PendingApproval {
             ApprovalStatus::Refused => Verdict::Refused,
         },
         is_used: approval.status == ApprovalStatus::Granted && approval.secrets.size_bytes() == 0,
-        answer: approval.answer.clone(),
+        answer: port.personal.reveal(&view.state, &approval.tenant, &approval.answer),
         ends_at: approval.ends_at,
         link: view.state.approval_link(&approval.tenant, &approval.id),
     }
@@ -105,7 +105,7 @@ impl GatewayPort {
                 view.state.approvals_of_call((&caller.tenant, &caller.identity.principal), item, digest);
             let found = all
                 .filter(|one| one.rule == *rule && one.ends_at > view.now())
-                .map(|one| pending(&view, one));
+                .map(|one| pending(self, &view, one));
             found.last()
         };
         if let Some(found) = find() {
@@ -166,14 +166,14 @@ impl Approvals for GatewayPort {
             return Vec::new();
         };
         let all = view.state.approvals_of_call((tenant, principal), item, *digest);
-        all.filter(|one| one.ends_at > view.now()).map(|one| pending(&view, one)).collect()
+        all.filter(|one| one.ends_at > view.now()).map(|one| pending(self, &view, one)).collect()
     }
 
     fn arguments(&self, caller: &CallerInfo, id: &RecordId) -> Option<String> {
         let view = self.enforcer.view();
         let approval = own(&view, caller, id).filter(|one| one.status != ApprovalStatus::Refused)?;
         let Some(slot) = &approval.secrets.slot else {
-            return (!pending(&view, approval).is_used).then(|| approval.secrets.text.clone());
+            return (!pending(self, &view, approval).is_used).then(|| approval.secrets.text.clone());
         };
         match self.personal.open(&view.state, SlotPart::Secrets, slot) {
             Opened::Open { fields, .. } => {

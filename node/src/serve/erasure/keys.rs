@@ -303,6 +303,7 @@ impl PersonalKeys {
         if state.erasure.generation == 0 && !is_first_generation_pending(&state) {
             return Ok(());
         }
+        self.encrypt_reason(&state, entry).await?;
         let encryptable = Encryptable::of(&mut entry.command, &entry.actor.principal);
         for tenant in encryptable.owners() {
             self.residents.unlock(&state, &tenant).await?;
@@ -377,6 +378,15 @@ impl PersonalKeys {
             for (name, value) in &attributes {
                 fields.extend([(ATTRIBUTE, name.as_str()), (VALUE, value.as_str())]);
             }
+        }
+        // Decisions read the attributes from the record. Events have their values only here.
+        let names: Vec<String> = attributes.keys().map(|name| format!("{ATTRIBUTE} {name}")).collect();
+        let bytes: usize = names.iter().chain(attributes.values()).map(String::len).sum();
+        if !resident
+            && state.feature_level() >= limits::FEATURE_LEVEL_AUTHORITY
+            && bytes <= limits::RESIDENT_BYTES_MAX / 2
+        {
+            fields.extend(names.iter().map(String::as_str).zip(attributes.values().map(String::as_str)));
         }
         // The same slot is used before and after a change; the event says which of the two it belongs to.
         let id = id.unwrap_or_default();

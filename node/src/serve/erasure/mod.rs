@@ -11,6 +11,7 @@ mod generations;
 mod keys;
 mod peers;
 mod port;
+mod reasons;
 mod residents;
 mod session_contexts;
 mod store;

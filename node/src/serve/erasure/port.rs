@@ -7,6 +7,7 @@ use only1mcp_domain::activity::Caller;
 use only1mcp_domain::audit::DigestKey;
 use only1mcp_domain::command::Entry;
 use only1mcp_domain::decide::Reason;
+use only1mcp_domain::erasable::Erasable;
 use only1mcp_domain::ids::{PrincipalId, TenantId};
 use only1mcp_domain::model::{EncryptedSlot, SlotPart, Tags, Upstream};
 use only1mcp_keys::{RecoveryPublic, open_slot};
@@ -84,6 +85,10 @@ impl PersonalPort for PersonalKeys {
                 Opened::Sealed
             }
         }
+    }
+
+    fn open_erasable(&self, state: &State, tenant: &TenantId, text: Erasable<'_>) -> String {
+        self.open_reason(state, tenant, text).unwrap_or_else(|| text.to_string())
     }
 
     fn upstream(&self, state: &State, record: &Upstream) -> Option<Upstream> {

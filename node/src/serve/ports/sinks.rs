@@ -96,7 +96,7 @@ impl NodePort for SinksNode {
         to: TimestampMs,
     ) -> BoxFuture<'a, Result<Vec<CostRecord>, String>> {
         // Expired records are left out whether or not this node has deleted them yet.
-        let at = self.cluster.view().state.retention.costs_expired_before.min(to);
+        let at = self.cluster.view().state.costs_expired_before(tenant).min(to);
         let from = from.max(CostPosition { at, index: AuditIndex(0), part: 0 });
         Box::pin(async move {
             self.cluster.cost_scan(tenant, from, to, 500).await.map_err(|failure| match failure {

@@ -6,11 +6,11 @@ use std::sync::Arc;
 use only1mcp_consensus::Handle;
 use only1mcp_domain::State;
 use only1mcp_domain::command::{Command, JobProgress};
-use only1mcp_domain::ids::{AuditIndex, NodeId};
+use only1mcp_domain::ids::{AuditIndex, NodeId, TenantId};
 use only1mcp_domain::limits;
 use only1mcp_domain::model::{JobId, SingletonJob};
 use only1mcp_enforcer::Enforcer;
-use tokio::time::{Duration, sleep};
+use tokio::time::{Duration, sleep, timeout};
 
 use crate::serve::members::own::propose_own;
 
@@ -22,6 +22,8 @@ const EVERY_MS: u64 = 24 * 3_600_000;
 const AGAIN_MS: u64 = 10 * 60_000;
 /// The time after a failed run that an administrator requested.
 const ASKED_AGAIN_MS: u64 = 30_000;
+/// The time between two runs while a tenant is being purged.
+const PURGE_AGAIN_MS: u64 = 1_000;
 /// The timeout for a proposal.
 const PROPOSE_TIMEOUT: Duration = Duration::from_secs(10);
 
@@ -72,10 +74,13 @@ fn assigned_job(state: &State, node: NodeId) -> Option<SingletonJob> {
 
 fn is_time(state: &State, job: &SingletonJob) -> bool {
     let (asked, failed) = (state.retention.wanted, job.attempts > 0);
+    let is_purging = state.purges_due().next().is_some();
     let never = job.cursor.0 == 0;
     let pause_ms = match (asked || never, failed) {
         (true, false) => return true,
         (true, true) => ASKED_AGAIN_MS,
+        (false, false) if is_purging => PURGE_AGAIN_MS,
+        (false, true) if is_purging => ASKED_AGAIN_MS,
         (false, true) => AGAIN_MS,
         (false, false) => EVERY_MS,
     };
@@ -88,9 +93,21 @@ fn shorten(error: &str) -> String {
 
 /// Proposes to drop all payloads that are due. Returns their number.
 async fn drop_due_payloads(handle: &Handle, fence: u64) -> Result<u64, String> {
+    let purges: Vec<_> = handle.state().purges_due().map(|(tenant, last)| (tenant.clone(), last)).collect();
+    let purged = if purges.is_empty() { 0 } else { run_pass(handle, fence, &purges).await? };
+    Ok(purged.saturating_add(run_pass(handle, fence, &[]).await?))
+}
+
+/// Goes through the segments once: for these purges, or without any for the payloads past their retention.
+async fn run_pass(handle: &Handle, fence: u64, purges: &[(TenantId, AuditIndex)]) -> Result<u64, String> {
     let (mut payloads, mut from) = (0_u64, AuditIndex(1));
     loop {
-        let due = handle.retention_due(from).await.map_err(|error| error.to_string())?;
+        let due = if purges.is_empty() {
+            handle.retention_due(from).await
+        } else {
+            handle.purge_due(purges, from).await
+        };
+        let due = due.map_err(|error| error.to_string())?;
         let Some(due) = due else { return Ok(payloads) };
         from = AuditIndex(due.drop.last.0.saturating_add(1));
         payloads = payloads.saturating_add(due.drop.dropped.into());
@@ -98,6 +115,13 @@ async fn drop_due_payloads(handle: &Handle, fence: u64) -> Result<u64, String> {
         let committed =
             propose_own(handle, command, PROPOSE_TIMEOUT).await.map_err(|error| error.to_string())?;
         committed.outcome.map_err(|refused| refused.to_string())?;
+        // The next drop is planned from this node's state.
+        let mut applied = handle.applied();
+        let is_applied =
+            timeout(PROPOSE_TIMEOUT, applied.wait_for(|index| *index >= committed.log_index)).await.is_ok();
+        if !is_applied {
+            return Err("this node has not applied the last drop yet".to_owned());
+        }
     }
 }
 

@@ -1,4 +1,4 @@
-//! Closes the open segment, by writing its file, as soon as it is full.
+//! Closes the open segment, by writing its file, as soon as it is full or a tenant's purge ends it.
 //!
 //! It makes two passes over the events: one for the segment's name and index, one for its file. The file is synced and
 //! fully read back before it is used. After a crash the work restarts, and an existing file is verified instead of
@@ -7,6 +7,7 @@
 use std::sync::{Arc, PoisonError};
 
 use only1mcp_cluster::Background;
+use only1mcp_domain::State;
 use only1mcp_domain::audit::{ChainHead, ChainedEvent};
 use only1mcp_domain::ids::AuditIndex;
 use only1mcp_domain::limits::FEATURE_LEVEL_GROWTH;
@@ -28,6 +29,8 @@ const RETRY_PAUSE: Duration = Duration::from_secs(5);
 
 /// The time after which the cost files are checked even if no segment was closed.
 const IDLE_CHECK: Duration = Duration::from_secs(5);
+/// The delay while the state of the newest events is not published yet.
+const STATE_PAUSE: Duration = Duration::from_millis(5);
 
 /// Runs until Raft stops.
 pub async fn run(weak: WeakHandle) {
@@ -42,8 +45,10 @@ pub async fn run(weak: WeakHandle) {
         handle.tree().add_unsealed(head);
         let state = handle.state();
         drop(handle);
-        let has_cost_files = state.feature_level() >= FEATURE_LEVEL_GROWTH;
-        let mut closed = close_due(&trail, head, has_cost_files, &background).await.map(|()| false);
+        // Only a state that includes an event says whether a segment ends with it.
+        let pause = if state.chain.index < head { STATE_PAUSE } else { IDLE_CHECK };
+        let head = head.min(state.chain.index);
+        let mut closed = close_due(&trail, head, &state, &background).await.map(|()| false);
         if closed.is_ok() {
             let trail = trail.clone();
             closed = background.run(move || costs::maintain(&trail, &state)).await;
@@ -59,7 +64,7 @@ pub async fn run(weak: WeakHandle) {
             Ok(true) => yield_now().await,
             Ok(false) => {
                 drop(trail);
-                let _ = timeout(IDLE_CHECK, due.notified()).await;
+                let _ = timeout(pause, due.notified()).await;
             }
             Err(error) if error.is_closed() => return,
             Err(error) => {
@@ -75,18 +80,20 @@ pub async fn run(weak: WeakHandle) {
 async fn close_due(
     trail: &Arc<Trail>,
     head: AuditIndex,
-    has_cost_files: bool,
+    state: &State,
     background: &Background,
 ) -> Result<(), TrailError> {
+    let has_cost_files = state.feature_level() >= FEATURE_LEVEL_GROWTH;
     loop {
         while !trail.delete_closed_rows()? {
             yield_now().await;
         }
         let after = trail.closed();
-        if head.0 < next_segment(trail, after).to {
+        let span = next_segment(trail, state, after.index);
+        if head.0 < span.to {
             return Ok(());
         }
-        match close_segment(trail, after, has_cost_files, background).await {
+        match close_segment(trail, after, span, has_cost_files, background).await {
             Ok(()) => {}
             // A snapshot was installed meanwhile, and its segments replaced this list.
             Err(_) if trail.closed() != after => {}
@@ -98,13 +105,15 @@ async fn close_due(
 async fn close_segment(
     trail: &Arc<Trail>,
     after: ChainHead,
+    span: Span,
     has_cost_files: bool,
     background: &Background,
 ) -> Result<(), TrailError> {
     let files = trail.files();
-    let mut draft = SegmentDraft::after(after, trail.segment_events())?;
-    let mut index = IndexBuilder::new(next_segment(trail, after));
-    for_each_event(trail, after, |event, is_own| {
+    let events = usize::try_from(span.to.saturating_sub(after.index.0)).unwrap_or(usize::MAX);
+    let mut draft = SegmentDraft::after(after, events)?;
+    let mut index = IndexBuilder::new(span);
+    for_each_event(trail, span, |event, is_own| {
         index.add(&event.bytes);
         if is_own { draft.add_own(event) } else { draft.add(event) }
     })
@@ -116,7 +125,7 @@ async fn close_segment(
     let there = files.size(&name.address, SegmentCopy::Whole)?.is_some();
     if !there || super::check(files, name, after.hash, SegmentCopy::Whole).await.is_err() {
         let mut writer = SegmentWriter::begin(files, plan)?;
-        for_each_event(trail, after, |event, _| writer.add(event)).await?;
+        for_each_event(trail, span, |event, _| writer.add(event)).await?;
         writer.finish()?;
     }
     let own = trail.clone();
@@ -129,20 +138,24 @@ async fn close_segment(
     Ok(())
 }
 
-/// Returns the events of the segment that follows `after`.
-fn next_segment(trail: &Trail, after: ChainHead) -> Span {
+/// Returns the events of the segment that follows `after`. A purge splits a segment in two, and moves no later one.
+fn next_segment(trail: &Trail, state: &State, after: AuditIndex) -> Span {
     let events = u64::try_from(trail.segment_events()).unwrap_or(u64::MAX);
-    Span { from: after.index.0.saturating_add(1), to: after.index.0.saturating_add(events) }
+    let from = after.0.saturating_add(1);
+    let is_remainder = state.early_segment_ends().any(|end| end == after);
+    let full = if is_remainder { from.next_multiple_of(events) } else { after.0.saturating_add(events) };
+    let early = state.early_segment_ends().filter(|end| *end > after);
+    Span { from, to: early.map(|end| end.0).fold(full, u64::min) }
 }
 
 /// Calls `take` with each event of the next segment, and with whether it has never left memory.
 async fn for_each_event(
     trail: &Trail,
-    after: ChainHead,
+    span: Span,
     mut take: impl FnMut(&ChainedEvent, bool) -> Result<(), StorageError>,
 ) -> Result<(), TrailError> {
     let count = |events: usize| u64::try_from(events).unwrap_or(u64::MAX);
-    let (mut done, end) = (after.index, next_segment(trail, after).to);
+    let (mut done, end) = (AuditIndex(span.from.saturating_sub(1)), span.to);
     while done.0 < end {
         let from = AuditIndex(done.0.saturating_add(1));
         let last = AuditIndex(end.min(done.0.saturating_add(count(EVENTS_PER_STEP))));

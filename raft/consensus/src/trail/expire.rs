@@ -90,7 +90,8 @@ pub(super) async fn rewrite(
     let events = usize::try_from(name.last.0.saturating_sub(name.first.0).saturating_add(1));
     let head = ChainHead { index: AuditIndex(name.first.0.saturating_sub(1)), hash: before };
     let mut draft = SegmentDraft::after(head, events.unwrap_or(usize::MAX))?.rewritten();
-    let mut counts: Vec<(RetentionClass, u32)> = rule.classes.iter().map(|class| (*class, 0)).collect();
+    let classes = if rule.purged.is_empty() { rule.classes.as_slice() } else { &RetentionClass::ALL };
+    let mut counts: Vec<(RetentionClass, u32)> = classes.iter().map(|class| (*class, 0)).collect();
     let (mut hasher, mut newest) = (Sha3_256::new(), TimestampMs(0));
     for_each_event(trail, &name, |event| {
         let (left, class, at) = without_payload(event, rule, number);

@@ -83,7 +83,7 @@ async fn world() -> World {
     let trail =
         Trail::new(Arc::new(disk.engine()), Arc::new(disk.segments()), 4, vec![SegmentEntry::new(name)]);
     let old = ChainedSegment { name, before: Digest::default() };
-    let rule = DropRule { classes: vec![RetentionClass::Default], held: Vec::new() };
+    let rule = DropRule { classes: vec![RetentionClass::Default], ..DropRule::default() };
     let made = rewrite(&trail, old, &rule, 1).await.unwrap();
     let new = made.name;
     let drop = PayloadDrop {

@@ -26,6 +26,7 @@ mod index;
 mod index_builder;
 mod manifest;
 mod names;
+mod purge_due;
 mod recent_hashes;
 mod retention_due;
 mod store;

@@ -23,6 +23,7 @@ impl Handle {
     pub async fn retention_due(&self, from: AuditIndex) -> Result<Option<RetentionDue>, TrailError> {
         let (trail, state) = (self.trail(), self.state());
         let mut next = from;
+        let exempt = state.exemptions();
         loop {
             let Some(segment) = trail.next_segment(next) else { return Ok(None) };
             next = AuditIndex(segment.name.last.0.saturating_add(1));
@@ -46,15 +47,20 @@ impl Handle {
                 // Log time never goes back, so all later segments are newer.
                 return Ok(None);
             }
-            let classes: Vec<_> =
-                classes.into_iter().filter(|class| !already_dropped(&state, &drops, *class)).collect();
+            let classes: Vec<_> = classes
+                .into_iter()
+                .filter(|class| !already_dropped(&state, &exempt, &drops, *class))
+                .collect();
             if classes.is_empty() {
                 yield_now().await;
                 continue;
             }
+            let rule = DropRule { classes, ..exempt.clone() };
             // Legal holds on persons were lifted repeatedly. What is left in this segment must not delay the
             // others.
-            if usize::try_from(number).is_ok_and(|number| number > limits::RETENTION_DROPS_PER_SEGMENT_MAX) {
+            if usize::try_from(number).is_ok_and(|number| number > limits::RETENTION_DROPS_PER_SEGMENT_MAX)
+                && state.is_drop_bounded(segment.name.first, &rule)
+            {
                 tracing::warn!(
                     code = "RETENTION_DROPS_MAX",
                     first = segment.name.first.0,
@@ -65,19 +71,21 @@ impl Handle {
                 continue;
             }
             self.download(segment.name.first, segment.name.address).await?;
-            return plan_drop(&trail, &state, segment, number, classes, newest).await.map(Some);
+            return plan_drop(&trail, segment, number, rule, newest).await.map(Some);
         }
     }
 }
 
 /// Returns whether payloads of this class were dropped before, and all persons who were exempt then are still on hold.
-fn already_dropped(state: &State, drops: &[&AppliedDrop], class: RetentionClass) -> bool {
+fn already_dropped(state: &State, exempt: &DropRule, drops: &[&AppliedDrop], class: RetentionClass) -> bool {
     let held = |whose: &(TenantId, PrincipalId)| {
         state.subjects.get(whose).is_some_and(|subject| !subject.hold.is_empty())
     };
     drops.iter().any(|dropped| {
         let rule = &dropped.drop.rule;
-        rule.classes.contains(&class) && rule.held.iter().all(held)
+        rule.classes.contains(&class)
+            && rule.held.iter().all(held)
+            && rule.held_tenants.iter().all(|tenant| exempt.held_tenants.contains(tenant))
     })
 }
 
@@ -91,15 +99,13 @@ fn newest_event_time(trail: &Trail, segment: &ChainedSegment) -> Result<Timestam
     Ok(read.ok_or_else(unread)?.log_time)
 }
 
-async fn plan_drop(
+pub(super) async fn plan_drop(
     trail: &Trail,
-    state: &State,
     segment: ChainedSegment,
     number: u32,
-    classes: Vec<RetentionClass>,
+    rule: DropRule,
     newest: TimestampMs,
 ) -> Result<RetentionDue, TrailError> {
-    let rule = DropRule { classes, held: state.persons_under_legal_hold() };
     let rewritten = rewrite(trail, segment, &rule, number).await?;
     let drop = PayloadDrop {
         first: segment.name.first,

@@ -86,7 +86,7 @@ impl Unstored {
         Self {
             stored,
             segment_events,
-            segment_end: closed.0.saturating_add(segment_events),
+            segment_end: closed.0.saturating_add(1).next_multiple_of(segment_events),
             ..Self::default()
         }
     }

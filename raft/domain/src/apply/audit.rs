@@ -203,6 +203,7 @@ fn leaves_no_event(command: &Command) -> bool {
 
 fn event(change: &Change<'_>, target: Target, result: Result<&Report, &Rejection>) -> AuditEvent {
     let actor = change.actor();
+    let level = change.state.feature_level();
     let Target { kind, action, tenant, resource } = target;
     let event = AuditEvent {
         kind,
@@ -243,19 +244,27 @@ fn event(change: &Change<'_>, target: Target, result: Result<&Report, &Rejection
             reason: report.failure.unwrap_or_default().to_owned(),
             before_state: report.before.clone(),
             after_state: report.after.clone(),
-            details: report.details.iter().map(|(name, value)| (name.clone(), cut(value))).collect(),
+            details: report
+                .details
+                .iter()
+                .map(|(name, value)| (name.clone(), cut_detail(level, value)))
+                .collect(),
             personal: event.personal.iter().chain(&report.personal).cloned().collect(),
             ..event
         },
-        Err(rejection) => rejected(event, actor, rejection),
+        Err(rejection) => rejected(level, event, actor, rejection),
     }
 }
 
-fn rejected(event: AuditEvent, actor: &Actor, rejection: &Rejection) -> AuditEvent {
+fn rejected(level: u32, event: AuditEvent, actor: &Actor, rejection: &Rejection) -> AuditEvent {
     let denied = matches!(
         rejection,
         Rejection::Forbidden { .. } | Rejection::Escalation { .. } | Rejection::BeyondEntitlement { .. }
     );
+    let mut text = rejection.to_string();
+    if level >= limits::FEATURE_LEVEL_AUTHORITY {
+        text = crate::free_text::without_addresses(&text);
+    }
     // A refused outsider is recorded in the trail of its own tenant, so that it cannot fill another tenant's trail.
     let tenant = if denied && !actor.tenant.is_system() { actor.tenant.clone() } else { event.tenant };
     AuditEvent {
@@ -268,7 +277,7 @@ fn rejected(event: AuditEvent, actor: &Actor, rejection: &Rejection) -> AuditEve
         severity: if denied { Severity::Warning } else { Severity::Notice },
         outcome: if denied { EventOutcome::Denied } else { EventOutcome::Failure },
         reason: rejection.code().to_owned(),
-        details: vec![("rejection".to_owned(), cut(&rejection.to_string()))],
+        details: vec![("rejection".to_owned(), cut_detail(level, &text))],
         tenant,
         ..event
     }
@@ -296,6 +305,12 @@ pub(super) fn cut(text: &str) -> String {
         end -= 1;
     }
     format!("{}{MARK}", text.get(..end).unwrap_or_default())
+}
+
+/// Like [`cut`], but erasable text stays whole, because a part of it cannot be decrypted.
+fn cut_detail(level: u32, text: &str) -> String {
+    let fits = crate::erasable::cut(level, text, limits::EVENT_TEXT_BYTES_MAX).len() == text.len();
+    if fits { text.to_owned() } else { cut(text) }
 }
 
 /// What a command acts on. It follows from the command alone, so a rejected command has it too.
@@ -490,6 +505,8 @@ fn target_of(command: &Command) -> Target {
             of(ConfigurationChange, "subject.hold", tenant, "principal", principal)
         }
         Command::SetRetention { .. } => cluster("audit.set_retention", "audit", &"retention"),
+        // In the operators' trail, which the purge leaves alone.
+        Command::PurgeTenant { tenant } => of(DataDeletion, "tenant.purge", system, "tenant", tenant),
         Command::RunRetention => of(DataDeletion, "audit.run_retention", system, "audit", &"retention"),
         Command::DropPayloads { drop, .. } => {
             let range = format!("{}-{}", drop.first, drop.last);

@@ -20,6 +20,7 @@ use crate::ledger::{Account, AccountKey};
 use crate::limits;
 use crate::model::{
     AppliedDrop, Erasure, JobId, JoinToken, NodeRecord, RecordName, Retention, SingletonJob, Subject,
+    TenantRetention,
 };
 use crate::outcome::{Applied, Effect, Outcome, Rejection};
 use crate::price::Amounts;
@@ -276,6 +277,16 @@ impl<'a> Change<'a> {
             self.write(RowValue::Retention(retention));
         }
         self.state.retention = retention;
+    }
+
+    pub(super) fn put_tenant_retention(&mut self, tenant: &TenantId, retention: TenantRetention) {
+        self.write(RowValue::TenantRetention { tenant: tenant.clone(), retention: retention.clone() });
+        self.state.tenant_retention.insert(tenant.clone(), retention);
+    }
+
+    pub(super) fn remove_tenant_retention(&mut self, tenant: &TenantId) {
+        self.erase(RowKey::tenant_retention(tenant));
+        self.state.tenant_retention.remove(tenant);
     }
 
     pub(super) fn put_dropped(&mut self, dropped: Arc<AppliedDrop>) {

@@ -8,7 +8,7 @@ use crate::apply::activity::check_item;
 use crate::apply::audit::Report;
 use crate::apply::change::Change;
 use crate::apply::kinds::tenant::ensure_open;
-use crate::apply::validate::{Check, at_most, ensure, filled, invalid, list_of};
+use crate::apply::validate::{Check, at_most, ensure, invalid, list_of, stated_reason};
 use crate::audit::Severity;
 use crate::command::CorrectCost;
 use crate::cost::{CostCharge, CostKind, CostRecord};
@@ -147,11 +147,11 @@ fn recorded_charge(state: &State, account: &AccountKey, amount: i128) -> Option<
 pub(super) fn correct(change: &mut Change<'_>, correction: &CorrectCost) -> Result<Report, Rejection> {
     let CorrectCost { tenant, record, charges, reason } = correction;
     ensure_open(change.state, tenant)?;
-    filled("reason", reason, limits::DESCRIPTION_BYTES_MAX)?;
+    stated_reason(change.state, reason, limits::DESCRIPTION_BYTES_MAX)?;
     ensure(!charges.is_empty(), "charges", "is empty: there is nothing to take back")?;
     list_of("charges", charges.len(), limits::CALL_ACCOUNTS_MAX)?;
     let key = (tenant.clone(), record.index, record.part);
-    change.state.ensure_cost_record_kept(*record)?;
+    change.state.ensure_cost_record_kept(tenant, *record)?;
     ensure(!change.state.corrected.contains_key(&key), "record", "was corrected before")?;
     let of_tenant = change.state.corrected.range((tenant.clone(), AuditIndex(0), 0)..);
     let count = of_tenant.take_while(|((of, ..), _)| of == tenant).count();

@@ -1,14 +1,17 @@
 //! Expires cost records by advancing a watermark, at the same log index on every node. Readers ignore the records before
 //! the watermark, and each node deletes its files in its own time.
 
+use std::collections::BTreeSet;
+
 use crate::apply::activity_event::{detail, event_by_node};
 use crate::apply::change::Change;
 use crate::apply::validate::ensure;
 use crate::audit::{AuditEvent, EventKind, EventResource, Severity};
 use crate::command::Command;
 use crate::cost::CostPosition;
+use crate::ids::TenantId;
 use crate::limits;
-use crate::model::{Retention, RetentionDays};
+use crate::model::{Retention, RetentionDays, TenantRetention};
 use crate::outcome::Rejection;
 use crate::state::State;
 use crate::time::TimestampMs;
@@ -34,21 +37,38 @@ pub(super) fn expire_due(change: &mut Change<'_>, time_before: TimestampMs, is_a
     if !is_new_day && !is_requested {
         return;
     }
-    let Some(watermark) = change.state.costs_due_before() else { return };
-    if !change.state.persons_under_legal_hold().is_empty() {
+    let held = change.state.tenants_with_legal_holds();
+    if !held.is_empty() && change.state.feature_level() < limits::FEATURE_LEVEL_AUTHORITY {
         return;
     }
+    let kept_back = change.state.tenant_retention.clone();
+    for (tenant, own) in
+        kept_back.iter().filter(|(tenant, own)| own.purge.is_none() && !held.contains(*tenant))
+    {
+        change.remove_tenant_retention(tenant);
+        record_expiry(change, tenant.clone(), own.costs_expired_before, old);
+    }
+    let Some(watermark) = change.state.costs_due_before() else { return };
+    // INVARIANT: P7 (a hold keeps back only its own tenant's watermark)
+    for tenant in held.iter().filter(|tenant| !kept_back.contains_key(*tenant)) {
+        change.put_tenant_retention(tenant, TenantRetention { costs_expired_before: old, purge: None });
+    }
     change.put_retention(Retention { costs_expired_before: watermark, ..change.state.retention });
-    sweep_corrections(change, watermark);
+    sweep_corrections(change, watermark, &held);
+    record_expiry(change, TenantId::system(), old, watermark);
+}
+
+fn record_expiry(change: &mut Change<'_>, tenant: TenantId, from: TimestampMs, to: TimestampMs) {
     let event = AuditEvent {
         kind: EventKind::DataDeletion,
         severity: Severity::Notice,
+        tenant,
         action: "cost.expire".to_owned(),
         resource: EventResource { kind: "audit".to_owned(), id: "retention".to_owned() },
         details: vec![
-            detail("days", days.costs.to_string()),
-            detail("from_ms", old.0.to_string()),
-            detail("to_ms", watermark.0.to_string()),
+            detail("days", change.state.retention.days.costs.to_string()),
+            detail("from_ms", from.0.to_string()),
+            detail("to_ms", to.0.to_string()),
         ],
         ..event_by_node(change, change.node(), change.now())
     };
@@ -57,26 +77,46 @@ pub(super) fn expire_due(change: &mut Change<'_>, time_before: TimestampMs, is_a
 
 /// Removes the marks of corrected records that have expired: nobody can correct those again. A mark without a time is
 /// removed together with a later one, because audit indexes ascend with time.
-fn sweep_corrections(change: &mut Change<'_>, watermark: TimestampMs) {
+fn sweep_corrections(change: &mut Change<'_>, watermark: TimestampMs, held: &BTreeSet<TenantId>) {
     let marks = &change.state.corrected;
     let expired = marks.iter().filter(|(_, posted_at)| posted_at.0 > 0 && **posted_at < watermark);
     let Some(newest) = expired.map(|((_, index, _), _)| *index).max() else { return };
-    let mut swept: Vec<_> = marks.keys().filter(|(_, index, _)| *index <= newest).cloned().collect();
+    let mut swept: Vec<_> = marks
+        .keys()
+        .filter(|(tenant, index, _)| *index <= newest && !held.contains(tenant))
+        .cloned()
+        .collect();
     swept.sort_by_key(|(_, index, _)| *index);
     swept.iter().take(limits::CORRECTIONS_SWEPT_MAX).for_each(|key| change.remove_corrected(key));
 }
 
 impl State {
-    /// Returns the time before which cost records are past their retention, if it is later than the watermark. They do
-    /// not expire while any person is under a legal hold.
+    /// Returns the time before which cost records are past their retention, if it is later than the watermark.
     pub fn costs_due_before(&self) -> Option<TimestampMs> {
         let due = self.retention.days.costs_kept_from(self.log_time);
         (due > self.retention.costs_expired_before).then_some(due)
     }
 
+    /// Returns the time before which the tenant's cost records have expired.
+    pub fn costs_expired_before(&self, tenant: &TenantId) -> TimestampMs {
+        self.tenant_retention
+            .get(tenant)
+            .map_or(self.retention.costs_expired_before, |own| own.costs_expired_before)
+    }
+
+    /// Returns the tenants whose cost records a legal hold keeps, each with its watermark.
+    pub fn costs_kept_back(&self) -> impl Iterator<Item = (&TenantId, TimestampMs)> {
+        let held = self.tenant_retention.iter().filter(|(_, own)| own.purge.is_none());
+        held.map(|(tenant, own)| (tenant, own.costs_expired_before))
+    }
+
     /// Errors: `Invalid` if the record at `position` has expired.
-    pub fn ensure_cost_record_kept(&self, position: CostPosition) -> Result<(), Rejection> {
-        let is_kept = position.at >= self.retention.costs_expired_before;
+    pub fn ensure_cost_record_kept(
+        &self,
+        tenant: &TenantId,
+        position: CostPosition,
+    ) -> Result<(), Rejection> {
+        let is_kept = position.at >= self.costs_expired_before(tenant);
         ensure(is_kept, "record", "has expired: it is older than the retention of cost records")
     }
 }

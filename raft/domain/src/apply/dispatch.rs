@@ -16,7 +16,7 @@ use crate::apply::{
     activity, approvals, authority, cluster, cost, cost_retention, epoch, force_close, ledger, member,
     memory, past, records, retention, session, singleton_job, storage, subject,
 };
-use crate::apply::{grant_usage, reviews};
+use crate::apply::{grant_usage, purge, reviews};
 use crate::command::{Command, Entry};
 use crate::ids::TenantId;
 use crate::outcome::{Applied, Outcome, Rejection};
@@ -38,6 +38,7 @@ impl State {
         let outcome = answer_or_run(&mut change);
         if outcome.is_ok() {
             records::sweep_due(&mut change);
+            purge::advance(&mut change, time_before);
             grant_usage::record_command(&mut change, &needed);
             reviews::advance(&mut change, &mut reviewed);
         }
@@ -198,6 +199,7 @@ fn run(change: &mut Change<'_>, command: &Command) -> Result<Report, Rejection> 
         Command::WantGeneration => subject::request_generation(change),
         Command::AdoptKeys(adopt) => subject::adopt(change, adopt),
         Command::SetRetention { days, if_revision } => retention::set(change, *days, *if_revision),
+        Command::PurgeTenant { tenant } => purge::begin(change, tenant),
         Command::RunRetention => retention::request_run(change),
         Command::DropPayloads { fence, drop } => retention::drop_payloads(change, *fence, drop),
         Command::CloseMcpSession { session, expires_at, .. } => session::close(change, *session, *expires_at),

@@ -5,7 +5,7 @@ mod keep;
 mod rewind;
 mod strip;
 
-pub(super) use self::keep::{Before, keep};
+pub(super) use self::keep::{Before, forget, keep};
 use crate::apply::records::{Kind, RecordVisitor};
 use crate::ids::TenantId;
 use crate::limits::{EARLIER_PAST_BYTES_PER_TENANT_MAX, PAST_VERSION_BYTES};

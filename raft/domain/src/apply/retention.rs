@@ -11,14 +11,15 @@ use crate::apply::audit::Report;
 use crate::apply::change::Change;
 use crate::apply::cost_retention;
 use crate::apply::describe;
+use crate::apply::purge;
 use crate::apply::singleton_job;
 use crate::apply::validate::{Check, at_most, ensure, revision};
 use crate::audit::{
-    ChainedEvent, DROP_COUNT, DROP_DIGEST, DROP_FIRST, DROP_LAST, DROP_NUMBER, Expired, Proposed,
+    ChainedEvent, DROP_COUNT, DROP_DIGEST, DROP_FIRST, DROP_LAST, DROP_NUMBER, DropRule, Expired, Proposed,
     RetentionClass, decode,
 };
 use crate::command::Command;
-use crate::ids::{AuditIndex, PrincipalId, RecordId, TenantId};
+use crate::ids::{AuditIndex, RecordId, TenantId};
 use crate::limits;
 use crate::model::{AppliedDrop, JobId, PayloadDrop, Retention, RetentionDays, RetentionPolicy};
 use crate::outcome::Rejection;
@@ -88,6 +89,7 @@ pub(super) fn drop_payloads(
     }
     let record = if drop.dropped == 0 { AuditIndex(0) } else { change.next_audit_index() };
     change.put_dropped(Arc::new(AppliedDrop { drop: drop.clone(), record }));
+    purge::note_drop(change, drop);
     if drop.dropped == 0 {
         return Ok(Report::silent());
     }
@@ -111,7 +113,12 @@ fn record_details(drop: &PayloadDrop) -> Vec<(String, String)> {
         ("segment_before", drop.from.to_string()),
         ("segment", drop.address.to_string()),
     ];
-    details.map(|(name, value)| (name.to_owned(), value)).into()
+    let tenants = [("held_tenants", &drop.rule.held_tenants), ("purged_tenants", &drop.rule.purged)];
+    let counts = tenants
+        .into_iter()
+        .filter(|(_, ids)| !ids.is_empty())
+        .map(|(name, ids)| (name, ids.len().to_string()));
+    details.into_iter().chain(counts).map(|(name, value)| (name.to_owned(), value)).collect()
 }
 
 /// Returns what the proposer of `command` signs instead of the command's digest, if the event will contain all of it.
@@ -150,11 +157,13 @@ fn check_place(state: &State, drop: &PayloadDrop) -> Check {
     ensure(first.0 > 0 && first <= last, "first", "is no event's index, or behind the last")?;
     ensure(events <= limits::SEGMENT_EVENTS_MAX, "last", "is further off than a segment reaches")?;
     ensure(*last <= state.chain.index, "last", "is past the end of the audit trail")?;
-    at_most(
-        usize::try_from(*number).unwrap_or(usize::MAX),
-        limits::RETENTION_DROPS_PER_SEGMENT_MAX,
-        "drops in one segment",
-    )?;
+    if state.is_drop_bounded(*first, &drop.rule) {
+        at_most(
+            usize::try_from(*number).unwrap_or(usize::MAX),
+            limits::RETENTION_DROPS_PER_SEGMENT_MAX,
+            "drops in one segment",
+        )?;
+    }
     let before = state.dropped.range(..=(*last, u32::MAX)).next_back().map(|(_, known)| &known.drop);
     match before.filter(|before| before.last >= *first) {
         None => ensure(*number == 1, "number", "is not the segment's next"),
@@ -169,14 +178,21 @@ fn check_place(state: &State, drop: &PayloadDrop) -> Check {
 fn check_rule(state: &State, drop: &PayloadDrop) -> Check {
     let classes = &drop.rule.classes;
     let ascending = classes.iter().zip(classes.iter().skip(1)).all(|(one, next)| one < next);
-    ensure(!classes.is_empty() && ascending, "classes", "are none, or not ascending")?;
-    let held = state.persons_under_legal_hold();
+    let purged = &drop.rule.purged;
+    ensure(
+        purged.iter().all(|tenant| state.purge_of(tenant).is_some()),
+        "purged",
+        "names a tenant that is not purged",
+    )?;
+    ensure(!(classes.is_empty() && purged.is_empty()) && ascending, "classes", "are none, or not ascending")?;
+    let DropRule { held, held_tenants, .. } = state.exemptions();
     at_most(
-        held.len(),
+        held.len() + held_tenants.len(),
         limits::RETENTION_HOLDS_MAX,
         "persons under a legal hold while payloads are dropped",
     )?;
-    ensure(drop.rule.held == held, "held", "are not those under a legal hold now")?;
+    let is_current = drop.rule.held == held && drop.rule.held_tenants == held_tenants;
+    ensure(is_current, "held", "are not those under a legal hold now")?;
     let early =
         classes.iter().find(|class| !state.retention.days.is_past(**class, drop.newest, state.log_time));
     match early {
@@ -189,10 +205,13 @@ fn check_rule(state: &State, drop: &PayloadDrop) -> Check {
 }
 
 impl State {
-    /// Returns the users under a legal hold, ascending.
-    pub fn persons_under_legal_hold(&self) -> Vec<(TenantId, PrincipalId)> {
-        let held = self.subjects.iter().filter(|(_, subject)| !subject.hold.is_empty());
-        held.map(|(person, _)| person.clone()).collect()
+    /// Whether a drop by `rule` counts against the bound on drops in the segment that begins with `first`. Only
+    /// repetitions do, so that one tenant's changing holds cannot keep the events of others.
+    pub fn is_drop_bounded(&self, first: AuditIndex, rule: &DropRule) -> bool {
+        let earlier = || self.drops_of(first).map(|dropped| &dropped.drop.rule);
+        self.feature_level() < limits::FEATURE_LEVEL_AUTHORITY
+            || (rule.classes.iter().all(|class| earlier().any(|rule| rule.classes.contains(class)))
+                && rule.purged.iter().all(|tenant| earlier().any(|rule| rule.purged.contains(tenant))))
     }
 
     /// Returns the drops of the segment that begins with `first`, in order.

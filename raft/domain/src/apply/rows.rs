@@ -114,6 +114,10 @@ impl State {
             }))
             .chain(self.past.rows().map(RowValue::Past))
             .chain(self.grant_activity.rows().map(RowValue::GrantActivity))
+            .chain(self.tenant_retention.iter().map(|(tenant, retention)| RowValue::TenantRetention {
+                tenant: tenant.clone(),
+                retention: retention.clone(),
+            }))
             .map(RowChange::from)
     }
 
@@ -185,6 +189,9 @@ impl State {
                 }
                 RowValue::Erasure(erasure) => state.erasure = erasure,
                 RowValue::Retention(retention) => state.retention = retention,
+                RowValue::TenantRetention { tenant, retention } => {
+                    state.tenant_retention.insert(tenant, retention);
+                }
                 RowValue::Past(row) => state.past.set(row),
                 RowValue::GrantActivity(row) => state.grant_activity.set(row),
                 RowValue::Dropped(dropped) => {

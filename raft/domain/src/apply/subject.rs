@@ -9,9 +9,9 @@ use crate::apply::audit::Report;
 use crate::apply::change::Change;
 use crate::apply::kinds::incident_holds;
 use crate::apply::kinds::principal;
-use crate::apply::kinds::tenant::{ensure_open, is_resident, not_found};
+use crate::apply::kinds::tenant::{ensure_not_purged, is_resident, not_found};
 use crate::apply::member;
-use crate::apply::validate::{Check, at_most, ensure, invalid, list_of, text};
+use crate::apply::validate::{Check, at_most, ensure, erasable_text, invalid, list_of};
 use crate::audit::Severity;
 use crate::command::AdoptKeys;
 use crate::ids::{NodeId, PrincipalId, TenantId};
@@ -56,6 +56,9 @@ pub(super) fn accept_record(change: &mut Change<'_>, record: &Principal) -> Resu
     ensure(!resident || record.attributes.is_empty(), "attributes", "are told besides what is sealed")?;
     let (field, max) =
         if resident { ("attributes", limits::RESIDENT_BYTES_MAX) } else { ("personal", SLOT_BYTES_MAX) };
+    // The slot also has the attributes, for events.
+    let has_attributes = change.state.feature_level() >= limits::FEATURE_LEVEL_AUTHORITY;
+    let max = if has_attributes { limits::RESIDENT_BYTES_MAX } else { max };
     ensure(slot.ciphertext.len() <= max, field, "take too many bytes in all")?;
     if let (None, Some(key)) = (&known.key, key) {
         let key =
@@ -163,7 +166,7 @@ pub(super) fn erase(
     tenant: &TenantId,
     id: &PrincipalId,
 ) -> Result<Report, Rejection> {
-    ensure_open(change.state, tenant)?;
+    ensure_not_purged(change.state, tenant)?;
     let person = (tenant.clone(), id.clone());
     let known = find(change.state, &person)?;
     if !known.hold.is_empty() {
@@ -172,12 +175,17 @@ pub(super) fn erase(
     }
     incident_holds::check_erasure(change.state, tenant, id)?;
     ensure(known.erased.is_none(), "principal", "is erased already")?;
+    Ok(destroy_key(change, person, &known).severity(Severity::Warning))
+}
+
+/// Erases a user who is not erased yet, without any check.
+pub(super) fn destroy_key(change: &mut Change<'_>, person: PersonId, known: &Subject) -> Report {
     let erased = Erased {
         at: change.now(),
         generation: known.key.as_ref().map_or(change.state.erasure.generation, |key| key.generation),
         unrecoverable_since: None,
     };
-    Ok(mark_erased(change, person, erased).severity(Severity::Warning))
+    mark_erased(change, person, erased)
 }
 
 /// Returns the record of a user. A user without a principal, or whose data was never encrypted, can be erased too, and
@@ -207,8 +215,8 @@ pub(super) fn hold(
     id: &PrincipalId,
     hold: &str,
 ) -> Result<Report, Rejection> {
-    ensure_open(change.state, tenant)?;
-    text("hold", hold, limits::LABEL_BYTES_MAX)?;
+    ensure_not_purged(change.state, tenant)?;
+    erasable_text(change.state, "hold", hold, limits::LABEL_BYTES_MAX)?;
     if hold.is_empty() {
         incident_holds::check_release(change.state, tenant, id)?;
     }

@@ -1,5 +1,6 @@
 //! Checks the fields of commands. Every message names the field and what is wrong with it, never the value.
 
+use crate::erasable::{self, Erasable};
 use crate::ids::TenantId;
 use crate::limits;
 use crate::model::{Constraints, Quota, TimeWindow, Weekdays};
@@ -50,6 +51,27 @@ pub(super) fn text(field: &str, text: &str, max: usize) -> Check {
 pub(super) fn filled(field: &str, value: &str, max: usize) -> Check {
     ensure(!value.is_empty(), field, "is empty")?;
     text(field, value, max)
+}
+
+/// Like [`text`], for a text that the proposer may have encrypted.
+pub(super) fn erasable_text(state: &State, field: &str, value: &str, max: usize) -> Check {
+    let level = state.feature_level();
+    let whole = Erasable::parse(value).filter(|_| level >= limits::FEATURE_LEVEL_AUTHORITY);
+    if let Some(bytes) = whole.map(|whole| whole.plain_bytes).filter(|bytes| *bytes > max) {
+        return Err(invalid(field, format!("has {bytes} bytes; at most {max} are allowed")));
+    }
+    with_erasable_parts(state, field, value, max)
+}
+
+/// Like [`text`], for a text into which erasable texts were copied. They have their own bound.
+pub(super) fn with_erasable_parts(state: &State, field: &str, value: &str, max: usize) -> Check {
+    text(field, value, max.max(erasable::cut(state.feature_level(), value, max).len()))
+}
+
+/// Checks the reason for a request, which must not be empty.
+pub(super) fn stated_reason(state: &State, value: &str, max: usize) -> Check {
+    ensure(!value.is_empty(), "reason", "is empty")?;
+    erasable_text(state, "reason", value, max)
 }
 
 /// Like [`text`], for a description: line breaks and tabs are allowed.

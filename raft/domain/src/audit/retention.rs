@@ -116,17 +116,28 @@ pub struct DropRule {
     pub classes: Vec<RetentionClass>,
     /// Users under a legal hold, ascending. Events that concern them are kept.
     pub held: Vec<(TenantId, PrincipalId)>,
+    /// Tenants with too many holds to list, ascending. All their events are kept. Feature level 25.
+    pub held_tenants: Vec<TenantId>,
+    /// Purged tenants, whose events are dropped whatever their class. Feature level 25.
+    pub purged: Vec<TenantId>,
 }
 
 impl DropRule {
     /// Returns the class by which the payload is dropped; `None` if it is kept.
     pub fn takes(&self, event: &AuditEvent) -> Option<RetentionClass> {
         let class = RetentionClass::of(event.kind);
-        let goes = self.classes.contains(&class)
+        let goes = (self.classes.contains(&class) || self.purged.contains(&event.tenant))
             && !stays(event)
+            && !self.held_tenants.iter().any(|tenant| concerns_tenant(event, tenant))
             && !self.held.iter().any(|(tenant, id)| concerns(event, tenant, id));
         goes.then_some(class)
     }
+}
+
+/// Whether the event is the tenant's, or one of its users acted in it. Nodes are no users.
+fn concerns_tenant(event: &AuditEvent, tenant: &TenantId) -> bool {
+    let acts = |actor: &EventActor| actor.tenant == tenant.as_str() && !actor.via.starts_with("node:");
+    event.tenant == *tenant || acts(&event.actor) || event.impersonator.as_ref().is_some_and(acts)
 }
 
 /// Whether the user acted in the event, or is named anywhere in an event of the user's tenant. It errs on the safe

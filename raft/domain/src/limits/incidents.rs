@@ -3,7 +3,7 @@
 /// The incidents of one tenant: open ones, and those that were closed in the last 30 days.
 pub const INCIDENTS_PER_TENANT_MAX: usize = 1_000;
 /// The legal holds of one incident. That many of the longest ids fit into a row. It exceeds `RETENTION_HOLDS_MAX`, so
-/// an incident that reaches it has stopped retention for all events. It also blocks every erasure in its tenant.
+/// an incident that reaches it has stopped retention for its tenant. It also blocks every erasure in its tenant.
 pub const INCIDENT_HOLDS_MAX: usize = 400;
 /// The sinks that one incident notifies.
 pub const INCIDENT_SINKS_MAX: usize = 16;

@@ -124,6 +124,6 @@ impl State {
 
     /// Whether the month lacks statements that can still be issued. They must be, before the next month is closed.
     pub fn is_closing(&self, month: &ClosedMonth) -> bool {
-        !month.is_complete() && month.starts_at_ms >= self.retention.costs_expired_before.0
+        !month.is_complete() && month.starts_at_ms >= self.costs_expired_before(&month.tenant).0
     }
 }

@@ -129,7 +129,9 @@ pub use provision::{Provision, Provisioned};
 pub(crate) use record::for_all_kinds;
 pub use record::{AnyRecord, PlainRecords, RecordName};
 pub use recording::{CallPart, PartPlan, RecordingPlan, RecordingRule};
-pub use retention::{AppliedDrop, PayloadDrop, Retention, RetentionDays, RetentionPolicy};
+pub use retention::{
+    AppliedDrop, PayloadDrop, Purge, Retention, RetentionDays, RetentionPolicy, TenantRetention,
+};
 pub use review::{
     AccessReview, REVIEW_CLOSE_ACTION, REVIEW_OPEN_ACTION, REVIEW_OUTCOME_ACTION, REVIEW_REMIND_ACTION,
     REVIEW_REVOKE_ACTION, ReviewCampaign, ReviewCommand, ReviewOutcome, ReviewStep,

@@ -105,7 +105,7 @@ impl RecordingRule {
 impl State {
     /// Whether a caller's recording that expires at `expires_at` is still kept. A legal hold keeps it beyond that.
     pub fn keeps_recording(&self, caller: &(TenantId, PrincipalId), expires_at: TimestampMs) -> bool {
-        self.log_time < expires_at
+        (self.log_time < expires_at && self.purge_of(&caller.0).is_none())
             || self.subjects.get(caller).is_some_and(|subject| !subject.hold.is_empty())
     }
 }

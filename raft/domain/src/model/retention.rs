@@ -2,7 +2,7 @@
 //! is kept forever. Cost records have a retention of their own.
 
 use crate::audit::{DropRule, RetentionClass};
-use crate::ids::{AuditIndex, Digest, RecordId, TenantId};
+use crate::ids::{AuditIndex, Digest, PrincipalId, RecordId, TenantId};
 use crate::time::TimestampMs;
 
 const DAY_MS: u64 = 24 * 3_600_000;
@@ -140,6 +140,30 @@ pub struct Retention {
     /// Cost records that were posted before this time have expired, whether or not a node still stores them. It is the
     /// start of a UTC day, and never decreases. 0: none have expired.
     pub costs_expired_before: TimestampMs,
+}
+
+/// How a tenant's retention differs from the cluster's. Feature level 25.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct TenantRetention {
+    /// Replaces [`Retention::costs_expired_before`]. A legal hold has kept it back, or a purge has moved it ahead.
+    pub costs_expired_before: TimestampMs,
+    pub purge: Option<Purge>,
+}
+
+/// The stage of a tenant's purge.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum Purge {
+    /// `apply` deletes the records, and then erases the persons in the order of their ids.
+    Records {
+        last_erased: Option<PrincipalId>,
+    },
+    /// The retention job drops the tenant's payloads up to this event, with which a segment ends.
+    Events {
+        last: AuditIndex,
+    },
+    Done {
+        last: AuditIndex,
+    },
 }
 
 /// A drop of payloads of some classes from one closed segment. All nodes make the same new file from it.

@@ -170,3 +170,21 @@ fn corrections_swept_max() {
     watermark_at(&mut world, TODAY + DAY_MS);
     assert!(world.state.corrected.is_empty());
 }
+
+#[test]
+fn legal_hold_keeps_only_the_costs_of_its_tenant() {
+    let mut world = world(FEATURE_LEVEL_AUTHORITY);
+    let watermarks =
+        |world: &World| ["acme", "system"].map(|id| world.state.costs_expired_before(&tenant_id(id)).0);
+    world.must(keep(100));
+    let first = watermark_at(&mut world, TODAY + DAY_MS);
+    world.must(crate::purge::hold("a case"));
+    watermark_at(&mut world, TODAY + 2 * DAY_MS);
+    watermark_at(&mut world, TODAY + 3 * DAY_MS);
+    assert_eq!(watermarks(&world), [first, first + 2 * DAY_MS]);
+    world.must(crate::purge::hold(""));
+    world.must(Command::RunRetention);
+    assert_eq!(watermarks(&world), [first + 2 * DAY_MS; 2]);
+    assert!(world.state.tenant_retention.is_empty());
+    world.assert_mirrored();
+}

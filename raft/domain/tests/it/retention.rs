@@ -106,7 +106,7 @@ fn drop_of(first: u64, last: u64, classes: &[RetentionClass]) -> PayloadDrop {
         from: Digest([1; 32]),
         address: Digest([2; 32]),
         bytes: 100,
-        rule: DropRule { classes: classes.to_vec(), held: Vec::new() },
+        rule: DropRule { classes: classes.to_vec(), ..DropRule::default() },
         newest: TimestampMs(START_MS),
         dropped: 1,
         digest: Digest([3; 32]),
@@ -361,7 +361,7 @@ fn event(world: &World, action: &str) -> AuditEvent {
 fn verification_events_and_held_persons_events_are_kept() {
     let mut world = World::with_acme();
     world.must(Command::RevokeApiKey { tenant: tenant_id("acme"), key: key_id("key-dev") });
-    let all = DropRule { classes: RetentionClass::ALL.to_vec(), held: Vec::new() };
+    let all = DropRule { classes: RetentionClass::ALL.to_vec(), ..DropRule::default() };
     assert_eq!(all.takes(&event(&world, "cluster.form")), None);
     let grant = event(&world, "grant.create");
     assert_eq!(all.takes(&grant), Some(RetentionClass::Default));
@@ -442,4 +442,45 @@ fn drop_signature_covers_the_event_details() {
     let mut other = event.clone();
     other.details.iter_mut().filter(|(name, _)| name == "last").for_each(|(_, last)| *last = "4".to_owned());
     assert_ne!(Statement::of(&other).unwrap().0, signed, "a changed event does not match the signature");
+}
+
+/// A drop that finds nothing, which needs no signature.
+fn empty_drop(number: u32, rule: DropRule) -> PayloadDrop {
+    let drop = drop_of(1, 3, &[]);
+    PayloadDrop { number, rule, dropped: 0, address: drop.from, ..drop }
+}
+
+#[test]
+fn too_many_holds_stop_retention_only_in_their_tenant() {
+    let mut world = world();
+    level(&mut world, FEATURE_LEVEL_AUTHORITY);
+    advance_days(&mut world, 4_000);
+    let own = event(&world, "upstream.put");
+    let other = AuditEvent { tenant: tenant_id("globex"), ..own.clone() };
+    for (count, is_whole) in [(RETENTION_HOLDS_MAX, false), (RETENTION_HOLDS_MAX + 1, true)] {
+        let mut full = crate::limits::with_rows(&world, crate::purge::subjects("acme", count, "x"));
+        let rule = DropRule { classes: RetentionClass::ALL.to_vec(), ..full.state.exemptions() };
+        assert_eq!((rule.takes(&own).is_none(), rule.takes(&other).is_none()), (is_whole, false));
+        let unheld = DropRule { classes: rule.classes.clone(), ..DropRule::default() };
+        assert!(submit(&mut full, empty_drop(1, unheld)).is_err());
+        submit(&mut full, empty_drop(1, rule)).unwrap();
+    }
+}
+
+#[test]
+fn repeated_drops_do_not_keep_another_class_and_only_purged_tenants_go_early() {
+    let mut world = world();
+    level(&mut world, FEATURE_LEVEL_AUTHORITY);
+    let early = DropRule { purged: vec![tenant_id("acme")], ..DropRule::default() };
+    assert!(submit(&mut world, empty_drop(1, early)).is_err());
+    advance_days(&mut world, 4_000);
+    let of = |class| DropRule { classes: vec![class], ..DropRule::default() };
+    let max = u32::try_from(RETENTION_DROPS_PER_SEGMENT_MAX).unwrap();
+    for number in 1..=max + 1 {
+        assert_eq!(
+            submit(&mut world, empty_drop(number, of(RetentionClass::Security))).is_ok(),
+            number <= max
+        );
+    }
+    submit(&mut world, empty_drop(max + 1, of(RetentionClass::Default))).unwrap();
 }

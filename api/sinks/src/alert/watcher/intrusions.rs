@@ -72,7 +72,7 @@ impl Watcher<'_> {
         let subject = rule::subject(&self.tracker.alert, &fields);
         if revokes {
             // An instance that fires already says that the key is valid.
-            self.tracker.conclude(&subject, response);
+            self.tracker.conclude(self.shared.port.state().feature_level(), &subject, response);
         }
         self.tracker.signal(subject, &fields, item.sealed.index.0, item.event.log_time.0);
     }

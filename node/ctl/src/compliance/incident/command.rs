@@ -235,7 +235,7 @@ async fn open(session: &Session, args: OpenArgs) -> anyhow::Result<()> {
     );
     if incident.legal_holds.len() > limits::RETENTION_HOLDS_MAX {
         eprintln!(
-            "warning: with this many legal holds, retention drops nothing until the incident is closed"
+            "warning: with this many legal holds, retention drops nothing of the tenant until the incident is closed"
         );
     }
     Box::pin(present(session, Some(&incident), &found, &output)).await

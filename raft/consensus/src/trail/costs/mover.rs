@@ -60,8 +60,10 @@ pub(in crate::trail) fn maintain(trail: &Arc<Trail>, state: &State) -> Result<bo
     if delete_moved_rows(trail)? {
         return Ok(true);
     }
-    Ok(move_next_segment(trail)?
-        || expire_next_file(trail, state.retention.costs_expired_before, state.log_time)?)
+    // A file has the records of all tenants, so it stays while one of them may need it.
+    let before =
+        state.costs_kept_back().map(|(_, at)| at).fold(state.retention.costs_expired_before, Ord::min);
+    Ok(move_next_segment(trail)? || expire_next_file(trail, before, state.log_time)?)
 }
 
 fn delete_moved_rows(trail: &Trail) -> Result<bool, TrailError> {

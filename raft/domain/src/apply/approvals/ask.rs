@@ -8,7 +8,7 @@ use crate::apply::change::Change;
 use crate::apply::kinds::role;
 use crate::apply::kinds::tenant::{already_exists, not_found};
 use crate::apply::records::Kind as _;
-use crate::apply::validate::{Check, at_most, ensure, filled, invalid};
+use crate::apply::validate::{Check, at_most, ensure, invalid, stated_reason};
 use crate::audit::Severity;
 use crate::command::Via;
 use crate::ids::{Digest, PrincipalId, RuleId, TenantId};
@@ -60,7 +60,7 @@ pub(super) fn ask(
     reason: &str,
 ) -> Result<Report, Rejection> {
     let (state, tenant, asker) = (&*change.state, &request.tenant, &change.actor().principal);
-    filled("reason", reason, limits::APPROVAL_REASON_BYTES_MAX)?;
+    stated_reason(change.state, reason, limits::APPROVAL_REASON_BYTES_MAX)?;
     match wanted {
         ApprovalSubject::Role(id) | ApprovalSubject::BreakGlass(id) => role::known(state, tenant, id)?,
         ApprovalSubject::Tool(item) => {

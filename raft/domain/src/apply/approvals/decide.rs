@@ -6,7 +6,7 @@ use crate::apply::audit::Report;
 use crate::apply::change::Change;
 use crate::apply::holdings::Holdings;
 use crate::apply::kinds::tenant::not_found;
-use crate::apply::validate::{Check, ensure, text};
+use crate::apply::validate::{Check, ensure, erasable_text};
 use crate::ids::{PrincipalId, TenantId};
 use crate::limits;
 use crate::model::{
@@ -59,7 +59,7 @@ pub(super) fn decide(
     }
     check_approver(change.state, &old, (&actor.tenant, approver))?;
     ensure(old.status == ApprovalStatus::Waiting, "approval", &format!("is {} already", old.status.name()))?;
-    text("reason", reason, limits::APPROVAL_REASON_BYTES_MAX)?;
+    erasable_text(change.state, "reason", reason, limits::APPROVAL_REASON_BYTES_MAX)?;
     ensure(approves || !reason.is_empty(), "reason", "is empty: say why it is refused")?;
     let is_call = matches!(old.wanted, ApprovalSubject::Call { .. });
     let offer = change.state.plain.access_offers.get(&(old.tenant.clone(), (&old.rule).into()));

@@ -7,7 +7,7 @@ use crate::apply::kinds::tenant::not_found;
 use crate::apply::kinds::{alert_revocation, baseline};
 use crate::apply::records::{CountBound, Kind, texts};
 use crate::apply::singleton_job;
-use crate::apply::validate::{Check, ensure, invalid, list, text};
+use crate::apply::validate::{Check, ensure, invalid, list, text, with_erasable_parts};
 use crate::audit::Severity;
 use crate::command::JobProgress;
 use crate::ids::{RecordId, TenantId};
@@ -64,8 +64,13 @@ fn keep(change: &mut Change<'_>, alert: &Alert, instance: &AlertInstance, new_no
         && instance.alert == alert.id;
     ensure(is_own, "matter", "is another alert's")?;
     text("subject", &instance.subject, limits::EVENT_TEXT_BYTES_MAX)?;
-    text("title", &instance.title, limits::LABEL_BYTES_MAX)?;
-    text("text", &instance.text.replace('\n', " "), limits::ALERT_TEXT_BYTES_MAX)?;
+    with_erasable_parts(change.state, "title", &instance.title, limits::LABEL_BYTES_MAX)?;
+    with_erasable_parts(
+        change.state,
+        "text",
+        &instance.text.replace('\n', " "),
+        limits::ALERT_TEXT_BYTES_MAX,
+    )?;
     let given = change.state.plain.alert_instances.get(&instance.key()).map_or(0, |old| old.value.notices);
     ensure(instance.notices == given.saturating_add(new_notices), "notices", "is not the next number")?;
     change.put(instance.clone());

@@ -64,12 +64,12 @@ impl Kind for ApiKey {
         ])
     }
 
-    fn describe(&self, _level: u32) -> String {
+    fn describe(&self, level: u32) -> String {
         let at = |time: Option<TimestampMs>| time.map(|time| time.0);
         let fields = Object::new()
             .text("id", &self.id)
             .text("principal", &self.principal)
-            .text("label", &self.label)
+            .text("label", crate::free_text::recorded_value(level, &self.label))
             .optional_number("expires_at_ms", at(self.expires_at))
             .optional_number("revoked_at_ms", at(self.revoked_at))
             .texts("projects", &self.projects)

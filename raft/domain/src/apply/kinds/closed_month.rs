@@ -92,8 +92,8 @@ fn begun(state: &State, command: &CloseMonth) -> Result<ClosedMonth, Rejection> 
     ensure(has_ended, "month", "has not ended")?;
     if let Some(last) = state.closed_months(&month.tenant).last() {
         // Months whose cost records expired before they were closed are left out.
-        let is_gap_expired =
-            last.ends_at_ms < month.starts_at_ms && last.ends_at_ms < state.retention.costs_expired_before.0;
+        let is_gap_expired = last.ends_at_ms < month.starts_at_ms
+            && last.ends_at_ms < state.costs_expired_before(&month.tenant).0;
         let is_next = last.ends_at_ms == month.starts_at_ms || is_gap_expired;
         let follows = last.id < month.id && is_next && !state.is_closing(last);
         ensure(follows, "month", "does not follow the last closed one")?;

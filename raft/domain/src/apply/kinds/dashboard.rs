@@ -9,6 +9,7 @@ use crate::apply::json::Object;
 use crate::apply::kinds::framework::check_not_report;
 use crate::apply::records::{CountBound, Kind, WriteMode, sum, texts};
 use crate::apply::validate::{Check, distinct, ensure, filled, invalid, list, list_of, one_of, text};
+use crate::free_text::{recorded_query, recorded_values};
 use crate::ids::{RecordId, TenantId};
 use crate::limits;
 use crate::lookup::of_tenant;
@@ -75,13 +76,16 @@ impl Kind for Dashboard {
         ])
     }
 
-    fn describe(&self, _level: u32) -> String {
+    fn describe(&self, level: u32) -> String {
         let widgets = self.widgets.iter().fold(Object::new(), |all, one| {
             let widget = Object::new().text("type", &one.r#type).text("title", &one.title);
-            all.object(&one.id, widget.text("query", &one.query))
+            all.object(&one.id, widget.text("query", recorded_query(level, &one.query)))
         });
         let object = Object::new().text("id", &self.id).text("title", &self.title);
-        object.object("params", texts_by_name(&self.params)).object("widgets", widgets).bounded()
+        object
+            .object("params", texts_by_name(&recorded_values(level, &self.params)))
+            .object("widgets", widgets)
+            .bounded()
     }
 
     /// A schedule runs the queries with the permissions of its own principal, so changing them changes the schedule.

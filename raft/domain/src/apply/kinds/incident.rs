@@ -4,7 +4,7 @@ use crate::apply::audit::Report;
 use crate::apply::change::Change;
 use crate::apply::json::Object;
 use crate::apply::kinds::incident_holds;
-use crate::apply::kinds::tenant::not_found;
+use crate::apply::kinds::tenant::{ensure_not_purged, not_found};
 use crate::apply::records::{CountBound, Kind, sum, texts};
 use crate::apply::validate::{Check, description, distinct, ensure, filled, invalid, list_of, text};
 use crate::audit::{EventKind, Severity};
@@ -59,6 +59,11 @@ impl Kind for Incident {
             object = object.number(name, at_ms);
         }
         object.some_texts("legal_holds", &self.legal_holds).some_texts("sinks", &self.sinks).bounded()
+    }
+
+    /// An incident of a closed tenant can still place and lift holds.
+    fn check_place(&self, state: &State, (): &()) -> Check {
+        ensure_not_purged(state, &self.tenant)
     }
 
     fn check(&self, state: &State, old: Option<&Self>, (): &()) -> Check {

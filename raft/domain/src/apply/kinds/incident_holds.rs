@@ -30,7 +30,10 @@ fn reason(incident: &Incident) -> String {
     format!("incident {}", incident.id)
 }
 
-fn open_incidents<'s>(state: &'s State, tenant: &'s TenantId) -> impl Iterator<Item = &'s Incident> {
+pub(in crate::apply) fn open_incidents<'s>(
+    state: &'s State,
+    tenant: &'s TenantId,
+) -> impl Iterator<Item = &'s Incident> {
     of_tenant(&state.plain.incidents, tenant).filter(|incident| incident.is_open())
 }
 

@@ -52,7 +52,7 @@ impl Kind for Principal {
         ])
     }
 
-    fn describe(&self, _level: u32) -> String {
+    fn describe(&self, level: u32) -> String {
         let kind = match self.kind {
             PrincipalKind::Person => "person",
             PrincipalKind::Service => "service",
@@ -66,7 +66,7 @@ impl Kind for Principal {
         };
         object
             .texts("projects", &self.projects)
-            .object("attributes", texts_by_name(&self.attributes))
+            .object("attributes", texts_by_name(&crate::free_text::recorded_values(level, &self.attributes)))
             .flag("enabled", self.enabled)
             .bounded()
     }

@@ -11,6 +11,7 @@ use crate::apply::kinds::{dashboard, schedule_state};
 use crate::apply::records::{CountBound, Kind, WriteMode, sum, texts};
 use crate::apply::singleton_job;
 use crate::apply::validate::{Check, distinct, ensure, filled, invalid, list_of, one_of, text, zone};
+use crate::free_text::{recorded_query, recorded_values};
 use crate::ids::{PrincipalId, RecordId, SYSTEM_TENANT, TenantId};
 use crate::limits;
 use crate::model::{Frequency, Permission, ReportKind, Schedule, ScheduleState, Sink};
@@ -190,15 +191,16 @@ impl Kind for Schedule {
         ])
     }
 
-    fn describe(&self, _level: u32) -> String {
-        let set = self.text_fields().into_iter().filter(|(_, value)| !value.is_empty());
+    fn describe(&self, level: u32) -> String {
+        let shown = Self { query: recorded_query(level, &self.query), ..self.clone() };
+        let set = shown.text_fields().into_iter().filter(|(_, value)| !value.is_empty());
         set.fold(Object::new().text("id", &self.id), |object, (name, value)| object.text(name, value))
             .flag("enabled", self.enabled)
             .number("start_at_ms", self.start_at_ms)
             .texts("sinks", &self.sinks)
             .texts("by", &self.by)
             .texts("tables", &self.tables)
-            .object("params", texts_by_name(&self.params))
+            .object("params", texts_by_name(&recorded_values(level, &self.params)))
             .bounded()
     }
 

@@ -263,7 +263,10 @@ fn check_custom_domain(state: &State, tenant: &Tenant) -> Check {
     }
 }
 
-fn find<'s>(state: &'s State, id: &TenantId) -> Result<&'s Versioned<Tenant>, Rejection> {
+pub(in crate::apply) fn find<'s>(
+    state: &'s State,
+    id: &TenantId,
+) -> Result<&'s Versioned<Tenant>, Rejection> {
     state.tenants.get(id).ok_or_else(|| not_found("tenant", id.as_str()))
 }
 
@@ -277,6 +280,14 @@ fn refuse_closed(tenant: &Tenant) -> Check {
 /// Checks that the tenant exists and is not closed, so its records may be changed.
 pub(in crate::apply) fn ensure_open(state: &State, id: &TenantId) -> Check {
     find(state, id).and_then(|tenant| refuse_closed(&tenant.value))
+}
+
+/// Checks that the tenant's people can be held, released and erased. These obligations last until it is purged.
+pub(in crate::apply) fn ensure_not_purged(state: &State, id: &TenantId) -> Check {
+    if state.feature_level() < limits::FEATURE_LEVEL_AUTHORITY || state.purge_of(id).is_some() {
+        return ensure_open(state, id);
+    }
+    find(state, id).map(drop)
 }
 
 /// Whether the tenant's data must stay in a region.

@@ -110,7 +110,8 @@ pub(in crate::apply) fn keep(change: &mut Change<'_>, before: Option<Before>, is
     if before.epoch != epoch(change.state) && before.log_time < begun {
         put(change, PolicyHistoryRow::Gap { from: before.log_time, to: begun });
     }
-    let replaced = before.replaced(change.state);
+    let mut replaced = before.replaced(change.state);
+    replaced.retain(|(tenant, _)| change.state.purge_of(tenant).is_none());
     // Drops at least as many as were added, so that the limit holds for entries of any size.
     let most = limits::FORGET_PER_ENTRY_MAX.saturating_add(replaced.len());
     for (ordinal, (tenant, was)) in (0..).zip(replaced) {
@@ -132,10 +133,24 @@ pub(in crate::apply) fn keep(change: &mut Change<'_>, before: Option<Before>, is
 fn trim(change: &mut Change<'_>, most: usize) {
     for _ in 0..most {
         let Some(version) = next_to_drop(change.state).cloned() else { break };
-        change.state.past.unset(&version);
-        note_dropped(change, &version.tenant, version.until);
-        change.erase(PolicyHistoryRow::Version(version).key());
+        drop_version(change, version);
     }
+}
+
+/// Drops up to `most` versions of a tenant that is being purged. Returns how many.
+pub(in crate::apply) fn forget(change: &mut Change<'_>, tenant: &TenantId, most: usize) -> usize {
+    let now = change.now();
+    note_dropped(change, tenant, now);
+    let versions: Vec<_> = change.state.past.of_tenant(tenant).take(most).cloned().collect();
+    let count = versions.len();
+    versions.into_iter().for_each(|version| drop_version(change, version));
+    count
+}
+
+fn drop_version(change: &mut Change<'_>, version: Arc<Version>) {
+    change.state.past.unset(&version);
+    note_dropped(change, &version.tenant, version.until);
+    change.erase(PolicyHistoryRow::Version(version).key());
 }
 
 fn next_to_drop(state: &State) -> Option<&Arc<Version>> {

@@ -3,7 +3,7 @@
 use crate::apply::change::Change;
 use crate::apply::holdings::Holdings;
 use crate::apply::people::person;
-use crate::apply::validate::{Check, ensure, filled};
+use crate::apply::validate::{Check, ensure, stated_reason};
 use crate::audit::EventActor;
 use crate::ids::{ApiKeyId, PrincipalId, TenantId};
 use crate::limits;
@@ -18,7 +18,7 @@ pub(in crate::apply) fn check(change: &Change<'_>, key: &ApiKey) -> Check {
     ensure(who == (&actor.tenant, &actor.principal), "run_as", "names somebody else than who asks")?;
     ensure(who != (&key.tenant, &key.principal), "principal", "is yourself")?;
     person::find(change.state, &key.tenant, &key.principal)?;
-    filled("reason", by.reason.trim(), limits::LABEL_BYTES_MAX)?;
+    stated_reason(change.state, by.reason.trim(), limits::LABEL_BYTES_MAX)?;
     ensure(key.has_secret(), "token", "cannot prove a key that acts as another person")?;
     let is_short = key.expires_at.is_some_and(|at| at.since_ms(key.created_at) <= limits::RUN_AS_MS_MAX);
     ensure(is_short, "ttl", "is more than four hours")

@@ -10,7 +10,7 @@ use crate::apply::grant_usage;
 use crate::apply::kinds::principal;
 use crate::apply::kinds::tenant::{ensure_open, not_found};
 use crate::apply::records::Kind as _;
-use crate::apply::validate::{Check, ensure, invalid, list_of, text};
+use crate::apply::validate::{Check, ensure, erasable_text, invalid, list_of};
 use crate::audit::AuditEvent;
 use crate::command::Actor;
 use crate::limits;
@@ -26,7 +26,7 @@ pub(in crate::apply) fn take_step(
     let is_supported = change.state.feature_level() >= limits::FEATURE_LEVEL_COMPLIANCE;
     ensure(is_supported, AccessReview::NAME, "needs feature level 24")?;
     ensure_open(change.state, &command.tenant)?;
-    text("reason", &command.reason, limits::LABEL_BYTES_MAX)?;
+    erasable_text(change.state, "reason", &command.reason, limits::LABEL_BYTES_MAX)?;
     let report = Report::changed(None, None).detail("reason", command.reason.as_str());
     let outcome = match command.step {
         ReviewStep::Start => {
@@ -125,7 +125,7 @@ fn decide(
     for event in &mut events {
         event.actor = event_actor(actor);
         event.details.push(detail("reviewer", actor.principal.as_str()));
-        event.details.push(detail("reason", command.reason.as_str()));
+        event.details.push(("reason".to_owned(), command.reason.clone()));
     }
     Ok(events)
 }

@@ -1,0 +1,104 @@
+//! Encrypts the reason in a command as erasable text, under the key of the person whom it is about.
+//!
+//! The data of such a text is the key's id, the commitment and the ciphertext of a slot with one field.
+
+use base64::Engine as _;
+use base64::prelude::BASE64_URL_SAFE_NO_PAD;
+use only1mcp_cluster::{Opened, PersonalPort as _};
+use only1mcp_domain::command::{Command, Entry, RecordCommand};
+use only1mcp_domain::erasable::Erasable;
+use only1mcp_domain::ids::{Digest, PrincipalId, SubjectKeyId, TenantId};
+use only1mcp_domain::model::{ApprovalStep, EncryptedSlot, SlotPart};
+use only1mcp_domain::{State, limits};
+use only1mcp_keys::seal_slot;
+
+use super::keys::{EncryptError, PersonalKeys};
+
+/// Replaces a reason if the node lacks the person's key, which must not prevent a hold or break-glass access.
+const NOT_STORED: &str = "[not stored: the personal key was unavailable]";
+
+/// The name of the slot's field. So no other ciphertext, and none of another tenant, opens as a reason. INVARIANT: P7
+fn field_name(tenant: &TenantId) -> String {
+    format!("reason {tenant}")
+}
+
+/// Returns the command's tenant, its reason, and the person whom that is about, if it is one person.
+fn reason_of<'c>(
+    state: &State,
+    command: &'c mut Command,
+) -> Option<(&'c TenantId, &'c mut String, Option<PrincipalId>)> {
+    match command {
+        Command::HoldSubject { tenant, principal, hold } => Some((&*tenant, hold, Some(principal.clone()))),
+        Command::Record(RecordCommand::CreateApiKey(key)) => {
+            Some((&key.tenant, &mut key.run_as.as_mut()?.reason, Some(key.principal.clone())))
+        }
+        Command::Approval(change) => match &mut change.step {
+            ApprovalStep::Ask { reason, .. } | ApprovalStep::Decide { reason, .. } => {
+                let requester = state.approval(&change.tenant, &change.id).map(|one| one.principal.clone());
+                Some((&change.tenant, reason, requester))
+            }
+            ApprovalStep::Park { .. } | ApprovalStep::End => None,
+        },
+        Command::Review(review) => {
+            let grants =
+                review.grants.iter().filter_map(|id| state.grants.get(&(review.tenant.clone(), id.clone())));
+            let mut holders = grants.map(|grant| &grant.value.principal);
+            let holder = holders.next().filter(|first| holders.all(|other| other == *first)).cloned();
+            Some((&review.tenant, &mut review.reason, holder))
+        }
+        Command::CorrectCost(correction) => Some((&correction.tenant, &mut correction.reason, None)),
+        _ => None,
+    }
+}
+
+impl PersonalKeys {
+    /// A reason that is about no single person with a key is encrypted under its author's key.
+    /// Errors: the person's data stays in another region.
+    pub(super) async fn encrypt_reason(&self, state: &State, entry: &mut Entry) -> Result<(), EncryptError> {
+        let Some((tenant, reason, about)) = reason_of(state, &mut entry.command) else { return Ok(()) };
+        if state.feature_level() < limits::FEATURE_LEVEL_AUTHORITY || reason.trim().is_empty() {
+            return Ok(());
+        }
+        if reason.contains(char::is_control) {
+            // `apply` refuses it for these, and the log need not hold the rest.
+            reason.retain(char::is_control);
+            *reason = format!("[{reason}]");
+            return Ok(());
+        }
+        let author = (entry.actor.tenant.clone(), entry.actor.principal.clone());
+        let mut owners = about.map(|id| (tenant.clone(), id)).into_iter().chain([author]);
+        let owner = owners.find(|owner| state.subjects.get(owner).is_some_and(|one| one.key.is_some()));
+        let Some((home, owner)) = owner else { return Ok(()) };
+        self.residents().unlock(state, &home).await?;
+        self.residents().of(state, &home).key()?;
+        let Some((id, key)) = self.of(state, &home, &owner) else {
+            NOT_STORED.clone_into(reason);
+            return Ok(());
+        };
+        let slot = seal_slot((id, &key), SlotPart::Secrets, &[(&field_name(tenant), reason)])?;
+        let data =
+            BASE64_URL_SAFE_NO_PAD.encode([id.0.as_slice(), &slot.commitment.0, &slot.ciphertext].concat());
+        *reason = Erasable { plain_bytes: reason.len(), data: &data }.to_string();
+        Ok(())
+    }
+
+    /// `None` if the text is no reason of this tenant.
+    pub(super) fn open_reason(&self, state: &State, tenant: &TenantId, text: Erasable<'_>) -> Option<String> {
+        let bytes = BASE64_URL_SAFE_NO_PAD.decode(text.data).ok()?;
+        let (key, rest) = bytes.split_first_chunk()?;
+        let (commitment, ciphertext) = rest.split_first_chunk()?;
+        let slot = EncryptedSlot {
+            key: SubjectKeyId(*key),
+            commitment: Digest(*commitment),
+            ciphertext: ciphertext.to_vec(),
+        };
+        match self.open(state, SlotPart::Secrets, &slot) {
+            Opened::Open { fields, .. } => {
+                fields.into_iter().find(|(name, _)| *name == field_name(tenant)).map(|(_, reason)| reason)
+            }
+            closed @ (Opened::Erased | Opened::Elsewhere(_) | Opened::Sealed) => {
+                Some(format!("[{}]", closed.status()))
+            }
+        }
+    }
+}

@@ -1,0 +1,42 @@
+//! What legal holds exempt from retention.
+
+use std::cmp::Reverse;
+use std::collections::BTreeSet;
+
+use crate::audit::DropRule;
+use crate::ids::{PrincipalId, TenantId};
+use crate::limits;
+use crate::state::State;
+
+impl State {
+    /// Returns the users under a legal hold, ascending.
+    pub fn persons_under_legal_hold(&self) -> Vec<(TenantId, PrincipalId)> {
+        let held = self.subjects.iter().filter(|(_, subject)| !subject.hold.is_empty());
+        held.map(|(person, _)| person.clone()).collect()
+    }
+
+    /// Returns the tenants that have a user under a legal hold.
+    pub fn tenants_with_legal_holds(&self) -> BTreeSet<TenantId> {
+        self.persons_under_legal_hold().into_iter().map(|(tenant, _)| tenant).collect()
+    }
+
+    /// Returns a rule that drops nothing yet, and exempts what is held now. If it cannot list all users, it exempts the
+    /// tenants with the most holds as a whole, so that retention continues for the others. INVARIANT: P7
+    pub fn exemptions(&self) -> DropRule {
+        let mut held = self.persons_under_legal_hold();
+        let mut whole = BTreeSet::new();
+        if self.feature_level() >= limits::FEATURE_LEVEL_AUTHORITY {
+            let mut by_tenant: Vec<_> = held.chunk_by(|one, next| one.0 == next.0).collect();
+            by_tenant.sort_by_key(|persons| Reverse(persons.len()));
+            let mut listed = held.len();
+            for persons in by_tenant {
+                if listed > limits::RETENTION_HOLDS_MAX {
+                    listed -= persons.len() - 1;
+                    whole.extend(persons.first().map(|(tenant, _)| tenant.clone()));
+                }
+            }
+            held.retain(|(tenant, _)| !whole.contains(tenant));
+        }
+        DropRule { held, held_tenants: whole.into_iter().collect(), ..DropRule::default() }
+    }
+}
