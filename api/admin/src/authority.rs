@@ -16,6 +16,8 @@ pub enum RequiredAuthority {
     Member,
     /// The permission in the tenant that the request is about.
     InTenant(Permission),
+    /// `GlobalRead`, or the permission to change what the method returns, because a change begins by reading.
+    ReadOr(Permission),
     /// The permission in the operators' tenant, whatever the request is about.
     InSystem(Permission),
     /// The permission that the domain's table requires for the request's command. If no command can be built, the
@@ -71,7 +73,9 @@ impl RequiredAuthority {
     pub(crate) fn admits_scoped_keys(&self) -> bool {
         match self {
             Self::Authenticated | Self::OfGateway | Self::OwnKeyOr(_) => true,
-            Self::Member | Self::InTenant(_) | Self::InSystem(_) | Self::OfCommand(_) => false,
+            Self::Member | Self::InTenant(_) | Self::ReadOr(_) | Self::InSystem(_) | Self::OfCommand(_) => {
+                false
+            }
         }
     }
 
@@ -83,6 +87,7 @@ impl RequiredAuthority {
             Self::InTenant(permission) | Self::OfCommand(permission) | Self::OwnKeyOr(permission) => {
                 Some((permission, target.clone()))
             }
+            Self::ReadOr(_) => Some((&Permission::GlobalRead, target.clone())),
             Self::InSystem(permission) => Some((permission, TenantId::system())),
         }
     }

@@ -226,9 +226,14 @@ impl Core {
         match need.resolve(tenant) {
             Some((permission, tenant)) => {
                 !matches!(self.decide(call, view, &tenant, permission), Decision::Deny(_))
+                    || self.may_change(call, view, &tenant, need)
             }
             None => self.check_conditions(call, view, need).is_ok(),
         }
+    }
+
+    fn may_change(&self, call: &AdminCall, view: &View, tenant: &TenantId, need: &RequiredAuthority) -> bool {
+        matches!(need, RequiredAuthority::ReadOr(permission) if self.decide(call, view, tenant, permission).is_allow())
     }
 
     /// Authorizes the call in `tenant` by `need`.
@@ -244,6 +249,9 @@ impl Core {
             return self.authorize_caller(call, view, need);
         };
         let Decision::Deny(denial) = self.decide(call, view, &tenant, permission) else { return Ok(()) };
+        if self.may_change(call, view, &tenant, need) {
+            return Ok(());
+        }
         let decision = self.record_refusal(call, view, &tenant, permission, denial.reason);
         Err(AdminError::Denied {
             reason: denial.reason,

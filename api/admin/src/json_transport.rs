@@ -39,6 +39,9 @@ fn describe_authority(method: &str) -> String {
         Some(RequiredAuthority::InSystem(permission)) => {
             format!("Permission: `{}` in the tenant `system`.", permission.text())
         }
+        Some(RequiredAuthority::ReadOr(permission)) => {
+            format!("Requires `GlobalRead` or `{}`.", permission.name())
+        }
         Some(RequiredAuthority::OfCommand(permission) | RequiredAuthority::OwnKeyOr(permission)) => {
             format!("Permission: depends on the change; usually `{}`.", permission.text())
         }

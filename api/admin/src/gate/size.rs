@@ -71,12 +71,16 @@ impl Core {
         call: &AdminCall,
         view: &View,
     ) -> Result<Option<RequiredAuthority>, AdminError> {
-        use RequiredAuthority::{Authenticated, InSystem, InTenant, Member, OfCommand, OfGateway, OwnKeyOr};
+        use RequiredAuthority::{
+            Authenticated, InSystem, InTenant, Member, OfCommand, OfGateway, OwnKeyOr, ReadOr,
+        };
         let has = |need: &RequiredAuthority| self.may(call, view, &call.identity.tenant, need);
         Ok(match self.need(call)? {
             // The arguments of anybody's tool call can be large.
             Authenticated | OfGateway => (!has(&Authenticated)).then_some(Authenticated),
-            need @ (InTenant(_) | InSystem(_) | OwnKeyOr(_)) => (!has(need)).then(|| need.clone()),
+            need @ (InTenant(_) | InSystem(_) | OwnKeyOr(_) | ReadOr(_)) => {
+                (!has(need)).then(|| need.clone())
+            }
             Member | OfCommand(_) => {
                 (!BULK_PERMISSIONS.map(InTenant).iter().any(has)).then_some(InTenant(Permission::GlobalRead))
             }

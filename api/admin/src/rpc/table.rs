@@ -19,7 +19,7 @@ use tonic::Response;
 
 use super::declare::{register, services};
 use crate::authority::RequiredAuthority::{
-    self, Authenticated, InSystem, InTenant, Member, OfCommand, OfGateway, OwnKeyOr,
+    self, Authenticated, InSystem, InTenant, Member, OfCommand, OfGateway, OwnKeyOr, ReadOr,
 };
 use crate::core::Core;
 use crate::write::impl_write;
@@ -63,14 +63,14 @@ services! {
     Principals in principals_methods {
         unary CREATE_PRINCIPAL: InTenant(UserCreate) => principals::definitions::create_principal,
             write(CreatePrincipalRequest);
-        unary GET_PRINCIPAL: InTenant(GlobalRead) => principals::definitions::get_principal;
+        unary GET_PRINCIPAL: ReadOr(UserModify) => principals::definitions::get_principal;
         unary LIST_PRINCIPALS: InTenant(GlobalRead) => principals::list::list;
         unary UPDATE_PRINCIPAL: InTenant(UserModify) => principals::definitions::update_principal,
             conditional(UpdatePrincipalRequest);
         unary DELETE_PRINCIPAL: InTenant(UserDelete) => principals::definitions::delete_principal,
             conditional(DeletePrincipalRequest);
         unary CREATE_KEY: InTenant(UserModify) => principals::keys::create, secret(CreateKeyRequest key_id);
-        unary LIST_KEYS: InTenant(GlobalRead) => principals::keys::list;
+        unary LIST_KEYS: ReadOr(UserModify) => principals::keys::list;
         // A caller's own key needs no permission.
         unary ROTATE_KEY: OwnKeyOr(UserModify) => principals::keys::rotate, secret(RotateKeyRequest key_id);
         unary REVOKE_KEY: OwnKeyOr(UserModify) => principals::keys::revoke, write(RevokeKeyRequest);
