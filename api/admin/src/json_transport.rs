@@ -40,7 +40,7 @@ fn describe_authority(method: &str) -> String {
             format!("Permission: `{}` in the tenant `system`.", permission.text())
         }
         Some(RequiredAuthority::ReadOr(permission)) => {
-            format!("Requires `GlobalRead` or `{}`.", permission.name())
+            format!("Permission: `GlobalRead` or `{}`.", permission.name())
         }
         Some(RequiredAuthority::OfCommand(permission) | RequiredAuthority::OwnKeyOr(permission)) => {
             format!("Permission: depends on the change; usually `{}`.", permission.text())

@@ -27,16 +27,16 @@ fn in_acme(id: &str) -> (TenantId, PrincipalId) {
     (TenantId::new("acme").unwrap(), PrincipalId::new(id).unwrap())
 }
 
-async fn apply_as(world: &World, key: &str, text: &str) -> Result<pb::ApplyResponse, Status> {
+pub async fn apply_as(world: &World, key: &str, text: &str) -> Result<pb::ApplyResponse, Status> {
     let request = only1mcp_files::read("f.yaml", text, "acme", &Nothing).unwrap().request();
     world.records(key).apply(request).await.map(tonic::Response::into_inner)
 }
 
-async fn apply(world: &World, text: &str) -> pb::ApplyResponse {
+pub async fn apply(world: &World, text: &str) -> pb::ApplyResponse {
     apply_as(world, world.key("acme/admin"), text).await.unwrap()
 }
 
-async fn world() -> World {
+pub async fn world() -> World {
     let world = crate::costs::world().await;
     set_level(&world, FEATURE_LEVEL_AUTHORITY);
     apply(&world, COMPANY).await;

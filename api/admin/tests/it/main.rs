@@ -22,6 +22,7 @@ mod coverage;
 mod directory;
 mod endings;
 mod errors;
+mod escalation;
 mod frameworks;
 mod gate;
 mod json;
