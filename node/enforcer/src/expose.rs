@@ -5,6 +5,7 @@ use only1mcp_cluster::Refused;
 use only1mcp_domain::activity::{Admission, CallOutcome, Completion, ItemKind, Record, RulesMet};
 use only1mcp_domain::decide::{Action, Decision, Denial, Evidence, Reason, split_item};
 use only1mcp_domain::ids::{CallId, DecisionId, Digest, UpstreamId};
+use only1mcp_domain::limits;
 use only1mcp_domain::model::{CallFlow, FlowLabels, SealMode, Tags};
 use tokio::time::{Duration, Instant, timeout_at};
 
@@ -85,7 +86,7 @@ impl Enforcer {
             kind,
             item: item.to_owned(),
             upstream: UpstreamId::new(split_item(item)?.0).ok()?,
-            argument_digest: Digest::default(),
+            argument_digest: Admission::DELIVERY,
             decision: DecisionId(self.random()),
             grant: evidence.path.grant.clone(),
             role_path: evidence.path.roles.clone(),
@@ -102,47 +103,39 @@ impl Enforcer {
     }
 
     /// Returns whether the admission stands; `None` if it could not be recorded.
-    async fn commit_delivery(&self, admission: Box<Admission>) -> Option<bool> {
-        let completion = Completion {
-            call: admission.call,
-            tenant: admission.tenant.clone(),
-            outcome: CallOutcome::Withheld,
-            result_digest: Digest::default(),
-            result_bytes: 0,
-            duration_ms: 0,
-            observed_at: admission.observed_at,
-            charges: Vec::new(),
-            cost: None,
-            taken_out: Vec::new(),
-            findings: Vec::new(),
-            data: None,
-        };
+    async fn commit_delivery(&self, mut admission: Box<Admission>) -> Option<bool> {
+        // Older nodes know no deliveries, so until all are upgraded it is recorded as a call that ends at once.
+        let is_known = self.view().state.feature_level() >= limits::FEATURE_LEVEL_AUTHORITY;
+        let completion = (!is_known).then(|| empty_completion(&admission));
+        if !is_known {
+            admission.argument_digest = Digest::default();
+        }
         let progress = self.intake.submit_and_follow(Record::Admission(admission), true).ok()?;
-        let mut open = OpenDelivery { enforcer: self, completion };
-        if progress.applied().await?.revoked_in_flight {
+        if let Some(completion) = completion {
+            self.intake.submit_required(completion, false);
+        }
+        let stands = !progress.applied().await?.revoked_in_flight;
+        if !stands {
             let applied = self.parts.cluster.state().last_applied;
             self.wait_view(applied).await;
-            return Some(false);
         }
-        open.succeed();
-        Some(true)
+        Some(stands)
     }
 }
 
-/// Completes the admission when it is dropped, also if the caller stops waiting. INVARIANT: P3
-struct OpenDelivery<'e> {
-    enforcer: &'e Enforcer,
-    completion: Completion,
-}
-
-impl OpenDelivery<'_> {
-    fn succeed(&mut self) {
-        self.completion.outcome = CallOutcome::Success;
-    }
-}
-
-impl Drop for OpenDelivery<'_> {
-    fn drop(&mut self) {
-        self.enforcer.intake.submit_required(Record::Completion(self.completion.clone()), false);
-    }
+fn empty_completion(admission: &Admission) -> Record {
+    Record::Completion(Completion {
+        call: admission.call,
+        tenant: admission.tenant.clone(),
+        outcome: CallOutcome::Success,
+        result_digest: Digest::default(),
+        result_bytes: 0,
+        duration_ms: 0,
+        observed_at: admission.observed_at,
+        charges: Vec::new(),
+        cost: None,
+        taken_out: Vec::new(),
+        findings: Vec::new(),
+        data: None,
+    })
 }

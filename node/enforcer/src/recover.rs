@@ -167,7 +167,9 @@ impl JournalContents {
             let is_in_state = *sequence <= posted && keeps_open_calls(&records);
             for record in &records {
                 match record {
-                    Record::Admission(a) if !is_in_state => drop(open.insert(a.call, a.clone())),
+                    Record::Admission(a) if !is_in_state && !a.is_delivery() => {
+                        drop(open.insert(a.call, a.clone()))
+                    }
                     Record::Completion(c) => drop(closed.insert(c.call)),
                     _ => {}
                 }

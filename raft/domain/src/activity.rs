@@ -26,6 +26,8 @@ pub const PACK_RESOURCE: &str = "evidence_pack";
 pub const KEY_REFUSED_ACTION: &str = "admin.api_key.use";
 /// The action of the event for a key's first use after [`crate::limits::KEY_IDLE_DAYS_MIN`] or more idle days.
 pub const KEY_RESUMED_ACTION: &str = "admin.api_key.resume";
+/// The action of the event for a key that is exposed by content of an earlier call.
+pub const KEY_EXPOSED_ACTION: &str = "admin.api_key.expose";
 
 /// A batch of activity records, identified by `(node, incarnation, sequence)`. `apply` accepts only the next sequence.
 #[derive(Clone, PartialEq, Debug)]
@@ -171,6 +173,14 @@ pub struct RulesMet {
 }
 
 impl Admission {
+    /// The `argument_digest` of a delivery. Persisted; proposed from feature level 25.
+    pub const DELIVERY: Digest = Digest(*b"delivery of an earlier response.");
+
+    /// Whether it only exposes its key to content of an earlier call. Nothing is sent, and no completion follows.
+    pub fn is_delivery(&self) -> bool {
+        self.argument_digest == Self::DELIVERY
+    }
+
     /// Returns what is needed to end the call. It holds no personal data.
     pub fn for_ending(&self) -> Self {
         let Caller { tenant, principal, project, .. } = &self.caller;

@@ -412,7 +412,7 @@ impl InFlight {
         let (mut calls_opened, mut calls_closed) = (Vec::new(), Vec::new());
         for record in records {
             match record {
-                Record::Admission(admission) if !keeps_open_calls(records) => {
+                Record::Admission(admission) if !keeps_open_calls(records) && !admission.is_delivery() => {
                     calls_opened.push(admission.call)
                 }
                 Record::Completion(completion) => calls_closed.push(completion.call),

@@ -3,8 +3,8 @@
 use std::borrow::Cow;
 
 use crate::activity::{
-    Admission, AuditRead, AuditReadKind, CallOutcome, Caller, Completion, ItemKind, KEY_REFUSED_ACTION,
-    NoticeKind, Refusal, RulesMet, SessionEvent, Unauthenticated, trail,
+    Admission, AuditRead, AuditReadKind, CallOutcome, Caller, Completion, ItemKind, KEY_EXPOSED_ACTION,
+    KEY_REFUSED_ACTION, NoticeKind, Refusal, RulesMet, SessionEvent, Unauthenticated, trail,
 };
 use crate::apply::audit::cut;
 use crate::apply::change::Change;
@@ -87,6 +87,7 @@ pub(super) fn admission<'a>(
         details,
         ..event
     };
+    let event = if admission.is_delivery() { as_delivery(event, admission) } else { event };
     if standing != AuthorityStatus::Revoked {
         return event;
     }
@@ -94,6 +95,22 @@ pub(super) fn admission<'a>(
         severity: Severity::Warning,
         outcome: EventOutcome::Denied,
         reason: Reason::RevokedInFlight.code().into(),
+        ..event
+    }
+}
+
+/// A delivery must not count as a call. Its event is about the key, and of the same kind as the clearing of an exposure.
+fn as_delivery<'a>(
+    mut event: AuditEvent<Cow<'a, str>>,
+    admission: &'a Admission,
+) -> AuditEvent<Cow<'a, str>> {
+    event.details.retain(|(name, _)| matches!(&**name, "labels" | "exposed_to"));
+    event.details.push(owned(detail("item", cut(&admission.item))));
+    AuditEvent {
+        kind: EventKind::PermissionChanged,
+        action: KEY_EXPOSED_ACTION.into(),
+        resource: item(ItemKind::ApiKey, admission.caller.key.as_ref().map_or("", |key| key.as_str())),
+        call: None,
         ..event
     }
 }

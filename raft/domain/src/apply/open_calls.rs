@@ -22,7 +22,9 @@ pub(super) fn follow(change: &mut Change<'_>, batch: &Batch) {
     for record in &batch.records {
         match record {
             Record::Admission(admission)
-                if keeps && !change.state.open_calls.contains_key(&(node, admission.call)) =>
+                if keeps
+                    && !admission.is_delivery()
+                    && !change.state.open_calls.contains_key(&(node, admission.call)) =>
             {
                 let admission = Arc::new(admission.for_ending());
                 change.state.open_calls.insert((node, admission.call), admission.clone());

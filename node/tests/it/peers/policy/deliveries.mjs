@@ -36,13 +36,14 @@ const get = (key, { taskId }) => ask(url, 'tasks/get', { taskId }, { key, capabi
 const send = (key) => ask(at(2, '/mcp'), 'tools/call', { name: 'up__send' }, { key });
 const assertExposed = (key) => assert.rejects(send(key), coded('explicit_deny'));
 
-// A task of the upstream. Polling adds one admission for the new key, and none for the one that is exposed.
+// A task of the upstream. Polling adds one event for the new key, and none for the one that is exposed.
 const job = await call(first, 'job');
 await send(second);
 for (const key of [first, second, second]) assert.match(said((await get(key, job)).result), /outsider/);
 await assertExposed(second);
 const granted = await ctl(`audit query --tenant ${tenant} --kind AccessGranted --limit 0`);
-assert.equal(granted.filter((event) => event.resource.id === 'up__job').length, 2);
+assert.equal(granted.filter((event) => event.resource.id === 'up__job').length, 1);
+assert.equal((await ctl(`audit query --tenant ${tenant} --where action=admin.api_key.expose`)).length, 1);
 
 // A result that is kept after its approval. Waiting for it exposes nobody.
 const kept = await call(first, 'guarded');
