@@ -1,5 +1,6 @@
 //! A later holder of an id or address inherits nothing, and a file does not overrule a directory.
 
+use axum::http::Request;
 use only1mcp_admin::ports::{CertificateIssuedAt, ClientIdentity};
 use only1mcp_domain::command::{Actor, Command, Entry, Via};
 use only1mcp_domain::ids::{PrincipalId, RecordId, TenantId};
@@ -7,12 +8,12 @@ use only1mcp_domain::limits::FEATURE_LEVEL_AUTHORITY;
 use only1mcp_domain::model::{Confidential, Principal, Provision, Provisioned};
 use only1mcp_proto::admin as pb;
 use tonic::codegen::Service as _;
-use tonic::codegen::http::Request;
 use tonic::{Code, Status};
 
+use crate::budgets::by_node;
 use crate::memory::NOW_MS;
 use crate::records::Nothing;
-use crate::retention::{by_node, set_level};
+use crate::retention::set_level;
 use crate::world::World;
 
 const COMPANY: &str = "

@@ -75,6 +75,11 @@ pub async fn people_come_and_go(office: &mut Office, mut provider: Value) {
         office.connect("sso").await;
         has(be(office, name).await, &["is disabled"]);
     }
+    // The next holder of her account name logs in as a new principal.
+    let newcomer = send(Method::POST, "Users", json!({"userName": "carol"})).await;
+    office.connect("sso").await;
+    be(office, "carol").await;
+    assert!(office.ctl("get links").await.to_string().contains(&newcomer));
 }
 
 /// By itself, because its several hundred requests take a while.

@@ -229,6 +229,23 @@ fn only_an_administrator_overrules_a_deactivation() {
 }
 
 #[test]
+fn key_from_a_help_desk_does_not_get_roles_that_return() {
+    let mut world = with_eve();
+    set_level(&mut world, FEATURE_LEVEL_AUTHORITY);
+    world.must(put_role("acme", "desk", &["UserModify"], &[]));
+    approvals::add_person(&mut world, "dana", Some("desk"));
+    let mut inactive = world.clone();
+    provision(&mut inactive, "eve", user("eve", false)).unwrap();
+    world.must(put(Provider { enabled: false, ..company() }));
+    for mut world in [world, inactive] {
+        world.submit(&by("dana"), put(key("acme", "eve", "k2"))).outcome.unwrap();
+        world.must(put(company()));
+        provision(&mut world, "eve", user("eve", true)).unwrap();
+        assert_eq!(world.state.api_keys[&key_id("k2")].value.withheld_grants().len(), 2);
+    }
+}
+
+#[test]
 fn adoption_ends_the_credentials_of_a_prepared_record() {
     for by_scim in [true, false] {
         let adopt = |world: &mut World, who: &str| {

@@ -113,5 +113,5 @@ fn has_every_right(state: &State, (tenant, id): PersonRef<'_>) -> bool {
             && grant.expires_at.is_none()
             && grant.projects.is_empty()
             && grant.conditions == Constraints::default()
-    })
+    }) && !state.is_asked_second_factor(tenant, id)
 }

@@ -232,9 +232,10 @@ fn follow(
     let given = names.map(|names| (provider.roles_of(change.state, &names), provider.projects_of(&names)));
     let (roles, projects) = given.unwrap_or_default();
     let changes = groups::give_roles(change, provider, id, &roles, GroupSource::ByScim)?;
+    let has_left = ending::is_supported(change.state) && change.state.is_deprovisioned(&provider.tenant, id);
     // An earlier login may have reported the same group.
     for grant in groups::granted(change.state, provider, id, GroupSource::AtLogin) {
-        if changes.taken.iter().any(|role| role == grant.role.as_str()) {
+        if has_left || changes.taken.iter().any(|role| role == grant.role.as_str()) {
             change.remove::<Grant>(&grant.key());
         }
     }
