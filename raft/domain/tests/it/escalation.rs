@@ -231,6 +231,11 @@ fn role_includes_what_its_members_can_take_or_approve() {
 fn lead_who_is_on_call_puts_others_on_call() {
     let mut world = world();
     world.must(put(break_glass("admin")));
+    // A membership for one project takes nothing, so it can be neither shared nor widened.
+    world.must(put(Grant { projects: billing(), ..role_for("lena", "on-call") }));
+    for person in ["noor", "lena"] {
+        refused(&world, &by("lena"), put(role_for(person, "on-call")), "projects");
+    }
     world.must(put(role_for("lena", "on-call")));
     allowed(&mut world, &by("lena"), put(role_for("noor", "on-call")));
 }
@@ -358,22 +363,21 @@ fn conditions_met_max_grants_count() {
 
 /// ESCALATION_STEPS_MAX
 #[test]
-fn extended_work_of_one_entry_is_bounded() {
-    let names: Vec<_> = (0..LIST_MAX).map(|number| role_id(&format!("r{number}"))).collect();
-    let fitting = ESCALATION_STEPS_MAX / (LIST_MAX + 2);
-    for (count, fits) in [(fitting - 10, true), (fitting + 10, false)] {
-        let rows = (0..count).map(|number| {
-            let id = RecordId::new(format!("o{number}")).unwrap();
-            let value = AccessOffer { id, askers: names.clone(), ..break_glass("admin") };
-            RowValue::from(Versioned { revision: 1, value })
-        });
-        let mut world = with_rows(&world(), rows);
-        let given = || Command::Record(RecordCommand::CreateGrant(role_for("noor", "on-call")));
-        allowed(&mut world.clone(), &by("ann"), given());
-        let outcome = world.submit(&by("lena"), given()).outcome;
-        assert!(
-            matches!((fits, &outcome), (true, Ok(_)) | (false, Err(Rejection::LimitReached { .. }))),
-            "{outcome:?}"
-        );
-    }
+fn work_of_one_entry_is_bounded() {
+    const OFFERS: usize = 50;
+    let askers: Vec<_> = (0..LIST_MAX).map(|number| role_id(&format!("r{number}"))).collect();
+    let rows = (0..OFFERS).map(|number| {
+        let id = RecordId::new(format!("o{number}")).unwrap();
+        let value = AccessOffer { id, askers: askers.clone(), ..break_glass("admin") };
+        RowValue::from(Versioned { revision: 1, value })
+    });
+    let mut world = with_rows(&world(), rows);
+    let Command::Change(mut changes) = put(role_for("noor", "on-call")) else { panic!() };
+    let count = ESCALATION_STEPS_MAX / (OFFERS * LIST_MAX);
+    changes.list = vec![changes.list[0].clone(); count];
+    let outcome = world.submit(&by("lena"), Command::Change(changes.clone())).outcome;
+    let Err(Rejection::PartRefused { position, by: why }) = outcome else { panic!("{outcome:?}") };
+    assert_eq!(why.code(), "LIMIT_REACHED");
+    assert!(position > count as u64 * 9 / 10, "only {position} changes passed");
+    allowed(&mut world, &by("ann"), Command::Change(changes));
 }

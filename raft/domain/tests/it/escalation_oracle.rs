@@ -88,12 +88,12 @@ impl Oracle<'_> {
             .collect()
     }
 
-    /// With all that the roles can take, or approve for an accomplice.
+    /// With all that the roles can take, or approve for an accomplice. Such a request names no project.
     pub fn reachable(&self, mut roles: Vec<RoleId>) -> Rights {
         let offers = || self.0.plain.access_offers.values().map(|offer| &offer.value);
         for offer in offers().flat_map(|_| offers()) {
             let users = if offer.break_glass { &offer.askers } else { &offer.approvers.roles };
-            if users.iter().any(|id| roles.contains(id)) {
+            if !self.1.project && users.iter().any(|id| roles.contains(id)) {
                 offer.roles.iter().for_each(|id| self.add_role(id, &mut roles));
             }
         }

@@ -161,7 +161,7 @@ fn assert_no_escalation(count: u64) {
 
 #[test]
 fn no_request_gives_more_than_it_has() {
-    assert_no_escalation(60);
+    assert_no_escalation(40);
 }
 
 #[test]

@@ -92,7 +92,7 @@ fn covers_own_login<'s>(entitled: &Entitlement<'s>, rights: Rights<'s>, owner: &
         return Ok(());
     }
     let mut given = rights.of_principal(owner)?;
-    given.retain(|right| right.terms.second_factor);
+    given.retain(|right| right.terms.second_factor || right.access.second_factor);
     entitled.check(&[], &given, Recipient::Other)
 }
 

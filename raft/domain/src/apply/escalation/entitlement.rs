@@ -181,8 +181,7 @@ impl<'s> Entitlement<'s> {
     ) -> Result<bool, Rejection> {
         for old in before {
             if self.includes(old, given, permission)?
-                && old.terms.use_limit_missing_from(&given.terms, permission).is_none()
-                && old.terms.request_condition_missing_from(&given.terms).is_none()
+                && old.limit_missing_from(given, permission, true).is_none()
             {
                 return Ok(true);
             }
@@ -199,7 +198,7 @@ impl<'s> Entitlement<'s> {
     ) -> Result<bool, Rejection> {
         let includes =
             [Source::Direct, given.source].contains(&right.source) && right.permissions.has(permission);
-        let steps = if includes { right.terms.weight().saturating_mul(given.terms.weight()) } else { 1 };
+        let steps = if includes { right.weight().saturating_mul(given.weight()) } else { 1 };
         self.rights.steps.take(steps).map(|()| includes)
     }
 
@@ -220,9 +219,7 @@ impl<'s> Entitlement<'s> {
                 && *permission != Permission::GlobalAdmin
                 && (!DELEGATING.contains(permission) || given.source != Source::Direct);
             let keeps_conditions = !delegates || (recipient == Recipient::Issuer && !is_everyday);
-            let of_request =
-                || right.terms.request_condition_missing_from(&given.terms).filter(|_| keeps_conditions);
-            match right.terms.use_limit_missing_from(&given.terms, permission).or_else(of_request) {
+            match right.limit_missing_from(given, permission, keeps_conditions) {
                 None => return Ok(()),
                 Some(missing) => nearest = nearest.or(Some(missing)),
             }

@@ -61,6 +61,8 @@ pub(super) struct Right<'s> {
     pub(super) permissions: Holdings,
     pub(super) terms: Terms<'s>,
     pub(super) source: Source<'s>,
+    /// The conditions of taking or approving. The resulting grant does not have them.
+    pub(super) access: Terms<'s>,
     /// The role that carries the permissions. The holder is a member of it.
     role: Option<&'s RoleId>,
 }
@@ -71,7 +73,35 @@ impl<'s> Right<'s> {
         terms: Terms<'s>,
         source: Source<'s>,
     ) -> Self {
-        Self { permissions: Holdings::default().with(permissions), terms, source, role: None }
+        Self {
+            permissions: Holdings::default().with(permissions),
+            terms,
+            source,
+            access: Terms::default(),
+            role: None,
+        }
+    }
+
+    /// Returns this right as a member of `member`'s role reaches it.
+    fn reached_by(self, member: &Self, source: Source<'s>) -> Self {
+        Self { source, access: member.access.clone().and_access_of(&member.terms), ..self }
+    }
+
+    pub(super) fn weight(&self) -> usize {
+        self.terms.weight() + self.access.weight()
+    }
+
+    /// Names a limit that this right has and `given` lacks. Conditions on the request count only `with_conditions`.
+    pub(super) fn limit_missing_from(
+        &self,
+        given: &Self,
+        permission: &Permission,
+        with_conditions: bool,
+    ) -> Option<&'static str> {
+        [(&self.terms, &given.terms), (&self.access, &given.access)].into_iter().find_map(|(own, given)| {
+            let of_request = || own.request_condition_missing_from(given).filter(|_| with_conditions);
+            own.use_limit_missing_from(given, permission).or_else(of_request)
+        })
     }
 
     /// Limits the right to a credential that ends at `until`. The grants that it can bring about outlast the credential.
@@ -177,7 +207,7 @@ impl<'s> Rights<'s> {
     /// Returns what records give to the principal by naming it.
     fn by_name(self, principal: &PrincipalId) -> Found<'s> {
         let (plain, mut rights) = (&self.state.plain, Vec::new());
-        let always = Terms::default();
+        let always = Right::new([], Terms::default(), Source::Direct);
         let is_named = |named: &Approvers| {
             let mut names = named.principals.iter().chain(&named.relays);
             self.steps
@@ -245,38 +275,38 @@ impl<'s> Rights<'s> {
             };
             followed.extend(users.first().map(|_| &offer.id));
             for user in users {
-                reached.extend(self.through_offer(offer, &user.terms)?);
+                reached.extend(self.through_offer(offer, user)?);
             }
         }
         for (rule, tools, approvers) in self.approval_rules() {
-            reached.extend(
-                members(&approvers.roles)?.iter().map(|member| of_approver(rule, tools, &member.terms)),
-            );
+            reached.extend(members(&approvers.roles)?.iter().map(|member| of_approver(rule, tools, member)));
         }
         let exempt = of_tenant(&self.state.restrictions, tenant).map(|rule| &rule.allowed_roles);
         let exempt = exempt.chain(of_tenant(&plain.masks, tenant).map(|mask| &mask.except_roles));
         for roles in exempt.chain(of_tenant(&plain.inspection_rules, tenant).map(|rule| &rule.except_roles)) {
             reached.extend(members(roles)?.iter().filter_map(|member| {
-                Some(Right::new(
+                let exemption = Right::new(
                     [Permission::RoleAssign],
                     member.terms.clone(),
                     Source::Exemption(member.role?),
-                ))
+                );
+                Some(Right { access: member.access.clone(), ..exemption })
             }));
         }
         Ok(reached)
     }
 
     /// What is taken or approved at the last moment of a membership outlasts it.
-    fn through_offer(self, offer: &'s AccessOffer, member: &Terms<'s>) -> Found<'s> {
-        let mut terms = member.of_request();
-        terms.ends_at = terms.ends_at.map(|at| at.plus_ms(offer.for_ms_max));
+    fn through_offer(self, offer: &'s AccessOffer, member: &Right<'s>) -> Found<'s> {
+        let terms = Terms::until(member.terms.ends_at.map(|at| at.plus_ms(offer.for_ms_max)));
         let source = if offer.break_glass {
             Source::BreakGlass(&offer.id)
         } else {
             Source::Approver(offer.id.as_str())
         };
-        Ok(self.of_offer(offer, &terms)?.into_iter().map(|right| Right { source, ..right }).collect())
+        let offered = self.of_offer(offer, &terms)?;
+        self.steps.take(offered.len().saturating_mul(member.weight()))?;
+        Ok(offered.into_iter().map(|right| right.reached_by(member, source)).collect())
     }
 
     fn approval_rules(self) -> impl Iterator<Item = (&'s str, &'s Glob, &'s Approvers)> {
@@ -290,7 +320,8 @@ impl<'s> Rights<'s> {
 }
 
 /// An approver lifts a rule for calls, and sees their arguments. The calls count toward their callers' limits.
-fn of_approver<'s>(rule: &'s str, tools: &Glob, member: &Terms<'s>) -> Right<'s> {
+fn of_approver<'s>(rule: &'s str, tools: &Glob, member: &Right<'s>) -> Right<'s> {
     let permissions = [Permission::RoleAssign, Permission::ToolExecute(tools.clone())];
-    Right::new(permissions, member.of_request().without_calls_of_its_own(), Source::Approver(rule))
+    let terms = Terms::until(member.terms.ends_at).without_calls_of_its_own();
+    Right::new(permissions, terms, Source::Direct).reached_by(member, Source::Approver(rule))
 }

@@ -54,10 +54,15 @@ impl<'s> Terms<'s> {
         narrow(&mut self.projects, Some(projects));
     }
 
-    /// Keeps the expiry and the conditions on the request: second factor, networks and time windows.
-    pub(super) fn of_request(&self) -> Self {
-        let (networks, windows) = (self.networks.clone(), self.windows.clone());
-        Self { second_factor: self.second_factor, networks, windows, ..Self::until(self.ends_at) }
+    /// Adds the conditions of `other` that decide whether an administrative request can use it.
+    pub(super) fn and_access_of(mut self, other: &Self) -> Self {
+        self.second_factor |= other.second_factor;
+        self.networks.extend(&other.networks);
+        self.windows.extend(&other.windows);
+        if !other.allow_administration() {
+            self.projects = Some(BTreeSet::new());
+        }
+        self
     }
 
     /// For a right with which no call is made, so that it is within any limit.
