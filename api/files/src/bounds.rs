@@ -10,6 +10,7 @@ const REQUEST_BASE_RECORDS: usize = 10_000;
 const REQUEST_BYTES_PER_RECORD: usize = 8;
 /// More than one `Apply` takes.
 const REQUEST_RECORDS_MAX: usize = 250_000;
+const REQUEST_INDICATORS_MAX: usize = 1_000_000;
 const REQUEST_TOO_LARGE: &str =
     "it expands to more than a request may: split the file, or apply it with `ctl apply` (YAML_TOO_LARGE)";
 
@@ -21,6 +22,8 @@ pub(crate) struct Bounds {
     pub(crate) shared_bytes: usize,
     /// Records and cases.
     pub(crate) records: usize,
+    /// YAML's indicator characters. The parser holds all tokens of a flow collection before it returns the first value.
+    pub(crate) indicators: usize,
     /// The error beyond any of these.
     pub(crate) problem: &'static str,
 }
@@ -31,6 +34,7 @@ impl Bounds {
         alias_bytes: YAML_EXPANSION_BYTES_MAX,
         shared_bytes: usize::MAX,
         records: usize::MAX,
+        indicators: usize::MAX,
         problem: YAML_TOO_LARGE,
     };
 
@@ -39,6 +43,12 @@ impl Bounds {
         let bytes = text.len().saturating_mul(REQUEST_GROWTH).saturating_add(REQUEST_BASE_BYTES);
         let bytes = bytes.min(YAML_EXPANSION_BYTES_MAX);
         let records = (REQUEST_BASE_RECORDS + text.len() / REQUEST_BYTES_PER_RECORD).min(REQUEST_RECORDS_MAX);
-        Self { alias_bytes: bytes, shared_bytes: bytes, records, problem: REQUEST_TOO_LARGE }
+        Self {
+            alias_bytes: bytes,
+            shared_bytes: bytes,
+            records,
+            indicators: REQUEST_INDICATORS_MAX,
+            problem: REQUEST_TOO_LARGE,
+        }
     }
 }

@@ -104,6 +104,9 @@ pub(crate) fn parse(file: &str, text: &str, bounds: Bounds) -> Result<Vec<Node>,
 }
 
 fn parse_yaml(file: &str, text: &str, bounds: Bounds) -> Result<Vec<Node>, FileError> {
+    if text.bytes().filter(|byte| b",[]{}:?&*!#\"'".contains(byte)).nth(bounds.indicators).is_some() {
+        return Err(FileError::of_file(file, bounds.problem));
+    }
     // JSON may be indented with tabs, which YAML does not take.
     let is_json = text.trim_start().starts_with(['{', '[']);
     let spaced = is_json.then(|| text.replace('\t', " "));

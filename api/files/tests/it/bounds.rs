@@ -47,6 +47,12 @@ fn aliases_count_towards_the_depth() {
 }
 
 #[test]
+fn indicators_are_counted_before_parsing() {
+    assert!(problems(&"#".repeat(1_000_000), &NoSources).is_empty());
+    assert!(problems(&"#".repeat(1_000_001), &NoSources)[0].contains("YAML_TOO_LARGE"));
+}
+
+#[test]
 fn errors_are_bounded() {
     let wide: String = (0..20_000).map(|n| format!("k{n}: 1\n")).collect();
     for text in [wide, "---\nsource: []\n".repeat(100)] {
