@@ -42,7 +42,7 @@ await send(second);
 for (const key of [first, second, second]) assert.match(said((await get(key, job)).result), /outsider/);
 await assertExposed(second);
 const granted = await ctl(`audit query --tenant ${tenant} --kind AccessGranted --limit 0`);
-assert.equal(granted.filter((event) => event.resource.id === 'up__job').length, 1);
+assert.equal(granted.filter(({ event }) => event.resource.id === 'up__job').length, 1);
 assert.equal((await ctl(`audit query --tenant ${tenant} --where action=admin.api_key.expose`)).length, 1);
 
 // A result that is kept after its approval. Waiting for it exposes nobody.

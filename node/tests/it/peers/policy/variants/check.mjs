@@ -13,7 +13,7 @@ const logOf = (server) => `${folder}/${server}.executed`, urlOf = (server) => at
 async function setUp() {
   await ctl(`tenant create ${tenant} --name Variants --tier enterprise --wait`);
   const add = (id, peer, script, ...args) => ctl(
-    `upstream add ${id} --tenant ${tenant} --wait --no-try --sandbox disabled --command`, `${kit}/bin/${peer}`,
+    `upstream add ${id} --tenant ${tenant} --wait --no-try --call-timeout 5m --sandbox disabled --command`, `${kit}/bin/${peer}`,
     ...[`${import.meta.dirname}/${script}`, ...args, logOf(id)].flatMap((arg) => ['--arg', arg]));
   await Promise.all([add('typescript', 'node', 'typescript.mjs', kit), add('python', 'mcp-python', 'python.py')]);
   const deny = (id, tools, when) => ({ id, tools, when, subject: 'everyone' });
@@ -85,7 +85,7 @@ export async function check({ seed, count }) {
   const key = await setUp();
   await Promise.all(SERVERS.map((server, index) => sendVariants(server, key, new Generator(seed * SERVERS.length + index), count)));
   const events = await ctl(`audit query --tenant ${tenant} --principal ida --kind AccessGranted --limit 0`);
-  const admissions = Map.groupBy(events, (event) => event.resource.id), violations = [];
+  const admissions = Map.groupBy(events, ({ event }) => event.resource.id), violations = [];
   for (const server of SERVERS) {
     const executed = readFileSync(logOf(server), 'utf8').trim().split('\n').map((line) => JSON.parse(line));
     assert(executed.length > count / 15, `${server} executed only ${executed.length} requests`);
