@@ -3,7 +3,6 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 
-use http::header::COOKIE;
 use http::{HeaderMap, Method};
 use only1mcp_client::AdminClient;
 use only1mcp_domain::model::Permission;
@@ -117,8 +116,5 @@ impl Visit {
 }
 
 pub(crate) fn cookie<'a>(headers: &'a HeaderMap, name: &str) -> Option<&'a str> {
-    let cookies = headers.get_all(COOKIE).iter().filter_map(|header| header.to_str().ok());
-    let mut pairs =
-        cookies.flat_map(|header| header.split(';')).filter_map(|pair| pair.trim().split_once('='));
-    pairs.find(|(key, value)| *key == name && !value.is_empty()).map(|(_, value)| value)
+    only1mcp_login::cookie_values(headers, name).find(|value| !value.is_empty())
 }

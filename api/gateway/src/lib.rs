@@ -13,6 +13,9 @@ mod config;
 mod crypto;
 mod delivery;
 mod dispatch;
+#[cfg(test)]
+#[path = "../../../raft/domain/tests/it/fuzz_kit.rs"]
+mod fuzz_kit;
 mod gateway;
 mod http;
 mod inspection;

@@ -1,7 +1,7 @@
 //! Sets and reads the cookies of a login. A long value is split over several, because browsers silently drop a cookie of
 //! more than 4,096 bytes.
 
-use http::header::{HeaderValue, SET_COOKIE};
+use http::header::{COOKIE, HeaderMap, HeaderValue, SET_COOKIE};
 
 use crate::answer::Answer;
 use crate::http_request::HttpRequest;
@@ -12,6 +12,15 @@ const PARTS_MAX: usize = 3;
 pub(crate) const LONG_COOKIE_BYTES_MAX: usize = PARTS_MAX * COOKIE_BYTES_MAX;
 /// Ends each part that another one follows. Values are in base64url, which lacks it.
 const CONTINUED: char = '.';
+
+/// Returns the values of a request's cookies with this name. Each is decoded by itself, because other applications of
+/// the same domain can set cookies with any bytes.
+pub fn cookie_values<'h>(headers: &'h HeaderMap, name: &str) -> impl Iterator<Item = &'h str> {
+    let lines = headers.get_all(COOKIE).into_iter();
+    let pairs = lines.flat_map(|line| line.as_bytes().split(|byte| *byte == b';'));
+    let texts = pairs.filter(|pair| pair.is_ascii()).filter_map(|pair| str::from_utf8(pair).ok());
+    texts.filter_map(move |pair| pair.trim().strip_prefix(name)?.strip_prefix('='))
+}
 
 fn part_name(name: &str, index: usize) -> String {
     if index == 0 { name.to_owned() } else { format!("{name}.{index}") }

@@ -9,12 +9,13 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use bytes::Bytes;
 use http::HeaderMap;
-use http::header::{AUTHORIZATION, CONTENT_TYPE, COOKIE, HOST, USER_AGENT};
+use http::header::{AUTHORIZATION, CONTENT_TYPE, HOST, USER_AGENT};
 use http::request::Parts;
 use only1mcp_domain::{limits, secret};
 use only1mcp_identity::Token;
 
 use crate::answer::{Answer, refuse};
+use crate::cookies::cookie_values;
 
 /// How long the body of a request may take to arrive.
 pub(crate) const BODY_TIME: Duration = Duration::from_secs(10);
@@ -123,8 +124,6 @@ impl HttpRequest {
     }
 
     pub(crate) fn cookie(&self, name: &str) -> Option<&str> {
-        let all = self.headers.get_all(COOKIE).iter().filter_map(|value| value.to_str().ok());
-        let mut all = all.flat_map(|value| value.split(';'));
-        all.find_map(|one| one.trim().strip_prefix(name)?.strip_prefix('='))
+        cookie_values(&self.headers, name).next()
     }
 }

@@ -28,6 +28,8 @@ mod continue_login;
 mod cookies;
 mod foreign;
 mod form;
+#[cfg(test)]
+mod fuzz_tests;
 mod http_request;
 mod jwt_bearer;
 mod logout;
@@ -49,6 +51,7 @@ pub use self::console::{
     Browser, ConsoleLogins, ConsoleReturn, ConsoleSession, LoginOptions, ProviderOption, SessionAccess,
     SessionError,
 };
+pub use self::cookies::cookie_values;
 pub use self::port::{LoginPort, PolicyView, ProposalError};
 pub use self::routes::{HttpClients, Logins};
 pub use self::site::strip_virtual_server;

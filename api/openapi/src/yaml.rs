@@ -12,6 +12,7 @@ const DEPTH_MAX: usize = 128;
 const TOO_DEEP: &str = "it is nested deeper than 128 levels";
 
 pub(crate) fn parse(text: &str) -> Result<Value, String> {
+    check_tag_directives(text)?;
     parse_strictly_or_leniently(text).or_else(|error| {
         if error.contains("Unicode character escape") {
             parse_strictly_or_leniently(&join_surrogates(text))
@@ -19,6 +20,20 @@ pub(crate) fn parse(text: &str) -> Result<Value, String> {
             Err(error)
         }
     })
+}
+
+/// Both parsers search the `%TAG` directives for each tag, and copy a prefix into it. The lenient one keeps all copies.
+fn check_tag_directives(text: &str) -> Result<(), String> {
+    if !text.contains("%TAG") {
+        return Ok(());
+    }
+    let words = text.split_ascii_whitespace();
+    let directives = words.clone().zip(words.skip(2)).filter(|(word, _)| word.ends_with("%TAG"));
+    let bytes_per_tag: usize = directives.map(|(_, prefix)| YAML_VALUE_BYTES + prefix.len()).sum();
+    if bytes_per_tag.saturating_mul(text.matches('!').count()) > YAML_EXPANSION_BYTES_MAX {
+        return Err("its %TAG directives expand to more than 64 MiB: remove them (YAML_TOO_LARGE)".into());
+    }
+    Ok(())
 }
 
 fn parse_strictly_or_leniently(text: &str) -> Result<Value, String> {

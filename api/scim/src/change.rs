@@ -48,14 +48,16 @@ pub(crate) fn of_attribute(kind: Kind, body: &Value, is_patch: bool, attribute: 
     let all = if is_patch { get(body, "Operations").map_or(&[][..], items) } else { &whole };
     let mut found = Vec::new();
     for operation in all {
-        let members =
-            get(operation, "value").and_then(Value::as_object).filter(|_| text(operation, "path").is_none());
-        let single = |(path, value)| json!({"op": get(operation, "op"), "path": path, "value": value});
-        for operation in
-            members.map_or_else(|| vec![operation.clone()], |all| all.iter().map(single).collect())
-        {
+        let Ok(verb) = verb_of(operation) else { continue };
+        let targets = match (text(operation, "path"), get(operation, "value")) {
+            (None, Some(Value::Object(members))) => {
+                members.iter().map(|(path, value)| (Some(path.as_str()), Some(value))).collect()
+            }
+            target => vec![target],
+        };
+        for (path, value) in targets {
             let mut reader = Reader { kind, changes: Vec::new(), skips_invalid_items: true };
-            if reader.operation(&operation).is_ok() {
+            if reader.at(verb, path, value).is_ok() {
                 let concerns =
                     |change: &Change| change.path.first().is_some_and(|first| first.name == attribute);
                 found.extend(reader.changes.into_iter().filter(concerns));
@@ -63,6 +65,15 @@ pub(crate) fn of_attribute(kind: Kind, body: &Value, is_patch: bool, attribute: 
         }
     }
     found
+}
+
+fn verb_of(operation: &Value) -> Result<Verb, Problem> {
+    match text(operation, "op").unwrap_or_default().to_ascii_lowercase().as_str() {
+        "add" => Ok(Verb::Add),
+        "replace" => Ok(Verb::Replace),
+        "remove" => Ok(Verb::Remove),
+        _ => Err(Problem::syntax("op is one of add, replace and remove")),
+    }
 }
 
 struct Reader {
@@ -73,14 +84,11 @@ struct Reader {
 
 impl Reader {
     fn operation(&mut self, operation: &Value) -> Result<(), Problem> {
-        let verb = match text(operation, "op").unwrap_or_default().to_ascii_lowercase().as_str() {
-            "add" => Verb::Add,
-            "replace" => Verb::Replace,
-            "remove" => Verb::Remove,
-            _ => return Err(Problem::syntax("op is one of add, replace and remove")),
-        };
-        let value = get(operation, "value");
-        match text(operation, "path") {
+        self.at(verb_of(operation)?, text(operation, "path"), get(operation, "value"))
+    }
+
+    fn at(&mut self, verb: Verb, path: Option<&str>, value: Option<&Value>) -> Result<(), Problem> {
+        match path.filter(|path| !path.is_empty()) {
             Some(path) => self.one(verb, path.trim(), value),
             None if verb == Verb::Remove => Err(Problem::bad("noTarget", "remove needs a path")),
             None => self.each(verb, "", value.unwrap_or(&Value::Null)),
@@ -106,7 +114,8 @@ impl Reader {
         // Sub-attributes that are not named stay, except that a new manager inherits nothing from the previous one.
         let is_whole = last.is_list || (last.part("value").is_some() && get(value, "value").is_some());
         if verb != Verb::Remove && last.of == Type::Complex && value.is_object() && !is_whole {
-            return self.each(verb, &format!("{name}."), value);
+            // Padding would be copied for each sub-attribute.
+            return self.each(verb, &format!("{}.", name.trim_end()), value);
         }
         let value = if last.is_list && filter.is_none() && !value.is_null() {
             let all = items(value).iter().map(|item| canonical(last, item));

@@ -6,6 +6,8 @@
 mod activity;
 mod countries;
 mod credentials;
+#[cfg(test)]
+mod fuzz_tests;
 mod guard;
 mod kernel;
 mod open_connections;

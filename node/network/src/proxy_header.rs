@@ -19,14 +19,14 @@ const PEEK_PAUSE: Duration = Duration::from_millis(5);
 
 /// What the first bytes of a connection are.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-enum Start {
+pub(crate) enum Start {
     NoHeader,
     Incomplete,
     /// A header of this length, which may still be invalid.
     Header(usize),
 }
 
-fn classify(bytes: &[u8]) -> Start {
+pub(crate) fn classify(bytes: &[u8]) -> Start {
     if bytes.starts_with(v2::PROTOCOL_PREFIX) {
         return match bytes.get(V2_FIXED_BYTES - 2..V2_FIXED_BYTES) {
             Some(&[high, low]) => {
@@ -50,7 +50,7 @@ fn invalid(problem: impl ToString) -> io::Error {
     io::Error::new(io::ErrorKind::InvalidData, problem.to_string())
 }
 
-fn parse(header: &[u8]) -> io::Result<Option<SocketAddr>> {
+pub(crate) fn parse(header: &[u8]) -> io::Result<Option<SocketAddr>> {
     if header.starts_with(V1_PREFIX) {
         let parsed = v1::Header::try_from(header).map_err(invalid)?;
         return Ok(match parsed.addresses {

@@ -10,6 +10,8 @@ mod aliases;
 mod csv;
 mod decode;
 mod file;
+#[cfg(test)]
+mod fuzz_tests;
 mod json;
 mod number;
 mod structured;

@@ -2,6 +2,8 @@
 
 mod depth;
 mod error;
+#[cfg(test)]
+mod fuzz_tests;
 mod line;
 mod members;
 mod message;

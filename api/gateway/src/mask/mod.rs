@@ -1,6 +1,8 @@
 //! What a caller gets of an answer for which the evaluator has named masks. Start at `answer.rs`.
 
 mod answer;
+#[cfg(test)]
+mod fuzz_tests;
 mod parts;
 mod plan;
 mod roots;

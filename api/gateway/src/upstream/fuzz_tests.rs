@@ -1,65 +1,95 @@
-//! Random input for the parsers of events and messages. `PROPTEST_CASES=1000000` makes a long run of it.
+//! Random event streams and process output: reading them in pieces gives what splitting the whole text does.
 
 use bytes::Bytes;
-use proptest::collection::vec;
-use proptest::prelude::*;
-use proptest::sample::{Index, select};
-use serde_json::Value;
+use futures_util::FutureExt as _;
+use tokio::io::AsyncReadExt as _;
 
+use super::id_scanner::IdScanner;
+use super::lines::{Lines, OutputLine};
 use super::sse::{SseEvent, SseParser, TooLarge};
-use crate::json::Message;
+use crate::fuzz_kit::{JSON_WORDS, Rng, fuzz};
 
-const OF_EVENTS: &[&[u8]] = &[
-    b"data:",
-    b"id:",
-    b"retry:",
-    b"event:",
-    b"message",
-    b":",
-    b" ",
-    b"7",
-    b"\n",
-    b"\r",
-    b"\n\n",
-    b"\xef\xbb\xbf",
-    b"\xff",
-    b"\0",
+const EVENT_WORDS: &[&str] = &[
+    "data:", "\ndata: ", "data", "\nid:", "\nretry:", "\nevent:", "message", ":", " ", "7", "+", "é", "\n",
+    "\r", "\r\n", "\n\n", "\u{feff}", "\0",
 ];
-const OF_JSON: &[&str] =
-    &["", "{", "}", "[", "]", "\"", "\\", ",", ":", " ", "\n", "1", "\\u0061", "\"name\":2,", "null"];
-const MESSAGE: &str =
-    r#"{"jsonrpc":"2.0","id":1,"method":"m","params":{"name":"a\"}","arguments":{"x":[1,{"y":null}]}}}"#;
 
-fn events(bytes: &[u8], piece: usize) -> Vec<Result<SseEvent, TooLarge>> {
-    let (mut parser, mut found) = (SseParser::new(40), Vec::new());
-    for chunk in bytes.chunks(piece) {
+fn events(bytes: &[u8], piece_bytes: usize, event_bytes_max: usize) -> Vec<Result<SseEvent, TooLarge>> {
+    let (mut parser, mut found) = (SseParser::new(event_bytes_max), Vec::new());
+    for chunk in bytes.chunks(piece_bytes) {
         parser.push(&Bytes::copy_from_slice(chunk));
         found.extend(std::iter::from_fn(|| parser.next().transpose()));
     }
     found
 }
 
-proptest! {
-    #[test]
-    fn events_do_not_depend_on_how_a_stream_is_cut(parts in vec(select(OF_EVENTS), 0..80), piece in 1..9_usize) {
-        let bytes = [b"\xef\xbb\xbf\n", parts.concat().as_slice()].concat();
-        prop_assert_eq!(events(&bytes, piece), events(&bytes, usize::MAX));
-    }
+fn naive_events(text: &str) -> Vec<Result<SseEvent, TooLarge>> {
+    let text = text.strip_prefix('\u{feff}').unwrap_or(text).replace("\r\n", "\n").replace('\r', "\n");
+    let lines: Vec<&str> = text.lines().collect();
+    let mut blocks: Vec<&[&str]> = lines.split(|line| line.is_empty()).collect();
+    blocks.pop();
+    let all = blocks.into_iter().filter(|block| !block.is_empty()).map(|block| {
+        let values = |name: &'static str| {
+            let fields = block.iter().map(|&line| line.split_once(':').unwrap_or((line, "")));
+            fields
+                .filter(move |field| field.0 == name)
+                .map(|(_, value)| value.strip_prefix(' ').unwrap_or(value))
+        };
+        let data: Vec<&str> = values("data").collect();
+        let is_message = matches!(values("event").next_back(), None | Some("" | "message"));
+        SseEvent {
+            data: (is_message && !data.is_empty()).then(|| data.join("\n").into()),
+            id: values("id").rfind(|id| !id.contains('\0')).map(str::to_owned),
+            retry_ms: values("retry").rev().filter(|ms| !ms.starts_with('+')).find_map(|ms| ms.parse().ok()),
+        }
+    });
+    all.filter(|event| *event != SseEvent::default()).map(Ok).collect()
+}
 
-    #[test]
-    fn a_message_that_is_taken_means_what_its_text_does(edits in vec((any::<Index>(), 0..2_usize, select(OF_JSON)), 0..4)) {
-        let mut text = MESSAGE.to_owned();
-        for (at, length, part) in edits {
-            let at = at.index(text.len());
-            text.replace_range(at..at + length, part);
-        }
-        if let Ok(message) = Message::parse(text.clone()) {
-            let (meant, line): (Value, _) = (serde_json::from_str(&text)?, message.object.to_line().into_bytes());
-            prop_assert!(!line.contains(&b'\n'));
-            prop_assert_eq!(&serde_json::from_slice::<Value>(&line)?, &meant);
-            if let Some(name) = message.params().and_then(|params| params.text("name")) {
-                prop_assert_eq!(&meant["params"]["name"], &name);
-            }
-        }
+fn check_events(rng: &mut Rng) {
+    let text = rng.some(EVENT_WORDS, 60).concat();
+    let text = rng.varied(&text, EVENT_WORDS);
+    let bytes = rng.corrupted(text.as_bytes());
+    let (text, piece_bytes) = (String::from_utf8_lossy(&bytes), 1 + rng.below(8) + bytes.len() / 200);
+    assert_eq!(events(&bytes, piece_bytes, usize::MAX), naive_events(&text), "{text:?}");
+    // A byte order mark counts towards the limit until its line is complete.
+    let bytes = [b"\n", bytes.as_slice()].concat();
+    let bounded = events(&bytes, piece_bytes, 40);
+    assert_eq!(bounded, events(&bytes, usize::MAX, 40), "{text:?}");
+    let mut data = bounded.into_iter().filter_map(|event| event.ok()?.data);
+    assert!(data.all(|data| data.chars().count() <= 40), "{text:?}");
+}
+
+fn check_lines(rng: &mut Rng) {
+    let (id, is_request) = (rng.next(), rng.percent(30));
+    let content = rng.json(3, &["id", "method"], &[r#""\",\"id\":1""#]);
+    let name = if is_request { "method" } else { "result" };
+    let mut members =
+        [format!(r#""id": {id}"#), format!(r#""{name}":{content}"#), r#""jsonrpc":"2.0""#.into()];
+    rng.shuffle(&mut members);
+    let message = format!("{{{}}}\n", members.join(",").replace('\n', " "));
+    assert_eq!(IdScanner::scan(&message), (!is_request).then_some(id), "{message}");
+
+    let text = rng.varied(&message.repeat(2), JSON_WORDS);
+    let (bytes, bytes_max) = (rng.corrupted(text.as_bytes()), message.len() - rng.below(3));
+    let (first, second) = bytes.split_at(rng.below(bytes.len() + 1));
+    let mut lines = Lines::new(first.chain(second), bytes_max);
+    for line in bytes.split_inclusive(|byte| *byte == b'\n') {
+        let line = line.strip_suffix(b"\n").unwrap_or(line);
+        let text = String::from_utf8_lossy(line).into_owned();
+        let expected = match line.len() > bytes_max {
+            true => OutputLine::TooLong { answered_id: IdScanner::scan(&text) },
+            false => OutputLine::Text(text),
+        };
+        assert_eq!(lines.next().now_or_never().unwrap(), Some(expected));
     }
+    assert_eq!(lines.next().now_or_never().unwrap(), None);
+}
+
+#[test]
+fn fuzz_parser_streams_do_not_depend_on_how_they_are_cut() {
+    fuzz(300, |rng| {
+        check_events(rng);
+        check_lines(rng);
+    });
 }

@@ -5,6 +5,7 @@ mod bodies;
 mod bounds;
 mod calls;
 mod documents;
+mod fuzz;
 mod paths;
 mod responses;
 mod swagger;

@@ -58,6 +58,14 @@ fn aliases_are_bounded() {
 }
 
 #[test]
+fn prefixes_of_tags_are_bounded() {
+    edge(1023, |n| {
+        let (prefix, tagged) = ("z".repeat((64 << 10) - 32), "!t 1,".repeat(n));
+        Api::read(format!("%TAG ! {prefix}\n---\nopenapi: 3.1\na: [{tagged}]").as_bytes()).is_ok()
+    });
+}
+
+#[test]
 fn depth_is_bounded_also_through_aliases() {
     let nested = |n, inner| format!("{}{inner}{}", "[".repeat(n), "]".repeat(n));
     let is_read = |text: String| Api::read(format!("openapi: 3.1\n{text}").as_bytes()).is_ok();

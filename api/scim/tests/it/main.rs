@@ -9,6 +9,7 @@
 
 mod bounds;
 mod bulk;
+mod fuzz;
 mod memory;
 mod peer;
 mod removals;
