@@ -9,6 +9,7 @@ mod dist;
 mod docs;
 mod fault_soak;
 mod fault_tools;
+mod fuzz_targets;
 mod layout;
 mod measurement;
 mod membership;

@@ -7,6 +7,7 @@ use anyhow::{Context as _, Result, bail};
 use clap::Args;
 
 use crate::fault_soak::FaultSoak;
+use crate::fuzz_targets::{self, Selection};
 use crate::membership;
 use crate::run::{self, Cmd};
 use crate::{upgrade_soak, workspace};
@@ -28,6 +29,8 @@ const KILLS: u64 = 100;
 const POWER_CUTS: u64 = 20;
 /// Duration of each target of `--policy`.
 const POLICY_SECONDS: &str = "120";
+/// Duration of each target of `--parsers`.
+const PARSERS_SECONDS: &str = "600";
 
 #[derive(Args)]
 pub struct SoakArgs {
@@ -68,6 +71,10 @@ pub struct SoakArgs {
     /// each target for that many seconds.
     #[arg(long, value_name = "SECONDS", num_args = 0..=1, default_missing_value = POLICY_SECONDS)]
     policy: Option<u64>,
+    /// Fuzzes the parsers of callers' and upstreams' input with new seeds: each target for that many seconds.
+    #[arg(long, value_name = "SECONDS", num_args = 0..=1, default_missing_value = PARSERS_SECONDS)]
+    #[arg(conflicts_with_all = ["minutes", "faults", "mutants", "membership", "join", "policy", "years", "upgrade_from"])]
+    parsers: Option<u64>,
     /// Runs a simulated company for that many years, and fails on a refusal or on state that grows with time. Its
     /// other flags, such as `--people N` and `--output json`, come last; `-- --help` lists them.
     #[arg(long, conflicts_with_all = ["minutes", "faults", "mutants", "membership", "join", "policy"])]
@@ -89,7 +96,10 @@ pub fn soak(args: &SoakArgs) -> Result<ExitCode> {
         return membership::join(event_counts);
     }
     if let Some(seconds) = args.policy {
-        return policy(seconds);
+        return with_new_seeds(Selection::Policy, seconds);
+    }
+    if let Some(seconds) = args.parsers {
+        return with_new_seeds(Selection::Parsers, seconds);
     }
     if let Some(years) = args.years {
         return company(years, args);
@@ -118,16 +128,8 @@ fn new_seed(per_second: u64) -> String {
     epoch.saturating_mul(per_second).to_string()
 }
 
-/// Runs the tests named `fuzz_…` of the normal run, for longer.
-fn policy(seconds: u64) -> Result<ExitCode> {
-    run::say(&format!("each fuzz target runs for {seconds} seconds; one that fails names its seed"));
-    // The build covers the whole workspace, as in `test`. A single package would be rebuilt with other features.
-    let status = Cmd::new(workspace::cargo())
-        .args(["test", "--workspace", "--test", "it", "--", "::fuzz_", "--show-output"])
-        .env("ONLY1MCP_FUZZ_SECONDS", seconds.to_string())
-        .env("ONLY1MCP_FUZZ_FROM", new_seed(10_000_000))
-        .status()?;
-    Ok(run::code_of(status))
+fn with_new_seeds(selection: Selection, seconds: u64) -> Result<ExitCode> {
+    fuzz_targets::run(selection, seconds, &new_seed(10_000_000)).map(run::code_of)
 }
 
 fn company(years: u64, args: &SoakArgs) -> Result<ExitCode> {
@@ -201,6 +203,14 @@ mod tests {
     struct Cli {
         #[command(flatten)]
         soak: SoakArgs,
+    }
+
+    #[test]
+    fn parsers_run_for_ten_minutes_by_default() {
+        let seconds = |line: &str| Cli::try_parse_from(line.split(' ')).ok().and_then(|cli| cli.soak.parsers);
+        assert_eq!(seconds("soak --parsers"), Some(600));
+        assert_eq!(seconds("soak --parsers 5"), Some(5));
+        assert_eq!(seconds("soak --parsers --policy"), None);
     }
 
     #[test]

@@ -9,12 +9,17 @@ use clap::Args;
 use super::runner::Runner;
 use super::tier::Tier;
 use super::timings;
+use crate::fuzz_targets::{self, Selection};
 use crate::run::{self, Cmd, say};
 use crate::{check, fault_tools, peers, workspace};
 
+/// Duration of each fuzz target in `--all`.
+const FUZZ_SECONDS: u64 = 20;
+
 #[derive(Args)]
 pub struct TestArgs {
-    /// Runs the default, extended and fault tests, then checks the links in doc comments. Needs root and Linux.
+    /// Runs the default, extended and fault tests, runs the fuzz targets for longer, and checks the links in doc
+    /// comments. Needs root and Linux.
     #[arg(long, group = "tier")]
     all: bool,
     /// Runs only the extended tests: most simulation seeds and oracle cases, Kubernetes, packages, long scenarios.
@@ -61,6 +66,7 @@ pub fn test(args: &TestArgs) -> Result<ExitCode> {
         durations.extend(timings);
     }
     if args.all {
+        steps.push(("fuzz targets".to_owned(), fuzz_targets::run(Selection::All, FUZZ_SECONDS, "0")?));
         steps.push(("links in doc comments".to_owned(), check::documentation().status()?));
         for (step, status) in &steps {
             say(&format!("{step}: {}", if status.success() { "passed" } else { "FAILED" }));
