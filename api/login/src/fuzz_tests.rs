@@ -36,8 +36,8 @@ fn fuzz_parser_login_requests_keep_their_values() {
         let (some, others) = cookies.split_at(rng.below(cookies.len()));
         let head = http::Request::post(format!("/token?state={}", encoded(&state)))
             .header(AUTHORIZATION, format!("{} {basic}", rng.pick(&["Basic", "basic "])))
-            .header(COOKIE, some.join("; "))
-            .header(COOKIE, others.join(";"));
+            .header(COOKIE, some.join("; ").into_bytes())
+            .header(COOKIE, others.join(";").into_bytes());
         let request = read(head, format!("{noise}&st%61te={}", encoded(repeated)));
         assert_eq!(request.get("state"), if *repeated == state { state.as_str() } else { "" }, "{noise}");
         assert_eq!((request.client_id(), request.client_secret()), (id, secret));

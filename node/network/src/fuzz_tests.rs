@@ -22,7 +22,7 @@ fn check_forwarded_for(rng: &mut Rng, client: SocketAddr) {
     };
     let (proxy, mut headers) = (IpAddr::from([10, 0, 0, 1]), HeaderMap::new());
     let claim = rng.varied("198.51.100.1, [2001:db8::1]:80, ::ffff:10.0.0.3", WORDS);
-    headers.append("x-forwarded-for", HeaderValue::from_str(&claim).unwrap());
+    headers.append("x-forwarded-for", HeaderValue::from_bytes(claim.as_bytes()).unwrap());
     assert_eq!(proxies.client(client.ip(), &headers), Ok(client.ip()), "{claim}");
     if let Ok(claimed) = proxies.client(proxy, &headers) {
         assert_eq!(claimed, claimed.to_canonical(), "{claim}");
@@ -30,7 +30,7 @@ fn check_forwarded_for(rng: &mut Rng, client: SocketAddr) {
     let entry = rng.pick(&[client.to_string(), client.ip().to_string()]);
     let hops = rng.some(&[", 10.0.0.2", ",[::ffff:10.0.0.3]", ",\t10.0.0.4:80", ",", "\n"], 4).concat();
     for line in [&claim, rng.pick(&[",", ", ", "\n"]), &entry, &hops].concat().lines() {
-        headers.append("x-forwarded-for", HeaderValue::from_str(line).unwrap());
+        headers.append("x-forwarded-for", HeaderValue::from_bytes(line.as_bytes()).unwrap());
     }
     assert_eq!(proxies.client(proxy, &headers), Ok(client.ip()), "{headers:?}");
 }

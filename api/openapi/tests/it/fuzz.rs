@@ -19,8 +19,8 @@ paths:
   /files/{id}/{+q}:
     put:
       parameters:
-        - &p {in: path, name: id, style: label, explode: true}
-        - {<<: *p, in: header, name: h, style: simple}
+        - &p {in: path, name: id, style: simple, explode: true}
+        - {<<: *p, in: header, name: h}
       requestBody: {content: {application/json: {schema: {$ref: '#/components/schemas/A'}}}}
 components:
   schemas:

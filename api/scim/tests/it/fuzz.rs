@@ -82,6 +82,8 @@ async fn check_patch(rng: &mut Rng, store: &Memory, user: &str) -> bool {
     let mut patched = store.get(user).await;
     let (_, again) = store.send("PUT", user, &patched).await;
     patched["meta"] = again["meta"].clone();
+    // A PUT writes the default if the patch has removed the attribute.
+    patched["active"] = (patched["active"] != false).into();
     assert_eq!(again, patched, "{body}");
     status < 300
 }
