@@ -29,7 +29,7 @@ fn check_forwarded_for(rng: &mut Rng, client: SocketAddr) {
     }
     let entry = rng.pick(&[client.to_string(), client.ip().to_string()]);
     let hops = rng.some(&[", 10.0.0.2", ",[::ffff:10.0.0.3]", ",\t10.0.0.4:80", ",", "\n"], 4).concat();
-    for line in [&claim, rng.pick(&[",", ", ", "\n"]), &entry, &hops].concat().lines() {
+    for line in [claim.as_str(), rng.pick(&[",", ", ", "\n"]), &entry, &hops].concat().lines() {
         headers.append("x-forwarded-for", HeaderValue::from_bytes(line.as_bytes()).unwrap());
     }
     assert_eq!(proxies.client(proxy, &headers), Ok(client.ip()), "{headers:?}");
