@@ -359,7 +359,8 @@ impl Applier {
 
     /// Compiles the plan's inspection rules. It must follow the dry run, which checks their number and size.
     async fn compile_rules(&self, plan: &Plan) -> Result<(), AdminError> {
-        for needed in &plan.needed {
+        // One pattern can take seconds, which a caller who may only read must not cause.
+        for needed in plan.needed.iter().filter(|needed| !needed.forbidden) {
             let RecordWrite::Put { record, .. } = &needed.write else { continue };
             let AnyRecord::InspectionRule(rule) = &**record else { continue };
             let (rule, place) = (rule.clone(), (needed.name.kind.clone(), needed.name.name.clone()));

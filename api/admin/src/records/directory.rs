@@ -17,7 +17,9 @@ impl RecordContext<'_> {
     pub(super) fn follow_directory(&self, record: &mut AnyRecord, warnings: &mut Vec<String>) -> bool {
         let (state, name) = (&*self.view.state, record.name());
         let mut warn = |text: &str| warnings.push(format!("{} {}: {text}", name.kind, name.name));
-        if let AnyRecord::Principal(person) = record {
+        if let AnyRecord::Principal(person) = record
+            && !is_gone(state, &person.tenant, &person.id)
+        {
             let wanted = person.clone();
             self.keep_owned_fields(person);
             if *person != wanted {
@@ -26,6 +28,10 @@ impl RecordContext<'_> {
             return true;
         }
         let why = match record {
+            AnyRecord::Principal(_) => "the person with this generated id was deleted",
+            AnyRecord::Grant(grant) if is_gone(state, &grant.tenant, &grant.principal) => {
+                "its principal was deleted"
+            }
             AnyRecord::Grant(grant) if grant.is_from_group() => {
                 "it came from a group at an identity provider"
             }
@@ -92,6 +98,17 @@ impl RecordContext<'_> {
         let need = RequiredAuthority::InTenant(Permission::GlobalAdmin);
         self.core.authorize_need(self.call, self.view, tenant, &need)
     }
+}
+
+/// Whether the id was generated for a person who has been deleted. Only an old export names it, and the record would
+/// pass its grants to the next holder of its address.
+fn is_gone(state: &State, tenant: &TenantId, id: &PrincipalId) -> bool {
+    const GENERATED_DIGITS_MIN: usize = 10;
+    let number = id.as_str().rsplit('-').next().unwrap_or_default();
+    number.len() >= GENERATED_DIGITS_MIN
+        && number.bytes().all(|byte| byte.is_ascii_hexdigit())
+        && state.vacated_at(tenant, id).is_some()
+        && !state.principals.contains_key(&(tenant.clone(), id.clone()))
 }
 
 fn is_provisioned(state: &State, provider: &Provider, id: &PrincipalId) -> bool {

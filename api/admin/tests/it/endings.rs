@@ -154,3 +154,14 @@ async fn own_costs_exclude_those_of_an_earlier_holder() {
         replace(&world, "ann").await;
     }
 }
+
+#[tokio::test]
+async fn old_export_restores_no_deleted_person_with_a_generated_id() {
+    let (world, id) = (world().await, "sso-01234567ab");
+    let export = format!("principals: [{{id: {id}}}]\ngrants: [{{principal: {id}, role: admin}}]");
+    assert_eq!(apply(&world, &export).await.differences.len(), 2);
+    let delete = pb::DeletePrincipalRequest { principal: id.into(), ..Default::default() };
+    world.principals(world.key("acme/admin")).delete_principal(delete).await.unwrap();
+    let answer = apply(&world, &export).await;
+    assert_eq!((answer.differences.len(), answer.warnings.len()), (0, 2), "{answer:?}");
+}

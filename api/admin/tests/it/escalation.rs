@@ -73,3 +73,19 @@ async fn author_of_an_offer_is_no_difference_to_its_file() {
     apply(&world, offer).await;
     assert_eq!(world.memory.state().plain.access_offers, stored);
 }
+
+#[tokio::test]
+async fn dry_run_of_a_reader_compiles_no_inspection_rule() {
+    let world = world().await;
+    apply(
+        &world,
+        "roles: [{id: reader, permissions: [GlobalRead]}]\ngrants: [{principal: ann, role: reader}]",
+    )
+    .await;
+    let rule = "inspection_rules: [{id: r, tools: '*', action: mask, patterns: ['(']}]";
+    let file = only1mcp_files::read("f.yaml", rule, "acme", &crate::records::Nothing).unwrap();
+    let request = pb::ApplyRequest { dry_run: true, ..file.request() };
+    let compiled = world.records(world.key("acme/admin")).apply(request.clone()).await;
+    assert_eq!(code(&compiled.unwrap_err()), "INVALID");
+    world.records(&world.make_key("acme", "ann").await).apply(request).await.unwrap();
+}

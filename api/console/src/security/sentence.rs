@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use maud::{Markup, html};
 use only1mcp_client::AdminClient;
 use only1mcp_client::audit::Event;
-use only1mcp_domain::activity::{KEY_REFUSED_ACTION, KEY_RESUMED_ACTION};
+use only1mcp_domain::activity::{KEY_EXPOSED_ACTION, KEY_REFUSED_ACTION, KEY_RESUMED_ACTION};
 use only1mcp_domain::audit::{EventActor, EventOutcome};
 use only1mcp_text::visible;
 use serde_json::Value;
@@ -176,6 +176,7 @@ impl Narrator {
             "incident.put" if event.detail("step") == "close" => {
                 return ("closed incident", "close incident", code(&resource.id));
             }
+            KEY_EXPOSED_ACTION => return ("exposed the key", "expose the key", code(&resource.id)),
             KEY_RESUMED_ACTION => return ("used the idle key", "use the idle key", code(&resource.id)),
             "admin.control.change" | "admin.control.unmet" => {
                 let status = event.detail("status").replace("none", "not checked").replace('_', " ");

@@ -24,7 +24,7 @@ pub struct Credential {
     /// The keyed hash of an open invitation; empty if there is none.
     pub invitation: String,
     pub invited_at_ms: u64,
-    /// Who issued the invitation. Feature level 25.
+    /// Who issued the latest invitation, and so may know the password. Feature level 25.
     pub issued_by: Option<Box<Issuer>>,
     /// Failures in a row, by the name of their counter.
     pub failures: BTreeMap<String, u32>,

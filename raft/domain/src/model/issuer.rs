@@ -23,7 +23,7 @@ pub struct Issuer {
     pub conditions_met: ConditionsMet,
     /// The principal's grants that did not count for its credential.
     pub excluded_grants: Vec<GrantId>,
-    /// The credential gives nothing beyond this time, because it was itself issued with rights that expire.
+    /// The final date of the credential, beyond which it gives nothing.
     pub until: Option<TimestampMs>,
     /// The request had `GlobalAdmin` without expiry or limits.
     pub administrator: bool,

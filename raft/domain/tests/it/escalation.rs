@@ -1,7 +1,7 @@
 //! P10 for grants, roles, offers, mappings and invitations: each known way to gain rights, beside the use that must work.
 
 use only1mcp_domain::Rejection;
-use only1mcp_domain::command::{Actor, Command, RecordCommand};
+use only1mcp_domain::command::{Actor, Changes, Command, RecordChange, RecordCommand, RecordWrite};
 use only1mcp_domain::decide::Context;
 use only1mcp_domain::ids::{Digest, ProjectId, RecordId};
 use only1mcp_domain::limits::*;
@@ -65,6 +65,20 @@ pub fn create(key: ApiKey) -> Command {
 
 pub fn revoke_grant(id: &str) -> Command {
     Command::Record(RecordCommand::RevokeGrant { tenant: tenant_id("acme"), grant: grant_id(id) })
+}
+
+fn delete(kind: &str, name: &str) -> Command {
+    let write = RecordWrite::Delete {
+        kind: kind.to_owned(),
+        tenant: tenant_id("acme"),
+        name: name.to_owned(),
+        if_revision: None,
+    };
+    Command::Change(Changes {
+        source: None,
+        take_over: false,
+        list: vec![RecordChange { write, signature: None }],
+    })
 }
 
 pub fn with_mfa() -> Constraints {
@@ -241,6 +255,50 @@ fn lead_who_is_on_call_puts_others_on_call() {
 }
 
 #[test]
+fn lead_does_not_remove_an_offer_to_join_its_role() {
+    let (mut world, lena) = (world(), by("lena"));
+    world.must(put(break_glass("admin")));
+    refused(&world, &lena, delete("access_offer", "emergency"), "GlobalAdmin");
+    refused(&world, &lena, put(break_glass("approver")), "GlobalAdmin");
+    refused(&world, &lena, delete("role", "on-call"), "in use by access_offer emergency");
+    allowed(&mut world, &lena, put(on_approval("approver", &["desk"])));
+    allowed(&mut world, &lena, delete("access_offer", "request"));
+}
+
+#[test]
+fn approver_does_not_decide_for_an_account_that_they_set_up() {
+    let step = |step| {
+        let (tenant, id) = (tenant_id("acme"), RecordId::new("a").unwrap());
+        Command::Approval(Box::new(ApprovalChange { tenant, id, step }))
+    };
+    for invites in [true, false] {
+        let mut world = world();
+        world.must(put(on_approval("admin", &["desk", "lead"])));
+        if invites {
+            allowed(&mut world, &by("dana"), reset("noor", true));
+            let accepted = accept(&world, "noor");
+            allowed(&mut world, &node(1), accepted);
+        } else {
+            allowed(&mut world, &by("dana"), create(key("acme", "noor", "seen")));
+        }
+        let wanted = ApprovalSubject::Role(role_id("admin"));
+        allowed(
+            &mut world,
+            &by("noor"),
+            step(ApprovalStep::Ask { wanted, for_ms: HOUR_MS, reason: "outage".to_owned() }),
+        );
+        let approve = step(ApprovalStep::Decide {
+            approves: true,
+            reason: String::new(),
+            standing_ms: 0,
+            on_behalf_of: None,
+        });
+        refused(&world, &by("dana"), approve.clone(), "another approver");
+        allowed(&mut world, &by("lena"), approve);
+    }
+}
+
+#[test]
 fn break_glass_leaves_no_rights_behind() {
     let mut world = world();
     world.must(put(break_glass("admin")));
@@ -260,6 +318,7 @@ fn break_glass_leaves_no_rights_behind() {
         put(Provider { issuer: "https://other.example".to_owned(), ..provider() }),
         put(Link { tenant, id, provider: provider().id, principal: principal_id("ann") }),
         put(policy()),
+        delete("access_offer", "emergency"),
         create(key("acme", "ann", "new")),
         reset("ann", true),
     ] {
@@ -273,7 +332,15 @@ fn break_glass_leaves_no_rights_behind() {
     let as_ann = Actor { key: Some(key_id("short")), ..by("ann") };
     refused(&world, &as_ann, put(role_for("noor", "admin")), "expiry");
     refused(&world, &as_ann, create(key("acme", "ann", "long")), "expiry");
-    allowed(&mut world, &as_ann, put(AccessOffer { askers: vec![role_id("desk")], ..break_glass("admin") }));
+    allowed(
+        &mut world,
+        &as_ann,
+        put(AccessOffer {
+            id: RecordId::new("own").unwrap(),
+            askers: vec![role_id("desk")],
+            ..break_glass("admin")
+        }),
+    );
     pass_ms(&mut world, 2 * HOUR_MS);
     refused(&world, &by("dana"), take("b", "admin"), "wrote the offer");
     world.assert_mirrored();

@@ -138,3 +138,15 @@ fn key_of_a_colleague_is_no_way_around_rules() {
         refused(&world, &by("dana"), issue(), why);
     }
 }
+
+#[test]
+fn key_with_a_final_date_creates_no_credential_beyond_it() {
+    let mut world = world();
+    let terms = KeyTerms { renewable_until: hours(2), ..KeyTerms::default() }.boxed();
+    world.must(create(ApiKey { expires_at: hours(1), terms, ..key("acme", "dana", "short") }));
+    let short = using(&world, "short");
+    refused(&world, &short, create(key("acme", "dana", "new")), "expiry");
+    refused(&world, &short, reset("dana", true), "expiry");
+    refused(&world, &short, rotate(&world, "key-dana", "new", None), "lasts as long");
+    allowed(&mut world, &short, create(ApiKey { expires_at: hours(2), ..key("acme", "dana", "new") }));
+}

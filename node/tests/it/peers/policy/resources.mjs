@@ -27,7 +27,7 @@ for (const uri of ['git://p/ops%2Ftools/src%2fmain.rs?ref=a..b', 'urn:isbn:1', '
 await assert.rejects(read('file:///My%20Docs/%2e%2e/payroll'), coded('argument_not_allowed'));
 await assert.rejects(read('git://p/ops%2Fvault/key'), coded('explicit_deny'));
 await assert.rejects(read('git://p//plans?'), (error) => error.data.approval.rule === 'plans');
-assert.equal(await read('file:///My%20Docs//st%61ff#a'), '{"name":"Ann"}');
+assert.equal(await read('file:///My%20Docs/st%61ff#a'), '{"name":"Ann"}');
 await read('file:///My%20Docs/%69nbox%2F1');
 assert.equal((await ctl(`flow list --tenant ${tenant}`))[0].calls[0].item, 'up__file:///My%20Docs/inbox%2F1');
 

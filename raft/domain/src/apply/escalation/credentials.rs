@@ -57,13 +57,10 @@ fn escaped_rule<'s>(rights: Rights<'s>, issuer: &PrincipalId, owner: &PrincipalI
     ids.chain(inspections.map(|rule| rule.id.as_str())).next()
 }
 
-/// Whether the request is the owner's, with a credential that has all of the owner's roles and that nobody else has seen.
+/// Whether the request is the owner's, with a credential that is not limited.
 fn is_by_owner(change: &Change<'_>, tenant: &TenantId, owner: &PrincipalId) -> bool {
     change.requesters().all(|one| one == (tenant, owner))
-        && change
-            .judged_by()
-            .key_of(change.actor())
-            .is_none_or(|key| !key.is_scoped() && key.issuer().is_none())
+        && change.judged_by().key_of(change.actor()).is_none_or(|key| !key.is_limited())
 }
 
 /// The issuer of the key that the request used. That issuer may also see the secrets that the request returns.
@@ -129,7 +126,9 @@ pub(in crate::apply) fn inviter(
     invited: &PrincipalId,
 ) -> Option<Box<Issuer>> {
     change.checks_escalation().then(|| {
-        let actor = Issuer::of(change.judged_by(), change.actor());
+        let entitled = change.entitlement(tenant);
+        let actor =
+            entitled.map_or_else(|_| Issuer::of(change.judged_by(), change.actor()), |found| found.issuer);
         Box::new(earlier_issuer(change).filter(|_| actor.is(tenant, invited)).unwrap_or(actor))
     })
 }

@@ -50,7 +50,7 @@ impl Issuer {
         let record = state.principals.get(&(tenant.clone(), principal.clone()));
         Self {
             principal_created_at: record.map(|record| record.value.created_at).unwrap_or_default(),
-            until: key.filter(|key| key.issuer().is_some()).and_then(ApiKey::renewable_until),
+            until: key.and_then(ApiKey::renewable_until),
             administrator: false,
             tenant,
             principal,

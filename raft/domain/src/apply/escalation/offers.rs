@@ -5,8 +5,10 @@ use super::terms::Terms;
 use crate::apply::change::Change;
 use crate::apply::records::fits_row;
 use crate::apply::validate::Check;
-use crate::model::{AccessOffer, Approval, ApprovalSubject, Grant};
+use crate::limits;
+use crate::model::{AccessOffer, ApiKey, Approval, ApprovalSubject, Grant, Issuer};
 use crate::outcome::Rejection;
+use crate::state::State;
 
 /// Checks a new or changed offer, and returns it with its author.
 pub(in crate::apply) fn issue(
@@ -16,11 +18,7 @@ pub(in crate::apply) fn issue(
 ) -> Result<AccessOffer, Rejection> {
     let (entitled, rights) = (change.entitlement(&new.tenant)?, change.rights(&new.tenant));
     if !entitled.is_administrator() {
-        // Narrowing an offer during an emergency must not make it depend on the emergency's rights.
-        if let Some(old) = old.filter(|old| is_narrower(new, old)) {
-            let offer = AccessOffer { issued_by: old.issued_by.clone(), ..new.clone() };
-            return fits_row(&offer).map(|()| offer);
-        }
+        old.map_or(Ok(()), |old| check_withdrawal(change, old))?;
         let given = rights.with_reach(rights.of_offer(new, &Terms::until(Some(change.now())))?)?;
         entitled.check(&[], &given, Recipient::Other)?;
     }
@@ -28,15 +26,43 @@ pub(in crate::apply) fn issue(
     fits_row(&offer).map(|()| offer)
 }
 
-fn is_narrower(new: &AccessOffer, old: &AccessOffer) -> bool {
-    fn is_part<T: PartialEq>(part: &[T], whole: &[T]) -> bool {
-        part.iter().all(|one| whole.contains(one))
+/// Checks the change or deletion of somebody else's offer. Otherwise one could remove it, join the roles that it named,
+/// and wait for the configuration to be applied again.
+pub(super) fn check_withdrawal(change: &Change<'_>, offer: &AccessOffer) -> Check {
+    let entitled = change.entitlement(&offer.tenant)?;
+    let Issuer { tenant, principal, administrator, .. } = &entitled.issuer;
+    if *administrator
+        || offer
+            .issued_by
+            .as_ref()
+            .is_some_and(|author| author.is(tenant, principal) && !author.administrator)
+    {
+        return Ok(());
     }
-    is_part(&new.roles, &old.roles)
-        && is_part(&new.tools, &old.tools)
-        && (old.askers.is_empty() || (!new.askers.is_empty() && is_part(&new.askers, &old.askers)))
-        && (&new.approvers, new.break_glass) == (&old.approvers, old.break_glass)
-        && new.for_ms_max <= old.for_ms_max
+    let offered = entitled.rights.with_reach(entitled.rights.of_offer(offer, &Terms::default())?)?;
+    advise(
+        entitled.check(&[], &offered, Recipient::Other),
+        "changing or deleting an offer needs all that it offers",
+    )
+}
+
+/// Whether the approver may know a secret of the requester, and so could have made the request.
+fn could_have_asked(state: &State, approval: &Approval) -> bool {
+    /// A longer chain of inviters is a cycle.
+    const INVITERS_MAX: usize = 8;
+    let is_approver = |issuer: &Issuer| issuer.name() == approval.decided_by;
+    let mut person = approval.principal.clone();
+    for _ in 0..INVITERS_MAX {
+        if state.keys_of(&approval.tenant, &person).filter_map(ApiKey::issuer).any(is_approver) {
+            return true;
+        }
+        match state.credential(&approval.tenant, &person).issued_by {
+            Some(inviter) if is_approver(&inviter) => return true,
+            Some(inviter) if !inviter.administrator => person = inviter.principal,
+            Some(_) | None => return false,
+        }
+    }
+    true
 }
 
 /// Checks that the offer's author could give this grant now. An administrator's offer is the tenant's policy: it outlasts
@@ -45,11 +71,15 @@ pub(in crate::apply) fn check_redemption(change: &Change<'_>, approval: &Approva
     let tenant = &approval.tenant;
     let offer = change.state.plain.access_offers.get(&(tenant.clone(), (&approval.rule).into()));
     let offer = offer.map(|offer| &offer.value).filter(|offer| offer.offers(&approval.wanted));
-    let Some((offer, author)) = offer.and_then(|offer| Some((offer, offer.issued_by.as_deref()?))) else {
+    let Some(offer) = offer.filter(|_| change.state.feature_level() >= limits::FEATURE_LEVEL_AUTHORITY)
+    else {
         return Ok(());
     };
-    let is_own = author.is(tenant, &approval.principal);
-    if author.administrator && !is_own && approval.decided_by != author.name() {
+    let is_own = |author: &Issuer| author.is(tenant, &approval.principal);
+    let author = offer.issued_by.as_deref();
+    let author = author.filter(|one| !one.administrator || is_own(one) || approval.decided_by == one.name());
+    let lacks_second_person = !offer.break_glass && could_have_asked(change.state, approval);
+    if author.is_none() && !lacks_second_person {
         return Ok(());
     }
     let rights = change.rights(tenant);
@@ -60,7 +90,15 @@ pub(in crate::apply) fn check_redemption(change: &Change<'_>, approval: &Approva
         wanted.tools.extend(offer.tools.iter().find(|tools| tools.matches(item)).cloned());
     }
     let given = rights.with_reach(rights.of_offer(&wanted, &Terms::until(grant.expires_at))?)?;
-    let checked = Entitlement::of(author, rights)?.check(&[], &given, Recipient::issuer_if(is_own));
+    if lacks_second_person {
+        let checked = change.entitlement(tenant)?.check(&[], &given, Recipient::Other);
+        advise(
+            checked,
+            "the approver invited the requester or issued their key, so another approver must decide",
+        )?;
+    }
+    let Some(author) = author else { return Ok(()) };
+    let checked = Entitlement::of(author, rights)?.check(&[], &given, Recipient::issuer_if(is_own(author)));
     advise(
         checked,
         &format!("that principal wrote the offer {}, so ask an administrator to update it", offer.id),

@@ -2,13 +2,13 @@
 
 use std::collections::BTreeMap;
 
-use super::credentials;
 use super::entitlement::{Recipient, advise};
 use super::rights::{Right, Rights, Source};
 use super::terms::Terms;
+use super::{credentials, offers};
 use crate::apply::change::Change;
 use crate::apply::holdings::reachable_roles;
-use crate::apply::records::Kind;
+use crate::apply::records::{Kind, referrer};
 use crate::apply::validate::Check;
 use crate::command::Command;
 use crate::ids::{PrincipalId, TenantId};
@@ -22,12 +22,23 @@ pub(in crate::apply) fn check_put<T: Kind>(change: &Change<'_>, record: &T) -> C
     if is_by_request(change) { check(change, &record.clone().into()) } else { Ok(()) }
 }
 
-/// Checks the deletion of a record. Only that of a login policy lifts conditions from rights.
+/// Checks a record that a request has just deleted.
 pub(in crate::apply) fn check_delete<T: Kind>(change: &Change<'_>, record: &T) -> Check {
-    if is_by_request(change) && T::NAME == LoginPolicy::NAME {
-        login_policy(change, record.tenant())
-    } else {
-        Ok(())
+    match is_by_request(change).then(|| record.clone().into()) {
+        Some(AnyRecord::LoginPolicy(old)) => login_policy(change, &old.tenant),
+        Some(AnyRecord::AccessOffer(old)) => offers::check_withdrawal(change, &old),
+        Some(AnyRecord::Role(old)) => deleted_role(change, &old),
+        _ => Ok(()),
+    }
+}
+
+/// The id of a role that records name cannot be used again, so deleting it breaks offers and mappings for good.
+fn deleted_role(change: &Change<'_>, old: &Role) -> Check {
+    match referrer(change.state, &old.tenant, Role::NAME, old.id.as_str()) {
+        Some(by) if !change.entitlement(&old.tenant)?.is_administrator() => {
+            Err(Rejection::InUse { kind: Role::NAME.to_owned(), id: old.id.to_string(), by })
+        }
+        _ => Ok(()),
     }
 }
 

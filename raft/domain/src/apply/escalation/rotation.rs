@@ -14,6 +14,11 @@ use crate::state::State;
 use crate::time::TimestampMs;
 
 impl ApiKey {
+    /// Whether another credential of its owner would give its holder more: further rights, or more time.
+    pub(super) fn is_limited(&self) -> bool {
+        self.is_scoped() || self.issuer().is_some() || self.renewable_until().is_some()
+    }
+
     /// The duration that the key was created with; `None` if it never expires.
     pub fn lifetime_ms(&self) -> Option<u64> {
         self.expires_at.map(|at| at.since_ms(self.created_at))
@@ -31,7 +36,7 @@ impl State {
 /// Whether the actor could as well create a new key. Somebody else's key is rotated only with that permission.
 fn manages(state: &State, actor: &Actor, key: &ApiKey) -> bool {
     let steps = Steps::default();
-    let is_limited = state.key_of(actor).is_some_and(|used| used.is_scoped() || used.issuer().is_some());
+    let is_limited = state.key_of(actor).is_some_and(ApiKey::is_limited);
     let entitled = Entitlement::of_request(state, actor, &key.tenant, &steps);
     (&actor.tenant, &actor.principal) != (&key.tenant, &key.principal)
         || (!is_limited && entitled.is_ok_and(|entitled| entitled.allows(&Permission::UserModify)))

@@ -46,12 +46,7 @@ pub(in crate::apply) fn end_sessions(change: &mut Change<'_>, person: PersonRef<
 pub(super) fn end_invitation(change: &mut Change<'_>, (tenant, id): PersonRef<'_>) {
     let old = change.state.credential(tenant, id);
     if !old.invitation.is_empty() {
-        change.put(Credential {
-            invitation: String::new(),
-            issued_by: None,
-            version: old.version.saturating_add(1),
-            ..old
-        });
+        change.put(Credential { invitation: String::new(), version: old.version.saturating_add(1), ..old });
     }
 }
 

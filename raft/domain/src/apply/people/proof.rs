@@ -64,7 +64,7 @@ pub(in crate::apply) fn prove(change: &mut Change<'_>, proof: &Proof) -> Result<
                 "replaces no second factor",
             )?;
             change.state.check_inviter(tenant, principal)?;
-            (credential.invitation, credential.issued_by) = Default::default();
+            credential.invitation.clear();
             report = person::revoke(change, (tenant, principal), comes_from_login, report);
         }
         AuthStep::Added | AuthStep::Changed | AuthStep::Removed => {
@@ -162,7 +162,7 @@ pub(in crate::apply) fn reset(change: &mut Change<'_>, reset: &Reset) -> Result<
     new.version = new.version.saturating_add(1);
     if *factors {
         new.methods.retain(|name| name == Method::Password.name() && invitation.is_none());
-        (new.invitation, new.issued_by) = Default::default();
+        new.invitation.clear();
     }
     if new.methods.is_empty() {
         new.secrets = Confidential::default();

@@ -21,6 +21,7 @@ pub(in crate::apply) use changes::{apply_all, apply_one, concerns_administrators
 pub(in crate::apply) use command::{ChangeVisitor, visit_command};
 pub(in crate::apply) use kind::{CountBound, Key, Kind, Stored};
 pub use read::{KindSummary, NamedRecords};
+pub(super) use references::referrer;
 pub(in crate::apply) use size::{
     LINE_BYTES, TEXT_OVERHEAD_BYTES, constraints_bytes, fits_row, networks_bytes, sum, texts,
 };

@@ -33,11 +33,15 @@ pub(super) fn index<T: Kind>(lookup: &mut Lookup, old: Option<&T>, new: Option<&
     }
 }
 
+/// Describes a record that names the principal or role.
+pub(in crate::apply) fn referrer(state: &State, tenant: &TenantId, kind: &str, id: &str) -> Option<String> {
+    lookup::of(&state.lookup.references, tenant, &format!("{kind} {id}")).next().cloned()
+}
+
 /// Checks that no record still names a former holder of a new record's id.
 /// Errors: `InUse`.
 pub(super) fn check_vacant(state: &State, tenant: &TenantId, kind: &str, id: String) -> Check {
-    let target = format!("{kind} {id}");
-    match lookup::of(&state.lookup.references, tenant, &target).next() {
+    match referrer(state, tenant, kind, &id) {
         Some(by) if state.feature_level() >= limits::FEATURE_LEVEL_AUTHORITY => Err(Rejection::InUse {
             kind: format!("the id of the deleted {kind}"),
             id,

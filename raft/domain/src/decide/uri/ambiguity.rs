@@ -31,6 +31,11 @@ pub(in crate::decide) fn ambiguity(item: &str) -> Option<&'static str> {
     if has_dot_segment(&[parts.authority.unwrap_or_default(), parts.rest].concat()) {
         return Some("the URI has a segment `.` or `..`: name the resource directly");
     }
+    // A server that joins the rest to its directory takes `/etc` in `/docs//etc` for an absolute path.
+    let has_empty_segment = |path: String| path.trim_start_matches('/').contains("//");
+    if parts.is_file() && decode_fully(before(parts.rest, &['?', '#'])).is_some_and(has_empty_segment) {
+        return Some("the file's path has `//`: use a single `/`");
+    }
     let is_windows_path = uri.contains(":\\");
     if before(uri, &['?', '#']).contains('\\') && (parts.is_web() || (parts.is_file() && !is_windows_path)) {
         return Some("the URI has a backslash: use `/` or `%5C`");

@@ -5,7 +5,7 @@ use std::cell::OnceCell;
 
 use super::canonical::canonical;
 use super::escapes::decode_fully;
-use super::parts::{before, is_uri};
+use super::parts::{Parts, before, is_uri};
 use super::readings::Readings;
 use crate::limits;
 use crate::model::Glob;
@@ -26,7 +26,9 @@ impl<'i> Resource<'i> {
     /// See [`Glob::allows`].
     pub(in crate::decide) fn is_allowed_by(&self, pattern: &str) -> bool {
         let matches = |pattern: &str, item: &str| {
-            Glob::text_matches(pattern, item) && Glob::text_matches(pattern, addressed_part(pattern, item))
+            Glob::text_matches(pattern, item)
+                && Glob::text_matches(pattern, addressed_part(pattern, item))
+                && host_matches(pattern, item)
         };
         self.shares_upstream(pattern)
             && (matches(pattern, self.item)
@@ -61,6 +63,13 @@ fn is_about_spelling(pattern: &str) -> bool {
     let decoded = decode_fully(last).unwrap_or_default();
     let is_unusual = last.contains(['%', '\\']) || last.contains("//") || last.contains("./");
     decoded.ends_with("/../") || (is_unusual && !decoded.contains(char::is_alphanumeric))
+}
+
+/// Keeps the wildcard of `https://*.example.com/*` from reaching into the path of another host.
+fn host_matches(pattern: &str, item: &str) -> bool {
+    let (pattern, item) = (Parts::of(pattern), Parts::of(item));
+    let host = pattern.authority.filter(|_| item.is_web() && !pattern.rest.is_empty());
+    host.is_none_or(|host| Glob::text_matches(host, item.authority.unwrap_or_default()))
 }
 
 /// Cuts off a query or fragment that the pattern does not speak of, so that `*.md` does not match `key.pem#.md`.

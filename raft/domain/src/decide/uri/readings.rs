@@ -20,7 +20,11 @@ impl Readings {
         let parts = Parts::of(&item);
         let path = before(parts.rest, &['?', '#']);
         let stems = path.split('/').map(|segment| before(segment, &[';'])).collect::<Vec<_>>().join("/");
-        let mut paths = vec![parts.rest, before(parts.rest, &['#']), path, &stems];
+        let query = before(parts.rest, &['#']).split_once('?').map_or("", |(_, query)| query);
+        let parameters: Vec<&str> = query.split('&').filter(|one| !one.is_empty()).collect();
+        let tidied =
+            if parameters.is_empty() { path.to_owned() } else { format!("{path}?{}", parameters.join("&")) };
+        let mut paths = vec![parts.rest, before(parts.rest, &['#']), &tidied, path, &stems];
         if parts.authority.is_none() {
             paths.push(path.trim_start_matches('/'));
         }

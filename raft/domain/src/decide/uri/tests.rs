@@ -40,6 +40,8 @@ fn ambiguous_uris_are_refused() {
     }
     for uri in [
         "docs:../a",
+        "file:///docs//etc/a",
+        "file:///docs/%2Fetc/a",
         "docs://../a",
         " file:///a",
         "file:///a ",
@@ -118,6 +120,8 @@ fn other_readings_restrict_but_do_not_allow() {
         ("pay/*", "/pay/june"),
         ("/pay/*", "./pay/june"),
         ("mailto:a@b", "MAILTO:a%40b"),
+        ("https://*.a.example/*", "https://b.example/.a.example/x"),
+        ("https://a.example/q?t=pay", "https://a.example/q?&t=pay&"),
         ("*.pem", "file:///key.pem?"),
         ("*.md", "file:///key.pem#.md"),
     ] {
