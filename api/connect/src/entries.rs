@@ -1,6 +1,7 @@
 //! Counts the messages in the lists of an encoded request. An empty one takes two bytes, and up to about a kilobyte when
 //! it is decoded, so the size of a request does not bound its memory.
 
+use only1mcp_proto::grpc::SMALL_REQUEST_BYTES_MAX;
 use prost::encoding::{DecodeContext, WireType, decode_key, decode_varint, skip_field};
 use prost_reflect::{Kind, MessageDescriptor};
 
@@ -8,6 +9,8 @@ use crate::descriptors;
 
 /// `Apply` takes 200,000 records, and some of them have lists of their own.
 const ENTRIES_MAX: usize = 500_000;
+/// A request with more is large, whatever its size.
+const SMALL_ENTRIES_MAX: usize = 10_000;
 /// A JSON value takes two bytes or more, and up to a few hundred when it is parsed.
 pub(crate) const JSON_VALUES_MAX: usize = 1_500_000;
 /// The decoder refuses deeper messages.
@@ -19,8 +22,17 @@ pub struct TooManyEntries;
 
 /// Checks an encoded request of the method at `path`. What is malformed is left to the decoder to report.
 pub fn check_entries(path: &str, request: &[u8]) -> Result<(), TooManyEntries> {
+    check_at_most(path, request, ENTRIES_MAX)
+}
+
+/// Whether decoding a request of the method at `path` takes much memory, by its bytes or its entries.
+pub fn is_large(path: &str, request: &[u8]) -> bool {
+    request.len() > SMALL_REQUEST_BYTES_MAX
+        || (request.len() > 2 * SMALL_ENTRIES_MAX && check_at_most(path, request, SMALL_ENTRIES_MAX).is_err())
+}
+
+fn check_at_most(path: &str, request: &[u8], mut left: usize) -> Result<(), TooManyEntries> {
     let method = descriptors::methods().into_iter().find(|method| descriptors::path(method) == path);
-    let mut left = ENTRIES_MAX;
     method.map_or(Ok(()), |method| count(&method.input(), request, DEPTH_MAX, &mut left))
 }
 

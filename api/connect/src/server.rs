@@ -21,7 +21,7 @@ use prost_reflect::{DynamicMessage, MethodDescriptor};
 use tokio::sync::Semaphore;
 use tonic::{Code, Status};
 
-use crate::entries::check_entries;
+use crate::entries::{check_entries, is_large};
 use crate::error::RequestError;
 use crate::request::{self, Encoding, JSON, PROTOBUF};
 use crate::{descriptors, events, json};
@@ -118,8 +118,17 @@ impl Transport {
     }
 
     /// Returns a permit if `content` is large.
-    async fn admit(&self, head: &Parts, content: &[u8]) -> Result<Option<Permit>, RequestError> {
-        if content.len() <= SMALL_REQUEST_BYTES_MAX {
+    async fn admit(
+        &self,
+        head: &Parts,
+        content: &[u8],
+        encoding: Encoding,
+    ) -> Result<Option<Permit>, RequestError> {
+        let needs_permit = match encoding {
+            Encoding::Json => content.len() > SMALL_REQUEST_BYTES_MAX,
+            Encoding::Protobuf => is_large(head.uri.path(), content),
+        };
+        if !needs_permit {
             return Ok(None);
         }
         Ok(Some(self.host.admit_large(head.uri.path(), request::to_grpc(head, ())).await?))
@@ -154,7 +163,7 @@ impl Transport {
         let bytes_max = server.request_bytes_max();
         let body =
             axum::body::to_bytes(body, bytes_max).await.map_err(|_| RequestError::TooLarge { bytes_max })?;
-        let permit = self.admit(&head, &body).await?;
+        let permit = self.admit(&head, &body, encoding).await?;
         let slot = self.conversions.clone().acquire_owned().await.map_err(|_| RequestError::Internal)?;
         let converted = method.clone();
         // Thousands of records take a while, in which other requests must go on. The work keeps the permit, because it
@@ -170,7 +179,8 @@ impl Transport {
             return Err(RequestError::TooLarge { bytes_max });
         }
         // A small file can expand to a large message.
-        let _permit = if permit.is_some() { permit } else { self.admit(&head, &message).await? };
+        let _permit =
+            if permit.is_some() { permit } else { self.admit(&head, &message, Encoding::Protobuf).await? };
         let pending = server.dispatch(head.uri.path(), request::to_grpc(&head, message));
         let mut responses = pending.ok_or(RequestError::Internal)?.await?.into_inner();
         if method.is_server_streaming() {

@@ -25,7 +25,7 @@ pub const SMALL_REQUEST_BYTES_MAX: usize = 256 << 10;
 /// What a large request holds until its handler returns.
 pub type Permit = Box<dyn Send>;
 
-/// Admits a large request before it is decoded. It gets the method's path and a copy of the request.
+/// Admits a request before it is decoded. It gets the method's path and a copy of the request.
 pub type Gate =
     Arc<dyn Fn(&'static str, Request<Bytes>) -> BoxFuture<'static, Result<Permit, Status>> + Send + Sync>;
 
@@ -41,9 +41,6 @@ struct Handler(Arc<dyn Fn(Request<Bytes>) -> Pending<'static, Responses> + Send 
 impl Handler {
     fn behind(self, gate: Gate, path: &'static str) -> Self {
         Self(Arc::new(move |request: Request<Bytes>| -> Pending<'static, Responses> {
-            if request.get_ref().len() <= SMALL_REQUEST_BYTES_MAX {
-                return (self.0)(request);
-            }
             let (metadata, extensions) = (request.metadata().clone(), request.extensions().clone());
             let admitted = gate(path, Request::from_parts(metadata, extensions, request.get_ref().clone()));
             let handler = self.clone();
@@ -89,7 +86,7 @@ impl Server {
         Self { request_bytes_max: limit, ..self }
     }
 
-    /// Returns a server whose large requests pass `gate` first.
+    /// Returns a server whose requests pass `gate` first.
     pub fn with_gate(&self, gate: &Gate) -> Self {
         let handlers = self.handlers.iter();
         let handlers = handlers.map(|(path, handler)| (*path, handler.clone().behind(gate.clone(), path)));

@@ -24,9 +24,9 @@ impl<S: NamedService> NamedService for Gated<S> {
     const NAME: &'static str = S::NAME;
 }
 
-impl<S> Service<http::Request<Body>> for Gated<S>
+impl<S, B: Send + 'static> Service<http::Request<B>> for Gated<S>
 where
-    S: Service<http::Request<Body>, Response = http::Response<Body>, Error = Infallible>
+    S: Service<http::Request<B>, Response = http::Response<Body>, Error = Infallible>
         + Clone
         + Send
         + 'static,
@@ -40,7 +40,7 @@ where
         self.inner.poll_ready(context)
     }
 
-    fn call(&mut self, request: http::Request<Body>) -> Self::Future {
+    fn call(&mut self, request: http::Request<B>) -> Self::Future {
         // The instance that was polled ready must take the call.
         let unready = self.inner.clone();
         let mut inner = std::mem::replace(&mut self.inner, unready);

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
-use only1mcp_connect::check_entries;
+use only1mcp_connect::{check_entries, is_large};
 use only1mcp_domain::model::Permission;
 use only1mcp_proto::grpc::{Gate, Permit};
 use tokio::sync::Semaphore;
@@ -88,7 +88,7 @@ impl Core {
     }
 }
 
-/// Returns the check that the gRPC servers run before they decode a large request.
+/// Returns the check that the gRPC servers run before they decode a request.
 pub(crate) fn grpc_size_gate(core: Arc<Core>) -> Gate {
     Arc::new(
         move |path: &'static str, request: Request<Bytes>| -> BoxFuture<'static, Result<Permit, Status>> {
@@ -100,6 +100,9 @@ pub(crate) fn grpc_size_gate(core: Arc<Core>) -> Gate {
 
 async fn admit_grpc(core: &Core, path: &'static str, request: Request<Bytes>) -> Result<Permit, AdminError> {
     let (metadata, extensions, message) = request.into_parts();
+    if !is_large(path, &message) {
+        return Ok(Box::new(()));
+    }
     let permit = core.admit_large(path, &Request::from_parts(metadata, extensions, ())).await?;
     let checking = spawn_blocking(move || check_entries(path, &message).map(|()| permit));
     checking.await.map_err(|_| AdminError::Stopped)?.map_err(|error| AdminError::invalid("request", error))

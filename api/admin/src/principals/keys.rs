@@ -190,6 +190,9 @@ pub(crate) async fn list(
 ) -> Result<pb::ListKeysResponse, AdminError> {
     let tenant = call.tenant(&message.tenant)?;
     let view = core.read(call, message.consistency, &tenant).await?;
+    if message.statuses.len() > limits::LIST_MAX {
+        return Err(AdminError::invalid("statuses", format!("at most {}", limits::LIST_MAX)));
+    }
     if let Some(unknown) = message.statuses.iter().find(|status| !STATUSES.contains(&status.as_str())) {
         return Err(AdminError::invalid(
             "statuses",

@@ -78,7 +78,7 @@ async fn assert_refused(world: &World, key: &str, reason: &str, open: &[&str]) {
     let (http, before) = (JsonApi::new(world), world.memory.state());
     // The evaluator refuses the methods of operators before it looks at anything else.
     let is_refusal = |code: &str| code == reason || code == "CROSS_TENANT";
-    let (mut reached, mut parsed) = (Vec::new(), Vec::new());
+    let (mut reached, mut parsed, mut miscounted) = (Vec::new(), Vec::new(), Vec::new());
     for method in methods() {
         let path = format!("/only1mcp.admin.v1.{method}");
         let over_grpc = code(&call(world, Some(key), &path, vec![0xff]).await.unwrap_err());
@@ -94,13 +94,16 @@ async fn assert_refused(world: &World, key: &str, reason: &str, open: &[&str]) {
         match call_sample(world, key, &method).await {
             Err(refused) if is_refusal(&code(&refused)) => {
                 let recorded = world.memory.refusals.lock().unwrap().len();
-                assert_eq!(recorded, usize::from(refused.code() == Code::PermissionDenied), "{method}");
+                if recorded != usize::from(refused.code() == Code::PermissionDenied) {
+                    miscounted.push(method);
+                }
             }
             _ => reached.push(method),
         }
     }
     assert!(reached.is_empty(), "not refused with {reason}: {reached:?}");
     assert!(parsed.is_empty(), "parsed before {reason}: {parsed:?}");
+    assert!(miscounted.is_empty(), "not recorded exactly once: {miscounted:?}");
     assert!(before == world.memory.state(), "a refused request changed the state");
 }
 
@@ -223,7 +226,7 @@ async fn unmet_grant_and_run_as_key_open_no_more_than_having_no_role() {
     assert_eq!(not_denied(&world, &key).await, without_role);
 
     world.make_principal("acme", "tom").await;
-    let request = json!({"tenant": "acme", "principal": "tom", "reason": "support case"});
+    let request = json!({"tenant": "acme", "principal": "tom", "reason": "support case", "ttlMs": 60_000});
     let run_as = as_root(&world, "Principals/RunAs", request).await;
     let reached = not_denied(&world, run_as["key"].as_str().unwrap()).await;
     assert!(reached.iter().all(|method| without_role.contains(method)), "{reached:?}");

@@ -35,11 +35,25 @@ async fn large_request_needs_a_permission_before_it_is_parsed() {
 }
 
 #[tokio::test]
+async fn request_with_many_entries_is_large() {
+    let world = world().await;
+    let (http, key) = (JsonApi::new(&world), world.key("acme/viewer"));
+    for (entries, expected) in [(10_000, "INVALID"), (10_001, "NO_PERMISSION")] {
+        let error = error_of(&http, key, "Records/Apply", json!({"records": vec![json!({}); entries]})).await;
+        assert!(error.contains(expected), "{error}");
+        // Field 3 with an empty record.
+        let message = [0x1a, 0].repeat(entries);
+        let refused = call(&world, Some(key), "/only1mcp.admin.v1.Records/Apply", message).await;
+        assert_eq!(code(&refused.unwrap_err()), expected);
+    }
+}
+
+#[tokio::test]
 async fn content_of_a_record_is_parsed_only_for_those_who_may_read_or_change_it() {
     let world = world().await;
     let http = JsonApi::new(&world);
     for file in [
-        json!({"inspection_rules": [{"id": "a", "tools": "*", "patterns": ["("]}]}),
+        json!({"inspection_rules": [{"id": "a", "tools": "*", "action": "mask", "patterns": ["("]}]}),
         json!({"statement_policies": [{"id": "default", "template": "{{"}]}),
         json!({"providers": [{"id": "a", "service_key": "-----"}]}),
     ] {
@@ -60,8 +74,8 @@ async fn pattern_is_measured_before_it_is_compiled() {
         let detector = json!({"name": "a", "regex": long});
         let when = json!({"arguments": [{"pointer": "/a", "pattern": short}]});
         for file in [
-            json!({"inspection_rules": [{"id": "a", "tools": "*", "patterns": [long]}]}),
-            json!({"inspection_rules": [{"id": "a", "tools": "*", "custom_detectors": [detector]}]}),
+            json!({"inspection_rules": [{"id": "a", "tools": "*", "action": "mask", "patterns": [long]}]}),
+            json!({"inspection_rules": [{"id": "a", "tools": "*", "action": "mask", "custom_detectors": [detector]}]}),
             json!({"roles": [{"id": "a", "constraints": {"calls": when}}]}),
         ] {
             let change = json!({"file": file});
