@@ -310,7 +310,7 @@ impl HostPort for Memory {
     fn random(&self, bytes: &mut [u8]) {
         for byte in bytes.iter_mut() {
             let next = self.random.fetch_add(0x9e37_79b9_7f4a_7c15, Ordering::SeqCst);
-            *byte = (next ^ (next >> 29)) as u8;
+            *byte = ((next ^ (next >> 29)).wrapping_mul(0xbf58_476d_1ce4_e5b9) >> 56) as u8;
         }
     }
 
