@@ -28,7 +28,7 @@ pub async fn erasure_reaches_free_text(site: &Site) {
     state_reasons(site).await;
     for schedule in ["page", "cast"] {
         let error = site.try_ctl(&format!("schedule run {schedule} --period this-month")).await.unwrap_err();
-        assert!(error.contains("SQL_"), "{error}");
+        assert!(error.contains("has failed"), "{error}");
     }
     site.ctl("delete dashboard saved").await;
     site.ctl("audit query --item wilmaItem --where details.why=wilmaTerm").await;
