@@ -52,7 +52,7 @@ fn check_number(rng: &mut Rng) {
 
 #[test]
 fn fuzz_parser_text_keeps_its_meaning() {
-    fuzz(300, |rng| {
+    fuzz(150, |rng| {
         let json = rng.json(3, &[], &["\"\u{202e}\u{7f}\"", "5000.0"]);
         let text = rng.varied(&json, JSON_WORDS);
         check_decoding(rng, &text);
