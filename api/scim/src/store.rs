@@ -75,6 +75,8 @@ pub struct User {
     pub document: Map<String, Value>,
     /// Id and name. Read only.
     pub groups: Vec<(String, String)>,
+    /// The stored state, which applies while the document has no `active`.
+    pub deactivated: bool,
 }
 
 impl User {
@@ -86,9 +88,9 @@ impl User {
         self.text("externalId").unwrap_or_default()
     }
 
-    /// Users are active by default.
+    /// New users are active by default. Removing the attribute reactivates nobody.
     pub fn is_active(&self) -> bool {
-        self.document.get("active").is_none_or(|active| *active == true)
+        self.document.get("active").map_or(!self.deactivated, |active| *active == true)
     }
 
     /// `displayName`, else the formatted name, else given and family name, else `userName`.

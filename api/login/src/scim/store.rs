@@ -164,6 +164,7 @@ impl Store for ScimStore<'_> {
                     .collect()
             }),
             groups: user.value.groups.iter().filter_map(named).collect(),
+            deactivated: !user.value.active,
         }))
     }
 

@@ -93,3 +93,19 @@ async fn user_with_the_names_of_a_deleted_one_is_a_new_principal() {
     assert_eq!(directory.send("DELETE", &format!("Users/{leaver}"), json!({})).await.0, 204);
     assert_ne!(directory.create("Users", user).await, leaver);
 }
+
+#[tokio::test]
+async fn removing_active_reactivates_nobody() {
+    let directory = Directory::new();
+    let ada = directory.create("Users", json!({"userName": "ada", "active": false})).await;
+    directory.create("Groups", json!({"displayName": "engineering", "members": [ada]})).await;
+    for (method, body, has_role) in [
+        ("PATCH", json!({"Operations": [{"op": "remove", "path": "active"}]}), false),
+        ("PUT", json!({"userName": "ada"}), false),
+        ("PUT", json!({"userName": "ada", "active": null}), false),
+        ("PUT", json!({"userName": "ada", "active": true}), true),
+    ] {
+        assert_eq!(directory.send(method, &format!("Users/{ada}"), body.clone()).await.0, 200);
+        assert_eq!(directory.has_role(&ada), has_role, "{body}");
+    }
+}
