@@ -90,6 +90,7 @@ impl Gen {
                 by: Box::new(Rejection::Cycle { role: g.text() }),
             },
             Rejection::OtherSource { kind: g.text(), id: g.text(), owner: g.text() },
+            Rejection::BeyondEntitlement { permission: g.text(), problem: g.text() },
         ]
     }
 }

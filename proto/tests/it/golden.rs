@@ -235,9 +235,10 @@ fn full_message(message: &prost_types::DescriptorProto) -> Vec<u8> {
                     prost::encoding::bytes::encode(number, &b"\x0a\x04role\x12\x04lead".to_vec(), &mut bytes);
                 }
                 Type::Message => {
-                    let entry = field.type_name().rsplit('.').next();
-                    let entry = message.nested_type.iter().find(|nested| Some(nested.name()) == entry);
-                    let content = full_message(entry.expect("a map"));
+                    let name = field.type_name().rsplit('.').next().unwrap();
+                    let entry = message.nested_type.iter().find(|nested| nested.name() == name).cloned();
+                    let content =
+                        full_message(&entry.unwrap_or_else(|| self::message("only1mcp.model.v1", name)));
                     prost::encoding::bytes::encode(number, &content, &mut bytes);
                 }
                 other => panic!("{}: extend this test by {other:?}", field.name()),
@@ -265,8 +266,10 @@ fn plain_records_keep_their_bytes() {
     kinds.retain(|kind| !typed.contains(&kind.name()));
     // The number of fields of each earlier form.
     let earlier = |kind: &str| match kind {
+        "access_offer" => vec![9],
         "alert" => vec![17, 18],
         "approval" => vec![15],
+        "credential" => vec![10],
         "login_policy" => vec![13],
         "provider" => vec![15, 37],
         "sender" => vec![7],
