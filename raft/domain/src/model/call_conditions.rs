@@ -74,11 +74,6 @@ impl CallConditions {
     pub fn asks_for_hints(&self) -> bool {
         self.read_only.is_some() || self.destructive.is_some() || self.open_world.is_some()
     }
-
-    /// Errors: the first pattern that does not compile, and why.
-    pub fn check_patterns(&self) -> Result<(), String> {
-        self.arguments.iter().filter_map(|one| one.pattern.as_ref()).try_for_each(Pattern::check)
-    }
 }
 
 /// Tests of one field of the arguments. All that are set must hold.

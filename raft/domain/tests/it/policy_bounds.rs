@@ -119,9 +119,7 @@ fn records_that_make_no_sense_are_refused() {
     ] {
         holders(on([condition])).into_iter().for_each(|record| assert_refused(world, record, why));
     }
-    for record in holders(on([matching("/a", "(")])) {
-        assert!(record.check_patterns().unwrap_err().contains("is no pattern"));
-    }
+    assert!(Pattern::new("(").check().unwrap_err().contains("is no pattern"));
     assert_refused(world, Grant { starts_at: LATER, expires_at: LATER, ..a_grant() }, "is not before");
     assert_refused(world, DenyRule { starts_at: LATER, expires_at: LATER, ..a_deny() }, "is not before");
     let approves = Some(StandingApproval { rule: rule_id("r"), tools: glob("*") });

@@ -40,19 +40,6 @@ impl AnyRecord {
         self.visit(Name)
     }
 
-    /// Checks the record's regular expressions, which `apply` leaves to the proposer.
-    pub fn check_patterns(&self) -> Result<(), String> {
-        struct PatternCheck;
-        impl RecordVisitor for PatternCheck {
-            type Output = Result<(), String>;
-
-            fn visit<T: Kind>(self, record: &T) -> Self::Output {
-                record.call_conditions().map_or(Ok(()), |conditions| conditions.check_patterns())
-            }
-        }
-        self.visit(PatternCheck)
-    }
-
     /// The names of all kinds.
     pub fn kinds() -> Vec<&'static str> {
         struct Names(Vec<&'static str>);
