@@ -89,6 +89,27 @@ fn roles_and_projects_of_a_login_end_with_their_provider() {
 }
 
 #[test]
+fn role_that_loses_one_of_its_groups_lasts_only_if_a_login_confirms_it() {
+    let remapped = put(Provider { roles: [("platform".into(), "developer".into())].into(), ..company() });
+    let expiry = |world: &World| {
+        let mut grants = world.state.grants.values().map(|record| &record.value);
+        let found = grants.find(|one| (one.principal.as_str(), one.role.as_str()) == ("eve", "developer"));
+        found.map(|grant| grant.expires_at)
+    };
+    let mut world = logged_in();
+    assert_closed(&world, |world| {
+        crate::login_policy::pass_ms(world, LOGIN_MS_DEFAULT);
+        world.must(remapped.clone());
+        expiry(world).is_some()
+    });
+    set_level(&mut world, FEATURE_LEVEL_AUTHORITY);
+    world.must(remapped);
+    assert_eq!(expiry(&world), Some(world.state.api_keys[&key_id("k1")].value.expires_at));
+    log_in(&mut world, login("l1", "eve", "k3", &["platform"], false)).unwrap();
+    assert_eq!(expiry(&world), Some(None));
+}
+
+#[test]
 fn other_changes_of_a_provider_end_nothing() {
     let (mut world, mut changed) = (logged_in(), Provider { client_secret: "new".into(), ..company() });
     set_level(&mut world, FEATURE_LEVEL_AUTHORITY);

@@ -185,7 +185,12 @@ pub(super) fn give_roles(
         change.remove::<Grant>(&(tenant.clone(), grant.id.clone()));
         changes.taken.push(grant.role.to_string());
     }
-    for role in roles.iter().filter(|role| !held.iter().any(|grant| grant.role == **role)) {
+    // A changed mapping leaves grants that expire unless a login confirms them, see `withdrawal.rs`.
+    let confirms = source == GroupSource::AtLogin && ending::is_supported(change.state);
+    let is_held = |role: &RoleId| {
+        held.iter().any(|grant| grant.role == *role && !(confirms && grant.expires_at.is_some()))
+    };
+    for role in roles.iter().filter(|role| !is_held(role)) {
         change.put(Grant {
             tenant: tenant.clone(),
             id: grant_id(provider, person, role, source)?,

@@ -98,12 +98,36 @@ fn end_logins(change: &mut Change<'_>, (old, kept): Transition<'_>, id: &Princip
     })
 }
 
-/// The groups of a login are not stored, so a role that some group still maps to stays until the next login or refresh.
+/// The groups of a login are not stored. So if a role loses one of several groups, its grant ends with the person's current
+/// logins, unless a login or refresh confirms it.
 fn end_grants(change: &mut Change<'_>, (old, kept): Transition<'_>, id: &PrincipalId) -> usize {
-    let mut grants = groups::granted(change.state, old, id, GroupSource::AtLogin);
-    grants.retain(|grant| !still_maps(kept, &grant.role));
-    grants.iter().for_each(|grant| change.remove::<Grant>(&grant.key()));
-    grants.len()
+    let mut count = 0;
+    for grant in groups::granted(change.state, old, id, GroupSource::AtLogin) {
+        let is_mapped = still_maps(kept, &grant.role);
+        if is_mapped && !kept.is_some_and(|kept| loses_group(old, kept, &grant.role)) {
+            continue;
+        }
+        let logins = change.state.keys_of(&old.tenant, id).filter(|key| {
+            key.login.is_some() && key.provider() == Some(&old.id) && key.check(change.now()).is_ok()
+        });
+        let last_end = logins.filter_map(|key| key.expires_at).max();
+        if let Some(end) = last_end.filter(|_| is_mapped) {
+            change.put(Grant { expires_at: Some(grant.expires_at.map_or(end, |at| at.min(end))), ..grant });
+        } else {
+            change.remove::<Grant>(&grant.key());
+            count += 1;
+        }
+    }
+    count
+}
+
+/// External tokens are exempt, because each is judged by its own scopes.
+fn loses_group(old: &Provider, new: &Provider, role: &RoleId) -> bool {
+    let gives =
+        |provider: &Provider, group: &str| provider.roles.get(group).is_some_and(|one| one == role.as_str());
+    old.protocol() != Protocol::Tokens
+        && !gives(new, "*")
+        && old.roles.keys().any(|group| gives(old, group) && !gives(new, group))
 }
 
 /// Removes the person from the projects that the provider no longer maps.
