@@ -30,6 +30,8 @@ pub struct Lookup {
     pub(crate) keys_of: OrdSet<(TenantId, PrincipalId, ApiKeyId)>,
     /// Keys that are used with tokens, by tenant and issuer.
     pub(crate) keys_by_issuer: OrdSet<(TenantId, String, ApiKeyId)>,
+    /// Keys with a final date, by the principal who issued them, see `apply/escalation/temporary_keys.rs`.
+    pub(crate) temporary_keys_by: OrdSet<(TenantId, PrincipalId, ApiKeyId)>,
     /// Links of users to identity providers.
     pub(crate) links_of: OrdSet<(TenantId, PrincipalId, RecordId)>,
     /// Active logins and run-as keys, by expiry time.

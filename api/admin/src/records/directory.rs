@@ -77,11 +77,17 @@ impl RecordContext<'_> {
         person.enabled &= stored.enabled || !state.is_deprovisioned(&tenant, &id);
     }
 
-    /// Authorizes a change of the address by which a directory could adopt the record. It is checked here, because
-    /// `apply` cannot read addresses. INVARIANT: P10
+    /// Authorizes a change of the email address. It is checked here, because `apply` cannot read addresses.
+    /// INVARIANT: P10
     pub(crate) fn check_address(&self, person: &Principal) -> Result<(), AdminError> {
         let (state, Principal { tenant, id, email, .. }) = (&*self.view.state, person);
         let Some(stored) = state.principals.get(&(tenant.clone(), id.clone())) else { return Ok(()) };
+        if email.is_empty()
+            || open_principal(self.core, state, &stored.value).email.eq_ignore_ascii_case(email)
+        {
+            return Ok(());
+        }
+        state.check_address_change(&self.core.actor_in_context(self.call, self.view), tenant, id)?;
         let domain = email.rsplit_once('@').map_or("", |(_, domain)| domain);
         let is_guarded = of_tenant(&state.plain.providers, tenant).any(|provider| {
             let is_trusted = provider.mail_domains.iter().any(|one| one.eq_ignore_ascii_case(domain));
@@ -89,10 +95,7 @@ impl RecordContext<'_> {
             (state.has_logged_in_at(provider, id) && state.scim_user(provider, id).is_none())
                 || (is_trusted && !person.enabled)
         });
-        if !is_guarded
-            || email.is_empty()
-            || open_principal(self.core, state, &stored.value).email.eq_ignore_ascii_case(email)
-        {
+        if !is_guarded {
             return Ok(());
         }
         let need = RequiredAuthority::InTenant(Permission::GlobalAdmin);

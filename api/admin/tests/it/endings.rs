@@ -165,3 +165,21 @@ async fn old_export_restores_no_deleted_person_with_a_generated_id() {
     let answer = apply(&world, &export).await;
     assert_eq!((answer.differences.len(), answer.warnings.len()), (0, 2), "{answer:?}");
 }
+
+#[tokio::test]
+async fn help_desk_changes_the_address_only_of_those_it_could_invite() {
+    let world = world().await;
+    apply(&world, "roles: [{id: desk, permissions: [UserModify, GlobalRead]}]\nprincipals: [{id: bob}]")
+        .await;
+    world.grant("acme", "ann", "desk").await;
+    let desk = world.make_key("acme", "ann").await;
+    apply_as(&world, &desk, "principals: [{id: bob, email: bob@other.example}]").await.unwrap();
+    world.grant("acme", "bob", "admin").await;
+    let redirect = "principals: [{id: bob, email: desk@other.example}]";
+    let refusal = apply_as(&world, &desk, redirect).await.unwrap_err();
+    assert!(refusal.message().contains("a way into the account"), "{refusal}");
+    apply_as(&world, &desk, "principals: [{id: bob, email: bob@other.example, enabled: false}]")
+        .await
+        .unwrap();
+    apply(&world, redirect).await;
+}

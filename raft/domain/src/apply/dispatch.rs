@@ -3,7 +3,7 @@
 
 use crate::apply::audit::{self, Report};
 use crate::apply::change::Change;
-use crate::apply::escalation::{credentials, withheld};
+use crate::apply::escalation::{credentials, temporary_keys, withheld};
 use crate::apply::holdings::has_administrator;
 use crate::apply::kinds::agreement;
 use crate::apply::kinds::check_result;
@@ -32,7 +32,7 @@ impl State {
         let approved_on = approvals::Dependencies::of(self);
         let mut reviewed = reviews::Before::of(self);
         let needed = grant_usage::needed_by(self, entry);
-        let grants_before = self.grants.clone();
+        let (grants_before, principals_before) = (self.grants.clone(), self.principals.clone());
         let mut change = Change::new(self, entry, log_index);
         change.update_log_time();
         let outcome = answer_or_run(&mut change);
@@ -51,6 +51,7 @@ impl State {
         memory::forget_expired(&mut change);
         ledger::forget_accounts(&mut change);
         reviews::follow_grants(&mut change, &mut reviewed);
+        temporary_keys::follow_issuers(&mut change, &grants_before, &principals_before);
         withheld::follow_grants(&mut change, &grants_before);
         past::keep(&mut change, before, outcome.is_ok());
         change.finish(outcome)

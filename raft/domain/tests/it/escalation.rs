@@ -347,6 +347,34 @@ fn break_glass_leaves_no_rights_behind() {
 }
 
 #[test]
+fn temporary_administrator_neither_redirects_invitations_nor_prolongs_logins() {
+    let sender = |url: &str, password: &str| {
+        put(Sender {
+            tenant: tenant_id("acme"),
+            id: RecordId::new(Sender::MAIL).unwrap(),
+            url: url.into(),
+            certificate_authority: String::new(),
+            user: "mcp@acme.example".into(),
+            password: password.into(),
+            from: "mcp@acme.example".into(),
+            token_url: String::new(),
+            client_id: String::new(),
+            scope: String::new(),
+        })
+    };
+    let session = |count: u64| put(LoginPolicy { session_ms: count * HOUR_MS, ..policy() });
+    let (mut world, noor) = (world(), by("noor"));
+    world.must(sender("smtps://mail.acme.example", "old"));
+    world.must(session(2));
+    world.must(put(Grant { expires_at: hours(1), ..role_for("noor", "admin") }));
+    for lasting in [sender("smtps://other.example", "old"), session(3), session(0)] {
+        refused(&world, &noor, lasting, "expiry");
+    }
+    allowed(&mut world, &noor, sender("smtps://mail.acme.example", "new"));
+    allowed(&mut world, &noor, session(1));
+}
+
+#[test]
 fn offer_is_checked_against_its_author_when_it_is_taken() {
     let mut world = world();
     for (person, role) in [("lena", "payroll"), ("noor", "on-call"), ("ann", "on-call")] {

@@ -150,3 +150,23 @@ fn key_with_a_final_date_creates_no_credential_beyond_it() {
     refused(&world, &short, rotate(&world, "key-dana", "new", None), "lasts as long");
     allowed(&mut world, &short, create(ApiKey { expires_at: hours(2), ..key("acme", "dana", "new") }));
 }
+
+#[test]
+fn key_from_a_temporary_administrator_ends_with_their_rights() {
+    let mut world = world();
+    let temporary = |count| put(Grant { expires_at: hours(count), ..role_for("noor", "admin") });
+    world.must(temporary(8));
+    allowed(&mut world, &by("noor"), create(ApiKey { expires_at: hours(2), ..key("acme", "ann", "short") }));
+    for (command, lasts) in [
+        (temporary(2), true),
+        (temporary(1), false),
+        (revoke_grant("noor-admin"), false),
+        (put(principal("acme", "noor")), true),
+        (put(Principal { enabled: false, ..principal("acme", "noor") }), false),
+    ] {
+        let mut world = world.clone();
+        world.must(command.clone());
+        assert_eq!(is_good(&world, "short"), lasts, "{command:?}");
+        world.assert_mirrored();
+    }
+}

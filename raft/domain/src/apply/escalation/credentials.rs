@@ -7,7 +7,7 @@ use crate::apply::change::Change;
 use crate::apply::holdings::{Holdings, is_past};
 use crate::apply::records::fits_row;
 use crate::apply::validate::{Check, ensure};
-use crate::command::Command;
+use crate::command::{Actor, Command};
 use crate::ids::{PrincipalId, RoleId, TenantId};
 use crate::lookup::of_tenant;
 use crate::model::{
@@ -19,7 +19,12 @@ use crate::time::TimestampMs;
 
 impl<'s> Entitlement<'s> {
     /// Checks that acting as `owner` until `until` gives the issuer nothing.
-    fn covers(&self, rights: Rights<'s>, owner: &'s PrincipalId, until: Option<TimestampMs>) -> Check {
+    pub(super) fn covers(
+        &self,
+        rights: Rights<'s>,
+        owner: &'s PrincipalId,
+        until: Option<TimestampMs>,
+    ) -> Check {
         if self.is_administrator() {
             return Ok(());
         }
@@ -134,6 +139,20 @@ pub(in crate::apply) fn inviter(
 }
 
 impl State {
+    /// Checks that the actor may change the person's email address, to which invitations go and by which providers and
+    /// certificates find the record. The proposer calls this, because `apply` cannot read addresses.
+    pub fn check_address_change(
+        &self,
+        actor: &Actor,
+        tenant: &TenantId,
+        person: &PrincipalId,
+    ) -> Result<(), Rejection> {
+        let steps = Steps::default();
+        let entitled = Entitlement::of_request(self, actor, tenant, &steps)?;
+        let checked = entitled.covers(entitled.rights, person, None);
+        advise(checked, "an email address is a way into the account, so ask an administrator to change it")
+    }
+
     /// Checks that whoever invited the person could still do so. They have seen the link.
     pub fn check_inviter(&self, tenant: &TenantId, person: &PrincipalId) -> Result<(), Rejection> {
         let Some(inviter) = self.credential(tenant, person).issued_by else { return Ok(()) };

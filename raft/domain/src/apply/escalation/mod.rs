@@ -11,6 +11,7 @@ pub(super) mod offers;
 pub(super) mod records;
 mod rights;
 pub(super) mod rotation;
+pub(super) mod temporary_keys;
 mod terms;
 pub(super) mod withheld;
 

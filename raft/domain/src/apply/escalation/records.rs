@@ -13,7 +13,7 @@ use crate::apply::validate::Check;
 use crate::command::Command;
 use crate::ids::{PrincipalId, TenantId};
 use crate::lookup::of_tenant;
-use crate::model::{AnyRecord, Grant, LoginPolicy, Permission, Principal, Provider, Role, Schedule};
+use crate::model::{AnyRecord, Grant, LoginPolicy, Permission, Principal, Provider, Role, Schedule, Sender};
 use crate::outcome::Rejection;
 use crate::time::TimestampMs;
 
@@ -61,6 +61,7 @@ fn check(change: &Change<'_>, record: &AnyRecord) -> Check {
         R::Provider(new) => provider(change, new),
         R::LoginPolicy(new) => login_policy(change, &new.tenant),
         R::Link(new) => credentials::check_login(change, &new.tenant, &new.principal),
+        R::Sender(new) => sender(change, new),
         R::Schedule(new) => schedule(change, new),
         // These store their issuer, so their kinds check them earlier.
         R::ApiKey(_) | R::AccessOffer(_) => Ok(()),
@@ -106,7 +107,6 @@ fn check(change: &Change<'_>, record: &AnyRecord) -> Check {
         | R::Dashboard(_)
         | R::Webhook(_)
         | R::Sink(_)
-        | R::Sender(_)
         | R::Alert(_)
         | R::Decoy(_)
         | R::Incident(_)
@@ -224,6 +224,27 @@ fn provider(change: &Change<'_>, new: &Provider) -> Check {
     }
 }
 
+/// Invitations and login codes pass through a sender's server and account. A new password changes neither.
+fn sender(change: &Change<'_>, new: &Sender) -> Check {
+    if before(change, new).is_some_and(|old| *old == Sender { password: old.password.clone(), ..new.clone() })
+    {
+        return Ok(());
+    }
+    everything(change, &new.tenant, "a sender carries invitations and login codes")
+}
+
+/// The limits on how long credentials last. Zero selects the default.
+fn durations_ms(policy: &LoginPolicy) -> [u64; 6] {
+    [
+        policy.access_token_ms,
+        policy.refresh_token_ms,
+        policy.session_ms,
+        policy.idle_ms,
+        policy.administrator_idle_ms,
+        policy.own_key_lifetime_ms,
+    ]
+}
+
 /// Whoever knows the signing secret can forge tokens.
 fn login_policy(change: &Change<'_>, tenant: &TenantId) -> Check {
     let (old, new) = (change.judged_by().login_policy(tenant), change.state.login_policy(tenant));
@@ -232,10 +253,13 @@ fn login_policy(change: &Change<'_>, tenant: &TenantId) -> Check {
     let keeps_secret = new.is_none_or(|new| {
         new.jwt_secret.is_empty() || old.is_some_and(|old| old.jwt_secret == new.jwt_secret)
     });
-    if keeps_factors && keeps_secret {
+    let [old_ms, new_ms] = [old, new].map(|policy| policy.map(durations_ms).unwrap_or_default());
+    let keeps_durations =
+        old_ms.into_iter().zip(new_ms).all(|(old, new)| new == old || (1..old).contains(&new));
+    if keeps_factors && keeps_secret && keeps_durations {
         return Ok(());
     }
-    everything(change, tenant, "mfa_roles and jwt_secret protect every role")
+    everything(change, tenant, "mfa_roles, jwt_secret and the durations protect every role")
 }
 
 fn everything(change: &Change<'_>, tenant: &TenantId, why: &str) -> Check {

@@ -58,29 +58,34 @@ fn withhold(change: &mut Change<'_>, grant: &Grant) {
         return;
     }
     for key in issued_keys(change, grant) {
-        let Some(issuer) = key.issuer().filter(|issuer| could_give(change, issuer, &key, grant).is_err())
-        else {
+        if key.issuer().is_none_or(|issuer| could_give(change, issuer, &key, grant).is_ok()) {
             continue;
-        };
+        }
         let mut limited = key.clone();
         limited.terms.iter_mut().for_each(|terms| terms.withheld_grants.push(grant.id.clone()));
         let fits = fits_row(&limited).is_ok();
-        let event = AuditEvent {
-            kind: EventKind::PermissionChanged,
-            severity: Severity::Warning,
-            tenant: key.tenant.clone(),
-            action: if fits { "api_key.withhold_grant" } else { "api_key.revoke" }.to_owned(),
-            resource: EventResource { kind: "api_key".to_owned(), id: key.id.to_string() },
-            details: vec![
-                detail("principal", key.principal.as_str()),
-                detail("grant", grant.id.as_str()),
-                detail("issued_by", issuer.name()),
-            ],
-            ..event_by_node(change, change.node(), change.now())
-        };
+        let mut event =
+            key_event(change, &key, if fits { "api_key.withhold_grant" } else { "api_key.revoke" });
+        event.details.push(detail("grant", grant.id.as_str()));
         change.put(if fits { limited } else { ApiKey { revoked_at: Some(change.now()), ..key } });
         change.policy_changed(Some(&grant.tenant));
         change.seal(&event);
+    }
+}
+
+/// The event for a key that is limited or revoked because of its issuer.
+pub(super) fn key_event(change: &Change<'_>, key: &ApiKey, action: &str) -> AuditEvent {
+    AuditEvent {
+        kind: EventKind::PermissionChanged,
+        severity: Severity::Warning,
+        tenant: key.tenant.clone(),
+        action: action.to_owned(),
+        resource: EventResource { kind: "api_key".to_owned(), id: key.id.to_string() },
+        details: vec![
+            detail("principal", key.principal.as_str()),
+            detail("issued_by", key.issuer().map(Issuer::name).unwrap_or_default()),
+        ],
+        ..event_by_node(change, change.node(), change.now())
     }
 }
 

@@ -182,14 +182,20 @@ impl Kind for ApiKey {
             let issuer = key.token.as_ref()?.issuer.clone();
             Some((key.tenant.clone(), issuer, key.id.clone()))
         };
+        let temporary = |key: &Self| {
+            let issuer = key.renewable_until().and(key.issuer())?;
+            Some((issuer.tenant.clone(), issuer.principal.clone(), key.id.clone()))
+        };
         if let Some(old) = old {
             lookup.keys_of.remove(&place(old));
+            temporary(old).map(|place| lookup.temporary_keys_by.remove(&place));
             old.ends_at().map(|at| lookup.keys_by_end.remove(&(at, old.id.clone())));
             lookup.run_as.remove(&old.id);
             by_issuer(old).map(|place| lookup.keys_by_issuer.remove(&place));
         }
         if let Some(new) = new {
             lookup.keys_of.insert(place(new));
+            temporary(new).map(|place| lookup.temporary_keys_by.insert(place));
             new.ends_at().map(|at| lookup.keys_by_end.insert((at, new.id.clone())));
             if new.run_as.is_some() && new.revoked_at.is_none() {
                 lookup.run_as.insert(new.id.clone());
