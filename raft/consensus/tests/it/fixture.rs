@@ -40,7 +40,7 @@ use crate::spender::read_costs;
 use crate::world::{PlainConnector, START_MS, World, name, soon};
 
 /// If retention had dropped payloads, the fourth line of a fixture's `state.txt` is their number.
-const VERSIONS: [&str; 21] = [
+const VERSIONS: [&str; 22] = [
     "version-1",
     "version-2",
     "version-3",
@@ -62,6 +62,7 @@ const VERSIONS: [&str; 21] = [
     "version-19",
     "version-20",
     "version-21",
+    "version-22",
 ];
 
 fn directory_of(version: &str) -> PathBuf {
@@ -438,7 +439,7 @@ async fn add_tokens(world: &mut World) {
         self_service: None,
         terms: None,
     };
-    world.command(1, Command::Record(RecordCommand::CreateApiKey(key.clone())), Via::ApiKey).await;
+    let create_key = Command::Record(RecordCommand::CreateApiKey(key.clone()));
     let text = str::to_owned;
     let provider = Provider {
         title: text("Company"),
@@ -481,6 +482,8 @@ async fn add_tokens(world: &mut World) {
     for command in [Command::LogIn(Box::new(login)), Command::RenewLogin(Box::new(renewal))] {
         world.command(1, command, Via::Node(NodeId(1))).await;
     }
+    // The first login revokes earlier keys.
+    world.command(1, create_key, Via::ApiKey).await;
     let state = world.handle(1).state();
     let login = state.api_keys[&id].value.login.clone();
     assert_eq!((login.map(|login| login.renewals), state.plain.links.len()), (Some(1), 1));
@@ -666,6 +669,7 @@ async fn write() {
     crate::fixture_console::add(&mut world).await;
     crate::fixture_protection::add(&mut world).await;
     crate::fixture_compliance::add(&mut world).await;
+    crate::fixture_authority::add(&mut world).await;
     let index = world.tick(1).await;
     let handle = world.handle(1);
     handle.wait_applied(index, soon()).await.unwrap();

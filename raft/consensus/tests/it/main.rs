@@ -17,6 +17,7 @@ mod cost_files;
 mod faults;
 mod fixture;
 mod fixture_analytics;
+mod fixture_authority;
 mod fixture_compliance;
 mod fixture_console;
 mod fixture_growth;

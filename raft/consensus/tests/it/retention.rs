@@ -79,7 +79,9 @@ pub async fn wait_until_closed(world: &World, nodes: u64) {
         let handle = world.handle(id);
         until("all segments are sealed and on this node", || {
             let full = usize::try_from(handle.state().chain.index.0).unwrap() / world.segment_events;
-            handle.audit_segments() == (full, 0)
+            let is_early = |end: &AuditIndex| !end.0.is_multiple_of(world.segment_events as u64);
+            handle.audit_segments()
+                == (full + handle.state().early_segment_ends().filter(is_early).count(), 0)
         })
         .await;
     }
