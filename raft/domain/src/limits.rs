@@ -267,7 +267,7 @@ pub const HEARTBEAT_MS_MIN: u64 = 10;
 pub const ELECTION_MS_MAX: u64 = 60_000;
 pub const STALENESS_MS_MAX: u64 = 60_000;
 /// The newest feature level that this binary supports.
-pub const FEATURE_LEVEL_MAX: u32 = 25;
+pub const FEATURE_LEVEL_MAX: u32 = 26;
 /// The feature level from which nodes have signing keys, and events name the signers.
 pub const FEATURE_LEVEL_SIGNING: u32 = 3;
 /// The feature level from which the number of users is limited, and members report when a destroyed generation key is
@@ -345,6 +345,9 @@ pub const FEATURE_LEVEL_COMPLIANCE: u32 = 24;
 /// The level from which no change gives more than its request may give (P10), what has ended stays ended, and closed
 /// tenants can be erased and purged.
 pub const FEATURE_LEVEL_AUTHORITY: u32 = 25;
+/// The level from which P10 covers rules, environments and the expiry of keys, and issued keys follow every change of
+/// rights.
+pub const FEATURE_LEVEL_DELEGATION: u32 = 26;
 /// The feature level from which an adopted key table never returns the key of an erased user.
 pub const FEATURE_LEVEL_FINAL_ERASURES: u32 = 8;
 /// A signed note: a checkpoint with all its signatures.
