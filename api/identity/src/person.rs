@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 
 use only1mcp_domain::model::{Preset, Protocol, Provider};
+use only1mcp_domain::time::TimestampMs;
 use serde_json::{Map, Value};
 
 use crate::error::ProviderError;
@@ -37,6 +38,8 @@ pub struct Person {
     pub id_token: Option<String>,
     /// The provider's session, by which it may report a logout.
     pub session_id: Option<String>,
+    /// When the access token or identity assertion was issued, if it says so.
+    pub issued_at: Option<TimestampMs>,
 }
 
 impl fmt::Debug for Person {
@@ -118,6 +121,7 @@ pub(crate) fn read(provider: &Provider, claims: &Claims) -> Result<Person, Provi
         refresh_token: None,
         id_token: None,
         session_id: None,
+        issued_at: None,
     })
 }
 

@@ -174,7 +174,11 @@ impl TokenClaims {
     }
 
     pub(crate) fn person(&self, provider: &Provider) -> Result<Person, ProviderError> {
-        person::read(provider, &self.0)
+        let issued_at = self.time("iat").or_else(|| self.time("nbf")).and_then(|seconds| {
+            let since_epoch = std::time::Duration::try_from_secs_f64(seconds).ok()?;
+            u64::try_from(since_epoch.as_millis()).ok().map(TimestampMs)
+        });
+        Ok(Person { issued_at, ..person::read(provider, &self.0)? })
     }
 
     /// Checks the claims of a logout token for this client.

@@ -152,6 +152,15 @@ impl LoginStore {
             {
                 Some(provisioned)
             }
+            (Some(known), _)
+                if !provider.scim_principal.is_empty()
+                    && state.is_match_unconfirmed(provider, &known)
+                    && !people::scim_matches(state, provider, person).contains(&known) =>
+            {
+                return Err(LoginError::Refused(format!(
+                    "SCIM has provisioned {known} under an address that this login does not have, ask your administrator"
+                )));
+            }
             (None, None) if !provider.scim_principal.is_empty() => {
                 let why = "your account was not provisioned by SCIM, or has a different name than this login";
                 return Err(LoginError::Refused(why.to_owned()));

@@ -75,6 +75,9 @@ impl ForeignTokens {
         if owner.is_some_and(|owner| !owner.value.enabled) {
             return Err(TokenError::LoginDenied("it is disabled".to_owned()));
         }
+        if owner.is_some_and(|owner| people::has_token_ended(&state, provider, person, &owner.value.id)) {
+            return Err(TokenError::LoginEnded);
+        }
         let named: Vec<&str> = roles.iter().map(RoleId::as_str).collect();
         let (tenant, realm, Person { subject, second_factor, .. }) =
             (&provider.tenant, provider.realm(), person);

@@ -8,6 +8,7 @@ use serde_json::json;
 use crate::answer::{Answer, later, ok, refuse};
 use crate::complete_login::{LoginAttempt, LoginError, login_id};
 use crate::http_request::HttpRequest;
+use crate::people;
 use crate::site::Site;
 use crate::token::TokenIssuer;
 
@@ -38,6 +39,10 @@ impl TokenIssuer {
             .ok_or_else(|| refuse("invalid_target", "the resource does not belong to this server"))?;
         let key = login_id(&site.state, &format!("{} vouched {}", token.issuer(), vouched.id));
         let (person, client, lasts_ms) = (&vouched.person, &vouched.client_id, site.token_ms());
+        let owner = people::linked(&site.state, provider, &person.subject);
+        if owner.is_some_and(|owner| people::has_token_ended(&site.state, provider, person, owner)) {
+            return Err(invalid("it was issued before the user's sessions were ended"));
+        }
         let attempt = LoginAttempt {
             provider,
             person,

@@ -30,6 +30,18 @@ pub(crate) fn linked<'s>(state: &'s State, provider: &Provider, subject: &str) -
     state.linked_person(&provider.tenant, &link(state, provider, subject)?)
 }
 
+/// Whether the person's token was issued before the sessions of its `owner` were ended. One without a time of issue is
+/// taken to be as old as a login can be.
+pub(crate) fn has_token_ended(
+    state: &State,
+    provider: &Provider,
+    person: &Person,
+    owner: &PrincipalId,
+) -> bool {
+    let oldest = || TimestampMs(state.log_time.0.saturating_sub(state.session_ms(provider)));
+    state.has_session_ended(&provider.tenant, owner, person.issued_at.unwrap_or_else(oldest))
+}
+
 /// The attributes by which SCIM users are found.
 pub(crate) const SCIM_NAMES: [&str; 2] = ["userName", "externalId"];
 
@@ -80,13 +92,20 @@ impl LoginStore {
     }
 }
 
-/// Returns the record that the provider has made for the person by SCIM, unless somebody has logged in as that.
-pub(crate) fn provisioned(state: &State, provider: &Provider, person: &Person) -> Option<PrincipalId> {
+/// Returns the SCIM users who have one of the person's identifiers, or their address.
+pub(crate) fn scim_matches(state: &State, provider: &Provider, person: &Person) -> Vec<PrincipalId> {
     let by_alias = person.aliases.iter().flat_map(|alias| SCIM_NAMES.map(|attribute| (attribute, alias)));
     let address = person.email.iter().filter(|address| is_trusted(provider, address));
     let by_mail = address.flat_map(|address| [("userName", address), ("email", address)]);
-    let provisioned =
-        by_alias.chain(by_mail).flat_map(|(attribute, name)| scim_named(state, provider, attribute, name));
+    by_alias
+        .chain(by_mail)
+        .flat_map(|(attribute, name)| scim_named(state, provider, attribute, name))
+        .collect()
+}
+
+/// Returns the record that the provider has made for the person by SCIM, unless somebody has logged in as that.
+pub(crate) fn provisioned(state: &State, provider: &Provider, person: &Person) -> Option<PrincipalId> {
+    let provisioned = scim_matches(state, provider, person).into_iter();
     let is_deleted = |id: &PrincipalId| state.is_deleted_by(provider, id);
     provisioned.filter(|id| state.is_provisioned_by(provider, id)).min_by_key(is_deleted)
 }

@@ -157,6 +157,9 @@ pub(super) fn write_subject(
         hold: subject.hold.clone(),
         erased: subject.erased.as_ref().map(Into::into),
         vacated_at_ms: subject.vacated_at.map(|at| at.0),
+        sessions_ended_at_ms: subject.sessions_ended_at.map(|at| at.0),
+        login_groups: subject.login_groups.clone(),
+        is_match_unconfirmed: subject.is_match_unconfirmed,
     }
 }
 
@@ -169,6 +172,9 @@ pub(super) fn read_subject(wire: log::SubjectRow) -> Decoded<RowValue> {
             hold: wire.hold,
             erased: wire.erased.map(Into::into),
             vacated_at: wire.vacated_at_ms.map(TimestampMs),
+            sessions_ended_at: wire.sessions_ended_at_ms.map(TimestampMs),
+            login_groups: wire.login_groups,
+            is_match_unconfirmed: wire.is_match_unconfirmed,
         },
     })
 }

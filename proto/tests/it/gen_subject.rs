@@ -104,7 +104,7 @@ impl Gen {
             key: g.option(Gen::wrapped_key),
             hold: g.text(),
             erased: g.option(Gen::erased),
-            vacated_at: None,
+            ..Subject::default()
         };
         let erasure = Erasure {
             generation: g.number32(),

@@ -1,4 +1,4 @@
-//! The stored form of an id that lost its holder, which feature level 25 adds.
+//! The stored forms of an id that lost its holder (feature level 25), and of facts about its logins (26).
 
 use only1mcp_domain::ids::{PrincipalId, TenantId};
 use only1mcp_domain::model::Subject;
@@ -16,5 +16,21 @@ fn vacated_subject_keeps_its_bytes() {
         subject: Subject { vacated_at: Some(TimestampMs(7)), ..Subject::default() },
     };
     let stored = golden("row.vacated_subject.v1.hex", &encode_row(&row));
+    assert_eq!(decode_row(row.key().table().unwrap(), &stored).unwrap(), row);
+}
+
+#[test]
+fn subject_with_logins_keeps_its_bytes() {
+    let row = RowValue::Subject {
+        tenant: TenantId::new("acme").unwrap(),
+        principal: PrincipalId::new("ann").unwrap(),
+        subject: Subject {
+            sessions_ended_at: Some(TimestampMs(7)),
+            login_groups: vec![1, 2],
+            is_match_unconfirmed: true,
+            ..Subject::default()
+        },
+    };
+    let stored = golden("row.subject_logins.v1.hex", &encode_row(&row));
     assert_eq!(decode_row(row.key().table().unwrap(), &stored).unwrap(), row);
 }

@@ -9,6 +9,7 @@ use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use only1mcp_domain::ids::{ApiKeyId, PrincipalId, TenantId};
 use only1mcp_domain::limits;
 use only1mcp_domain::model::Provider;
+use only1mcp_domain::time::TimestampMs;
 use only1mcp_identity::ADMINISTRATION;
 use serde::{Deserialize, Serialize};
 
@@ -25,7 +26,7 @@ const ACTIVITY_PRECISION_MS: u64 = 2_000;
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum SessionError {
     Idle,
-    /// It has expired, or its login was revoked.
+    /// It has expired, its login was revoked, or its principal or tenant was disabled.
     Ended,
     /// The cluster has no quorum.
     Unavailable,
@@ -153,12 +154,17 @@ impl ConsoleLogins {
         Ok(SessionAccess { bearer_token, remaining_ms, activity })
     }
 
-    /// Returns the idle timeout and the end of the session by the current policy.
+    /// Returns the idle timeout and the end of the session by the current policy; `None` if it was ended.
     fn timeouts(&self, session: &ConsoleSession) -> Option<(Option<u64>, u64)> {
         let state = self.issuer.port.state().0;
         let (tenant, principal) =
             (TenantId::new(&session.tenant).ok()?, PrincipalId::new(&session.principal).ok()?);
         let provider = match &session.credential {
+            Credential::ApiKey(_)
+                if state.has_session_ended(&tenant, &principal, TimestampMs(session.started_at)) =>
+            {
+                return None;
+            }
             Credential::ApiKey(_) => None,
             Credential::Login(key) => {
                 let key = state.api_keys.get(&ApiKeyId::new(key).ok()?);

@@ -80,6 +80,14 @@ impl ScimStore<'_> {
         Ok(find())
     }
 
+    /// Returns the ids that links have if the user's names are subjects of logins.
+    fn links_named(&self, state: &State, user: &User) -> Vec<RecordId> {
+        let provider = &self.provider;
+        let subjects =
+            [user.external_id(), user.user_name()].into_iter().filter(|_| people::has_own_subjects(provider));
+        subjects.filter_map(|subject| people::link(state, provider, subject)).collect()
+    }
+
     /// Returns the record that a new user has already: it has logged in, or was given roles under its mail address.
     /// From feature level 25 a deleted user never returns, because any of its names may now be somebody else's.
     fn known(&self, state: &State, user: &User) -> Option<PrincipalId> {
@@ -93,9 +101,8 @@ impl ScimStore<'_> {
             state.has_logged_in_at(provider, id)
                 && (may_return || record.is_some_and(|one| one.value.enabled))
         };
-        let subjects =
-            [user.external_id(), user.user_name()].into_iter().filter(|_| people::has_own_subjects(provider));
-        let mut came = subjects.filter_map(|subject| people::linked(state, provider, subject).cloned());
+        let links = self.links_named(state, user);
+        let mut came = links.iter().filter_map(|link| state.linked_person(&provider.tenant, link).cloned());
         let may_be = |id: &PrincipalId| {
             people::is_trusted(provider, address)
                 && is_free(id)
@@ -202,8 +209,12 @@ impl Store for ScimStore<'_> {
             let names =
                 [("userName", user.user_name()), ("externalId", user.external_id()), ("email", user.email())];
             let names = names.into_iter().filter(|(_, name)| !name.is_empty());
-            let names =
-                names.map(|(attribute, name)| scim_name(&state, &self.provider, attribute, name)).collect();
+            let names = names.map(|(attribute, name)| scim_name(&state, &self.provider, attribute, name));
+            let link = self.links_named(&state, &user).into_iter().find(|link| {
+                state.feature_level() >= limits::FEATURE_LEVEL_DELEGATION
+                    && state.linked_person(&person.tenant, link) == Some(&person.id)
+            });
+            let names = names.chain(link.map(|link| link.to_string())).collect();
             let (id, profile) = (
                 person.id.to_string(),
                 Confidential::new(serde_json::Value::from(user.document).to_string()),

@@ -2,7 +2,7 @@
 
 use futures_util::future::join_all;
 use only1mcp_domain::limits::{ACCESS_TOKEN_MS, ADMINISTRATOR_IDLE_MS, LOGIN_MS_DEFAULT};
-use only1mcp_domain::model::LoginPolicy;
+use only1mcp_domain::model::{LoginPolicy, Principal};
 use only1mcp_login::{Browser, ConsoleReturn, LoginPort as _, SessionAccess, SessionError};
 
 use crate::browser::{PASSWORD, policy};
@@ -148,4 +148,22 @@ async fn session_ends_when_the_provider_no_longer_confirms_the_person() {
     assert!(cookies.request(&world, true).await.is_ok());
     world.pass_ms(ACCESS_TOKEN_MS);
     assert_eq!(cookies.request(&world, true).await, Err(SessionError::Ended));
+}
+
+#[tokio::test]
+async fn session_of_an_api_key_ends_when_its_principal_is_disabled() {
+    let world = World::new();
+    let set_enabled =
+        |enabled| world.cluster.put(Principal { enabled, ..crate::records::principal("system", "eve") });
+    let start = || {
+        let session = world.console.start_with_key(("system", "eve"), "key", false).unwrap();
+        Cookies { session, activity: String::new() }
+    };
+    set_enabled(true);
+    let (mut old, mut other) = (start(), Cookies::of_operator(&world));
+    set_enabled(false);
+    set_enabled(true);
+    world.pass_ms(1);
+    assert_eq!(old.request(&world, true).await, Err(SessionError::Ended));
+    assert!(start().request(&world, true).await.is_ok() && other.request(&world, true).await.is_ok());
 }

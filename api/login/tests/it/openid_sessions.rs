@@ -2,7 +2,8 @@
 
 use http::StatusCode;
 use only1mcp_domain::ids::{RecordId, TenantId};
-use only1mcp_domain::model::Provider;
+use only1mcp_domain::limits::LOGIN_MS_DEFAULT;
+use only1mcp_domain::model::{Principal, Provider};
 use only1mcp_identity::{Token, TokenError};
 use serde_json::{Value, json};
 
@@ -87,8 +88,7 @@ async fn session_id_is_kept_without_a_refresh_token() {
     assert_eq!(setup.renew(&token).await, None);
 }
 
-#[tokio::test]
-async fn cognito_names_its_client_instead_of_an_audience() {
+async fn trusting_tokens() -> Setup {
     let setup = Setup::new().await;
     setup.world.cluster.put(Provider {
         r#type: "tokens".to_owned(),
@@ -97,6 +97,36 @@ async fn cognito_names_its_client_instead_of_an_audience() {
         roles: provider().roles,
         ..Provider::new(TenantId::system(), RecordId::new("cognito").unwrap())
     });
+    setup
+}
+
+#[tokio::test]
+async fn token_from_before_a_pause_stays_refused() {
+    let setup = trusting_tokens().await;
+    let logins = logins(&setup.world.cluster, setup.idp.clone());
+    let usual =
+        json!({"iss": IDP, "sub": "agent", "aud": "agents", "scope": "engineering", "exp": 2 * NOW_S});
+    let call = async |times: Value| {
+        let token = setup.script().key.sign(&changed(usual.clone(), &times));
+        logins.by_foreign_token(&TenantId::system(), &Token::parse(&token).unwrap(), None).await.map(drop)
+    };
+    assert_eq!(call(json!({"iat": NOW_S})).await, Ok(()));
+    for enabled in [false, true] {
+        setup.world.cluster.put(Principal { enabled, ..setup.world.person() });
+    }
+    for (ms, undated) in [(LOGIN_MS_DEFAULT, Err(TokenError::LoginEnded)), (1, Ok(()))] {
+        setup.world.pass_ms(ms);
+        for claim in ["iat", "nbf"] {
+            assert_eq!(call(json!({claim: NOW_S})).await, Err(TokenError::LoginEnded));
+            assert_eq!(call(json!({claim: NOW_S + 1})).await, Ok(()));
+        }
+        assert_eq!(call(Value::Null).await, undated);
+    }
+}
+
+#[tokio::test]
+async fn cognito_names_its_client_instead_of_an_audience() {
+    let setup = trusting_tokens().await;
     let logins = logins(&setup.world.cluster, setup.idp.clone());
     let usual = json!({
         "iss": IDP, "sub": "agents", "client_id": "agents", "token_use": "access", "scope": "engineering", "exp": NOW_S + 60,

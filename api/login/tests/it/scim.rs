@@ -8,17 +8,17 @@ use only1mcp_domain::secret;
 use only1mcp_login::LoginPort as _;
 use serde_json::{Value, json};
 
+use crate::idp::{Setup, provider};
 use crate::records::{key, operator, principal, principal_id, tenant_id};
 use crate::world::{ISSUER, World};
 
-struct Directory {
-    world: World,
+struct Directory<'w> {
+    world: &'w World,
     key: String,
 }
 
-impl Directory {
-    fn new() -> Self {
-        let world = World::new();
+impl<'w> Directory<'w> {
+    fn new(world: &'w World) -> Self {
         let state = world.cluster.state().0;
         world.cluster.put(Principal { kind: PrincipalKind::Service, ..principal("system", "directory") });
         let id = secret::key_id([1; 8]);
@@ -52,7 +52,8 @@ impl Directory {
 
 #[tokio::test]
 async fn unknown_members_are_left_out() {
-    let directory = Directory::new();
+    let world = World::new();
+    let directory = Directory::new(&world);
     let mut users = Vec::new();
     for name in ["ada", "bob", "eve"] {
         users.push(directory.create("Users", json!({"userName": name})).await);
@@ -75,7 +76,8 @@ async fn unknown_members_are_left_out() {
 
 #[tokio::test]
 async fn member_leaves_although_the_new_name_is_taken() {
-    let directory = Directory::new();
+    let world = World::new();
+    let directory = Directory::new(&world);
     let ada = directory.create("Users", json!({"userName": "ada"})).await;
     let id = directory.create("Groups", json!({"displayName": "engineering", "members": [ada]})).await;
     directory.create("Groups", json!({"displayName": "taken"})).await;
@@ -87,7 +89,8 @@ async fn member_leaves_although_the_new_name_is_taken() {
 
 #[tokio::test]
 async fn user_with_the_names_of_a_deleted_one_is_a_new_principal() {
-    let directory = Directory::new();
+    let world = World::new();
+    let directory = Directory::new(&world);
     let user = json!({"userName": "jmarsh@example.com", "externalId": "jmarsh"});
     let leaver = directory.create("Users", user.clone()).await;
     assert_eq!(directory.send("DELETE", &format!("Users/{leaver}"), json!({})).await.0, 204);
@@ -96,7 +99,8 @@ async fn user_with_the_names_of_a_deleted_one_is_a_new_principal() {
 
 #[tokio::test]
 async fn removing_active_reactivates_nobody() {
-    let directory = Directory::new();
+    let world = World::new();
+    let directory = Directory::new(&world);
     let ada = directory.create("Users", json!({"userName": "ada", "active": false})).await;
     directory.create("Groups", json!({"displayName": "engineering", "members": [ada]})).await;
     for (method, body, has_role) in [
@@ -107,5 +111,32 @@ async fn removing_active_reactivates_nobody() {
     ] {
         assert_eq!(directory.send(method, &format!("Users/{ada}"), body.clone()).await.0, 200);
         assert_eq!(directory.has_role(&ada), has_role, "{body}");
+    }
+}
+
+#[tokio::test]
+async fn earlier_holder_of_an_address_gets_no_role_of_a_new_user() {
+    for (external_id, is_subject) in [("u1", true), ("other", false)] {
+        let setup =
+            Setup::with(Provider { mail_domains: vec!["example.com".to_owned()], ..provider() }).await;
+        let set_address = |address: &str| {
+            setup.script().claims = json!({"email": address, "email_verified": true, "groups": []});
+        };
+        set_address("ann@example.com");
+        setup.succeeds().await;
+        let ann = setup.world.person().id.to_string();
+        let directory = Directory::new(&setup.world);
+        let user =
+            json!({"userName": "ann", "externalId": external_id, "emails": [{"value": "ann@example.com"}]});
+        assert_eq!(directory.create("Users", user).await, ann);
+        directory.create("Groups", json!({"displayName": "engineering", "members": [ann]})).await;
+
+        assert_eq!(directory.has_role(&ann), is_subject);
+        set_address("renamed@example.com");
+        assert_eq!(setup.log_in().await.is_in(), is_subject);
+        assert_eq!(directory.has_role(&ann), is_subject);
+        set_address("ann@example.com");
+        setup.succeeds().await;
+        assert!(directory.has_role(&ann));
     }
 }

@@ -39,6 +39,12 @@ impl State {
         self.subjects.get(&(tenant.clone(), id.clone()))?.vacated_at
     }
 
+    /// Whether a console session or an external token from that time was ended. The state has no record of either.
+    pub fn has_session_ended(&self, tenant: &TenantId, id: &PrincipalId, began_at: TimestampMs) -> bool {
+        let subject = self.subjects.get(&(tenant.clone(), id.clone()));
+        subject.and_then(|subject| subject.sessions_ended_at).is_some_and(|at| began_at <= at)
+    }
+
     /// The time from which records under this id are about its current holder.
     pub fn held_since(&self, tenant: &TenantId, id: &PrincipalId) -> TimestampMs {
         let holder = self.vacated_at(tenant, id).and(self.principals.get(&(tenant.clone(), id.clone())));

@@ -13,7 +13,8 @@ pub struct ScimUser {
     pub provider: RecordId,
     /// All attributes, as JSON.
     pub profile: Confidential,
-    /// Keyed hashes of the user name, which nobody else has, and then of external id and email address.
+    /// Keyed hashes of the user name, which nobody else has, and then of external id and email address. If a name
+    /// is the subject of the user's logins, the id of that link follows.
     pub names: Vec<String>,
     /// Ids of SCIM groups.
     pub groups: Vec<String>,
@@ -26,6 +27,12 @@ impl State {
     /// Whether a directory has deactivated or deleted the user.
     pub fn is_deprovisioned(&self, tenant: &TenantId, person: &PrincipalId) -> bool {
         self.plain.scim_users.get(&(tenant.clone(), person.into())).is_some_and(|user| !user.value.active)
+    }
+
+    /// Whether the provider's user may be somebody else than the person who has logged in as this principal.
+    pub fn is_match_unconfirmed(&self, provider: &Provider, person: &PrincipalId) -> bool {
+        let subject = self.subjects.get(&(provider.tenant.clone(), person.clone()));
+        subject.is_some_and(|one| one.is_match_unconfirmed) && self.scim_user(provider, person).is_some()
     }
 
     pub fn is_deleted_by(&self, provider: &Provider, person: &PrincipalId) -> bool {

@@ -138,7 +138,7 @@ pub struct SubjectKey {
     pub key: WrappedKey,
 }
 
-/// The key, hold and erasure of one user. The record outlives the principal.
+/// What is kept about a user beside their record, and what no file sets. It outlives the principal.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Subject {
     pub key: Option<WrappedKey>,
@@ -147,6 +147,12 @@ pub struct Subject {
     pub erased: Option<Erased>,
     /// When the id last lost its holder, by deletion or by adoption. Feature level 25.
     pub vacated_at: Option<TimestampMs>,
+    /// Console sessions and external tokens from before this time are refused. Feature level 26.
+    pub sessions_ended_at: Option<TimestampMs>,
+    /// Fingerprints of the mapped groups that the latest login or refresh reported. Feature level 26.
+    pub login_groups: Vec<u64>,
+    /// SCIM matched the user by address alone, and no login has confirmed the match yet. Feature level 26.
+    pub is_match_unconfirmed: bool,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -5,19 +5,25 @@ use only1mcp_domain::command::Command;
 use only1mcp_domain::ids::Digest;
 use only1mcp_domain::limits::*;
 use only1mcp_domain::model::*;
+use only1mcp_domain::time::TimestampMs;
 
 use crate::apply_world::*;
 use crate::approvals::{self, by, delete, id};
 use crate::logins::*;
-use crate::scim::{company, eve, provision, user, with_eve};
+use crate::scim::{company, eve, group, provision, user, with_eve};
 
 /// Asserts that `leaks` holds only below the feature level.
 #[track_caller]
 fn assert_closed(world: &World, leaks: impl Fn(&mut World) -> bool) {
-    for level in [FEATURE_LEVEL_AUTHORITY - 1, FEATURE_LEVEL_AUTHORITY] {
+    assert_closed_from(FEATURE_LEVEL_AUTHORITY, world, leaks);
+}
+
+#[track_caller]
+fn assert_closed_from(first: u32, world: &World, leaks: impl Fn(&mut World) -> bool) {
+    for level in first - 1..=FEATURE_LEVEL_MAX {
         let mut world = world.clone();
         set_level(&mut world, level);
-        assert_eq!(leaks(&mut world), level < FEATURE_LEVEL_AUTHORITY, "at level {level}");
+        assert_eq!(leaks(&mut world), level < first, "at level {level}");
         world.assert_mirrored();
     }
 }
@@ -160,23 +166,24 @@ fn administrator_can_move_people_to_another_provider() {
     log_in(&mut world, login("l2", "eve", "k3", &[], false)).unwrap();
 }
 
+fn tokens() -> Provider {
+    let Provider { tenant, id, issuer, roles, .. } = provider();
+    Provider { r#type: "tokens".into(), audience: "mcp".into(), issuer, roles, ..Provider::new(tenant, id) }
+}
+
+fn log_in_by_token(world: &mut World, scope: &str, is_first: bool) {
+    let mut new = login("l1", "eve", "k1", &[scope], is_first);
+    new.key.login.as_mut().unwrap().roles = vec![role_id("developer")];
+    log_in(world, new).unwrap();
+}
+
 #[test]
 fn external_tokens_start_a_new_login_after_a_pause() {
     let mut world = at_level(FEATURE_LEVEL_AUTHORITY);
-    let Provider { tenant, id, issuer, roles, .. } = provider();
-    let tokens = Provider {
-        r#type: "tokens".into(),
-        audience: "mcp".into(),
-        issuer,
-        roles,
-        ..Provider::new(tenant, id)
-    };
     for is_first in [true, false] {
-        world.must(put(tokens.clone()));
-        let mut new = login("l1", "eve", "k1", &[], is_first);
-        new.key.login.as_mut().unwrap().roles = vec![role_id("viewer")];
-        log_in(&mut world, new).unwrap();
-        world.must(put(Provider { enabled: false, ..tokens.clone() }));
+        world.must(put(tokens()));
+        log_in_by_token(&mut world, "engineering", is_first);
+        world.must(put(Provider { enabled: false, ..tokens() }));
         assert!(!is_good(&world, "k1"));
     }
 }
@@ -366,5 +373,132 @@ fn upgrade_ends_what_earlier_levels_kept() {
     assert_closed(&world, |world| {
         log_in(world, login("l1", "eve", "k3", &[], false)).unwrap();
         roles(world, "eve") != ["viewer"]
+    });
+}
+
+#[test]
+fn sessions_without_a_record_stay_ended() {
+    let (acme, mut world) = (tenant_id("acme"), at_level(FEATURE_LEVEL_AUTHORITY));
+    world.must(put(tokens()));
+    log_in_by_token(&mut world, "engineering", true);
+    let status = |status| Command::SetTenantStatus { tenant: acme.clone(), status, if_revision: None };
+    for (off, on) in [
+        (set_enabled("eve", false), set_enabled("eve", true)),
+        (status(TenantStatus::Suspended), status(TenantStatus::Active)),
+        (put(Provider { enabled: false, ..tokens() }), put(tokens())),
+        (Command::RevokeApiKey { tenant: acme.clone(), key: key_id("k1") }, put(tokens())),
+    ] {
+        let returns = |world: &mut World| {
+            world.must(on.clone());
+            let has_ended = |ms| world.state.has_session_ended(&acme, &principal_id("eve"), TimestampMs(ms));
+            assert!(!has_ended(world.now_ms + 1));
+            !has_ended(START_MS)
+        };
+        assert_closed_from(FEATURE_LEVEL_DELEGATION, &world, |world| {
+            world.must(off.clone());
+            returns(world)
+        });
+        let mut before_upgrade = world.clone();
+        before_upgrade.must(off);
+        assert_closed_from(FEATURE_LEVEL_DELEGATION, &before_upgrade, returns);
+    }
+}
+
+/// Each of the groups gives `developer` and the project `rocket`.
+fn mapping(provider: &Provider, groups: &[&str]) -> Command {
+    let to = |target: &str| groups.iter().map(|group| ((*group).to_owned(), target.to_owned())).collect();
+    put(Provider { roles: to("developer"), projects: to("rocket"), ..provider.clone() })
+}
+
+/// Whether Eve has the role, and the project.
+fn engineer(world: &World) -> [bool; 2] {
+    [
+        roles(world, "eve").iter().any(|one| one == "developer"),
+        eve(world).projects.iter().any(|one| one.as_str() == "rocket"),
+    ]
+}
+
+#[test]
+fn unmapped_group_takes_roles_and_projects_from_its_members_only() {
+    for (provider, by_token) in [(provider(), false), (tokens(), true)] {
+        assert_closed_from(FEATURE_LEVEL_DELEGATION, &at_level(FEATURE_LEVEL_AUTHORITY), |world| {
+            world.must(mapping(&provider, &["*", "a", "b", "c"]));
+            if by_token {
+                log_in_by_token(world, "a", true);
+            } else {
+                log_in(world, login("l1", "eve", "k1", &["c"], true)).unwrap();
+                renew(world, "k1", 0, Some(&["a"])).unwrap();
+            }
+            for groups in [["*", "b"], ["a", "c"]] {
+                world.must(mapping(&provider, &groups));
+                assert!(engineer(world) == [true; 2] && is_good(world, "k1"));
+            }
+            world.must(mapping(&provider, &["c"]));
+            let leaks = engineer(world) != [false; 2];
+            if by_token && !leaks {
+                log_in_by_token(world, "c", false);
+                assert_eq!(engineer(world), [true; 2]);
+            }
+            leaks
+        });
+    }
+}
+
+#[test]
+fn login_from_before_the_upgrade_keeps_a_role_until_that_loses_a_group() {
+    let mut world = logged_in();
+    set_level(&mut world, FEATURE_LEVEL_DELEGATION);
+    world.must(mapping(&company(), &["engineering", "platform"]));
+    assert_eq!(engineer(&world), [true; 2]);
+    world.must(mapping(&company(), &["engineering"]));
+    assert_eq!(engineer(&world), [false; 2]);
+    renew(&mut world, "k1", 0, Some(&["engineering"])).unwrap();
+    assert_eq!(engineer(&world), [true; 2]);
+}
+
+#[test]
+fn match_by_address_gives_nothing_until_a_login_confirms_it() {
+    assert_closed_from(FEATURE_LEVEL_DELEGATION, &logged_in(), |world| {
+        provision(world, "eve", user("eve", true)).unwrap();
+        provision(world, "g1", group("engineering", &["eve"], &[])).unwrap();
+        assert!(engineer(world) == [true; 2] && is_good(world, "k1") && is_good(world, "k2"));
+        let mut removed = world.clone();
+        provision(&mut removed, "g1", Provisioned::GroupGone).unwrap();
+        assert_eq!(engineer(&removed), [false; 2]);
+
+        renew(world, "k1", 0, Some(&[])).unwrap();
+        let after_renewal = engineer(world);
+        provision(world, "eve", user("eve", true)).unwrap();
+        let leaks = [after_renewal, engineer(world)] != [[false; 2]; 2];
+        log_in(world, login("l1", "eve", "k3", &[], false)).unwrap();
+        assert!(engineer(world) == [true; 2] && is_good(world, "k2"));
+        leaks
+    });
+}
+
+#[test]
+fn other_account_takes_a_matched_record_without_its_keys() {
+    assert_closed_from(FEATURE_LEVEL_DELEGATION, &logged_in(), |world| {
+        provision(world, "eve", user("eve", true)).unwrap();
+        assert!(log_in(world, login("l2", "eve", "k3", &[], false)).is_err());
+        world.must(delete("link", "l1"));
+        log_in(world, login("l2", "eve", "k3", &[], false)).unwrap();
+        is_good(world, "k2")
+    });
+}
+
+#[test]
+fn budget_does_not_pass_to_a_later_holder_of_the_id() {
+    let scope = BudgetScope { principal: Some(principal_id("jim")), ..BudgetScope::default() };
+    let budget = Budget { scope, ..crate::ledger::budget("own", 10) };
+    assert_closed_from(FEATURE_LEVEL_DELEGATION, &logged_in(), |world| {
+        for command in [put(budget.clone()), set_enabled("jim", true), delete("principal", "jim")] {
+            world.must(command);
+        }
+        let leaks = accepts(world, set_enabled("jim", true));
+        world.must(delete("budget", "own"));
+        world.must(put(Budget { created_at: TimestampMs(world.now_ms + 1), ..budget.clone() }));
+        world.must(set_enabled("jim", true));
+        leaks
     });
 }

@@ -41,7 +41,7 @@ pub fn user(id: &str, enabled: bool) -> Provisioned {
     Provisioned::User { person, profile: Confidential::default(), names: vec!["name".to_owned()] }
 }
 
-fn group(name: &str, joined: &[&str], left: &[&str]) -> Provisioned {
+pub fn group(name: &str, joined: &[&str], left: &[&str]) -> Provisioned {
     let [joined, left] = [joined, left].map(|ids| ids.iter().map(|id| principal_id(id)).collect());
     Provisioned::Group { name: name.to_owned(), external_id: String::new(), joined, left }
 }

@@ -178,6 +178,7 @@ impl State {
 /// Checks an administrator's write that reuses an id, or overrules a directory.
 fn check_return(change: &Change<'_>, new: &Principal, old: Option<&Principal>) -> Check {
     let Some(old) = old else {
+        check_budgets(change.state, new)?;
         let is_held = change.state.subjects.get(&new.key()).is_some_and(|subject| !subject.hold.is_empty());
         return ensure(!is_held, "id", "is reserved for a deleted principal: choose another id");
     };
@@ -187,6 +188,24 @@ fn check_return(change: &Change<'_>, new: &Principal, old: Option<&Principal>) -
         return check_needed(change.judged_by(), &need, change.actor());
     }
     Ok(())
+}
+
+/// Checks that no budget of an earlier holder of the id is left. Unlike the records in `references.rs`, a budget may name a
+/// principal that does not exist yet.
+fn check_budgets(state: &State, new: &Principal) -> Check {
+    let is_supported = state.feature_level() >= limits::FEATURE_LEVEL_DELEGATION;
+    let Some(vacated_at) = state.vacated_at(&new.tenant, &new.id).filter(|_| is_supported) else {
+        return Ok(());
+    };
+    let left = of_tenant(&state.budgets, &new.tenant)
+        .find(|budget| budget.scope.principal.as_ref() == Some(&new.id) && budget.created_at <= vacated_at);
+    left.map_or(Ok(()), |budget| {
+        Err(Rejection::InUse {
+            kind: "the id of the deleted principal".to_owned(),
+            id: new.id.to_string(),
+            by: format!("budget {} of {}: delete it first, or choose another id", budget.id, budget.tenant),
+        })
+    })
 }
 
 /// Whether a first login can claim the record by its email address.

@@ -4,11 +4,12 @@
 use crate::apply::audit::Report;
 use crate::apply::change::Change;
 use crate::apply::kinds::upstream_login;
-use crate::apply::people::run_as;
+use crate::apply::people::{person, run_as};
 use crate::ids::{GrantId, PrincipalId, TenantId};
 use crate::limits;
 use crate::model::{ApiKey, Constraints, Credential, Grant, Subject};
 use crate::state::State;
+use crate::time::TimestampMs;
 
 pub(in crate::apply) type PersonRef<'p> = (&'p TenantId, &'p PrincipalId);
 
@@ -28,16 +29,38 @@ pub(super) fn end_keys(
     let keys: Vec<ApiKey> = keys.cloned().collect();
     let count = keys.len();
     for key in keys {
-        // All external tokens of a caller share one login. Until it expires, new tokens could not start another.
-        let is_shared = key.login.as_ref().is_some_and(|login| !login.roles.is_empty());
-        let expires_at = if is_shared { Some(now) } else { key.expires_at };
+        // Until a shared login expires, new tokens could not start another.
+        let expires_at = if is_shared_login(&key) { Some(now) } else { key.expires_at };
         change.put(ApiKey { revoked_at: Some(now), expires_at, ..key });
     }
     count
 }
 
+/// Whether the key is the login that a caller's external tokens share.
+pub(super) fn is_shared_login(key: &ApiKey) -> bool {
+    key.login.as_ref().is_some_and(|login| !login.roles.is_empty())
+}
+
+/// Ends the principal's console sessions and external tokens, which have no record to revoke.
+pub(super) fn cut_off(change: &mut Change<'_>, whose: PersonRef<'_>) {
+    let now = change.now().max(change.entry.observed_at);
+    cut_off_at(change, whose, now);
+}
+
+pub(super) fn cut_off_at(change: &mut Change<'_>, whose: PersonRef<'_>, at: TimestampMs) {
+    person::update_subject(change, whose, |one| one.sessions_ended_at = one.sessions_ended_at.max(Some(at)));
+}
+
+/// Keeps the external tokens of a login that is being revoked from starting another.
+pub(in crate::apply) fn follow_logout(change: &mut Change<'_>, key: &ApiKey) {
+    if is_shared_login(key) {
+        cut_off(change, (&key.tenant, &key.principal));
+    }
+}
+
 /// Ends the sessions and the invitation of a disabled principal. Returns the number of revoked keys.
 pub(in crate::apply) fn end_sessions(change: &mut Change<'_>, person: PersonRef<'_>) -> usize {
+    cut_off(change, person);
     end_invitation(change, person);
     upstream_login::forget_of(change, person.0, person.1);
     end_keys(change, person, |key| key.provider().is_some() || key.run_as.is_some())
@@ -55,7 +78,9 @@ pub(in crate::apply) fn resume_tenant(change: &mut Change<'_>, tenant: &TenantId
     if !is_supported(change.state) {
         return;
     }
+    let suspended_at = change.state.tenants.get(tenant).map_or(change.now(), |old| old.value.updated_at);
     for id in &principal_ids(change.state, tenant) {
+        cut_off_at(change, (tenant, id), suspended_at);
         end_keys(change, (tenant, id), |key| key.login.is_some() || key.run_as.is_some());
     }
 }
@@ -69,7 +94,7 @@ pub(in crate::apply) fn vacate(change: &mut Change<'_>, (tenant, id): PersonRef<
     let key = (tenant.clone(), id.clone());
     let known = change.state.subjects.get(&key).cloned().unwrap_or_default();
     let vacated_at = Some(change.now().max(change.entry.observed_at));
-    change.put_subject(key, Subject { vacated_at, ..known });
+    change.put_subject(key, Subject { vacated_at, login_groups: Vec::new(), ..known });
 }
 
 /// Ends every credential that is not a key.
@@ -82,6 +107,7 @@ fn end_credentials(change: &mut Change<'_>, (tenant, id): PersonRef<'_>) {
 
 /// Empties the record of a person whom the directory has deleted. Returns the deleted grants.
 pub(super) fn depart(change: &mut Change<'_>, (tenant, id): PersonRef<'_>) -> Vec<String> {
+    cut_off(change, (tenant, id));
     end_credentials(change, (tenant, id));
     let grants: Vec<GrantId> = change.state.lookup.grants_of(tenant, id).cloned().collect();
     grants.iter().for_each(|grant| change.remove::<Grant>(&(tenant.clone(), grant.clone())));

@@ -9,6 +9,7 @@ use crate::apply::change::Change;
 use crate::apply::kinds::grant::sweep_surplus;
 use crate::apply::kinds::principal;
 use crate::apply::people::ending;
+use crate::apply::people::person::update_subject;
 use crate::apply::validate::{at_most, invalid, list, long_list};
 use crate::ids::{Digest, GrantId, PrincipalId, ProjectId, RoleId};
 use crate::limits;
@@ -58,7 +59,7 @@ impl Provider {
 /// The roles and projects that a user's groups added or removed.
 #[derive(Default)]
 pub(super) struct MembershipChanges {
-    given: Vec<String>,
+    pub(super) given: Vec<String>,
     pub(super) taken: Vec<String>,
     /// All of the user's projects, if they changed.
     projects: Option<Vec<String>>,
@@ -96,10 +97,26 @@ pub(super) fn follow_login(
     }
     let changes = give_roles(change, provider, person, &roles, GroupSource::AtLogin)?;
     let all: Vec<String> = provider.projects.keys().cloned().collect();
-    let own = [groups, &current_scim_groups(change.state, provider, person).unwrap_or_default()].concat();
+    let by_scim = current_scim_groups(change.state, provider, person)
+        .filter(|_| !change.state.is_match_unconfirmed(provider, person));
+    let own = [groups, &by_scim.unwrap_or_default()].concat();
     let projects =
         move_projects(change, provider, person, (&provider.projects_of(&all), &provider.projects_of(&own)))?;
+    let reported = groups.iter().map(|group| fingerprint(provider, group)).collect();
+    update_subject(change, (&provider.tenant, person), |subject| subject.login_groups = reported);
     Ok(MembershipChanges { projects, ..changes })
+}
+
+/// Stands for a group in the subject's row, into which the names might not fit. Persisted.
+fn fingerprint(provider: &Provider, group: &str) -> u64 {
+    let digest: [u8; 32] = Sha3_256::digest(format!("{} {group}", provider.id).as_bytes()).into();
+    u64::from_be_bytes(digest.first_chunk().copied().unwrap_or_default())
+}
+
+/// Whether the user's latest login or refresh was at this provider, and reported the group.
+pub(super) fn was_reported(state: &State, provider: &Provider, person: &PrincipalId, group: &str) -> bool {
+    let subject = state.subjects.get(&(provider.tenant.clone(), person.clone()));
+    subject.is_some_and(|subject| subject.login_groups.contains(&fingerprint(provider, group)))
 }
 
 /// The names and external ids of the groups that SCIM has the user in.
@@ -185,7 +202,14 @@ pub(super) fn give_roles(
         change.remove::<Grant>(&(tenant.clone(), grant.id.clone()));
         changes.taken.push(grant.role.to_string());
     }
-    // A changed mapping leaves grants that expire unless a login confirms them, see `withdrawal.rs`.
+    if source == GroupSource::AtLogin && change.state.is_match_unconfirmed(provider, person) {
+        // SCIM only repeats this user's login roles, see `provision::follow`.
+        let repeated = granted(change.state, provider, person, GroupSource::ByScim);
+        for grant in repeated.into_iter().filter(|grant| !roles.contains(&grant.role)) {
+            change.remove::<Grant>(&(grant.tenant, grant.id));
+        }
+    }
+    // At level 25 a changed mapping leaves grants that expire unless a login confirms them, see `withdrawal.rs`.
     let confirms = source == GroupSource::AtLogin && ending::is_supported(change.state);
     let is_held = |role: &RoleId| {
         held.iter().any(|grant| grant.role == *role && !(confirms && grant.expires_at.is_some()))

@@ -1,4 +1,4 @@
-//! Runs once, when a cluster reaches feature level 25: ends what earlier levels kept of disabled and deleted providers
+//! Runs when a cluster reaches feature level 25 or 26: ends what earlier levels kept of disabled and deleted providers
 //! and people.
 
 use crate::apply::audit::Report;
@@ -20,6 +20,11 @@ pub(in crate::apply) fn end_all(
     level_before: u32,
     report: Report,
 ) -> Result<Report, Rejection> {
+    if level_before < limits::FEATURE_LEVEL_DELEGATION
+        && change.state.feature_level() >= limits::FEATURE_LEVEL_DELEGATION
+    {
+        cut_off_sessions(change);
+    }
     if level_before >= limits::FEATURE_LEVEL_AUTHORITY || !ending::is_supported(change.state) {
         return Ok(report);
     }
@@ -54,6 +59,23 @@ pub(in crate::apply) fn end_all(
     change.policy_changed(None);
     let grants = before.grants.len().saturating_sub(change.state.grants.len());
     Ok(report.detail("revoked_key_count", keys.to_string()).detail("deleted_grant_count", grants.to_string()))
+}
+
+/// Ends the console sessions and external tokens that are refused now, but would work again later.
+fn cut_off_sessions(change: &mut Change<'_>) {
+    let before = change.state.clone();
+    for ((tenant, id), record) in &before.principals {
+        let is_paused = of_tenant(&before.plain.providers, tenant).any(|one| {
+            !one.enabled && one.protocol() == Protocol::Tokens && before.has_logged_in_at(one, id)
+        });
+        let logins = before.keys_of(tenant, id).filter(|key| ending::is_shared_login(key));
+        let logouts = logins.filter(|key| key.revoked_at < key.expires_at).filter_map(|key| key.revoked_at);
+        if is_paused || !record.value.enabled {
+            ending::cut_off(change, (tenant, id));
+        } else if let Some(at) = logouts.max() {
+            ending::cut_off_at(change, (tenant, id), at);
+        }
+    }
 }
 
 /// Deletes a grant that its provider no longer gives. One that an applied export made manual returns to its provider.

@@ -4,7 +4,7 @@ use crate::apply::audit::Report;
 use crate::apply::change::Change;
 use crate::apply::kinds::tenant::{already_exists, ensure_open, not_found};
 use crate::apply::kinds::{api_key, principal};
-use crate::apply::people::{ending, expiry, groups, person, withdrawal};
+use crate::apply::people::{ending, expiry, groups, person, provision, withdrawal};
 use crate::apply::records::{self, WriteConditions, WriteMode};
 use crate::apply::validate::{Check, ensure, invalid};
 use crate::audit::{EventKind, Severity};
@@ -25,6 +25,7 @@ pub(in crate::apply) fn log_in(change: &mut Change<'_>, new: &NewLogin) -> Resul
     let provider = find(change.state, tenant, &login.provider)?;
     let report = settle_link(change, new, &provider)?;
     ensure(is_enabled(change.state, tenant, person)?, "principal", "is disabled")?;
+    let report = provision::confirm_match(change, &provider, person, report)?;
     let roles = groups::follow_login(change, &provider, person, groups)?;
     if provider.protocol() == Protocol::Tokens {
         forget_if_expired(change, key);
@@ -218,7 +219,8 @@ fn settle_link(
                 "is nobody who is expected",
             )?;
             let report = report.detail("first_login", "expected");
-            if is_provisioned { report } else { ending::adopt(change, (tenant, owner), report) }
+            let is_own = is_provisioned && !change.state.is_match_unconfirmed(provider, owner);
+            if is_own { report } else { ending::adopt(change, (tenant, owner), report) }
         }
     };
     let link = Link {
@@ -256,7 +258,7 @@ fn evict_logins(change: &mut Change<'_>, key: &ApiKey) -> Check {
     logins.sort_unstable_by_key(|(is_good, renewed_at, key)| (*is_good, *renewed_at, &key.id));
     let is_over = |key: &ApiKey| {
         // If a revoked login were removed, the caller's tokens would recreate it.
-        let by_tokens = key.login.as_ref().is_some_and(|login| !login.roles.is_empty());
+        let by_tokens = ending::is_shared_login(key);
         key.expires_at.filter(|_| by_tokens).unwrap_or(key.created_at.plus_ms(limits::ASSERTION_MS_MAX))
             <= now
     };

@@ -4,11 +4,12 @@ use crate::apply::audit::Report;
 use crate::apply::change::Change;
 use crate::apply::kinds::principal;
 use crate::apply::kinds::tenant::ensure_open;
+use crate::apply::people::ending;
 use crate::apply::records::{self, WriteConditions, WriteMode};
 use crate::apply::validate::{Check, ensure};
 use crate::ids::{PrincipalId, TenantId};
 use crate::limits;
-use crate::model::{ApiKey, Principal, PrincipalKind};
+use crate::model::{ApiKey, Principal, PrincipalKind, Subject};
 use crate::outcome::Rejection;
 use crate::state::State;
 
@@ -40,6 +41,24 @@ pub(super) fn update_profile(
     records::put(change, &new, WriteConditions { must: WriteMode::Change, if_revision: None }, &())
 }
 
+/// Changes the fields of a subject that feature level 26 adds. Does nothing below that level.
+pub(super) fn update_subject(
+    change: &mut Change<'_>,
+    (tenant, id): (&TenantId, &PrincipalId),
+    update: impl FnOnce(&mut Subject),
+) {
+    if change.state.feature_level() < limits::FEATURE_LEVEL_DELEGATION {
+        return;
+    }
+    let key = (tenant.clone(), id.clone());
+    let old = change.state.subjects.get(&key).cloned().unwrap_or_default();
+    let mut new = old.clone();
+    update(&mut new);
+    if new != old {
+        change.put_subject(key, new);
+    }
+}
+
 /// Revokes those of a user's keys and logins that `ends` chooses, and lists them in the report. INVARIANT: P4
 pub(super) fn revoke(
     change: &mut Change<'_>,
@@ -51,6 +70,7 @@ pub(super) fn revoke(
     let keys = change.state.keys_of(tenant, person).filter(|key| key.check(now).is_ok() && ends(key));
     let keys: Vec<ApiKey> = keys.cloned().collect();
     let ids: Vec<String> = keys.iter().map(|key| key.id.to_string()).collect();
+    keys.iter().for_each(|key| ending::follow_logout(change, key));
     keys.into_iter().for_each(|key| change.put(ApiKey { revoked_at: Some(now), ..key }));
     change.policy_changed(Some(tenant));
     report.detail("revoked_keys", ids.join(" "))

@@ -85,6 +85,11 @@ fn put_user(
     if created_at.is_some() && stored.is_none() && change.state.lookup.links_of(tenant, id).next().is_none() {
         report = ending::adopt(change, (tenant, id), report);
     }
+    let links: Vec<&RecordId> = change.state.lookup.links_of(tenant, id).collect();
+    let is_unconfirmed = (change.state.is_match_unconfirmed(provider, id)
+        || (stored.is_none() && !links.is_empty()))
+        && !links.iter().any(|link| names.iter().any(|name| name == link.as_str()));
+    person::update_subject(change, (tenant, id), |subject| subject.is_match_unconfirmed = is_unconfirmed);
     let new = ScimUser {
         tenant: tenant.clone(),
         id: request.id.clone(),
@@ -97,6 +102,9 @@ fn put_user(
     };
     fits_row(&new)?;
     change.put(new);
+    if change.state.is_match_unconfirmed(provider, id) {
+        report = report.detail("waits_for", "login");
+    }
     if !active {
         report = person::revoke(change, (tenant, id), |_| true, report);
     }
@@ -230,7 +238,14 @@ fn follow(
 ) -> Result<groups::MembershipChanges, Rejection> {
     let names = groups::current_scim_groups(change.state, provider, id);
     let given = names.map(|names| (provider.roles_of(change.state, &names), provider.projects_of(&names)));
-    let (roles, projects) = given.unwrap_or_default();
+    let (mut roles, mut projects) = given.unwrap_or_default();
+    // The record's keys may belong to an earlier holder of the address, so SCIM can only take away. INVARIANT: P10
+    if change.state.is_match_unconfirmed(provider, id) {
+        let held = groups::granted(change.state, provider, id, GroupSource::AtLogin);
+        roles.retain(|role| held.iter().any(|grant| grant.role == *role));
+        let record = person::find(change.state, &provider.tenant, id)?;
+        projects.retain(|project| record.projects.contains(project));
+    }
     let changes = groups::give_roles(change, provider, id, &roles, GroupSource::ByScim)?;
     let has_left = ending::is_supported(change.state) && change.state.is_deprovisioned(&provider.tenant, id);
     // An earlier login may have reported the same group.
@@ -241,6 +256,21 @@ fn follow(
     }
     groups::move_projects(change, provider, id, (before, &projects))?;
     Ok(changes)
+}
+
+/// Grants what SCIM had to withhold. The proposer of a login has checked that it has the names of the SCIM user.
+pub(super) fn confirm_match(
+    change: &mut Change<'_>,
+    provider: &Provider,
+    id: &PrincipalId,
+    report: Report,
+) -> Result<Report, Rejection> {
+    if !provider.provisions() || !change.state.is_match_unconfirmed(provider, id) {
+        return Ok(report);
+    }
+    person::update_subject(change, (&provider.tenant, id), |subject| subject.is_match_unconfirmed = false);
+    let changes = follow(change, provider, id, &BTreeSet::new())?;
+    Ok(report.detail("roles_given_by_scim", changes.given.join(" ")))
 }
 
 /// Reapplies the provider's group mappings after they changed.

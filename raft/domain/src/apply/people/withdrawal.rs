@@ -1,13 +1,17 @@
 //! Takes back what an identity provider gave, when it is disabled, changed or deleted. INVARIANT: P4
 
+use std::collections::BTreeMap;
+
 use crate::apply::audit::Report;
 use crate::apply::change::Change;
 use crate::apply::people::ending;
 use crate::apply::people::groups::{self, GroupSource};
 use crate::apply::records::Kind as _;
 use crate::ids::{PrincipalId, RoleId};
+use crate::limits;
 use crate::lookup::of_tenant;
 use crate::model::{Credential, Grant, Link, Principal, Protocol, Provider};
+use crate::state::State;
 
 /// Follows a provider's change from `old` to `new`; `None` if it was deleted. Grants by SCIM are left to `provision.rs`.
 pub(in crate::apply) fn follow_provider(
@@ -29,7 +33,8 @@ pub(in crate::apply) fn follow_provider(
     let (mut keys, mut grants) = (0, 0);
     for id in &ending::principal_ids(change.state, tenant) {
         let is_own = has_passwords(old) && !change.state.credential(tenant, id).names.is_empty();
-        if is_own || change.state.has_logged_in_at(old, id) {
+        if is_own || is_user_of(change.state, old, id) {
+            end_tokens(change, (old, kept), id);
             leave_projects(change, (old, kept), id);
         }
         keys += end_logins(change, (old, kept), id);
@@ -79,6 +84,7 @@ pub(in crate::apply) fn follow_link(change: &mut Change<'_>, link: &Link) {
     let providers: Vec<Provider> = all().filter(|one| Some(one.realm()) == realm).cloned().collect();
     for provider in &providers {
         leave_projects(change, (provider, None), &link.principal);
+        end_tokens(change, (provider, None), &link.principal);
         end_logins(change, (provider, None), &link.principal);
         end_grants(change, (provider, None), &link.principal);
     }
@@ -87,24 +93,62 @@ pub(in crate::apply) fn follow_link(change: &mut Change<'_>, link: &Link) {
 /// A provider as it was, and as it is if it still vouches for the person.
 type Transition<'p> = (&'p Provider, Option<&'p Provider>);
 
-fn still_maps(kept: Option<&Provider>, role: &RoleId) -> bool {
-    kept.is_some_and(|kept| kept.roles.values().any(|mapped| mapped == role.as_str()))
+fn knows_groups(state: &State) -> bool {
+    state.feature_level() >= limits::FEATURE_LEVEL_DELEGATION
+}
+
+/// Providers with the same issuer share a link, which names only one of them.
+fn is_user_of(state: &State, provider: &Provider, id: &PrincipalId) -> bool {
+    let has_login = || state.keys_of(&provider.tenant, id).any(|key| key.provider() == Some(&provider.id));
+    state.has_logged_in_at(provider, id) || (knows_groups(state) && has_login())
+}
+
+/// Whether the person keeps a role or project. If it has lost one of several groups, they must be known to be in another.
+fn keeps(
+    state: &State,
+    (old, kept): Transition<'_>,
+    id: &PrincipalId,
+    mapping: fn(&Provider) -> &BTreeMap<String, String>,
+    target: &str,
+) -> bool {
+    let Some(new) = kept.map(mapping) else { return false };
+    let is_narrowed = knows_groups(state)
+        && mapping(old).iter().any(|(group, given)| given == target && new.get(group) != Some(given));
+    let mut remaining = new.iter().filter(|(_, given)| *given == target);
+    remaining.any(|(group, _)| !is_narrowed || group == "*" || groups::was_reported(state, old, id, group))
+}
+
+fn keeps_role(state: &State, transition: Transition<'_>, id: &PrincipalId, role: &RoleId) -> bool {
+    keeps(state, transition, id, |provider| &provider.roles, role.as_str())
+}
+
+/// A changed mapping ends no token, because each is judged by its own scopes.
+fn end_tokens(change: &mut Change<'_>, (old, kept): Transition<'_>, id: &PrincipalId) {
+    if kept.is_none() && old.enabled && old.protocol() == Protocol::Tokens {
+        ending::cut_off(change, (&old.tenant, id));
+    }
 }
 
 fn end_logins(change: &mut Change<'_>, (old, kept): Transition<'_>, id: &PrincipalId) -> usize {
+    let logins = change.state.keys_of(&old.tenant, id).filter_map(|key| key.login.as_deref());
+    let roles = logins.flat_map(|login| &login.roles);
+    let lost: Vec<RoleId> =
+        roles.filter(|role| !keeps_role(change.state, (old, kept), id, role)).cloned().collect();
     ending::end_keys(change, (&old.tenant, id), |key| {
         let mut roles = key.login.iter().flat_map(|login| &login.roles);
-        key.provider() == Some(&old.id) && (kept.is_none() || roles.any(|role| !still_maps(kept, role)))
+        key.provider() == Some(&old.id) && (kept.is_none() || roles.any(|role| lost.contains(role)))
     })
 }
 
-/// The groups of a login are not stored. So if a role loses one of several groups, its grant ends with the person's current
-/// logins, unless a login or refresh confirms it.
+/// Feature level 25 does not store the groups of a login. There, if a role loses one of several groups, its grant ends with
+/// the person's current logins, unless a login or refresh confirms it.
 fn end_grants(change: &mut Change<'_>, (old, kept): Transition<'_>, id: &PrincipalId) -> usize {
     let mut count = 0;
     for grant in groups::granted(change.state, old, id, GroupSource::AtLogin) {
-        let is_mapped = still_maps(kept, &grant.role);
-        if is_mapped && !kept.is_some_and(|kept| loses_group(old, kept, &grant.role)) {
+        let is_mapped = keeps_role(change.state, (old, kept), id, &grant.role);
+        let is_certain =
+            knows_groups(change.state) || !kept.is_some_and(|kept| loses_group(old, kept, &grant.role));
+        if is_mapped && is_certain {
             continue;
         }
         let logins = change.state.keys_of(&old.tenant, id).filter(|key| {
@@ -130,14 +174,15 @@ fn loses_group(old: &Provider, new: &Provider, role: &RoleId) -> bool {
         && old.roles.keys().any(|group| gives(old, group) && !gives(new, group))
 }
 
-/// Removes the person from the projects that the provider no longer maps.
+/// Removes the person from the projects that the provider no longer gives them.
 pub(super) fn leave_projects(change: &mut Change<'_>, (old, kept): Transition<'_>, id: &PrincipalId) {
     let Some(stored) = change.state.principals.get(&(old.tenant.clone(), id.clone())) else { return };
     let (person, by_scim) = (&stored.value, groups::scim_projects(change.state, old, id));
     let mut projects = person.projects.clone();
     projects.retain(|project| {
-        let maps = |provider: &Provider| provider.maps_project(project.as_str());
-        !maps(old) || kept.is_some_and(maps) || by_scim.contains(project)
+        !old.maps_project(project.as_str())
+            || keeps(change.state, (old, kept), id, |provider| &provider.projects, project.as_str())
+            || by_scim.contains(project)
     });
     if projects != person.projects {
         let person = Principal { projects, ..person.clone() };
