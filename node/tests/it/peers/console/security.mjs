@@ -76,7 +76,7 @@ await rows.getByRole('link').click();
 await link(panel, 'Open the story').click();
 await page.waitForURL(/audit\/calls/);
 const story = page.locator('ol.story');
-assert.match(await story.innerText(), /created key .audited-key[^]*granted role audited-echo[^]*called demo__echo[^]*succeeded/);
+assert.match(await story.innerText(), new RegExp(`created key ${keyId}[^]*granted role audited-echo[^]*called demo__echo[^]*succeeded`));
 assert.equal(await button(page, 'Revoke').count(), 0, 'an auditor changes nothing');
 await check(page, 'audit-story');
 await story.getByRole('link', { name: 'called demo__echo' }).click();
