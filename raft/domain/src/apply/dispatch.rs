@@ -33,6 +33,7 @@ impl State {
         let mut reviewed = reviews::Before::of(self);
         let needed = grant_usage::needed_by(self, entry);
         let (grants_before, principals_before) = (self.grants.clone(), self.principals.clone());
+        let roles_before = self.roles.clone();
         let mut change = Change::new(self, entry, log_index);
         change.update_log_time();
         let outcome = answer_or_run(&mut change);
@@ -51,7 +52,7 @@ impl State {
         memory::forget_expired(&mut change);
         ledger::forget_accounts(&mut change);
         reviews::follow_grants(&mut change, &mut reviewed);
-        temporary_keys::follow_issuers(&mut change, &grants_before, &principals_before);
+        temporary_keys::follow_issuers(&mut change, &grants_before, &principals_before, &roles_before);
         withheld::follow_grants(&mut change, &grants_before);
         past::keep(&mut change, before, outcome.is_ok());
         change.finish(outcome)

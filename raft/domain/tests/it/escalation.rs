@@ -40,7 +40,7 @@ pub fn company(level: u32) -> World {
 }
 
 pub fn world() -> World {
-    company(FEATURE_LEVEL_AUTHORITY)
+    company(FEATURE_LEVEL_DELEGATION)
 }
 
 pub fn billing() -> Vec<ProjectId> {
@@ -67,7 +67,7 @@ pub fn revoke_grant(id: &str) -> Command {
     Command::Record(RecordCommand::RevokeGrant { tenant: tenant_id("acme"), grant: grant_id(id) })
 }
 
-fn delete(kind: &str, name: &str) -> Command {
+pub fn delete(kind: &str, name: &str) -> Command {
     let write = RecordWrite::Delete {
         kind: kind.to_owned(),
         tenant: tenant_id("acme"),

@@ -122,7 +122,9 @@ fn excess(
     let siblings = after.api_keys.values().filter(|one| one.value.rotated_from == key.rotated_from);
     let is_fork =
         key.rotated_from.is_some() && siblings.filter(|one| one.value.check(now).is_ok()).count() > 1;
-    (is_fork || (!manages && duration(key) > duration(used))).then(|| "a longer or a second key".to_owned())
+    let is_unbounded_own = key.principal == used.principal && used.renewable_until().is_none();
+    (is_fork || ((!manages || is_unbounded_own) && duration(key) > duration(used)))
+        .then(|| "a longer or a second key".to_owned())
 }
 
 /// Calls `accepted` with each accepted request, and with what it gave in excess.

@@ -37,6 +37,7 @@ mod data_access;
 mod endings;
 mod escalation;
 mod escalation_keys;
+mod escalation_limits;
 mod escalation_oracle;
 mod escalation_random;
 mod flow;

@@ -1,7 +1,9 @@
 //! Keys, invitations and other ways to act as a principal. Whoever issues one gets all that the principal can reach.
 
 use super::entitlement::{Entitlement, Recipient, advise};
+use super::own_rules::makes_calls;
 use super::rights::{Rights, Steps};
+use super::rotation::own_lifetime_ms_max;
 use super::terms::is_within;
 use crate::apply::change::Change;
 use crate::apply::holdings::{Holdings, is_past};
@@ -32,8 +34,14 @@ impl<'s> Entitlement<'s> {
         given.iter_mut().for_each(|right| right.end_at(until));
         self.check(&[], &given, Recipient::Other)?;
         let mut permissions = given.iter().flat_map(|right| right.permissions.iter());
-        let calls = permissions.find(|one| matches!(one, Permission::ToolAll | Permission::ToolExecute(_)));
-        let Some(permission) = calls.filter(|_| !self.allows(&Permission::RoleAssign)) else { return Ok(()) };
+        let calls = if rights.state.checks_delegation() {
+            permissions.find(|one| makes_calls(one))
+        } else {
+            let calls =
+                permissions.find(|one| matches!(one, Permission::ToolAll | Permission::ToolExecute(_)));
+            calls.filter(|_| !self.allows(&Permission::RoleAssign))
+        };
+        let Some(permission) = calls else { return Ok(()) };
         escaped_rule(rights, &self.issuer.principal, owner).map_or(Ok(()), |rule| {
             let problem = format!("the rule {rule} applies to {}, but not to {owner}", self.issuer.principal);
             Err(Rejection::BeyondEntitlement { permission: permission.text(), problem })
@@ -120,8 +128,26 @@ pub(in crate::apply) fn issue_key(change: &Change<'_>, key: &ApiKey) -> Result<A
             terms.issued_by = earlier_issuer(change).or(Some(entitled.issuer));
         }
     }
+    check_own_lifetime(change, key)?;
     let key = ApiKey { terms: terms.boxed(), ..key.clone() };
     fits_row(&key).map(|()| key)
+}
+
+/// Otherwise a short key with `UserModify` would replace itself with a permanent one. A final date bounds both keys.
+fn check_own_lifetime(change: &Change<'_>, key: &ApiKey) -> Check {
+    let max_ms = own_lifetime_ms_max(change.judged_by(), change.actor(), key);
+    // The proposer's estimate of log time can be slightly ahead.
+    let start = change.now().max(key.created_at);
+    match max_ms.filter(|ms| !is_within(key.expires_at, Some(start.plus_ms(*ms)))) {
+        None => Ok(()),
+        Some(ms) => Err(Rejection::BeyondEntitlement {
+            permission: format!("to act as {}", key.principal),
+            problem: format!(
+                "the key of this request lasts {} s, and creates no longer one for its owner; set a shorter ttl, log in, or ask an administrator",
+                ms / 1_000
+            ),
+        }),
+    }
 }
 
 /// Returns whom an invitation is checked against when it is accepted.

@@ -28,6 +28,8 @@ struct Held<'s> {
     delegates: bool,
     /// Its grant is the result of an approval or of break-glass.
     is_borrowed: bool,
+    /// Its grant ends when a directory removes the issuer from a group.
+    is_from_group: bool,
 }
 
 pub(in crate::apply) struct Entitlement<'s> {
@@ -43,7 +45,16 @@ pub(in crate::apply) struct Entitlement<'s> {
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Recipient {
     Issuer,
+    /// The issuer, by a grant that no directory can end.
+    IssuerDirectly,
     Other,
+}
+
+impl State {
+    /// Whether the checks of feature level 26 apply.
+    pub(super) fn checks_delegation(&self) -> bool {
+        self.feature_level() >= limits::FEATURE_LEVEL_DELEGATION
+    }
 }
 
 impl Change<'_> {
@@ -118,7 +129,7 @@ impl<'s> Entitlement<'s> {
                     if right.terms.projects.is_some() {
                         right.terms.limit_to_projects(&principal.projects);
                     }
-                    held.push(Held { right, delegates, is_borrowed });
+                    held.push(Held { right, delegates, is_borrowed, is_from_group: grant.is_from_group() });
                 }
             }
         }
@@ -148,8 +159,11 @@ impl<'s> Entitlement<'s> {
     /// Checks that the issuer may give the rights `after`, as far as they exceed the rights `before`.
     /// Errors: `BeyondEntitlement`, which names the first permission that it may not give, and why.
     pub(super) fn check(&self, before: &[Right<'s>], after: &[Right<'s>], recipient: Recipient) -> Check {
-        let shared =
-            if after.iter().any(|right| is_shareable(right.source)) { self.shared()? } else { Vec::new() };
+        let shared = if after.iter().any(|right| is_shareable(right.source)) {
+            self.shared(recipient)?
+        } else {
+            Vec::new()
+        };
         for given in after {
             for permission in given.permissions.iter() {
                 if !self.was_given(before, given, permission)? {
@@ -161,14 +175,20 @@ impl<'s> Entitlement<'s> {
     }
 
     /// Whoever is on call can put others on call. A borrowed role is not shared, or it could be used to renew itself.
-    fn shared(&self) -> Result<Vec<Held<'s>>, Rejection> {
+    fn shared(&self, recipient: Recipient) -> Result<Vec<Held<'s>>, Rejection> {
         let mut shared = Vec::new();
         for delegates in [false, true].into_iter().filter(|_| self.issuer.tenant == *self.rights.tenant) {
             let own = self.held.iter().filter(|held| held.delegates == delegates && !held.is_borrowed);
+            let own = own.filter(|held| !held.is_from_group || recipient != Recipient::IssuerDirectly);
             let own: Vec<Right<'s>> = own.map(|held| held.right.clone()).collect();
             let reached = self.rights.reach(&own, &mut Vec::new())?.into_iter();
             let reached = reached.filter(|right| is_shareable(right.source));
-            shared.extend(reached.map(|right| Held { right, delegates, is_borrowed: false }));
+            shared.extend(reached.map(|right| Held {
+                right,
+                delegates,
+                is_borrowed: false,
+                is_from_group: false,
+            }));
         }
         Ok(shared)
     }
@@ -210,7 +230,7 @@ impl<'s> Entitlement<'s> {
         recipient: Recipient,
     ) -> Check {
         let mut nearest = None;
-        for Held { right, delegates, .. } in self.held.iter().chain(shared) {
+        for Held { right, delegates, is_from_group, .. } in self.held.iter().chain(shared) {
             if !self.includes(right, given, permission)? {
                 continue;
             }
@@ -218,8 +238,10 @@ impl<'s> Entitlement<'s> {
             let is_everyday = right.permissions.has(&Permission::GlobalAdmin)
                 && *permission != Permission::GlobalAdmin
                 && (!DELEGATING.contains(permission) || given.source != Source::Direct);
-            let keeps_conditions = !delegates || (recipient == Recipient::Issuer && !is_everyday);
-            match right.limit_missing_from(given, permission, keeps_conditions) {
+            let keeps_conditions = !delegates || (recipient != Recipient::Other && !is_everyday);
+            let leaves_group = *is_from_group && recipient == Recipient::IssuerDirectly && !is_everyday;
+            let group = leaves_group.then_some("directory group");
+            match right.limit_missing_from(given, permission, keeps_conditions).or(group) {
                 None => return Ok(()),
                 Some(missing) => nearest = nearest.or(Some(missing)),
             }

@@ -2,15 +2,17 @@
 //! to give. Feature level 25. INVARIANT: P10
 //!
 //! Start at `entitlement.rs`, which compares what a change gives with what its issuer holds. `rights.rs` finds both
-//! sides. `records.rs`, `credentials.rs` and `offers.rs` say what each change gives.
+//! sides. `records.rs`, `credentials.rs`, `offers.rs`, `scopes.rs` and `own_rules.rs` say what each change gives.
 
 pub(super) mod credentials;
 pub(super) mod entitlement;
 mod issuer;
 pub(super) mod offers;
+mod own_rules;
 pub(super) mod records;
 mod rights;
 pub(super) mod rotation;
+mod scopes;
 pub(super) mod temporary_keys;
 mod terms;
 pub(super) mod withheld;

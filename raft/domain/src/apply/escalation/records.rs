@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use super::entitlement::{Recipient, advise};
 use super::rights::{Right, Rights, Source};
 use super::terms::Terms;
-use super::{credentials, offers};
+use super::{credentials, offers, own_rules, scopes};
 use crate::apply::change::Change;
 use crate::apply::holdings::reachable_roles;
 use crate::apply::records::{Kind, referrer};
@@ -13,21 +13,53 @@ use crate::apply::validate::Check;
 use crate::command::Command;
 use crate::ids::{PrincipalId, TenantId};
 use crate::lookup::of_tenant;
-use crate::model::{AnyRecord, Grant, LoginPolicy, Permission, Principal, Provider, Role, Schedule, Sender};
+use crate::model::{
+    AnyRecord, Environment, Grant, LoginPolicy, Permission, Principal, Provider, Role, Schedule, Sender,
+};
 use crate::outcome::Rejection;
 use crate::time::TimestampMs;
 
 /// Checks a record that a request has just stored.
 pub(in crate::apply) fn check_put<T: Kind>(change: &Change<'_>, record: &T) -> Check {
-    if is_by_request(change) { check(change, &record.clone().into()) } else { Ok(()) }
+    let Some(any) = is_by_request(change).then(|| record.clone().into()) else { return Ok(()) };
+    check(change, &any)?;
+    check_limits(change, record.tenant(), &any)
 }
 
 /// Checks a record that a request has just deleted.
 pub(in crate::apply) fn check_delete<T: Kind>(change: &Change<'_>, record: &T) -> Check {
-    match is_by_request(change).then(|| record.clone().into()) {
-        Some(AnyRecord::LoginPolicy(old)) => login_policy(change, &old.tenant),
-        Some(AnyRecord::AccessOffer(old)) => offers::check_withdrawal(change, &old),
-        Some(AnyRecord::Role(old)) => deleted_role(change, &old),
+    let Some(any) = is_by_request(change).then(|| record.clone().into()) else { return Ok(()) };
+    match &any {
+        AnyRecord::LoginPolicy(old) => login_policy(change, &old.tenant),
+        AnyRecord::AccessOffer(old) => offers::check_withdrawal(change, old),
+        AnyRecord::Role(old) => deleted_role(change, old),
+        _ => Ok(()),
+    }?;
+    check_limits(change, record.tenant(), &any)
+}
+
+/// Checks a stored or deleted record that can lift a limit on rights that exist.
+fn check_limits(change: &Change<'_>, tenant: &TenantId, record: &AnyRecord) -> Check {
+    use AnyRecord as R;
+    if !change.state.checks_delegation() {
+        return Ok(());
+    }
+    match record {
+        R::Grant(_) | R::Role(_) | R::Deny(_) | R::Mask(_) | R::InspectionRule(_) => {
+            own_rules::check(change, tenant)
+        }
+        R::Upstream(one) => match (before(change, one), after(change, one)) {
+            (Some(old), Some(new)) => scopes::check_upstream(change, old, new),
+            _ => Ok(()),
+        },
+        R::VirtualServer(one) => {
+            after(change, one).map_or(Ok(()), |new| scopes::check_server(change, before(change, one), new))
+        }
+        R::Project(one) => {
+            let [from, to] = [before(change, one), after(change, one)]
+                .map(|project| project.map_or_else(Environment::default, |project| project.environment));
+            scopes::check_project(change, tenant, (from, to))
+        }
         _ => Ok(()),
     }
 }
@@ -52,6 +84,10 @@ fn before<'s, T: Kind>(change: &'s Change<'_>, record: &T) -> Option<&'s T> {
     T::records(change.judged_by()).get(&record.key()).map(|old| &old.value)
 }
 
+fn after<'s, T: Kind>(change: &'s Change<'_>, record: &T) -> Option<&'s T> {
+    T::records(change.state).get(&record.key()).map(|new| &new.value)
+}
+
 fn check(change: &Change<'_>, record: &AnyRecord) -> Check {
     use AnyRecord as R;
     match record {
@@ -65,7 +101,8 @@ fn check(change: &Change<'_>, record: &AnyRecord) -> Check {
         R::Schedule(new) => schedule(change, new),
         // These store their issuer, so their kinds check them earlier.
         R::ApiKey(_) | R::AccessOffer(_) => Ok(()),
-        // Rules and limits only take away. Their own permission is the authority to change and lift them.
+        // Rules and limits only take away. Their own permission is the authority to change them, but see
+        // `check_limits`.
         R::Restriction(_)
         | R::Deny(_)
         | R::Mask(_)
@@ -124,6 +161,10 @@ fn grant(change: &Change<'_>, new: &Grant) -> Check {
     if entitled.is_administrator() && recipient == Recipient::Other {
         return Ok(());
     }
+    let is_mapped = new.is_from_group()
+        && before(change, new).is_some_and(|old| (&old.principal, &old.role) == (&new.principal, &new.role));
+    let outlasts_groups = recipient == Recipient::Issuer && !is_mapped && change.state.checks_delegation();
+    let recipient = if outlasts_groups { Recipient::IssuerDirectly } else { recipient };
     let start = |grant: &Grant| grant.starts_at.max(Some(change.now()));
     let had =
         match before(change, new).filter(|old| old.principal == new.principal && start(old) <= start(new)) {

@@ -28,9 +28,17 @@ impl ApiKey {
 impl State {
     /// Returns the latest expiry that `actor` can give a successor of `old` that is created at `now`.
     pub fn successor_expiry_max(&self, actor: &Actor, old: &ApiKey, now: TimestampMs) -> Option<TimestampMs> {
-        let as_before = old.lifetime_ms().filter(|_| !manages(self, actor, old)).map(|ms| now.plus_ms(ms));
-        lower(as_before, old.renewable_until())
+        let renews_itself = self.checks_delegation() && actor.key.as_ref() == Some(&old.id);
+        let as_before = old.lifetime_ms().filter(|_| renews_itself || !manages(self, actor, old));
+        lower(as_before.map(|ms| now.plus_ms(ms)), old.renewable_until())
     }
+}
+
+/// The duration of the actor's API key, if `new` is for the same principal. A login stands for its user, and has none.
+pub(super) fn own_lifetime_ms_max(state: &State, actor: &Actor, new: &ApiKey) -> Option<u64> {
+    let used = state.key_of(actor).filter(|used| used.login.is_none() && used.renewable_until().is_none())?;
+    let is_own = (&used.tenant, &used.principal) == (&new.tenant, &new.principal);
+    used.lifetime_ms().filter(|_| is_own && state.checks_delegation())
 }
 
 /// Whether the actor could as well create a new key. Somebody else's key is rotated only with that permission.

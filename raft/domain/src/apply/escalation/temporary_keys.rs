@@ -8,9 +8,10 @@ use imbl::ordmap::DiffItem;
 use super::entitlement::Entitlement;
 use super::withheld::key_event;
 use crate::apply::change::Change;
-use crate::ids::{GrantId, PrincipalId, TenantId};
+use crate::apply::holdings::Holdings;
+use crate::ids::{GrantId, PrincipalId, RoleId, TenantId};
 use crate::lookup;
-use crate::model::{ApiKey, Grant, Principal};
+use crate::model::{ApiKey, Grant, Principal, Role};
 use crate::state::Versioned;
 
 type Records<I, V> = OrdMap<(TenantId, I), Versioned<V>>;
@@ -20,15 +21,27 @@ pub(in crate::apply) fn follow_issuers(
     change: &mut Change<'_>,
     grants_before: &Records<GrantId, Grant>,
     principals_before: &Records<PrincipalId, Principal>,
+    roles_before: &Records<RoleId, Role>,
 ) {
     let state = &*change.state;
     if state.lookup.temporary_keys_by.is_empty() {
         return;
     }
-    let issuers: BTreeSet<_> = replaced(grants_before, &state.grants)
+    let mut issuers: BTreeSet<_> = replaced(grants_before, &state.grants)
         .map(|grant| (&grant.tenant, &grant.principal))
         .chain(replaced(principals_before, &state.principals).map(|one| (&one.tenant, &one.id)))
         .collect();
+    let roles: BTreeSet<_> =
+        replaced(roles_before, &state.roles).map(|role| (&role.tenant, &role.id)).collect();
+    if !roles.is_empty() && state.checks_delegation() {
+        let all: BTreeSet<_> =
+            state.lookup.temporary_keys_by.iter().map(|(tenant, by, _)| (tenant, by)).collect();
+        issuers.extend(all.into_iter().filter(|(tenant, issuer)| {
+            Holdings::roles(state, tenant, issuer, state.log_time)
+                .iter()
+                .any(|id| roles.contains(&(*tenant, id)))
+        }));
+    }
     let ended: Vec<ApiKey> = issuers
         .into_iter()
         .flat_map(|(tenant, issuer)| lookup::of(&state.lookup.temporary_keys_by, tenant, issuer))

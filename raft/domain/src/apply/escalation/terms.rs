@@ -75,6 +75,12 @@ impl<'s> Terms<'s> {
         self.projects.is_none() && self.servers.is_none()
     }
 
+    /// Whether the right is limited to virtual servers, and this is one of them.
+    pub(super) fn name_server(&self, id: &RecordId) -> bool {
+        self.servers.as_ref().is_some_and(|servers| servers.contains(id))
+            || self.calls.iter().any(|calls| calls.servers.contains(id))
+    }
+
     /// The number of values that a copy or a comparison touches.
     pub(super) fn weight(&self) -> usize {
         let networks: usize = self.networks.iter().map(|list| list.len()).sum();

@@ -10,7 +10,7 @@ use crate::apply::json::Object;
 use crate::apply::kinds::principal::find;
 use crate::apply::kinds::tenant::{already_exists, ensure_open, not_found};
 use crate::apply::kinds::{attribution, exposure};
-use crate::apply::people::{own_key, run_as};
+use crate::apply::people::{ending, own_key, run_as};
 use crate::apply::records::{self, CountBound, Kind, WriteMode, sum, texts};
 use crate::apply::validate::{Check, at_most, distinct, ensure, invalid, list, text};
 use crate::audit::{EventKind, Severity};
@@ -278,6 +278,7 @@ pub(in crate::apply) fn revoke(
         None => report,
     };
     let report = own_key::end_with_parent(change, &new, report);
+    ending::follow_logout(change, &old);
     change.put(new);
     change.policy_changed(Some(tenant));
     Ok(report)
