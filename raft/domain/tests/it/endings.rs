@@ -404,10 +404,11 @@ fn sessions_without_a_record_stay_ended() {
     }
 }
 
-/// Each of the groups gives `developer` and the project `rocket`.
+/// Each of the groups gives `developer` and, unless it is a scope of tokens, the project `rocket`.
 fn mapping(provider: &Provider, groups: &[&str]) -> Command {
     let to = |target: &str| groups.iter().map(|group| ((*group).to_owned(), target.to_owned())).collect();
-    put(Provider { roles: to("developer"), projects: to("rocket"), ..provider.clone() })
+    let projects = if provider.protocol() == Protocol::Tokens { Default::default() } else { to("rocket") };
+    put(Provider { roles: to("developer"), projects, ..provider.clone() })
 }
 
 /// Whether Eve has the role, and the project.
@@ -431,13 +432,13 @@ fn unmapped_group_takes_roles_and_projects_from_its_members_only() {
             }
             for groups in [["*", "b"], ["a", "c"]] {
                 world.must(mapping(&provider, &groups));
-                assert!(engineer(world) == [true; 2] && is_good(world, "k1"));
+                assert!(engineer(world) == [true, !by_token] && is_good(world, "k1"));
             }
             world.must(mapping(&provider, &["c"]));
             let leaks = engineer(world) != [false; 2];
             if by_token && !leaks {
                 log_in_by_token(world, "c", false);
-                assert_eq!(engineer(world), [true; 2]);
+                assert_eq!(engineer(world), [true, false]);
             }
             leaks
         });
