@@ -91,6 +91,12 @@ impl Api {
         request::build(operation, &self.paths, &self.reserved, base, &arguments)
     }
 
+    /// Each unlisted name of the tool's arguments, with the listed one. [`Api::request`] accepts only the latter.
+    pub fn unlisted_names<'a>(&'a self, tool: &str) -> impl Iterator<Item = (&'a str, &'a str)> + use<'a> {
+        let parameters = self.operation(tool).into_iter().flat_map(|operation| &operation.parameters);
+        parameters.filter_map(|one| Some((one.basic_name.as_deref()?, one.argument.as_str())))
+    }
+
     /// The MCP `CallToolResult` of a response. `secrets` are the upstream's configured headers, which the result's
     /// header block never repeats.
     pub fn result(

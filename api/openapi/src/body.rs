@@ -8,6 +8,7 @@ use serde_json::{Value, json};
 use crate::argument::Argument;
 use crate::document::{at, follow, members, text};
 use crate::errors::Reason;
+use crate::field_names::FieldNames;
 use crate::file::{self, File, is_file};
 use crate::media::{FORM, MULTIPART, OCTET_STREAM, essence, is_binary, is_json, is_text};
 use crate::multipart::Multipart;
@@ -21,6 +22,7 @@ pub(crate) struct Body {
     content_type: HeaderValue,
     kind: Kind,
     styles: BTreeMap<String, Style>,
+    form_fields: FieldNames,
     multipart: Multipart,
     /// The fields of a JSON or form body that has a multipart alternative for files.
     own_fields: Multipart,
@@ -94,9 +96,14 @@ impl Body {
                 schema = json!({"anyOf": [schema, upload]});
             }
         }
+        let form_fields = if kind == Kind::Form {
+            Multipart::read(content, schemas)?.names()
+        } else {
+            FieldNames::default()
+        };
         let content_type = media.parse().map_err(|_| "its body's media type is not valid")?;
         let required = at(declared, "required") == true;
-        Ok(Some((Self { content_type, required, kind, styles, multipart, own_fields }, schema)))
+        Ok(Some((Self { content_type, required, kind, styles, form_fields, multipart, own_fields }, schema)))
     }
 
     /// The `Content-Type` and the body.
@@ -117,7 +124,9 @@ impl Body {
         let mut pairs = Vec::new();
         for (key, value) in value.members().ok_or("give an object")? {
             let default = if value.members().is_some() { Style::Json } else { Style::Exploded };
+            let earlier = pairs.len();
             self.styles.get(key).unwrap_or(&default).pairs(key, value, &mut pairs)?;
+            pairs.iter().skip(earlier).try_for_each(|(sent, _)| self.form_fields.check(key, sent))?;
         }
         if pairs.iter().any(|(key, _)| overrides_method(key)) {
             return Err(OVERRIDES_METHOD);

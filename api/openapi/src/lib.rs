@@ -8,6 +8,7 @@ mod body;
 mod content;
 mod document;
 mod errors;
+mod field_names;
 mod file;
 mod headers;
 mod lenient_yaml;

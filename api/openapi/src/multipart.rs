@@ -9,6 +9,7 @@ use serde_json::Value;
 use crate::argument::Argument;
 use crate::document::{at, cut, items, members, text};
 use crate::errors::Reason;
+use crate::field_names::FieldNames;
 use crate::file::{File, is_file};
 use crate::media::{MULTIPART, OCTET_STREAM, essence, is_binary, is_json};
 use crate::reserved::{OVERRIDES_METHOD, overrides_method};
@@ -55,6 +56,10 @@ impl Multipart {
         Ok(Self(fields))
     }
 
+    pub fn names(&self) -> FieldNames {
+        FieldNames::new(self.0.keys())
+    }
+
     pub fn has_files(&self) -> bool {
         self.0.values().any(|field| field.is_file)
     }
@@ -73,9 +78,10 @@ impl Multipart {
 
     /// The `Content-Type` and the body.
     pub fn write(&self, value: &Argument) -> Result<(HeaderValue, Vec<u8>), Reason> {
-        let (mut parts, undeclared) = (Vec::new(), Field::default());
+        let (mut parts, undeclared, names) = (Vec::new(), Field::default(), self.names());
         for (name, value) in value.members().ok_or("give an object")? {
-            self.0.get(name).unwrap_or(&undeclared).write(name, value, &mut parts)?;
+            names.check(name, name)?;
+            self.0.get(name).unwrap_or(&undeclared).write(name, value, &names, &mut parts)?;
         }
         // Servers that stream an upload need the other fields before it.
         parts.sort_by_key(|part| part.is_file);
@@ -93,7 +99,13 @@ impl Multipart {
 }
 
 impl Field {
-    fn write(&self, name: &str, value: &Argument, parts: &mut Vec<Part>) -> Result<(), Reason> {
+    fn write(
+        &self,
+        name: &str,
+        value: &Argument,
+        names: &FieldNames,
+        parts: &mut Vec<Part>,
+    ) -> Result<(), Reason> {
         let declared = self.content_type.as_ref();
         let media = essence(declared.and_then(|media| media.to_str().ok()).unwrap_or_default());
         let has = |member| value.get(member).is_some();
@@ -115,12 +127,15 @@ impl Field {
             (_, Some(style)) => {
                 let mut pairs = Vec::new();
                 style.pairs(name, value, &mut pairs)?;
+                pairs.iter().try_for_each(|(key, _)| names.check(name, key))?;
                 pairs.iter().try_for_each(|(key, text)| push(parts, key, None, None, decode(text).as_bytes()))
             }
             _ if is_json(&media) && !self.is_file => {
                 push(parts, name, None, declared, value.to_string().as_bytes())
             }
-            (Argument::Array(items), _) => items.iter().try_for_each(|item| self.write(name, item, parts)),
+            (Argument::Array(items), _) => {
+                items.iter().try_for_each(|item| self.write(name, item, names, parts))
+            }
             (Argument::Object(_), _) => push(parts, name, None, Some(&json), value.to_string().as_bytes()),
             _ => push(parts, name, None, declared, value.to_text().as_bytes()),
         }

@@ -35,10 +35,9 @@ pub(crate) fn of_tools(sources: &[Source<'_>]) -> Vec<Result<String, Reason>> {
     names.into_iter().map(unique).collect()
 }
 
-/// A name for each `(place, name)`, in the characters that model providers accept, and maybe an alias.
+/// A name for each `(place, name)`, in the characters that model providers accept, and maybe its basic name.
 ///
-/// Every parameter answers to its basic name. Where that drops something meaningful, as the `<` of `Date<`, a
-/// descriptive name is listed instead, and the basic name is the alias.
+/// Where the basic name drops something meaningful, as the `<` of `Date<`, the argument gets a descriptive name instead.
 pub(crate) fn of_arguments(parameters: &[(&str, &str)], has_body: bool) -> Vec<(String, Option<String>)> {
     let mut taken = BTreeSet::from_iter(has_body.then(|| "body".to_owned()));
     let mut basic_names = Vec::new();

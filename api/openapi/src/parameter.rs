@@ -5,6 +5,7 @@ use serde_json::{Map, Value, json};
 
 use crate::document::{DESCRIPTION_BYTES_MAX, at, cut, follow, items, members, text};
 use crate::errors::Reason;
+use crate::field_names::FieldNames;
 use crate::names;
 use crate::operation::Source;
 use crate::path::{Template, variable_name};
@@ -17,12 +18,14 @@ pub(crate) const PARAMETERS_MAX: usize = 256;
 #[derive(Debug)]
 pub(crate) struct Parameter {
     pub argument: String,
-    /// A second name that calls may use, and that the input schema does not list.
-    pub alias: Option<String>,
+    /// The name without its descriptive suffix. The input schema does not list it.
+    pub basic_name: Option<String>,
     pub name: String,
     pub place: Place,
     pub style: Style,
     pub required: bool,
+    /// The properties that become query fields of their own. `None` if it takes no object that is exploded.
+    pub members: Option<FieldNames>,
 }
 
 #[derive(Debug, PartialEq)]
@@ -78,22 +81,42 @@ pub(crate) fn read<'a>(
     }
     let wanted: Vec<_> = offered.iter().map(|(one, ..)| (one.place, one.name)).collect();
     let (mut parameters, mut properties) = (Vec::new(), Map::new());
-    for ((one, place, required), (argument, alias)) in
+    for ((one, place, required), (argument, basic_name)) in
         offered.into_iter().zip(names::of_arguments(&wanted, has_body))
     {
         let holder = members(at(one.value, "content")).next().map_or(one.value, |(_, content)| content);
         let schema =
             holder.get("schema").map_or(Ok(json!({"type": "string"})), |one| schemas.convert(one, 0))?;
         let mut schema = described(schema, one.value, schemas)?;
-        if alias.is_some() || !one.name.is_ascii() {
+        if basic_name.is_some() || !one.name.is_ascii() {
             schema.entry("title").or_insert_with(|| one.name.into());
         }
         properties.insert(argument.clone(), schema.into());
         let style = Style::read(one.value, place == Place::Query)?;
         let name = if place == Place::Path { variable_name(one.name) } else { one.name }.to_owned();
-        parameters.push(Parameter { argument, alias, name, place, style, required });
+        let members = match (&place, style) {
+            (Place::Query, Style::Exploded) => properties_of(root, at(holder, "schema"), schemas)?,
+            _ => None,
+        };
+        parameters.push(Parameter { argument, basic_name, name, place, style, required, members });
     }
     Ok((parameters, properties))
+}
+
+/// `None` if the schema's type excludes objects.
+fn properties_of(
+    root: &Value,
+    schema: &Value,
+    schemas: &mut Schemas<'_>,
+) -> Result<Option<FieldNames>, Reason> {
+    let schema = follow(root, schema).unwrap_or(schema);
+    let types = at(schema, "type");
+    if !(types.is_null() || types == "object" || items(types).iter().any(|one| one == "object")) {
+        return Ok(None);
+    }
+    let names = || members(at(schema, "properties")).map(|(name, _)| name);
+    names().try_for_each(|name| schemas.spend(name.len()))?;
+    Ok(Some(FieldNames::new(names())))
 }
 
 /// The path's variables, declared or not, then the path item's parameters, then the operation's. A later

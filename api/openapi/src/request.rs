@@ -8,13 +8,14 @@ use http::{HeaderValue, Method, Request};
 use crate::argument::Argument;
 use crate::document::cut;
 use crate::errors::{CallError, Reason};
+use crate::field_names::{FieldNames, SETS_OTHER_FIELD};
 use crate::operation::Operation;
 use crate::parameter::{Parameter, Place};
 use crate::path::{Template, query_key};
 use crate::reserved::{Reserved, among, fold};
 use crate::routing::{self, stays};
 use crate::servers::Base;
-use crate::style::{decode, escape, field};
+use crate::style::{Style, decode, escape, field};
 
 const URL_BYTES_MAX: usize = 16 << 10;
 
@@ -52,13 +53,10 @@ pub(crate) fn build(
             Place::Query => {
                 let mut pairs = Vec::new();
                 style.pairs(name, value, &mut pairs).map_err(refuse)?;
-                let declared =
-                    |key: &str| operation.parameters.iter().any(|one| one.name.eq_ignore_ascii_case(key));
-                if pairs.iter().any(|(key, _)| {
-                    key != name && (reserved.query(key) || among(&fixed, key) || declared(key))
-                }) {
-                    return Err(refuse("leave out the keys that the gateway or another argument sets"));
+                if pairs.iter().any(|(key, _)| key != name && (reserved.query(key) || among(&fixed, key))) {
+                    return Err(refuse("leave out the keys that the gateway sets"));
                 }
+                check_keys(operation, parameter, value, &pairs).map_err(refuse)?;
                 query.extend(pairs.iter().map(field));
             }
             Place::Header(header) => {
@@ -79,12 +77,36 @@ pub(crate) fn build(
 }
 
 fn given<'a>(parameter: &Parameter, arguments: &'a Argument) -> Result<Option<&'a Argument>, CallError> {
-    let by_alias = parameter.alias.as_ref().and_then(|alias| arguments.get(alias));
-    match (arguments.get(&parameter.argument), by_alias) {
-        (Some(_), Some(_)) => Err(refused(&parameter.argument, "give it under this name only")),
-        (None, None) if parameter.required => Err(CallError::Missing(parameter.argument.clone())),
-        (value, by_alias) => Ok(value.or(by_alias)),
+    match arguments.get(&parameter.argument) {
+        None if parameter.required => Err(CallError::Missing(parameter.argument.clone())),
+        value => Ok(value),
     }
+}
+
+/// Checks that the keys of a query parameter's value set no field that has another name in the input schema.
+fn check_keys(
+    operation: &Operation,
+    parameter: &Parameter,
+    value: &Argument,
+    pairs: &[(String, String)],
+) -> Result<(), Reason> {
+    if let (Style::Exploded, Some(members)) = (parameter.style, value.members()) {
+        let own = parameter.members.as_ref().ok_or("give a value of the type that the input schema has")?;
+        let all = || operation.parameters.iter().filter_map(|one| one.members.as_ref());
+        // The URL could not hold them, and each is compared with every parameter.
+        if members.len() > URL_BYTES_MAX {
+            return Err("give fewer keys");
+        }
+        if members.iter().any(|(key, _)| !own.contains(key) && all().any(|one| one.resembling(key).is_some()))
+        {
+            return Err(SETS_OTHER_FIELD);
+        }
+    }
+    if pairs.iter().all(|(key, _)| *key == parameter.name) {
+        return Ok(());
+    }
+    let declared = FieldNames::new(operation.parameters.iter().map(|one| &one.name));
+    pairs.iter().try_for_each(|(key, _)| declared.check(&parameter.name, key))
 }
 
 /// Checks an encoded value, and restores its slashes if the variable spans segments.
@@ -111,15 +133,13 @@ fn check_names(operation: &Operation, arguments: &Argument) -> Result<(), CallEr
     };
     let is_known = |name: &String| {
         (name == "body" && operation.body.is_some())
-            || operation
-                .parameters
-                .iter()
-                .any(|one| one.argument == *name || one.alias.as_ref() == Some(name))
+            || operation.parameters.iter().any(|one| one.argument == *name)
     };
-    match members.iter().find(|(name, _)| !is_known(name)) {
-        Some((name, _)) => Err(CallError::UnknownArgument(cut(name, 128).to_owned())),
-        None => Ok(()),
-    }
+    let Some((name, _)) = members.iter().find(|(name, _)| !is_known(name)) else { return Ok(()) };
+    Err(match operation.parameters.iter().find(|one| one.basic_name.as_ref() == Some(name)) {
+        Some(meant) => refused(&meant.argument, "give it under this name only"),
+        None => CallError::UnknownArgument(cut(name, 128).to_owned()),
+    })
 }
 
 fn with_body(operation: &Operation, arguments: &Argument) -> Result<Request<Vec<u8>>, CallError> {

@@ -87,6 +87,10 @@ impl Style {
             }
             (Self::Deep, Argument::Object(map)) => {
                 for (inner, value) in map {
+                    // `a][b` would pass for the member `b` of `a`.
+                    if inner.contains(['[', ']']) {
+                        return Err("use nested objects instead of brackets in keys");
+                    }
                     self.pairs(&format!("{key}[{inner}]"), value, out)?;
                 }
             }

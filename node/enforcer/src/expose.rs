@@ -3,7 +3,7 @@
 
 use only1mcp_cluster::Refused;
 use only1mcp_domain::activity::{Admission, CallOutcome, Completion, ItemKind, Record, RulesMet};
-use only1mcp_domain::decide::{Action, Decision, Denial, Evidence, Reason, split_item};
+use only1mcp_domain::decide::{Action, Arguments, Decision, Denial, Evidence, Reason, split_item};
 use only1mcp_domain::ids::{CallId, DecisionId, Digest, UpstreamId};
 use only1mcp_domain::limits;
 use only1mcp_domain::model::{CallFlow, FlowLabels, SealMode, Tags};
@@ -32,7 +32,7 @@ impl Enforcer {
         let deadline = Instant::now() + WAIT_MAX;
         for _ in 0..ATTEMPTS_MAX {
             self.wait_until_fresh(&facts.tenant, deadline).await?;
-            let evidence = self.decide_delivery(facts, item)?;
+            let evidence = self.decide_delivery(facts, item, None)?;
             if self.is_exposed(facts, evidence.flow) {
                 return Ok(());
             }
@@ -45,10 +45,16 @@ impl Enforcer {
         Err(Reason::Stale.into())
     }
 
-    /// The call itself has used up the approvals that it needed.
-    fn decide_delivery(&self, facts: &CallFacts, item: &str) -> Result<Evidence, Denial> {
+    /// Decides on the current view whether the caller may read content of an earlier call with these arguments. The
+    /// call itself has used up the approvals that it needed. Records nothing.
+    pub fn decide_delivery(
+        &self,
+        facts: &CallFacts,
+        item: &str,
+        arguments: Option<Arguments<'_>>,
+    ) -> Result<Evidence, Denial> {
         let view = self.view();
-        let mut judge = Evaluator { lenient: true, ..self.judge(&view, facts) };
+        let mut judge = Evaluator { lenient: true, arguments, ..self.judge(&view, facts) };
         loop {
             match judge.decide(Action::Execute(item), None) {
                 Decision::Allow(evidence) => return Ok(evidence),

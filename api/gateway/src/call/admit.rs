@@ -23,6 +23,7 @@ pub(crate) struct Admitted {
     pub(super) policy_version: u64,
     /// The call's deadline.
     pub(super) until: Instant,
+    pub(super) hints: Option<Hints>,
 }
 
 /// The object-safe form of [`Admission`]. It spans routing and admission, so the compiled route keeps its type without
@@ -128,7 +129,7 @@ async fn admit<A: Admission>(
         admitted = admission.admit(compiled, request) => admitted,
     };
     match admitted {
-        Ok(admitted) => Ok(Admitted { admitted, upstream, policy_version, until }),
+        Ok(admitted) => Ok(Admitted { admitted, upstream, policy_version, until, hints }),
         Err(refused) if matches!(refused.reason, Reason::ApprovalRequired | Reason::ApprovalRefused) => {
             dispatcher.metrics.not_admitted(call.caller.tenant.as_str(), refused.reason);
             Err(Attempt::NeedsApproval(Box::new(refused), hints, inspection))

@@ -229,7 +229,7 @@ impl GatewayCall {
             expose_result(&connection.upstream.id, &self.target, &mut result);
         }
         if let Some(task) = task
-            && let Err(error) = dispatcher.hand_out_task(self, connection, task, &mut result)
+            && let Err(error) = dispatcher.hand_out_task(self, admitted, connection, task, &mut result)
         {
             return (
                 upstream_failure(&error, self.upstream(), None).to_response(Some(&self.id.raw)).into(),

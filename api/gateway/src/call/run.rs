@@ -28,6 +28,9 @@ use crate::session::{EndReason, EventLog, Flight, Session};
 use crate::upstream::{Connection, Inbound, UpstreamError};
 use crate::waiting::{Client, with_approval};
 
+/// The largest arguments that are kept with a stream or result, to decide on a later read.
+const KEPT_ARGUMENTS_BYTES_MAX: usize = 16 << 10;
+
 pub(crate) struct GatewayCall {
     pub(crate) caller: Arc<CallerInfo>,
     pub(crate) session: Option<Arc<Session>>,
@@ -127,14 +130,16 @@ pub(crate) async fn answer(dispatcher: &Arc<Dispatcher>, call: &mut GatewayCall)
 
 pub(crate) async fn attempt(dispatcher: &Arc<Dispatcher>, call: &GatewayCall) -> Attempt {
     let started = Instant::now();
-    let Admitted { admitted, upstream, policy_version, until } =
+    let Admitted { admitted, upstream, policy_version, until, hints } =
         match dispatcher.admission.admit_call(dispatcher, call).await {
             Ok(admitted) => admitted,
             Err(attempt) => return attempt,
         };
-    admitted.record_content(CallPart::Arguments, call.sent_arguments(&*admitted), false);
+    let arguments = call.sent_arguments(&*admitted);
+    admitted.record_content(CallPart::Arguments, arguments, false);
     let target = &call.target;
-    call.sink.add_origin(Origin::of_call(target, &*admitted));
+    let input = dispatcher.deliveries.input_of(call, arguments, hints, KEPT_ARGUMENTS_BYTES_MAX);
+    call.sink.add_origin(Origin::of_call(target, &*admitted, input));
     let sent = SentTo::default();
     let end = tokio::select! {
         // Checked first: a closed session closes its connections too, which is not the upstream's failure.

@@ -55,7 +55,7 @@ impl Target {
         let invalid = |why: &str| RpcError::new(code::INVALID_PARAMS, why);
         let is_wrapped = params.source(WRAPPED).is_some();
         params.remove(WRAPPED);
-        let params = forwarded::params(params)?;
+        let (params, meta) = forwarded::params_and_meta(params)?;
         let reference = params.object("ref");
         reference.iter().try_for_each(forwarded::check_names)?;
         let of_resource = match method {
@@ -112,12 +112,9 @@ impl Target {
         };
         let arguments = arguments.unwrap_or_default();
         let argument_digest = digest_of(arguments.as_bytes());
-        let meta = params.object("_meta");
-        let progress = meta.as_ref().and_then(|meta| meta.get("progressToken").map(ToOwned::to_owned));
-        let purpose = meta.as_ref().and_then(|meta| meta.text(PURPOSE));
-        let purpose = purpose.filter(|purpose| purpose.len() <= limits::NAME_BYTES_MAX);
-        let tags =
-            meta.and_then(|meta| meta.object(TAGS)).map(|sent_tags| tags_of(&sent_tags)).unwrap_or_default();
+        let progress = meta.get("progressToken").map(ToOwned::to_owned);
+        let purpose = meta.text(PURPOSE).filter(|purpose| purpose.len() <= limits::NAME_BYTES_MAX);
+        let tags = meta.object(TAGS).map(|sent_tags| tags_of(&sent_tags)).unwrap_or_default();
         let kind = match (of_resource, method) {
             (true, _) => ItemKind::Resource,
             (false, Method::CallTool) => ItemKind::Tool,

@@ -1,5 +1,6 @@
 //! The items that clients see: merged lists, virtual servers, tool search and pins.
 
+mod argument_names;
 mod decoys;
 mod definition;
 mod instructions;

@@ -7,6 +7,7 @@ use futures_util::future::join_all;
 use only1mcp_domain::limits;
 use only1mcp_domain::model::Upstream;
 
+use super::argument_names::is_api;
 use crate::call::Target;
 use crate::catalogue::Catalogue;
 use crate::dispatch::Sender;
@@ -39,15 +40,27 @@ impl Catalogue {
 
     /// Whether [`Catalogue::resolve_tool`] may change the target.
     pub(crate) fn needs_resolving(&self, caller: &CallerInfo, target: &Target) -> bool {
+        let upstream = || target.upstream.as_ref().and_then(|id| self.directory.upstream(&caller.tenant, id));
         target.method == Method::CallTool
             && (target.is_wrapped
                 || may_be_alias(&target.requested_name)
-                || self.lacks_upstream(caller, target))
+                || upstream().is_none_or(|upstream| is_api(&upstream)))
     }
 
-    /// Sets the target's upstream and real name. A name that means no tool, or several, stays as it is.
+    /// Sets the target's upstream, and the real names of the tool and its arguments.
     pub(crate) async fn resolve_tool(self: &Arc<Self>, sender: &Sender, target: &mut Target) {
-        if !self.needs_resolving(&sender.caller, target) {
+        if self.needs_resolving(&sender.caller, target) {
+            self.resolve_name(sender, target).await;
+            Box::pin(self.resolve_arguments(sender, target)).await;
+        }
+    }
+
+    /// A name that means no tool, or several, stays as it is.
+    async fn resolve_name(self: &Arc<Self>, sender: &Sender, target: &mut Target) {
+        if !(target.is_wrapped
+            || may_be_alias(&target.requested_name)
+            || self.lacks_upstream(&sender.caller, target))
+        {
             return;
         }
         let (caller, name) = (&*sender.caller, &target.requested_name);

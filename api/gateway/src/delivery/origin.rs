@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use only1mcp_domain::activity::ItemKind;
-use only1mcp_domain::decide::Evidence;
+use only1mcp_domain::decide::{CallInput, Evidence};
 use only1mcp_domain::ids::RecordId;
 use only1mcp_domain::model::Mask;
 use serde::{Deserialize, Serialize};
@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 use crate::call::Target;
 use crate::ports::AdmittedCall;
 
-/// Checks on answers. Nodes of different versions read it.
+/// The checks on a call's answers, and the input on which it was decided. Nodes of different versions read it.
 #[derive(Clone, Default, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 pub(crate) struct Checks {
     /// What each mask does, as JSON.
@@ -20,6 +20,8 @@ pub(crate) struct Checks {
     /// Inspection rules, with their revisions.
     rules: BTreeSet<(String, u64)>,
     records_subjects: bool,
+    #[serde(default)]
+    pub(crate) input: CallInput,
 }
 
 impl Checks {
@@ -35,6 +37,11 @@ impl Checks {
         }));
         checks.rules.extend(rules.map(|(id, revision)| (id.to_string(), revision)));
         checks
+    }
+
+    /// For content that has passed no check on answers.
+    pub(crate) fn of_input(input: CallInput) -> Self {
+        Self { input, ..Self::default() }
     }
 
     /// Returns those that a caller with this evidence must not get around.
@@ -58,11 +65,11 @@ pub(crate) struct Origin {
 }
 
 impl Origin {
-    pub(crate) fn of_call(target: &Target, admitted: &dyn AdmittedCall) -> Self {
+    pub(crate) fn of_call(target: &Target, admitted: &dyn AdmittedCall, input: CallInput) -> Self {
         let rules = admitted.inspection().into_iter().flat_map(|inspection| &inspection.report().rules);
         let rules = rules.map(|(id, revision)| (id, *revision));
         let passed = Checks::new(admitted.masks(), rules, admitted.subject_finder().is_some());
-        Self { kind: target.kind, item: target.item.clone(), passed }
+        Self { kind: target.kind, item: target.item.clone(), passed: Checks { input, ..passed } }
     }
 
     pub(crate) fn of_tool(item: &str, passed: Checks) -> Self {

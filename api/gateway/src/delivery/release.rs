@@ -3,13 +3,13 @@
 
 use std::sync::Arc;
 
-use only1mcp_domain::activity::ItemKind;
 use only1mcp_domain::data_access::DeclaredData;
-use only1mcp_domain::decide::{Decision, Reason};
+use only1mcp_domain::decide::{CallInput, ConditionResults, Evidence, Hints, KeptArguments, Reason};
 use only1mcp_domain::model::CallPart;
 use serde_json::json;
 
 use super::{Checks, Origin, Origins};
+use crate::call::GatewayCall;
 use crate::json::{Message, RpcError, code};
 use crate::ports::{CallPolicy, CallerInfo, ClusterView};
 use crate::session::{Event, EventReader, Session};
@@ -24,6 +24,25 @@ pub(crate) struct Deliveries {
 impl Deliveries {
     pub(crate) fn new(shared: &Shared) -> Self {
         Self { policy: shared.policy.clone(), cluster: shared.cluster.clone() }
+    }
+
+    /// Returns what a later read needs of the call's input. Of arguments beyond `bytes_max`, that is only the results of
+    /// the conditions on them.
+    pub(crate) fn input_of(
+        &self,
+        call: &GatewayCall,
+        arguments: &str,
+        hints: Option<Hints>,
+        bytes_max: usize,
+    ) -> CallInput {
+        let kept = if arguments.len() <= bytes_max {
+            KeptArguments::Text(arguments.to_owned())
+        } else {
+            KeptArguments::Results(ConditionResults::record(arguments, |arguments| {
+                self.policy.may_read(&call.caller, &call.target.item, Some(arguments), hints);
+            }))
+        };
+        CallInput { arguments: Some(kept), hints }
     }
 
     /// Errors: the content is withheld.
@@ -76,35 +95,41 @@ impl Deliveries {
         }
     }
 
-    /// Errors: no call of the item could be allowed to the caller at this address. The refusal is recorded.
+    /// Errors: the call would not be allowed to the caller now, at this address. The refusal is recorded.
     pub(crate) async fn check_right(
         &self,
         caller: &CallerInfo,
-        kind: ItemKind,
-        item: &str,
-    ) -> Result<(), RpcError> {
-        if self.policy.may_call(caller, item)
-            && caller.server.as_ref().is_none_or(|server| server.offers(item))
+        Origin { kind, item, passed }: &Origin,
+    ) -> Result<Evidence, RpcError> {
+        let CallInput { arguments, hints } = &passed.input;
+        if caller.server.as_ref().is_none_or(|server| server.offers(item))
+            && let Some(evidence) = self.policy.may_read(
+                caller,
+                item,
+                arguments.as_ref().map(KeptArguments::to_arguments),
+                *hints,
+            )
         {
-            return Ok(());
+            return Ok(evidence);
         }
-        Err(RpcError::refused(&self.policy.refuse(caller, kind, item, Reason::NoPermission).await))
+        Err(RpcError::refused(&self.policy.refuse(caller, *kind, item, Reason::NoPermission).await))
     }
 
-    async fn check(
-        &self,
-        caller: &CallerInfo,
-        Origin { kind, item, passed }: &Origin,
-    ) -> Result<(), RpcError> {
-        self.check_right(caller, *kind, item).await?;
+    async fn check(&self, caller: &CallerInfo, origin: &Origin) -> Result<(), RpcError> {
+        let evidence = self.check_right(caller, origin).await?;
         let state = self.cluster.state();
-        let finder =
-            DeclaredData::of(&state, &caller.tenant, item).and_then(|data| data.finder(CallPart::Result));
-        match self.policy.may_view(caller, item, None) {
-            Decision::Allow(evidence) if passed.include(&Checks::required(&evidence, finder.is_some())) => {
-                Ok(())
-            }
-            Decision::Allow(_) | Decision::Deny(_) => Err(not_checked()),
+        let declared = DeclaredData::of(&state, &caller.tenant, &origin.item);
+        if let Some(Err(objection)) =
+            declared.as_ref().map(|data| data.check_later_read(&origin.item, &caller.purpose))
+        {
+            let refused = self.policy.refuse(caller, origin.kind, &origin.item, objection.reason).await;
+            return Err(RpcError::refused(&refused));
+        }
+        let finder = declared.and_then(|data| data.finder(CallPart::Result));
+        if origin.passed.include(&Checks::required(&evidence, finder.is_some())) {
+            Ok(())
+        } else {
+            Err(not_checked())
         }
     }
 }

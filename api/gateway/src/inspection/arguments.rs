@@ -2,7 +2,7 @@
 
 use std::sync::{Arc, Mutex};
 
-use only1mcp_domain::decide::ActiveRule;
+use only1mcp_domain::decide::{ActiveRule, decoded_uri};
 use only1mcp_domain::inspection::ArgumentReport;
 use only1mcp_domain::model::{InspectionRule, Place, Upstream};
 use only1mcp_inspection::{Scanner, Schema};
@@ -54,7 +54,7 @@ pub(crate) async fn inspect_arguments(
     };
     // The client's URI begins with the upstream's id, which would defeat anchored patterns.
     let names_resource = !matches!(target.method, Method::CallTool | Method::GetPrompt | Method::Complete);
-    let own_uri = names_resource.then(|| string(&target.own_name));
+    let own_uri = names_resource.then(|| spellings(&target.own_name));
     let json = own_uri.as_deref().map_or(&*target.arguments, RawValue::get);
     let mut examination = inspection.examine(Place::Arguments, json).await;
     if let Err(why) = schema {
@@ -77,6 +77,12 @@ pub(crate) async fn inspect_arguments(
         (json.into(), digest)
     });
     Some(Arc::new(inspection))
+}
+
+/// Returns the URI as JSON. One with escapes is followed by its decoded form, so that no escape defeats a pattern.
+fn spellings(uri: &str) -> Box<RawValue> {
+    let decoded = decoded_uri(uri);
+    if decoded == uri { string(uri) } else { raw(&serde_json::json!([uri, decoded])) }
 }
 
 /// The first call under a rule compiles it, on another thread.

@@ -2,7 +2,7 @@
 
 use futures_util::future::BoxFuture;
 use only1mcp_domain::activity::ItemKind;
-use only1mcp_domain::decide::{Decision, Hints, Reason};
+use only1mcp_domain::decide::{Arguments, Decision, Evidence, Hints, Reason};
 use only1mcp_domain::ids::TenantId;
 
 use super::{Approvals, CallerInfo, Refused};
@@ -16,6 +16,15 @@ pub trait CallPolicy: Send + Sync + 'static {
     /// Decides in the same way whether some call of the item could be allowed, with the right arguments and approvals. So
     /// what an earlier call has begun may go on.
     fn may_call(&self, caller: &CallerInfo, item: &str) -> bool;
+
+    /// Decides in the same way whether the caller may read content of an earlier call with this input. `None`: it may not.
+    fn may_read(
+        &self,
+        caller: &CallerInfo,
+        item: &str,
+        arguments: Option<Arguments<'_>>,
+        hints: Option<Hints>,
+    ) -> Option<Evidence>;
 
     /// Waits for a fresh state, and until the caller's key is exposed to the item's labels from now on. Content of an
     /// earlier call of the item may leave after that. INVARIANT: P4, P9

@@ -29,14 +29,19 @@ const PARAMS: [&str; 13] = [
 const META: [&str; 2] = ["progressToken", RELATED];
 
 /// Checks a client's parameters, and removes a related task, which only the gateway may name to an upstream.
-pub(crate) fn params(mut params: RawObject) -> Result<RawObject, RpcError> {
+pub(crate) fn params(params: RawObject) -> Result<RawObject, RpcError> {
+    params_and_meta(params).map(|(params, _)| params)
+}
+
+/// Does the same, and also returns `_meta`, so that it is parsed once.
+pub(crate) fn params_and_meta(mut params: RawObject) -> Result<(RawObject, RawObject), RpcError> {
     check_names(&params)?;
     let mut meta = object(&params, "_meta", &META)?;
     if meta.source(RELATED).is_some() {
         meta.remove(RELATED);
         params.set("_meta", meta.to_raw());
     }
-    Ok(params)
+    Ok((params, meta))
 }
 
 pub(crate) fn check_names(object: &RawObject) -> Result<(), RpcError> {
@@ -94,16 +99,29 @@ fn duplicate_in(name: &str) -> RpcError {
 
 /// Go's parser ignores the case of names, and Pydantic may take `task_id` for `taskId`.
 fn refuse_lookalikes(object: &RawObject, known: &[&str]) -> Result<(), RpcError> {
-    fn letters(name: &str) -> impl Iterator<Item = char> {
-        folded_name(name).enumerate().filter(|(at, c)| *at == 0 || !matches!(c, '_' | '-')).map(|(_, c)| c)
-    }
     let mut unknown = object.names().filter(|name| !known.contains(name));
-    match unknown.find_map(|name| known.iter().find(|known| letters(name).eq(letters(known)))) {
+    match unknown.find_map(|name| known.iter().find(|known| resembles(name, known))) {
         Some(known) => {
             let why = format!("a parameter differs from {known} only in case or punctuation");
             Err(RpcError::new(code::INVALID_PARAMS, why))
         }
         None => Ok(()),
+    }
+}
+
+/// `known` is ASCII.
+fn resembles(name: &str, known: &str) -> bool {
+    fn letters(name: impl Iterator<Item = char>) -> impl Iterator<Item = char> {
+        name.enumerate().filter(|(at, c)| *at == 0 || !matches!(c, '_' | '-')).map(|(_, c)| c)
+    }
+    fn lowercase(name: &str) -> impl Iterator<Item = char> {
+        name.bytes().take_while(|byte| *byte != 0).map(|byte| char::from(byte.to_ascii_lowercase()))
+    }
+    // Most calls have names in `_meta` with a long common prefix, and Unicode case folding is slow.
+    if name.is_ascii() {
+        letters(lowercase(name)).eq(letters(lowercase(known)))
+    } else {
+        letters(folded_name(name)).eq(letters(lowercase(known)))
     }
 }
 

@@ -3,6 +3,7 @@
 use std::collections::VecDeque;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
+use only1mcp_domain::decide::CallInput;
 use only1mcp_domain::ids::{RecordId, UpstreamId};
 use only1mcp_domain::model::Upstream;
 use serde::{Deserialize, Serialize};
@@ -11,7 +12,7 @@ use crate::call::GatewayCall;
 use crate::delivery::{Checks, Origin};
 use crate::dispatch::Dispatcher;
 use crate::json::{Message, RawObject, string};
-use crate::ports::CallerInfo;
+use crate::ports::{AdmittedCall, CallerInfo};
 use crate::protocol::forwarded::RELATED;
 use crate::protocol::{Method, split_name};
 use crate::session::Session;
@@ -19,6 +20,8 @@ use crate::upstream::{Connection, UpstreamError, UpstreamSession};
 use crate::waiting::ParkedTask;
 
 const LISTED_MAX: usize = 64;
+/// The largest arguments that an id holds.
+const ARGUMENTS_BYTES_MAX: usize = 512;
 
 /// What a client's id holds. Nodes of different versions read it.
 #[derive(Clone, Serialize, Deserialize)]
@@ -31,6 +34,9 @@ pub(crate) struct Task {
     /// When its owner was created, for the same reason. Ids from earlier versions lack it.
     #[serde(default)]
     owner_since: Option<u64>,
+    /// That of a parked call is kept with its result instead.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    input: Option<CallInput>,
     pub(super) session: Option<UpstreamSession>,
     pub(super) instance: Option<[u8; 8]>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -40,12 +46,21 @@ pub(crate) struct Task {
 impl Task {
     pub(crate) fn parked(item: &str, approval: &RecordId, upstream: &Upstream, parked: ParkedTask) -> Self {
         let (item, id, since) = (item.to_owned(), approval.to_string(), upstream.created_at.0);
-        Self { item, id, since, owner_since: None, session: None, instance: None, parked: Some(parked) }
+        Self {
+            item,
+            id,
+            since,
+            owner_since: None,
+            input: None,
+            session: None,
+            instance: None,
+            parked: Some(parked),
+        }
     }
 
     /// What the upstream sends about its task has passed no check.
     pub(super) fn origin(&self) -> Origin {
-        Origin::of_tool(&self.item, Checks::default())
+        Origin::of_tool(&self.item, Checks::of_input(self.input.clone().unwrap_or_default()))
     }
 
     pub(super) fn upstream(&self) -> Option<UpstreamId> {
@@ -144,20 +159,28 @@ impl Dispatcher {
     pub(crate) fn hand_out_task(
         &self,
         call: &GatewayCall,
+        admitted: &dyn AdmittedCall,
         connection: &Connection,
         id: String,
         result: &mut RawObject,
     ) -> Result<(), UpstreamError> {
-        let task = Task {
+        let mut task = Task {
             item: call.target.item.clone(),
             id,
             since: connection.upstream.created_at.0,
             owner_since: None,
+            input: None,
             session: connection.session(),
             instance: connection.instance,
             parked: None,
         };
-        let shown = self.show_task(call, &task);
+        let hints = call.sink.origins().passed_by(&task.item).input.hints;
+        // A long id of the upstream leaves no space for arguments.
+        let shown = [ARGUMENTS_BYTES_MAX, 0].into_iter().find_map(|bytes_max| {
+            task.input =
+                Some(self.deliveries.input_of(call, call.sent_arguments(admitted), hints, bytes_max));
+            self.show_task(call, &task)
+        });
         let shown = shown.ok_or(UpstreamError::Protocol { why: "the id of its task is too long" })?;
         connection.keep_session(true);
         match result.object("task").filter(|_| !call.is_sessionless) {

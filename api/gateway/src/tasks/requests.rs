@@ -3,7 +3,6 @@
 use std::sync::Arc;
 
 use futures_util::future::join_all;
-use only1mcp_domain::activity::ItemKind;
 use only1mcp_domain::decide::Reason;
 use only1mcp_domain::ids::UpstreamId;
 use only1mcp_domain::limits;
@@ -88,7 +87,7 @@ impl Dispatcher {
         let upstream = task.upstream().and_then(|id| self.directory.upstream(&caller.tenant, &id));
         let upstream = upstream.filter(|found| task.is_of(found)).ok_or_else(unknown)?;
         let check_right = || async {
-            self.deliveries.check_right(caller, ItemKind::Tool, &task.item).await?;
+            self.deliveries.check_right(caller, &task.origin()).await?;
             crate::mask::check_task(self, caller, &task.item, task.parked.as_ref())
         };
         check_right().await?;

@@ -13,12 +13,19 @@ use crate::json::{Line, Message, RawObject, raw, tool_text};
 use crate::upstream::handshake::Offers;
 use crate::upstream::link::LinkContext;
 use crate::upstream::wire::{Wire, status_error, whole_body};
-use crate::upstream::{Exchange, UpstreamError};
+use crate::upstream::{Exchange, UpstreamError, UpstreamState};
 
 const READ_AGAIN_AFTER: Duration = Duration::from_secs(300);
 
 /// An upstream's document as this node read it last, and when that was.
 pub(super) type Document = Mutex<Option<(Instant, Arc<Api>)>>;
+
+impl UpstreamState {
+    /// The upstream's document, if this node has read it.
+    pub(crate) fn api(&self) -> Option<Arc<Api>> {
+        self.document.lock().unwrap_or_else(PoisonError::into_inner).as_ref().map(|(_, api)| api.clone())
+    }
+}
 
 #[derive(Clone)]
 pub(super) struct ApiLink(pub(super) Arc<Wire>, pub(super) LinkContext);

@@ -64,7 +64,8 @@ struct TaskEntry {
 
 impl TaskEntry {
     fn bytes(&self) -> usize {
-        if let Stage::Answered { answer, .. } = &self.stage { answer.len() } else { 0 }
+        let Stage::Answered { answer, passed, .. } = &self.stage else { return 0 };
+        answer.len() + passed.input.text().map_or(0, str::len)
     }
 }
 

@@ -8,7 +8,7 @@ use std::sync::{Arc, Mutex};
 use futures_util::future::BoxFuture;
 use only1mcp_domain::activity::{CallOutcome, ItemKind};
 use only1mcp_domain::command::Secret32;
-use only1mcp_domain::decide::{ActiveRule, Decision, Denial, Evidence, Reason, RolePath};
+use only1mcp_domain::decide::{ActiveRule, Arguments, Decision, Denial, Evidence, Hints, Reason, RolePath};
 use only1mcp_domain::ids::*;
 use only1mcp_domain::model::{ClusterSettings, Mask, Permission, SealMode, ToolObservation, Upstream};
 use only1mcp_domain::outcome::Effect;
@@ -329,7 +329,7 @@ impl Admission for Fake {
 }
 
 impl CallPolicy for Fake {
-    fn may_view(&self, _: &CallerInfo, item: &str, _: Option<only1mcp_domain::decide::Hints>) -> Decision {
+    fn may_view(&self, _: &CallerInfo, item: &str, _: Option<Hints>) -> Decision {
         if self.denied.lock().unwrap().contains(item) {
             let reason = Reason::NoPermission;
             return Decision::Deny(Denial {
@@ -356,6 +356,19 @@ impl CallPolicy for Fake {
 
     fn may_call(&self, _: &CallerInfo, item: &str) -> bool {
         !self.denied.lock().unwrap().contains(item)
+    }
+
+    fn may_read(
+        &self,
+        caller: &CallerInfo,
+        item: &str,
+        _: Option<Arguments<'_>>,
+        hints: Option<Hints>,
+    ) -> Option<Evidence> {
+        match self.may_view(caller, item, hints) {
+            Decision::Allow(evidence) => Some(evidence),
+            Decision::Deny(_) => None,
+        }
     }
 
     fn expose<'a>(

@@ -34,6 +34,8 @@ async fn patterns_see_the_uri_that_the_upstream_gets() {
     for (uri, reasons) in [
         ("up+file:///private/a", vec![Reason::ContentNotAllowed]),
         ("u.up+file:///private/a", vec![Reason::ContentNotAllowed]),
+        ("up+file:///private%2Fa", vec![Reason::ContentNotAllowed]),
+        ("up+file:///public/a%20b", Vec::new()),
         ("up+file:///public/a", Vec::new()),
     ] {
         client.ask(1, "resources/read", json!({"uri": uri})).await;

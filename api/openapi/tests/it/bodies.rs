@@ -108,3 +108,18 @@ fn a_file_selects_the_multipart_alternative() {
         assert!(request.headers()["content-type"].to_str().unwrap().starts_with(media), "{body}");
     }
 }
+
+#[test]
+fn a_form_field_is_set_only_under_its_declared_name() {
+    let content = json!({
+        "schema": {"properties": {"is_admin": {}, "user": {}, "ids[]": {}, "more": {}}},
+        "encoding": {"user": {"style": "deepObject"}, "more": {"explode": true}},
+    });
+    for media in ["application/x-www-form-urlencoded", "multipart/form-data"] {
+        for body in [json!({"is.admin": 1}), json!({"user[role]": 1}), json!({"more": {"is_admin": 1}})] {
+            assert!(send(media, content.clone(), body.clone()).is_err(), "{media} {body}");
+        }
+        let body = json!({"is_admin": 1, "user": {"role": 1}, "ids[]": [1], "more": {"a": 1}, "other[a]": 1});
+        send(media, content.clone(), body).unwrap();
+    }
+}

@@ -97,3 +97,31 @@ fn an_operation_of_another_server_says_so() {
     assert_eq!(host("http://upload.test").unwrap(), "upload.test");
     assert_eq!(host("http://proxy.test").unwrap(), "proxy.test");
 }
+
+#[test]
+fn a_query_field_is_set_only_by_its_own_argument() {
+    let api = one(json!({"parameters": [
+        {"in": "query", "name": "dry_run", "schema": {"type": "boolean"}},
+        {"in": "query", "name": "ids[]", "schema": {"type": "array"}},
+        {"in": "query", "name": "filter", "style": "deepObject"},
+        {"in": "query", "name": "filter[owner]"},
+        {"in": "query", "name": "page", "schema": {"properties": {"page": {}, "per_page": {}}}},
+        {"in": "query", "name": "more", "schema": {"type": "object"}},
+    ]}));
+    for key in ["dry_run", "Dry.Run", "dry_run[]", "ids", "ids[0]", "filter[a]", "per_page"] {
+        assert!(url(&api, "post_a", json!({"more": {key: 1}})).is_err(), "{key}");
+    }
+    for arguments in [
+        json!({"dry_run": {"sudo": 1}}),
+        json!({"more": {"filter": {"a": 1}}}),
+        json!({"filter": {"owner": [1]}}),
+        json!({"filter": {"a][b": 1}}),
+        json!({"page": {"per.page": 1}}),
+    ] {
+        assert!(url(&api, "post_a", arguments.clone()).is_err(), "{arguments}");
+    }
+    let all = json!({
+        "ids": [1], "filter": {"a": {"b": 1}}, "filter_owner": 1, "page": {"page": 1, "per_page": 1}, "more": {"x[y]": 1},
+    });
+    url(&api, "post_a", all).unwrap();
+}

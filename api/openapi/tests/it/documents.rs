@@ -45,7 +45,7 @@ fn schemas_stand_alone() {
 
 #[test]
 fn symbols_in_argument_names_are_spelled_out() {
-    // The name in the document, the listed argument, and the basic name that is accepted too.
+    // The name in the document, the listed argument, and the basic name, which conditions would not see.
     let names = [
         ("Date", "Date", "Date"),
         ("Date<", "Date_before", "query_Date"),
@@ -62,8 +62,9 @@ fn symbols_in_argument_names_are_spelled_out() {
     let listed = tools[0]["inputSchema"]["properties"].as_object().unwrap();
     assert!(listed.keys().eq(names.map(|(_, argument, _)| argument)), "{listed:?}");
     for (_, argument, basic) in names {
-        let sent = url(&api, "post_a", json!({argument: 1})).unwrap();
-        assert_eq!(url(&api, "post_a", json!({basic: 1})).unwrap(), sent);
+        assert!(url(&api, "post_a", json!({argument: 1})).is_ok());
+        let refusal = CallError::Argument { name: argument.into(), advice: "give it under this name only" };
+        assert_eq!(url(&api, "post_a", json!({basic: 1})).err(), (basic != argument).then_some(refusal));
     }
     assert!(url(&api, "post_a", json!({"Date_after": 1})).unwrap().ends_with("&Date%3E=1"));
     assert!(url(&api, "post_a", json!({"Date_after": 1, "query_Date_2": 2})).is_err());

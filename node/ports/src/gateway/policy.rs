@@ -2,7 +2,7 @@
 
 use futures_util::future::BoxFuture;
 use only1mcp_domain::activity::ItemKind;
-use only1mcp_domain::decide::{Action, Decision, Hints, Reason};
+use only1mcp_domain::decide::{Action, Arguments, Decision, Evidence, Hints, Reason};
 use only1mcp_domain::ids::{TenantId, UpstreamId};
 use only1mcp_enforcer::CallFacts;
 use only1mcp_gateway::ports::{Approvals, CallPolicy, CallerInfo, Refused};
@@ -30,6 +30,20 @@ impl CallPolicy for GatewayPort {
             // It is the last check.
             Decision::Deny(denial) => denial.reason == Reason::ApprovalRequired,
         }
+    }
+
+    fn may_read(
+        &self,
+        caller: &CallerInfo,
+        item: &str,
+        arguments: Option<Arguments<'_>>,
+        hints: Option<Hints>,
+    ) -> Option<Evidence> {
+        let hints = hints.or_else(|| {
+            self.asks_for_hints(caller)
+                .then(|| self.enforcer.view().state.pinned_hints(&caller.tenant, item))?
+        });
+        self.enforcer.decide_delivery(&CallFacts { hints, ..facts(caller) }, item, arguments).ok()
     }
 
     fn expose<'a>(

@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 
 use super::record::DataAccess;
 use super::subjects::{SubjectFinder, SubjectKey};
-use crate::decide::Reason;
-use crate::ids::{RuleId, TenantId};
+use crate::decide::{Reason, split_item, upstream_in};
+use crate::ids::{RuleId, TenantId, UpstreamId};
 use crate::inspection::Objection;
 use crate::model::{CallPart, DataClass, DataDeclaration, Recipient};
 use crate::state::State;
@@ -60,6 +60,15 @@ impl<'s> DeclaredData<'s> {
             classes: self.declarations.iter().map(|one| (one.data_class, BTreeSet::new())).collect(),
             purpose: if is_declared { stated.to_owned() } else { String::new() },
         })
+    }
+
+    /// Checks a read of an earlier call's content. Without a `stated` purpose, that of the call still holds.
+    pub fn check_later_read(&self, item: &str, stated: &str) -> Result<(), Objection> {
+        let id = split_item(item).and_then(|(upstream, _)| UpstreamId::new(upstream).ok());
+        if let Some(upstream) = id.and_then(|id| upstream_in(self.state, self.tenant, &id)) {
+            self.check_recipient(Recipient::Upstream(upstream), self.state.log_time)?;
+        }
+        if stated.is_empty() { Ok(()) } else { self.access(stated).map(drop) }
     }
 
     /// `None` if no declaration says where subjects are in that part of a call.

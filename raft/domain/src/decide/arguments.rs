@@ -10,6 +10,7 @@ use serde::de::{Deserializer as _, MapAccess, SeqAccess, Visitor};
 use serde_json::value::RawValue;
 use smol_str::SmolStr;
 
+use crate::decide::call_input::Memo;
 use crate::limits;
 
 /// The arguments of one call, as JSON text. Text that is no JSON has no fields.
@@ -17,6 +18,7 @@ use crate::limits;
 pub struct Arguments<'a> {
     text: &'a str,
     root: Node,
+    pub(super) memo: Option<Memo<'a>>,
 }
 
 #[derive(Debug)]
@@ -82,7 +84,11 @@ pub(super) type Selected<'a> = Result<Field<'a>, NoValue>;
 impl<'a> Arguments<'a> {
     pub fn new(text: &'a str) -> Self {
         let text = text.trim_matches([' ', '\t', '\r', '\n']);
-        Self { text, root: Node::at(0..text.len()) }
+        Self { text, root: Node::at(0..text.len()), memo: None }
+    }
+
+    pub(super) fn with_memo(self, memo: Memo<'a>) -> Self {
+        Self { memo: Some(memo), ..self }
     }
 
     /// Calls `visit` for each value that the pointer selects: once, unless it has a `*`.

@@ -24,7 +24,7 @@ pub(super) enum Applies {
 /// Conditions on calls, prepared once.
 #[derive(Clone, Debug)]
 pub(super) struct Calls {
-    /// Used only to describe a condition.
+    /// Used only to describe or identify a condition.
     written: Arc<CallConditions>,
     upstreams: Box<[UpstreamId]>,
     servers: Box<[RecordId]>,
@@ -64,7 +64,7 @@ impl Calls {
             .with(Failures::when(!self.has_server(facts).unwrap_or(hopes), Failures::SERVER))
             .with(Failures::when(!is_placed, Failures::ENVIRONMENT))
             .with(Failures::when(!self.has_hints(facts.call.hints).unwrap_or(hopes), Failures::ANNOTATION));
-        let arguments = self.concerning(target).map(|one| one.failures(facts, target, Quantifier::Every));
+        let arguments = self.concerning(target).map(|one| self.test(one, facts, target, Quantifier::Every));
         arguments.fold(failed, Failures::with)
     }
 
@@ -87,7 +87,7 @@ impl Calls {
             return if is_feared { Applies::Unreadable(Reason::ArgumentMissing) } else { Applies::No };
         }
         let failed = arguments
-            .map(|one| one.failures(facts, target, Quantifier::Any))
+            .map(|one| self.test(one, facts, target, Quantifier::Any))
             .fold(Failures::NONE, Failures::with);
         match failed.hardest() {
             None => Applies::Yes,
@@ -105,11 +105,9 @@ impl Calls {
     pub(super) fn clause(&self, reason: Reason, facts: &Facts<'_>) -> Option<String> {
         let target = facts.target.as_ref()?;
         if let Reason::ArgumentNotAllowed | Reason::ArgumentMissing = reason {
-            let fails = |one: &FieldCheck| {
-                one.concerns(target)
-                    && one.failures(facts, target, Quantifier::Every).hardest() == Some(reason)
-            };
-            let one = self.written.arguments.get(self.arguments.iter().position(fails)?)?;
+            let fails = |one| self.test(one, facts, target, Quantifier::Every).hardest() == Some(reason);
+            let (at, _) = self.concerning(target).find(|one| fails(*one))?;
+            let one = self.written.arguments.get(at)?;
             return Some(match reason {
                 Reason::ArgumentMissing if one.within.is_some() || !one.hosts.is_empty() => {
                     let what = if one.within.is_some() { "path" } else { "URL" };
@@ -145,8 +143,20 @@ impl Calls {
         Some(format!("needed: the {what} is {}", names.join(" or ")))
     }
 
-    fn concerning<'c>(&'c self, target: &'c ItemTarget<'_>) -> impl Iterator<Item = &'c FieldCheck> {
-        self.arguments.iter().filter(|one| one.concerns(target))
+    fn concerning<'c>(&'c self, target: &'c ItemTarget<'_>) -> impl Iterator<Item = (usize, &'c FieldCheck)> {
+        self.arguments.iter().enumerate().filter(|(_, one)| one.concerns(target))
+    }
+
+    fn test(
+        &self,
+        (at, check): (usize, &FieldCheck),
+        facts: &Facts<'_>,
+        target: &ItemTarget<'_>,
+        default: Quantifier,
+    ) -> Failures {
+        let test = || check.failures(facts, target, default);
+        let Some(memo) = facts.call.arguments.and_then(|arguments| arguments.memo) else { return test() };
+        self.written.arguments.get(at).map_or(Failures::BROKEN, |one| memo.failures(one, default, test))
     }
 
     /// `None` if that is not known.

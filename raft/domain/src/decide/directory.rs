@@ -2,6 +2,8 @@
 
 use std::borrow::Cow;
 
+use crate::decide::uri::{may_have_unicode, nfkc};
+
 /// The directory of a `within` condition.
 #[derive(Clone, Debug)]
 pub struct Directory {
@@ -15,6 +17,7 @@ struct Syntax {
     /// Backslashes separate, case is ignored, and so are spaces and dots at the end of a name.
     windows: bool,
     percent_encoded: bool,
+    normalizes_unicode: bool,
 }
 
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -37,19 +40,33 @@ const PATH_BYTES_MAX: usize = 32 << 10;
 impl Directory {
     /// Returns `None` for an empty text, or one that starts with `~` or leaves its start by `..`.
     pub fn new(text: &str) -> Option<Self> {
-        let as_windows = Path::read(text, Syntax { windows: true, percent_encoded: false })?;
+        let as_windows =
+            Path::read(text, Syntax { windows: true, percent_encoded: false, normalizes_unicode: false })?;
         let is_windows = matches!(as_windows.root, Root::Drive(_) | Root::Unc);
         let syntaxes = [(true, false), (true, true), (false, false), (false, true)];
-        let syntaxes = syntaxes.map(|(windows, percent_encoded)| Syntax { windows, percent_encoded });
+        let syntaxes = syntaxes.map(|(windows, percent_encoded)| Syntax {
+            windows,
+            percent_encoded,
+            normalizes_unicode: false,
+        });
         let readings = syntaxes.into_iter().filter(|syntax| syntax.windows || !is_windows);
         let readings = readings.map(|syntax| Some((syntax, Path::read(text, syntax)?)));
-        Some(Self { readings: readings.collect::<Option<_>>()? })
+        let mut readings: Vec<_> = readings.collect::<Option<_>>()?;
+        let normalized = readings.iter().filter_map(|(syntax, _)| {
+            let syntax = Syntax { normalizes_unicode: true, ..*syntax };
+            Some((syntax, Path::read(text, syntax)?))
+        });
+        let normalized: Vec<_> = normalized.collect();
+        readings.extend(normalized);
+        Some(Self { readings })
     }
 
     /// The directory contains itself. Returns `None` if the answer depends on the server: its working directory, its home
     /// directory or its syntax.
     pub fn contains(&self, path: &str) -> Option<bool> {
-        let mut answers = self.readings.iter().map(|(syntax, directory)| {
+        let readings =
+            self.readings.iter().filter(|(syntax, _)| !syntax.normalizes_unicode || may_have_unicode(path));
+        let mut answers = readings.map(|(syntax, directory)| {
             let path = Path::read(path, *syntax)?;
             match (directory.root, path.root) {
                 (one, other) if one == other => Some(path.names.starts_with(&directory.names)),
@@ -66,6 +83,9 @@ impl Path {
     fn read(text: &str, syntax: Syntax) -> Option<Self> {
         (text.len() <= PATH_BYTES_MAX).then_some(())?;
         let mut text = if syntax.percent_encoded { percent_decoded(text) } else { Cow::Borrowed(text) };
+        if syntax.normalizes_unicode {
+            text = nfkc(text.into_owned()).into();
+        }
         let is_unc = syntax.windows && text.starts_with(r"\\");
         if syntax.windows {
             text = text.replace('\\', "/").to_lowercase().into();
@@ -172,6 +192,8 @@ mod tests {
             "/srv/other\0/../open/a",
         ];
         assert_all("/srv/open", &ambiguous, None);
+        assert_all("/srv/Löhne", &["/srv/Lo\u{308}hne/a", "/srv/Löhne/\u{2025}/a"], None);
+        assert_all("/srv/Löhne", &["/srv/Löhne/Ma\u{308}rz"], Some(true));
     }
 
     #[test]

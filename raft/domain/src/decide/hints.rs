@@ -1,13 +1,14 @@
 //! The hints in a tool's annotations.
 //! Source: MCP, `ToolAnnotations`.
 
+use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use crate::decide::{split_item, upstream_in};
 use crate::ids::{TenantId, UpstreamId};
 use crate::state::State;
 
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 pub struct Hints {
     pub read_only: bool,
     pub destructive: bool,

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use only1mcp_domain::decide::{Action, Reason, Request};
+use only1mcp_domain::decide::{Action, Arguments, ConditionResults, KeptArguments, Reason, Request};
 use only1mcp_domain::model::{ArgumentCondition, DenySubject, Glob, Pattern, Permission};
 use serde::de::IgnoredAny;
 
@@ -232,4 +232,37 @@ fn fuzz_arguments_are_read_as_a_whole_parser_reads_them() {
         }
     });
     assert!(allowed > 500 && broken > 500, "{allowed} were allowed, {broken} no JSON");
+}
+
+fn allows_arguments(world: &World, arguments: &Arguments<'_>) -> bool {
+    as_ann("", |request| {
+        let mut context = request.context;
+        context.call.arguments = Some(arguments);
+        world.compiled().decide(&Request { context, ..request }).is_allow()
+    })
+}
+
+#[test]
+fn recorded_results_repeat_a_decision_and_allow_no_more_than_the_arguments() {
+    let mut allowed = 0;
+    fuzz(500, |rng| {
+        let conditions = [random_argument_condition(rng), random_argument_condition(rng)];
+        let [before, after] = [(); 2].map(|()| {
+            let when = on([rng.pick(&conditions)]);
+            if rng.percent(50) {
+                return World::of_ann([when]);
+            }
+            let mut rule = deny(&acme(), "d", "*", DenySubject::Everyone);
+            rule.when = when;
+            World { denies: vec![rule], ..World::of_ann([None]) }
+        });
+        let (text, mut was_allowed) = (random_arguments(rng), false);
+        let results = ConditionResults::record(&text, |all| was_allowed = allows_arguments(&before, &all));
+        let kept = KeptArguments::Results(results);
+        assert_eq!(allows_arguments(&before, &kept.to_arguments()), was_allowed, "{text}");
+        let is_allowed = allows_arguments(&after, &Arguments::new(&text));
+        assert!(is_allowed || !allows_arguments(&after, &kept.to_arguments()), "{text}");
+        allowed += usize::from(was_allowed);
+    });
+    assert!(allowed >= 20, "{allowed}");
 }

@@ -1,13 +1,13 @@
 // An HTTP API as an upstream, with its document in a file and at an address.
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
-import { bodyOf, connect, ctl, folder, listen, reply } from './kit.mjs';
+import { apply, bodyOf, coded, connect, ctl, folder, listen, reply } from './kit.mjs';
 
 const parameters = [{ name: 'id', in: 'path', required: true, schema: { type: 'string' } }, { name: 'X-Key', in: 'header', schema: {} }];
 const body = (type) => ({ required: true, content: { [type]: { schema: { type: 'object' } } } });
 const document = { openapi: '3.1.0', info: { title: 'Pets', version: '1' }, paths: { '/pets/{id}': {
   parameters,
-  put: { operationId: 'putPet', requestBody: body('application/json') },
+  put: { operationId: 'putPet', parameters: ['Date', 'Date<'].map((name) => ({ name, in: 'query' })), requestBody: body('application/json') },
   post: { operationId: 'upload', requestBody: body('multipart/mixed') },
 } } };
 const api = await listen(async (request, response) => reply(response, request.url.endsWith('none') ? 404 : 200,
@@ -25,6 +25,12 @@ for (const source of [`${folder}/pets.json`, elsewhere]) {
   assert(result._meta['only1mcp/receipt']);
   for (const id of ['..', 'none', undefined]) assert((await client.call('pets__putPet', { id, body: {} })).isError);
 }
+const when = { arguments: [{ pointer: '/Date_before', equals: 'old' }] }, caller = await connect('/mcp');
+await apply({ denies: [{ id: 'old-pets', tools: 'pets__*', subject: 'everyone', when }] }, 'acme');
+const byUnlistedName = (date) => caller.call('pets__putPet', { id: 'a', query_Date: date, body: {} });
+assert.equal((await byUnlistedName('new')).structuredContent.path, '/v1/pets/a?Date%3C=new');
+await assert.rejects(byUnlistedName('old'), coded('explicit_deny'));
+await ctl('delete deny old-pets --tenant acme');
 assert.match((await add(api)).error, /no usable OpenAPI document/);
 await ctl('upstream remove pets --tenant acme');
 process.exit();

@@ -35,9 +35,11 @@ const call = (key, tool, more) => ask(url, 'tools/call', { name: `up__${tool}`, 
 const get = (key, { taskId }) => ask(url, 'tasks/get', { taskId }, { key, capabilities });
 const send = (key) => ask(at(2, '/mcp'), 'tools/call', { name: 'up__send' }, { key });
 const assertExposed = (key) => assert.rejects(send(key), coded('explicit_deny'));
+const small = { arguments: { table: 'pay' } };
+const onTable = (id, equals) => ({ denies: [{ id, tools: '*', subject: 'everyone', when: { arguments: [{ pointer: '/table', equals }] } }] });
 
 // A task of the upstream. Polling adds one event for the new key, and none for the one that is exposed.
-const job = await call(first, 'job');
+const job = await call(first, 'job', small);
 await send(second);
 for (const key of [first, second, second]) assert.match(said((await get(key, job)).result), /outsider/);
 await assertExposed(second);
@@ -46,7 +48,7 @@ assert.equal(granted.filter(({ event }) => event.resource.id === 'up__job').leng
 assert.equal((await ctl(`audit query --tenant ${tenant} --where action=admin.api_key.expose`)).length, 1);
 
 // A result that is kept after its approval. Waiting for it exposes nobody.
-const kept = await call(first, 'guarded');
+const kept = await call(first, 'guarded', small);
 await get(third, kept);
 await send(third);
 const env = { ONLY1MCP_ENDPOINT: `https://127.0.0.1:${port(1) + 2}`, ONLY1MCP_CA: `${folder}/pki/ca.pem`, ONLY1MCP_KEY: boss };
@@ -58,7 +60,7 @@ await assertExposed(third);
 // After a clear: a resumed stream, a call that waited for input, and a call that was still running.
 const hello = { protocolVersion: OLD, capabilities: {}, clientInfo: { name: 'test', version: '1' } };
 const session = (await post(url, 'initialize', hello, { key: first })).headers.get('mcp-session-id');
-const [, start] = (await (await post(url, 'tools/call', { name: 'up__streamed' }, { key: first, session })).text()).match(/^id: (.*)/m);
+const [, start] = (await (await post(url, 'tools/call', { name: 'up__streamed', ...small }, { key: first, session })).text()).match(/^id: (.*)/m);
 const headers = { authorization: `Bearer ${first}`, accept: 'text/event-stream', 'mcp-session-id': session, 'last-event-id': start };
 const resume = async () => (await fetch(at(3, '/mcp'), { headers })).text();
 const { requestState } = await call(second, 'asking');
@@ -73,6 +75,8 @@ for (const [records, name, code] of [
   [{ masks: [{ id: 'late', tools: '*', remove: ['/by'] }] }, 'mask', 'answer_not_checked'],
   [{ inspection_rules: [{ id: 'late', tools: '*', patterns: ['outsider'], action: 'mask' }] }, 'inspection_rule', 'answer_not_checked'],
   [{ denies: [{ id: 'late', tools: '*', subject: 'everyone' }] }, 'deny', 'no_permission'],
+  [{ data_declarations: [{ id: 'late', tools: ['up__*'], data_class: 'phi_data' }] }, 'data_declaration', 'agreement_required'],
+  [onTable('late', 'pay'), 'deny', 'no_permission'],
 ]) {
   await apply(records, tenant);
   for (const task of [job, kept]) await assert.rejects(get(first, task), coded(code));
@@ -80,6 +84,23 @@ for (const [records, name, code] of [
   assert(replayed.includes(code) && !replayed.includes('outsider'), replayed);
   await write(`delete ${name} late`);
 }
+
+const declaration = { id: 'late', tools: ['up__*'], data_class: 'personal_data', purposes: ['support'], require_purpose: true };
+await apply({ data_declarations: [declaration] }, tenant);
+const getFor = (purpose) => ask(url, 'tasks/get', { taskId: job.taskId }, { key: first, capabilities, headers: { 'x-only1mcp-purpose': purpose } });
+await getFor('support');
+await assert.rejects(getFor('marketing'), coded('purpose_required'));
+await write('delete data_declaration late');
+
+// A condition that the arguments pass withholds nothing. Those beyond 512 bytes pass only what they passed at the call.
+await apply(onTable('early', 'keys'), tenant);
+const padded = (bytes) => call(first, 'job', { arguments: { table: 'pay', pad: 'x'.repeat(bytes - '{"table":"pay","pad":""}'.length) } });
+const [fitting, ...large] = await Promise.all([512, 513, 20_000].map(padded));
+for (const task of [job, kept, ...large]) assert.match(said((await get(first, task)).result), /outsider/);
+assert.match(await resume(), /outsider/);
+await apply(onTable('late', 'logs'), tenant);
+await get(first, fitting);
+for (const task of large) await assert.rejects(get(first, task), coded('no_permission'));
 
 // A later holder of the principal's id.
 for (const { id } of await ctl(`grant list --tenant ${tenant} --principal ann`)) await write(`delete grant ${id}`);

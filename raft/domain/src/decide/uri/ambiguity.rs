@@ -2,15 +2,14 @@
 
 use super::escapes::decode_fully;
 use super::parts::{Parts, before, is_uri};
+use super::unicode::nfkc;
+use super::url_parsers::has_unusual_host;
 use crate::decide::split_item;
 use crate::decide::url_host::host_of;
 
-/// What lax decoders and Unicode normalization turn into dots and separators.
-const LOOKALIKES: [(&str, &[&str]); 3] = [
-    (".", &["%c0%ae", "%u002e", "\u{2024}", "\u{fe52}", "\u{ff0e}"]),
-    ("..", &["\u{2025}", "\u{fe30}"]),
-    ("/", &["%c0%af", "%c1%9c", "%u002f", "%u005c", "\u{fe68}", "\u{ff0f}", "\u{ff3c}"]),
-];
+/// What lax decoders turn into dots and separators.
+const LOOKALIKES: [(&str, &[&str]); 2] =
+    [(".", &["%c0%ae", "%u002e"]), ("/", &["%c0%af", "%c1%9c", "%u002f", "%u005c"])];
 
 /// Returns why the item is refused, in words for its caller.
 pub(in crate::decide) fn ambiguity(item: &str) -> Option<&'static str> {
@@ -32,13 +31,16 @@ pub(in crate::decide) fn ambiguity(item: &str) -> Option<&'static str> {
         return Some("the URI has a segment `.` or `..`: name the resource directly");
     }
     // A server that joins the rest to its directory takes `/etc` in `/docs//etc` for an absolute path.
-    let has_empty_segment = |path: String| path.trim_start_matches('/').contains("//");
+    let has_empty_segment = |path: String| nfkc(path).trim_start_matches('/').contains("//");
     if parts.is_file() && decode_fully(before(parts.rest, &['?', '#'])).is_some_and(has_empty_segment) {
         return Some("the file's path has `//`: use a single `/`");
     }
     let is_windows_path = uri.contains(":\\");
     if before(uri, &['?', '#']).contains('\\') && (parts.is_web() || (parts.is_file() && !is_windows_path)) {
         return Some("the URI has a backslash: use `/` or `%5C`");
+    }
+    if has_unusual_host(&parts) {
+        return Some("the URI's host must follow `//`, and be an ASCII name or a usual IP address");
     }
     let is_plain = |host: &str| !host.contains('@') && (host.contains('{') || host_of(uri).is_some());
     let is_web_url = parts.is_web() && uri.contains(['/', '.']);
@@ -49,8 +51,10 @@ pub(in crate::decide) fn ambiguity(item: &str) -> Option<&'static str> {
 /// Whether some server finds a segment `..` in the path, or a `.` after its start. Query and fragment count, because
 /// servers that only strip the scheme take them for a part of the path.
 pub fn has_dot_segment(path: &str) -> bool {
-    let Some(mut path) = decode_fully(path) else { return true };
-    if !path.is_ascii() || path.contains('%') {
+    let Some(mut path) = decode_fully(path).map(nfkc).and_then(|path| decode_fully(&path)) else {
+        return true;
+    };
+    if path.contains('%') {
         path.make_ascii_lowercase();
         for (plain, others) in LOOKALIKES {
             path = others.iter().fold(path, |path, other| path.replace(other, plain));

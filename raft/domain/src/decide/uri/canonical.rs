@@ -3,8 +3,9 @@
 use std::borrow::Cow;
 use std::net::{IpAddr, Ipv6Addr};
 
-use super::escapes::{decode, uppercase_escapes};
+use super::escapes::{decode, decode_fully, uppercase_escapes};
 use super::parts::{Parts, is_uri, split_port};
+use super::unicode::nfkc;
 
 /// These mean something else when they are encoded, as the slash in a GitLab project's path does.
 const RESERVED: &str = ":/?#[]@!$&'()*+,;=%\\";
@@ -20,6 +21,11 @@ pub fn normalize_uri(uri: &str) -> String {
         scheme.make_ascii_lowercase();
     }
     uri
+}
+
+/// Returns the text that a server finds in the URI if it decodes everything, for searches by regular expressions.
+pub fn decoded_uri(uri: &str) -> String {
+    nfkc(decode_fully(uri).unwrap_or_else(|| uri.to_owned())).replace('\\', "/")
 }
 
 /// Returns the canonical form of an item or a pattern.

@@ -1,30 +1,44 @@
-//! Matches patterns with items. For an item that is not a URI, everything here equals [`Glob::matches`].
+//! Matches patterns with items. For an ASCII name that is not a URI, everything here equals [`Glob::matches`].
 
 use std::borrow::Cow;
 use std::cell::OnceCell;
+use std::convert::identity;
 
 use super::canonical::canonical;
 use super::escapes::decode_fully;
 use super::parts::{Parts, before, is_uri};
 use super::readings::Readings;
+use super::unicode::{may_have_unicode, nfkc};
+use super::url_parsers::with_parsed_authority;
+use crate::decide::split_item;
 use crate::limits;
 use crate::model::Glob;
 use crate::state::State;
 
-/// An item that is a URI. Its forms are computed when the first pattern needs them.
+/// An item with several spellings: a URI, or a name that is not ASCII.
+/// Its forms are computed when the first pattern needs them.
 pub(in crate::decide) struct Resource<'i> {
     item: &'i str,
     canonical: OnceCell<Cow<'i, str>>,
     readings: OnceCell<Readings>,
+    normalized_readings: OnceCell<Readings>,
 }
 
 impl<'i> Resource<'i> {
     pub(in crate::decide) fn of(item: &'i str) -> Option<Self> {
-        is_uri(item).then(|| Self { item, canonical: OnceCell::new(), readings: OnceCell::new() })
+        (is_uri(item) || !item.is_ascii()).then(|| Self {
+            item,
+            canonical: OnceCell::new(),
+            readings: OnceCell::new(),
+            normalized_readings: OnceCell::new(),
+        })
     }
 
     /// See [`Glob::allows`].
     pub(in crate::decide) fn is_allowed_by(&self, pattern: &str) -> bool {
+        if !is_uri(self.item) {
+            return Glob::text_matches(pattern, self.item);
+        }
         let matches = |pattern: &str, item: &str| {
             Glob::text_matches(pattern, item)
                 && Glob::text_matches(pattern, addressed_part(pattern, item))
@@ -37,9 +51,44 @@ impl<'i> Resource<'i> {
 
     /// See [`Glob::restricts`].
     pub(in crate::decide) fn is_restricted_by(&self, pattern: &str) -> bool {
+        self.shares_upstream(pattern)
+            && (self.matches_as_written(pattern) || self.matches_when_parsed(pattern))
+    }
+
+    fn matches_as_written(&self, pattern: &str) -> bool {
+        self.matches_a_reading(pattern) || self.matches_when_normalized(pattern)
+    }
+
+    fn matches_when_parsed(&self, pattern: &str) -> bool {
+        let item = with_parsed_authority(self.item);
+        // A pattern with a wildcard for the password looks for URIs that have one.
+        let parsed = if pattern.contains("*@") { pattern.into() } else { with_parsed_authority(pattern) };
+        (item != self.item || parsed != pattern)
+            && Resource::of(&item).is_some_and(|uri| uri.matches_as_written(&parsed))
+    }
+
+    fn matches_when_normalized(&self, pattern: &str) -> bool {
+        if !(may_have_unicode(self.item) || may_have_unicode(pattern)) {
+            return false;
+        }
+        if !is_uri(self.item) {
+            return Glob::text_matches(&nfkc(pattern.to_owned()), &nfkc(self.item.to_owned()));
+        }
+        let readings = self.normalized_readings.get_or_init(|| Readings::of(self.canonical(), nfkc));
+        // The normal form of `*\u{ff0f}*` would match every URI.
+        let normalized = nfkc(canonical(pattern).into_owned());
+        let names_something =
+            split_item(&normalized).map_or(&*normalized, |(_, uri)| uri).contains(char::is_alphanumeric);
+        names_something && !is_about_spelling(pattern) && readings.any_matches(&canonical(pattern))
+    }
+
+    fn matches_a_reading(&self, pattern: &str) -> bool {
+        if !is_uri(self.item) {
+            return Glob::text_matches(pattern, self.item);
+        }
         let matches_a_form = |pattern: &str| {
             Glob::text_matches(pattern, self.canonical())
-                || self.readings.get_or_init(|| Readings::of(self.canonical())).any_matches(pattern)
+                || self.readings.get_or_init(|| Readings::of(self.canonical(), identity)).any_matches(pattern)
         };
         self.shares_upstream(pattern)
             && (Glob::text_matches(pattern, self.item)
@@ -96,7 +145,7 @@ impl Glob {
 
     /// Whether the pattern of a price or metering matches the item. A suffix can neither avoid nor select one.
     pub fn prices(&self, item: &str) -> bool {
-        if is_uri(item) { self.restricts(addressed_part(self.as_str(), item)) } else { self.matches(item) }
+        self.restricts(if is_uri(item) { addressed_part(self.as_str(), item) } else { item })
     }
 }
 
@@ -104,24 +153,32 @@ impl Glob {
 #[derive(Clone, Copy)]
 pub(crate) enum Matching {
     Literal,
+    /// Like `Uris`, without Unicode normalization and the authority as URL parsers read it.
+    UnnormalizedUris,
     Uris,
 }
 
 impl Matching {
     pub(crate) fn of(state: &State) -> Self {
-        if state.feature_level() >= limits::FEATURE_LEVEL_AUTHORITY { Self::Uris } else { Self::Literal }
+        match state.feature_level() {
+            limits::FEATURE_LEVEL_DELEGATION.. => Self::Uris,
+            limits::FEATURE_LEVEL_AUTHORITY => Self::UnnormalizedUris,
+            _ => Self::Literal,
+        }
     }
 
     pub(crate) fn allows(self, pattern: &Glob, item: &str) -> bool {
         match self {
             Self::Literal => pattern.matches(item),
-            Self::Uris => pattern.allows(item),
+            Self::UnnormalizedUris | Self::Uris => pattern.allows(item),
         }
     }
 
     pub(crate) fn restricts(self, pattern: &Glob, item: &str) -> bool {
         match self {
             Self::Literal => pattern.matches(item),
+            Self::UnnormalizedUris => Resource::of(item)
+                .map_or_else(|| pattern.matches(item), |uri| uri.matches_a_reading(pattern.as_str())),
             Self::Uris => pattern.restricts(item),
         }
     }

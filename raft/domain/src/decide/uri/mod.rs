@@ -7,15 +7,23 @@
 mod ambiguity;
 mod canonical;
 mod escapes;
+#[cfg(test)]
+#[path = "../../../tests/it/fuzz_kit.rs"]
+mod fuzz_kit;
+#[cfg(test)]
+mod fuzz_tests;
 mod matching;
 mod parts;
 mod readings;
 #[cfg(test)]
 mod tests;
+mod unicode;
+mod url_parsers;
 
 pub(super) use ambiguity::ambiguity;
 pub use ambiguity::has_dot_segment;
-pub use canonical::normalize_uri;
+pub use canonical::{decoded_uri, normalize_uri};
 pub(crate) use matching::Matching;
 pub(super) use matching::Resource;
 pub(super) use parts::is_uri;
+pub(super) use unicode::{may_have_unicode, nfkc};

@@ -6,8 +6,12 @@ use super::escapes::decode_fully;
 use super::parts::{Parts, before, split_port};
 use crate::model::Glob;
 
+/// What a server does to the text after decoding it.
+type Normalize = fn(String) -> String;
+
 pub(super) struct Readings {
     is_file: bool,
+    normalize: Normalize,
     with_host: Vec<String>,
     /// For patterns without a host, whose server need not look at one.
     without_host: Vec<String>,
@@ -15,7 +19,7 @@ pub(super) struct Readings {
 
 impl Readings {
     /// `item` is canonical.
-    pub(super) fn of(item: &str) -> Self {
+    pub(super) fn of(item: &str, normalize: Normalize) -> Self {
         let item = item.replace('*', "%2A");
         let parts = Parts::of(&item);
         let path = before(parts.rest, &['?', '#']);
@@ -36,10 +40,12 @@ impl Readings {
         }
         hosts.dedup();
         let is_file = parts.is_file();
-        let all =
-            |authority| paths.iter().map(move |rest| reading(Parts { authority, rest, ..parts }, is_file));
+        let all = |authority| {
+            paths.iter().map(move |rest| reading(Parts { authority, rest, ..parts }, is_file, normalize))
+        };
         Self {
             is_file,
+            normalize,
             with_host: hosts.into_iter().flat_map(all).collect(),
             without_host: all(Some("")).collect(),
         }
@@ -48,7 +54,7 @@ impl Readings {
     /// `pattern` is canonical.
     pub(super) fn any_matches(&self, pattern: &str) -> bool {
         let parts = Parts::of(pattern);
-        let pattern = reading(parts, self.is_file);
+        let pattern = reading(parts, self.is_file, self.normalize);
         let lacks_host = parts.authority.map_or_else(|| parts.rest.starts_with('/'), str::is_empty);
         let without_host = self.without_host.iter().filter(|_| lacks_host);
         let is_exact = !pattern.contains('*');
@@ -60,9 +66,9 @@ impl Readings {
     }
 }
 
-fn reading(parts: Parts<'_>, is_file: bool) -> String {
+fn reading(parts: Parts<'_>, is_file: bool, normalize: Normalize) -> String {
     let path = host_and_port(&parts) + parts.rest;
-    let mut path = decode_fully(&path).unwrap_or(path).replace('\\', "/");
+    let mut path = normalize(decode_fully(&path).unwrap_or(path)).replace('\\', "/");
     if is_file {
         // URL parsers read the drive `C|` as `C:`.
         path = path.to_lowercase().replace('|', ":");

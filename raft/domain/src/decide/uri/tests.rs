@@ -32,6 +32,8 @@ fn ambiguous_uris_are_refused() {
         "..?",
         "%c0%ae%c0%ae/",
         "\u{ff0e}\u{ff0e}/",
+        "\u{2025}\u{ff1b}/",
+        "\u{ff05}2e./",
         "x%00",
     ] {
         for start in ["file:///a/", "docs://a/", "docs:a/", "a/"] {
@@ -50,6 +52,11 @@ fn ambiguous_uris_are_refused() {
         "https:///a.example",
         "https://a.example:1@b.example/",
         "http://3221225991/",
+        "file://n%C2%ADas/a",
+        "file://127.1/a",
+        "ftp://0x7f.0.0.1/a",
+        "ftp:a.example/b",
+        r"ftp://a.example\@b.example/c",
         "purge\0",
     ] {
         assert!(is_refused(uri), "{uri}");
@@ -77,6 +84,11 @@ fn legitimate_uris_pass_unchanged() {
         "file:///{+path}",
         "slack://#general",
         "http:get",
+        "ftp:get",
+        "ftp://ann@192.0.2.1:2121/a",
+        "file://C:/Über/a",
+        r"file://C:\Über\a",
+        "file://app.log.1",
     ] {
         assert!(!is_refused(uri), "{uri}");
         assert_eq!(normalize_uri(uri), uri);
@@ -115,6 +127,9 @@ fn other_readings_restrict_but_do_not_allow() {
         ("file:///c:/pay/*", r"file://C:\pay\june"),
         ("file:///a/../pay//*", "file:///pay/june"),
         ("db://prod/pay", "db://ann@PROD:1/pay;v=1/?a#b"),
+        ("file:///C:/pay/*", "file://C:/pay/june"),
+        ("file://C:/pay/*", "file:///C:/pay/june"),
+        ("db://ann@prod/pay", "db://ann:@prod/pay"),
         ("db://prod/pay/", "db://prod/pay"),
         ("git://p/a%2Fb/*", "git://p/a/b/c"),
         ("pay/*", "/pay/june"),
@@ -130,6 +145,22 @@ fn other_readings_restrict_but_do_not_allow() {
 }
 
 #[test]
+fn other_unicode_forms_restrict_but_do_not_allow() {
+    for (pattern, uri) in [
+        ("file:///Löhne/*", "file:///Lo\u{308}hne/june"),
+        ("file:///Löhne/*", "file:///LO%25CC%2588HNE/june"),
+        ("db://prod/Lo%CC%88hne", "db://prod/Löhne"),
+        ("file:///pay/*", "file:///\u{ff50}ay\u{ff0f}june"),
+        ("docs:한/*", "docs:\u{1112}\u{1161}\u{11ab}/a"),
+        ("Löhne.*", "Lo\u{308}hne.txt"),
+    ] {
+        assert_eq!(verdicts(pattern, uri), (false, true), "{pattern} {uri}");
+        let pattern = Glob::new(format!("up__{pattern}")).unwrap();
+        assert!(!Matching::UnnormalizedUris.restricts(&pattern, &format!("up__{uri}")), "{uri}");
+    }
+}
+
+#[test]
 fn different_resources_stay_apart() {
     for (pattern, uri) in [
         ("file:///pay/*", "file:///payments/a"),
@@ -140,8 +171,12 @@ fn different_resources_stay_apart() {
         ("*%2F*", "file:///a/b"),
         ("*%2e*", "file:///a.b"),
         ("/*", "file:///a"),
+        ("file:///cafe*", "file:///café"),
+        ("file:///a\u{ff0a}", "file:///ab"),
+        ("*\u{ff0f}*", "file:///a/b"),
         ("db://prod/pay", "db://prod/Pay"),
         ("db://prod/*", "db://test/prod/a"),
+        ("db://*:*@*", "db://ann@prod/a"),
         ("db://t?id=1", "db://t?id=2"),
         ("mail://ann@acme/*", "mail://bob@acme/a"),
         ("https://a.example/*", "https://a.example:8443/a"),
