@@ -68,8 +68,18 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     }
     files.sort();
     let set = protox::compile(&files, [&root])?;
-    std::fs::write(out.join("descriptors.bin"), set.encode_to_vec())?;
-    let services = services::Services { tonic: tonic_prost_build::configure().service_generator() };
+    let mut embedded = set.clone();
+    // Nodes and `ctl` decode these at startup. Most of that time would go to source positions without a comment.
+    for info in embedded.file.iter_mut().filter_map(|file| file.source_code_info.as_mut()) {
+        info.location.retain(|at| {
+            at.leading_comments.is_some()
+                || at.trailing_comments.is_some()
+                || !at.leading_detached_comments.is_empty()
+        });
+    }
+    std::fs::write(out.join("descriptors.bin"), embedded.encode_to_vec())?;
+    let tonic = tonic_prost_build::configure().service_generator();
+    let services = services::Services { tonic, rpc_names: Vec::new() };
     prost_build::Config::new()
         .service_generator(Box::new(services))
         .bytes(["."])

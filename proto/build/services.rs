@@ -8,6 +8,8 @@ const IMPORTS: &str = "use tonic::{IntoRequest, Streaming};\nuse crate::grpc;";
 
 pub struct Services {
     pub tonic: Box<dyn ServiceGenerator>,
+    /// Each admin `Service/Method` generated so far.
+    pub rpc_names: Vec<String>,
 }
 
 impl ServiceGenerator for Services {
@@ -17,6 +19,7 @@ impl ServiceGenerator for Services {
         }
         for method in &service.methods {
             assert!(!method.client_streaming, "{}: admin RPCs cannot stream requests", method.proto_name);
+            self.rpc_names.push(format!("{}/{}", service.proto_name, method.proto_name));
         }
         let prefix = snake_case(&service.name);
         let methods = format!("use super::{prefix}_methods as methods;");
@@ -25,6 +28,15 @@ impl ServiceGenerator for Services {
         {
             *out += &format!(
                 "#[allow(unused_imports)]\npub mod {prefix}_{suffix} {{\n{IMPORTS}\n{imports}\n{items}}}\n"
+            );
+        }
+    }
+
+    fn finalize_package(&mut self, package: &str, out: &mut String) {
+        if package == ADMIN_PACKAGE {
+            *out += &format!(
+                "/// Every `Service/Method`.\npub const RPC_NAMES: &[&str] = &{:?};\n",
+                self.rpc_names
             );
         }
     }

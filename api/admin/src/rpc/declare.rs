@@ -1,7 +1,7 @@
 //! The macros that turn the table of RPCs into gRPC servers, the authority table and the `Write` implementations.
 
 /// Declares services. Each RPC is one row: `unary|stream METHOD: need => handler[, write kind];`. The `need` also
-/// selects the checks of the gate, and a row without one does not compile.
+/// selects the checks of the gate. The build fails for a row without one, and for an RPC without a row.
 ///
 /// The write kinds are `write(Request)`, `conditional(Request)` if it supports `if_revision`, and
 /// `secret(Request id_function)` if its response shows a secret once.
@@ -16,6 +16,14 @@ macro_rules! services {
 
         /// Each `Service/Method` and the authority that it needs.
         pub(crate) static AUTHORITY: &[(&str, RequiredAuthority)] = &[$($((pb::$methods::$method.name, $need),)*)*];
+
+        const _: () = {
+            let rows = [$($(pb::$methods::$method.name,)*)*];
+            if let Some(rpc) = super::declare::first_missing(pb::RPC_NAMES, &rows) {
+                panic!("{}", rpc); // This RPC needs a row in `table.rs`.
+            }
+            assert!(rows.len() == pb::RPC_NAMES.len(), "an RPC has two rows");
+        };
 
         /// Builds the gRPC server of each service.
         pub(crate) fn servers(core: &Arc<Core>) -> Vec<Server> {
@@ -54,3 +62,42 @@ macro_rules! register {
 }
 
 pub(super) use {register, services};
+
+/// Returns the first of `rpcs` that is not among `rows`.
+pub(super) const fn first_missing<'a>(mut rpcs: &[&'a str], rows: &[&str]) -> Option<&'a str> {
+    while let [rpc, rest @ ..] = rpcs {
+        if !contains(rows, rpc) {
+            return Some(*rpc);
+        }
+        rpcs = rest;
+    }
+    None
+}
+
+const fn contains(mut names: &[&str], wanted: &str) -> bool {
+    while let [name, rest @ ..] = names {
+        // `==` is not available in constants.
+        if name.len() == wanted.len() && name.eq_ignore_ascii_case(wanted) {
+            return true;
+        }
+        names = rest;
+    }
+    false
+}
+
+#[cfg(test)]
+mod tests {
+    use only1mcp_proto::admin::RPC_NAMES;
+
+    use super::first_missing;
+
+    #[test]
+    fn rpc_without_a_row_is_named() {
+        assert_eq!(first_missing(RPC_NAMES, RPC_NAMES), None);
+        for position in 0..RPC_NAMES.len() {
+            let mut rows = RPC_NAMES.to_vec();
+            let removed = rows.remove(position);
+            assert_eq!(first_missing(RPC_NAMES, &rows), Some(removed));
+        }
+    }
+}

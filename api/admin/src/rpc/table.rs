@@ -1,8 +1,7 @@
 //! Declares every RPC once: its method, the authority that it needs, its handler, and whether it writes.
 //!
 //! The permission is checked before anything about the request's subject is looked up. A write's command is then also
-//! checked against the domain's own table, which `apply` consults again. A test compares this table with the service
-//! descriptors, so no RPC can be missing.
+//! checked against the domain's own table, which `apply` consults again. An RPC without a row fails the build.
 
 use std::sync::Arc;
 
