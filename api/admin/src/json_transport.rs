@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use futures_util::future::BoxFuture;
-use only1mcp_connect::AdminHost;
+use only1mcp_connect::{AdminHost, EncodedRequest};
 use only1mcp_proto::grpc::Permit;
 use tonic::{Request, Status};
 
@@ -19,8 +19,12 @@ impl AdminHost for JsonHost {
         Box::pin(async move { self.0.enter(method, &head).await.map(drop).map_err(Status::from) })
     }
 
-    fn admit_large<'a>(&'a self, path: &'a str, head: Request<()>) -> BoxFuture<'a, Result<Permit, Status>> {
-        Box::pin(async move { self.0.admit_large(path, &head).await.map_err(Status::from) })
+    fn admit_large<'a>(
+        &'a self,
+        request: EncodedRequest<'a>,
+        head: Request<()>,
+    ) -> BoxFuture<'a, Result<Permit, Status>> {
+        Box::pin(async move { self.0.admit_large(request, &head).await.map_err(Status::from) })
     }
 
     fn openapi(&self) -> String {

@@ -3,9 +3,10 @@
 
 use only1mcp_proto::grpc::SMALL_REQUEST_BYTES_MAX;
 use prost::encoding::{DecodeContext, WireType, decode_key, decode_varint, skip_field};
-use prost_reflect::{Kind, MessageDescriptor};
+use prost_reflect::{FieldDescriptor, Kind, MessageDescriptor};
 
 use crate::descriptors;
+use crate::request::Encoding;
 
 /// `Apply` takes 200,000 records, and some of them have lists of their own.
 const ENTRIES_MAX: usize = 500_000;
@@ -22,18 +23,54 @@ pub struct TooManyEntries;
 
 /// Checks an encoded request of the method at `path`. What is malformed is left to the decoder to report.
 pub fn check_entries(path: &str, request: &[u8]) -> Result<(), TooManyEntries> {
-    check_at_most(path, request, ENTRIES_MAX)
+    check_at_most(path, request, is_message_list, ENTRIES_MAX)
 }
 
 /// Whether decoding a request of the method at `path` takes much memory, by its bytes or its entries.
 pub fn is_large(path: &str, request: &[u8]) -> bool {
     request.len() > SMALL_REQUEST_BYTES_MAX
-        || (request.len() > 2 * SMALL_ENTRIES_MAX && check_at_most(path, request, SMALL_ENTRIES_MAX).is_err())
+        || (request.len() > 2 * SMALL_ENTRIES_MAX
+            && check_at_most(path, request, is_message_list, SMALL_ENTRIES_MAX).is_err())
 }
 
-fn check_at_most(path: &str, request: &[u8], mut left: usize) -> Result<(), TooManyEntries> {
+/// A request that is not decoded yet.
+#[derive(Clone, Copy)]
+pub struct EncodedRequest<'a> {
+    /// The method's path.
+    pub path: &'a str,
+    pub(crate) content: &'a [u8],
+    pub(crate) encoding: Encoding,
+}
+
+impl<'a> EncodedRequest<'a> {
+    pub fn protobuf(path: &'a str, content: &'a [u8]) -> Self {
+        Self { path, content, encoding: Encoding::Protobuf }
+    }
+
+    /// Whether it has more than `max` JSON values, or strings and messages.
+    pub fn has_more_values_than(self, max: usize) -> bool {
+        match self.encoding {
+            Encoding::Json => count_json_values(self.content) > max,
+            Encoding::Protobuf => check_at_most(self.path, self.content, |_| true, max).is_err(),
+        }
+    }
+}
+
+/// Selects the fields that count as entries.
+type Counted = fn(&FieldDescriptor) -> bool;
+
+fn is_message_list(field: &FieldDescriptor) -> bool {
+    field.is_list() && field.kind().as_message().is_some()
+}
+
+fn check_at_most(
+    path: &str,
+    request: &[u8],
+    counted: Counted,
+    mut left: usize,
+) -> Result<(), TooManyEntries> {
     let method = descriptors::methods().into_iter().find(|method| descriptors::path(method) == path);
-    method.map_or(Ok(()), |method| count(&method.input(), request, DEPTH_MAX, &mut left))
+    method.map_or(Ok(()), |method| count(&method.input(), request, counted, DEPTH_MAX, &mut left))
 }
 
 /// Counts the elements and members in JSON without parsing it. An empty array or object counts as having one.
@@ -54,17 +91,18 @@ pub(crate) fn count_json_values(json: &[u8]) -> usize {
 fn count(
     message: &MessageDescriptor,
     mut bytes: &[u8],
+    counted: Counted,
     depth_left: usize,
     left: &mut usize,
 ) -> Result<(), TooManyEntries> {
     while let Some((number, content)) = next_delimited(&mut bytes) {
         let Some(field) = message.get_field(number) else { continue };
-        let Kind::Message(inner) = field.kind() else { continue };
-        if field.is_list() {
+        if counted(&field) {
             *left = left.checked_sub(1).ok_or(TooManyEntries)?;
         }
+        let Kind::Message(inner) = field.kind() else { continue };
         if let Some(depth_left) = depth_left.checked_sub(1) {
-            count(&inner, content, depth_left, left)?;
+            count(&inner, content, counted, depth_left, left)?;
         }
     }
     Ok(())
@@ -129,7 +167,10 @@ mod tests {
         let field = fields.find(holds_apply).unwrap();
         let mut request = Vec::new();
         prost::encoding::bytes::encode(field.number(), &one_record().repeat(3), &mut request);
-        assert_eq!(count(field.parent_message(), &request, DEPTH_MAX, &mut 2), Err(TooManyEntries));
-        assert_eq!(count(field.parent_message(), &request, DEPTH_MAX, &mut 4), Ok(()));
+        assert_eq!(
+            count(field.parent_message(), &request, is_message_list, DEPTH_MAX, &mut 2),
+            Err(TooManyEntries)
+        );
+        assert_eq!(count(field.parent_message(), &request, is_message_list, DEPTH_MAX, &mut 4), Ok(()));
     }
 }

@@ -15,7 +15,7 @@ mod openapi;
 mod request;
 mod server;
 
-pub use entries::{TooManyEntries, check_entries, is_large};
+pub use entries::{EncodedRequest, TooManyEntries, check_entries, is_large};
 pub use error::http_status;
 pub use openapi::document as openapi_document;
 pub use server::{AdminHost, add_json_transport};

@@ -21,13 +21,13 @@ use prost_reflect::{DynamicMessage, MethodDescriptor};
 use tokio::sync::Semaphore;
 use tonic::{Code, Status};
 
-use crate::entries::{check_entries, is_large};
+use crate::entries::{EncodedRequest, check_entries, is_large};
 use crate::error::RequestError;
 use crate::request::{self, Encoding, JSON, PROTOBUF};
 use crate::{descriptors, events, json};
 
 const OPENAPI_PATH: &str = "/openapi.json";
-/// Bodies that are parsed at once. It exceeds the number of large requests, so that they cannot block small ones.
+/// Bodies that are parsed at once. It exceeds the number of bulk requests, so that they cannot block others.
 const CONVERSIONS_MAX: usize = 4;
 /// How long the body of a refused request is discarded before the response is sent.
 const DISCARD_TIMEOUT: Duration = Duration::from_secs(5);
@@ -40,7 +40,7 @@ pub trait AdminHost: Send + Sync + 'static {
     /// Checks that the caller may send a large request, and waits until it may be decoded. gRPC requests share the permits.
     fn admit_large<'a>(
         &'a self,
-        path: &'a str,
+        request: EncodedRequest<'a>,
         head: tonic::Request<()>,
     ) -> BoxFuture<'a, Result<Permit, Status>>;
 
@@ -131,7 +131,8 @@ impl Transport {
         if !needs_permit {
             return Ok(None);
         }
-        Ok(Some(self.host.admit_large(head.uri.path(), request::to_grpc(head, ())).await?))
+        let encoded = EncodedRequest { path: head.uri.path(), content, encoding };
+        Ok(Some(self.host.admit_large(encoded, request::to_grpc(head, ())).await?))
     }
 
     async fn openapi(&self, head: Parts) -> Result<Response, RequestError> {

@@ -3,6 +3,7 @@
 //! It does no I/O and decides nothing: a match is a kind and a byte range, never a copy of the value. Start at
 //! [`DetectorSet`]. The built-in patterns are in `formats`.
 
+mod cost;
 mod error;
 mod escapes;
 mod formats;
@@ -14,6 +15,7 @@ mod pieces;
 mod set;
 mod upstream_secrets;
 
+pub use cost::compile_cost;
 pub use error::CompileError;
 pub use escapes::Unescaped;
 pub use mask::mask;

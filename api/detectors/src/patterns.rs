@@ -1,6 +1,6 @@
 //! A tenant's own patterns.
 
-use aho_corasick::AhoCorasick;
+use aho_corasick::{AhoCorasick, AhoCorasickKind};
 use regex::{Regex, RegexBuilder};
 
 use crate::error::CompileError;
@@ -10,6 +10,8 @@ use crate::matches::Match;
 const COMPILED_BYTES_MAX: usize = 2 << 20;
 /// After this many matches of one pattern, the rest of the text counts as one more. This bounds memory.
 const MATCHES_MAX: usize = 65_536;
+/// Building a DFA takes time quadratic in the length of a keyword, so longer ones are searched with an NFA.
+const DFA_KEYWORD_BYTES_MAX: usize = 64;
 /// The capture group that narrows a match.
 pub(crate) const SECRET_GROUP: &str = "secret";
 
@@ -45,7 +47,9 @@ impl Patterns {
             .enumerate()
             .flat_map(|(index, pattern)| pattern.keywords.iter().map(move |keyword| (index, keyword)))
             .unzip();
-        let build = || AhoCorasick::builder().ascii_case_insensitive(true).build(&keywords);
+        let has_long = keywords.iter().any(|keyword| keyword.len() > DFA_KEYWORD_BYTES_MAX);
+        let kind = has_long.then_some(AhoCorasickKind::NoncontiguousNFA);
+        let build = || AhoCorasick::builder().kind(kind).ascii_case_insensitive(true).build(&keywords);
         Ok(Self { compiled, keywords: (!keywords.is_empty()).then(build).transpose()?, owners })
     }
 
@@ -93,7 +97,7 @@ impl Compiled {
 
 /// Rewrites Perl classes to their ASCII forms. The Unicode forms are hundreds of times larger, and a Unicode word
 /// boundary takes the search off the DFA at the first non-ASCII byte.
-fn with_ascii_classes(regex: &str) -> String {
+pub(crate) fn with_ascii_classes(regex: &str) -> String {
     let (mut rewritten, mut characters) = (String::with_capacity(regex.len()), regex.chars().peekable());
     while let Some(character) = characters.next() {
         let escaped = if character == '\\' { characters.next() } else { None };

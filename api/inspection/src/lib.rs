@@ -14,6 +14,7 @@ mod schema;
 mod walk;
 
 pub use examination::Examination;
+pub use only1mcp_detectors::compile_cost;
 pub use ordinary::{OrdinaryMatch, ordinary_matches};
 pub use scanner::Scanner;
 pub use schema::{Schema, Undecided, Verdict, Violation};

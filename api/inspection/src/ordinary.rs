@@ -59,12 +59,13 @@ pub struct OrdinaryMatch {
 
 /// Returns those of the rule's patterns that match ordinary text.
 pub fn ordinary_matches(rule: &InspectionRule) -> Vec<OrdinaryMatch> {
-    let only_patterns =
-        InspectionRule { detectors: Vec::new(), custom_detectors: Vec::new(), ..rule.clone() };
-    let scanner = Scanner::new(&only_patterns, &[]);
-    let all = scanner.patterns().map(|regex| OrdinaryMatch {
-        pattern: regex.as_str().to_owned(),
-        examples: ORDINARY.into_iter().filter(|text| regex.is_match(text)).take(EXAMPLES_MAX).collect(),
-    });
-    all.filter(|one| !one.examples.is_empty()).collect()
+    // One at a time, so that memory does not grow with the rule.
+    let of_pattern = |pattern: &String| {
+        let plain = InspectionRule::new(rule.tenant.clone(), rule.id.clone(), rule.tools.clone());
+        let scanner = Scanner::new(&InspectionRule { patterns: vec![pattern.clone()], ..plain }, &[]);
+        let matches = |text: &&str| scanner.patterns().any(|regex| regex.is_match(text));
+        let examples = ORDINARY.into_iter().filter(matches).take(EXAMPLES_MAX).collect();
+        OrdinaryMatch { pattern: pattern.clone(), examples }
+    };
+    rule.patterns.iter().map(of_pattern).filter(|one| !one.examples.is_empty()).collect()
 }

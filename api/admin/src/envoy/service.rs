@@ -27,11 +27,19 @@ use crate::external::{
 use crate::ports::View;
 use crate::wire;
 
+/// Headers and context extensions of one check. Envoy accepts 100 headers by default.
+const ENTRIES_MAX: usize = 10_000;
+
 pub(crate) struct EnvoyService(pub(crate) Arc<ExternalAuthorizer>);
 
 #[tonic::async_trait]
 impl Authorization for EnvoyService {
     async fn check(&self, request: Request<CheckRequest>) -> Result<Response<CheckResponse>, Status> {
+        // An empty header takes 40 times its size when it is decoded, so it must not wait for the checks below.
+        if request.get_ref().attributes.as_ref().map_or(0, count_entries) > ENTRIES_MAX {
+            let problem = format!("the check has more than {ENTRIES_MAX} headers and context extensions");
+            return Ok(Response::new(answer::misconfigured(&problem)));
+        }
         let (call, message) = self.0.core.open(ENVOY_CHECK, request).await?;
         let attributes = message.attributes.unwrap_or_default();
         let checking =
@@ -44,6 +52,12 @@ impl Authorization for EnvoyService {
             Err(error) => return Err(error.into()),
         }))
     }
+}
+
+fn count_entries(attributes: &AttributeContext) -> usize {
+    let http = attributes.request.as_ref().and_then(|request| request.http.as_ref());
+    let listed = http.and_then(|http| http.header_map.as_ref()).map_or(0, |map| map.headers.len());
+    attributes.context_extensions.len() + http.map_or(0, |http| http.headers.len()) + listed
 }
 
 /// The route's settings from Envoy's configuration.

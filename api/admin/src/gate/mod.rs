@@ -6,6 +6,7 @@
 mod caller;
 mod grpc;
 mod size;
+mod slots;
 
 pub(crate) use grpc::Gated;
 pub(crate) use size::{LargeRequests, grpc_size_gate};

@@ -1,26 +1,31 @@
 //! Bounds the memory of large requests, which are decoded before their handler can authorize them. A caller needs a
-//! permission for one, and a node works on only a few at once, over gRPC and HTTP/JSON together. The others wait, still
-//! encoded.
+//! permission for one with many values, and a node works on only a few at once, over gRPC and HTTP/JSON together. The
+//! others wait, still encoded.
 
 use std::sync::Arc;
 
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
-use only1mcp_connect::{check_entries, is_large};
+use only1mcp_connect::{EncodedRequest, check_entries, is_large};
 use only1mcp_domain::model::Permission;
 use only1mcp_proto::grpc::{Gate, Permit};
-use tokio::sync::Semaphore;
 use tokio::task::spawn_blocking;
-use tokio::time::{Instant, timeout_at};
 use tonic::{Request, Status};
 
+use super::slots::Slots;
 use crate::authority::{self, RequiredAuthority};
 use crate::call::AdminCall;
 use crate::core::Core;
 use crate::error::AdminError;
 use crate::ports::View;
 
-const CONCURRENT_MAX: usize = 2;
+/// Concurrent large requests to methods that need a permission. Each can take hundreds of megabytes.
+const BULK_PER_NODE_MAX: usize = 2;
+const BULK_PER_TENANT_MAX: usize = 1;
+/// Those to methods that are open to everybody. They have few values, but a tool call can take minutes.
+const OPEN_PER_NODE_MAX: usize = 16;
+const OPEN_PER_TENANT_MAX: usize = 4;
+const OPEN_VALUES_MAX: usize = 50_000;
 /// Where the permission depends on the request's content, a large request needs one of these.
 const BULK_PERMISSIONS: [Permission; 9] = [
     Permission::GlobalRead,
@@ -34,25 +39,29 @@ const BULK_PERMISSIONS: [Permission; 9] = [
     Permission::ServerDelete,
 ];
 
-pub(crate) struct LargeRequests(Arc<Semaphore>);
+pub(crate) struct LargeRequests {
+    bulk: Slots,
+    open: Slots,
+}
 
 impl LargeRequests {
     pub(crate) fn new() -> Self {
-        Self(Arc::new(Semaphore::new(CONCURRENT_MAX)))
-    }
-
-    /// Errors: `Overloaded` at the deadline.
-    async fn acquire(&self, deadline: Instant) -> Result<Permit, AdminError> {
-        let permit = timeout_at(deadline, self.0.clone().acquire_owned()).await;
-        Ok(Box::new(permit.ok().and_then(Result::ok).ok_or(AdminError::Overloaded)?))
+        Self {
+            bulk: Slots::new(BULK_PER_NODE_MAX, BULK_PER_TENANT_MAX),
+            open: Slots::new(OPEN_PER_NODE_MAX, OPEN_PER_TENANT_MAX),
+        }
     }
 }
 
 impl Core {
-    /// Waits until a large request to the method at `path` may be decoded.
-    pub(crate) async fn admit_large(&self, path: &str, head: &Request<()>) -> Result<Permit, AdminError> {
-        let method =
-            authority::method_at(path).ok_or(AdminError::Internal { detail: "a method without a gate" })?;
+    /// Waits until a large request may be decoded.
+    pub(crate) async fn admit_large(
+        &self,
+        request: EncodedRequest<'_>,
+        head: &Request<()>,
+    ) -> Result<Permit, AdminError> {
+        let method = authority::method_at(request.path)
+            .ok_or(AdminError::Internal { detail: "a method without a gate" })?;
         let call = self.enter(method, head).await?;
         if self.lacks_for_large(&call, &self.ports.cluster.view())?.is_some() {
             // Another node may have granted it a moment ago. INVARIANT: P8
@@ -61,7 +70,16 @@ impl Core {
                 self.authorize_need(&call, &view, &call.identity.tenant, &need)?;
             }
         }
-        self.large_requests.acquire(call.deadline).await
+        let is_open =
+            matches!(self.need(&call)?, RequiredAuthority::Authenticated | RequiredAuthority::OfGateway);
+        if is_open && request.has_more_values_than(OPEN_VALUES_MAX) {
+            return Err(AdminError::invalid(
+                "request",
+                format!("has more than {OPEN_VALUES_MAX} values; split it"),
+            ));
+        }
+        let slots = if is_open { &self.large_requests.open } else { &self.large_requests.bulk };
+        slots.acquire(&call.identity.tenant, call.deadline).await
     }
 
     /// Returns the authority that the caller lacks for a large request. The request's tenant is not known yet, but nobody
@@ -103,26 +121,8 @@ async fn admit_grpc(core: &Core, path: &'static str, request: Request<Bytes>) ->
     if !is_large(path, &message) {
         return Ok(Box::new(()));
     }
-    let permit = core.admit_large(path, &Request::from_parts(metadata, extensions, ())).await?;
+    let head = Request::from_parts(metadata, extensions, ());
+    let permit = core.admit_large(EncodedRequest::protobuf(path, &message), &head).await?;
     let checking = spawn_blocking(move || check_entries(path, &message).map(|()| permit));
     checking.await.map_err(|_| AdminError::Stopped)?.map_err(|error| AdminError::invalid("request", error))
-}
-
-#[cfg(test)]
-mod tests {
-    use std::time::Duration;
-
-    use super::*;
-
-    #[tokio::test(start_paused = true)]
-    async fn a_request_waits_for_a_permit_until_its_deadline() {
-        let (requests, deadline) = (LargeRequests::new(), || Instant::now() + Duration::from_secs(10));
-        let mut permits = Vec::new();
-        for _ in 0..CONCURRENT_MAX {
-            permits.push(requests.acquire(deadline()).await.unwrap());
-        }
-        assert!(matches!(requests.acquire(deadline()).await, Err(AdminError::Overloaded)));
-        let (waited, ()) = tokio::join!(requests.acquire(deadline()), async move { drop(permits) });
-        assert!(waited.is_ok());
-    }
 }

@@ -15,7 +15,7 @@ use only1mcp_proto::admin as pb;
 use only1mcp_proto::model::{PlainRecord, plain_record};
 use pb::record_difference::Action;
 use tokio::task::spawn_blocking;
-use tokio::time::timeout_at;
+use tokio::time::{Instant, timeout_at};
 
 use super::access::needed_to_read;
 use super::defaults::RecordContext;
@@ -86,7 +86,7 @@ pub(crate) async fn apply(
         return Err(AdminError::TooOld);
     }
     let dry_run = request.dry_run(&mut plan).await?;
-    request.compile_rules(&plan).await?;
+    request.check_rules(&plan, &dry_run.state).await?;
     let differences = request.differences(&plan, &dry_run.state);
     let warning = request.clone();
     let warned = spawn_blocking(move || (warning.warnings(&plan, &dry_run.state), plan)).await;
@@ -136,8 +136,8 @@ pub(crate) async fn applied_to_copy(
         let dry_run = spawn_blocking(move || state.dry_run(&entry, authorize)).await;
         let (after, outcome) = dry_run.map_err(|_| AdminError::Stopped)?;
         outcome.map_err(|refused| request.refused(&part, refused))?;
-        request.compile_rules(&part).await?;
         state = Arc::new(after);
+        request.check_rules(&part, &state).await?;
     }
     Ok(state)
 }
@@ -357,15 +357,30 @@ impl Applier {
         self.authorize(&name, Some(position), &write, true).map(drop)
     }
 
-    /// Compiles the plan's inspection rules. It must follow the dry run, which checks their number and size.
-    async fn compile_rules(&self, plan: &Plan) -> Result<(), AdminError> {
-        // One pattern can take seconds, which a caller who may only read must not cause.
-        for needed in plan.needed.iter().filter(|needed| !needed.forbidden) {
+    /// Checks what the plan's inspection rules cost to compile, and then that they do. It must follow the dry run, which
+    /// checks their number and size.
+    async fn check_rules(&self, plan: &Plan, after: &Arc<State>) -> Result<(), AdminError> {
+        let mut tenants = BTreeSet::new();
+        for needed in &plan.needed {
             let RecordWrite::Put { record, .. } = &needed.write else { continue };
             let AnyRecord::InspectionRule(rule) = &**record else { continue };
-            let (rule, place) = (rule.clone(), (needed.name.kind.clone(), needed.name.name.clone()));
-            let compiled =
-                in_background(&self.call, move |is_wanted| patterns::check_inspection_rule(&rule, is_wanted));
+            let stored = self.view.state.plain.inspection_rules.get(&(rule.tenant.clone(), rule.id.clone()));
+            if !patterns::adds_patterns(rule, stored.map(|stored| &stored.value)) {
+                continue;
+            }
+            let (is_first_of_tenant, is_forbidden) = (tenants.insert(&rule.tenant), needed.forbidden);
+            let (rule, after) = (rule.clone(), after.clone());
+            let compiled = in_background(&self.call, move |is_wanted| {
+                if !is_wanted() {
+                    return Err(AdminError::Overloaded);
+                }
+                patterns::check_rule_cost(&rule)?;
+                if is_first_of_tenant {
+                    patterns::check_tenant_cost(&after, &rule.tenant)?;
+                }
+                if is_forbidden { Ok(()) } else { patterns::check_inspection_rule(&rule, is_wanted) }
+            });
+            let place = (needed.name.kind.clone(), needed.name.name.clone());
             compiled.await.map_err(|error| in_record(needed.position.unwrap_or(u32::MAX), &place, error))?;
         }
         Ok(())
@@ -496,6 +511,10 @@ impl Applier {
             }
         }
         for (tenant, changed) in changed {
+            // The work of a lint is bounded for each tenant, but a request can name many.
+            if Instant::now() >= self.call.deadline {
+                break;
+            }
             // Permission to change records does not imply permission to read the others.
             let (within, need) = self.reading(&RecordName {
                 kind: "role".to_owned(),

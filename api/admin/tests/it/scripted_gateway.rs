@@ -8,7 +8,11 @@ use only1mcp_domain::activity::Caller;
 use only1mcp_domain::ids::{NodeId, TenantId, UpstreamId};
 use serde_json::value::RawValue;
 use serde_json::{Value, json};
+use tokio::sync::Semaphore;
 use tokio::time::Instant;
+
+/// Gains a permit for each call of `files__hang`, which never returns.
+pub static HANGING: Semaphore = Semaphore::const_new(0);
 
 pub struct ScriptedGateway;
 
@@ -34,6 +38,10 @@ impl GatewayPort for ScriptedGateway {
         _: String,
         _: Instant,
     ) -> BoxFuture<'_, Bytes> {
+        if name == "files__hang" {
+            HANGING.add_permits(1);
+            return std::future::pending().boxed();
+        }
         respond(&json!({"principal": caller.principal.as_str(), "name": name, "arguments": arguments.get()}))
     }
 

@@ -49,3 +49,10 @@ fn text_after_the_most_matches_is_one_match() {
         assert_eq!((all.len(), all.last().unwrap().as_str()), (count.min(65_537), last));
     }
 }
+
+#[test]
+fn long_keyword_selects_texts_too() {
+    let set = compile("pin", &[&"k".repeat(65)]).unwrap();
+    assert_eq!(found(&set, &("K".repeat(65) + " pin")), ["own pin"]);
+    assert_clean(&set, &[&("K".repeat(64) + " pin")]);
+}

@@ -1,12 +1,13 @@
 //! Warns about inspection rules that would act on ordinary text.
 
 use only1mcp_domain::model::{InspectionAction, InspectionRule};
-use only1mcp_inspection::{OrdinaryMatch, ordinary_matches};
+use only1mcp_inspection::{OrdinaryMatch, compile_cost, ordinary_matches};
 
 use super::check::{Code, Lint, LintFinding};
+use crate::patterns::RULE_COST_BYTES_MAX;
 
-/// What compiling one pattern costs, in comparisons.
-const STEPS_PER_PATTERN: usize = 1_000;
+/// Compiling this much takes about as long as one comparison.
+const COST_BYTES_PER_STEP: usize = 64;
 
 impl Lint<'_> {
     pub(super) fn of_inspection_rule(&self, rule: &InspectionRule) -> Vec<LintFinding> {
@@ -16,7 +17,10 @@ impl Lint<'_> {
             InspectionAction::RequireApproval => "need an approval",
             InspectionAction::Refuse => "be refused",
         };
-        if !self.spend(rule.patterns.len() * STEPS_PER_PATTERN) {
+        // A stored rule can be older than the limit.
+        let steps =
+            || compile_cost(rule, RULE_COST_BYTES_MAX).map_or(usize::MAX, |cost| cost / COST_BYTES_PER_STEP);
+        if rule.patterns.is_empty() || self.is_exhausted() || !self.spend(steps()) {
             return Vec::new();
         }
         let warning = |OrdinaryMatch { pattern, examples }| {
