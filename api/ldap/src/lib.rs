@@ -12,6 +12,8 @@ mod dn;
 mod entry;
 mod error;
 mod filter;
+#[cfg(test)]
+mod fuzz_tests;
 mod groups;
 mod problems;
 mod tls;

@@ -1,6 +1,7 @@
 //! Tests of both protocols on requests and responses. The gateway's tests send them to real servers.
 #![allow(clippy::unwrap_used, clippy::indexing_slicing, reason = "tests may fail loudly")]
 
+mod fuzz;
 mod presidio;
 mod webhook;
 

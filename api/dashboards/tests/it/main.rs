@@ -8,6 +8,7 @@
     reason = "tests may fail loudly"
 )]
 
+mod fuzz;
 mod rendering;
 mod samples;
 mod sources;

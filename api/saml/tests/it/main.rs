@@ -9,6 +9,7 @@
 
 mod conditions;
 mod encryption;
+mod fuzz;
 mod metadata;
 mod peer;
 mod requests;
