@@ -84,12 +84,16 @@ fn flow_rules_break_without_the_recheck_or_the_seal() {
     }
 }
 
+/// A slow sync returns an admission after the bound, although it was decided before.
+#[test]
+fn node_cut_off_refuses_after_its_bound() {
+    crate::must_hold("--seeds 1 --from 8000033 --jobs 1 --scenario cut-off");
+}
+
 /// A node that is cut off refuses after its bound: one world for each way in which its clocks can be wrong.
 #[test]
-fn node_cut_off_refuses_whatever_its_clocks_do() {
+fn extended_node_cut_off_refuses_whatever_its_clocks_do() {
     crate::must_hold("--seeds 5 --jobs 1 --scenario cut-off");
-    // A slow sync returns an admission after the bound, although it was decided before.
-    crate::must_hold("--seeds 1 --from 8000033 --jobs 1 --scenario cut-off");
 }
 
 /// A suspended host's monotonic clock stops, and the others elect a leader meanwhile.

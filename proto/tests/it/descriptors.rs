@@ -2,6 +2,7 @@
 //! them.
 
 use std::collections::BTreeMap;
+use std::sync::LazyLock;
 
 use only1mcp_proto::DESCRIPTORS;
 use prost::Message as _;
@@ -9,10 +10,11 @@ use prost_types::{DescriptorProto, FileDescriptorSet};
 
 /// Returns the declaration of a message.
 pub fn message(package: &str, name: &str) -> DescriptorProto {
-    let set = FileDescriptorSet::decode(DESCRIPTORS).unwrap();
+    static SET: LazyLock<FileDescriptorSet> =
+        LazyLock::new(|| FileDescriptorSet::decode(DESCRIPTORS).unwrap());
     // A package can have several files.
-    let files = set.file.into_iter().filter(|file| file.package() == package);
-    files.flat_map(|file| file.message_type).find(|message| message.name() == name).unwrap()
+    let files = SET.file.iter().filter(|file| file.package() == package);
+    files.flat_map(|file| &file.message_type).find(|message| message.name() == name).unwrap().clone()
 }
 
 /// Returns the fields in the oneof of a log message, by number.

@@ -52,7 +52,16 @@ fn random_bytes_never_panic() {
 
 #[test]
 fn damaged_samples_never_panic() {
-    for seed in 0..20 {
+    decode_damaged_samples(3);
+}
+
+#[test]
+fn extended_damaged_samples_never_panic() {
+    decode_damaged_samples(20);
+}
+
+fn decode_damaged_samples(seeds: u64) {
+    for seed in 0..seeds {
         let mut g = Gen::random(seed);
         for sample in samples(&mut g) {
             for _ in 0..8 {

@@ -24,7 +24,16 @@ fn generators() -> impl Iterator<Item = Gen> {
 
 #[test]
 fn entries_survive_a_round_trip() {
-    for mut g in generators() {
+    check_entries(generators().take(80));
+}
+
+#[test]
+fn extended_entries_survive_a_round_trip() {
+    check_entries(generators());
+}
+
+fn check_entries(generators: impl Iterator<Item = Gen>) {
+    for mut g in generators {
         for entry in g.entries() {
             let bytes = encode_entry(&entry);
             assert_eq!(decode_entry(&bytes).unwrap(), entry);

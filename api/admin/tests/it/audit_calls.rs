@@ -252,7 +252,7 @@ async fn query_for_an_export_is_authorized_and_recorded_as_one() {
 }
 
 #[tokio::test]
-async fn read_back_max() {
+async fn extended_read_back_max() {
     let world = World::new().await;
     *world.memory.indexes.exists.lock().unwrap() = |_| false;
     let mut journal = Journal::open(&world);

@@ -102,27 +102,36 @@ async fn world_with(calls: &[(usize, usize, usize)]) -> World {
     world
 }
 
-proptest! {
-    #![proptest_config(ProptestConfig { cases: 4, max_shrink_iters: 20, ..ProptestConfig::default() })]
+#[test]
+fn indexed_and_unindexed_queries_return_the_same() {
+    check_random_trails(1);
+}
 
-    #[test]
-    fn indexed_and_unindexed_queries_return_the_same(
-        calls in vec((0..54usize, prop_oneof![0..3usize, 0..40usize], 0..6usize), 60),
-        queries in vec((any_filter(), any::<bool>(), select(vec![3, 100])), 25),
-    ) {
-        tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap().block_on(async {
-            let world = world_with(&calls).await;
-            for (filter, oldest_first, page_size) in &queries {
-                let mut results = Vec::new();
-                let indexed: [fn(u64) -> bool; 3] = [|_| false, |_| true, |position| position % 2 == 0];
-                for exists in indexed {
-                    *world.memory.indexes.exists.lock().unwrap() = exists;
-                    results.push(query(&world, filter, *oldest_first, *page_size).await.0);
-                }
-                assert!(results.iter().all(|found| *found == results[0]), "{filter:?}: {results:?}");
+#[test]
+fn extended_indexed_and_unindexed_queries_return_the_same() {
+    check_random_trails(4);
+}
+
+fn check_random_trails(cases: u32) {
+    let config = ProptestConfig { cases, max_shrink_iters: 20, ..ProptestConfig::default() };
+    let calls = vec((0..54usize, prop_oneof![0..3usize, 0..40usize], 0..6usize), 60);
+    let queries = vec((any_filter(), any::<bool>(), select(vec![3, 100])), 25);
+    proptest!(config, |(calls in calls, queries in queries)| check_trail(&calls, &queries));
+}
+
+fn check_trail(calls: &[(usize, usize, usize)], queries: &[(pb::AuditFilter, bool, u32)]) {
+    tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap().block_on(async {
+        let world = world_with(calls).await;
+        for (filter, oldest_first, page_size) in queries {
+            let mut results = Vec::new();
+            let indexed: [fn(u64) -> bool; 3] = [|_| false, |_| true, |position| position % 2 == 0];
+            for exists in indexed {
+                *world.memory.indexes.exists.lock().unwrap() = exists;
+                results.push(query(&world, filter, *oldest_first, *page_size).await.0);
             }
-        });
-    }
+            assert!(results.iter().all(|found| *found == results[0]), "{filter:?}: {results:?}");
+        }
+    });
 }
 
 /// A call by `viewer` that fails 30 segments after its admission, among 90 segments of other events. Returns the

@@ -25,9 +25,9 @@ use pb::sql_client::SqlClient;
 use pb::tenants_client::TenantsClient;
 use pb::upstreams_client::UpstreamsClient;
 use pb::webhooks_client::WebhooksClient;
-use tokio_stream::wrappers::TcpListenerStream;
 use tonic::service::Interceptor;
 use tonic::service::interceptor::InterceptedService;
+use tonic::transport::server::TcpIncoming;
 use tonic::transport::{Channel, Server};
 use tonic::{Request, Status};
 use tonic_types::StatusExt as _;
@@ -189,9 +189,8 @@ impl World {
             traffic: Arc::default(),
         };
         let routes = only1mcp_admin::routes(ports.clone()).unwrap();
-        tokio::spawn(
-            Server::builder().add_routes(routes).serve_with_incoming(TcpListenerStream::new(listener)),
-        );
+        let incoming = TcpIncoming::from(listener).with_nodelay(Some(true));
+        tokio::spawn(Server::builder().add_routes(routes).serve_with_incoming(incoming));
         let channel = Channel::from_shared(format!("http://{address}")).unwrap().connect().await.unwrap();
         let mut world = Self { memory, ports, channel, root_key, keys: BTreeMap::new() };
         for tenant in ["acme", "other"] {

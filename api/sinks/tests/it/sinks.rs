@@ -41,22 +41,31 @@ async fn take(listener: &TcpListener, status: u16) -> (String, String) {
 }
 
 #[tokio::test]
-async fn hundred_thousand_events_arrive_in_order_across_broken_connections_and_a_takeover() {
+async fn events_arrive_in_order_across_broken_connections_and_a_takeover() {
+    deliver_through_faults(10_000).await;
+}
+
+#[tokio::test]
+async fn extended_hundred_thousand_events_arrive_in_order_across_broken_connections_and_a_takeover() {
+    deliver_through_faults(100_000).await;
+}
+
+async fn deliver_through_faults(events: u64) {
     let (memory, sink, listener) =
         start(SinkType::Syslog, |sink, at| Sink { url: format!("tcp://{at}"), from_start: true, ..sink })
             .await;
-    memory.say(0..100_000);
+    memory.say(0..events);
     memory.assign_job(sink.job(), 1);
     let (mut hashes, mut repeated, mut connections) = (Vec::new(), 0, 0);
     while (hashes.len() as u64) < memory.state().chain.index.0 {
         let (stream, mut text) = (listener.accept().await.unwrap().0, String::new());
         connections += 1;
         stream
-            .take(if connections % 70 == 0 { 20_000 } else { u64::MAX })
+            .take(if connections % (7 * events / 10_000) == 0 { 20_000 } else { u64::MAX })
             .read_to_string(&mut text)
             .await
             .unwrap();
-        if connections == 100 {
+        if connections == events / 1_000 {
             memory.assign_job(sink.job(), 2);
         }
         let mut rest = text.as_str();
@@ -74,7 +83,7 @@ async fn hundred_thousand_events_arrive_in_order_across_broken_connections_and_a
             rest = after;
         }
     }
-    assert!(repeated > 0 && hashes.len() > 100_000);
+    assert!(repeated > 0 && hashes.len() as u64 > events);
     assert_eq!(hashes.pop(), Some(memory.state().chain.hash.to_string()));
 }
 

@@ -404,34 +404,42 @@ proptest! {
     }
 }
 
-proptest! {
-    #![proptest_config(ProptestConfig { cases: 96, max_shrink_iters: 2_000, ..ProptestConfig::default() })]
+#[test]
+fn rows_match_the_state_and_replicas_stay_equal() {
+    check_random_histories(16);
+}
 
-    #[test]
-    fn rows_match_the_state_and_replicas_stay_equal(
-        rolls in proptest::collection::vec(any::<u64>(), 1_500),
-        rebuild_at in 0..80usize,
-    ) {
-        let mut dice = Dice { rolls: &rolls, at: 0 };
-        let mut world = World::with_acme();
-        let mut replica = world.state.clone();
-        let mut now_ms = world.now_ms;
-        let mut step = 0;
-        while dice.at < rolls.len() {
-            let entry = entry(&mut dice, &world.state, &mut now_ms);
-            let index = replica.last_applied + 1;
-            if step == rebuild_at {
-                let rows: Vec<_> = replica.rows().into_iter().filter_map(|row| row.value).collect();
-                replica = State::from_rows(rows).unwrap();
-            }
-            let applied = world.apply_entry(&entry);
-            let applied_by_replica = replica.apply(index, &entry);
-            prop_assert_eq!(&applied, &applied_by_replica);
-            prop_assert!(world.state == replica);
-            world.assert_mirrored();
-            step += 1;
+#[test]
+fn extended_rows_match_the_state_and_replicas_stay_equal() {
+    check_random_histories(96);
+}
+
+fn check_random_histories(cases: u32) {
+    let config = ProptestConfig { cases, max_shrink_iters: 2_000, ..ProptestConfig::default() };
+    let rolls = proptest::collection::vec(any::<u64>(), 1_500);
+    proptest!(config, |(rolls in rolls, rebuild_at in 0..80usize)| check_history(&rolls, rebuild_at));
+}
+
+fn check_history(rolls: &[u64], rebuild_at: usize) {
+    let mut dice = Dice { rolls, at: 0 };
+    let mut world = World::with_acme();
+    let mut replica = world.state.clone();
+    let mut now_ms = world.now_ms;
+    let mut step = 0;
+    while dice.at < rolls.len() {
+        let entry = entry(&mut dice, &world.state, &mut now_ms);
+        let index = replica.last_applied + 1;
+        if step == rebuild_at {
+            let rows: Vec<_> = replica.rows().into_iter().filter_map(|row| row.value).collect();
+            replica = State::from_rows(rows).unwrap();
         }
-        let encode = |row: &only1mcp_domain::row::RowValue| format!("{row:?}").into_bytes();
-        prop_assert_eq!(world.state.digest(encode), replica.digest(encode));
+        let applied = world.apply_entry(&entry);
+        let applied_by_replica = replica.apply(index, &entry);
+        assert_eq!(&applied, &applied_by_replica);
+        assert!(world.state == replica);
+        world.assert_mirrored();
+        step += 1;
     }
+    let encode = |row: &only1mcp_domain::row::RowValue| format!("{row:?}").into_bytes();
+    assert_eq!(world.state.digest(encode), replica.digest(encode));
 }

@@ -70,23 +70,31 @@ fn report(
 
 /// Compares a quarter of a million cases, so that four parts run in parallel. Each part must have met every reason.
 fn agree(part: u64) {
-    const WORLDS: u64 = 2_500;
+    agree_in_worlds(part * 2_500, 2_500, 200);
+}
+
+fn agree_in_worlds(first_seed: u64, worlds: usize, cases_per_reason_min: usize) {
     let mut seen = BTreeMap::new();
-    (part * WORLDS..(part + 1) * WORLDS).for_each(|seed| compare(&mut Rng(seed), &mut seen));
+    (first_seed..).take(worlds).for_each(|seed| compare(&mut Rng(seed), &mut seen));
     let earlier = Reason::ALL.iter().copied().filter(|reason| *reason <= Reason::BrokenRule);
     let reasons = earlier.chain(SEVERITY).chain([Reason::ApprovalRequired]);
     for what in reasons.map(Reason::code).chain(ALLOWS) {
         let count = seen.get(what).copied().unwrap_or(0);
-        assert!(count >= 200, "too few cases test {what}: {count}; all: {seen:?}");
+        assert!(count >= cases_per_reason_min, "too few cases test {what}: {count}; all: {seen:?}");
     }
     let total: usize =
         seen.iter().filter(|(what, _)| !ALLOWS[1..].contains(what)).map(|(_, count)| count).sum();
-    assert_eq!(total, 250_000);
+    assert_eq!(total, worlds * REQUESTS_PER_WORLD);
     println!("{seen:?}");
 }
 
 #[test]
-fn a_million_cases_agree_with_the_oracle_first_quarter() {
+fn every_reason_agrees_with_the_oracle() {
+    agree_in_worlds(0, 400, 10);
+}
+
+#[test]
+fn extended_a_million_cases_agree_with_the_oracle_first_quarter() {
     agree(0);
 }
 
@@ -137,8 +145,17 @@ fn partial_rebuild_equals_full_build() {
 /// Small changes, each rebuilt from the policy before it, must leave nothing of the older records behind.
 #[test]
 fn repeated_rebuilds_equal_a_full_build() {
+    compare_rebuilds(40);
+}
+
+#[test]
+fn extended_repeated_rebuilds_equal_a_full_build() {
+    compare_rebuilds(150);
+}
+
+fn compare_rebuilds(seeds: u64) {
     let all = TENANTS.map(|id| TenantId::new(id).unwrap());
-    for seed in 0..150 {
+    for seed in 0..seeds {
         let rng = &mut Rng(seed + 6_000_000);
         let mut state = World::random(rng).state();
         let donor = World::random(rng).state();

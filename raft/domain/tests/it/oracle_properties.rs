@@ -226,8 +226,17 @@ fn item_is_listed_whenever_some_arguments_are_allowed_or_can_be_approved() {
 /// So a question that leaves something open is decided wherever both ways of asking agree.
 #[test]
 fn what_is_allowed_strictly_is_allowed_and_what_is_allowed_is_allowed_leniently() {
+    compare_strict_and_lenient(300);
+}
+
+#[test]
+fn extended_what_is_allowed_strictly_is_allowed_and_what_is_allowed_is_allowed_leniently() {
+    compare_strict_and_lenient(1_000);
+}
+
+fn compare_strict_and_lenient(worlds: usize) {
     let (mut below, mut above) = (0, 0);
-    for seed in 7_000_000..7_001_000 {
+    for seed in (7_000_000..).take(worlds) {
         let rng = &mut Rng(seed);
         let mut world = World::random(rng);
         // A project that is not the caller's is none that a question leaves open.
@@ -249,5 +258,5 @@ fn what_is_allowed_strictly_is_allowed_and_what_is_allowed_is_allowed_leniently(
             (below, above) = (below + usize::from(strict != real), above + usize::from(real != lenient));
         }
     }
-    assert!(below > 500 && above > 500, "{below}, {above}");
+    assert!(below > worlds / 2 && above > worlds / 2, "{below}, {above}");
 }

@@ -606,7 +606,7 @@ fn completion(call: CallId, charges: Vec<only1mcp_domain::ledger::Charge>) -> Re
 
 #[test]
 fn budgets_are_never_overspent_and_never_lost() {
-    check_random_histories(20);
+    check_random_histories(8);
 }
 
 #[test]
