@@ -30,11 +30,20 @@ export function homeIn(dir, name) {
 }
 
 export async function freePorts(count) {
-  const servers = Array.from({ length: count }, () => net.createServer().listen(0, HOST));
-  await Promise.all(servers.map((server) => once(server, 'listening')));
-  const ports = servers.map((server) => server.address().port);
-  await Promise.all(servers.map((server) => once(server.close(), 'close')));
-  return ports;
+  // Linux gives no port above 60999 to another socket. A block's first port stays bound, which reserves it among scripts.
+  for (let first = 61_008; first < 65_520; first += 16) {
+    const ports = Array.from({ length: count + 1 }, (_, at) => first + at), servers = [];
+    for (const port of ports) {
+      const server = net.createServer().listen(port, HOST);
+      if (!(await once(server, 'listening').then(() => true, () => false))) break;
+      servers.push(server);
+    }
+    const isFree = servers.length === ports.length;
+    if (isFree) servers.shift().unref();
+    await Promise.all(servers.map((server) => once(server.close(), 'close')));
+    if (isFree) return ports.slice(1);
+  }
+  throw new Error('no free ports');
 }
 
 export function accepts(port) {
