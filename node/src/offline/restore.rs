@@ -118,6 +118,14 @@ pub async fn restore(args: &RestoreArgs) -> anyhow::Result<()> {
     segments(&target, &checked, &stores)?;
     let frames = target.frames(&manifest)?.map(|frame| frame.map_err(|error| format!("{error:#}")));
     let planted = plant(&stores, frames, &config.name, &config.peer_address())?;
+    if let Some((table, _)) = &table {
+        let (found, needed) = (table.generation, planted.state.erasure.generation);
+        ensure!(
+            found >= needed,
+            "the key table has generation {found}, but the backup needs {needed} or later: use a newer table, an older \
+             backup, or omit --key-table and lose the personal data (INVALID)"
+        );
+    }
     let (engine, files) = (stores.engine.clone(), stores.segments.clone());
     let state = begin(&config, stores, &planted, &manifest, adoption).await?;
     // INVARIANT: P3 (from the first event to the one that records the restore)
