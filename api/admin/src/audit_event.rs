@@ -34,7 +34,21 @@ pub(crate) fn decode_event(sealed: &ChainedEvent) -> Option<AuditEvent> {
     decode_with(sealed, audit::decode)
 }
 
-/// Does the same without copying the event's texts.
+/// Decodes an event, and decrypts its erasable texts.
+pub(crate) fn read_event(core: &Core, sealed: &ChainedEvent) -> Option<AuditEvent> {
+    let event = decode_event(sealed)?;
+    Some(decrypted(core, &event).unwrap_or(event))
+}
+
+/// Returns a copy with the erasable texts decrypted; `None` if there are none. It uses the newest keys, so an erasure takes
+/// effect at once.
+pub(crate) fn decrypted(core: &Core, event: &AuditEvent) -> Option<AuditEvent> {
+    event
+        .has_erasable()
+        .then(|| core.ports.personal.reveal_event(&core.ports.cluster.view().state, event).into_owned())
+}
+
+/// Decodes an event without copying its texts.
 pub(crate) fn decode_event_borrowed(sealed: &ChainedEvent) -> Option<AuditEvent<&str>> {
     decode_with(sealed, audit::decode_borrowed)
 }

@@ -13,7 +13,7 @@ use tokio::time::{Duration, Instant};
 
 use crate::audit::read_record::record_read;
 use crate::audit::scan_matching;
-use crate::audit_event::decode_event;
+use crate::audit_event::read_event;
 use crate::call::{AdminCall, SCHEDULE_REQUEST_PREFIX};
 use crate::core::Core;
 use crate::error::AdminError;
@@ -98,7 +98,7 @@ impl SubjectSearch<'_> {
             for chained in candidates.events {
                 let index = chained.index.0;
                 *left = left.after(index, false);
-                let Some(event) = decode_event(&chained).map(Box::new) else { continue };
+                let Some(event) = read_event(self.core, &chained).map(Box::new) else { continue };
                 if event.log_time.0 >= to_ms {
                     *left = Span::EMPTY;
                     return Ok(entries);

@@ -16,7 +16,7 @@ use tokio::time::Instant;
 
 use crate::audit::archive::scan_waiting;
 use crate::audit::read_record::record_read;
-use crate::audit_event::decode_event;
+use crate::audit_event::read_event;
 use crate::call::AdminCall;
 use crate::core::Core;
 use crate::error::AdminError;
@@ -141,7 +141,7 @@ impl Reading {
             let events = scan_waiting(&self.core, &probe, &mut left).await?;
             for sealed in &events {
                 left = left.after(sealed.index.0, false);
-                match decode_event(sealed) {
+                match read_event(&self.core, sealed) {
                     Some(event) if investigation.is_complete_at(event.log_time.0) => {
                         left = Span::EMPTY;
                         break;

@@ -3,6 +3,7 @@
 use only1mcp_controls::{History, Timeline};
 use only1mcp_domain::audit::{self, AuditEvent, ChainedEvent, EventKind, EventOutcome, Expired};
 use only1mcp_domain::model::{Incident, REVIEW_CLOSE_ACTION};
+use only1mcp_text::csv_line;
 
 use crate::event_tables::{is_covered, tables};
 use crate::gaps::{Losses, is_loss};
@@ -23,6 +24,8 @@ struct Rows {
 pub struct Batch {
     /// For each event table.
     rows: Vec<Rows>,
+    /// The erasable texts in those rows, decrypted.
+    texts: Rows,
     /// The events that the report or the gaps mention.
     notable: Vec<(u64, AuditEvent)>,
     journaled_calls: u64,
@@ -32,10 +35,16 @@ pub struct Batch {
 
 impl Batch {
     /// `events`: of all tenants. Those after the period can only reveal that events were lost.
-    pub fn of(manifest: &Manifest, events: &[ChainedEvent]) -> Self {
+    /// `decrypt` returns an event with its erasable texts decrypted, if it has any.
+    pub fn of(
+        manifest: &Manifest,
+        events: &[ChainedEvent],
+        decrypt: impl Fn(&AuditEvent) -> Option<AuditEvent>,
+    ) -> Self {
         let tables = tables(manifest);
         let mut batch = Self {
             rows: tables.iter().map(|_| Rows::default()).collect(),
+            texts: Rows::default(),
             notable: Vec::new(),
             journaled_calls: 0,
             unreadable: 0,
@@ -49,17 +58,29 @@ impl Batch {
             let index = chained.index.0;
             let is_own = is_covered(manifest, index, &event);
             if is_own {
+                let mut has_row = false;
                 for (table, rows) in tables.iter().zip(&mut batch.rows) {
                     let Some(line) = table.row(index, &event) else { continue };
                     rows.lines.push_str(&line);
                     rows.count += 1;
+                    has_row = true;
                     rows.index_range = join(rows.index_range, Some((index, index)));
+                }
+                if has_row && let Some(shown) = decrypt(&event) {
+                    for (field, text) in event.decrypted_fields(&shown) {
+                        batch.texts.lines.push_str(&csv_line([
+                            index.to_string(),
+                            field,
+                            text.replace(char::is_control, " "),
+                        ]));
+                        batch.texts.count += 1;
+                    }
                 }
                 batch.journaled_calls += u64::from(event.detail("seal_mode") == Some("journaled"));
             }
             let is_reported = event.kind == EventKind::ComplianceCheck || event.action == Incident::ACTION;
             if (is_own && is_reported) || is_loss(&event) {
-                batch.notable.push((index, event));
+                batch.notable.push((index, decrypt(&event).unwrap_or(event)));
             }
         }
         batch
@@ -82,6 +103,8 @@ pub struct Summary {
 /// Takes the batches of a period in order. It holds at most one file of each table.
 pub struct Collector {
     writers: Vec<TableWriter>,
+    /// A table of its own, because a verifier has no keys to recompute it.
+    texts: TableWriter,
     history: History,
     losses: Losses,
     reviews: Vec<AuditEvent>,
@@ -101,6 +124,13 @@ impl Collector {
         });
         Self {
             writers: writers.collect(),
+            texts: TableWriter::new(
+                TableSource::Report,
+                "decrypted-texts",
+                "The encrypted texts of the event tables, decrypted",
+                "",
+                &["index", "field", "text"],
+            ),
             history: History::new(manifest.from_ms, manifest.until_ms()),
             losses: Losses::default(),
             reviews: Vec::new(),
@@ -127,7 +157,7 @@ impl Collector {
                 list.push(event);
             }
         }
-        let mut full = Vec::new();
+        let mut full = Vec::from_iter(self.texts.lines(&batch.texts.lines, batch.texts.count));
         for (writer, rows) in self.writers.iter_mut().zip(batch.rows) {
             writer.entry.index_range = join(writer.entry.index_range, rows.index_range);
             full.extend(writer.lines(&rows.lines, rows.count));
@@ -139,7 +169,8 @@ impl Collector {
     pub fn finish(self, manifest: &mut Manifest) -> (Summary, Vec<PackFile>) {
         let (timeline, mut files) = (self.history.finish(), Vec::new());
         manifest.gaps.extend(self.losses.gaps(&timeline));
-        for writer in self.writers {
+        let texts = Some(self.texts).filter(|texts| texts.entry.rows > 0);
+        for writer in self.writers.into_iter().chain(texts) {
             let (entry, rest) = writer.finish();
             manifest.tables.push(entry);
             files.extend(rest);

@@ -6,9 +6,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use only1mcp_domain::State;
-use only1mcp_domain::ids::{NodeId, RecordId, TenantId};
+use only1mcp_domain::ids::NodeId;
 use only1mcp_domain::limits;
-use only1mcp_domain::model::{AlertSource, JobId, SingletonJob};
+use only1mcp_domain::model::{JobId, SingletonJob};
 
 use crate::attempt::REQUEST_TIMEOUT;
 
@@ -60,16 +60,12 @@ pub fn plan(state: &State, alive: &BTreeSet<NodeId>) -> Vec<Assignment> {
     assignments
 }
 
-/// The queries of a schedule and an alert on new networks read personal data, which only nodes in the tenant's data region
+/// Schedules, sinks and alerts read personal data, which only nodes in the tenant's data region
 /// can decrypt. So they run elsewhere only while none of those is alive.
 fn may_hold(state: &State, alive: &BTreeSet<NodeId>, job: &JobId, node: NodeId) -> bool {
-    let reads_addresses = |id: (TenantId, RecordId)| {
-        state.plain.alerts.get(&id).is_some_and(|alert| alert.value.watch() == AlertSource::NewNetwork)
-    };
     let tenant = match job {
-        JobId::Schedule { tenant, .. } => tenant,
-        JobId::Watch { tenant, alert } if reads_addresses((tenant.clone(), alert.clone())) => tenant,
-        _ => return true,
+        JobId::Schedule { tenant, .. } | JobId::Sink { tenant, .. } | JobId::Watch { tenant, .. } => tenant,
+        JobId::Webhook { .. } | JobId::Controls | JobId::Retention => return true,
     };
     let Some(tenant) = state.tenants.get(tenant).filter(|tenant| tenant.value.key.is_some()) else {
         return true;
@@ -82,7 +78,7 @@ fn may_hold(state: &State, alive: &BTreeSet<NodeId>, job: &JobId, node: NodeId) 
 
 #[cfg(test)]
 mod tests {
-    use only1mcp_domain::ids::{AuditIndex, WebhookId};
+    use only1mcp_domain::ids::{AuditIndex, TenantId, WebhookId};
     use only1mcp_domain::time::TimestampMs;
 
     use super::*;

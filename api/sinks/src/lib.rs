@@ -19,6 +19,7 @@ mod attempt;
 mod backoff;
 mod batch;
 mod budget;
+mod erasable;
 mod form;
 mod inspect;
 mod metrics;

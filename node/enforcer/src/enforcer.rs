@@ -305,6 +305,7 @@ impl Enforcer {
                 findings: call.facts.findings(),
                 recording: recording.map(Box::new),
                 data,
+                encrypted_item: None,
             },
         }
     }

@@ -95,6 +95,20 @@ async fn statuses(cluster: &Cluster, node: usize) -> Vec<String> {
     parts.flatten().map(|part| part["status"].as_str().unwrap().to_owned()).collect()
 }
 
+async fn free_text_stays_in_the_region(cluster: &Cluster) {
+    let hold = ["subject", "hold", "edel", "--tenant", "resident", "--reason", "case of Edel"];
+    let output = cluster.try_ctl(3, &cluster.root_key(), &hold).await.unwrap_err();
+    assert!(output.contains("WRONG_REGION"), "{output}");
+    cluster.ctl(1, &hold).await;
+    for (node, is_inside) in [(2, true), (3, false)] {
+        let events = cluster.ctl(node, &["audit", "query", "--tenant", "resident"]).await.to_string();
+        let found =
+            ["case of Edel", r#""client","only1mcp-it""#, "[sealed:eu]"].map(|text| events.contains(text));
+        assert_eq!(found, [is_inside, is_inside, !is_inside], "{events}");
+    }
+    cluster.ctl(3, &["subject", "release", "edel", "--tenant", "resident"]).await;
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn resident_data_is_read_only_in_its_region() {
     let (mut cluster, file, key) = regions(119).await;
@@ -140,6 +154,8 @@ async fn resident_data_is_read_only_in_its_region() {
     assert_eq!((&shown["display_name"], &shown["attributes"]), (&json!("sealed:eu"), &json!({})), "{shown}");
     let there = statuses(&cluster, 3).await;
     assert!(!there.is_empty() && there.iter().all(|status| status == "sealed:eu"), "{there:?}");
+
+    Box::pin(free_text_stays_in_the_region(&cluster)).await;
 
     let rules = cluster.path("recording.json");
     std::fs::write(&rules, json!({"recording_rules": [{"id": "all", "tools": "*"}]}).to_string()).unwrap();

@@ -207,7 +207,8 @@ impl From<&Admission> for log::Admission {
 
 /// Converts only the fields that `calls.rs` does not write.
 pub(super) fn admission_extras(admission: &Admission) -> log::Admission {
-    let RulesMet { approvals, flow, conditional, observed, findings, recording, data } = &admission.rules;
+    let RulesMet { approvals, flow, conditional, observed, findings, recording, data, encrypted_item } =
+        &admission.rules;
     log::Admission {
         quote: admission.quote.as_deref().map(Into::into),
         tags: admission.tags.clone(),
@@ -223,6 +224,7 @@ pub(super) fn admission_extras(admission: &Admission) -> log::Admission {
         flow: write_flow(*flow),
         recording: recording.as_deref().map(Into::into),
         data: data.as_deref().map(Into::into),
+        encrypted_item: encrypted_item.clone(),
         ..log::Admission::default()
     }
 }
@@ -265,6 +267,7 @@ pub(super) fn with_admission_extras(admission: Admission, wire: log::Admission) 
             conditional: text_list("Admission.conditional", &wire.conditional)?,
             observed: text_list("Admission.observed", &wire.observed)?,
             findings: message_list::read("Admission.findings", wire.findings)?,
+            encrypted_item: wire.encrypted_item,
             recording: wire.recording.map(TryInto::try_into).transpose()?.map(Box::new),
             data: wire.data.map(TryInto::try_into).transpose()?.map(Box::new),
         },

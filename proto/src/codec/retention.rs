@@ -5,7 +5,9 @@ use std::sync::Arc;
 use only1mcp_domain::audit::{DropRule, RetentionClass};
 use only1mcp_domain::command::Command;
 use only1mcp_domain::ids::{AuditIndex, TenantId};
-use only1mcp_domain::model::{AppliedDrop, PayloadDrop, Purge, Retention, RetentionDays, TenantRetention};
+use only1mcp_domain::model::{
+    AppliedDrop, CostFileRewrite, PayloadDrop, Purge, Retention, RetentionDays, TenantRetention,
+};
 use only1mcp_domain::row::RowValue;
 use only1mcp_domain::time::TimestampMs;
 
@@ -61,6 +63,12 @@ impl From<&PayloadDrop> for log::PayloadDrop {
                 .collect(),
             held_tenants: drop.rule.held_tenants.iter().map(TenantId::to_wire).collect(),
             purged: drop.rule.purged.iter().map(TenantId::to_wire).collect(),
+            held_fingerprints: drop.rule.held_fingerprints.concat().into(),
+            costs: drop.costs.map(|costs| log::CostFileRewrite {
+                from: costs.from.to_wire(),
+                address: costs.address.to_wire(),
+                bytes: costs.bytes,
+            }),
             newest_ms: drop.newest.0,
             dropped: drop.dropped,
             digest: drop.digest.to_wire(),
@@ -93,13 +101,23 @@ impl TryFrom<log::PayloadDrop> for PayloadDrop {
                 classes: wire.classes.iter().map(|number| class(*number)).collect::<Decoded<_>>()?,
                 held: held.collect::<Decoded<_>>()?,
                 held_tenants: tenants("PayloadDrop.held_tenants", &wire.held_tenants)?,
+                held_fingerprints: wire.held_fingerprints.as_chunks().0.to_vec(),
                 purged: tenants("PayloadDrop.purged", &wire.purged)?,
             },
             newest: TimestampMs(wire.newest_ms),
             dropped: wire.dropped,
             digest: raw("PayloadDrop.digest", &wire.digest)?,
+            costs: wire.costs.as_ref().map(read_rewrite).transpose()?,
         })
     }
+}
+
+fn read_rewrite(wire: &log::CostFileRewrite) -> Decoded<CostFileRewrite> {
+    Ok(CostFileRewrite {
+        from: raw("CostFileRewrite.from", &wire.from)?,
+        address: raw("CostFileRewrite.address", &wire.address)?,
+        bytes: wire.bytes,
+    })
 }
 
 pub(super) fn read_set(wire: log::SetRetention) -> Decoded<Command> {

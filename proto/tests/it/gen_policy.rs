@@ -50,6 +50,7 @@ impl Gen {
             findings: Vec::new(),
             recording: None,
             data: None,
+            encrypted_item: None,
         };
         let records = vec![
             Record::Admission(Box::new(Admission { rules, ..g.admission() })),

@@ -43,6 +43,7 @@ impl Gen {
             newest: self.time(),
             dropped: self.number32(),
             digest: self.digest(),
+            costs: None,
         }
     }
 

@@ -49,6 +49,7 @@ mod intrusion;
 mod invalid_input;
 mod model;
 mod network;
+mod purged_costs;
 mod random;
 mod recording;
 mod released;

@@ -5,7 +5,7 @@ use std::borrow::Cow;
 use std::pin::Pin;
 
 use only1mcp_domain::State;
-use only1mcp_domain::activity::Caller;
+use only1mcp_domain::activity::{Caller, Record};
 use only1mcp_domain::audit::{AuditEvent, DigestKey};
 use only1mcp_domain::command::Entry;
 use only1mcp_domain::decide::Reason;
@@ -69,6 +69,9 @@ pub trait PersonalPort: Send + Sync + 'static {
     /// cannot be.
     fn seal(&self, caller: &mut Caller);
 
+    /// Turns the free text that a caller chose, such as a resource's URI, into erasable text.
+    fn encrypt_texts(&self, _record: &mut Record) {}
+
     /// Encrypts the personal data in an entry that is to be proposed.
     fn seal_entry<'a>(&'a self, entry: &'a mut Entry) -> Encrypting<'a>;
 
@@ -93,7 +96,7 @@ pub trait PersonalPort: Send + Sync + 'static {
 
     /// Returns an event with its erasable texts decrypted. Its digest covers only the original.
     fn reveal_event<'e>(&self, state: &State, event: &'e AuditEvent) -> Cow<'e, AuditEvent> {
-        event.replace_erasable(|found| self.open_erasable(state, &event.tenant, found))
+        event.replace_erasable(|found| self.open_erasable(state, &event.tenant_of_texts(), found))
     }
 
     /// Returns the key for the digests of a person's calls; `None` if the person has none, or this node cannot open it.

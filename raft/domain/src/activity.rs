@@ -170,6 +170,8 @@ pub struct RulesMet {
     pub recording: Option<Box<RecordingPlan>>,
     /// `None` unless a data declaration covers its item. It has the subjects in the arguments. Feature level 24.
     pub data: Option<Box<DataAccess>>,
+    /// The item as its event shows it, if a part of it is erasable text. Feature level 26.
+    pub encrypted_item: Option<String>,
 }
 
 impl Admission {

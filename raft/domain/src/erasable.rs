@@ -7,7 +7,8 @@
 use std::borrow::Cow;
 
 use crate::audit::AuditEvent;
-use crate::limits::FEATURE_LEVEL_AUTHORITY;
+use crate::ids::TenantId;
+use crate::limits::{FEATURE_LEVEL_AUTHORITY, FEATURE_LEVEL_DELEGATION};
 
 const START: &str = "[encrypted:";
 /// The ciphertext that a text may hold beyond its own bound: enough for the longest reason and the longest answer.
@@ -44,7 +45,7 @@ impl<'t> Erasable<'t> {
 
 /// Splits a text around its first erasable text.
 fn split(text: &str) -> Option<(&str, Erasable<'_>, &str)> {
-    text.match_indices(START).find_map(|(at, _)| {
+    text.match_indices('[').find_map(|(at, _)| {
         let (before, rest) = text.split_at(at);
         Erasable::at_start(rest).map(|(found, after)| (before, found, after))
     })
@@ -80,25 +81,66 @@ pub fn cut(level: u32, text: &str, bytes_max: usize) -> &str {
     (0..=end).rev().find_map(|end| text.get(..end)).unwrap_or_default()
 }
 
+/// Whether a text from a call has at most `bytes_max`. From the feature level that encrypts it, ciphertext does not count.
+pub(crate) fn caller_text_fits(level: u32, text: &str, bytes_max: usize) -> bool {
+    text.len() <= bytes_max
+        || (level >= FEATURE_LEVEL_DELEGATION && cut(level, text, bytes_max).len() == text.len())
+}
+
 impl AuditEvent {
-    /// Whether a detail or a state has erasable text.
-    pub fn has_erasable(&self) -> bool {
-        let details = self.details.iter().map(|(_, value)| value);
-        details.chain(&self.before_state).chain(&self.after_state).any(|text| is_in(text))
+    /// Returns the texts that can be erasable, each with its name in two parts, as [`AuditEvent::field`] knows it.
+    fn free_texts(&self) -> impl Iterator<Item = ([&str; 2], &str)> {
+        let details = self.details.iter().map(|(name, value)| (["details.", name.as_str()], value.as_str()));
+        let others = [
+            ("item", Some(self.resource.id.as_str())),
+            ("before_state", self.before_state.as_deref()),
+            ("after_state", self.after_state.as_deref()),
+        ];
+        others.into_iter().filter_map(|(name, text)| Some((["", name], text?))).chain(details)
     }
 
-    /// Returns the event with each erasable text replaced. `show` must return no control characters.
+    /// Whether the item, a detail or a state has erasable text.
+    pub fn has_erasable(&self) -> bool {
+        self.free_texts().any(|(_, text)| is_in(text))
+    }
+
+    /// Returns the name of each field with erasable text, and its value in `decrypted`, a copy of this event.
+    pub fn decrypted_fields<'d>(&self, decrypted: &'d Self) -> Vec<(String, &'d str)> {
+        let pairs = self.free_texts().zip(decrypted.free_texts());
+        pairs
+            .filter(|((_, stored), _)| is_in(stored))
+            .map(|(_, (name, text))| (name.concat(), text))
+            .collect()
+    }
+
+    /// Returns the tenant for which its texts were encrypted. An operator's alert copies those of the tenant with which
+    /// its subject begins.
+    pub fn tenant_of_texts(&self) -> TenantId {
+        let subject = self.detail("subject").filter(|_| self.action.starts_with("alert."));
+        tenant_of_alert_texts(&self.tenant, subject.unwrap_or_default())
+    }
+
+    /// Returns the event with each erasable text replaced.
     pub fn replace_erasable(&self, show: impl Fn(Erasable<'_>) -> String) -> Cow<'_, Self> {
         if !self.has_erasable() {
             return Cow::Borrowed(self);
         }
         let mut event = self.clone();
+        event.resource.id = replace(&event.resource.id, &show);
         for (_, value) in &mut event.details {
             *value = replace(value, &show);
         }
         for json in event.before_state.iter_mut().chain(&mut event.after_state) {
-            *json = replace(json, |found| show(found).replace('\\', "\\\\").replace('"', "\\\""));
+            *json = replace(json, |found| {
+                show(found).replace(char::is_control, " ").replace('\\', "\\\\").replace('"', "\\\"")
+            });
         }
         Cow::Owned(event)
     }
+}
+
+/// Returns the tenant whose texts are in the instance with this `subject`, of an alert that belongs to `owner`.
+pub fn tenant_of_alert_texts(owner: &TenantId, subject: &str) -> TenantId {
+    let about = subject.split(' ').next().filter(|_| owner.is_system());
+    about.and_then(|id| TenantId::new(id).ok()).unwrap_or_else(|| owner.clone())
 }

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::limits::FEATURE_LEVEL_AUTHORITY;
+use crate::limits::{FEATURE_LEVEL_AUTHORITY, FEATURE_LEVEL_DELEGATION};
 
 /// Stands for a value that was removed.
 pub const OMITTED: &str = "…";
@@ -66,4 +66,13 @@ pub(crate) fn recorded_value(level: u32, value: &str) -> &str {
 /// Does the same for named values.
 pub(crate) fn recorded_values(level: u32, values: &BTreeMap<String, String>) -> BTreeMap<String, String> {
     values.iter().map(|(name, value)| (name.clone(), recorded_value(level, value).to_owned())).collect()
+}
+
+/// Returns a record's description as events show it. That of a record for one person is about that person.
+pub(crate) fn recorded_description(level: u32, is_for_one_person: bool, description: &str) -> &str {
+    if is_for_one_person && level >= FEATURE_LEVEL_DELEGATION {
+        recorded_value(level, description)
+    } else {
+        description
+    }
 }

@@ -345,8 +345,8 @@ pub const FEATURE_LEVEL_COMPLIANCE: u32 = 24;
 /// The level from which no change gives more than its request may give (P10), what has ended stays ended, and closed
 /// tenants can be erased and purged.
 pub const FEATURE_LEVEL_AUTHORITY: u32 = 25;
-/// The level from which P10 covers rules, environments and the expiry of keys, and issued keys follow every change of
-/// rights.
+/// The level from which P10 covers rules and scopes, sessions without a record stay ended, and what callers write is
+/// erasable.
 pub const FEATURE_LEVEL_DELEGATION: u32 = 26;
 /// The feature level from which an adopted key table never returns the key of an erased user.
 pub const FEATURE_LEVEL_FINAL_ERASURES: u32 = 8;
@@ -494,7 +494,7 @@ pub const RETENTION_DAYS_MIN: u32 = 30;
 pub const RETENTION_DAYS_MAX: u32 = 36_500;
 /// How often payloads may be dropped from one segment.
 pub const RETENTION_DROPS_PER_SEGMENT_MAX: usize = 64;
-/// Users under a legal hold at one time. While there are more, no payload is dropped.
+/// Users under a legal hold that a drop of payloads lists. Beyond that it exempts whole tenants.
 pub const RETENTION_HOLDS_MAX: usize = 256;
 /// A node with less free disk space accepts no work, unless its configuration sets another threshold.
 pub const DISK_LOW_BYTES: u64 = 512 << 20;

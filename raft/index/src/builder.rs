@@ -11,6 +11,7 @@ use crate::format::{
     BlockTimes, CATEGORY_FIELDS, CallEvent, Category, CategoryBlocks, SegmentIndex, Stored, TenantIndex, bit,
     block_of, fingerprint,
 };
+use crate::probe::indexed_item;
 use crate::span::Span;
 
 /// Separates the values in the key of a category. UTF-8 never contains it.
@@ -113,7 +114,8 @@ impl IndexBuilder {
 impl TenantBuilder {
     fn add(&mut self, segment: Span, block: u32, category: u32, event: &AuditEvent<&str>) {
         *self.categories.entry(category).or_default() |= bit(block);
-        let [actor, item] = [event.actor.id, event.resource.id].map(|id| fingerprint(segment, id.as_bytes()));
+        let [actor, item] =
+            [event.actor.id, indexed_item(event.resource.id)].map(|id| fingerprint(segment, id.as_bytes()));
         self.actors.push(actor | block);
         self.actors
             .extend(event.impersonator.iter().map(|by| fingerprint(segment, by.id.as_bytes()) | block));

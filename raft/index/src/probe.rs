@@ -4,6 +4,8 @@
 use std::collections::BTreeMap;
 
 use only1mcp_domain::audit::FieldFilter;
+use only1mcp_domain::decide::split_item;
+use only1mcp_domain::erasable;
 use only1mcp_domain::ids::CallId;
 
 use crate::format::CATEGORY_FIELDS;
@@ -120,7 +122,18 @@ impl Selector {
     }
 }
 
-/// The item of a completion is its call, which is indexed only once.
+/// An encrypted item is indexed by what precedes its ciphertext: `UPSTREAM__[`, or `[`.
+pub(crate) fn indexed_item(item: &str) -> &str {
+    if item.ends_with(']') && erasable::is_in(item) {
+        item.split_inclusive('[').next().unwrap_or(item)
+    } else {
+        item
+    }
+}
+
+/// Any encrypted item may be the wanted one. The item of a completion is its call, which is indexed only once.
 fn item_terms(item: &str) -> AnyTerm {
-    std::iter::once(Term::Item(item.to_owned())).chain(CallId::parse_hex(item).map(Term::Call)).collect()
+    let of_upstream = split_item(item).map(|(upstream, _)| format!("{upstream}__["));
+    let items = [item.to_owned(), "[".to_owned()].into_iter().chain(of_upstream);
+    items.map(Term::Item).chain(CallId::parse_hex(item).map(Term::Call)).collect()
 }

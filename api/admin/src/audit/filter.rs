@@ -2,12 +2,13 @@
 
 use only1mcp_domain::audit::{AuditEvent, EventKind, EventOutcome, FieldFilter, PERSONAL_FIELDS};
 use only1mcp_domain::ids::{CallId, PrincipalId, TenantId};
-use only1mcp_domain::{State, limits};
+use only1mcp_domain::{State, erasable, limits};
 use only1mcp_index::Probe;
 use only1mcp_proto::admin as pb;
 
 use super::Trail;
 use super::admission_search::{AdmissionSearch, PausedSearch, SearchResult};
+use crate::audit_event::decrypted;
 use crate::authority::RequiredAuthority;
 use crate::call::AdminCall;
 use crate::core::Core;
@@ -120,7 +121,12 @@ impl Filter {
         search: &mut AdmissionSearch,
         (index, event): (u64, &AuditEvent),
     ) -> Result<Match, AdminError> {
-        if !self.matches_other_fields(event) || !self.matches_content(core, event) {
+        if !self.matches_other_fields(event) {
+            return Ok(Match::No);
+        }
+        let revealed = decrypted(core, event).map(Box::new);
+        let event = revealed.as_deref().unwrap_or(event);
+        if !self.matches_content(core, event) {
             return Ok(Match::No);
         }
         let mut actors = std::iter::once(&event.actor).chain(&event.impersonator);
@@ -131,7 +137,14 @@ impl Filter {
             event.call.filter(|_| (is_joined || may_match_by_call) && event.kind != EventKind::AccessGranted);
         let without_origin = if is_match { Match::Yes(None) } else { Match::No };
         let Some(call) = call else { return Ok(without_origin) };
-        Ok(match search.find(core, index, call).await? {
+        let mut found = search.find(core, index, call).await?;
+        if let SearchResult::Found(origin) = &mut found
+            && erasable::is_in(&origin.item)
+        {
+            origin.item =
+                core.ports.personal.reveal(&core.ports.cluster.view().state, &event.tenant, &origin.item);
+        }
+        Ok(match found {
             SearchResult::Found(origin)
                 if is_match || self.matches_actor_and_item(&origin.caller, &origin.item) =>
             {
@@ -161,10 +174,6 @@ impl Filter {
     }
 
     fn matches_content(&self, core: &Core, event: &AuditEvent) -> bool {
-        let revealed = event
-            .has_erasable()
-            .then(|| core.ports.personal.reveal_event(&core.ports.cluster.view().state, event));
-        let event = revealed.as_deref().unwrap_or(event);
         let field = |name: &str| {
             if !PERSONAL_FIELDS.contains(&name) {
                 return event.field(name);

@@ -10,7 +10,7 @@ use only1mcp_proto::admin::export_evidence_pack_response::{Part, Progress};
 use super::export::{Export, response};
 use crate::audit::archive::{scan_waiting, wait_for_archive};
 use crate::audit::batches;
-use crate::audit_event::decode_event;
+use crate::audit_event::{decode_event, decrypted};
 use crate::core::Core;
 use crate::error::AdminError;
 
@@ -48,12 +48,16 @@ pub(super) async fn write(export: &mut Export) -> Result<Summary, AdminError> {
     let (first_index, last_index) = (export.manifest.first_index, export.manifest.last_index);
     let (mut collector, mut next, mut waits) = (Collector::new(&export.manifest), first_index, 0);
     while next <= last_index {
-        let manifest = export.manifest.clone();
+        let (manifest, core) = (export.manifest.clone(), export.core.clone());
         let work = move |_: &State, events: Vec<ChainedEvent>| {
             let is_whole = events.last().is_some_and(|event| {
                 event.index.0 == last_index || event.index.0.is_multiple_of(BATCH_EVENTS)
             });
-            if is_whole { Ok(Batch::of(&manifest, &events)) } else { Err(AdminError::AuditUnreadable) }
+            if is_whole {
+                Ok(Batch::of(&manifest, &events, |event| decrypted(&core, event)))
+            } else {
+                Err(AdminError::AuditUnreadable)
+            }
         };
         let mut results =
             batches::process(export.core.ports.cluster.clone(), next..=last_index, BATCH_EVENTS, work);
@@ -79,7 +83,7 @@ pub(super) async fn write(export: &mut Export) -> Result<Summary, AdminError> {
     while !left.is_empty() {
         let events = scan_waiting(&export.core, &probe, &mut left).await?;
         left = events.last().map_or(left, |last| left.after(last.index.0, false));
-        let files = collector.push(Batch::of(&export.manifest, &events));
+        let files = collector.push(Batch::of(&export.manifest, &events, |_| None));
         export.add(files).await?;
     }
     let (summary, files) = collector.finish(&mut export.manifest);

@@ -15,7 +15,7 @@ use tokio::time::{Instant, sleep};
 use super::shared::off_thread;
 use crate::audit::read_record::record_read;
 use crate::audit::scan_matching;
-use crate::audit_event::decode_event;
+use crate::audit_event::read_event;
 use crate::authority::RequiredAuthority;
 use crate::call::AdminCall;
 use crate::core::Core;
@@ -170,7 +170,9 @@ impl AuditScan {
             let mut left = Span { from: 1, to: place.next };
             let events = scan_matching(&self.core, &probe, &mut left, true).await?.events;
             place.next = left.to;
-            let step = off_thread(move || (place.pass(&view.state, &events, &mut reading), place, reading));
+            let core = self.core.clone();
+            let step =
+                off_thread(move || (place.pass(&core, &view.state, &events, &mut reading), place, reading));
             let mut out;
             (out, place, reading) = step.await?;
             let rest = began.elapsed().saturating_mul(REST_FACTOR).min(REST_MAX);
@@ -207,13 +209,14 @@ struct ScanPosition {
 impl ScanPosition {
     fn pass<R: EventConsumer>(
         &mut self,
+        core: &Core,
         state: &State,
         events: &[ChainedEvent],
         reading: &mut R,
     ) -> Vec<R::Message> {
         let mut out = Vec::new();
         for sealed in events {
-            let event = decode_event(sealed);
+            let event = read_event(core, sealed);
             // Of a dropped payload it is only known that it is no newer than its segment.
             let dropped = || state.drops_covering(sealed.index).next().map(|dropped| dropped.drop.newest);
             let at_ms = event.as_ref().map(|event| event.log_time).or_else(dropped).map(|at| at.0);

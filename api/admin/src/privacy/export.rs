@@ -17,7 +17,7 @@ use tokio::time::{Duration, Instant};
 
 use super::output::{Forms, Output};
 use crate::audit::archive::scan_waiting;
-use crate::audit_event::decode_event;
+use crate::audit_event::read_event;
 use crate::authority::RequiredAuthority;
 use crate::call::AdminCall;
 use crate::core::Core;
@@ -171,7 +171,7 @@ impl Export {
         let mut events = Vec::new();
         for sealed in scan_waiting(&self.core, probe, left).await? {
             *left = left.after(sealed.index.0, false);
-            if let Some(event) = decode_event(&sealed).filter(|event| event.log_time >= since) {
+            if let Some(event) = read_event(&self.core, &sealed).filter(|event| event.log_time >= since) {
                 events.push((sealed, event));
             }
         }
@@ -204,11 +204,6 @@ impl Export {
                     recorded = RecordedCalls { count: recorded.count + 1, first, last: sealed.index.0 };
                 }
                 let open = |event: &AuditEvent| open_event(&self.core, &state, event, context).personal;
-                let event = if event.has_erasable() {
-                    self.core.ports.personal.reveal_event(&state, &event).into_owned()
-                } else {
-                    event
-                };
                 if let Some(shown) = selection.select(&state, &sealed, event, open) {
                     out.writer.push(&mut list, &shown);
                 }

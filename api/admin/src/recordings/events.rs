@@ -7,7 +7,7 @@ use only1mcp_index::{Probe, Selector, Span};
 use tokio::time::Instant;
 
 use crate::audit::scan_matching;
-use crate::audit_event::decode_event;
+use crate::audit_event::read_event;
 use crate::core::Core;
 use crate::error::AdminError;
 
@@ -70,7 +70,7 @@ impl CallSearch<'_> {
                 left = left.after(sealed.index.0, reverse);
                 let is_of_call =
                     |event: &AuditEvent| event.call == Some(self.call) && event.tenant == *self.tenant;
-                if let Some(event) = decode_event(&sealed).filter(is_of_call).filter(is_wanted) {
+                if let Some(event) = read_event(self.core, &sealed).filter(is_of_call).filter(is_wanted) {
                     return Ok(Some(IndexedEvent { index: sealed.index.0, event: Box::new(event) }));
                 }
             }

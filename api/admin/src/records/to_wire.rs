@@ -12,7 +12,7 @@ use pb::record::Kind;
 use crate::call::AdminCall;
 use crate::core::Core;
 use crate::ports::View;
-use crate::subjects::{open_approval, open_key, open_principal};
+use crate::subjects::{open_approval, open_incident, open_instance, open_key, open_principal};
 use crate::upstream_record::RecordBuilder;
 use crate::{budgets, hex, prices, webhooks};
 
@@ -38,6 +38,10 @@ impl RecordPresenter<'_> {
     /// Shows a record of `state`, or one that could be stored there.
     pub(super) fn show(&self, state: &State, record: &AnyRecord) -> pb::Record {
         let opened = match record {
+            AnyRecord::Incident(incident) => {
+                Some(AnyRecord::Incident(open_incident(self.core, state, incident)))
+            }
+            AnyRecord::Matter(instance) => Some(AnyRecord::Matter(open_instance(self.core, state, instance))),
             AnyRecord::Approval(approval) => {
                 Some(AnyRecord::Approval(open_approval(self.core, state, approval)))
             }

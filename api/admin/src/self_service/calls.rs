@@ -11,7 +11,7 @@ use only1mcp_proto::admin as pb;
 use super::scope::scoped_key;
 use crate::audit::read_record::record_read;
 use crate::audit::{Candidates, scan_matching};
-use crate::audit_event::decode_event;
+use crate::audit_event::{decode_event, read_event};
 use crate::call::{AdminCall, Identity};
 use crate::core::Core;
 use crate::error::AdminError;
@@ -91,7 +91,7 @@ impl CallSearch<'_> {
             looked_at += skip_cost + events.len();
             for sealed in &events {
                 left = left.after(sealed.index.0, true);
-                let Some(event) = decode_event(sealed) else { continue };
+                let Some(event) = read_event(core, sealed) else { continue };
                 if event.log_time.0 < self.from_ms {
                     return Ok(Span::EMPTY);
                 }

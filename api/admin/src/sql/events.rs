@@ -16,7 +16,7 @@ use only1mcp_tables::{AUDIT_LOG, AuditRow, Batch, BatchBuilder, CallRow, Complet
 use super::error::SqlError;
 use crate::audit::admission_search::{AdmissionSearch, PausedSearch, SearchResult};
 use crate::audit::scan_matching;
-use crate::audit_event::decode_event;
+use crate::audit_event::{decode_event, decrypted, read_event};
 use crate::core::Core;
 use crate::error::AdminError;
 use crate::ports::Opened;
@@ -103,13 +103,7 @@ impl EventScan {
                 if self.reads_personal_data {
                     open_context(core, &mut event);
                 }
-                if event.has_erasable() {
-                    event = core
-                        .ports
-                        .personal
-                        .reveal_event(&core.ports.cluster.view().state, &event)
-                        .into_owned();
-                }
+                event = decrypted(core, &event).unwrap_or(event);
                 if self.omits_patients {
                     omit_patients(&mut event);
                 }
@@ -216,7 +210,7 @@ impl CallScan {
         for chained in scan_matching(core, &self.probe, &mut self.left, false).await?.events {
             let index = chained.index.0;
             self.left = self.left.after(index, false);
-            let Some(event) = decode_event(&chained) else { continue };
+            let Some(event) = read_event(core, &chained) else { continue };
             if let Some(later) = &mut self.later {
                 if event.log_time.0 >= self.period_ms.end {
                     self.left = Span::EMPTY;

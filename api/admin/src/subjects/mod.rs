@@ -6,4 +6,6 @@ pub(crate) mod key_table;
 mod open;
 pub(crate) mod status;
 
-pub(crate) use open::{Context, open_approval, open_event, open_key, open_principal};
+pub(crate) use open::{
+    Context, open_approval, open_event, open_incident, open_instance, open_key, open_principal,
+};

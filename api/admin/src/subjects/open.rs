@@ -1,8 +1,9 @@
 //! Opens the sealed personal data of a record, for a caller who was authorized to read the record.
 
 use only1mcp_domain::audit::AuditEvent;
+use only1mcp_domain::erasable::{self, Erasable, tenant_of_alert_texts};
 use only1mcp_domain::ids::TenantId;
-use only1mcp_domain::model::{ApiKey, Approval, Permission, Principal, SlotPart};
+use only1mcp_domain::model::{AlertInstance, ApiKey, Approval, Incident, Permission, Principal, SlotPart};
 use only1mcp_domain::state::State;
 use only1mcp_proto::model as m;
 
@@ -45,6 +46,24 @@ pub(crate) fn open_key(core: &Core, state: &State, key: &ApiKey) -> ApiKey {
 pub(crate) fn open_approval(core: &Core, state: &State, approval: &Approval) -> Approval {
     let reveal = |text: &str| core.ports.personal.reveal(state, &approval.tenant, text);
     Approval { reason: reveal(&approval.reason), answer: reveal(&approval.answer), ..approval.clone() }
+}
+
+/// Returns an incident with its texts decrypted.
+pub(crate) fn open_incident(core: &Core, state: &State, incident: &Incident) -> Incident {
+    let texts = [&incident.title, &incident.description, &incident.resolution];
+    let [title, description, resolution] =
+        texts.map(|text| core.ports.personal.reveal(state, &incident.tenant, text));
+    Incident { title, description, resolution, ..incident.clone() }
+}
+
+/// Returns an alert instance with the erasable parts of its title and text decrypted.
+pub(crate) fn open_instance(core: &Core, state: &State, instance: &AlertInstance) -> AlertInstance {
+    let tenant = tenant_of_alert_texts(&instance.tenant, &instance.subject);
+    let show = |text: Erasable<'_>| {
+        core.ports.personal.open_erasable(state, &tenant, text).replace(char::is_control, " ")
+    };
+    let [title, text] = [&instance.title, &instance.text].map(|text| erasable::replace(text, show));
+    AlertInstance { title, text, ..instance.clone() }
 }
 
 /// Converts an event to its API message, with its sealed parts opened as far as this node can.

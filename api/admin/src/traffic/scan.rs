@@ -120,6 +120,8 @@ impl TrailScan {
         } else {
             return Ok(None);
         }
+        // Each ciphertext differs, and summaries outlive an erasure.
+        observation.is_tool &= !only1mcp_domain::erasable::is_in(&observation.item);
         Ok(Some(observation))
     }
 

@@ -125,6 +125,7 @@ async fn dropped_payloads_are_hidden_and_the_chain_verifies() {
         newest: TimestampMs(0),
         dropped: 1,
         digest: Digest([3; 32]),
+        costs: None,
     };
     apply(&world, Command::DropPayloads { fence, drop: Box::new(drop) });
     let record = world.memory.state().chain.index.0;

@@ -167,6 +167,7 @@ async fn statements_whose_payloads_were_dropped_have_expired() {
         newest: TimestampMs(0),
         dropped: 1,
         digest: Digest([3; 32]),
+        costs: None,
     });
     let fence = state.singleton_jobs[&JobId::Retention].assigned_at;
     let mut entry = by_node(Command::DropPayloads { fence, drop });

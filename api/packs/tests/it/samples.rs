@@ -121,7 +121,7 @@ impl Sample {
         events.retain(|event| (first_index..=6).contains(&event.index.0));
         let mut collector = Collector::new(&manifest);
         for batch in events.chunks(2) {
-            assert!(collector.push(Batch::of(&manifest, batch)).is_empty());
+            assert!(collector.push(Batch::of(&manifest, batch, |_| None)).is_empty());
         }
         let (_, files) = collector.finish(&mut manifest);
         let mut sample = Self { manifest, files: BTreeMap::new() };

@@ -74,7 +74,7 @@ fn restore_after_the_period_is_a_gap_and_later_events_are_no_rows() {
         ..Sample::new(2).manifest
     };
     let mut collector = Collector::new(&manifest);
-    assert!(collector.push(Batch::of(&manifest, &chain(&trail())[1..])).is_empty());
+    assert!(collector.push(Batch::of(&manifest, &chain(&trail())[1..], |_| None)).is_empty());
     drop(collector.finish(&mut manifest));
     assert_eq!(manifest.gaps[0].kind, "lost_events");
     assert_eq!(manifest.tables.iter().map(|table| table.rows).sum::<u64>(), 1);

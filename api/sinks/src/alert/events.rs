@@ -7,28 +7,30 @@ use only1mcp_domain::model::AlertSource;
 use super::intrusion::IntrusionWatch;
 use crate::batch::Batch;
 use crate::form::Notice;
-use crate::ports::JobPort;
+use crate::runner::Shared;
 use crate::selection::Selection;
 
 /// Chosen so that the changes of one batch, plus as many earlier ones, fit in one entry.
 pub(super) const EVENTS_MAX: usize = limits::LIST_MAX / 2 - 1;
 
 pub(super) async fn read(
-    port: &dyn JobPort,
+    shared: &Shared,
     source: AlertSource,
     selection: &Selection,
     intrusions: Option<&IntrusionWatch>,
     range: (u64, u64),
 ) -> Result<Batch, String> {
+    let port = &*shared.port;
     if let Some(watch) = intrusions {
-        let wants = |event: &AuditEvent| watch.wants(selection, event);
+        let wants = |event: &AuditEvent| watch.wants(selection, &shared.decrypted(event));
         return Batch::read(port, range, EVENTS_MAX, &watch.probe(selection), wants).await;
     }
     let wants = |event: &AuditEvent| {
+        let shown = shared.decrypted(event);
         let is_use = event.kind == EventKind::AccessGranted && event.resource.kind == "tool";
         // Alerting on alert notifications would loop forever.
         (is_use || source == AlertSource::Events)
-            && selection.holds(|name| event.field(name))
+            && selection.holds(|name| shown.field(name))
             && Notice::of_alert(event).is_none()
     };
     let mut selector = selection.selector();

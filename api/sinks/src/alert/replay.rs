@@ -56,7 +56,7 @@ pub(crate) async fn replay(
     let (mut position, mut attempts) = (last_before(port, start_ms, head).await?, 0);
     while position < head && Instant::now() < until && replay.has_room() {
         let read =
-            events::read(port, alert.watch(), &selection, intrusions.as_deref(), (position, head)).await;
+            events::read(shared, alert.watch(), &selection, intrusions.as_deref(), (position, head)).await;
         let batch = match read {
             Ok(batch) => batch,
             Err(why) if attempts >= ATTEMPTS_MAX => return Err(why),
@@ -69,10 +69,10 @@ pub(crate) async fn replay(
         for item in &batch.items {
             replay.report.reached_ms = item.event.log_time.0;
             match &mut intrusions {
-                None => replay.count(item),
+                None => replay.count(shared, item),
                 Some(watch) => {
                     if let Some(signal) = watch.observe(&state, shared.node.personal(), item) {
-                        replay.signal(&state, item, &signal);
+                        replay.signal(shared, &state, item, &signal);
                     }
                 }
             }
@@ -97,12 +97,13 @@ impl Replay {
         self.open.len() < TRACKED_MAX && self.judged.len() < TRACKED_MAX
     }
 
-    fn count(&mut self, item: &Item) {
+    fn count(&mut self, shared: &Shared, item: &Item) {
         let (event, at_ms) = (&item.event, item.event.log_time.0);
-        let (subject, count, sum) = self.tracker.count(event);
+        let (subject, count, sum) = self.tracker.count(shared, event);
         if self.extend(&subject, at_ms, count) || sum < self.tracker.alert.threshold.into() {
             return;
         }
+        let event = shared.decrypted(event);
         let mut instance =
             rule::instance(&self.tracker.alert, &|name| event.field(name), item.sealed.index.0, at_ms);
         instance.count = sum;
@@ -115,8 +116,10 @@ impl Replay {
         self.begin(subject, firing);
     }
 
-    fn signal(&mut self, state: &State, item: &Item, signal: &Signal) {
-        let subject = rule::subject(&self.tracker.alert, &|name| signal.field(&item.event, name));
+    fn signal(&mut self, shared: &Shared, state: &State, item: &Item, signal: &Signal) {
+        let subject = rule::subject(&self.tracker.alert, &|name| {
+            shared.group_value(&item.event.tenant, signal.field(&item.event, name))
+        });
         if self.extend(&subject, item.event.log_time.0, 1) {
             return;
         }
@@ -128,7 +131,11 @@ impl Replay {
         let firing = Firing {
             principal: signal.actor.id.clone(),
             key: key.map(|key| key.to_string()).unwrap_or_default(),
-            evidence: signal.evidence.clone(),
+            evidence: rule::plain(&shared.node.personal().reveal(
+                state,
+                &item.event.tenant,
+                &signal.evidence,
+            )),
             count: 1,
             revokes_key,
             ..firing_at(item)

@@ -7,7 +7,7 @@ use only1mcp_domain::model::{Alert, AlertInstance, AlertSource, fill_template};
 use only1mcp_domain::{erasable, limits};
 
 use crate::batch::DAY_MS;
-use crate::form::{cut, or, time};
+use crate::form::{or, time};
 
 pub(super) const HOUR_MS: u64 = 3_600_000;
 
@@ -131,9 +131,13 @@ pub(super) fn plain(value: &str) -> String {
 
 /// Tenants never share an alert instance.
 pub(super) fn subject(alert: &Alert, fields: Fields<'_>) -> String {
+    subject_at_level(0, alert, fields)
+}
+
+fn subject_at_level(level: u32, alert: &Alert, fields: Fields<'_>) -> String {
     let values: Vec<_> =
         std::iter::once("tenant").chain(alert.group_by.iter().map(String::as_str)).map(fields).collect();
-    cut(plain(&values.join(" ")).trim_end(), limits::EVENT_TEXT_BYTES_MAX).to_owned()
+    erasable::cut(level, plain(&values.join(" ")).trim_end(), limits::EVENT_TEXT_BYTES_MAX).to_owned()
 }
 
 /// `{count}` is substituted when a notification is sent.
@@ -154,9 +158,9 @@ pub(super) fn instance_at_level(
         "count" => None,
         "alert" => Some(alert.id.to_string()),
         "index" => Some(index.to_string()),
-        "subject" => Some(subject.clone()),
+        "subject" => Some(subject_at_level(level, alert, fields)),
         "time" => Some(time(at_ms)),
-        _ => Some(plain(cut(&fields(name), limits::ALERT_TEXT_BYTES_MAX))),
+        _ => Some(plain(erasable::cut(level, &fields(name), limits::ALERT_TEXT_BYTES_MAX))),
     };
     let filled = |template, bytes_max| {
         or(erasable::cut(level, &fill_template(template, value), bytes_max).trim(), alert.id.as_str())

@@ -8,6 +8,7 @@ use only1mcp_domain::limits;
 use only1mcp_domain::model::{Alert, AlertInstance, AlertSource, AlertStep};
 
 use super::rule::{self, Fields, HOUR_MS};
+use crate::runner::Shared;
 
 /// The subject of the overflow instance, which represents all instances above the limit. It is not a valid tenant id.
 const OTHERS: &str = "(others)";
@@ -58,8 +59,11 @@ impl InstanceTracker {
     }
 
     /// Adds an event to its group's window. Returns the group, the event's count, and the sum.
-    pub(super) fn count(&mut self, event: &AuditEvent) -> (String, u64, u64) {
-        let (subject, at_ms) = (rule::subject(&self.alert, &|name| event.field(name)), event.log_time.0);
+    pub(super) fn count(&mut self, shared: &Shared, event: &AuditEvent) -> (String, u64, u64) {
+        let (subject, at_ms) = (
+            rule::subject(&self.alert, &|name| shared.group_value(&event.tenant, event.field(name))),
+            event.log_time.0,
+        );
         // One event can aggregate many refusals.
         let count =
             event.detail("count").and_then(|count| count.parse::<u32>().ok()).unwrap_or(1).max(1).into();
@@ -78,8 +82,8 @@ impl InstanceTracker {
         (subject, count, sum)
     }
 
-    pub(super) fn observe(&mut self, event: &AuditEvent, index: u64) {
-        let ((subject, count, sum), at_ms) = (self.count(event), event.log_time.0);
+    pub(super) fn observe(&mut self, shared: &Shared, event: &AuditEvent, index: u64) {
+        let ((subject, count, sum), at_ms) = (self.count(shared, event), event.log_time.0);
         // Otherwise every call would update a record.
         let rest_ms = if self.is_once() { self.alert.window_ms / 16 } else { 0 };
         match self.open.get_mut(&subject) {
@@ -92,22 +96,43 @@ impl InstanceTracker {
                 .begin(AlertInstance { is_silent: true, ..AlertInstance::new(&self.alert, &subject, at_ms) }),
             None if sum >= self.alert.threshold.into() => self.begin(AlertInstance {
                 count: sum,
-                ..rule::instance(&self.alert, &|name| event.field(name), index, at_ms)
+                ..self.instance(shared, &subject, &|name| event.field(name), index, at_ms)
             }),
             None => {}
         }
     }
 
+    /// The title and the text keep the erasable texts for which `subject` has pseudonyms.
+    fn instance(
+        &self,
+        shared: &Shared,
+        subject: &str,
+        fields: Fields<'_>,
+        index: u64,
+        at_ms: u64,
+    ) -> AlertInstance {
+        let level = shared.port.state().feature_level();
+        let AlertInstance { title, text, .. } =
+            rule::instance_at_level(level, &self.alert, fields, index, at_ms);
+        AlertInstance { title, text, ..AlertInstance::new(&self.alert, subject, at_ms) }
+    }
+
     /// Records a sign of intrusion. The first one of a subject fires its instance.
-    pub(super) fn signal(&mut self, subject: String, fields: Fields<'_>, index: u64, at_ms: u64) {
+    pub(super) fn signal(
+        &mut self,
+        shared: &Shared,
+        subject: String,
+        fields: Fields<'_>,
+        index: u64,
+        at_ms: u64,
+    ) {
         match self.open.get_mut(&subject) {
             Some(instance) => {
                 (instance.count, instance.last_at_ms) = (instance.count.saturating_add(1), at_ms);
                 self.changed.insert(subject);
             }
-            None => {
-                self.begin(AlertInstance { count: 1, ..rule::instance(&self.alert, fields, index, at_ms) })
-            }
+            None => self
+                .begin(AlertInstance { count: 1, ..self.instance(shared, &subject, fields, index, at_ms) }),
         }
     }
 

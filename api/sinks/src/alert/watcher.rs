@@ -106,8 +106,8 @@ impl Watcher<'_> {
     }
 
     async fn read(&self, range: (u64, u64)) -> Result<Batch, String> {
-        let (port, source) = (&*self.shared.port, self.tracker.alert.watch());
-        events::read(port, source, &self.selection, self.intrusions.as_deref(), range).await
+        let source = self.tracker.alert.watch();
+        events::read(self.shared, source, &self.selection, self.intrusions.as_deref(), range).await
     }
 
     /// Windows are not replicated, so they are rebuilt from the audit trail.
@@ -134,7 +134,7 @@ impl Watcher<'_> {
             .await?;
             while after < self.cursor {
                 let batch = self.read((after, self.cursor)).await?;
-                batch.items.iter().for_each(|item| drop(self.tracker.count(&item.event)));
+                batch.items.iter().for_each(|item| drop(self.tracker.count(self.shared, &item.event)));
                 after = batch.to;
             }
         }
@@ -194,7 +194,10 @@ impl Watcher<'_> {
             if self.intrusions.is_some() {
                 Box::pin(self.look_for_intrusions(&batch)).await?;
             } else {
-                batch.items.iter().for_each(|item| self.tracker.observe(&item.event, item.sealed.index.0));
+                batch
+                    .items
+                    .iter()
+                    .for_each(|item| self.tracker.observe(self.shared, &item.event, item.sealed.index.0));
             }
             self.position = batch.to;
         }
@@ -241,10 +244,18 @@ impl Watcher<'_> {
             let InstanceTracker { alert, open: all, changed, .. } = &mut self.tracker;
             let mut found = Box::new(AlertEvaluation::new(alert, self.fence, AuditIndex(self.cursor)));
             found.revocation = revocation.take();
+            let mut text_bytes = 0;
             for subject in std::iter::from_fn(|| changed.pop_first()).take(limits::LIST_MAX) {
                 match all.get(&subject) {
-                    Some(instance) => found.open.push(instance.clone()),
+                    Some(instance) => {
+                        text_bytes += instance.title.len() + instance.text.len();
+                        found.open.push(instance.clone());
+                    }
                     None => found.forgotten.push(RecordId::under(&alert.id, &subject)),
+                }
+                // Only erasable texts make instances this large.
+                if text_bytes > limits::ENTRY_BYTES_MAX / 2 {
+                    break;
                 }
             }
             let has_all_instances = changed.is_empty();

@@ -108,6 +108,11 @@ impl Connector {
                     .is_some_and(|notice| notice.sinks.iter().any(|id| id == self.sink.id.as_str()))
         };
         let is_selected = || {
+            let event = if self.sink.filter.is_empty() {
+                std::borrow::Cow::Borrowed(event)
+            } else {
+                self.shared.decrypted(event)
+            };
             Some(event.severity) >= Severity::parse(&self.sink.severity_min)
                 && self.selection.holds(|name| event.field(name))
         };

@@ -1,12 +1,20 @@
 //! Decrypts the erasable texts of a batch for the receivers that may have them.
 
-use only1mcp_domain::erasable::Erasable;
-use only1mcp_domain::ids::TenantId;
+use only1mcp_domain::activity::KEY_EXPOSED_ACTION;
+use only1mcp_domain::audit::AuditEvent;
+use only1mcp_domain::erasable::{self, Erasable};
 use only1mcp_domain::limits;
 
 use super::Connector;
 use crate::batch::{Batch, Item};
 use crate::form::{Notice, cut};
+
+/// Whether its erasable texts are an item or a client's name. Every receiver gets those, because detections depend on them.
+fn is_of_caller(event: &AuditEvent) -> bool {
+    erasable::is_in(&event.resource.id)
+        || event.resource.kind == "session"
+        || event.action == KEY_EXPOSED_ACTION
+}
 
 impl Connector {
     /// A notification shows reasons to the sinks that its alert names. Other events do so only with `personal: clear`.
@@ -19,19 +27,14 @@ impl Connector {
                 && Notice::of(event)
                     .is_some_and(|notice| notice.sinks.iter().any(|id| id == self.sink.id.as_str()));
             let (state, personal) = (self.shared.port.state(), self.shared.node.personal());
-            // An operator's alert can be about another tenant, with which its subject begins.
-            let subject = event
-                .detail("subject")
-                .filter(|_| event.tenant.is_system() && Notice::of_alert(event).is_some());
-            let about = subject.and_then(|subject| TenantId::new(subject.split(' ').next()?).ok());
-            let tenant = about.unwrap_or_else(|| event.tenant.clone());
-            let is_shown = is_named || self.sink.personal == "clear";
+            let tenant = event.tenant_of_texts();
+            let is_shown = is_named || self.sink.personal == "clear" || is_of_caller(event);
             let show = |text: Erasable<'_>| {
                 if is_shown { personal.open_erasable(&state, &tenant, text) } else { "[withheld]".to_owned() }
             };
             *event = event.replace_erasable(show).into_owned();
             for (_, title) in event.details.iter_mut().filter(|(name, _)| name == "title") {
-                title.truncate(cut(title, limits::LABEL_BYTES_MAX).len());
+                *title = cut(title, limits::LABEL_BYTES_MAX).replace(char::is_control, " ");
             }
         }
     }

@@ -5,13 +5,13 @@ use std::path::Path;
 
 use anyhow::{Context as _, bail, ensure};
 use only1mcp_client::audit::digest;
-use only1mcp_domain::audit::ChainHead;
+use only1mcp_domain::audit::{self, AuditEvent, ChainHead};
 use only1mcp_domain::ids::AuditIndex;
 use only1mcp_proofs::exported::{Expired, ExportSigned, FORMAT, Head, Header, Line, Trailer};
 use only1mcp_proofs::hex;
 use only1mcp_proto::admin as pb;
 use pb::export_audit_response::{self as parts, Part};
-use serde_json::json;
+use serde_json::{Value, json};
 use tokio::task::{JoinHandle, spawn_blocking};
 use tonic::Streaming;
 
@@ -121,13 +121,26 @@ fn to_lines(records: &[pb::AuditRecord], token: Vec<u8>) -> anyhow::Result<Lines
     for record in records {
         let expired =
             record.expired.as_ref().map(|of| Expired { record: of.record, class: of.class.clone() });
-        let line = Line::of(&sealed(record)?, expired, personal(record));
+        let line = Line::of(&sealed(record)?, expired, decrypted_parts(record));
         line.write(&mut lines.text).with_context(|| format!("event {}", line.index))?;
         lines.events += 1;
         lines.whole += u64::from(line.event.is_some());
         lines.last_index = line.index;
     }
     Ok(lines)
+}
+
+/// Returns what the node decrypted of an event. Erasable texts are one more part, because a line's `event` must equal its bytes.
+fn decrypted_parts(record: &pb::AuditRecord) -> Option<Value> {
+    let Some(texts) = decrypted_texts(record) else { return personal(record) };
+    let others = personal(record).and_then(|parts| parts.as_array().cloned()).unwrap_or_default();
+    Some(others.into_iter().chain([texts]).collect())
+}
+
+fn decrypted_texts(record: &pb::AuditRecord) -> Option<Value> {
+    let stored = audit::decode(&record.sealed.as_ref()?.canonical).ok().filter(AuditEvent::has_erasable)?;
+    let shown = only1mcp_client::audit::Event::decode(record.clone()).ok()?.content;
+    Some([("of".to_owned(), "text")].into_iter().chain(stored.decrypted_fields(&shown)).collect())
 }
 
 fn header_line(header: &parts::Header) -> anyhow::Result<String> {

@@ -153,6 +153,7 @@ impl Intake {
 
     fn send(&self, mut item: Item, queued_max: usize) -> Result<(), ActivityError> {
         truncate_texts(&mut item.record);
+        self.personal.encrypt_texts(&mut item.record);
         if let Some(caller) = caller_of(&mut item.record) {
             self.personal.seal(caller);
         }

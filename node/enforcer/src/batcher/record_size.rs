@@ -28,6 +28,7 @@ pub(crate) fn approximate_bytes(record: &Record) -> usize {
             Record::Admission(a) => {
                 caller(&a.caller)
                     + a.item.len()
+                    + a.rules.encrypted_item.as_ref().map_or(0, |item| item.len() + 8)
                     + a.rules.recording.as_ref().map_or(0, |_| 48)
                     + a.role_path.len() * limits::NAME_BYTES_MAX
                     + (a.holds.len() + a.counts.len()) * ACCOUNT_BYTES

@@ -3,7 +3,7 @@
 use only1mcp_domain::command::{Command, RecordCommand, RecordWrite};
 use only1mcp_domain::ids::{PrincipalId, TenantId};
 use only1mcp_domain::model::{
-    AnyRecord, ApprovalStep, Confidential, Principal, Provisioned, Tenant, Upstream,
+    AnyRecord, ApprovalStep, Confidential, Incident, Principal, Provisioned, Tenant, Upstream,
 };
 
 #[derive(Default)]
@@ -11,6 +11,7 @@ pub(super) struct Encryptable<'c> {
     pub(super) tenants: Vec<&'c mut Tenant>,
     pub(super) principals: Vec<&'c mut Principal>,
     pub(super) upstreams: Vec<&'c mut Upstream>,
+    pub(super) incidents: Vec<&'c mut Incident>,
     /// Includes the person that it belongs to.
     pub(super) confidential: Option<(TenantId, PrincipalId, &'c mut Confidential)>,
 }
@@ -54,6 +55,7 @@ impl<'c> Encryptable<'c> {
                     match &mut **record {
                         AnyRecord::Tenant(tenant) => found.tenants.push(tenant),
                         AnyRecord::Principal(principal) => found.principals.push(principal),
+                        AnyRecord::Incident(incident) => found.incidents.push(incident),
                         AnyRecord::Upstream(upstream) => found.upstreams.push(upstream),
                         _ => {}
                     }

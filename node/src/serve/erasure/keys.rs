@@ -12,7 +12,7 @@ use only1mcp_domain::command::Entry;
 use only1mcp_domain::ids::{Digest, PrincipalId, SubjectKeyId, TenantId};
 use only1mcp_domain::limits;
 use only1mcp_domain::model::{
-    EncryptedSlot, HeldGenerations, Personal, Principal, SlotPart, Tags, WrappedKey,
+    EncryptedSlot, HeldGenerations, Incident, Personal, Principal, SlotPart, Tags, WrappedKey,
 };
 use only1mcp_domain::state::Versioned;
 use only1mcp_domain::time::TimestampMs;
@@ -23,6 +23,7 @@ use only1mcp_storage::Key32;
 
 use super::encryptable::Encryptable;
 use super::generations::is_first_generation_pending;
+use super::reasons::encrypt_texts_of;
 use super::residents::Residents;
 use super::session_contexts::SessionContexts;
 use super::store::GenerationStore;
@@ -321,8 +322,21 @@ impl PersonalKeys {
         let mut own = self.of(&state, &actor.tenant, &actor.principal);
         let mut about =
             encryptable.confidential.as_ref().and_then(|(tenant, id, _)| self.of(&state, tenant, id));
+        let mut incidents = encryptable.incidents;
+        if state.feature_level() < limits::FEATURE_LEVEL_DELEGATION {
+            incidents.clear();
+        }
         for principal in encryptable.principals {
             let key = self.seal_record(&state, principal)?;
+            // The state does not have the key of a person whom this entry creates.
+            if let Some((id, key)) = &key {
+                let is_about = |one: &mut &mut Incident| {
+                    one.tenant == principal.tenant && one.principal == principal.id.as_str()
+                };
+                for incident in incidents.extract_if(.., is_about) {
+                    encrypt_texts_of(incident, (*id, key))?;
+                }
+            }
             // A command with a confidential text holds no other record than that of its person.
             about = about.or_else(|| key.clone());
             if (&principal.tenant, &principal.id) == (&actor.tenant, &actor.principal) {
@@ -338,6 +352,9 @@ impl PersonalKeys {
             actor.personal = own.and_then(|own| context(&own, actor.ip, &actor.user_agent));
             actor.ip = None;
             actor.user_agent.clear();
+        }
+        for incident in incidents {
+            self.encrypt_incident(&state, incident).await?;
         }
         for upstream in encryptable.upstreams {
             self.residents.seal_upstream(&state, upstream)?;

@@ -6,6 +6,7 @@
 //! administration, and `residents.rs` holds the keys of tenants whose data stays in this node's region.
 //! `session_contexts.rs` encrypts a session's address once.
 
+mod caller_texts;
 mod encryptable;
 mod generations;
 mod keys;

@@ -3,7 +3,7 @@
 
 use only1mcp_cluster::{Encrypting, NotEncrypted, Opened, PersonalPort, WrappedGenerationKey};
 use only1mcp_domain::State;
-use only1mcp_domain::activity::Caller;
+use only1mcp_domain::activity::{Caller, Record};
 use only1mcp_domain::audit::DigestKey;
 use only1mcp_domain::command::Entry;
 use only1mcp_domain::decide::Reason;
@@ -46,6 +46,10 @@ impl PersonalPort for PersonalKeys {
         caller.personal = self.context(&state, caller);
         caller.ip = None;
         caller.user_agent.clear();
+    }
+
+    fn encrypt_texts(&self, record: &mut Record) {
+        self.encrypt_caller_texts(record);
     }
 
     fn serves(&self, state: &State, tenant: &TenantId) -> Result<(), Reason> {

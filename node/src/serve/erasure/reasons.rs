@@ -1,4 +1,4 @@
-//! Encrypts the reason in a command as erasable text, under the key of the person whom it is about.
+//! Encrypts reasons and the texts of incidents as erasable text, under the key of the person whom they are about.
 //!
 //! The data of such a text is the key's id, the commitment and the ciphertext of a slot with one field.
 
@@ -8,18 +8,44 @@ use only1mcp_cluster::{Opened, PersonalPort as _};
 use only1mcp_domain::command::{Command, Entry, RecordCommand};
 use only1mcp_domain::erasable::Erasable;
 use only1mcp_domain::ids::{Digest, PrincipalId, SubjectKeyId, TenantId};
-use only1mcp_domain::model::{ApprovalStep, EncryptedSlot, SlotPart};
+use only1mcp_domain::model::{ApprovalStep, EncryptedSlot, Incident, SlotPart};
 use only1mcp_domain::{State, limits};
-use only1mcp_keys::seal_slot;
+use only1mcp_keys::{KeyError, seal_slot};
+use only1mcp_storage::Key32;
 
 use super::keys::{EncryptError, PersonalKeys};
 
 /// Replaces a reason if the node lacks the person's key, which must not prevent a hold or break-glass access.
-const NOT_STORED: &str = "[not stored: the personal key was unavailable]";
+pub(super) const NOT_STORED: &str = "[not stored: the personal key was unavailable]";
 
 /// The name of the slot's field. So no other ciphertext, and none of another tenant, opens as a reason. INVARIANT: P7
 fn field_name(tenant: &TenantId) -> String {
     format!("reason {tenant}")
+}
+
+/// Returns `text` as erasable text of `tenant`.
+pub(super) fn encrypt(
+    (id, key): (SubjectKeyId, &Key32),
+    tenant: &TenantId,
+    text: &str,
+) -> Result<String, KeyError> {
+    let slot = seal_slot((id, key), SlotPart::Secrets, &[(&field_name(tenant), text)])?;
+    let data =
+        BASE64_URL_SAFE_NO_PAD.encode([id.0.as_slice(), &slot.commitment.0, &slot.ciphertext].concat());
+    Ok(Erasable { plain_bytes: text.len(), data: &data }.to_string())
+}
+
+pub(super) fn encrypt_texts_of(incident: &mut Incident, key: (SubjectKeyId, &Key32)) -> Result<(), KeyError> {
+    let Incident { tenant, title, description, resolution, .. } = incident;
+    for (text, allowed) in [(title, ""), (description, "\n\t"), (resolution, "")] {
+        if text.contains(|c: char| c.is_control() && !allowed.contains(c)) {
+            // `apply` refuses it for these.
+            text.retain(char::is_control);
+        } else if !text.is_empty() {
+            *text = encrypt(key, tenant, text)?;
+        }
+    }
+    Ok(())
 }
 
 /// Returns the command's tenant, its reason, and the person whom that is about, if it is one person.
@@ -75,14 +101,32 @@ impl PersonalKeys {
             NOT_STORED.clone_into(reason);
             return Ok(());
         };
-        let slot = seal_slot((id, &key), SlotPart::Secrets, &[(&field_name(tenant), reason)])?;
-        let data =
-            BASE64_URL_SAFE_NO_PAD.encode([id.0.as_slice(), &slot.commitment.0, &slot.ciphertext].concat());
-        *reason = Erasable { plain_bytes: reason.len(), data: &data }.to_string();
+        *reason = encrypt((id, &key), tenant, reason)?;
         Ok(())
     }
 
-    /// `None` if the text is no reason of this tenant.
+    /// Encrypts the texts of an incident whose scope is one person.
+    /// Errors: this node cannot use the person's key.
+    pub(super) async fn encrypt_incident(
+        &self,
+        state: &State,
+        incident: &mut Incident,
+    ) -> Result<(), EncryptError> {
+        let Incident { tenant, principal, .. } = &*incident;
+        let Ok(person) = PrincipalId::new(principal.as_str()) else { return Ok(()) };
+        let has_key =
+            state.subjects.get(&(tenant.clone(), person.clone())).is_some_and(|one| one.key.is_some());
+        if !has_key {
+            return Ok(());
+        }
+        self.residents().unlock(state, tenant).await?;
+        self.residents().of(state, tenant).key()?;
+        let (id, key) =
+            self.of(state, tenant, &person).ok_or(EncryptError::NoGeneration(state.erasure.generation))?;
+        Ok(encrypt_texts_of(incident, (id, &key))?)
+    }
+
+    /// `None` if the text was not encrypted for this tenant.
     pub(super) fn open_reason(&self, state: &State, tenant: &TenantId, text: Erasable<'_>) -> Option<String> {
         let bytes = BASE64_URL_SAFE_NO_PAD.decode(text.data).ok()?;
         let (key, rest) = bytes.split_first_chunk()?;

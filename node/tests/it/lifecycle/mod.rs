@@ -1,6 +1,7 @@
 //! Puts markers into free text, erases a person or purges the tenant, and then searches every output for them. The nodes
 //! run the binary in `ONLY1MCP_BIN`, if that is set.
 
+mod calls;
 mod person;
 mod site;
 mod tenant;
@@ -34,4 +35,11 @@ async fn extended_no_marker_in_any_field_survives_a_purge_on_any_node() {
         site.cluster.wait_ready(number).await;
         tenant::node_has_the_rewritten_segments(&site, number).await;
     }
+}
+
+/// With small segments, so that searches use their indexes.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn extended_texts_of_calls_are_usable_until_their_caller_is_erased() {
+    let site = Site::start(12_900, "1", &[("ONLY1MCP_TEST_SEGMENT_EVENTS", "10")]).await;
+    Box::pin(calls::erasure_reaches_texts_of_calls(&site)).await;
 }

@@ -38,7 +38,7 @@ pub async fn erasure_reaches_free_text(site: &Site) {
 
     let before = site.search(MARKER, "p1").await;
     for text in ["Name", "Attribute", "Request", "Answer", "Emergency", "Ticket", "Case"] {
-        for output in ["audit query --limit 10000", "subject.json"] {
+        for output in ["audit query --limit 10000", "subject.json", "chain.jsonl"] {
             assert!(before.contains(&format!("{output}: {MARKER}{text}")), "{output}, {text}: {before:#?}");
         }
     }

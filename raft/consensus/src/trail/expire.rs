@@ -206,13 +206,20 @@ impl PayloadDropper {
         let mut all = true;
         for AppliedDrop { drop, .. } in drops.map(|dropped| &**dropped) {
             let key = (drop.first, drop.number);
-            if drop.from == drop.address || self.refused.contains(&key) {
+            if (drop.from == drop.address && drop.costs.is_none()) || self.refused.contains(&key) {
                 continue;
             }
             let Some(segment) = trail.segment_from(drop.first) else {
                 all = false;
                 continue;
             };
+            match trail.purge_costs(drop, self.deleted, self.now) {
+                Err(TrailError::Lacking { .. }) => all = false,
+                result => result?,
+            }
+            if drop.from == drop.address {
+                continue;
+            }
             if segment.name.address == drop.from {
                 // The old file may have been removed before and have come back.
                 self.old_file_removed.remove(&key);

@@ -97,6 +97,7 @@ async fn world() -> World {
         newest: TimestampMs(EVENTS),
         dropped: made.dropped(),
         digest: made.digest,
+        costs: None,
     };
     assert_eq!((u64::from(drop.dropped), drop.address == drop.from), (EVENTS, false));
     World { disk, trail, old, new, drops: [Arc::new(AppliedDrop { drop, record: AuditIndex(9) })] }

@@ -1,8 +1,9 @@
-//! Finds the next segment with events of purged tenants, for the node that owns the retention job.
+//! Finds the next segment with events or cost records of purged tenants, for the node that owns the retention job.
 
 use only1mcp_cluster::RetentionDue;
 use only1mcp_domain::audit::DropRule;
 use only1mcp_domain::ids::{AuditIndex, TenantId};
+use only1mcp_domain::limits::FEATURE_LEVEL_DELEGATION;
 use only1mcp_index::{Probe, Selector, Span};
 use tokio::task::yield_now;
 
@@ -22,18 +23,26 @@ impl Handle {
         mut from: AuditIndex,
     ) -> Result<Option<RetentionDue>, TrailError> {
         let (trail, state) = (self.trail(), self.state());
+        let purges_costs = state.feature_level() >= FEATURE_LEVEL_DELEGATION;
         while let Some(segment) =
             trail.next_segment(from).filter(|_| purges.iter().any(|(_, last)| from <= *last))
         {
             let name = segment.name;
             from = AuditIndex(name.last.0.saturating_add(1));
             let span = Span { from: name.first.0, to: name.last.0 };
-            let due = purges.iter().filter(|(tenant, last)| {
-                name.first <= *last
-                    && !state.drops_of(name.first).any(|dropped| dropped.drop.rule.purged.contains(tenant))
-                    && (*last <= name.last || self.may_have_events(tenant, span))
-            });
-            let purged: Vec<TenantId> = due.map(|(tenant, _)| tenant.clone()).collect();
+            let mut purged = Vec::new();
+            for (tenant, last) in purges {
+                let is_done = *last < name.first
+                    || state.drops_of(name.first).any(|dropped| dropped.drop.rule.purged.contains(tenant));
+                if !is_done
+                    && (*last <= name.last
+                        || self.may_have_events(tenant, span)
+                        || (purges_costs
+                            && self.with_archive(|| trail.has_costs_of(name.first, tenant)).await?))
+                {
+                    purged.push(tenant.clone());
+                }
+            }
             if purged.is_empty() {
                 yield_now().await;
                 continue;
@@ -42,13 +51,23 @@ impl Handle {
             let is_lacking = trail
                 .locate(name.first, &name.address)
                 .is_none_or(|(_, location)| location == Location::Lacking);
-            if is_lacking || before.is_some_and(|drop| drop.address != name.address) {
+            let is_rewriting = state
+                .drops_of(name.first)
+                .filter_map(|dropped| dropped.drop.costs)
+                .any(|costs| trail.locate(name.first, &costs.from).is_some());
+            if is_lacking || is_rewriting || before.is_some_and(|drop| drop.address != name.address) {
                 break;
             }
             let (number, newest) = before.map(|drop| (drop.number, drop.newest)).unwrap_or_default();
             self.download(name.first, name.address).await?;
             let rule = DropRule { purged, ..state.exemptions() };
-            return plan_drop(&trail, segment, number.saturating_add(1), rule, newest).await.map(Some);
+            let mut due = plan_drop(&trail, segment, number.saturating_add(1), rule, newest).await?;
+            if purges_costs {
+                let costs =
+                    self.with_archive(|| trail.costs_without(name.first, &due.drop.rule.purged)).await?;
+                due.drop.costs = costs.map(|(rewrite, _)| rewrite);
+            }
+            return Ok(Some(due));
         }
         Ok(None)
     }

@@ -83,9 +83,7 @@ fn already_dropped(state: &State, exempt: &DropRule, drops: &[&AppliedDrop], cla
     };
     drops.iter().any(|dropped| {
         let rule = &dropped.drop.rule;
-        rule.classes.contains(&class)
-            && rule.held.iter().all(held)
-            && rule.held_tenants.iter().all(|tenant| exempt.held_tenants.contains(tenant))
+        rule.classes.contains(&class) && rule.held.iter().all(held) && exempt.keeps_tenants_of(rule)
     })
 }
 
@@ -118,6 +116,7 @@ pub(super) async fn plan_drop(
         newest: newest.max(rewritten.newest),
         dropped: rewritten.dropped(),
         digest: rewritten.digest,
+        costs: None,
     };
     Ok(RetentionDue { drop, counts: rewritten.counts })
 }

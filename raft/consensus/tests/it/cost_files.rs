@@ -2,10 +2,10 @@
 
 use futures_util::StreamExt as _;
 use only1mcp_consensus::Handle;
-use only1mcp_domain::command::{Command, Via};
-use only1mcp_domain::ids::TenantId;
-use only1mcp_domain::limits::{COST_RETENTION_DAYS_MIN, FEATURE_LEVEL_GROWTH};
-use only1mcp_domain::model::RetentionDays;
+use only1mcp_domain::command::{Command, RecordCommand, Via};
+use only1mcp_domain::ids::{AuditIndex, NodeId, TenantId};
+use only1mcp_domain::limits::{COST_RETENTION_DAYS_MIN, FEATURE_LEVEL_DELEGATION, FEATURE_LEVEL_GROWTH};
+use only1mcp_domain::model::{RetentionDays, Tenant, TenantStatus};
 use only1mcp_domain::row::Table;
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_proto::image::decode_frame;
@@ -13,7 +13,7 @@ use only1mcp_proto::snapshot::frame::Part;
 use only1mcp_storage::Fault;
 use only1mcp_storage::blob::BlobKind;
 
-use crate::retention::{until, wait_until_closed};
+use crate::retention::{add_droppable_event, propose, until, wait_until_closed};
 use crate::spender::{Spender, cost_rows, files_of_kind, read_costs};
 use crate::world::{World, soon};
 
@@ -175,7 +175,7 @@ async fn expired_files_are_removed_and_later_records_stay() {
     spender.spend(&mut world, 10).await;
     // Fills the open segment, so that no file has both old and new records.
     for _ in 0..SEGMENT {
-        crate::retention::add_droppable_event(&mut world).await;
+        add_droppable_event(&mut world).await;
     }
     wait_until_closed(&world, 1).await;
     let (old_calls, old_files) = (spender.calls(), files_of_kind(&world, 1, Some(BlobKind::Costs)));
@@ -189,4 +189,56 @@ async fn expired_files_are_removed_and_later_records_stay() {
     .await;
     wait_until_closed(&world, 1).await;
     spender.assert_complete_from(&world.handle(1), old_calls + 1).await;
+}
+
+/// Node 2 rewrites its files, but fetches the successor of a damaged one. Node 3 joins afterwards.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn extended_a_purge_removes_only_its_tenant_from_the_files_of_every_node() {
+    let (mut world, mut spender) = cluster(3, FEATURE_LEVEL_DELEGATION).await;
+    world.join(2).await;
+    let key = only1mcp_proofs::SigningKey::from_seed([1; 32]).public();
+    world.command(1, Command::SetSigningKey { node: NodeId(1), key }, Via::Node(NodeId(1))).await;
+    add_droppable_event(&mut world).await;
+    spender.spend(&mut world, 10).await;
+    let (leader, [acme, globex]) = (world.handle(1), ["acme", "globex"].map(|id| TenantId::new(id).unwrap()));
+    let all = async |handle: &Handle, tenant: &TenantId| {
+        read_costs(handle, tenant, TimestampMs(0), TimestampMs(u64::MAX)).await.unwrap()
+    };
+    let kept = all(&leader, &globex).await;
+    let record = Tenant { id: acme.clone(), ..leader.state().tenants[&TenantId::system()].value.clone() };
+    for command in [
+        Command::Record(RecordCommand::CreateTenant(Box::new(record))),
+        Command::SetTenantStatus { tenant: acme.clone(), status: TenantStatus::Closed, if_revision: None },
+        Command::PurgeTenant { tenant: acme.clone() },
+    ] {
+        world.command(1, command, Via::ApiKey).await;
+    }
+    world.agree(&[1, 2]).await;
+    wait_until_closed(&world, 2).await;
+    assert_eq!((all(&leader, &acme).await.len(), kept.len()), (10, 10));
+
+    let purges: Vec<_> = leader.state().purges_due().map(|(id, last)| (id.clone(), last)).collect();
+    let (mut from, mut replaced) = (AuditIndex(1), Vec::new());
+    while let Some(due) = leader.purge_due(&purges, from).await.unwrap() {
+        from = AuditIndex(due.drop.last.0 + 1);
+        if let Some(costs) = due.drop.costs {
+            if replaced.is_empty() {
+                world.disks[&2].corrupt_segment(&costs.from, 20);
+            }
+            replaced.push(costs.from);
+        }
+        propose(&mut world, due.drop).await;
+    }
+    world.join(3).await;
+    world.agree(&[1, 2, 3]).await;
+    let files = |id| files_of_kind(&world, id, Some(BlobKind::Costs));
+    for id in 1..=3 {
+        until("the files are replaced", || {
+            files(id) == files(1) && !files(id).iter().any(|file| replaced.contains(file))
+        })
+        .await;
+        wait_until_closed(&world, id).await;
+        assert_eq!(all(&world.handle(id), &acme).await, []);
+        assert_eq!(all(&world.handle(id), &globex).await, kept);
+    }
 }

@@ -98,7 +98,7 @@ pub async fn drop_due_payloads(world: &mut World) -> Vec<RetentionDue> {
     done
 }
 
-async fn propose(world: &mut World, drop: PayloadDrop) {
+pub async fn propose(world: &mut World, drop: PayloadDrop) {
     let fence = world.handle(1).state().singleton_jobs[&JobId::Retention].assigned_at;
     let command = Command::DropPayloads { fence, drop: Box::new(drop) };
     world.command(1, command, Via::Node(NodeId(1))).await;

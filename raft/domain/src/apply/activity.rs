@@ -84,7 +84,7 @@ pub(super) fn apply_batch(change: &mut Change<'_>, batch: &Batch) -> Result<Repo
         return Err(Rejection::Gap { expected, found: batch.sequence });
     }
     ensure(!activity.journal_closed, "batch", "comes after the journal was sealed")?;
-    check(batch, change.now())?;
+    check(batch, change.state.feature_level(), change.now())?;
     let is_known = change.state.feature_level() >= limits::FEATURE_LEVEL_ALONE;
     ensure(is_known || !keeps_open_calls(&batch.records), "batch", "needs a higher feature level")?;
 
@@ -145,7 +145,7 @@ fn remember_batch(
 }
 
 /// Checks every record. One bad record refuses the whole batch.
-fn check(batch: &Batch, now: TimestampMs) -> Check {
+fn check(batch: &Batch, level: u32, now: TimestampMs) -> Check {
     list_of("records", batch.records.len(), limits::BATCH_RECORDS_MAX)?;
     batch.records.iter().try_for_each(|record| match record {
         Record::Admission(admission) => {
@@ -167,7 +167,8 @@ fn check(batch: &Batch, now: TimestampMs) -> Check {
         Record::Refusal(refusal) => {
             ensure(refusal.count > 0, "count", "is zero")?;
             list_of("findings", refusal.findings.len(), limits::FINDINGS_MAX)?;
-            check_item(&refusal.item)
+            let fits = crate::erasable::caller_text_fits(level, &refusal.item, ITEM_BYTES_MAX);
+            if fits { Ok(()) } else { check_item(&refusal.item) }
         }
         Record::Unauthenticated(failures) => {
             list_of("sources", failures.sources.len(), Unauthenticated::SOURCES_MAX)

@@ -77,17 +77,20 @@ pub(super) fn admission<'a>(
     if standing == AuthorityStatus::RevokedLate {
         details.push(call_detail("revoked_in_flight", "late"));
     }
+    let has_erasable_items = change.state.feature_level() >= limits::FEATURE_LEVEL_DELEGATION;
+    let name =
+        admission.rules.encrypted_item.as_ref().filter(|_| has_erasable_items).unwrap_or(&admission.item);
     let event = AuditEvent {
         kind: EventKind::AccessGranted,
         action: action(admission.kind, &admission.item),
-        resource: item(admission.kind, &admission.item),
+        resource: item(admission.kind, name),
         call: Some(admission.call),
         decision: Some(admission.decision),
         revision: Some(admission.revision),
         details,
         ..event
     };
-    let event = if admission.is_delivery() { as_delivery(event, admission) } else { event };
+    let event = if admission.is_delivery() { as_delivery(change, event, admission) } else { event };
     if standing != AuthorityStatus::Revoked {
         return event;
     }
@@ -101,11 +104,12 @@ pub(super) fn admission<'a>(
 
 /// A delivery must not count as a call. Its event is about the key, and of the same kind as the clearing of an exposure.
 fn as_delivery<'a>(
+    change: &Change<'_>,
     mut event: AuditEvent<Cow<'a, str>>,
     admission: &'a Admission,
 ) -> AuditEvent<Cow<'a, str>> {
     event.details.retain(|(name, _)| matches!(&**name, "labels" | "exposed_to"));
-    event.details.push(owned(detail("item", cut(&admission.item))));
+    event.details.push(owned(erasable_detail(change, "item", &event.resource.id)));
     AuditEvent {
         kind: EventKind::PermissionChanged,
         action: KEY_EXPOSED_ACTION.into(),
@@ -349,8 +353,8 @@ pub(super) fn session(change: &Change<'_>, node: NodeId, session: &SessionEvent,
         action: if opened { "session.open" } else { "session.end" }.to_owned(),
         resource: EventResource { kind: "session".to_owned(), id },
         details: vec![
-            detail("client", cut(&session.client_name)),
-            detail("client_version", cut(&session.client_version)),
+            erasable_detail(change, "client", &session.client_name),
+            erasable_detail(change, "client_version", &session.client_version),
             detail("protocol_version", cut(&session.protocol_version)),
         ],
         ..event_by_caller(change, node, (&session.caller, &session.tenant), session.observed_at)
@@ -444,6 +448,15 @@ pub(super) fn notice(change: &Change<'_>, node: NodeId, kind: NoticeKind, text: 
 
 pub(super) fn detail(name: &str, value: impl Into<String>) -> (String, String) {
     (name.to_owned(), bounded(value))
+}
+
+/// Like [`detail`], for a caller's text that the node may have encrypted.
+fn erasable_detail(change: &Change<'_>, name: &str, value: &str) -> (String, String) {
+    if crate::erasable::caller_text_fits(change.state.feature_level(), value, limits::EVENT_TEXT_BYTES_MAX) {
+        (name.to_owned(), value.to_owned())
+    } else {
+        detail(name, value)
+    }
 }
 
 fn action<'a, T: EventText<'a>>(kind: ItemKind, name: &str) -> T {

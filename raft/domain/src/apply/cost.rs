@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::activity::Completion;
+use crate::activity::{Completion, ItemKind};
 use crate::apply::activity::check_item;
 use crate::apply::audit::Report;
 use crate::apply::change::Change;
@@ -11,13 +11,13 @@ use crate::apply::kinds::tenant::ensure_open;
 use crate::apply::validate::{Check, at_most, ensure, invalid, list_of, stated_reason};
 use crate::audit::Severity;
 use crate::command::CorrectCost;
-use crate::cost::{CostCharge, CostKind, CostRecord};
+use crate::cost::{Cost, CostCharge, CostKind, CostRecord};
 use crate::ids::{AuditIndex, MeteringId, NodeId, TenantId};
 use crate::ledger::{AccountKey, Forfeit, Posted, limit_of_account};
 use crate::limits;
 use crate::model::Measure;
 use crate::outcome::Rejection;
-use crate::price::{Amounts, Meter};
+use crate::price::{Amounts, Meter, PriceSubject};
 use crate::state::State;
 use crate::time::TimestampMs;
 
@@ -85,6 +85,13 @@ pub(super) fn record_call(
     if charges.is_empty() && completion.cost.is_none() {
         return;
     }
+    let mut cost = completion.cost.clone();
+    // A URI can name a person. The call's event has it, where erasure reaches it.
+    if let Some(cost) = cost.as_mut().filter(|cost| cost.kind == ItemKind::Resource)
+        && change.state.feature_level() >= limits::FEATURE_LEVEL_DELEGATION
+    {
+        cost.item = resource_group(change.state, &completion.tenant, cost);
+    }
     change.put_cost(CostRecord {
         tenant: completion.tenant.clone(),
         log_time: change.now(),
@@ -94,10 +101,26 @@ pub(super) fn record_call(
         node,
         call: Some(completion.call),
         observed_at: completion.observed_at,
-        cost: completion.cost.clone(),
+        cost,
         charges,
         corrects: None,
     });
+}
+
+/// Returns what a cost record has in place of a URI: the pattern of its price, if that names the upstream.
+fn resource_group(state: &State, tenant: &TenantId, cost: &Cost) -> String {
+    let prefix = format!("{}__", cost.upstream);
+    let pattern = cost.lines.iter().find_map(|line| {
+        let id = line.price.as_ref()?;
+        let mut prices = [tenant.clone(), TenantId::system()]
+            .into_iter()
+            .filter_map(|owner| state.prices.get(&(owner, id.clone())));
+        match &prices.find(|price| price.value.version == line.price_version)?.value.subject {
+            PriceSubject::Tool(tools) => Some(tools.as_str()).filter(|pattern| pattern.starts_with(&prefix)),
+            PriceSubject::Model { .. } => None,
+        }
+    });
+    pattern.map_or_else(|| format!("{prefix}[resource]"), str::to_owned)
 }
 
 /// Writes the cost records of amounts that were posted without a call, one for each tenant.

@@ -37,6 +37,14 @@ impl State {
             }
             held.retain(|(tenant, _)| !whole.contains(tenant));
         }
+        // With that many tenants, each of them is exempt as a whole.
+        if whole.len() > limits::RETENTION_HOLDS_MAX
+            && self.feature_level() >= limits::FEATURE_LEVEL_DELEGATION
+        {
+            let fingerprints: BTreeSet<_> =
+                whole.iter().map(|id: &TenantId| DropRule::fingerprint(id.as_str())).collect();
+            return DropRule { held_fingerprints: fingerprints.into_iter().collect(), ..DropRule::default() };
+        }
         DropRule { held, held_tenants: whole.into_iter().collect(), ..DropRule::default() }
     }
 }

@@ -113,11 +113,10 @@ fn record_details(drop: &PayloadDrop) -> Vec<(String, String)> {
         ("segment_before", drop.from.to_string()),
         ("segment", drop.address.to_string()),
     ];
-    let tenants = [("held_tenants", &drop.rule.held_tenants), ("purged_tenants", &drop.rule.purged)];
-    let counts = tenants
-        .into_iter()
-        .filter(|(_, ids)| !ids.is_empty())
-        .map(|(name, ids)| (name, ids.len().to_string()));
+    let held_tenants = drop.rule.held_tenants.len() + drop.rule.held_fingerprints.len();
+    let counts = [("held_tenants", held_tenants), ("purged_tenants", drop.rule.purged.len())];
+    let counts =
+        counts.into_iter().filter(|(_, count)| *count > 0).map(|(name, count)| (name, count.to_string()));
     details.into_iter().chain(counts).map(|(name, value)| (name.to_owned(), value)).collect()
 }
 
@@ -185,13 +184,15 @@ fn check_rule(state: &State, drop: &PayloadDrop) -> Check {
         "names a tenant that is not purged",
     )?;
     ensure(!(classes.is_empty() && purged.is_empty()) && ascending, "classes", "are none, or not ascending")?;
-    let DropRule { held, held_tenants, .. } = state.exemptions();
+    let DropRule { held, held_tenants, held_fingerprints, .. } = state.exemptions();
     at_most(
         held.len() + held_tenants.len(),
         limits::RETENTION_HOLDS_MAX,
         "persons under a legal hold while payloads are dropped",
     )?;
-    let is_current = drop.rule.held == held && drop.rule.held_tenants == held_tenants;
+    let is_current = drop.rule.held == held
+        && drop.rule.held_tenants == held_tenants
+        && drop.rule.held_fingerprints == held_fingerprints;
     ensure(is_current, "held", "are not those under a legal hold now")?;
     let early =
         classes.iter().find(|class| !state.retention.days.is_past(**class, drop.newest, state.log_time));

@@ -30,6 +30,17 @@ impl DigestKey {
         Some(Self::derive(&state.cluster.as_ref()?.key_hash_key.0, &[tenant.as_str(), principal.as_str()]))
     }
 
+    /// Derives the key for [`DigestKey::pseudonym`] from the cluster's secret.
+    pub fn of_pseudonyms(state: &State, tenant: &TenantId) -> Option<Self> {
+        Some(Self::derive(&state.cluster.as_ref()?.key_hash_key.0, &[tenant.as_str()]))
+    }
+
+    /// Returns a name that is the same for equal texts, and from which readers cannot guess the text.
+    pub fn pseudonym(&self, text: &str) -> String {
+        let digest = Digest(self.0.clone().chain_update(text).finalize().into_bytes().into());
+        format!("#{:.16}", digest.to_hex())
+    }
+
     fn derive(secret: &[u8; 32], names: &[&str]) -> Self {
         let parts = ["only1mcp call digests"].iter().chain(names);
         let derived = parts.fold(hmac(secret), |mac, part| mac.chain_update(part).chain_update([0]));

@@ -1,5 +1,7 @@
 //! The retention class of an event, the events that are kept forever, and the mark that replaces a dropped payload.
 
+use sha2::{Digest as _, Sha256};
+
 use crate::audit::event::{AuditEvent, EventActor, EventKind};
 use crate::ids::{PrincipalId, TenantId};
 
@@ -118,26 +120,50 @@ pub struct DropRule {
     pub held: Vec<(TenantId, PrincipalId)>,
     /// Tenants with too many holds to list, ascending. All their events are kept. Feature level 25.
     pub held_tenants: Vec<TenantId>,
+    /// Replaces `held_tenants` if those are too many to list by id. Ascending. Feature level 26.
+    pub held_fingerprints: Vec<TenantFingerprint>,
     /// Purged tenants, whose events are dropped whatever their class. Feature level 25.
     pub purged: Vec<TenantId>,
 }
 
+/// The first bytes of the SHA-256 of a tenant's id. Those of all tenants fit into one row.
+type TenantFingerprint = [u8; 6];
+
 impl DropRule {
+    pub fn fingerprint(tenant: &str) -> TenantFingerprint {
+        let digest: [u8; 32] = Sha256::digest(tenant).into();
+        digest.first_chunk().copied().unwrap_or_default()
+    }
+
+    /// Whether it keeps all events of the tenant.
+    fn keeps_tenant(&self, tenant: &str) -> bool {
+        self.held_tenants.iter().any(|held| held.as_str() == tenant)
+            || (!self.held_fingerprints.is_empty()
+                && self.held_fingerprints.binary_search(&Self::fingerprint(tenant)).is_ok())
+    }
+
+    /// Whether it still keeps every tenant that an `earlier` rule kept as a whole.
+    pub fn keeps_tenants_of(&self, earlier: &Self) -> bool {
+        earlier.held_tenants.iter().all(|tenant| self.keeps_tenant(tenant.as_str()))
+            && earlier.held_fingerprints.iter().all(|one| self.held_fingerprints.binary_search(one).is_ok())
+    }
+
     /// Returns the class by which the payload is dropped; `None` if it is kept.
     pub fn takes(&self, event: &AuditEvent) -> Option<RetentionClass> {
         let class = RetentionClass::of(event.kind);
         let goes = (self.classes.contains(&class) || self.purged.contains(&event.tenant))
             && !stays(event)
-            && !self.held_tenants.iter().any(|tenant| concerns_tenant(event, tenant))
+            && !tenants_of(event).any(|tenant| self.keeps_tenant(tenant))
             && !self.held.iter().any(|(tenant, id)| concerns(event, tenant, id));
         goes.then_some(class)
     }
 }
 
-/// Whether the event is the tenant's, or one of its users acted in it. Nodes are no users.
-fn concerns_tenant(event: &AuditEvent, tenant: &TenantId) -> bool {
-    let acts = |actor: &EventActor| actor.tenant == tenant.as_str() && !actor.via.starts_with("node:");
-    event.tenant == *tenant || acts(&event.actor) || event.impersonator.as_ref().is_some_and(acts)
+/// Returns the event's tenant, and those of the users who acted in it. Nodes are not users.
+fn tenants_of(event: &AuditEvent) -> impl Iterator<Item = &str> {
+    let actors = std::iter::once(&event.actor).chain(&event.impersonator);
+    let users = actors.filter(|actor| !actor.via.starts_with("node:"));
+    users.map(|user| user.tenant.as_str()).chain([event.tenant.as_str()])
 }
 
 /// Whether the user acted in the event, or is named anywhere in an event of the user's tenant. It errs on the safe

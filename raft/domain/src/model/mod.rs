@@ -130,7 +130,8 @@ pub(crate) use record::for_all_kinds;
 pub use record::{AnyRecord, PlainRecords, RecordName};
 pub use recording::{CallPart, PartPlan, RecordingPlan, RecordingRule};
 pub use retention::{
-    AppliedDrop, PayloadDrop, Purge, Retention, RetentionDays, RetentionPolicy, TenantRetention,
+    AppliedDrop, CostFileRewrite, PayloadDrop, Purge, Retention, RetentionDays, RetentionPolicy,
+    TenantRetention,
 };
 pub use review::{
     AccessReview, REVIEW_CLOSE_ACTION, REVIEW_OPEN_ACTION, REVIEW_OUTCOME_ACTION, REVIEW_REMIND_ACTION,

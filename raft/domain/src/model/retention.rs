@@ -185,6 +185,17 @@ pub struct PayloadDrop {
     /// ascending.
     pub dropped: u32,
     pub digest: Digest,
+    /// Set if the segment's cost file has records of the purged tenants. Feature level 26.
+    pub costs: Option<CostFileRewrite>,
+}
+
+/// Replaces a cost file by one without the records of purged tenants.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct CostFileRewrite {
+    pub from: Digest,
+    /// The new file. Both are zero if no record remains.
+    pub address: Digest,
+    pub bytes: u64,
 }
 
 /// A drop that was applied.

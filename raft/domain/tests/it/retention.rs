@@ -110,6 +110,7 @@ fn drop_of(first: u64, last: u64, classes: &[RetentionClass]) -> PayloadDrop {
         newest: TimestampMs(START_MS),
         dropped: 1,
         digest: Digest([3; 32]),
+        costs: None,
     }
 }
 
@@ -483,4 +484,33 @@ fn repeated_drops_do_not_keep_another_class_and_only_purged_tenants_go_early() {
         );
     }
     submit(&mut world, empty_drop(max + 1, of(RetentionClass::Default))).unwrap();
+}
+
+#[test]
+fn holds_in_many_tenants_do_not_stop_retention_in_another() {
+    let many = RETENTION_HOLDS_MAX + 1;
+    for (at, count) in [
+        (FEATURE_LEVEL_AUTHORITY, many),
+        (FEATURE_LEVEL_DELEGATION, many - 1),
+        (FEATURE_LEVEL_DELEGATION, many),
+    ] {
+        let mut world = world();
+        level(&mut world, at);
+        advance_days(&mut world, 4_000);
+        let tenants: Vec<String> = (0..count).map(|number| format!("t{number}")).collect();
+        let rows = tenants.iter().flat_map(|tenant| crate::purge::subjects(tenant, 2, "x"));
+        let mut full = crate::limits::with_rows(&world, rows);
+        let rule = DropRule { classes: RetentionClass::ALL.to_vec(), ..full.state.exemptions() };
+        let free = event(&world, "upstream.put");
+        assert!(rule.takes(&free).is_some());
+        assert!(
+            tenants
+                .iter()
+                .all(|id| rule.takes(&AuditEvent { tenant: tenant_id(id), ..free.clone() }).is_none())
+        );
+        let unheld = DropRule { classes: rule.classes.clone(), ..DropRule::default() };
+        assert!(rule.keeps_tenants_of(&rule) && !unheld.keeps_tenants_of(&rule));
+        assert!(submit(&mut full, empty_drop(1, unheld)).is_err());
+        assert_eq!(submit(&mut full, empty_drop(1, rule)).is_ok(), at == FEATURE_LEVEL_DELEGATION);
+    }
 }

@@ -5,8 +5,9 @@ use std::sync::Arc;
 
 use only1mcp_domain::audit::AuditEvent;
 use only1mcp_domain::decide::Reason;
-use only1mcp_domain::limits;
+use only1mcp_domain::free_text::OMITTED;
 use only1mcp_domain::model::Alert;
+use only1mcp_domain::{erasable, limits};
 
 use super::signal::{Signal, duration, with_key};
 use crate::form::cut;
@@ -30,29 +31,38 @@ const RECENT_MAX: usize = 100_000;
 const NAMED_MAX: usize = 5;
 const NAMED_BYTES_MAX: usize = 48;
 
+/// How often each tool was refused, and how the evidence names it.
+type RefusedTools = BTreeMap<Arc<str>, (usize, String)>;
+
 #[derive(Default)]
 pub(super) struct RecentRefusals {
     /// Time, caller and tool, oldest first.
     recent: VecDeque<(u64, Arc<str>, Arc<str>)>,
-    /// How often each caller was refused each tool in `recent`.
-    tools: BTreeMap<Arc<str>, BTreeMap<Arc<str>, usize>>,
+    /// The tools in `recent`, by caller.
+    tools: BTreeMap<Arc<str>, RefusedTools>,
 }
 
 impl RecentRefusals {
-    /// Returns a signal for the tool that reaches the threshold, and for each further one.
-    pub(super) fn observe(&mut self, alert: &Alert, event: &AuditEvent) -> Option<Signal> {
+    /// Returns a signal for the tool that reaches the threshold, and for each further one. `name` is decrypted.
+    pub(super) fn observe(&mut self, alert: &Alert, event: &AuditEvent, name: &str) -> Option<Signal> {
         let (actor, at_ms) = (&event.actor, event.log_time.0);
         self.make_room(at_ms, alert.window_ms);
         let who: Arc<str> = format!("{} {} {}", event.tenant, actor.id, actor.via).into();
-        let tool: Arc<str> = cut(&event.resource.id, limits::NAME_BYTES_MAX).into();
+        let tool: Arc<str> = cut(name, limits::NAME_BYTES_MAX).into();
         self.recent.push_back((at_ms, who.clone(), tool.clone()));
         let tools = self.tools.entry(who).or_default();
-        let times = tools.entry(tool).or_default();
+        let shown = match erasable::is_in(&event.resource.id) {
+            false => cut(name, NAMED_BYTES_MAX),
+            true if name.len() <= NAMED_BYTES_MAX => event.resource.id.as_str(),
+            // Ciphertext cannot be cut.
+            true => OMITTED,
+        };
+        let (times, _) = tools.entry(tool).or_insert_with(|| (0, shown.to_owned()));
         *times += 1;
         if *times > 1 || tools.len() < alert.threshold as usize {
             return None;
         }
-        let named: Vec<&str> = tools.keys().take(NAMED_MAX).map(|tool| cut(tool, NAMED_BYTES_MAX)).collect();
+        let named: Vec<&str> = tools.values().take(NAMED_MAX).map(|(_, shown)| shown.as_str()).collect();
         let more = match tools.len() - named.len() {
             0 => String::new(),
             more => format!(" and {more} more"),
@@ -74,8 +84,8 @@ impl RecentRefusals {
         {
             let Some((_, who, tool)) = self.recent.pop_front() else { break };
             let Some(tools) = self.tools.get_mut(&who) else { continue };
-            let left = tools.remove(&tool).unwrap_or(0).saturating_sub(1);
-            tools.extend((left > 0).then_some((tool, left)));
+            let left = tools.remove(&tool).filter(|(times, _)| *times > 1);
+            tools.extend(left.map(|(times, shown)| (tool, (times - 1, shown))));
             if tools.is_empty() {
                 self.tools.remove(&who);
             }

@@ -127,11 +127,15 @@ impl IntrusionWatch {
             Rule::Decoy => Some(single_event::decoy(state, event)),
             Rule::RevokedKey => Some(single_event::revoked_key(event)),
             Rule::DormantKey => single_event::dormant_key(alert, event),
-            Rule::RefusedTools(recent) => recent.observe(alert, event),
+            Rule::RefusedTools(recent) => {
+                recent.observe(alert, event, &personal.reveal(state, &event.tenant, &event.resource.id))
+            }
             Rule::NewNetwork(networks) => networks.observe(alert, baselines, (state, personal), item),
             Rule::ResultVolume(calls) => calls.observe(alert, baselines, item),
         };
-        signal.filter(|_| event.log_time.0 >= alert.created_at_ms)
+        signal
+            .filter(|_| event.log_time.0 >= alert.created_at_ms)
+            .map(|signal| signal.bounded(state.feature_level()))
     }
 
     /// Returns the number of events whose address this node could not decrypt since the last call.

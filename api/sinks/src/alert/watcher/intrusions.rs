@@ -69,12 +69,14 @@ impl Watcher<'_> {
             "response" => Cow::from(response),
             _ => signal.field(&item.event, name),
         };
-        let subject = rule::subject(&self.tracker.alert, &fields);
+        let subject = rule::subject(&self.tracker.alert, &|name| {
+            self.shared.group_value(&item.event.tenant, fields(name))
+        });
         if revokes {
             // An instance that fires already says that the key is valid.
             self.tracker.conclude(self.shared.port.state().feature_level(), &subject, response);
         }
-        self.tracker.signal(subject, &fields, item.sealed.index.0, item.event.log_time.0);
+        self.tracker.signal(self.shared, subject, &fields, item.sealed.index.0, item.event.log_time.0);
     }
 
     /// Forgets the baselines of keys and principals that are gone, once an hour.

@@ -122,7 +122,9 @@ fn expire_next_file(trail: &Trail, before: TimestampMs, now: TimestampMs) -> Res
     trail.files().remove(&costs.address, SegmentCopy::Part)?;
     trail.files().remove(&costs.address, SegmentCopy::Whole)?;
     trail.update(name.first, Some(name.last), |entry| {
-        let Some(current) = entry.costs else { return false };
+        let Some(current) = entry.costs.filter(|current| current.address == costs.address) else {
+            return false;
+        };
         entry
             .retired
             .extend(trail.retire(current.address, current.archived, now).filter(|_| current.bytes > 0));

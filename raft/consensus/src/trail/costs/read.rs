@@ -31,7 +31,7 @@ pub(in crate::trail) struct CostState {
 }
 
 impl CostState {
-    fn tenants(&self) -> MutexGuard<'_, TenantsOfFiles> {
+    pub(super) fn tenants(&self) -> MutexGuard<'_, TenantsOfFiles> {
         self.tenants.lock().unwrap_or_else(PoisonError::into_inner)
     }
 

@@ -33,7 +33,9 @@ pub(super) fn revoke(
     revocation: &KeyRevocation,
 ) -> Result<Report, Rejection> {
     ensure(alert.revoke_key, "revocation", "needs an alert with `revoke_key`")?;
-    text("evidence", &revocation.evidence, limits::EVENT_TEXT_BYTES_MAX)?;
+    let (evidence, max) = (&revocation.evidence, limits::EVENT_TEXT_BYTES_MAX);
+    let fits = crate::erasable::caller_text_fits(change.state.feature_level(), evidence, max);
+    text("evidence", evidence, if fits { evidence.len() } else { max })?;
     if let Err(spared) = change.state.revocable_key(alert, &revocation.key) {
         return Err(invalid("revocation", spared.to_string()));
     }

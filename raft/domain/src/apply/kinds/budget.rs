@@ -41,7 +41,8 @@ impl Kind for Budget {
         ])
     }
 
-    fn describe(&self, _level: u32) -> String {
+    fn describe(&self, level: u32) -> String {
+        let is_personal = self.scope.principal.is_some();
         let scope = &self.scope;
         let scope = Object::new()
             .optional("project", scope.project.as_ref())
@@ -59,7 +60,10 @@ impl Kind for Budget {
             .text("zone", &self.zone)
             .number("amount", self.amount)
             .flag("hard", self.hard)
-            .text("description", &self.description)
+            .text(
+                "description",
+                crate::free_text::recorded_description(level, is_personal, &self.description),
+            )
             .bounded()
     }
 

@@ -41,7 +41,8 @@ impl Kind for DenyRule {
         sum([texts(own), subject, call_conditions::size_bytes(self.when.as_deref())])
     }
 
-    fn describe(&self, _level: u32) -> String {
+    fn describe(&self, level: u32) -> String {
+        let is_personal = matches!(self.subject, DenySubject::Principal(_));
         let subject = match &self.subject {
             DenySubject::Everyone => "everyone".to_owned(),
             DenySubject::Principal(id) => format!("principal {id}"),
@@ -51,7 +52,10 @@ impl Kind for DenyRule {
             .text("id", &self.id)
             .text("tools", self.tools.as_str())
             .text("subject", subject)
-            .text("description", &self.description)
+            .text(
+                "description",
+                crate::free_text::recorded_description(level, is_personal, &self.description),
+            )
             .object("when", call_conditions::describe(self.when.as_deref()))
             .optional_number("starts_at_ms", self.starts_at.map(|at| at.0))
             .optional_number("expires_at_ms", self.expires_at.map(|at| at.0))

@@ -6,8 +6,11 @@ use crate::apply::json::Object;
 use crate::apply::kinds::incident_holds;
 use crate::apply::kinds::tenant::{ensure_not_purged, not_found};
 use crate::apply::records::{CountBound, Kind, sum, texts};
-use crate::apply::validate::{Check, description, distinct, ensure, filled, invalid, list_of, text};
+use crate::apply::validate::{
+    Check, description, distinct, ensure, erasable_text, filled, invalid, list_of, text,
+};
 use crate::audit::{EventKind, Severity};
+use crate::erasable::Erasable;
 use crate::ids::{ApiKeyId, PrincipalId, RecordId, TenantId, UpstreamId};
 use crate::lookup::Lifetime;
 use crate::model::{Incident, IncidentStep, Permission, Sink};
@@ -67,9 +70,7 @@ impl Kind for Incident {
     }
 
     fn check(&self, state: &State, old: Option<&Self>, (): &()) -> Check {
-        filled("title", &self.title, limits::LABEL_BYTES_MAX)?;
-        description(&self.description)?;
-        text("resolution", &self.resolution, limits::EVENT_TEXT_BYTES_MAX)?;
+        check_texts(self, state)?;
         check_scope(self)?;
         check_times(self, state)?;
         let is_reopened = self.is_open() && old.is_some_and(|old| !old.is_open());
@@ -126,6 +127,20 @@ impl Kind for Incident {
 
     /// No decision depends on it.
     fn announce(_change: &mut Change<'_>, _tenant: &TenantId) {}
+}
+
+/// The proposer encrypts the texts of an incident about one person.
+fn check_texts(incident: &Incident, state: &State) -> Check {
+    let check = |field: &str, value: &str, max: usize, as_plaintext: fn(&str, &str, usize) -> Check| {
+        let is_encrypted =
+            state.feature_level() >= limits::FEATURE_LEVEL_DELEGATION && Erasable::parse(value).is_some();
+        if is_encrypted { erasable_text(state, field, value, max) } else { as_plaintext(field, value, max) }
+    };
+    check("title", &incident.title, limits::LABEL_BYTES_MAX, filled)?;
+    check("description", &incident.description, limits::DESCRIPTION_BYTES_MAX, |_, value, _| {
+        description(value)
+    })?;
+    check("resolution", &incident.resolution, limits::EVENT_TEXT_BYTES_MAX, text)
 }
 
 /// Returns the times that are set.
