@@ -9,8 +9,8 @@ use crate::price::by_upstream::ByUpstream;
 use crate::price::names::by_any_name;
 use crate::price::quote::ApplicableRecords;
 use crate::price::{
-    Amounts, Currency, Discount, DiscountKind, Discounts, ExchangeRate, HeldDiscount, Metering, PriceEntry,
-    PriceSubject, Quote, QuoteError,
+    Amounts, Currency, Discount, DiscountKind, Discounts, ExchangeRate, HeldDiscount, Meter, Metering,
+    PriceEntry, PriceSubject, Quote, QuoteError,
 };
 use crate::state::State;
 use crate::time::TimestampMs;
@@ -108,6 +108,34 @@ impl PriceBook {
     /// Returns the price of a call at the requested time.
     /// Errors: under a hard limit on cost, `QuoteError` if a meter of the call has no price or no bound.
     pub fn quote(&self, request: &QuoteRequest<'_>) -> Result<Quote, QuoteError> {
+        let price_by = |matches: fn(&Glob, &str) -> bool| {
+            self.own_first(request.tenant, |own| own.tool(request.tool, request.at, matches))
+        };
+        let of_any_reading = price_by(Glob::prices);
+        let quote = self.quote_with(request, of_any_reading)?;
+        let is_certain = of_any_reading.is_none_or(|price| match &price.subject {
+            PriceSubject::Tool(glob) => glob.allows(request.tool),
+            PriceSubject::Model { .. } => true,
+        });
+        if is_certain {
+            return Ok(quote);
+        }
+        // Servers may read the URI as either of two resources, and its spelling must not select the cheaper one.
+        let Some(as_written) = price_by(Glob::allows).filter(|price| !price.is_presumed()) else {
+            return Ok(quote);
+        };
+        let other = self.quote_with(request, Some(as_written))?;
+        let one_of_each =
+            Meter::ALL.into_iter().fold(Amounts::default(), |usage, meter| usage.with(meter, 1));
+        let rank = |quote: &Quote| (quote.hold().ok(), quote.cost(&one_of_each).ok().map(|cost| cost.total));
+        Ok(if rank(&quote) > rank(&other) { quote } else { other })
+    }
+
+    fn quote_with(
+        &self,
+        request: &QuoteRequest<'_>,
+        price: Option<&PriceEntry>,
+    ) -> Result<Quote, QuoteError> {
         let QuoteRequest { tenant, tool, at, .. } = *request;
         let metering = self.metering(tenant, tool).map(Arc::as_ref);
         let model =
@@ -115,7 +143,7 @@ impl PriceBook {
         let unpriced = |price: &PriceEntry| request.budget && model.is_none() && price.is_presumed();
         let found = ApplicableRecords {
             metering,
-            tool: self.own_first(tenant, |own| own.tool(tool, at)).filter(|price| !unpriced(price)),
+            tool: price.filter(|price| !unpriced(price)),
             model,
             discounts: self.discounts(tenant, at),
             used_before: *request.used_before,
@@ -162,9 +190,9 @@ impl PriceBook {
 
 impl TenantRecords {
     /// Returns the newest price of the most exact pattern that has a valid one.
-    fn tool(&self, tool: &str, at: TimestampMs) -> Option<&PriceEntry> {
+    fn tool(&self, tool: &str, at: TimestampMs, matches: fn(&Glob, &str) -> bool) -> Option<&PriceEntry> {
         let valid =
-            self.tools.candidates(tool).filter(|(glob, entry)| entry.valid_from <= at && glob.prices(tool));
+            self.tools.candidates(tool).filter(|(glob, entry)| entry.valid_from <= at && matches(glob, tool));
         let best = valid
             .max_by_key(|(glob, entry)| (exactness(glob, tool), entry.valid_from, entry.version, &entry.id));
         best.map(|(_, entry)| entry.as_ref())
@@ -200,7 +228,7 @@ mod tests {
     use crate::ids::{DiscountId, MeteringId};
     use crate::price::metering::tests::{at, metering};
     use crate::price::samples::{acme, cache, entry, exact, line, model, tool};
-    use crate::price::{CommitmentDiscount, Meter, PriceLine};
+    use crate::price::{CommitmentDiscount, PriceLine};
 
     const NOW: TimestampMs = TimestampMs(100);
 
@@ -252,6 +280,41 @@ mod tests {
             [(0, "any"), (9, "any"), (10, "demo"), (20, "echo"), (29, "echo"), (99, "echo-later")]
         {
             assert_eq!(price(&book, at).as_deref(), Some(expected), "at {at}");
+        }
+    }
+
+    #[test]
+    fn spelling_of_a_uri_never_selects_the_cheaper_price() {
+        let prices = [
+            ("usual", "*", "1"),
+            ("cheap", "cheap/*", "0.1"),
+            ("dear", "dear/*", "5"),
+            ("page", "page", "0.1"),
+        ];
+        let priced = |(id, path, amount): (&str, &str, &str)| {
+            entry(id, tool(&format!("up__file:///{path}")), &[line(Meter::Call, amount)])
+        };
+        let (book, none) = (book(prices.map(priced).into()), &Amounts::default());
+        for (path, expected) in [
+            ("cheap/a", "cheap"),
+            ("CHEAP/a", "usual"),
+            ("cheap%2Fa", "usual"),
+            ("DEAR/a", "dear"),
+            ("page", "page"),
+            ("page?full=1", "usual"),
+        ] {
+            let (tenant, tool) = (&acme(), &format!("up__file:///{path}"));
+            let request = QuoteRequest {
+                tenant,
+                tool,
+                used_before: none,
+                raised: none,
+                at: NOW,
+                hard: true,
+                budget: true,
+            };
+            let rate = book.quote(&request).unwrap().lines.remove(0).rate.unwrap();
+            assert_eq!(rate.price.as_str(), expected, "{path}");
         }
     }
 

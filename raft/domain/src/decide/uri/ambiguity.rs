@@ -40,7 +40,7 @@ pub(in crate::decide) fn ambiguity(item: &str) -> Option<&'static str> {
         return Some("the URI has a backslash: use `/` or `%5C`");
     }
     if has_unusual_host(&parts) {
-        return Some("the URI's host must follow `//`, and be an ASCII name or a usual IP address");
+        return Some("the URI's host must follow `//`, and be a plain name or a usual IP address");
     }
     let is_plain = |host: &str| !host.contains('@') && (host.contains('{') || host_of(uri).is_some());
     let is_web_url = parts.is_web() && uri.contains(['/', '.']);

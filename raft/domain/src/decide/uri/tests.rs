@@ -54,6 +54,7 @@ fn ambiguous_uris_are_refused() {
         "http://3221225991/",
         "file://n%C2%ADas/a",
         "file://127.1/a",
+        "file://xn--rsum-bpad.pdf",
         "ftp://0x7f.0.0.1/a",
         "ftp:a.example/b",
         r"ftp://a.example\@b.example/c",
@@ -85,6 +86,7 @@ fn legitimate_uris_pass_unchanged() {
         "slack://#general",
         "http:get",
         "ftp:get",
+        "file://résumé.pdf",
         "ftp://ann@192.0.2.1:2121/a",
         "file://C:/Über/a",
         r"file://C:\Über\a",
@@ -152,6 +154,7 @@ fn other_unicode_forms_restrict_but_do_not_allow() {
         ("db://prod/Lo%CC%88hne", "db://prod/Löhne"),
         ("file:///pay/*", "file:///\u{ff50}ay\u{ff0f}june"),
         ("docs:한/*", "docs:\u{1112}\u{1161}\u{11ab}/a"),
+        ("file://nas/pay", "file://\u{ff4e}as/pay"),
         ("Löhne.*", "Lo\u{308}hne.txt"),
     ] {
         assert_eq!(verdicts(pattern, uri), (false, true), "{pattern} {uri}");

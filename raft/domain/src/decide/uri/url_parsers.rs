@@ -5,6 +5,10 @@ use std::net::Ipv4Addr;
 
 use super::escapes::decode_fully;
 use super::parts::{Parts, before, split_port};
+use super::unicode::nfkc;
+
+/// They count as letters, but are invisible.
+const HANGUL_FILLERS: [char; 2] = ['\u{115f}', '\u{1160}'];
 
 /// Returns an item or a pattern with a drive letter moved into the path, and without a password, which may be empty.
 pub(super) fn with_parsed_authority(text: &str) -> Cow<'_, str> {
@@ -22,8 +26,8 @@ fn is_drive(authority: &str) -> bool {
     matches!(authority.as_bytes(), [letter, b':' | b'|'] if letter.is_ascii_alphabetic())
 }
 
-/// Whether a parser finds a host in a `file` or `ftp` URI that is not the one written: it drops and maps characters that
-/// are not ASCII, and reads numbers as an IP address.
+/// Whether a parser finds a host in a `file` or `ftp` URI that is not the one written: it drops invisible
+/// characters, equates a name with its Punycode, and reads numbers as an IP address.
 pub(super) fn has_unusual_host(parts: &Parts<'_>) -> bool {
     let is_ftp = parts.scheme.eq_ignore_ascii_case("ftp");
     if !is_ftp && !parts.is_file() {
@@ -34,11 +38,13 @@ pub(super) fn has_unusual_host(parts: &Parts<'_>) -> bool {
         return !authority.is_empty() || parts.rest.contains(['/', '\\', '.']);
     }
     let address = before(authority, &['\\']).rsplit('@').next().unwrap_or_default();
-    let host = decode_fully(split_port(address).0).unwrap_or_default().to_ascii_lowercase();
+    let host = decode_fully(split_port(address).0).map(nfkc).unwrap_or_default().to_ascii_lowercase();
     let is_number = |label: &str| match label.strip_prefix("0x") {
         Some(digits) => digits.bytes().all(|byte| byte.is_ascii_hexdigit()),
         None => !label.is_empty() && label.bytes().all(|byte| byte.is_ascii_digit()),
     };
-    !host.is_ascii()
+    let is_kept = |c: char| c.is_ascii() || (c.is_alphabetic() && !HANGUL_FILLERS.contains(&c));
+    !host.chars().all(is_kept)
+        || host.contains("xn--")
         || (host.trim_end_matches('.').split('.').all(is_number) && host.parse::<Ipv4Addr>().is_err())
 }
