@@ -237,7 +237,7 @@ pub(super) fn may_give(change: &Change<'_>, tenant: &TenantId, given: &Holdings)
     } else {
         Holdings::default()
     };
-    match held.lacks(given) {
+    match held.lacks(given, state.feature_level()) {
         None => Ok(()),
         Some(permission) => Err(Rejection::Escalation { permission: permission.text() }),
     }

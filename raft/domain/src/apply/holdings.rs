@@ -93,6 +93,22 @@ impl Holdings {
         }
     }
 
+    /// Whether `permission` is for a part of what a held pattern of the form `prefix*` matches.
+    pub(super) fn has_wider(&self, permission: &Permission) -> bool {
+        use Permission::{ToolExecute, ToolView};
+        self.0.iter().any(|held| match (held, permission) {
+            (ToolExecute(wide), ToolExecute(part) | ToolView(part)) | (ToolView(wide), ToolView(part)) => {
+                let prefix = wide.as_str().strip_suffix('*').filter(|prefix| !prefix.contains('*'));
+                prefix.is_some_and(|prefix| part.as_str().starts_with(prefix))
+            }
+            _ => false,
+        })
+    }
+
+    pub(super) fn len(&self) -> usize {
+        self.0.len()
+    }
+
     /// Whether the principal may see some item of `upstream`. `elsewhere`: an operator acts in another tenant, where only
     /// `GlobalAdmin` and `GlobalRead` count.
     pub fn sees_some_item_of(&self, upstream: &UpstreamId, elsewhere: bool) -> bool {
@@ -110,9 +126,10 @@ impl Holdings {
             || for_every_tool(Permission::ToolExecute).is_some_and(|permission| self.0.contains(&permission))
     }
 
-    /// Returns the first permission of `other` that is not held.
-    pub(super) fn lacks<'o>(&self, other: &'o Self) -> Option<&'o Permission> {
-        other.0.iter().find(|permission| !self.has(permission))
+    /// Returns the first permission of `other` that is not held, as the feature level compares them.
+    pub(super) fn lacks<'o>(&self, other: &'o Self, level: u32) -> Option<&'o Permission> {
+        let is_part = |permission| level >= limits::FEATURE_LEVEL_DELEGATION && self.has_wider(permission);
+        other.0.iter().find(|permission| !self.has(permission) && !is_part(*permission))
     }
 }
 
@@ -187,7 +204,7 @@ mod tests {
             ("ToolExecute(*)", "ToolAll", true),
             ("ToolExecute(*)", "ToolExecute(a)", true),
             ("ToolExecute(a__*)", "ToolExecute(a__*)", true),
-            // Patterns are compared as text: a narrower pattern is covered only by a permission for every tool.
+            // Patterns are compared as text; `has_wider` finds narrower ones.
             ("ToolExecute(a__*)", "ToolExecute(a__b)", false),
             ("ToolExecute(a__b)", "ToolExecute(a__*)", false),
             ("ToolExecute(a__b)", "ToolView(a__b)", true),
@@ -228,7 +245,7 @@ mod tests {
     #[test]
     fn first_missing_permission_is_named() {
         let lacks =
-            |held: &[&str], other: &[&str]| holding(held).lacks(&holding(other)).map(Permission::text);
+            |held: &[&str], other: &[&str]| holding(held).lacks(&holding(other), 0).map(Permission::text);
         assert_eq!(lacks(&["UserModify"], &["UserModify"]), None);
         assert_eq!(lacks(&["UserModify"], &["UserModify", "RoleAssign"]).as_deref(), Some("RoleAssign"));
         assert_eq!(lacks(&[], &[]), None);

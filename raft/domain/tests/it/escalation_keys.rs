@@ -130,7 +130,7 @@ fn key_of_a_colleague_is_no_way_around_rules() {
     let approvers = Approvers { principals: vec![principal_id("dev")], ..Approvers::default() };
     for (rule, why) in [
         (restriction("acme", "r", "files__*", &["on-call"]), "exception for the role on-call"),
-        (deny("acme", "d", "files__*", DenySubject::Role(role_id("desk"))), "rule d applies to dana"),
+        (deny("acme", "d", "files__*", DenySubject::Role(role_id("desk"))), "deny d limits it for dana"),
         (put(AccessOffer { approvers, ..on_approval("admin", &[]) }), "approver of request"),
     ] {
         let mut world = world.clone();

@@ -66,8 +66,54 @@ fn lead_does_not_escape_a_deny_that_names_them_or_their_role() {
         for escape in escapes {
             now_refused(&world, &by("lena"), escape, "the deny d limits it for lena");
         }
-        now_refused(&world, &by("lena"), create(key("acme", "noor", "new")), "rule d applies to lena");
+        now_refused(&world, &by("lena"), create(key("acme", "noor", "new")), "could act as noor");
         allowed(&mut upgraded(&world), &by("lena"), put(DenyRule { description: "why".into(), ..rule() }));
+    }
+}
+
+#[test]
+fn lead_does_not_escape_a_deny_by_issuing_a_credential_first() {
+    for credential in [reset("noor", true), create(key("acme", "noor", "seen"))] {
+        let mut world = lead_with(&["tools", "on-call", "desk"]);
+        world.must(put(deny_rule("d", "files__*", DenySubject::Role(role_id("on-call")))));
+        world.must(put(role_for("noor", "approver")));
+        allowed(&mut world, &by("lena"), credential);
+        let widen = |permission| put_role("acme", "approver", &[permission], &[]);
+        for escape in [put(role_for("noor", "payroll")), widen("ToolExecute(files__read)")] {
+            now_refused(&world, &by("lena"), escape, "could act as noor");
+        }
+        let mut world = upgraded(&world);
+        let mut by_administrator = world.clone();
+        by_administrator.must(put(role_for("noor", "payroll")));
+        let seen = by_administrator.state.api_keys.get(&key_id("seen"));
+        assert!(seen.is_none_or(|key| key.value.withheld_grants() == [grant_id("noor-payroll")]));
+        for covered in [
+            widen("ToolExecute(mail__*)"),
+            put(role_for("noor", "on-call")),
+            put(role_for("noor", "payroll")),
+        ] {
+            allowed(&mut world, &by("lena"), covered);
+        }
+        refused(&world, &by("lena"), revoke_grant("noor-on-call"), "could act as noor");
+    }
+}
+
+#[test]
+fn lead_gives_a_part_of_a_pattern() {
+    for (held, given, is_part) in [
+        ("ToolExecute(files__*)", "ToolExecute(files__read)", true),
+        ("ToolExecute(files__*)", "ToolView(files__r*d)", true),
+        ("ToolExecute(files__*)", "ToolExecute(files*)", false),
+        ("ToolExecute(files__r)", "ToolExecute(files__read)", false),
+        ("ToolExecute(files__*.md)", "ToolExecute(files__key#.md)", false),
+        ("ToolView(files__*)", "ToolExecute(files__read)", false),
+    ] {
+        let mut world = lead_with(&["tools"]);
+        world.must(put_role("acme", "tools", &[held], &[]));
+        world.must(put_role("acme", "payroll", &[given], &[]));
+        let give = || put(role_for("noor", "payroll"));
+        refused(&world, &by("lena"), give(), given);
+        assert_eq!(upgraded(&world).submit(&by("lena"), give()).outcome.is_ok(), is_part, "{held} {given}");
     }
 }
 

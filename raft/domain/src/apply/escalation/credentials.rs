@@ -1,7 +1,7 @@
 //! Keys, invitations and other ways to act as a principal. Whoever issues one gets all that the principal can reach.
 
 use super::entitlement::{Entitlement, Recipient, advise};
-use super::own_rules::makes_calls;
+use super::own_rules;
 use super::rights::{Rights, Steps};
 use super::rotation::own_lifetime_ms_max;
 use super::terms::is_within;
@@ -33,15 +33,12 @@ impl<'s> Entitlement<'s> {
         let mut given = rights.of_principal(owner)?;
         given.iter_mut().for_each(|right| right.end_at(until));
         self.check(&[], &given, Recipient::Other)?;
+        if rights.state.checks_delegation() {
+            return own_rules::check_acting_as(rights, &self.issuer, owner, rights.grants_of(owner));
+        }
         let mut permissions = given.iter().flat_map(|right| right.permissions.iter());
-        let calls = if rights.state.checks_delegation() {
-            permissions.find(|one| makes_calls(one))
-        } else {
-            let calls =
-                permissions.find(|one| matches!(one, Permission::ToolAll | Permission::ToolExecute(_)));
-            calls.filter(|_| !self.allows(&Permission::RoleAssign))
-        };
-        let Some(permission) = calls else { return Ok(()) };
+        let calls = permissions.find(|one| matches!(one, Permission::ToolAll | Permission::ToolExecute(_)));
+        let Some(permission) = calls.filter(|_| !self.allows(&Permission::RoleAssign)) else { return Ok(()) };
         escaped_rule(rights, &self.issuer.principal, owner).map_or(Ok(()), |rule| {
             let problem = format!("the rule {rule} applies to {}, but not to {owner}", self.issuer.principal);
             Err(Rejection::BeyondEntitlement { permission: permission.text(), problem })
@@ -49,7 +46,7 @@ impl<'s> Entitlement<'s> {
     }
 }
 
-/// Finds a deny, mask or inspection rule that the issuer would escape by acting as `owner`.
+/// Finds a deny, mask or inspection rule that the issuer would escape by acting as `owner`. Feature level 25 only.
 fn escaped_rule<'s>(rights: Rights<'s>, issuer: &PrincipalId, owner: &PrincipalId) -> Option<&'s str> {
     let Rights { state, tenant, .. } = rights;
     let [own, others] = [issuer, owner].map(|id| Holdings::roles(state, tenant, id, state.log_time));

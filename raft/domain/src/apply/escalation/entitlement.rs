@@ -22,6 +22,9 @@ use crate::state::State;
 const DELEGATING: [Permission; 3] =
     [Permission::RoleAssign, Permission::UserModify, Permission::UserImpersonate];
 
+/// Comparing prefixes is cheaper than the other steps of a check.
+const PREFIXES_PER_STEP: usize = 8;
+
 struct Held<'s> {
     right: Right<'s>,
     /// Its grant has one of [`DELEGATING`].
@@ -216,8 +219,12 @@ impl<'s> Entitlement<'s> {
         given: &Right<'s>,
         permission: &Permission,
     ) -> Result<bool, Rejection> {
-        let includes =
-            [Source::Direct, given.source].contains(&right.source) && right.permissions.has(permission);
+        let counts = [Source::Direct, given.source].contains(&right.source);
+        let mut includes = counts && right.permissions.has(permission);
+        if counts && !includes && self.rights.state.checks_delegation() {
+            self.rights.steps.take(right.permissions.len() / PREFIXES_PER_STEP)?;
+            includes = right.permissions.has_wider(permission);
+        }
         let steps = if includes { right.weight().saturating_mul(given.weight()) } else { 1 };
         self.rights.steps.take(steps).map(|()| includes)
     }

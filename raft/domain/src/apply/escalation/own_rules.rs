@@ -2,16 +2,16 @@
 //! rights, so it cannot lift them, even with `RoleAssign`. Rules for everybody are the tenant's policy, which
 //! `RoleAssign` maintains. Feature level 26.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::rights::Rights;
 use crate::apply::change::Change;
-use crate::apply::holdings::{Holdings, is_past, reachable_roles};
+use crate::apply::holdings::{is_past, reachable_roles};
 use crate::apply::records::Kind as _;
 use crate::apply::validate::Check;
 use crate::ids::{PrincipalId, RoleId, TenantId};
 use crate::lookup::of_tenant;
-use crate::model::{DenyRule, DenySubject, InspectionRule, Mask, Permission};
+use crate::model::{ApiKey, DenyRule, DenySubject, Glob, Grant, InspectionRule, Issuer, Mask, Permission};
 use crate::outcome::Rejection;
 use crate::time::TimestampMs;
 
@@ -35,41 +35,118 @@ struct Binding<'s> {
     exemptions: Vec<&'s RoleId>,
 }
 
-/// By the kind and id of the rule.
-type Bindings<'s> = BTreeMap<(&'static str, &'s str), Binding<'s>>;
+/// The kind and id of a rule.
+type RuleName<'s> = (&'static str, &'s str);
+type Bindings<'s> = BTreeMap<RuleName<'s>, Binding<'s>>;
 
-/// Checks that the entry so far has freed none of its requesters from such a rule.
-pub(super) fn check(change: &Change<'_>, tenant: &TenantId) -> Check {
+/// A permission that somebody can use without a rule that limits it for them.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct Escape<'s>(RuleName<'s>, Permission);
+
+/// Checks that the entry so far has freed none of its requesters from such a rule, neither directly nor in an account
+/// whose credential they have seen. `affected` are the principals whose rights it changed; `None` for anybody.
+pub(super) fn check(change: &Change<'_>, tenant: &TenantId, affected: Option<&[&PrincipalId]>) -> Check {
     let entitled = change.entitlement(tenant)?;
     if entitled.is_administrator() {
         return Ok(());
     }
-    for (_, principal) in change.requesters().filter(|(home, _)| *home == tenant) {
-        let held = Holdings::in_prospect(change.state, tenant, principal, change.now());
-        let Some(permission) = held.iter().find(|one| makes_calls(one)) else { continue };
-        let before = bindings(entitled.rights, principal)?;
-        let after = bindings(change.rights(tenant), principal)?;
-        for (name @ (kind, id), old) in &before {
-            if !after.get(name).is_some_and(|new| new.keeps(old)) {
-                let problem = format!(
-                    "the {kind} {id} limits it for {principal}, so somebody else must change or lift that rule"
-                );
-                return Err(Rejection::BeyondEntitlement { permission: permission.text(), problem });
+    let (before, after) = (entitled.rights, change.rights(tenant));
+    for (_, requester) in change.requesters().filter(|(home, _)| *home == tenant) {
+        let rules = bindings(before, requester)?;
+        if rules.is_empty() {
+            continue;
+        }
+        let everybody = || of_tenant(&after.state.principals, tenant).map(|one| &one.id).collect();
+        for owner in affected.map_or_else(everybody, <[_]>::to_vec) {
+            after.steps.take(1)?;
+            if owner == requester || has_seen_credential(after, requester, owner) {
+                let old = escapes(before, &rules, owner, before.grants_of(owner))?;
+                let new = escapes(after, &rules, owner, after.grants_of(owner))?;
+                refuse(new.difference(&old).next(), requester, owner)?;
             }
         }
     }
     Ok(())
 }
 
-pub(super) fn makes_calls(permission: &Permission) -> bool {
-    matches!(permission, Permission::GlobalAdmin | Permission::ToolAll | Permission::ToolExecute(_))
+/// Checks that the issuer would escape no rule by using these grants of `owner`.
+pub(super) fn check_acting_as<'s>(
+    rights: Rights<'s>,
+    issuer: &'s Issuer,
+    owner: &'s PrincipalId,
+    grants: impl Iterator<Item = &'s Grant>,
+) -> Check {
+    if issuer.administrator || issuer.tenant != *rights.tenant {
+        return Ok(());
+    }
+    let rules = bindings(rights, &issuer.principal)?;
+    refuse(escapes(rights, &rules, owner, grants)?.first(), &issuer.principal, owner)
+}
+
+fn refuse(escape: Option<&Escape<'_>>, limited: &PrincipalId, owner: &PrincipalId) -> Check {
+    let Some(Escape((kind, id), permission)) = escape else { return Ok(()) };
+    let way_out = if limited == owner { String::new() } else { format!(", who could act as {owner}") };
+    let problem =
+        format!("the {kind} {id} limits it for {limited}{way_out}, so somebody else must make this change");
+    Err(Rejection::BeyondEntitlement { permission: permission.text(), problem })
+}
+
+fn has_seen_credential(
+    Rights { state, tenant, .. }: Rights<'_>,
+    issuer: &PrincipalId,
+    owner: &PrincipalId,
+) -> bool {
+    let keys = state.keys_of(tenant, owner).filter(|key| key.check(state.log_time).is_ok());
+    keys.filter_map(ApiKey::issuer).any(|by| by.is(tenant, issuer))
+        || state.credential(tenant, owner).issued_by.is_some_and(|by| by.is(tenant, issuer))
+}
+
+/// Finds the permissions in these grants of `owner` that one of `rules` does not limit for as long as they last.
+fn escapes<'s>(
+    rights: Rights<'s>,
+    rules: &Bindings<'s>,
+    owner: &'s PrincipalId,
+    grants: impl Iterator<Item = &'s Grant>,
+) -> Result<BTreeSet<Escape<'s>>, Rejection> {
+    let (own, mut found) = (bindings(rights, owner)?, BTreeSet::new());
+    for grant in grants.filter(|_| !rules.is_empty()) {
+        for right in rights.with_reach(rights.of_grant(grant, None)?)? {
+            rights.steps.take(rules.len().saturating_mul(1 + right.permissions.len()))?;
+            let until = right.terms.ends_at.unwrap_or(NEVER);
+            for (name, rule) in rules {
+                if !own.get(name).is_some_and(|own| own.keeps(rule, until)) {
+                    let limited = right.permissions.iter().filter(|one| rule.may_limit(one));
+                    found.extend(limited.map(|one| Escape(*name, one.clone())));
+                }
+            }
+        }
+    }
+    Ok(found)
 }
 
 impl Binding<'_> {
-    fn keeps(&self, old: &Self) -> bool {
+    fn keeps(&self, old: &Self, until: TimestampMs) -> bool {
         self.effect == old.effect
-            && self.ends_at >= old.ends_at
+            && self.ends_at >= old.ends_at.min(until)
             && self.exemptions.iter().all(|role| old.exemptions.contains(role))
+    }
+
+    /// Compares only the plain beginnings of the patterns, because a URI has many spellings.
+    fn may_limit(&self, permission: &Permission) -> bool {
+        fn start(glob: &Glob) -> impl Iterator<Item = u8> {
+            glob.as_str().bytes().take_while(|byte| byte.is_ascii_alphanumeric() || b"_-".contains(byte))
+        }
+        let tools = match &self.effect {
+            Effect::Deny(rule) => &rule.tools,
+            Effect::Mask(rule) => &rule.tools,
+            Effect::Inspection(rule) => &rule.tools,
+        };
+        match permission {
+            Permission::ToolExecute(glob) => {
+                start(glob).zip(start(tools)).all(|(one, other)| one.eq_ignore_ascii_case(&other))
+            }
+            other => matches!(other, Permission::GlobalAdmin | Permission::ToolAll),
+        }
     }
 }
 

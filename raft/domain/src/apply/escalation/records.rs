@@ -45,9 +45,11 @@ fn check_limits(change: &Change<'_>, tenant: &TenantId, record: &AnyRecord) -> C
         return Ok(());
     }
     match record {
-        R::Grant(_) | R::Role(_) | R::Deny(_) | R::Mask(_) | R::InspectionRule(_) => {
-            own_rules::check(change, tenant)
+        R::Grant(one) => {
+            let holders = [one, before(change, one).unwrap_or(one)].map(|grant| &grant.principal);
+            own_rules::check(change, tenant, Some(&holders))
         }
+        R::Role(_) | R::Deny(_) | R::Mask(_) | R::InspectionRule(_) => own_rules::check(change, tenant, None),
         R::Upstream(one) => match (before(change, one), after(change, one)) {
             (Some(old), Some(new)) => scopes::check_upstream(change, old, new),
             _ => Ok(()),

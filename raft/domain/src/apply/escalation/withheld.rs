@@ -5,6 +5,7 @@ use imbl::OrdMap;
 use imbl::ordmap::DiffItem;
 
 use super::entitlement::{Entitlement, Recipient};
+use super::own_rules;
 use crate::apply::activity_event::{detail, event_by_node};
 use crate::apply::change::Change;
 use crate::apply::records::fits_row;
@@ -96,5 +97,9 @@ fn could_give(change: &Change<'_>, issuer: &Issuer, key: &ApiKey, grant: &Grant)
     let rights = change.rights(&grant.tenant);
     let mut given = rights.with_reach(rights.of_grant(grant, None)?)?;
     given.iter_mut().for_each(|right| right.end_at(key.renewable_until()));
-    Entitlement::of(&issuer, rights)?.check(&[], &given, Recipient::Other)
+    let entitled = Entitlement::of(&issuer, rights)?;
+    if change.state.checks_delegation() {
+        own_rules::check_acting_as(rights, &entitled.issuer, &grant.principal, std::iter::once(grant))?;
+    }
+    entitled.check(&[], &given, Recipient::Other)
 }

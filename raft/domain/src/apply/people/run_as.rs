@@ -51,7 +51,9 @@ pub(super) fn without_authority(state: &State) -> Vec<ApiKeyId> {
             if by.tenant == key.tenant { Permission::UserImpersonate } else { Permission::GlobalAdmin };
         let caller = CallerId { tenant: &by.tenant, principal: &by.principal, key: None };
         let gained = Holdings::in_prospect(state, &key.tenant, &key.principal, now);
-        state.check_caller(caller, now).is_ok() && held.has(&needed) && held.lacks(&gained).is_none()
+        state.check_caller(caller, now).is_ok()
+            && held.has(&needed)
+            && held.lacks(&gained, state.feature_level()).is_none()
     };
     let keys = state.lookup.run_as.iter().filter_map(|id| state.api_keys.get(id));
     keys.filter(|key| !stands(&key.value)).map(|key| key.value.id.clone()).collect()
