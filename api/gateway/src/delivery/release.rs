@@ -14,6 +14,7 @@ use crate::json::{Message, RpcError, code};
 use crate::ports::{CallPolicy, CallerInfo, ClusterView};
 use crate::session::{Event, EventReader, Session};
 use crate::shared::Shared;
+use crate::tasks::SessionTasks;
 use crate::upstream::Connection;
 
 pub(crate) struct Deliveries {
@@ -68,14 +69,18 @@ impl Deliveries {
         message: &Message,
     ) -> Result<Origins, RpcError> {
         let mut origins = Origins::default();
-        let origin = session.and_then(|session| session.tasks.origin_of(&connection.upstream.id, message));
-        let Some((session, origin)) = session.zip(origin) else { return Ok(origins) };
-        let released = self.release(&session.caller, &origin).await;
+        let Some((session, task)) = session.zip(SessionTasks::named_by(message)) else { return Ok(origins) };
+        let released = match session.tasks.origins_of(&connection.upstream.id, &task) {
+            Some(found) => {
+                found.into_iter().for_each(|origin| origins.add(origin));
+                self.release_all(&session.caller, &origins).await
+            }
+            None => Err(not_checked()),
+        };
         if let (Err(_), Some(id)) = (&released, message.request_id()) {
             let error = RpcError::new(code::BAD_REQUEST, "the client cannot be asked");
             let _ = Box::pin(connection.send(&error.to_object(id.raw.clone()))).await;
         }
-        origins.add(origin);
         released.map(|()| origins)
     }
 

@@ -1,6 +1,6 @@
 //! The ids under which clients know tasks.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeSet, VecDeque};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use only1mcp_domain::decide::CallInput;
@@ -20,6 +20,7 @@ use crate::upstream::{Connection, UpstreamError, UpstreamSession};
 use crate::waiting::ParkedTask;
 
 const LISTED_MAX: usize = 64;
+const EARLIER_TOOLS_MAX: usize = 256;
 /// The largest arguments that an id holds.
 const ARGUMENTS_BYTES_MAX: usize = 512;
 
@@ -74,18 +75,27 @@ impl Task {
 
 /// A session's latest tasks by their client's ids, for `tasks/list` and for messages that name them.
 #[derive(Default)]
-pub(crate) struct SessionTasks(Mutex<VecDeque<(String, Task)>>);
+pub(crate) struct SessionTasks {
+    latest: Mutex<VecDeque<(String, Task)>>,
+    /// The tools of earlier tasks. One more than [`EARLIER_TOOLS_MAX`] means that some are missing.
+    earlier_tools: Mutex<BTreeSet<String>>,
+}
 
 impl SessionTasks {
     fn lock(&self) -> MutexGuard<'_, VecDeque<(String, Task)>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.latest.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     pub(super) fn add(&self, shown: &str, task: &Task) {
         let mut all = self.lock();
         if all.iter().all(|(known, _)| known != shown) {
             all.push_front((shown.to_owned(), task.clone()));
-            all.truncate(LISTED_MAX);
+        }
+        if let Some((_, oldest)) = all.remove(LISTED_MAX) {
+            let mut earlier = self.earlier_tools.lock().unwrap_or_else(PoisonError::into_inner);
+            if earlier.len() <= EARLIER_TOOLS_MAX {
+                earlier.insert(oldest.item);
+            }
         }
     }
 
@@ -100,15 +110,25 @@ impl SessionTasks {
         self.lock().iter().find(is_it).map(|(shown, _)| shown.clone())
     }
 
-    /// Returns the origin of an upstream's request or notification that belongs to one of the tasks.
-    pub(crate) fn origin_of(&self, upstream: &UpstreamId, message: &Message) -> Option<Origin> {
+    /// Returns where a message about the upstream's task `own` may come from. An unknown task may be any earlier one.
+    /// `None` if there are too many of those.
+    pub(crate) fn origins_of(&self, upstream: &UpstreamId, own: &str) -> Option<Vec<Origin>> {
+        let is_of_upstream = |item: &str| split_name(item).is_some_and(|(id, _)| id == *upstream);
+        if let Some((_, task)) =
+            self.lock().iter().find(|(_, task)| task.id == own && is_of_upstream(&task.item))
+        {
+            return Some(vec![task.origin()]);
+        }
+        let earlier = self.earlier_tools.lock().unwrap_or_else(PoisonError::into_inner);
+        let tools = earlier.iter().filter(|item| is_of_upstream(item));
+        (earlier.len() <= EARLIER_TOOLS_MAX)
+            .then(|| tools.map(|item| Origin::of_tool(item, Checks::default())).collect())
+    }
+
+    /// Returns the task to which an upstream's request or notification belongs.
+    pub(crate) fn named_by(message: &Message) -> Option<String> {
         let params = message.object.inner("params")?;
-        let own =
-            params.text("taskId").or_else(|| params.object("_meta")?.object(RELATED)?.text("taskId"))?;
-        let all = self.lock();
-        let (_, task) =
-            all.iter().find(|(_, task)| task.id == own && task.upstream().as_ref() == Some(upstream))?;
-        Some(task.origin())
+        params.text("taskId").or_else(|| params.object("_meta")?.object(RELATED)?.text("taskId"))
     }
 
     /// Names the task to which an upstream's message belongs as the client knows it.
@@ -215,5 +235,26 @@ impl Dispatcher {
         for shown in ids {
             self.open_task(&session.caller, shown).iter().for_each(|task| session.tasks.add(shown, task));
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn task_that_is_no_longer_listed_keeps_its_origin() {
+        let (tasks, upstream) = (SessionTasks::default(), UpstreamId::new("up").unwrap());
+        let add = |number: usize| {
+            let task =
+                serde_json::json!({"item": format!("up__t{number}"), "id": number.to_string(), "since": 0});
+            tasks.add(&number.to_string(), &serde_json::from_value(task).unwrap());
+        };
+        (0..LISTED_MAX).for_each(add);
+        assert!(tasks.origins_of(&upstream, "new").unwrap().is_empty());
+        (LISTED_MAX..LISTED_MAX + EARLIER_TOOLS_MAX).for_each(add);
+        assert_eq!(tasks.origins_of(&upstream, "0").unwrap().len(), EARLIER_TOOLS_MAX);
+        add(usize::MAX);
+        assert!(tasks.origins_of(&upstream, "0").is_none());
     }
 }
