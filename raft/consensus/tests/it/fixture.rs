@@ -39,31 +39,8 @@ use crate::retention;
 use crate::spender::read_costs;
 use crate::world::{PlainConnector, START_MS, World, name, soon};
 
-/// If retention had dropped payloads, the fourth line of a fixture's `state.txt` is their number.
-const VERSIONS: [&str; 22] = [
-    "version-1",
-    "version-2",
-    "version-3",
-    "version-4",
-    "version-5",
-    "version-6",
-    "version-7",
-    "version-8",
-    "version-9",
-    "version-10",
-    "version-11",
-    "version-12",
-    "version-13",
-    "version-14",
-    "version-15",
-    "version-16",
-    "version-17",
-    "version-18",
-    "version-19",
-    "version-20",
-    "version-21",
-    "version-22",
-];
+/// Fixtures are numbered from 1. If retention had dropped payloads, the fourth line of `state.txt` is their number.
+const NEWEST_VERSION: u32 = 23;
 
 fn directory_of(version: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/fixtures").join(version)
@@ -109,9 +86,10 @@ pub fn principal(id: &str) -> Command {
 /// Each fixture is opened with its rows and without them. Both must give the state that version had.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn stored_data_of_earlier_versions_is_readable() {
+    let versions: Vec<_> = (1..=NEWEST_VERSION).map(|number| format!("version-{number}")).collect();
     // Each node waits for its election, so they run concurrently.
     for with_rows in [true, false] {
-        join_all(VERSIONS.map(|version| open_fixture(version, with_rows))).await;
+        join_all(versions.iter().map(|version| open_fixture(version, with_rows))).await;
     }
 }
 
@@ -669,7 +647,9 @@ async fn write() {
     crate::fixture_console::add(&mut world).await;
     crate::fixture_protection::add(&mut world).await;
     crate::fixture_compliance::add(&mut world).await;
+    crate::fixture_identity::add(&mut world).await;
     crate::fixture_authority::add(&mut world).await;
+    crate::fixture_delegation::add(&mut world).await;
     let index = world.tick(1).await;
     let handle = world.handle(1);
     handle.wait_applied(index, soon()).await.unwrap();
