@@ -96,6 +96,10 @@ pub(crate) fn plain_decimal(text: String) -> String {
 
 /// Parses an exact decimal amount in USD. Units: pico-USD. Errors: not a number, negative, or finer than a pico-USD.
 pub fn usd(text: &str) -> Result<i128, String> {
+    // `usd_text` writes this form for amounts that are too large for `Decimal`.
+    if let Some(Ok(pico @ 0..)) = text.strip_suffix("e-12").map(str::parse::<i128>) {
+        return Ok(pico);
+    }
     let amount = decimal(text).map_err(|error| format!("{text:?} is no amount: {error}"))?;
     let amount = amount.normalize();
     if amount.is_sign_negative() {

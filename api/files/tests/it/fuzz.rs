@@ -130,6 +130,14 @@ fn stored_text_that_looks_like_a_variable_stays_text() {
     assert_eq!(records(&to_yaml(&stored, SecretPlaceholder::Variables).unwrap()), stored);
 }
 
+#[test]
+fn very_large_amount_is_read_as_it_was_written() {
+    let role = |amount: &str| format!("roles: [{{id: r, constraints: {{cost_limit_daily: '{amount}'}}}}]");
+    let stored = records(&role("999999999999999999999992.50"));
+    assert_eq!(records(&to_yaml(&stored, SecretPlaceholder::Nothing).unwrap()), stored);
+    assert!(faults(&role("-1e-12")).contains("negative"));
+}
+
 /// A reader that keeps the last of two equal keys drops a deny without a word: opena2a-org/secretless-ai#140.
 #[test]
 fn key_that_is_there_twice_is_refused() {
