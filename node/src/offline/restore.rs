@@ -6,7 +6,7 @@ use anyhow::{Context as _, bail, ensure};
 use clap::{Args, ValueEnum};
 use only1mcp_consensus::offline::{InstalledImage, plant};
 use only1mcp_consensus::{Stores, inspect};
-use only1mcp_domain::command::{AdoptKeys, Command, EpochCause, Restored, Secret32};
+use only1mcp_domain::command::{Command, EpochCause, Restored, Secret32};
 use only1mcp_domain::ids::Digest;
 use only1mcp_domain::limits;
 use only1mcp_keys::{RecoveryKey, generation_check};
@@ -110,7 +110,7 @@ pub async fn restore(args: &RestoreArgs) -> anyhow::Result<()> {
     let mut adoption = Vec::new();
     if let Some((table, key)) = &table {
         stores::keep_generation(&config, &directory, table.generation, key).await?;
-        adoption = table.adoption()?;
+        adoption.extend(table.adoption()?.into_iter().map(|part| Command::AdoptKeys(Box::new(part))));
     }
     let stores = stores::open(&directory, keys.as_ref())?;
     // The journal is created empty here, because a missing journal would count as lost.
@@ -125,6 +125,7 @@ pub async fn restore(args: &RestoreArgs) -> anyhow::Result<()> {
             "the key table has generation {found}, but the backup needs {needed} or later: use a newer table, an older \
              backup, or omit --key-table and lose the personal data (INVALID)"
         );
+        adoption.extend(purges(table, &planted.state));
     }
     let (engine, files) = (stores.engine.clone(), stores.segments.clone());
     let state = begin(&config, stores, &planted, &manifest, adoption).await?;
@@ -188,12 +189,29 @@ fn table(args: &RestoreArgs) -> anyhow::Result<Option<(KeyTable, Key32)>> {
     Ok(Some((table, key)))
 }
 
+/// Returns the commands that repeat the purges since the backup. Warns of those that its feature level does not allow.
+fn purges(table: &KeyTable, backup: &only1mcp_domain::State) -> Vec<Command> {
+    let mut commands = Vec::new();
+    for tenant in table.purged_since(backup) {
+        if backup.feature_level() >= limits::FEATURE_LEVEL_SUCCESSION {
+            print::progress(format!("tenant {tenant} was purged after the backup, and is purged again"));
+            commands.push(Command::PurgeTenant { tenant });
+        } else {
+            print::progress(format!(
+                "warning: tenant {tenant} was purged after the backup, whose feature level is too low to repeat \
+                 that: close and purge it before you admit traffic (FEATURE_LEVEL_LOW)"
+            ));
+        }
+    }
+    commands
+}
+
 async fn begin(
     config: &NodeConfig,
     stores: Stores,
     planted: &InstalledImage,
     manifest: &Manifest,
-    adoption: Vec<AdoptKeys>,
+    adoption: Vec<Command>,
 ) -> anyhow::Result<std::sync::Arc<only1mcp_domain::State>> {
     let cause = EpochCause::Restored(Box::new(Restored {
         cluster_id: Digest(HostEntropy.bytes()),
@@ -201,9 +219,8 @@ async fn begin(
         node: registration(config),
         backup: manifest.digest()?,
     }));
-    let further = adoption.into_iter().map(|part| Command::AdoptKeys(Box::new(part))).collect();
     // Without a signing key: the node makes one at its first start, and announces it to the cluster then.
-    single_node::begin_epoch(config, stores, planted.node, &planted.state, cause, further, None).await
+    single_node::begin_epoch(config, stores, planted.node, &planted.state, cause, adoption, None).await
 }
 
 /// Opens the data directory, after removing what an interrupted restore left in it.

@@ -218,3 +218,39 @@ async fn extended_recovered_node_reads_personal_data_again() {
     })
     .await;
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn extended_purged_tenant_does_not_return_with_an_older_backup() {
+    let mut cluster = Cluster::start_at(12_300, &[], &[]).await;
+    cluster.ctl(1, &["tenant", "create", "gone", "--name", NAME]).await;
+    let [at, config, private, public] = ["backup", "node-1.yaml", "recovery.key", "recovery.pub"]
+        .map(|name| cluster.path(name).to_str().unwrap().to_owned());
+    cluster.ctl(1, &["backup", "create", "--to", &at, "--keys", &config]).await;
+    let (made, output) = run(&["keys", "recovery-init", "--private", &private, "--public", &public]).await;
+    assert!(made, "{output}");
+    cluster.ctl(1, &["tenant", "close", "gone", "--wait"]).await;
+    cluster.ctl(1, &["tenant", "purge", "gone", "--yes", "--wait"]).await;
+    let table = key_table(&cluster, "keys.json").await;
+
+    for number in 1..=3 {
+        cluster.kill(number);
+    }
+    std::fs::remove_dir_all(cluster.path("node-1")).unwrap();
+    let (restored, output) = run(&[
+        "restore",
+        "--from",
+        &at,
+        "--config",
+        &config,
+        "--key-table",
+        &table,
+        "--recovery-private",
+        &private,
+    ])
+    .await;
+    assert!(restored, "{output}");
+    cluster.restart(1).await;
+    let is_done = async || cluster.ctl(1, &["tenant", "show", "gone"]).await["purge"] == "done";
+    eventually("the tenant is purged again", is_done).await;
+    assert!(!export(&cluster, 1).await.contains(NAME));
+}

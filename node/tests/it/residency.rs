@@ -107,6 +107,18 @@ async fn free_text_stays_in_the_region(cluster: &Cluster) {
         assert_eq!(found, [is_inside, is_inside, !is_inside], "{events}");
     }
     cluster.ctl(3, &["subject", "release", "edel", "--tenant", "resident"]).await;
+
+    // The longest label, whose ciphertext is longer than the bound.
+    let label = "x".repeat(only1mcp_domain::limits::LABEL_BYTES_MAX);
+    let create =
+        ["key", "create", "--principal", "edel", "--tenant", "resident", "--wait", "--label", &label];
+    let output = cluster.try_ctl(3, &cluster.root_key(), &create).await.unwrap_err();
+    assert!(output.contains("WRONG_REGION"), "{output}");
+    cluster.ctl(1, &create).await;
+    for (node, is_inside) in [(2, true), (3, false)] {
+        let keys = cluster.ctl(node, &["key", "list", "--tenant", "resident"]).await.to_string();
+        assert_eq!([keys.contains(&label), keys.contains("[sealed:eu]")], [is_inside, !is_inside], "{keys}");
+    }
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -1,11 +1,16 @@
 //! The keys of stored totals.
 //!
-//! A key is the day since the Unix epoch (4 bytes, big-endian), a slot (1 byte: the hour, or a constant below), and 19
-//! bytes of a MAC over the tenant, the layer and the first position covered. So obsolete totals are found without
-//! reading them, and a file name does not reveal its tenant. The MAC's key changes when a cluster is restored, as its history may.
+//! A key is the day since the Unix epoch (4 bytes, big-endian), a slot (1 byte: the hour, or a constant below), 6 bytes
+//! of a MAC over the tenant, and 13 bytes of a MAC over the tenant, the layer and the first position covered.
+//! So obsolete totals and those of purged tenants are found without reading them,
+//! and a file name does not reveal its tenant. The MAC's key changes when a cluster is restored, as its history may.
 //! The slots 64 to 88 belong to the call summaries of `api/admin`, which deletes its own files.
 
+use std::collections::BTreeSet;
+
+use only1mcp_domain::command::Secret32;
 use only1mcp_domain::cost::CostPosition;
+use only1mcp_domain::ids::TenantId;
 use only1mcp_domain::limits::SQL_COLUMN_DAYS;
 use only1mcp_domain::secret::mac;
 use only1mcp_domain::state::State;
@@ -76,8 +81,35 @@ impl<S> CostHistory<'_, S> {
 
     fn key(&self, day: u32, slot: u8, name: &str) -> TotalsKey {
         let digest = mac(&self.secret, &format!("only1mcp cost totals\n{}\n{name}", self.tenant));
-        let mut bytes = day.to_be_bytes().into_iter().chain([slot]).chain(digest.0);
+        let tag = tenant_tag(&self.secret, self.tenant);
+        let mut bytes = day.to_be_bytes().into_iter().chain([slot]).chain(tag).chain(digest.0);
         std::array::from_fn(|_| bytes.next().unwrap_or_default())
+    }
+}
+
+type TenantTag = [u8; 6];
+
+fn tenant_tag(secret: &Secret32, tenant: &TenantId) -> TenantTag {
+    let digest = mac(secret, &format!("only1mcp owner of cost totals\n{tenant}"));
+    digest.0.first_chunk().copied().unwrap_or_default()
+}
+
+/// The tenants that may have files: all that are not purged.
+pub struct FileOwners(BTreeSet<TenantTag>);
+
+impl FileOwners {
+    /// Returns `None` before the cluster is formed.
+    pub fn of(state: &State) -> Option<Self> {
+        let secret = &state.cluster.as_ref()?.session_key;
+        let tenants = state.tenants.keys().filter(|id| state.purge_of(id).is_none());
+        Some(Self(tenants.map(|id| tenant_tag(secret, id)).collect()))
+    }
+
+    /// Whether the file belongs to none of them. That includes files whose keys have an older layout.
+    pub fn is_orphan(&self, key: &TotalsKey) -> bool {
+        let [_, _, _, _, slot, rest @ ..] = *key;
+        let tag: Option<&TenantTag> = rest.first_chunk();
+        matches!(slot, ..=TODAY | CURSOR) && tag.is_some_and(|tag| !self.0.contains(tag))
     }
 }
 

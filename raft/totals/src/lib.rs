@@ -32,7 +32,7 @@ pub use cache::ReportCache;
 pub use dimension::{Attribute, Dimension, principal_key, request_type};
 pub use groups::{Groups, Listing};
 pub use history::{Bounds, CostHistory, Scan, Source};
-pub use key::{Lifetime, TotalsKey, is_obsolete};
+pub use key::{FileOwners, Lifetime, TotalsKey, is_obsolete};
 pub use page::{RecordPage, Selection};
 pub use report::{Query, Report};
 pub use span::{DAY_MS, HOUR_MS, first_position, round_down};

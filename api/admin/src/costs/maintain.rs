@@ -8,7 +8,7 @@ use only1mcp_domain::time::TimestampMs;
 use only1mcp_tables::costs::CostScan;
 use only1mcp_tables::protocol::Scan;
 use only1mcp_totals::{
-    CostHistory, DAY_MS, HOUR_MS, Lane, Source, TotalsError, TotalsKey, is_obsolete, round_down,
+    CostHistory, DAY_MS, FileOwners, HOUR_MS, Lane, Source, TotalsError, TotalsKey, is_obsolete, round_down,
 };
 use tokio::time::{Duration, Instant, sleep};
 
@@ -43,12 +43,14 @@ pub async fn maintain_cost_totals(ports: Ports) {
     }
 }
 
-/// The hour of log time, the watermark of expired records, and the number of dashboards. There is new work when one changes.
-type Target = (u64, TimestampMs, usize);
+/// The hour of log time, the watermark of expired records, and the numbers of dashboards and purged tenants.
+/// There is new work when one changes.
+type Target = (u64, TimestampMs, usize, usize);
 
 fn target(ports: &Ports) -> Target {
     let state = ports.cluster.view().state;
-    (state.log_time.0 / HOUR_MS, state.retention.costs_expired_before, state.plain.dashboards.len())
+    let purged = state.purged_tenants().count();
+    (state.log_time.0 / HOUR_MS, state.retention.costs_expired_before, state.plain.dashboards.len(), purged)
 }
 
 /// Builds recent totals, and then older ones until the target changes. Tenants take turns, one day each.
@@ -61,6 +63,9 @@ async fn run_round(ports: &Ports, began: Target) -> Result<(), Failure> {
         while let Some(tenant) =
             pending.pop_front().filter(|_| lane == Lane::Recent || target(ports) == began)
         {
+            if ports.cluster.view().state.purge_of(&tenant).is_some() {
+                continue;
+            }
             let history = CostHistory::new(&source, &ports.cluster.view().state, &tenant);
             match history.build_ahead(lane, ports.cluster.costs_archived_until()).await {
                 Ok(true) => pending.push_back(tenant.clone()),
@@ -90,14 +95,18 @@ async fn prepare_dashboards(ports: &Ports, source: &PacedSource<'_>) -> Result<(
     Ok(())
 }
 
-/// Removes obsolete totals, and checks a different part of the others each hour. Damaged ones must go even if no report
-/// reads them, because they keep old data keys in use.
+/// Removes obsolete totals and those of purged tenants, and checks a different part of the others each hour.
+/// Damaged ones must go even if no report reads them, because they keep old data keys in use.
 async fn remove_unusable(ports: &Ports, hour: u64) -> Result<(), String> {
     let keys = ports.totals.keys().await?;
     let state = ports.cluster.view().state;
+    let Some(owners) = FileOwners::of(&state) else { return Ok(()) };
     for (position, key) in (0..).zip(keys) {
         let is_checked = position % CHECKED_WITHIN_HOURS == hour % CHECKED_WITHIN_HOURS;
-        if is_obsolete(&key, &state) || (is_checked && ports.totals.read(key).await.is_err()) {
+        if owners.is_orphan(&key)
+            || is_obsolete(&key, &state)
+            || (is_checked && ports.totals.read(key).await.is_err())
+        {
             ports.totals.remove(key).await?;
         }
     }

@@ -513,6 +513,9 @@ impl Applier {
         for (tenant, changed) in changed {
             // The work of a lint is bounded for each tenant, but a request can name many.
             if Instant::now() >= self.call.deadline {
+                // It comes first, so that the bound on warnings cannot drop it.
+                warnings.insert(0, format!("tenant {tenant} and those after it were not checked for warnings before the deadline: \
+                         run `only1mcp ctl policy lint` for each"));
                 break;
             }
             // Permission to change records does not imply permission to read the others.

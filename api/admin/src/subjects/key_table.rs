@@ -1,4 +1,4 @@
-//! Reads the key table in pages: persons' keys, wrapped by the current generation, and the list of erased persons. Like
+//! Reads the key table in pages: persons' keys, wrapped by the current generation, erased persons and purged tenants. Like
 //! a backup, the reading is recorded in the audit trail before the first page is sent.
 
 use std::ops::Bound;
@@ -48,12 +48,15 @@ pub(crate) async fn page(
             break;
         }
     }
+    let is_last = next_page_token.is_empty();
+    let purged = state.purged_tenants().filter(|_| is_last).filter_map(|id| state.tenants.get(id));
     Ok(pb::ReadKeyTableResponse {
         generation: copy.generation,
         check: state.erasure.check.map(|check| check.0.to_vec()).unwrap_or_default().into(),
         wrapped_generation: copy.wrapped.into(),
         keys,
         erased,
+        purged_tenants: purged.map(|one| (one.value.id.to_string(), one.value.created_at.0)).collect(),
         next_page_token,
         cluster_id: state.cluster.as_ref().map(|cluster| cluster.id.0.to_vec()).unwrap_or_default().into(),
     })

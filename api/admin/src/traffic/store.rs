@@ -57,6 +57,8 @@ pub(super) struct Store<'a> {
     /// It changes when a cluster is restored, as its history may.
     secret: Secret32,
     formed_at_ms: u64,
+    /// The ids of the purged tenants, which get no summaries.
+    purged: BTreeSet<String>,
     pub(super) today: u64,
     /// Older summaries are deleted, so that none outlives its audit events.
     pub(super) first_day: u64,
@@ -71,6 +73,7 @@ impl<'a> Store<'a> {
             files,
             secret: state.cluster.as_ref().map_or(Secret32([0; 32]), |cluster| cluster.session_key.clone()),
             formed_at_ms: system.map_or(u64::MAX, |system| system.value.created_at.0),
+            purged: state.purged_tenants().map(ToString::to_string).collect(),
             today,
             first_day: (today + 1).saturating_sub(days_kept),
         }
@@ -101,10 +104,14 @@ impl<'a> Store<'a> {
         if !self.has_files(slice) {
             return Ok(());
         }
+        let mut manifest = Manifest::default();
         for (tenant, summary) in summaries {
+            if self.purged.contains(tenant.as_str()) {
+                continue;
+            }
+            manifest.tenants.push(tenant.to_string());
             self.files.write(self.key(slice, tenant.as_str()), summary.encode_to_vec()).await?;
         }
-        let manifest = Manifest { tenants: summaries.keys().map(ToString::to_string).collect() };
         self.files.write(self.key(slice, MANIFEST), manifest.encode_to_vec()).await
     }
 
@@ -145,7 +152,8 @@ impl<'a> Store<'a> {
         Some(sum)
     }
 
-    /// Deletes the summaries that are too old, and returns the slices before `hour` that have none, the newest first.
+    /// Deletes the summaries that are too old or belong to purged tenants. Returns the slices before `hour` that have
+    /// none, the newest first.
     pub(super) async fn sweep(&self, hour: u64) -> Result<Vec<Slice>, String> {
         let keys = BTreeSet::from_iter(self.files.keys().await?);
         for key in &keys {
@@ -154,10 +162,27 @@ impl<'a> Store<'a> {
             }
         }
         let hours = (self.yesterday() * 24..hour).rev().map(Slice::Hour);
-        let slices = hours.chain((self.first_day..hour / 24).rev().map(Slice::Day));
-        Ok(slices
-            .filter(|slice| self.has_files(*slice) && !keys.contains(&self.key(*slice, MANIFEST)))
-            .collect())
+        let mut slices: Vec<Slice> = hours.chain((self.first_day..hour / 24).rev().map(Slice::Day)).collect();
+        for slice in &slices {
+            self.remove_purged(*slice, &keys).await?;
+        }
+        slices.retain(|slice| self.has_files(*slice) && !keys.contains(&self.key(*slice, MANIFEST)));
+        Ok(slices)
+    }
+
+    async fn remove_purged(&self, slice: Slice, stored: &BTreeSet<TotalsKey>) -> Result<(), String> {
+        let mut keys: Vec<TotalsKey> = self.purged.iter().map(|tenant| self.key(slice, tenant)).collect();
+        keys.retain(|key| stored.contains(key));
+        if keys.is_empty() {
+            return Ok(());
+        }
+        // The files go first, because a node that is low on disk space cannot write the manifest.
+        for key in keys {
+            self.files.remove(key).await?;
+        }
+        let Some(mut manifest) = self.read::<Manifest>(slice, MANIFEST).await else { return Ok(()) };
+        manifest.tenants.retain(|tenant| !self.purged.contains(tenant));
+        self.files.write(self.key(slice, MANIFEST), manifest.encode_to_vec()).await
     }
 
     fn is_obsolete(&self, key: &TotalsKey) -> bool {

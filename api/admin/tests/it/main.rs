@@ -38,6 +38,7 @@ mod policy;
 mod prices;
 mod privacy;
 mod proofs;
+mod purged_files;
 mod questions;
 mod raw;
 mod records;

@@ -5,6 +5,7 @@
 //! The table is a JSON file. It holds persons' keys, wrapped by the key of a generation, and that key, wrapped for a
 //! recovery key.
 
+use std::collections::BTreeMap;
 use std::io::Write as _;
 use std::path::Path;
 
@@ -13,6 +14,7 @@ use only1mcp_domain::command::AdoptKeys;
 use only1mcp_domain::ids::{Digest, PrincipalId, SubjectKeyId, TenantId};
 use only1mcp_domain::limits;
 use only1mcp_domain::model::{Erased, SubjectKey, WrappedKey};
+use only1mcp_domain::state::State;
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_proto::admin as pb;
 use only1mcp_proto::codec;
@@ -36,6 +38,9 @@ pub struct KeyTable {
     wrapped_generation: String,
     keys: Vec<Key>,
     erased: Vec<ErasedSubject>,
+    /// Each with the time of its creation, so that another cluster's table purges no tenant of the same name.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    purged_tenants: BTreeMap<String, u64>,
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -111,6 +116,16 @@ impl KeyTable {
         Ok(parts)
     }
 
+    /// Returns the tenants of a backup's state that were purged after it.
+    pub fn purged_since(&self, backup: &State) -> Vec<TenantId> {
+        let tenants = backup.tenants.values().map(|record| &record.value);
+        tenants
+            .filter(|one| self.purged_tenants.get(one.id.as_str()) == Some(&one.created_at.0))
+            .filter(|one| backup.purge_of(&one.id).is_none())
+            .map(|one| one.id.clone())
+            .collect()
+    }
+
     fn part(&self) -> anyhow::Result<AdoptKeys> {
         let check = self.check()?;
         Ok(AdoptKeys { generation: self.generation, check, keys: Vec::new(), erased: Vec::new() })
@@ -162,10 +177,12 @@ pub(super) async fn fetch(
             wrapped_generation: hex(&page.wrapped_generation),
             keys: Vec::new(),
             erased: Vec::new(),
+            purged_tenants: BTreeMap::new(),
         });
         if so_far.generation != page.generation || so_far.check != hex(&page.check) {
             bail!("another generation began while the table was read: try again");
         }
+        so_far.purged_tenants.extend(page.purged_tenants);
         for key in page.keys {
             let wrapped = key.key.context("the server's answer is incomplete")?;
             so_far.keys.push(Key {
@@ -218,6 +235,7 @@ mod tests {
             wrapped_generation: "ef".repeat(4),
             keys: vec![key("0a"), key("0b")],
             erased: vec![ErasedSubject { unrecoverable_since_ms: None, ..gone.clone() }, gone],
+            purged_tenants: BTreeMap::new(),
         }
     }
 

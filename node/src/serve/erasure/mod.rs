@@ -9,6 +9,7 @@
 mod caller_texts;
 mod encryptable;
 mod generations;
+mod key_labels;
 mod keys;
 mod peers;
 mod port;

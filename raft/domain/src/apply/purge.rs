@@ -11,7 +11,7 @@ use crate::apply::records::{EachKind, Key as _, Kind};
 use crate::apply::validate::{Check, ensure};
 use crate::apply::{past, subject};
 use crate::audit::Severity;
-use crate::command::Command;
+use crate::command::{Actor, Command, Via};
 use crate::ids::{AuditIndex, PrincipalId, TenantId};
 use crate::limits;
 use crate::lookup::records_of_tenant;
@@ -28,15 +28,26 @@ const STEP_MS: u64 = 250;
 /// The tenants whose events are dropped together. A drop lists them in its row.
 const TENANTS_PER_DROP: usize = 16;
 
+/// Whether a restore repeats a purge that its key table lists. The tenant was closed and its holds were released after
+/// the backup, so neither is required again.
+pub(super) fn is_by_restore(state: &State, actor: &Actor) -> bool {
+    actor.via == Via::LocalSocket && state.feature_level() >= limits::FEATURE_LEVEL_SUCCESSION
+}
+
 pub(super) fn begin(change: &mut Change<'_>, id: &TenantId) -> Result<Report, Rejection> {
     let is_supported = change.state.feature_level() >= limits::FEATURE_LEVEL_AUTHORITY;
     ensure(is_supported, "feature_level", "is below 25, which a purge needs")?;
     let is_closed = tenant::find(change.state, id)?.value.status == TenantStatus::Closed;
-    ensure(is_closed, "tenant", "is not closed: close it first")?;
+    let is_repeated = is_by_restore(change.state, change.actor());
+    ensure(is_closed || is_repeated, "tenant", "is not closed: close it first")?;
     if change.state.purge_of(id).is_some() {
         return Ok(Report::silent());
     }
-    check_not_held(change.state, id)?;
+    if !is_repeated {
+        check_not_held(change.state, id)?;
+    } else if !is_closed {
+        tenant::set_status(change, id, TenantStatus::Closed, None).map(drop)?;
+    }
     set_stage(change, id, Purge::Records { last_erased: None });
     let persons = change.state.lookup.subjects_in.get(id).copied().unwrap_or(0);
     Ok(Report::changed(None, None).detail("persons", persons.to_string()).severity(Severity::Critical))
@@ -183,6 +194,11 @@ impl State {
     /// Returns the stage of the tenant's purge; `None` if none has begun.
     pub fn purge_of(&self, tenant: &TenantId) -> Option<&Purge> {
         self.tenant_retention.get(tenant)?.purge.as_ref()
+    }
+
+    /// Returns the tenants whose purge has begun or is done.
+    pub fn purged_tenants(&self) -> impl Iterator<Item = &TenantId> {
+        self.tenant_retention.iter().filter(|(_, own)| own.purge.is_some()).map(|(id, _)| id)
     }
 
     /// Returns the next purged tenants whose events have to be dropped, each with the last event to look at.

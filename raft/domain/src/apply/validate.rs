@@ -68,6 +68,14 @@ pub(super) fn with_erasable_parts(state: &State, field: &str, value: &str, max: 
     text(field, value, max.max(erasable::cut(state.feature_level(), value, max).len()))
 }
 
+/// Checks the label of an API key, which the proposer encrypts from feature level 27.
+pub(super) fn key_label(state: &State, label: &str) -> Check {
+    if state.feature_level() < limits::FEATURE_LEVEL_SUCCESSION {
+        return text("label", label, limits::LABEL_BYTES_MAX);
+    }
+    erasable_text(state, "label", label, limits::LABEL_BYTES_MAX)
+}
+
 /// Checks the reason for a request, which must not be empty.
 pub(super) fn stated_reason(state: &State, value: &str, max: usize) -> Check {
     ensure(!value.is_empty(), "reason", "is empty")?;

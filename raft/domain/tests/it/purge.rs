@@ -82,3 +82,18 @@ fn large_purge_takes_several_entries_and_leaves_other_tenants_alone() {
     assert!(state.subjects.iter().all(|((tenant, _), one)| one.erased.is_some() == (*tenant == acme)));
     assert_eq!((state.principals.len(), state.api_keys.len(), state.upstreams.len()), (1, 1, 0));
 }
+
+#[test]
+fn restore_closes_and_purges_a_held_tenant_from_the_feature_level() {
+    let refused = world(FEATURE_LEVEL_SUCCESSION - 1).submit(&local(), purge()).outcome;
+    assert_eq!(refused.unwrap_err().code(), "FORBIDDEN");
+
+    let (mut world, acme) = (world(FEATURE_LEVEL_SUCCESSION), tenant_id("acme"));
+    world.must(hold("a case"));
+    assert!(world.refused(purge()).to_string().contains("close it first"));
+    assert!(world.submit(&local(), Command::PurgeTenant { tenant: tenant_id("system") }).outcome.is_err());
+    world.submit(&local(), purge()).outcome.unwrap();
+    world.assert_mirrored();
+    assert_eq!(world.state.tenants.get(&acme).unwrap().value.status, TenantStatus::Closed);
+    assert!(world.state.purged_tenants().eq([&acme]) && world.state.upstreams.is_empty());
+}

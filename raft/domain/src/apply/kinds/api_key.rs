@@ -12,7 +12,7 @@ use crate::apply::kinds::tenant::{already_exists, ensure_open, not_found};
 use crate::apply::kinds::{attribution, exposure};
 use crate::apply::people::{ending, own_key, run_as};
 use crate::apply::records::{self, CountBound, Kind, WriteMode, sum, texts};
-use crate::apply::validate::{Check, at_most, distinct, ensure, invalid, list, text};
+use crate::apply::validate::{Check, at_most, distinct, ensure, invalid, key_label, list};
 use crate::audit::{EventKind, Severity};
 use crate::ids::{ApiKeyId, PrincipalId, TenantId};
 use crate::limits;
@@ -119,7 +119,7 @@ impl Kind for ApiKey {
         if state.api_keys.contains_key(&self.id) {
             return Err(already_exists("api key", self.id.as_str()));
         }
-        text("label", &self.label, limits::LABEL_BYTES_MAX)?;
+        key_label(state, &self.label)?;
         ensure(!is_past(self.expires_at, state.log_time), "expires_at", "is in the past")?;
         ensure(self.revoked_at.is_none(), "revoked_at", "is set on a new key")?;
         ensure(self.last_used_at.is_none(), "last_used_at", "is set on a new key")?;

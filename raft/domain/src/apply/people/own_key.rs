@@ -5,7 +5,7 @@
 
 use crate::apply::audit::Report;
 use crate::apply::change::Change;
-use crate::apply::validate::{at_most, ensure, filled};
+use crate::apply::validate::{at_most, ensure, key_label};
 use crate::limits;
 use crate::model::{ApiKey, PrincipalKind, Protocol, SelfService};
 use crate::outcome::Rejection;
@@ -108,7 +108,8 @@ pub(in crate::apply) fn accept(change: &Change<'_>, key: &ApiKey) -> Result<ApiK
     let caller = CallerId { tenant: &actor.tenant, principal: &actor.principal, key: actor.key.as_ref() };
     // The proposer's estimate of log time can be slightly ahead.
     let terms = change.state.own_key_terms(caller, change.now().max(key.created_at))?;
-    filled("label", key.label.trim(), limits::LABEL_BYTES_MAX)?;
+    ensure(!key.label.trim().is_empty(), "label", "is empty")?;
+    key_label(change.state, key.label.trim())?;
     ensure(
         key.expires_at.is_some_and(|at| at <= terms.expires_at_max),
         "ttl",
