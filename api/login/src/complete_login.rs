@@ -191,7 +191,17 @@ impl LoginStore {
     /// Ends a login, in the person's name.
     pub(crate) async fn end(&self, key: &ApiKey, visit: &HttpRequest) -> Result<(), Answer> {
         let revoke = Command::RevokeApiKey { tenant: key.tenant.clone(), key: key.id.clone() };
-        match self.port.propose(self.entry_by(key, visit, revoke)).await {
+        self.propose_ending(self.entry_by(key, visit, revoke)).await
+    }
+
+    /// Ends the console sessions of API keys, and the external tokens, of the login's user.
+    pub(crate) async fn end_sessions(&self, key: &ApiKey, visit: &HttpRequest) -> Result<(), Answer> {
+        let end = Command::EndSessions { tenant: key.tenant.clone(), principal: key.principal.clone() };
+        self.propose_ending(self.entry_by(key, visit, end)).await
+    }
+
+    async fn propose_ending(&self, entry: Entry) -> Result<(), Answer> {
+        match self.port.propose(entry).await {
             // It had ended already.
             Ok(_) | Err(ProposalError::Rejected(_)) => Ok(()),
             Err(ProposalError::Unavailable(why)) => Err(later(&why)),

@@ -106,6 +106,9 @@ fn write(command: &Command) -> Kind {
         Command::Approval(change) => Kind::Approval((&**change).into()),
         Command::KeepTokens(change) => Kind::KeepTokens((&**change).into()),
         Command::Prove(proof) => Kind::Prove((&**proof).into()),
+        Command::EndSessions { tenant, principal } => {
+            Kind::EndSessions(log::EndSessions { tenant: tenant.to_wire(), principal: principal.to_wire() })
+        }
         Command::ResetCredential(reset) => Kind::ResetCredential(reset.into()),
         Command::Provision(change) => Kind::Provision((&**change).into()),
         Command::Record(RecordCommand::PutRole { role, if_revision }) => {
@@ -280,6 +283,10 @@ impl TryFrom<log::Command> for Command {
             Kind::Approval(c) => Self::Approval(Box::new(c.try_into()?)),
             Kind::KeepTokens(c) => Self::KeepTokens(Box::new(c.try_into()?)),
             Kind::Prove(c) => Self::Prove(Box::new(c.try_into()?)),
+            Kind::EndSessions(c) => Self::EndSessions {
+                tenant: text("EndSessions.tenant", &c.tenant)?,
+                principal: text("EndSessions.principal", &c.principal)?,
+            },
             Kind::ResetCredential(c) => Self::ResetCredential(c.try_into()?),
             Kind::Provision(c) => Self::Provision(Box::new(c.try_into()?)),
             Kind::PutWebhook(c) => Self::Record(RecordCommand::PutWebhook {

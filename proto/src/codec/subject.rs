@@ -160,6 +160,7 @@ pub(super) fn write_subject(
         sessions_ended_at_ms: subject.sessions_ended_at.map(|at| at.0),
         login_groups: subject.login_groups.clone(),
         is_match_unconfirmed: subject.is_match_unconfirmed,
+        earlier_holders: subject.earlier_holders,
     }
 }
 
@@ -175,6 +176,7 @@ pub(super) fn read_subject(wire: log::SubjectRow) -> Decoded<RowValue> {
             sessions_ended_at: wire.sessions_ended_at_ms.map(TimestampMs),
             login_groups: wire.login_groups,
             is_match_unconfirmed: wire.is_match_unconfirmed,
+            earlier_holders: wire.earlier_holders,
         },
     })
 }

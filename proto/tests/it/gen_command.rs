@@ -106,6 +106,9 @@ impl Gen {
         entries.push(self.close_month_entry());
         entries.push(self.review_entry());
         entries.push(self.check_report_entry());
+        let mut separate = self.separate(270);
+        let (tenant, principal) = (separate.tenant_id(), separate.principal_id());
+        entries.push(separate.entry(Command::EndSessions { tenant, principal }));
         entries
     }
 

@@ -34,3 +34,14 @@ fn subject_with_logins_keeps_its_bytes() {
     let stored = golden("row.subject_logins.v1.hex", &encode_row(&row));
     assert_eq!(decode_row(row.key().table().unwrap(), &stored).unwrap(), row);
 }
+
+#[test]
+fn reused_subject_keeps_its_bytes() {
+    let row = RowValue::Subject {
+        tenant: TenantId::new("acme").unwrap(),
+        principal: PrincipalId::new("ann").unwrap(),
+        subject: Subject { earlier_holders: 2, ..Subject::default() },
+    };
+    let stored = golden("row.reused_subject.v1.hex", &encode_row(&row));
+    assert_eq!(decode_row(row.key().table().unwrap(), &stored).unwrap(), row);
+}

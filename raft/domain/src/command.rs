@@ -215,6 +215,11 @@ pub enum Command {
     Prove(Box<Proof>),
     ResetCredential(Reset),
     Provision(Box<Provision>),
+    /// Ends a principal's console sessions of API keys, and its external tokens. Feature level 27.
+    EndSessions {
+        tenant: TenantId,
+        principal: PrincipalId,
+    },
 
     // apply/kinds/tool_pin.rs and upstream_login.rs; feature level 14
     RecordTools(ToolObservation),

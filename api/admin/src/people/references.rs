@@ -41,7 +41,8 @@ pub(super) fn visit(message: &mut dyn Any, to: &mut dyn Visitor) {
         GetPrincipalRequest | ListKeysRequest | ListGrantsRequest | ListApprovalsRequest | GetSubjectRequest
             | ExportSubjectRequest | ListGroupsRequest:
             |request| to.name(&request.tenant, &mut request.principal, Lookup);
-        DeletePrincipalRequest | CreateKeyRequest | ResetCredentialRequest | RunAsRequest | EraseSubjectRequest | HoldSubjectRequest:
+        DeletePrincipalRequest | CreateKeyRequest | ResetCredentialRequest | RunAsRequest | EraseSubjectRequest | HoldSubjectRequest
+            | EndSessionsRequest:
             |request| to.name(&request.tenant, &mut request.principal, Existing);
         CreatePrincipalRequest: |request| request.principal.iter_mut().for_each(|one| to.definition(one, false));
         UpdatePrincipalRequest: |request| request.principal.iter_mut().for_each(|one| to.name(&one.tenant, &mut one.id, Existing));
@@ -79,7 +80,7 @@ pub(super) fn as_write(message: &dyn Any) -> Option<&dyn Write> {
     first! {
         DeletePrincipalRequest CreateKeyRequest ResetCredentialRequest RunAsRequest EraseSubjectRequest HoldSubjectRequest
         CreatePrincipalRequest UpdatePrincipalRequest CreateGrantRequest RevokeGrantRequest PutDenyRequest
-        PutRestrictionRequest PutBudgetRequest ForceCloseRequest DeleteRecordRequest ApplyRequest
+        PutRestrictionRequest PutBudgetRequest ForceCloseRequest DeleteRecordRequest ApplyRequest EndSessionsRequest
     }
 }
 

@@ -7,4 +7,5 @@ pub(crate) mod list;
 mod mail;
 pub(crate) mod reset;
 pub(crate) mod run_as;
+pub(crate) mod sessions;
 pub(crate) mod who_am_i;

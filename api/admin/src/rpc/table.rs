@@ -73,6 +73,7 @@ services! {
         // A caller's own key needs no permission.
         unary ROTATE_KEY: OwnKeyOr(UserModify) => principals::keys::rotate, secret(RotateKeyRequest key_id);
         unary REVOKE_KEY: OwnKeyOr(UserModify) => principals::keys::revoke, write(RevokeKeyRequest);
+        unary END_SESSIONS: OfCommand(UserModify) => principals::sessions::end, write(EndSessionsRequest);
         unary RESET_CREDENTIAL: InTenant(UserModify) => principals::reset::reset,
             write(ResetCredentialRequest);
         unary RUN_AS: InTenant(UserImpersonate) => principals::run_as::run_as, secret(RunAsRequest key_id);

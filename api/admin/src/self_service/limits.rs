@@ -58,7 +58,7 @@ impl Owner<'_> {
             Some(Dimension::Principal) => {
                 // A budget for some tools or teams concerns the caller once it has counted one of the caller's calls.
                 let always_applies = is_own || budget.scope == BudgetScope::default();
-                let found = read(account(self.principal.as_str()));
+                let found = read(account(&self.view.state.account_subject(self.tenant, self.principal)));
                 found
                     .filter(|(_, is_open)| always_applies || *is_open)
                     .map(|(limit, _)| limit)
@@ -94,10 +94,11 @@ impl Owner<'_> {
                 grant.role.clone(),
             )
         });
+        let holder = view.state.account_subject(tenant, principal);
         let mut found = Vec::new();
         for (limits, role) in of_roles.chain(of_grants) {
             let name = lookup::role(&view.state, tenant, &role).map_or("", |role| role.name.as_str());
-            let read = |limit| self.read(self.account(limit, principal.as_str()), name);
+            let read = |limit| self.read(self.account(limit, &holder), name);
             found.extend(limits.into_iter().filter_map(read).map(|(limit, _)| limit));
         }
         found

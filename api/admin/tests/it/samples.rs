@@ -122,6 +122,9 @@ pub fn sample(method: &str, tenant: &str) -> Vec<u8> {
         "Principals/RevokeKey" => pb::RevokeKeyRequest {
             tenant: t(), key_id: "k0000000000000000".into(), ..Default::default()
         },
+        "Principals/EndSessions" => pb::EndSessionsRequest {
+            tenant: t(), principal: "nobody".into(), ..Default::default()
+        },
         "Principals/ResetCredential" => pb::ResetCredentialRequest {
             tenant: t(), principal: "nobody".into(), ..Default::default()
         },

@@ -1,6 +1,7 @@
 //! The way of a person and its client, and how long each step may take.
 
 use http::StatusCode;
+use only1mcp_domain::model::Principal;
 
 use crate::world::{BACK, Client, ISSUER, SITE, World};
 
@@ -154,6 +155,15 @@ async fn provider_vouches_for_a_person_once() {
     let again = log_in(&good, "editor").await;
     assert!(again.text.contains("exists already"), "{}", again.text);
     assert_eq!(log_in(&vouch(ISSUER).await, "editor").await.status, StatusCode::OK);
+
+    let unused = vouch(ISSUER).await;
+    // The company signs by the host's clock, which has moved on.
+    world.pass_ms(120_000);
+    for enabled in [false, true] {
+        world.cluster.put(Principal { enabled, ..world.person() });
+    }
+    let ended = log_in(&unused, "editor").await;
+    assert!(ended.text.contains("before the user's sessions were ended"), "{}", ended.text);
 }
 
 #[tokio::test(start_paused = true)]

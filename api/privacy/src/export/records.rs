@@ -2,7 +2,7 @@
 
 use only1mcp_domain::audit::RetentionClass;
 use only1mcp_domain::ids::RecordId;
-use only1mcp_domain::ledger::{AccountKey, LimitId, limit_of_account, subject};
+use only1mcp_domain::ledger::{AccountKey, LimitId, limit_of_account};
 use only1mcp_domain::lookup::of_tenant;
 use only1mcp_domain::model::{AnyRecord, ApiKey, Confidential, Dimension, Measure, RetentionDays};
 use only1mcp_domain::money::PicoUsd;
@@ -202,7 +202,7 @@ impl Records<'_> {
     /// Returns the accounts that count the person's calls alone.
     fn usage(&self) -> Vec<Value> {
         let (state, Person { tenant, id, .. }) = (self.state, self.person);
-        let own = subject(id.as_str());
+        let own = state.account_subject(tenant, id);
         let is_own = |key: &AccountKey| match &key.limit {
             LimitId::Budget(budget) => {
                 state.budgets.get(&(tenant.clone(), budget.clone())).is_some_and(|found| {

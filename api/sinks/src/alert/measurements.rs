@@ -42,9 +42,10 @@ pub(super) async fn beyond(
                     && let Some(percent) = limit_of_account(&state, key)
                         .and_then(|limit| account.posted.saturating_mul(100).checked_div(limit.amount))
                     && percent >= alert.threshold.into()
+                    && let Some(subject) = state.current_budget_subject(key)
                 {
                     add(
-                        [key.tenant.as_str(), id.as_str(), &key.subject, ""],
+                        [key.tenant.as_str(), id.as_str(), subject, ""],
                         Some(u64::try_from(percent).unwrap_or(u64::MAX)),
                     );
                 }

@@ -6,6 +6,7 @@ use clap::{Args, Subcommand};
 use only1mcp_proto::admin as pb;
 use only1mcp_proto::model::TokenRule;
 use serde_json::{Value, json};
+use tonic::Code;
 
 use crate::client::session::Session;
 use crate::client::write::WriteArgs;
@@ -224,7 +225,23 @@ fn report_created(
     session.report_write(&sentence, answer.result, record)
 }
 
-/// Revokes a person's login sessions.
+/// Ends the sessions that have no key to revoke. Returns false if the cluster is too old for that.
+async fn end_sessions(session: &Session, request: pb::EndSessionsRequest) -> anyhow::Result<bool> {
+    match session.send(|| async { session.principals().end_sessions(request.clone()).await }).await {
+        Ok(_) => Ok(true),
+        Err(status)
+            if status.code() == Code::Unimplemented || status.message().contains("needs feature level") =>
+        {
+            eprintln!(
+                "warning: below feature level 27, console sessions of API keys continue: revoke those keys"
+            );
+            Ok(false)
+        }
+        Err(status) => Err(status.into()),
+    }
+}
+
+/// Ends a principal's logins, console sessions and external tokens.
 pub(crate) async fn end_logins(
     session: &Session,
     tenant: String,
@@ -238,14 +255,23 @@ pub(crate) async fn end_logins(
         .filter(|record| ["active", "waiting"].contains(&&*record.status))
         .filter_map(|record| record.key);
     let logins: Vec<String> = logins.filter(|key| key.login.is_some()).map(|key| key.id).collect();
+    // This comes first, because one of the logins may be the caller's.
+    let request = pb::EndSessionsRequest {
+        options: write.options(),
+        tenant: tenant.clone(),
+        principal: principal.clone(),
+    };
+    let sessions_ended = Box::pin(end_sessions(session, request)).await?;
     for (position, key_id) in logins.iter().enumerate() {
-        let write = if position == 0 { write } else { write.with_new_command_id() };
+        let write = if position == 0 && !sessions_ended { write } else { write.with_new_command_id() };
         let request =
             pb::RevokeKeyRequest { options: write.options(), tenant: tenant.clone(), key_id: key_id.clone() };
         session.send(|| async { session.principals().revoke_key(request.clone()).await }).await?;
     }
     let sentence = format!("{} logins of {principal} are ended", logins.len());
-    session.printer.done(&sentence, &json!({"principal": principal, "ended": logins}))
+    session
+        .printer
+        .done(&sentence, &json!({"principal": principal, "ended": logins, "sessions_ended": sessions_ended}))
 }
 
 async fn list(

@@ -54,7 +54,7 @@ pub(crate) enum Command {
         #[command(flatten)]
         write: ConditionalArgs,
     },
-    /// Revokes all login sessions of a person; their API keys remain valid.
+    /// Ends all logins and console sessions of a person; their API keys remain valid.
     Logout {
         #[command(flatten)]
         who: PrincipalRef,

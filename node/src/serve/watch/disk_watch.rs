@@ -77,6 +77,7 @@ pub fn is_allowed_when_disk_low(command: &Command) -> bool {
         Command::Record(RecordCommand::RevokeGrant { .. })
             | Command::RevokeApiKey { .. }
             | Command::RecoverAdmin { .. }
+            | Command::EndSessions { .. }
             | Command::ResetCredential(_)
             | Command::Record(RecordCommand::DeletePrincipal { .. })
             | Command::Record(RecordCommand::DeleteRole { .. })

@@ -26,6 +26,7 @@ async fn sessions_and_ports() {
     step!(steps, sessions::key_logs_in_and_leads_back_to_the_page(&cluster));
     step!(steps, sessions::cookies_are_secure_behind_a_tls_balancer(&cluster));
     step!(steps, sessions::revoked_key_ends_its_session(&cluster));
+    step!(steps, sessions::logout_of_a_principal_ends_the_session_of_its_key(&cluster));
     step!(steps, sessions::person_gets_a_login_that_can_be_ended(&cluster));
     step!(steps, sessions::idle_session_ends_despite_streams_and_fragments(&cluster));
     step!(steps, sessions::dev_links_log_in(&cluster));

@@ -70,6 +70,17 @@ pub async fn revoked_key_ends_its_session(cluster: &Cluster) {
     assert!(leads_to_login(&mut browser, "notice=ended").await);
 }
 
+pub async fn logout_of_a_principal_ends_the_session_of_its_key(cluster: &Cluster) {
+    cluster.ctl(1, &["principal", "create", "kim", "--tenant", "acme"]).await;
+    let created =
+        cluster.ctl(1, &["key", "create", "--tenant", "acme", "--principal", "kim", "--wait"]).await;
+    let key = created["key"].as_str().unwrap();
+    let mut browser = Browser::with_key(cluster, key).await;
+    cluster.ctl(2, &["principal", "logout", "kim", "--tenant", "acme", "--wait"]).await;
+    assert!(leads_to_login(&mut browser, "notice=ended").await);
+    assert_eq!(cluster.get(2, PAGE, Some(key)).await.status, 200);
+}
+
 /// Returns the ids of the console's logins in acme that are active.
 async fn logins(cluster: &Cluster) -> Vec<String> {
     let keys = cluster.ctl(3, &["key", "list", "--tenant", "acme"]).await;

@@ -456,6 +456,9 @@ fn target_of(command: &Command) -> Target {
             let action = format!("credential.{}", proof.step.name());
             of(proof.event_kind(), &action, &proof.tenant, "principal", &proof.principal)
         }
+        Command::EndSessions { tenant, principal } => {
+            of(LogoutUser, "principal.end_sessions", tenant, "principal", principal)
+        }
         Command::ResetCredential(reset) => {
             of(PermissionChanged, "credential.reset", &reset.tenant, "principal", &reset.principal)
         }

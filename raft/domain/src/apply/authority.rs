@@ -118,6 +118,11 @@ pub fn required(state: &State, command: &Command, actor: &Actor) -> Required {
         | Command::BeginGeneration { .. }
         | Command::RewrapSubjects(_) => Node { node: None },
         Command::RequestRun(request) => within(&request.tenant, Permission::GlobalAdmin),
+        Command::EndSessions { tenant, principal } => {
+            let is_own =
+                (&actor.tenant, &actor.principal) == (tenant, principal) && !has_scoped_key(state, actor);
+            if is_own { Member { tenant: tenant.clone() } } else { within(tenant, Permission::UserModify) }
+        }
         Command::ResetCredential(reset) => within(&reset.tenant, Permission::UserModify),
         // The provider record names the authorized principal.
         Command::Provision(request) => Member { tenant: request.tenant.clone() },

@@ -11,7 +11,7 @@ use crate::apply::kinds::{
     alert_instance, api_key, closed_month, exposure, schedule_state, tenant, tool_pin, upstream,
     upstream_login, webhook,
 };
-use crate::apply::people::{administrators, expiry, login, proof, provision};
+use crate::apply::people::{administrators, ending, expiry, login, proof, provision};
 use crate::apply::{
     activity, approvals, authority, cluster, cost, cost_retention, epoch, force_close, ledger, member,
     memory, past, records, retention, session, singleton_job, storage, subject,
@@ -175,6 +175,7 @@ fn run(change: &mut Change<'_>, command: &Command) -> Result<Report, Rejection> 
         Command::RecordTools(sighting) => tool_pin::see(change, sighting),
         Command::KeepTokens(request) => upstream_login::keep(change, request),
         Command::Prove(shown) => proof::prove(change, shown),
+        Command::EndSessions { tenant, principal } => ending::log_out(change, (tenant, principal)),
         Command::ResetCredential(reset) => proof::reset(change, reset),
         Command::Provision(request) => provision::provision(change, request),
         Command::ForceClose { node, account } => force_close::force_close(change, *node, account.as_ref()),

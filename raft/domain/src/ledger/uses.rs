@@ -52,14 +52,14 @@ pub fn uses(state: &State, call: &CallUse<'_>) -> Vec<TouchedLimit> {
     for id in [LimitId::QuotaRequests, LimitId::QuotaTokens, LimitId::TenantRequests, LimitId::TenantCost] {
         touch(call.tenant, id, Arc::from(""));
     }
-    let principal = subject(call.principal.as_str());
     let home = call.caller_tenant;
+    let principal = state.account_subject(home, call.principal);
     for role in &call.path.roles {
         touch(home, LimitId::RoleRequests(role.clone()), principal.clone());
         touch(home, LimitId::RoleCost(role.clone()), principal.clone());
     }
     touch(home, LimitId::GrantRequests(call.path.grant.clone()), principal.clone());
-    touch(home, LimitId::GrantCost(call.path.grant.clone()), principal);
+    touch(home, LimitId::GrantCost(call.path.grant.clone()), principal.clone());
     for rule in state.lookup.rated(call.tenant) {
         let key = (call.tenant.clone(), rule.clone());
         if state.restrictions.get(&key).is_some_and(|record| record.value.tools.restricts(call.item)) {
@@ -68,7 +68,7 @@ pub fn uses(state: &State, call: &CallUse<'_>) -> Vec<TouchedLimit> {
     }
     touch(call.tenant, LimitId::QuotaConcurrency, Arc::from(""));
     for budget in budgets_for(state, call) {
-        if let Some(subject) = budget_subject(budget, call) {
+        if let Some(subject) = budget_subject(state, budget, call, &principal) {
             touch(call.tenant, LimitId::Budget(budget.id.clone()), subject);
         }
     }
@@ -94,7 +94,7 @@ fn budgets_for<'s>(state: &'s State, call: &CallUse<'_>) -> Vec<&'s Budget> {
 }
 
 /// Returns the subject under which `budget` counts the call; `None` if the budget does not apply to it.
-fn budget_subject(budget: &Budget, call: &CallUse<'_>) -> Option<Arc<str>> {
+fn budget_subject(state: &State, budget: &Budget, call: &CallUse<'_>, holder: &Arc<str>) -> Option<Arc<str>> {
     let scope = &budget.scope;
     let fits = scope.project.as_ref().is_none_or(|project| call.project == Some(project))
         && scope.principal.as_ref().is_none_or(|principal| {
@@ -110,10 +110,10 @@ fn budget_subject(budget: &Budget, call: &CallUse<'_>) -> Option<Arc<str>> {
     }
     Some(match budget.per {
         None => Arc::from(""),
-        Some(Dimension::Principal) if call.caller_tenant == call.tenant => subject(call.principal.as_str()),
-        Some(Dimension::Principal) => subject(&format!("{}/{}", call.caller_tenant, call.principal)),
+        Some(Dimension::Principal) if call.caller_tenant == call.tenant => Arc::clone(holder),
+        Some(Dimension::Principal) => subject(&format!("{}/{holder}", call.caller_tenant)),
         Some(Dimension::Project) => subject(call.project.map_or("", |project| project.as_str())),
-        Some(Dimension::Tool) => subject(call.item),
+        Some(Dimension::Tool) => super::item_subject::item_subject(state, budget, call.item),
         Some(Dimension::Upstream) => subject(call.upstream.as_str()),
         Some(Dimension::Model) => subject(call.model),
         Some(Dimension::CostCenter) => subject(call.cost_center),

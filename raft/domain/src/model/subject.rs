@@ -153,6 +153,8 @@ pub struct Subject {
     pub login_groups: Vec<u64>,
     /// SCIM matched the user by address alone, and no login has confirmed the match yet. Feature level 26.
     pub is_match_unconfirmed: bool,
+    /// How often the id was created again after a deletion. Feature level 27.
+    pub earlier_holders: u32,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -19,7 +19,7 @@ fn assert_closed(world: &World, leaks: impl Fn(&mut World) -> bool) {
 }
 
 #[track_caller]
-fn assert_closed_from(first: u32, world: &World, leaks: impl Fn(&mut World) -> bool) {
+pub fn assert_closed_from(first: u32, world: &World, leaks: impl Fn(&mut World) -> bool) {
     for level in first - 1..=FEATURE_LEVEL_MAX {
         let mut world = world.clone();
         set_level(&mut world, level);
@@ -28,7 +28,7 @@ fn assert_closed_from(first: u32, world: &World, leaks: impl Fn(&mut World) -> b
     }
 }
 
-fn accepts(world: &mut World, command: Command) -> bool {
+pub fn accepts(world: &mut World, command: Command) -> bool {
     world.submit(&operator(), command).outcome.is_ok()
 }
 
@@ -502,4 +502,24 @@ fn budget_does_not_pass_to_a_later_holder_of_the_id() {
         world.must(set_enabled("jim", true));
         leaks
     });
+}
+
+#[test]
+fn sessions_end_at_the_request_of_their_owner_or_an_administrator() {
+    let end = |who| Command::EndSessions { tenant: tenant_id("acme"), principal: principal_id(who) };
+    for caller in ["dev", "ann"] {
+        assert_closed_from(FEATURE_LEVEL_SUCCESSION, &logged_in(), |world| {
+            assert!(world.submit(&by("dev"), end("ann")).outcome.is_err() && !accepts(world, end("nobody")));
+            world.submit(&by(caller), end("dev"));
+            let has_ended = |who, ms| {
+                world.state.has_session_ended(&tenant_id("acme"), &principal_id(who), TimestampMs(ms))
+            };
+            assert!(
+                is_good(world, "key-dev")
+                    && !has_ended("ann", START_MS)
+                    && !has_ended("dev", world.now_ms + 1)
+            );
+            !has_ended("dev", START_MS)
+        });
+    }
 }

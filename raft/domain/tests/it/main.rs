@@ -98,6 +98,7 @@ mod scim;
 mod singleton_jobs;
 mod sinks;
 mod subjects;
+mod succession;
 mod survey;
 mod sweep;
 mod token_keys;

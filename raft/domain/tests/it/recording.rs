@@ -17,7 +17,7 @@ use crate::apply_world::{
 use crate::logins::{at_level, put};
 use crate::policy_bounds::{assert_refused, refusal};
 
-fn rule(id: &str, tools: &str) -> RecordingRule {
+pub fn rule(id: &str, tools: &str) -> RecordingRule {
     RecordingRule {
         tenant: tenant_id("acme"),
         id: RecordId::new(id).unwrap(),

@@ -87,9 +87,10 @@ fn move_to_day(baseline: &mut Baseline, at_ms: u64) {
     baseline.last_at_ms = at_ms;
 }
 
-/// Whether the principal still exists and calls, so that its baseline is needed.
+/// Whether the principal still exists and calls, so that its baseline is needed. A new holder of the id starts anew.
 pub(super) fn is_live(state: &State, tenant: &str, principal: &str, baseline: &Baseline) -> bool {
     let id = TenantId::new(tenant).ok().zip(PrincipalId::new(principal).ok());
-    id.is_some_and(|id| state.principals.contains_key(&id))
-        && state.log_time.0.saturating_sub(baseline.last_at_ms) < IDLE_MS_MAX
+    id.is_some_and(|id| {
+        state.principals.contains_key(&id) && state.held_since(&id.0, &id.1).0 <= baseline.first_at_ms
+    }) && state.log_time.0.saturating_sub(baseline.last_at_ms) < IDLE_MS_MAX
 }

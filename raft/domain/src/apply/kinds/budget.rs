@@ -9,7 +9,7 @@ use crate::ids::{BudgetId, TenantId};
 use crate::ledger::{AccountKey, LimitId};
 use crate::limits;
 use crate::lookup::{Lookup, set_member};
-use crate::model::{Budget, PeriodKind, Permission};
+use crate::model::{Budget, Dimension, PeriodKind, Permission};
 use crate::outcome::Rejection;
 use crate::state::State;
 use crate::time::TimestampMs;
@@ -88,8 +88,8 @@ impl Kind for Budget {
     }
 
     /// Creator and time of creation stay.
-    fn accept(&self, _change: &mut Change<'_>, old: Option<&Self>, (): &()) -> Result<Self, Rejection> {
-        let Some(old) = old else { return Ok(self.clone()) };
+    fn accept(&self, change: &mut Change<'_>, old: Option<&Self>, (): &()) -> Result<Self, Rejection> {
+        let Some(old) = old else { return check_no_earlier_usage(change.state, self).map(|()| self.clone()) };
         Ok(Self { created_at: old.created_at, created_by: old.created_by.clone(), ..self.clone() })
     }
 
@@ -112,15 +112,41 @@ impl Kind for Budget {
     }
 }
 
+/// Returns the first key that an account of the budget could have.
+fn first_account(budget: &Budget) -> AccountKey {
+    let limit = LimitId::Budget(budget.id.clone());
+    AccountKey { tenant: budget.tenant.clone(), limit, subject: "".into(), start: TimestampMs(0) }
+}
+
+/// Accounts outlast their budget, so a new one for a reused principal id could continue the earlier holder's.
+fn check_no_earlier_usage(state: &State, new: &Budget) -> Check {
+    let Some(id) = &new.scope.principal else { return Ok(()) };
+    let tenant = &new.tenant;
+    let is_vacant = state.vacated_at(tenant, id).is_some()
+        && !state.principals.contains_key(&(tenant.clone(), id.clone()));
+    let is_reused = is_vacant || state.earlier_holders(tenant, id) > 0;
+    if !is_reused
+        || new.per == Some(Dimension::Principal)
+        || state.feature_level() < limits::FEATURE_LEVEL_SUCCESSION
+    {
+        return Ok(());
+    }
+    let first = first_account(new);
+    let accounts = state.ledger.accounts.range(first.clone()..);
+    let mut accounts = accounts.take_while(|(key, _)| key.tenant == first.tenant && key.limit == first.limit);
+    ensure(
+        accounts.all(|(_, account)| account.end <= state.log_time),
+        "id",
+        "may still count the usage of a deleted principal: choose another id for the budget",
+    )
+}
+
 /// Finds the accounts whose use has reached a level of the new limit, so that it is reported.
 fn report_reached_levels(change: &mut Change<'_>, budget: &Budget, report: Report) -> Report {
     if !change.state.reports_every_level() {
         return report;
     }
-    let limit = LimitId::Budget(budget.id.clone());
-    // The first key that an account of the budget could have.
-    let first =
-        AccountKey { tenant: budget.tenant.clone(), limit, subject: "".into(), start: TimestampMs(0) };
+    let first = first_account(budget);
     let reached: Vec<AccountKey> = change.state.accounts_with_new_levels(&first).cloned().collect();
     let reported = reached.iter().take(limits::LEVELS_REPORTED_MAX);
     reported.for_each(|key| change.touch(key));

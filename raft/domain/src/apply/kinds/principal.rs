@@ -143,6 +143,9 @@ impl Kind for Principal {
         (): &(),
         mut report: Report,
     ) -> Result<Report, Rejection> {
+        if old.is_none() {
+            ending::count_new_holder(change, (&self.tenant, &self.id));
+        }
         if !self.enabled && old.is_some_and(|old| old.enabled) && ending::is_supported(change.state) {
             let keys = ending::end_sessions(change, (&self.tenant, &self.id));
             report = report.detail("ended_logins", keys.to_string());

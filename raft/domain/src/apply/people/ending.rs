@@ -3,11 +3,13 @@
 
 use crate::apply::audit::Report;
 use crate::apply::change::Change;
-use crate::apply::kinds::upstream_login;
+use crate::apply::kinds::{principal, upstream_login};
 use crate::apply::people::{person, run_as};
+use crate::apply::validate::ensure;
 use crate::ids::{GrantId, PrincipalId, TenantId};
 use crate::limits;
 use crate::model::{ApiKey, Constraints, Credential, Grant, Subject};
+use crate::outcome::Rejection;
 use crate::state::State;
 use crate::time::TimestampMs;
 
@@ -49,6 +51,19 @@ pub(super) fn cut_off(change: &mut Change<'_>, whose: PersonRef<'_>) {
 
 pub(super) fn cut_off_at(change: &mut Change<'_>, whose: PersonRef<'_>, at: TimestampMs) {
     person::update_subject(change, whose, |one| one.sessions_ended_at = one.sessions_ended_at.max(Some(at)));
+}
+
+/// Ends the sessions without a record on request.
+pub(in crate::apply) fn log_out(
+    change: &mut Change<'_>,
+    (tenant, id): PersonRef<'_>,
+) -> Result<Report, Rejection> {
+    let supported = change.state.feature_level() >= limits::FEATURE_LEVEL_SUCCESSION;
+    ensure(supported, "command", "needs feature level 27: run `ctl cluster upgrade finish`")?;
+    principal::find(change.state, tenant, id)?;
+    cut_off(change, (tenant, id));
+    change.policy_changed(Some(tenant));
+    Ok(Report::changed(None, None))
 }
 
 /// Keeps the external tokens of a login that is being revoked from starting another.
@@ -95,6 +110,18 @@ pub(in crate::apply) fn vacate(change: &mut Change<'_>, (tenant, id): PersonRef<
     let known = change.state.subjects.get(&key).cloned().unwrap_or_default();
     let vacated_at = Some(change.now().max(change.entry.observed_at));
     change.put_subject(key, Subject { vacated_at, login_groups: Vec::new(), ..known });
+}
+
+/// Gives a new principal its own accounts if the id had a holder. Those who create themselves again keep their usage.
+pub(in crate::apply) fn count_new_holder(change: &mut Change<'_>, (tenant, id): PersonRef<'_>) {
+    if change.state.feature_level() >= limits::FEATURE_LEVEL_SUCCESSION
+        && change.state.vacated_at(tenant, id).is_some()
+        && (&change.actor().tenant, &change.actor().principal) != (tenant, id)
+    {
+        person::update_subject(change, (tenant, id), |one| {
+            one.earlier_holders = one.earlier_holders.saturating_add(1);
+        });
+    }
 }
 
 /// Ends every credential that is not a key.

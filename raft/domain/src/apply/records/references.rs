@@ -3,11 +3,12 @@
 //! A reference never blocks a deletion, because offboarding must not wait. Nor does the deletion edit it, because an
 //! empty list of approvers or askers admits more people. Instead, the id cannot be created again while a record names it.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use crate::apply::records::{Key as _, Kind};
 use crate::apply::validate::Check;
-use crate::ids::TenantId;
+use crate::ids::{PrincipalId, TenantId};
 use crate::lookup::{self, Lookup, set_member};
 use crate::model::{self, Approvers, DenySubject, Principal, Role};
 use crate::outcome::Rejection;
@@ -17,9 +18,14 @@ use crate::{limits, price};
 /// The tenant of a referenced record, and `KIND ID`.
 type Reference = (TenantId, String);
 
+/// Precedes the kind in the references of records that only observe. Those count from feature level 27.
+const OBSERVED: &str = "observed";
+/// The fields of filters that contain a principal's id.
+const PRINCIPAL_FIELDS: [&str; 3] = ["actor", "impersonator", "principal"];
+
 /// Every [`Kind`] must declare its references.
 pub(in crate::apply) trait Refers {
-    /// Returns the principals and roles that get something from this record, and whose deletion it outlasts.
+    /// Returns the principals and roles that this record affects or observes, and whose deletion it outlasts.
     fn references(&self) -> Vec<Reference>;
 }
 
@@ -38,10 +44,18 @@ pub(in crate::apply) fn referrer(state: &State, tenant: &TenantId, kind: &str, i
     lookup::of(&state.lookup.references, tenant, &format!("{kind} {id}")).next().cloned()
 }
 
+/// Describes a record that observes a former holder of the id. A filter may name a principal that does not exist yet.
+fn observer(state: &State, tenant: &TenantId, kind: &str, id: &str) -> Option<String> {
+    let by = referrer(state, tenant, &format!("{OBSERVED} {kind}"), id)?;
+    let had_holder = kind != Principal::NAME
+        || PrincipalId::new(id).is_ok_and(|id| state.vacated_at(tenant, &id).is_some());
+    (had_holder && state.feature_level() >= limits::FEATURE_LEVEL_SUCCESSION).then_some(by)
+}
+
 /// Checks that no record still names a former holder of a new record's id.
 /// Errors: `InUse`.
 pub(super) fn check_vacant(state: &State, tenant: &TenantId, kind: &str, id: String) -> Check {
-    match referrer(state, tenant, kind, &id) {
+    match referrer(state, tenant, kind, &id).or_else(|| observer(state, tenant, kind, &id)) {
         Some(by) if state.feature_level() >= limits::FEATURE_LEVEL_AUTHORITY => Err(Rejection::InUse {
             kind: format!("the id of the deleted {kind}"),
             id,
@@ -59,6 +73,19 @@ fn to_approvers(tenant: &TenantId, Approvers { roles, principals, relays }: &App
     [to::<Role>(tenant, roles), to::<Principal>(tenant, principals.iter().chain(relays))].concat()
 }
 
+fn observed(references: Vec<Reference>) -> Vec<Reference> {
+    references.into_iter().map(|(tenant, target)| (tenant, format!("{OBSERVED} {target}"))).collect()
+}
+
+/// Returns the principals that a filter selects or exempts. A wildcard, for an id or a tenant, names nobody.
+fn to_filtered(own: &TenantId, tenants: &[String], filter: &BTreeMap<String, String>) -> Vec<Reference> {
+    let conditions = PRINCIPAL_FIELDS.iter().filter_map(|field| filter.get(*field));
+    let patterns = conditions.flat_map(|text| text.strip_prefix('!').unwrap_or(text).split('|'));
+    let ids: Vec<PrincipalId> = patterns.filter_map(|text| PrincipalId::new(text.trim()).ok()).collect();
+    let tenants = tenants.iter().filter_map(|id| TenantId::new(id).ok()).chain([own.clone()]);
+    observed(tenants.flat_map(|tenant| to::<Principal>(&tenant, &ids)).collect())
+}
+
 impl Refers for model::AccessOffer {
     fn references(&self) -> Vec<Reference> {
         let roles = to::<Role>(&self.tenant, self.askers.iter().chain(&self.roles));
@@ -69,6 +96,12 @@ impl Refers for model::AccessOffer {
 impl Refers for model::AccessReview {
     fn references(&self) -> Vec<Reference> {
         to::<Principal>(&self.tenant, self.all_reviewers())
+    }
+}
+
+impl Refers for model::Alert {
+    fn references(&self) -> Vec<Reference> {
+        to_filtered(&self.tenant, &self.tenants, &self.filter)
     }
 }
 
@@ -100,9 +133,21 @@ impl Refers for model::Provider {
     }
 }
 
+impl Refers for model::RecordingRule {
+    fn references(&self) -> Vec<Reference> {
+        observed(to::<Role>(&self.tenant, &self.roles))
+    }
+}
+
 impl Refers for model::Schedule {
     fn references(&self) -> Vec<Reference> {
         to::<Principal>(&self.run_as_tenant(), [&self.run_as])
+    }
+}
+
+impl Refers for model::Sink {
+    fn references(&self) -> Vec<Reference> {
+        to_filtered(&self.tenant, &self.tenants, &self.filter)
     }
 }
 
@@ -130,8 +175,7 @@ without_references! {
 
 // These only limit or observe whoever has an id.
 without_references! {
-    model::Alert, model::AlertInstance, model::Budget, model::Incident, model::LoginPolicy, model::RecordingRule,
-    model::ReviewCampaign, model::Sink,
+    model::AlertInstance, model::Budget, model::Incident, model::LoginPolicy, model::ReviewCampaign,
 }
 
 // These name no principal or role, except as an author.
