@@ -68,6 +68,9 @@ impl PendingLogin<'_> {
             .heading("Logins")
             .row("This page", &format!("Since {}", time_text(key.created_at)), None);
         for other in self.other_logins() {
+            let other = other
+                .clone()
+                .with_revealed_client(|client| self.flow.port.reveal(&site.state, &key.tenant, client));
             let name = if other.label.is_empty() { "Unnamed application" } else { &other.label };
             let form = self.form("end", None).hidden("login", other.id.as_str()).row_button("End", name);
             page = page.row(name, &format!("Since {}", time_text(other.created_at)), form);

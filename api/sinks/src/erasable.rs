@@ -2,7 +2,7 @@
 
 use std::borrow::Cow;
 
-use only1mcp_domain::audit::{AuditEvent, DigestKey};
+use only1mcp_domain::audit::AuditEvent;
 use only1mcp_domain::erasable;
 use only1mcp_domain::ids::TenantId;
 
@@ -24,6 +24,9 @@ impl Shared {
         }
         let state = self.port.state();
         let text = self.node.personal().reveal(&state, tenant, &value);
-        DigestKey::of_pseudonyms(&state, tenant).map_or(value, |key| key.pseudonym(&text).into())
+        self.node
+            .personal()
+            .pseudonym_key(&state, tenant)
+            .map_or(Cow::Borrowed("[sealed]"), |key| key.pseudonym(&text).into())
     }
 }

@@ -158,7 +158,12 @@ impl Staff {
     async fn approve(&mut self, cluster: &mut Cluster, count: usize) -> Result<()> {
         let tenant = &self.scim.tenant;
         let step = |id: &RecordId, step| {
-            Command::Approval(Box::new(ApprovalChange { tenant: tenant.clone(), id: id.clone(), step }))
+            Command::Approval(Box::new(ApprovalChange {
+                tenant: tenant.clone(),
+                id: id.clone(),
+                encrypted_item: None,
+                step,
+            }))
         };
         let ask = ApprovalStep::Ask {
             wanted: ApprovalSubject::Role(RoleId::new(TEMPORARY_ROLE)?),

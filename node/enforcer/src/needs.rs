@@ -8,6 +8,7 @@ use only1mcp_domain::State;
 use only1mcp_domain::activity::Hold;
 use only1mcp_domain::cost::{CostOwner, Spender};
 use only1mcp_domain::decide::{Evidence, Reason};
+use only1mcp_domain::free_text::is_free_item;
 use only1mcp_domain::ids::TenantId;
 use only1mcp_domain::ledger::{
     AccountKey, CallUse, Limit, TouchedLimit, limit_of_account, session_limit, uses,
@@ -45,7 +46,9 @@ impl Terms<'_> {
         let (state, facts) = (self.state, call.facts);
         let owner = self.owner(call);
         let find = || self.accounts(call, evidence, &owner.cost_center);
-        let is_current = self.view.routes.have(call.route) && self.view.routes.fit(state);
+        // The account of a URI depends on the ledger, which routes do not follow.
+        let is_current =
+            !is_free_item(call.item) && self.view.routes.have(call.route) && self.view.routes.fit(state);
         let Accounts { metering, limits: found, .. } =
             match is_current.then(|| call.route.accounts.get_or_init(find)) {
                 Some(compiled) if compiled.are_for(&evidence.path, &owner.cost_center) => compiled,

@@ -168,7 +168,12 @@ pub fn add_to(steps: &mut [Step], members: &[Member], now: TimestampMs) -> Resul
             },
         };
         let id = RecordId::new(format!("sample{:02}", position + 1))?;
-        let change = |step| ApprovalChange { tenant: member.principal.tenant.clone(), id: id.clone(), step };
+        let change = |step| ApprovalChange {
+            tenant: member.principal.tenant.clone(),
+            id: id.clone(),
+            encrypted_item: None,
+            step,
+        };
         let by = Some((member.principal.id.clone(), member.key.id.clone()));
         step.approvals.push(SampleApproval { by, change: change(request) });
         if let Approve(reason) | Reject(reason) = answer {

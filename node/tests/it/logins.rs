@@ -203,6 +203,11 @@ impl Company<'_> {
         for personal in ["eve of Acme", "127.0.0.1"] {
             assert!(!stored.contains(personal) && opened.contains(personal), "{first}");
         }
+        // So is her client's name: an export lists only encrypted texts in this way.
+        let file = self.cluster.path("logins.jsonl").display().to_string();
+        self.cluster.ctl(2, &["audit", "export", "--all-tenants", "--file", &file]).await;
+        let chain = std::fs::read_to_string(file).unwrap();
+        assert!(chain.lines().any(|line| line.contains("first_login") && line.contains("details.client")));
         self.change("eve", "groups=choir").await;
         let tokens = self.ask_token(2, &tokens).await.unwrap();
         let refused = self.call(3, &tokens).await;

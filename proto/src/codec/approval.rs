@@ -51,6 +51,7 @@ impl From<&Approval> for model::Approval {
             answer: approval.answer.clone(),
             grant: write_text(approval.grant.as_ref()),
             secrets: Some((&approval.secrets).into()),
+            encrypted_item: approval.encrypted_item.clone(),
             exposed_by: approval.exposed_by.iter().map(Into::into).collect(),
         }
     }
@@ -77,6 +78,7 @@ impl TryFrom<model::Approval> for Approval {
             answer: wire.answer,
             grant: optional_text("Approval.grant", wire.grant.as_deref())?,
             secrets: wire.secrets.unwrap_or_default().try_into()?,
+            encrypted_item: wire.encrypted_item,
             exposed_by: wire.exposed_by.into_iter().map(TryInto::try_into).collect::<Decoded<_>>()?,
         })
     }
@@ -102,7 +104,12 @@ impl From<&ApprovalChange> for log::ApprovalChange {
             }),
             ApprovalStep::End => Step::End(End {}),
         };
-        Self { tenant: change.tenant.to_wire(), id: change.id.to_wire(), step: Some(step) }
+        Self {
+            tenant: change.tenant.to_wire(),
+            id: change.id.to_wire(),
+            encrypted_item: change.encrypted_item.clone(),
+            step: Some(step),
+        }
     }
 }
 
@@ -129,6 +136,7 @@ impl TryFrom<log::ApprovalChange> for ApprovalChange {
         Ok(Self {
             tenant: text("ApprovalChange.tenant", &wire.tenant)?,
             id: text("ApprovalChange.id", &wire.id)?,
+            encrypted_item: wire.encrypted_item,
             step,
         })
     }

@@ -39,7 +39,12 @@ impl Gen {
             steps.push(ApprovalStep::Ask { wanted, for_ms: g.number(), reason: g.text() });
         }
         let change = |step| {
-            Command::Approval(Box::new(ApprovalChange { tenant: g.tenant_id(), id: g.record_id(), step }))
+            Command::Approval(Box::new(ApprovalChange {
+                tenant: g.tenant_id(),
+                id: g.record_id(),
+                encrypted_item: None,
+                step,
+            }))
         };
         let mut commands: Vec<Command> = steps.into_iter().map(change).collect();
         let rules = RulesMet {
@@ -143,6 +148,7 @@ impl Gen {
                 grant: g.option(Gen::grant_id),
                 secrets: g.confidential(),
                 exposed_by: Vec::new(),
+                encrypted_item: None,
             }
             .into(),
         ];

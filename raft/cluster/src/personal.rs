@@ -104,6 +104,11 @@ pub trait PersonalPort: Send + Sync + 'static {
         None
     }
 
+    /// Returns the key for pseudonyms of erasable texts; `None` if this node lacks it.
+    fn pseudonym_key(&self, state: &State, tenant: &TenantId) -> Option<DigestKey> {
+        DigestKey::of_pseudonyms(state, tenant)
+    }
+
     /// Returns the upstream with readable secrets, or `None` if this node cannot open them.
     fn upstream(&self, state: &State, record: &Upstream) -> Option<Upstream>;
 

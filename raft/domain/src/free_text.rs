@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::limits::{FEATURE_LEVEL_AUTHORITY, FEATURE_LEVEL_DELEGATION};
+use crate::limits::{FEATURE_LEVEL_AUTHORITY, FEATURE_LEVEL_DELEGATION, FEATURE_LEVEL_SUCCESSION};
 
 /// Stands for a value that was removed.
 pub const OMITTED: &str = "…";
@@ -74,5 +74,20 @@ pub(crate) fn recorded_description(level: u32, is_for_one_person: bool, descript
         recorded_value(level, description)
     } else {
         description
+    }
+}
+
+/// Whether an item of unknown kind is more than a name from a catalogue: a URI, an address, or a text that could pass for
+/// erasable text. `apply` depends on it.
+pub fn is_free_item(item: &str) -> bool {
+    crate::decide::is_uri(item) || item.contains(['@', '['])
+}
+
+/// Returns a requested item as the events show it that have no encrypted copy.
+pub(crate) fn recorded_item(level: u32, item: &str) -> &str {
+    if level >= FEATURE_LEVEL_SUCCESSION && is_free_item(item) && !item.contains('*') {
+        OMITTED
+    } else {
+        item
     }
 }

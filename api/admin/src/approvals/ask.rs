@@ -137,7 +137,12 @@ impl AccessRequest<'_> {
             }
             let step = ApprovalStep::Ask { wanted, for_ms, reason };
             let id = self.id(call, draft.command_id)?;
-            Ok(Command::Approval(Box::new(ApprovalChange { tenant: tenant.clone(), id, step })))
+            Ok(Command::Approval(Box::new(ApprovalChange {
+                tenant: tenant.clone(),
+                id,
+                encrypted_item: None,
+                step,
+            })))
         });
         let result = write.await?;
         let id = self.id(call, command_id(result.as_ref()))?;

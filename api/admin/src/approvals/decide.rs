@@ -74,6 +74,7 @@ fn command(approval: &Approval, step: ApprovalStep) -> Command {
     Command::Approval(Box::new(ApprovalChange {
         tenant: approval.tenant.clone(),
         id: approval.id.clone(),
+        encrypted_item: None,
         step,
     }))
 }

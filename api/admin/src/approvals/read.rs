@@ -32,7 +32,8 @@ fn info(visibility: &Visibility<'_>, approval: &Approval) -> pb::ApprovalInfo {
     let sees_names = visibility.sees_names(approval);
     let named = [&approval.principal].into_iter().chain(&decider).chain(&approvers.principals);
     let requester = sees_names.then(|| visibility.person(&approval.principal)).flatten();
-    let Approval { reason, answer, .. } = crate::subjects::open_approval(visibility.core, state, approval);
+    let Approval { wanted, reason, answer, .. } =
+        crate::subjects::open_approval(visibility.core, state, approval);
     pb::ApprovalInfo {
         may_end: visibility.may_end(approval),
         names: describe::names(visibility, named.filter(|_| sees_names)),
@@ -41,7 +42,7 @@ fn info(visibility: &Visibility<'_>, approval: &Approval) -> pb::ApprovalInfo {
         id: approval.id.to_string(),
         principal: approval.principal.to_string(),
         kind: approval.wanted.kind().to_owned(),
-        wanted: approval.wanted.name().to_owned(),
+        wanted: wanted.name().to_owned(),
         arguments_digest: digest.into(),
         rule: approval.rule.to_string(),
         status: approval.status.name().to_owned(),

@@ -37,6 +37,7 @@ pub(crate) async fn list(
     filters.extend((message.budget_percent_min > 0).then_some(percent.as_str()));
     let list = Listing::start(&core.pins, call, view, message.page_size, &message.page_token, &filters)?;
     let view = &list.view;
+    let pseudonym = only1mcp_domain::ledger::item_pseudonym(&view.state, &tenant, &message.subject);
     let start = match &list.after {
         Some(after) => Bound::Excluded(parse_key(&tenant, after)?),
         None => Bound::Included(lowest_key(&tenant, limit.as_ref())?),
@@ -48,7 +49,9 @@ pub(crate) async fn list(
         |key| key.tenant == tenant && limit.as_ref().is_none_or(|limit| key.limit == *limit),
         |key, account| {
             (message.include_closed || Period { start: key.start, end: account.end }.contains(view.now))
-                && (message.subject.is_empty() || *key.subject == *message.subject)
+                && (message.subject.is_empty()
+                    || *key.subject == *message.subject
+                    || pseudonym.as_deref() == Some(&*key.subject))
                 && (message.budget_percent_min == 0
                     || has_used_budget(view, key, account, message.budget_percent_min))
         },

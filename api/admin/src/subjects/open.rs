@@ -39,13 +39,18 @@ pub(crate) fn open_key(core: &Core, state: &State, key: &ApiKey) -> ApiKey {
     if let Some(by) = &mut key.run_as {
         by.reason = core.ports.personal.reveal(state, &key.tenant, &by.reason);
     }
-    key
+    let tenant = key.tenant.clone();
+    key.with_revealed_client(|client| core.ports.personal.reveal(state, &tenant, client))
 }
 
-/// Returns an approval with its reason and its answer decrypted.
+/// Returns an approval with its item, its reason and its answer decrypted.
 pub(crate) fn open_approval(core: &Core, state: &State, approval: &Approval) -> Approval {
     let reveal = |text: &str| core.ports.personal.reveal(state, &approval.tenant, text);
-    Approval { reason: reveal(&approval.reason), answer: reveal(&approval.answer), ..approval.clone() }
+    Approval {
+        reason: reveal(&approval.reason),
+        answer: reveal(&approval.answer),
+        ..approval.with_revealed_item(reveal)
+    }
 }
 
 /// Returns an incident with its texts decrypted.

@@ -102,8 +102,12 @@ impl<'c> ApprovalCase<'c> {
         visit: &HttpRequest,
         step: ApprovalStep,
     ) -> Result<(), ProposalError> {
-        let change =
-            ApprovalChange { tenant: self.approval.tenant.clone(), id: self.approval.id.clone(), step };
+        let change = ApprovalChange {
+            tenant: self.approval.tenant.clone(),
+            id: self.approval.id.clone(),
+            encrypted_item: None,
+            step,
+        };
         let entry = self.store.entry_by(key, visit, Command::Approval(Box::new(change)));
         self.store.port.propose(entry).await.map(drop)
     }

@@ -30,6 +30,11 @@ fn link_request(approval: &Approval) -> String {
 }
 
 impl ApprovalCase<'_> {
+    fn revealed(&self) -> Approval {
+        self.approval
+            .with_revealed_item(|item| self.store.port.reveal(&self.view.state, &self.approval.tenant, item))
+    }
+
     fn is_call(&self) -> bool {
         matches!(self.approval.wanted, ApprovalSubject::Call { .. })
     }
@@ -78,7 +83,7 @@ impl ApprovalCase<'_> {
         let shown = |text: &str| visible(&self.store.port.reveal(&self.view.state, &approval.tenant, text));
         page.facts(&[
             ("Requested by", self.named(&approval.principal)),
-            ("Request", link_request(approval)),
+            ("Request", link_request(&self.revealed())),
             ("Reason", shown(&approval.reason)),
             ("Rule", approval.rule.to_string()),
             ("Created", time_text(approval.asked_at)),
@@ -168,7 +173,7 @@ impl PendingLogin<'_> {
         approves: bool,
         standing_ms: u64,
     ) -> Answer {
-        let approval = &case.approval;
+        let approval = &case.revealed();
         let given = match standing_ms {
             0 => link_request(approval),
             ms if case.is_call() => {

@@ -41,7 +41,12 @@ async fn with_call(arguments: &str) -> World {
         rule: records::rule_id("asks"),
         secrets: Confidential::new(arguments.to_owned()),
     };
-    let change = ApprovalChange { tenant: TenantId::system(), id: RecordId::new("one").unwrap(), step };
+    let change = ApprovalChange {
+        tenant: TenantId::system(),
+        id: RecordId::new("one").unwrap(),
+        encrypted_item: None,
+        step,
+    };
     let root = Actor { principal: records::principal_id("root"), ..records::node(1) };
     world.cluster.command(root, Command::Approval(Box::new(change)));
     world

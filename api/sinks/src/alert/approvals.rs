@@ -38,7 +38,7 @@ impl<'a> ApprovalFields<'a> {
             id: approval.id.as_str(),
             asker: approval.principal.as_str(),
             wanted: approval.wanted.kind(),
-            item: approval.wanted.name(),
+            item: approval.recorded_name(),
             rule: approval.rule.as_str(),
             reason: &approval.reason,
             for_ms: approval.for_ms,

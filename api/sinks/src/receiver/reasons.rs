@@ -16,6 +16,12 @@ fn is_of_caller(event: &AuditEvent) -> bool {
         || event.action == KEY_EXPOSED_ACTION
 }
 
+/// Whether a text is the item of an approval or the client of a login, whose events can also have a reason.
+fn is_name_in(event: &AuditEvent, text: Erasable<'_>) -> bool {
+    let detail = if event.action.starts_with("approval.") { "name" } else { "client" };
+    event.detail(detail).is_some_and(|name| name.contains(text.data))
+}
+
 impl Connector {
     /// A notification shows reasons to the sinks that its alert names. Other events do so only with `personal: clear`.
     pub(super) fn show_reasons(&self, batch: &mut Batch) {
@@ -30,7 +36,11 @@ impl Connector {
             let tenant = event.tenant_of_texts();
             let is_shown = is_named || self.sink.personal == "clear" || is_of_caller(event);
             let show = |text: Erasable<'_>| {
-                if is_shown { personal.open_erasable(&state, &tenant, text) } else { "[withheld]".to_owned() }
+                if is_shown || is_name_in(event, text) {
+                    personal.open_erasable(&state, &tenant, text)
+                } else {
+                    "[withheld]".to_owned()
+                }
             };
             *event = event.replace_erasable(show).into_owned();
             for (_, title) in event.details.iter_mut().filter(|(name, _)| name == "title") {

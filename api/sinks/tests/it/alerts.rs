@@ -48,7 +48,12 @@ impl Watched {
     }
 
     fn step(&self, id: &str, step: ApprovalStep) {
-        let change = ApprovalChange { tenant: TenantId::system(), id: RecordId::new(id).unwrap(), step };
+        let change = ApprovalChange {
+            tenant: TenantId::system(),
+            id: RecordId::new(id).unwrap(),
+            encrypted_item: None,
+            step,
+        };
         self.memory.by_root(Command::Approval(Box::new(change)));
     }
 

@@ -51,7 +51,8 @@ impl GatewayPort {
         id: &RecordId,
         step: ApprovalStep,
     ) -> Option<Result<(), Rejection>> {
-        let change = ApprovalChange { tenant: caller.tenant.clone(), id: id.clone(), step };
+        let change =
+            ApprovalChange { tenant: caller.tenant.clone(), id: id.clone(), encrypted_item: None, step };
         let CallFacts { caller_tenant: tenant, principal, key, ip, user_agent, request_id, .. } =
             facts(caller);
         let via = Via::Node(self.node());

@@ -1,11 +1,16 @@
-//! Encrypts the free text in activity records as erasable text, under the key of the caller who chose it.
+//! Encrypts the free text in activity records, approvals and logins as erasable text, under the key of the caller who chose it.
 
-use only1mcp_domain::activity::{Caller, ItemKind, Record, trail};
+use only1mcp_domain::State;
+use only1mcp_domain::activity::{Caller, ItemKind, Record, Refusal, trail};
+use only1mcp_domain::command::{Command, Entry};
 use only1mcp_domain::decide::{Reason, split_item, upstream_in};
-use only1mcp_domain::ids::{TenantId, UpstreamId};
+use only1mcp_domain::free_text::is_free_item;
+use only1mcp_domain::ids::{PrincipalId, SubjectKeyId, TenantId, UpstreamId};
 use only1mcp_domain::limits;
+use only1mcp_domain::model::{ApiKey, ApprovalChange, ApprovalStep, ApprovalSubject, PinKind};
+use only1mcp_storage::Key32;
 
-use super::keys::PersonalKeys;
+use super::keys::{EncryptError, PersonalKeys};
 use super::reasons::{NOT_STORED, encrypt};
 
 /// Whether an item is more than a name from a catalogue. A name with `[` could pass for erasable text, which readers decrypt.
@@ -17,7 +22,86 @@ fn is_free_text(kind: ItemKind, item: &str) -> bool {
     }
 }
 
+/// A call is refused before its upstream is asked, so only pins and decoys show that a name is not the caller's invention.
+fn may_be_invented(state: &State, refusal: &Refusal) -> bool {
+    let kind = match refusal.kind {
+        ItemKind::Tool => PinKind::Tool,
+        ItemKind::Prompt => PinKind::Prompt,
+        ItemKind::Resource | ItemKind::Administration | ItemKind::ApiKey => return false,
+    };
+    let is_unpinned = |(upstream, name): (&str, &str)| {
+        !UpstreamId::new(upstream).is_ok_and(|id| state.pin(&refusal.tenant, &id, kind, name).is_some())
+    };
+    state.feature_level() >= limits::FEATURE_LEVEL_SUCCESSION
+        && refusal.reason != Reason::DecoyTool
+        && split_item(&refusal.item).is_some_and(is_unpinned)
+}
+
+fn has_key(state: &State, tenant: &TenantId, principal: &PrincipalId) -> bool {
+    state.subjects.get(&(tenant.clone(), principal.clone())).is_some_and(|subject| subject.key.is_some())
+}
+
 impl PersonalKeys {
+    /// `new_key` is that of a person whose record is in the entry. The state may not have it yet.
+    pub(super) fn encrypt_names(
+        &self,
+        state: &State,
+        entry: &mut Entry,
+        new_key: Option<(SubjectKeyId, Key32)>,
+    ) -> Result<(), EncryptError> {
+        if state.feature_level() < limits::FEATURE_LEVEL_SUCCESSION {
+            return Ok(());
+        }
+        match &mut entry.command {
+            Command::Approval(change) => self.encrypt_item(state, change, &entry.actor.principal),
+            Command::LogIn(login) => self.encrypt_client(state, &mut login.key, new_key),
+            _ => Ok(()),
+        }
+    }
+
+    /// `apply` needs the item itself to match calls, so the ciphertext is a copy.
+    fn encrypt_item(
+        &self,
+        state: &State,
+        change: &mut ApprovalChange,
+        requester: &PrincipalId,
+    ) -> Result<(), EncryptError> {
+        let ApprovalChange { tenant, step, encrypted_item, .. } = change;
+        if let ApprovalStep::Park { item, .. } | ApprovalStep::Ask { wanted: ApprovalSubject::Tool(item), .. } =
+            &*step
+            && is_free_item(item)
+            && has_key(state, tenant, requester)
+        {
+            let (id, key) = self
+                .of(state, tenant, requester)
+                .ok_or(EncryptError::NoGeneration(state.erasure.generation))?;
+            let (prefix, name) = self.split_off_upstream(tenant, item);
+            *encrypted_item = Some(format!("{prefix}{}", encrypt((id, &key), tenant, name)?));
+        }
+        Ok(())
+    }
+
+    /// The label of a login repeats its client's name, so it is dropped. See [`ApiKey::with_revealed_client`].
+    fn encrypt_client(
+        &self,
+        state: &State,
+        record: &mut ApiKey,
+        new_key: Option<(SubjectKeyId, Key32)>,
+    ) -> Result<(), EncryptError> {
+        let ApiKey { tenant, principal, label, login: Some(login), .. } = record else { return Ok(()) };
+        // `apply` refuses an invalid label.
+        if label.is_empty() || label.len() > limits::LABEL_BYTES_MAX || label.contains(char::is_control) {
+            return Ok(());
+        }
+        login.client = match new_key.or_else(|| self.of(state, tenant, principal)) {
+            Some((id, key)) => encrypt((id, &key), tenant, &login.client)?,
+            None if has_key(state, tenant, principal) => NOT_STORED.to_owned(),
+            None => return Ok(()),
+        };
+        label.clear();
+        Ok(())
+    }
+
     pub(super) fn encrypt_caller_texts(&self, record: &mut Record) {
         match record {
             // `apply` needs the item itself to check the caller's authority again.
@@ -27,7 +111,9 @@ impl PersonalKeys {
                 });
             }
             Record::Refusal(refusal)
-                if refusal.reason == Reason::UpstreamUnknown || is_free_text(refusal.kind, &refusal.item) =>
+                if refusal.reason == Reason::UpstreamUnknown
+                    || is_free_text(refusal.kind, &refusal.item)
+                    || may_be_invented(&self.handle().state(), refusal) =>
             {
                 let (prefix, text) = self.split_off_upstream(&refusal.tenant, &refusal.item);
                 if let Some(text) = self.caller_text(&refusal.caller, &refusal.tenant, text) {

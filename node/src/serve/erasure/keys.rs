@@ -343,6 +343,7 @@ impl PersonalKeys {
                 own = key.or(own);
             }
         }
+        let new_key = about.clone();
         if let Some((_, _, confidential)) = encryptable.confidential {
             let (id, key) = about.ok_or(EncryptError::NoGeneration(state.erasure.generation))?;
             let text = std::mem::take(&mut confidential.text);
@@ -359,7 +360,7 @@ impl PersonalKeys {
         for upstream in encryptable.upstreams {
             self.residents.seal_upstream(&state, upstream)?;
         }
-        Ok(())
+        self.encrypt_names(&state, entry, new_key)
     }
 
     /// Returns the person's key if the record is encrypted.

@@ -64,6 +64,13 @@ impl PersonalPort for PersonalKeys {
         self.digest_key_of(state, (tenant, principal))
     }
 
+    fn pseudonym_key(&self, state: &State, tenant: &TenantId) -> Option<DigestKey> {
+        if state.feature_level() < only1mcp_domain::limits::FEATURE_LEVEL_SUCCESSION {
+            return DigestKey::of_pseudonyms(state, tenant);
+        }
+        self.in_force(state).map(|(_, key)| DigestKey::of_generation(key.bytes(), tenant))
+    }
+
     fn attributes(&self, state: &State, tenant: &TenantId, principal: &PrincipalId) -> Option<Tags> {
         let record = &state.principals.get(&(tenant.clone(), principal.clone()))?.value;
         let slot = &record.personal.as_ref()?.slot;

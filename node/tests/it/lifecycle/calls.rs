@@ -11,7 +11,11 @@ const ITEM: &str = "demo__file:///yusufUri";
 const RECORDS: &str = r"
 principals: [{id: p2}]
 grants: [{principal: p2, role: developer}]
-denies: [{id: secrets, subject: {principal: p2}, tools: 'demo__file:///secret/*', description: yusufDeny}]
+denies:
+  - {id: secrets, subject: {principal: p2}, tools: 'demo__file:///secret/*', description: yusufDeny}
+  - {id: guesses, subject: everyone, tools: 'demo__*Guess'}
+budgets: [{id: each, measure: calls, period: month, amount: 1000, per: tool}]
+access_offers: [{id: files, tools: ['demo__*'], for_max: 1h}]
 sinks: [{id: chat, type: slack, secret: RECEIVER}]
 incidents: [{id: leak, principal: p2, title: yusufTitle, description: yusufStory, aware_at: 2025-01-03, sinks: [chat]}]
 alerts:
@@ -34,7 +38,7 @@ pub async fn erasure_reaches_texts_of_calls(site: &Site) {
     site.ctl("delete deny secrets").await;
 
     let (before, pack) = (site.search(MARKER, "p2").await, texts_of_pack(site, "before").await);
-    for text in ["Uri", "Refused", "One", "Client", "Version", "Case", "Title", "End"] {
+    for text in ["Uri", "Refused", "One", "Guess", "Asked", "Client", "Version", "Case", "Title", "End"] {
         let sql = cfg!(feature = "sql").then_some("sql|SELECT * FROM audit_log");
         for output in ["audit query --limit 10000", "subject.json", "chain.jsonl"].into_iter().chain(sql) {
             assert!(before.contains(&format!("{output}: {MARKER}{text}")), "{output}, {text}: {before:#?}");
@@ -42,6 +46,7 @@ pub async fn erasure_reaches_texts_of_calls(site: &Site) {
         assert!(pack.contains(&format!("{MARKER}{text}")), "{text}: {pack}");
     }
     assert!(site.ctl("get incident").await.to_string().contains("yusufStory"));
+    assert!(before.contains("approval list: yusufAsked"), "{before:#?}");
     assert!(before.contains("get matter: yusufUri"), "{before:#?}");
     assert!(site.ctl("cost export --period this-month").await.to_string().contains("demo__file:///*"));
     for (item, kind) in [(ITEM, "AccessGranted"), (ITEM, "DataAccess"), ("yusufOne", "AccessDenied")] {
@@ -51,7 +56,7 @@ pub async fn erasure_reaches_texts_of_calls(site: &Site) {
     site.ctl("subject erase p2 --wait").await;
     let after = site.search(MARKER, "p2").await;
     assert!(after.is_empty(), "{after:#?}");
-    assert_eq!(count(site, "--principal p2 --item demo__* --kind AccessDenied").await, 1);
+    assert_eq!(count(site, "--principal p2 --item demo__* --kind AccessDenied").await, 2);
     assert!(!texts_of_pack(site, "after").await.contains(MARKER));
 }
 
@@ -76,6 +81,22 @@ async fn make_calls(site: &Site) {
         })
         .await;
     }
+    assert_eq!(client.call("demo__yusufGuess", json!({})).await.refusal(), Some("explicit_deny"));
+    eventually("the guess is recorded", async || count(site, "--item demo__*Guess").await == 1).await;
+    let asked =
+        site.try_as(&key, "approval ask --tool demo__file:///yusufAsked --reason work").await.unwrap();
+    site.ctl(&format!("approval approve {}", asked["id"].as_str().unwrap())).await;
+}
+
+/// Somebody who guesses an erased person's URI must not land in that person's alert instance.
+pub async fn pseudonyms_end_with_their_generation(site: &Site) {
+    site.ctl("erasure renew").await;
+    let mut client = site.cluster.client(1, &site.cluster.key("developer")).await;
+    eventually("the URI gets a new instance", async || {
+        client.request("resources/read", json!({"uri": "demo+file:///yusufUri"})).await;
+        site.ctl("get matter").await.to_string().contains("yusufUri")
+    })
+    .await;
 }
 
 async fn texts_of_pack(site: &Site, name: &str) -> String {

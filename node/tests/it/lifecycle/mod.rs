@@ -42,4 +42,5 @@ async fn extended_no_marker_in_any_field_survives_a_purge_on_any_node() {
 async fn extended_texts_of_calls_are_usable_until_their_caller_is_erased() {
     let site = Site::start(12_900, "1", &[("ONLY1MCP_TEST_SEGMENT_EVENTS", "10")]).await;
     Box::pin(calls::erasure_reaches_texts_of_calls(&site)).await;
+    Box::pin(calls::pseudonyms_end_with_their_generation(&site)).await;
 }

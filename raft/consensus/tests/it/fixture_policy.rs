@@ -84,7 +84,12 @@ pub async fn add(world: &mut World) {
     for (id, step) in
         [("a1", park), ("a2", ApprovalStep::Ask { wanted, for_ms: 60_000, reason: "a fire".to_owned() })]
     {
-        let change = ApprovalChange { tenant: tenant.clone(), id: RecordId::new(id).unwrap(), step };
+        let change = ApprovalChange {
+            tenant: tenant.clone(),
+            id: RecordId::new(id).unwrap(),
+            encrypted_item: None,
+            step,
+        };
         let mut entry = world.entry(Command::Approval(Box::new(change)), Via::ApiKey);
         entry.actor.via = Via::Node(NodeId(1));
         world.propose_until_known(1, entry).await.outcome.unwrap();

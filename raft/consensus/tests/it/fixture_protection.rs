@@ -402,7 +402,8 @@ async fn add_calls(world: &mut World) {
         let secrets = Confidential::new(r#"{"text":"DROP TABLE"}"#.to_owned());
         let step =
             ApprovalStep::Park { item: "browser__type".into(), digest: Digest([8; 32]), rule, secrets };
-        let change = ApprovalChange { tenant: TenantId::system(), id: id(approval), step };
+        let change =
+            ApprovalChange { tenant: TenantId::system(), id: id(approval), encrypted_item: None, step };
         let mut entry = world.entry(Command::Approval(Box::new(change)), Via::ApiKey);
         entry.actor.via = Via::Node(NODE);
         world.propose_until_known(1, entry).await.outcome.unwrap();

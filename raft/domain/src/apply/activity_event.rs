@@ -451,7 +451,7 @@ pub(super) fn detail(name: &str, value: impl Into<String>) -> (String, String) {
 }
 
 /// Like [`detail`], for a caller's text that the node may have encrypted.
-fn erasable_detail(change: &Change<'_>, name: &str, value: &str) -> (String, String) {
+pub(super) fn erasable_detail(change: &Change<'_>, name: &str, value: &str) -> (String, String) {
     if crate::erasable::caller_text_fits(change.state.feature_level(), value, limits::EVENT_TEXT_BYTES_MAX) {
         (name.to_owned(), value.to_owned())
     } else {

@@ -35,6 +35,11 @@ impl DigestKey {
         Some(Self::derive(&state.cluster.as_ref()?.key_hash_key.0, &[tenant.as_str()]))
     }
 
+    /// Derives the key for pseudonyms that nobody can recompute once the generation's key is destroyed.
+    pub fn of_generation(key: &[u8; 32], tenant: &TenantId) -> Self {
+        Self::derive(key, &[tenant.as_str()])
+    }
+
     /// Returns a name that is the same for equal texts, and from which readers cannot guess the text.
     pub fn pseudonym(&self, text: &str) -> String {
         let digest = Digest(self.0.clone().chain_update(text).finalize().into_bytes().into());

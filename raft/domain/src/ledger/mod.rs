@@ -26,6 +26,7 @@
 //! node can have an open call in it ([`Ledger::settled_through`]) and it is old enough.
 
 mod account;
+mod item_subject;
 mod key;
 mod lend;
 mod level;
@@ -37,6 +38,7 @@ mod surplus;
 mod uses;
 
 pub use account::{Account, Lent};
+pub use item_subject::item_pseudonym;
 pub use key::{AccountKey, LimitId, LimitIdError, Period, subject};
 pub use lend::{Ask, AskPart, Waiter};
 pub use level::{Level, ReachedLevel};

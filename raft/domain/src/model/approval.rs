@@ -109,11 +109,29 @@ pub struct Approval {
     pub secrets: Confidential,
     /// If its rule tests the exposure: the calls that had exposed the key when this one was parked. Feature level 23.
     pub exposed_by: Vec<ExposingCall>,
+    /// The item as events and readers get it, if a part of it is erasable text. Feature level 27.
+    pub encrypted_item: Option<String>,
 }
 
 impl Approval {
     /// The id prefix of the roles and grants that approvals create.
     pub const MADE_ID_PREFIX: &str = "approved:";
+
+    /// Returns the item or the role as events and notifications store it.
+    pub fn recorded_name(&self) -> &str {
+        self.encrypted_item.as_deref().unwrap_or(self.wanted.name())
+    }
+
+    /// Returns a copy for display, whose item is what `reveal` makes of the encrypted one.
+    pub fn with_revealed_item(&self, reveal: impl FnOnce(&str) -> String) -> Self {
+        let mut shown = self.clone();
+        if let Some(encrypted) = shown.encrypted_item.take()
+            && let ApprovalSubject::Call { item, .. } | ApprovalSubject::Tool(item) = &mut shown.wanted
+        {
+            *item = reveal(&encrypted);
+        }
+        shown
+    }
 }
 
 /// One step of an approval. The actor of the entry takes it.
@@ -122,6 +140,8 @@ pub struct ApprovalChange {
     pub tenant: TenantId,
     /// Chosen at random by whoever proposes the first step.
     pub id: RecordId,
+    /// The [`Approval::encrypted_item`] of a first step. Set when the entry is encrypted.
+    pub encrypted_item: Option<String>,
     pub step: ApprovalStep,
 }
 

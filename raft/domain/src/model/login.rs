@@ -10,7 +10,7 @@ use crate::time::TimestampMs;
 #[derive(Clone, PartialEq, Eq)]
 pub struct Login {
     pub provider: RecordId,
-    /// The client's self-reported name.
+    /// The client's self-reported name. From feature level 27 it is erasable text, and the key then has no label.
     pub client: String,
     /// Whether the user showed a second factor, at the provider or here.
     pub second_factor: bool,
@@ -72,6 +72,17 @@ impl fmt::Debug for Renewal {
 }
 
 impl ApiKey {
+    /// Returns the key for display. A login whose client's name is encrypted gets that name back, also as its label.
+    pub fn with_revealed_client(mut self, reveal: impl FnOnce(&str) -> String) -> Self {
+        if let Some(login) = &mut self.login
+            && self.label.is_empty()
+        {
+            login.client = reveal(&login.client);
+            self.label.clone_from(&login.client);
+        }
+        self
+    }
+
     /// Whether the key is used with a secret rather than a token.
     pub fn has_secret(&self) -> bool {
         self.token.is_none() && self.login.is_none()

@@ -294,3 +294,27 @@ fn role_of_an_extended_grant_is_swept_with_it() {
     assert_eq!(world.state.roles.len(), roles);
     world.assert_mirrored();
 }
+
+#[test]
+fn requested_uri_is_in_no_event_and_goes_with_its_requester() {
+    use only1mcp_domain::command::Command;
+
+    for (level, is_kept) in [(FEATURE_LEVEL_DELEGATION, true), (FEATURE_LEVEL_SUCCESSION, false)] {
+        let mut world = world();
+        crate::logins::set_level(&mut world, level);
+        world.must(put(offer()));
+        let wanted = ApprovalSubject::Tool("vault__file:///marker".to_owned());
+        let ask = ApprovalStep::Ask { wanted, for_ms: HOUR_MS, reason: "incident 7".to_owned() };
+        let encrypted_item = Some(format!("vault__[encrypted:14:{}]", "A".repeat(EVENT_TEXT_BYTES_MAX)));
+        let change = ApprovalChange { tenant: tenant_id("acme"), id: id("a1"), encrypted_item, step: ask };
+        world.submit(&by("dev"), Command::Approval(Box::new(change))).outcome.unwrap();
+        take(&mut world, &by("boss"), "a1", yes()).unwrap();
+        assert_eq!(has(&world, "dev", "approved:item:a1"), !is_kept);
+        assert_eq!(format!("{:?}", world.last_event()).contains("marker"), is_kept);
+
+        world.must(Command::EraseSubject { tenant: tenant_id("acme"), principal: principal_id("dev") });
+        assert!(find(&world, "a1").is_none());
+        assert_eq!(format!("{:?}", world.last_event()).contains("marker"), is_kept);
+        assert_eq!(format!("{:?}", world.state.roles).contains("marker"), is_kept);
+    }
+}

@@ -65,7 +65,7 @@ pub fn id(text: &str) -> RecordId {
 }
 
 pub fn take(world: &mut World, actor: &Actor, of: &str, step: ApprovalStep) -> Result<(), Rejection> {
-    let reported = ApprovalChange { tenant: tenant_id("acme"), id: id(of), step };
+    let reported = ApprovalChange { tenant: tenant_id("acme"), id: id(of), encrypted_item: None, step };
     world.submit(actor, Command::Approval(Box::new(reported))).outcome.map(drop)
 }
 

@@ -128,6 +128,7 @@ pub fn take(id: &str, role: &str) -> Command {
     Command::Approval(Box::new(ApprovalChange {
         tenant: tenant_id("acme"),
         id: RecordId::new(id).unwrap(),
+        encrypted_item: None,
         step,
     }))
 }
@@ -269,7 +270,7 @@ fn lead_does_not_remove_an_offer_to_join_its_role() {
 fn approver_does_not_decide_for_an_account_that_they_set_up() {
     let step = |step| {
         let (tenant, id) = (tenant_id("acme"), RecordId::new("a").unwrap());
-        Command::Approval(Box::new(ApprovalChange { tenant, id, step }))
+        Command::Approval(Box::new(ApprovalChange { tenant, id, encrypted_item: None, step }))
     };
     for invites in [true, false] {
         let mut world = world();

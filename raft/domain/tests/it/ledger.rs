@@ -658,3 +658,39 @@ fn permits_of_a_lost_node_return_without_charge() {
         assert!(!details.iter().any(|(name, _)| name.starts_with("posted_in_full")), "{details:?}");
     }
 }
+
+#[test]
+fn account_of_a_uri_has_a_pseudonym_unless_it_was_open_before() {
+    use only1mcp_domain::limits::{FEATURE_LEVEL_DELEGATION, FEATURE_LEVEL_SUCCESSION};
+
+    let mut world = crate::logins::at_level(FEATURE_LEVEL_DELEGATION);
+    world.must(put(Budget { per: Some(Dimension::Tool), ..budget("each", 5) }));
+    let path = only1mcp_domain::decide::RolePath { grant: grant_id("g-dev"), roles: Vec::new() };
+    let (acme, dev, files) = (tenant_id("acme"), principal_id("dev"), upstream_id("files"));
+    let account_of = |world: &World, item: &str| {
+        let call = CallUse {
+            tenant: &acme,
+            caller_tenant: &acme,
+            principal: &dev,
+            project: None,
+            item,
+            upstream: &files,
+            model: "",
+            cost_center: "",
+            path: &path,
+        };
+        uses(&world.state, &call).pop().unwrap().account
+    };
+    let old = account_of(&world, "files__file:///old");
+    assert_eq!(&*old.subject, "files__file:///old");
+    crate::logins::set_level(&mut world, FEATURE_LEVEL_SUCCESSION);
+    let end = world.state.log_time.plus_ms(1);
+    world.state.ledger.accounts.insert(old.clone(), only1mcp_domain::ledger::Account::new(end));
+    assert_eq!(account_of(&world, "files__file:///old"), old);
+
+    world.state.log_time = end;
+    let [one, other, tool] = ["files__file:///old", "files__file:///new", "files__read"]
+        .map(|item| account_of(&world, item).subject);
+    assert!(one.starts_with("files__#") && other.starts_with("files__#") && one != other, "{one} {other}");
+    assert_eq!(&*tool, "files__read");
+}

@@ -98,6 +98,8 @@ fn costs_url(visit: &Visit, budget: &pb::Budget, account: &pb::Account) -> Optio
         Dimension::Unspecified => scope.report_url(visit, None),
         Dimension::Principal => of(By::Principal),
         Dimension::Project => of(By::Project),
+        // Cost records do not have the pseudonym of a URI.
+        Dimension::Tool if subject(account).contains("__#") => scope.report_url(visit, Some(By::Tool.into())),
         Dimension::Tool => of(By::Tool),
         Dimension::Upstream => of(By::Upstream),
         Dimension::CostCenter => of(By::CostCenter),

@@ -99,10 +99,18 @@ impl State {
             .filter(|offer| offer.value.offers(wanted) && is_asker(self, &offer.value, asker))
             .collect();
         let longest = offers.iter().map(|offer| offer.value.for_ms_max).max();
-        let longest = longest.ok_or_else(|| not_found("access offer to you for", wanted.name()))?;
+        let name = match wanted {
+            ApprovalSubject::Tool(item) => crate::free_text::recorded_item(self.feature_level(), item),
+            _ => wanted.name(),
+        };
+        let longest = longest.ok_or_else(|| not_found("access offer to you for", name))?;
         let offer = offers.into_iter().find(|offer| (1..=offer.value.for_ms_max).contains(&for_ms));
         offer.ok_or_else(|| invalid("for_ms", format!("is not between 1 and the {longest} that are offered")))
     }
+}
+
+fn encrypted_item<'r>(state: &State, request: &'r ApprovalChange) -> Option<&'r String> {
+    request.encrypted_item.as_ref().filter(|_| state.feature_level() >= limits::FEATURE_LEVEL_SUCCESSION)
 }
 
 fn waiting(
@@ -128,6 +136,7 @@ fn waiting(
         grant: None,
         secrets: Confidential::default(),
         exposed_by: Vec::new(),
+        encrypted_item: encrypted_item(change.state, request).cloned(),
     }
 }
 

@@ -1,7 +1,7 @@
 //! Consumes and expires approvals, at the same log index on every node.
 
 use crate::activity::Admission;
-use crate::apply::activity_event::{detail, event_by_node};
+use crate::apply::activity_event::{detail, erasable_detail, event_by_node};
 use crate::apply::approvals::step::details;
 use crate::apply::approvals::{Dependencies, grants};
 use crate::apply::change::Change;
@@ -97,7 +97,12 @@ fn end(change: &mut Change<'_>, approval: &Approval, why: &str) {
         resource: EventResource { kind: Approval::NAME.to_owned(), id: approval.id.to_string() },
         reason: why.to_owned(),
         before_state: Some(approval.describe(change.state.feature_level())),
-        details: details(approval).map(|(name, value)| detail(name, value)).into(),
+        details: details(approval)
+            .map(|(name, value)| match approval.encrypted_item {
+                Some(_) => erasable_detail(change, name, value),
+                None => detail(name, value),
+            })
+            .into(),
         ..event_by_node(change, change.node(), change.now())
     };
     remove(change, approval, false);

@@ -9,7 +9,9 @@ use crate::apply::kinds::tenant::already_exists;
 use crate::apply::records::Kind as _;
 use crate::apply::validate::{Check, ensure, invalid};
 use crate::audit::event_digest;
-use crate::ids::{GrantId, RoleId};
+use crate::free_text::is_free_item;
+use crate::ids::{GrantId, RoleId, TenantId};
+use crate::limits;
 use crate::model::{
     Approval, ApprovalStatus, ApprovalSubject, Constraints, Glob, Grant, Permission, Role, StandingApproval,
 };
@@ -27,7 +29,13 @@ pub(super) fn give(change: &mut Change<'_>, approval: &mut Approval, for_ms: u64
     let (role, approves) = match &approval.wanted {
         ApprovalSubject::Role(role) | ApprovalSubject::BreakGlass(role) => (role.clone(), None),
         ApprovalSubject::Tool(item) => {
-            (own_role(change, approval, item, vec![Permission::ToolExecute(one_tool(item)?)])?, None)
+            // The role's id appears in events.
+            let name = if approval.encrypted_item.is_some() {
+                format!("item:{}", approval.id)
+            } else {
+                item.clone()
+            };
+            (own_role(change, approval, &name, vec![Permission::ToolExecute(one_tool(item)?)])?, None)
         }
         ApprovalSubject::Call { item, .. } => {
             let standing = StandingApproval { rule: approval.rule.clone(), tools: one_tool(item)? };
@@ -113,4 +121,26 @@ pub(in crate::apply) fn remove_unused_role(change: &mut Change<'_>, grant: &Gran
     if let Some(key) = made.filter(|role| role.check_unused(change.state).is_ok()).map(Role::key) {
         change.remove::<Role>(&key);
     }
+}
+
+impl Role {
+    /// Whether an approval made it for an item that is its requester's free text.
+    pub(in crate::apply) fn has_requested_text(&self) -> bool {
+        self.id.as_str().starts_with(PREFIX)
+            && matches!(self.permissions.as_slice(), [Permission::ToolExecute(item)] if item.is_exact() && is_free_item(item.as_str()))
+    }
+}
+
+/// Deletes the unused roles that hold a requester's free text, so that none outlives its requester.
+pub(in crate::apply) fn remove_requested_texts(change: &mut Change<'_>, tenant: &TenantId) {
+    let state = &*change.state;
+    if state.feature_level() < limits::FEATURE_LEVEL_SUCCESSION {
+        return;
+    }
+    let unused: Vec<_> = crate::lookup::records_of_tenant(&state.roles, tenant)
+        .map(|(_, record)| &record.value)
+        .filter(|role| role.has_requested_text() && role.check_unused(state).is_ok())
+        .map(Role::key)
+        .collect();
+    unused.iter().for_each(|key| change.remove::<Role>(key));
 }

@@ -13,5 +13,5 @@ mod step;
 pub use call_rule::CallRule;
 pub(super) use dependencies::Dependencies;
 pub(super) use expiry::{are_open, expire_due, use_up};
-pub(super) use grants::remove_unused_role;
+pub(super) use grants::{remove_requested_texts, remove_unused_role};
 pub(super) use step::take_step;

@@ -81,7 +81,7 @@ pub(super) fn details(approval: &Approval) -> [(&'static str, &str); 4] {
     [
         ("principal", principal.as_str()),
         ("wanted", wanted.kind()),
-        ("name", wanted.name()),
+        ("name", approval.recorded_name()),
         ("rule", rule.as_str()),
     ]
 }

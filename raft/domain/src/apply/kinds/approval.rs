@@ -90,6 +90,7 @@ impl Kind for Approval {
             texts([self.tenant.as_str(), self.id.as_str(), self.principal.as_str(), self.rule.as_str()]),
             texts([self.wanted.name(), &self.reason, &self.decided_by, &self.answer]),
             texts(&self.grant),
+            self.encrypted_item.as_ref().map_or(0, |item| texts([item.as_str()])),
             self.secrets.size_bytes(),
             exposure::calls_bytes(&self.exposed_by),
         ])
@@ -104,7 +105,7 @@ impl Kind for Approval {
         Object::new()
             .text("id", &self.id)
             .text("principal", &self.principal)
-            .text(self.wanted.kind(), self.wanted.name())
+            .text(self.wanted.kind(), self.recorded_name())
             .optional("argument_digest", digest)
             .text("rule", &self.rule)
             .text("status", self.status.name())

@@ -49,7 +49,7 @@ impl Kind for Grant {
         ])
     }
 
-    fn describe(&self, _level: u32) -> String {
+    fn describe(&self, level: u32) -> String {
         Object::new()
             .text("id", &self.id)
             .text("principal", &self.principal)
@@ -60,7 +60,10 @@ impl Kind for Grant {
             .optional_number("expires_at_ms", self.expires_at.map(|at| at.0))
             .optional_number("starts_at_ms", self.starts_at.map(|at| at.0))
             .optional("approves_rule", self.approves.as_ref().map(|of| &of.rule))
-            .optional("approves_tools", self.approves.as_ref().map(|of| &of.tools))
+            .optional(
+                "approves_tools",
+                self.approves.as_ref().map(|of| crate::free_text::recorded_item(level, of.tools.as_str())),
+            )
             .bounded()
     }
 

@@ -53,12 +53,18 @@ impl Kind for Role {
         ])
     }
 
-    fn describe(&self, _level: u32) -> String {
+    fn describe(&self, level: u32) -> String {
+        let permissions: Vec<String> =
+            if level >= limits::FEATURE_LEVEL_SUCCESSION && self.has_requested_text() {
+                vec![format!("ToolExecute({})", crate::free_text::OMITTED)]
+            } else {
+                self.permissions.iter().map(|permission| permission.text()).collect()
+            };
         Object::new()
             .text("id", &self.id)
             .text("name", &self.name)
             .text("description", &self.description)
-            .texts("permissions", self.permissions.iter().map(|permission| permission.text()))
+            .texts("permissions", permissions)
             .texts("inherits_from", &self.inherits_from)
             .object("constraints", described_constraints(&self.constraints))
             .bounded()

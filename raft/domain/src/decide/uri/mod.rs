@@ -25,5 +25,5 @@ pub use ambiguity::has_dot_segment;
 pub use canonical::{decoded_uri, normalize_uri};
 pub(crate) use matching::Matching;
 pub(super) use matching::Resource;
-pub(super) use parts::is_uri;
+pub(crate) use parts::is_uri;
 pub(super) use unicode::{may_have_unicode, nfkc};
