@@ -99,14 +99,24 @@ impl PriceBook {
 
     /// Returns the metering of a tool, if there is one.
     pub fn metering(&self, tenant: &TenantId, tool: &str) -> Option<&Arc<Metering>> {
+        self.metering_by(tenant, tool, |glob| glob.prices(tool))
+    }
+
+    fn metering_by(
+        &self,
+        tenant: &TenantId,
+        tool: &str,
+        matches: impl Fn(&Glob) -> bool,
+    ) -> Option<&Arc<Metering>> {
         self.own_first(tenant, |own| {
-            let matching = own.meterings.candidates(tool).filter(|metering| metering.tools.prices(tool));
+            let matching = own.meterings.candidates(tool).filter(|metering| matches(&metering.tools));
             matching.max_by_key(|metering| (exactness(&metering.tools, tool), &metering.id))
         })
     }
 
     /// Returns the price of a call at the requested time.
-    /// Errors: under a hard limit on cost, `QuoteError` if a meter of the call has no price or no bound.
+    /// Errors: under a hard limit on cost, `QuoteError` if a meter of the call has no price or no bound. Under any
+    /// limit or none, if the readings of a URI have different meterings.
     pub fn quote(&self, request: &QuoteRequest<'_>) -> Result<Quote, QuoteError> {
         let price_by = |matches: fn(&Glob, &str) -> bool| {
             self.own_first(request.tenant, |own| own.tool(request.tool, request.at, matches))
@@ -138,6 +148,13 @@ impl PriceBook {
     ) -> Result<Quote, QuoteError> {
         let QuoteRequest { tenant, tool, at, .. } = *request;
         let metering = self.metering(tenant, tool).map(Arc::as_ref);
+        // Meterings read different fields and count toward different models' budgets, so neither is the safe choice.
+        let has_rival = |chosen: &Metering| {
+            self.metering_by(tenant, tool, |glob| *glob != chosen.tools && glob.prices(tool)).is_some()
+        };
+        if metering.is_some_and(|chosen| !chosen.tools.allows(tool) && has_rival(chosen)) {
+            return Err(QuoteError::AmbiguousMetering);
+        }
         let model =
             metering.and_then(|of| self.own_first(tenant, |own| own.model(&of.provider, &of.model, at)));
         let unpriced = |price: &PriceEntry| request.budget && model.is_none() && price.is_presumed();
@@ -315,6 +332,37 @@ mod tests {
             };
             let rate = book.quote(&request).unwrap().lines.remove(0).rate.unwrap();
             assert_eq!(rate.price.as_str(), expected, "{path}");
+        }
+    }
+
+    #[test]
+    fn spelling_of_a_uri_never_selects_another_metering() {
+        let (mut book, none) = (PriceBook::default(), &Amounts::default());
+        for (id, path) in [("large", "ai/*"), ("small", "ai/small/*"), ("only", "ocr/*")] {
+            let (id, tools) =
+                (MeteringId::new(id).unwrap(), Glob::new(&format!("up__file:///{path}")).unwrap());
+            book.add_metering(Arc::new(Metering { id, tools, ..metering(&[], Amounts::default()) }));
+        }
+        for (path, expected) in [
+            ("ai/a", Ok("large")),
+            ("ai/small/a", Ok("small")),
+            ("OCR/a", Ok("only")),
+            ("ai/SMALL/a", Err(QuoteError::AmbiguousMetering)),
+            ("ai/small%2Fa", Err(QuoteError::AmbiguousMetering)),
+            ("AI/SMALL/a", Err(QuoteError::AmbiguousMetering)),
+        ] {
+            let (tenant, tool) = (&acme(), &format!("up__file:///{path}"));
+            let request = QuoteRequest {
+                tenant,
+                tool,
+                used_before: none,
+                raised: none,
+                at: NOW,
+                hard: false,
+                budget: false,
+            };
+            let found = book.quote(&request).map(|_| book.metering(tenant, tool).unwrap().id.as_str());
+            assert_eq!(found, expected, "{path}");
         }
     }
 

@@ -54,13 +54,17 @@ pub enum QuoteError {
     NoBound { meter: Meter },
     #[error("there is no exchange rate for {currency}")]
     NoRate { currency: Currency },
+    #[error(
+        "servers may read this URI as resources with different meterings: write it as the server lists it"
+    )]
+    AmbiguousMetering,
 }
 
 impl QuoteError {
     /// The public code of the refusal.
     pub fn code(self) -> &'static str {
         match self {
-            Self::NoPrice { .. } | Self::NoRate { .. } => "no_price",
+            Self::NoPrice { .. } | Self::NoRate { .. } | Self::AmbiguousMetering => "no_price",
             Self::NoBound { .. } => "no_bound",
         }
     }
