@@ -10,6 +10,7 @@ use only1mcp_domain::model::*;
 use crate::apply_world::*;
 use crate::escalation::*;
 use crate::escalation_keys::{rotate, using};
+use crate::flow::label;
 use crate::logins::{is_good, put, set_level};
 use crate::oracle_rule_records::{acme, mask, project};
 use crate::survey::deny_rule;
@@ -170,6 +171,39 @@ fn environment_is_changed_only_by_those_who_could_give_what_depends_on_it() {
     allowed(&mut upgraded(&world), &by("lena"), placed(Environment::Staging));
     world.must(revoke_grant("lena-lead"));
     now_refused(&world, &by("lena"), placed(Environment::Staging), "RoleAssign");
+}
+
+#[test]
+fn lead_does_not_change_what_their_own_deny_tests() {
+    let mut world = upgraded(&lead_with(&["servers", "tools"]));
+    let placed = |environment| put_upstream(Upstream { environment, ..upstream("acme", "files") });
+    let outward = || label("outward", "files__*");
+    let own = |id, when| put(DenyRule { when, ..deny_rule(id, "*", DenySubject::Role(role_id("lead"))) });
+    world.must(placed(Environment::Production));
+    world.must(put(outward()));
+    world.must(put(label("private", "files__*")));
+    world.must(own("in-production", within(Environment::Production)));
+    world.must(own(
+        "sends",
+        CallConditions { labels: outward().labels, ..CallConditions::default() }.shared(),
+    ));
+    let mut newest = world.clone();
+    set_level(&mut newest, FEATURE_LEVEL_SUCCESSION);
+    for escape in [
+        placed(Environment::Staging),
+        delete("tool_label", "outward"),
+        put(label("outward", "mail__*")),
+        put(ToolLabel { except_tools: vec![glob("files__send")], ..outward() }),
+        put(ToolLabel { labels: FlowLabels::SOURCES, ..outward() }),
+    ] {
+        allowed(&mut world.clone(), &by("lena"), escape.clone());
+        refused(&newest, &by("lena"), escape.clone(), "limits it for lena and depends on this");
+        allowed(&mut newest.clone(), &by("ann"), escape);
+    }
+    let wider = ToolLabel { tools: vec![glob("mail__*"), glob("files__*")], ..outward() };
+    for harmless in [put(wider), delete("tool_label", "private")] {
+        allowed(&mut newest, &by("lena"), harmless);
+    }
 }
 
 #[test]

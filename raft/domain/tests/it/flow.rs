@@ -19,7 +19,7 @@ use crate::apply_world::*;
 use crate::approvals::{by, delete, find, id, park};
 use crate::limits::assert_maximum;
 use crate::login_policy::pass_ms;
-use crate::logins::{at_level, put};
+use crate::logins::{at_level, put, set_level};
 use crate::oracle_rule_records::acme;
 use crate::oracle_world::TestZones;
 
@@ -31,7 +31,7 @@ fn labels(names: &[&str]) -> FlowLabels {
     FlowLabels::parse(names).unwrap()
 }
 
-fn label(name: &str, tools: &str) -> ToolLabel {
+pub(crate) fn label(name: &str, tools: &str) -> ToolLabel {
     ToolLabel {
         tenant: acme(),
         id: id(name),
@@ -298,5 +298,20 @@ fn records_are_checked_and_wait_for_their_level() {
     ] {
         let refused = world.refused(command).to_string();
         assert!(refused.contains(words), "{refused}");
+    }
+}
+
+#[test]
+fn nobody_clears_the_exposure_that_their_own_deny_tests() {
+    for (subject, is_cleared) in
+        [(DenySubject::Everyone, true), (DenySubject::Principal(principal_id("dev")), false)]
+    {
+        let mut world = exposed();
+        set_level(&mut world, FEATURE_LEVEL_SUCCESSION);
+        world.must(put_role("acme", "lead", &["RoleAssign"], &[]));
+        world.must(put(grant("acme", "dev-lead", "dev", "lead")));
+        world.must(put(DenyRule { subject, ..rule() }));
+        let cleared = world.submit(&by("dev"), crate::escalation::delete("exposure", "key-dev"));
+        assert_eq!(cleared.outcome.is_ok(), is_cleared, "{:?}", cleared.outcome);
     }
 }

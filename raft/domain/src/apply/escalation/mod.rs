@@ -2,7 +2,8 @@
 //! to give. Feature level 25. INVARIANT: P10
 //!
 //! Start at `entitlement.rs`, which compares what a change gives with what its issuer holds. `rights.rs` finds both
-//! sides. `records.rs`, `credentials.rs`, `offers.rs`, `scopes.rs` and `own_rules.rs` say what each change gives.
+//! sides. `records.rs`, `credentials.rs`, `offers.rs`, `scopes.rs`, `own_rules.rs` and `rule_inputs.rs` say what each
+//! change gives.
 
 pub(super) mod credentials;
 pub(super) mod entitlement;
@@ -12,6 +13,7 @@ mod own_rules;
 pub(super) mod records;
 mod rights;
 pub(super) mod rotation;
+mod rule_inputs;
 mod scopes;
 pub(super) mod temporary_keys;
 mod terms;

@@ -59,7 +59,7 @@ pub(super) fn check(change: &Change<'_>, tenant: &TenantId, affected: Option<&[&
         let everybody = || of_tenant(&after.state.principals, tenant).map(|one| &one.id).collect();
         for owner in affected.map_or_else(everybody, <[_]>::to_vec) {
             after.steps.take(1)?;
-            if owner == requester || has_seen_credential(after, requester, owner) {
+            if can_act_as(after, requester, owner) {
                 let old = escapes(before, &rules, owner, before.grants_of(owner))?;
                 let new = escapes(after, &rules, owner, after.grants_of(owner))?;
                 refuse(new.difference(&old).next(), requester, owner)?;
@@ -91,13 +91,24 @@ fn refuse(escape: Option<&Escape<'_>>, limited: &PrincipalId, owner: &PrincipalI
     Err(Rejection::BeyondEntitlement { permission: permission.text(), problem })
 }
 
-fn has_seen_credential(
+/// Returns the denies that name the principal or one of its roles.
+pub(super) fn denies<'s>(rights: Rights<'s>, principal: &'s PrincipalId) -> Result<Vec<DenyRule>, Rejection> {
+    let denies = bindings(rights, principal)?.into_values().filter_map(|binding| match binding.effect {
+        Effect::Deny(rule) => Some(*rule),
+        Effect::Mask(_) | Effect::Inspection(_) => None,
+    });
+    Ok(denies.collect())
+}
+
+/// Whether `issuer` is the owner, or has seen one of the owner's credentials.
+pub(super) fn can_act_as(
     Rights { state, tenant, .. }: Rights<'_>,
     issuer: &PrincipalId,
     owner: &PrincipalId,
 ) -> bool {
     let keys = state.keys_of(tenant, owner).filter(|key| key.check(state.log_time).is_ok());
-    keys.filter_map(ApiKey::issuer).any(|by| by.is(tenant, issuer))
+    issuer == owner
+        || keys.filter_map(ApiKey::issuer).any(|by| by.is(tenant, issuer))
         || state.credential(tenant, owner).issued_by.is_some_and(|by| by.is(tenant, issuer))
 }
 

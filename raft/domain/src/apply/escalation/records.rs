@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use super::entitlement::{Recipient, advise};
 use super::rights::{Right, Rights, Source};
 use super::terms::Terms;
-use super::{credentials, offers, own_rules, scopes};
+use super::{credentials, offers, own_rules, rule_inputs, scopes};
 use crate::apply::change::Change;
 use crate::apply::holdings::reachable_roles;
 use crate::apply::records::{Kind, referrer};
@@ -50,6 +50,9 @@ fn check_limits(change: &Change<'_>, tenant: &TenantId, record: &AnyRecord) -> C
             own_rules::check(change, tenant, Some(&holders))
         }
         R::Role(_) | R::Deny(_) | R::Mask(_) | R::InspectionRule(_) => own_rules::check(change, tenant, None),
+        R::ToolLabel(one) => before(change, one)
+            .map_or(Ok(()), |old| rule_inputs::check_label(change, old, after(change, one))),
+        R::Exposure(one) => rule_inputs::check_cleared(change, one),
         R::Upstream(one) => match (before(change, one), after(change, one)) {
             (Some(old), Some(new)) => scopes::check_upstream(change, old, new),
             _ => Ok(()),

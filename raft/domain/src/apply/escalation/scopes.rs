@@ -3,6 +3,7 @@
 
 use super::entitlement::{Recipient, advise};
 use super::rights::{Right, Source};
+use super::rule_inputs;
 use super::terms::Terms;
 use crate::apply::change::Change;
 use crate::apply::validate::Check;
@@ -30,6 +31,7 @@ fn check_move(change: &Change<'_>, tenant: &TenantId, (from, to): Move, calls: P
     if entitled.is_administrator() {
         return Ok(());
     }
+    rule_inputs::check_move(change, tenant, from, to)?;
     let mut given = Vec::new();
     // The upstreams of `system` are shared.
     for user in state.tenants.keys().filter(|id| *id == tenant || tenant.is_system()) {
