@@ -267,7 +267,7 @@ pub const HEARTBEAT_MS_MIN: u64 = 10;
 pub const ELECTION_MS_MAX: u64 = 60_000;
 pub const STALENESS_MS_MAX: u64 = 60_000;
 /// The newest feature level that this binary supports.
-pub const FEATURE_LEVEL_MAX: u32 = 26;
+pub const FEATURE_LEVEL_MAX: u32 = 27;
 /// The feature level from which nodes have signing keys, and events name the signers.
 pub const FEATURE_LEVEL_SIGNING: u32 = 3;
 /// The feature level from which the number of users is limited, and members report when a destroyed generation key is
@@ -348,6 +348,8 @@ pub const FEATURE_LEVEL_AUTHORITY: u32 = 25;
 /// The level from which P10 covers rules and scopes, sessions without a record stay ended, and what callers write is
 /// erasable.
 pub const FEATURE_LEVEL_DELEGATION: u32 = 26;
+/// The level from which a deleted principal passes on no usage, and P10 covers what the conditions of rules test.
+pub const FEATURE_LEVEL_SUCCESSION: u32 = 27;
 /// The feature level from which an adopted key table never returns the key of an erased user.
 pub const FEATURE_LEVEL_FINAL_ERASURES: u32 = 8;
 /// A signed note: a checkpoint with all its signatures.

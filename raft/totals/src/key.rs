@@ -109,7 +109,7 @@ impl FileOwners {
     pub fn is_orphan(&self, key: &TotalsKey) -> bool {
         let [_, _, _, _, slot, rest @ ..] = *key;
         let tag: Option<&TenantTag> = rest.first_chunk();
-        matches!(slot, ..=TODAY | CURSOR) && tag.is_some_and(|tag| !self.0.contains(tag))
+        matches!(slot, 0..=TODAY | CURSOR) && tag.is_some_and(|tag| !self.0.contains(tag))
     }
 }
 

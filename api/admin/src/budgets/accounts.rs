@@ -4,7 +4,9 @@ use std::ops::Bound;
 use std::time::Duration;
 
 use only1mcp_domain::ids::{BudgetId, NodeId, TenantId};
-use only1mcp_domain::ledger::{Account, AccountKey, Lent, Limit, LimitId, Period, limit_of_account};
+use only1mcp_domain::ledger::{
+    Account, AccountKey, Lent, Limit, LimitId, Period, limit_of_account, principal_of,
+};
 use only1mcp_domain::limits;
 use only1mcp_domain::model::NodeRole;
 use only1mcp_domain::time::TimestampMs;
@@ -50,7 +52,7 @@ pub(crate) async fn list(
         |key, account| {
             (message.include_closed || Period { start: key.start, end: account.end }.contains(view.now))
                 && (message.subject.is_empty()
-                    || *key.subject == *message.subject
+                    || [&*key.subject, principal_of(&key.subject)].contains(&message.subject.as_str())
                     || pseudonym.as_deref() == Some(&*key.subject))
                 && (message.budget_percent_min == 0
                     || has_used_budget(view, key, account, message.budget_percent_min))

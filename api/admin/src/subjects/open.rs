@@ -33,9 +33,12 @@ impl Context {
     }
 }
 
-/// Returns a key with the reason of its impersonation decrypted.
+/// Returns a key with its label and the reason of its impersonation decrypted.
 pub(crate) fn open_key(core: &Core, state: &State, key: &ApiKey) -> ApiKey {
     let mut key = key.clone();
+    if key.login.is_none() {
+        key.label = core.ports.personal.reveal(state, &key.tenant, &key.label);
+    }
     if let Some(by) = &mut key.run_as {
         by.reason = core.ports.personal.reveal(state, &key.tenant, &by.reason);
     }

@@ -305,6 +305,7 @@ impl PersonalKeys {
             return Ok(());
         }
         self.encrypt_reason(&state, entry).await?;
+        self.encrypt_key_label(&state, &mut entry.command).await?;
         let encryptable = Encryptable::of(&mut entry.command, &entry.actor.principal);
         for tenant in encryptable.owners() {
             self.residents.unlock(&state, &tenant).await?;

@@ -40,7 +40,7 @@ use crate::spender::read_costs;
 use crate::world::{PlainConnector, START_MS, World, name, soon};
 
 /// Fixtures are numbered from 1. If retention had dropped payloads, the fourth line of `state.txt` is their number.
-const NEWEST_VERSION: u32 = 23;
+const NEWEST_VERSION: u32 = 24;
 
 fn directory_of(version: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/fixtures").join(version)
@@ -650,6 +650,7 @@ async fn write() {
     crate::fixture_identity::add(&mut world).await;
     crate::fixture_authority::add(&mut world).await;
     crate::fixture_delegation::add(&mut world).await;
+    crate::fixture_succession::add(&mut world).await;
     let index = world.tick(1).await;
     let handle = world.handle(1);
     handle.wait_applied(index, soon()).await.unwrap();

@@ -28,6 +28,7 @@ mod fixture_listed;
 mod fixture_policy;
 mod fixture_protection;
 mod fixture_sinks;
+mod fixture_succession;
 mod fixture_upstreams;
 mod indexes;
 mod join_cost;

@@ -138,6 +138,7 @@ pub fn required(state: &State, command: &Command, actor: &Actor) -> Required {
         | Command::WantGeneration
         | Command::SetRetention { .. }
         | Command::NoteBackup(_) => operator(),
+        Command::PurgeTenant { .. } if super::purge::is_by_restore(state, actor) => LocalSocket,
         Command::SetTenantStatus { .. } | Command::PurgeTenant { .. } => operator(),
         Command::RotateApiKey { old, new, .. } => own_key(state, &new.tenant, old, actor),
         Command::RevokeApiKey { tenant, key } => own_key(state, tenant, key, actor),

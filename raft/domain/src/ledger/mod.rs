@@ -16,6 +16,7 @@
 //! - `lifecycle.rs`: when accounts are opened and forgotten, and how many there may be.
 //! - `surplus.rs`: which closed accounts are forgotten early in a tenant that has many.
 //! - `limit.rs`: what a limit allows, as read from the records of the state.
+//! - `holder.rs`: separate accounts for each holder of a reused id.
 //! - `uses.rs`: which limits a call, or the start of a session, touches.
 //!
 //! A *standing* account ([`LimitId::counts_permits`]) counts permits, which are in use and never used up. Nothing is
@@ -26,6 +27,7 @@
 //! node can have an open call in it ([`Ledger::settled_through`]) and it is old enough.
 
 mod account;
+mod holder;
 mod item_subject;
 mod key;
 mod lend;
@@ -38,6 +40,7 @@ mod surplus;
 mod uses;
 
 pub use account::{Account, Lent};
+pub use holder::principal_of;
 pub use item_subject::item_pseudonym;
 pub use key::{AccountKey, LimitId, LimitIdError, Period, subject};
 pub use lend::{Ask, AskPart, Waiter};

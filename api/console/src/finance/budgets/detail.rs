@@ -3,6 +3,7 @@
 use futures_util::future::try_join;
 use maud::{Markup, html};
 use only1mcp_design::{Card, Empty, Field, Stat, Table, Tone, format, icons, stats};
+use only1mcp_domain::ledger::principal_of;
 use only1mcp_proto::admin as pb;
 use only1mcp_proto::model::{Dimension, Measure};
 use pb::CostDimension as By;
@@ -96,7 +97,9 @@ fn costs_url(visit: &Visit, budget: &pb::Budget, account: &pb::Account) -> Optio
     let of = |by: By| scope.with(by, subject(account)).report_url(visit, None);
     (budget.measure() == Measure::Cost).then(|| match budget.per() {
         Dimension::Unspecified => scope.report_url(visit, None),
-        Dimension::Principal => of(By::Principal),
+        Dimension::Principal => {
+            scope.with(By::Principal, principal_of(subject(account))).report_url(visit, None)
+        }
         Dimension::Project => of(By::Project),
         // Cost records do not have the pseudonym of a URI.
         Dimension::Tool if subject(account).contains("__#") => scope.report_url(visit, Some(By::Tool.into())),

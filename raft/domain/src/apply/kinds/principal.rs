@@ -231,6 +231,7 @@ fn delete_grants_and_keys(
     let grants: Vec<GrantId> = change.state.lookup.grants_of(tenant, id).cloned().collect();
     let keys: Vec<ApiKeyId> = change.state.lookup.keys_of(tenant, id).cloned().collect();
     grants.iter().for_each(|grant| change.remove::<Grant>(&(tenant.clone(), grant.clone())));
+    crate::apply::approvals::remove_requested_texts(change, tenant);
     keys.iter().for_each(|key| change.remove::<ApiKey>(key));
     keys.iter().for_each(|key| super::exposure::forget(change, tenant, key));
     keys.iter().for_each(|key| attribution::forget(change, tenant, AttributionTarget::Key(key.as_str())));
