@@ -1,12 +1,16 @@
 //! Initializes logging, as text or JSON, and reads the trace exporter's configuration.
 
+mod logging;
+mod queue;
+
 use anyhow::Context as _;
 use axum::http::{HeaderValue, Uri};
 use only1mcp_gateway::Collector;
 use tracing_subscriber::EnvFilter;
 
-use crate::config::TracesConfig;
-use crate::config::{LogConfig, LogFormat};
+use crate::config::{LogConfig, TracesConfig};
+
+pub use logging::{end_with, lines_dropped, log_panics, reload_filter, start};
 
 /// Returns the log filter. Errors: its syntax is wrong.
 pub fn filter(config: &LogConfig) -> anyhow::Result<EnvFilter> {
@@ -15,16 +19,6 @@ pub fn filter(config: &LogConfig) -> anyhow::Result<EnvFilter> {
         Err(_) => EnvFilter::try_new(&config.filter),
     };
     filter.map_err(|error| anyhow::anyhow!("log.filter: {error}"))
-}
-
-/// Starts logging to standard error. `RUST_LOG` takes precedence over the configuration.
-pub fn start(config: &LogConfig) -> anyhow::Result<()> {
-    let builder = tracing_subscriber::fmt().with_env_filter(filter(config)?).with_writer(std::io::stderr);
-    let started = match config.format {
-        LogFormat::Text => builder.with_ansi(false).try_init(),
-        LogFormat::Json => builder.json().try_init(),
-    };
-    started.map_err(|error| anyhow::anyhow!("logging could not be started: {error}"))
 }
 
 /// Reads where spans go.

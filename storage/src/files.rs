@@ -40,6 +40,12 @@ pub fn disk_space(path: &Path) -> Result<(u64, u64), StorageError> {
     Ok((bytes(stat.f_blocks.saturating_sub(stat.f_bfree)), bytes(stat.f_bavail)))
 }
 
+/// Returns the total and the free inodes of the file system that holds `path`; `None` if it has no limit, like Btrfs.
+pub fn inodes(path: &Path) -> Result<Option<(u64, u64)>, StorageError> {
+    let stat = rustix::fs::statvfs(path).map_err(|e| StorageError::io("statvfs", path, e.into()))?;
+    Ok((stat.f_files > 0).then_some((stat.f_files, stat.f_favail)))
+}
+
 pub(crate) fn read_if_exists(path: &Path) -> Result<Option<Vec<u8>>, StorageError> {
     let mut content = Vec::new();
     match File::open(path).and_then(|mut f| f.read_to_end(&mut content)) {

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use only1mcp_cluster::Supervisor;
 use only1mcp_domain::limits;
 use rustls::pki_types::CertificateDer;
 
@@ -84,6 +85,7 @@ pub struct Config {
     /// The same for external checkers.
     pub checker_authorities: Vec<CertificateDer<'static>>,
     pub collector: Option<Collector>,
+    pub supervisor: Supervisor,
 }
 
 /// Where a span of each call is sent, by OTLP over HTTP.
@@ -139,6 +141,7 @@ impl Default for Config {
             upstream_authorities: Vec::new(),
             checker_authorities: Vec::new(),
             collector: None,
+            supervisor: Supervisor::default(),
         }
     }
 }

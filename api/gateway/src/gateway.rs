@@ -68,12 +68,14 @@ impl Gateway {
 
         // Subscribed before the task starts, so that nothing sent after `new` returns is missed.
         let effects = shared.cluster.effects();
-        let tasks = &shared.lifecycle.tasks;
-        tasks.spawn(follow(reconciler.clone(), effects));
-        tasks.spawn(reap(reconciler));
-        tasks.spawn(share_copies(store.clone()));
+        let (lifecycle, supervisor) = (&shared.lifecycle, &shared.config.supervisor);
+        // INVARIANT: P4 (revoked sessions would stay open during a restart of this task)
+        lifecycle.keep(supervisor.essential("revoke_sessions", follow(reconciler.clone(), effects)));
+        lifecycle.keep(supervisor.until_done("reap_sessions", reconciler, reap));
+        lifecycle.keep(supervisor.until_done("share_sessions", store.clone(), share_copies));
         if let Some(collector) = shared.config.collector.clone() {
-            tasks.spawn(crate::trace::export(tracer, collector));
+            let export = move |tracer| crate::trace::export(tracer, collector.clone());
+            lifecycle.keep(supervisor.until_done("export_traces", tracer, export));
         }
         Self { shared: Arc::new(shared), store, pool, catalogue, frontend }
     }

@@ -2,8 +2,13 @@
 
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use only1mcp_cluster::Supervised;
+use tokio::time::{Duration, sleep};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
+
+/// How long a shutdown waits for a supervised task, which may be pausing before its restart.
+const END_TIMEOUT: Duration = Duration::from_secs(5);
 
 #[derive(Default)]
 pub(crate) struct Lifecycle {
@@ -18,6 +23,18 @@ pub(crate) struct Lifecycle {
 }
 
 impl Lifecycle {
+    /// Spawns a task that lives as long as the gateway.
+    pub(crate) fn keep(&self, task: Supervised) {
+        let left = self.left.clone();
+        self.tasks.spawn(async move {
+            tokio::select! {
+                biased;
+                _ = task => {}
+                () = async { left.cancelled().await; sleep(END_TIMEOUT).await } => {}
+            }
+        });
+    }
+
     pub(crate) fn drain(&self) {
         self.draining.store(true, Ordering::Release);
     }

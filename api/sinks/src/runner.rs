@@ -3,11 +3,12 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use only1mcp_cluster::ReportPort;
+use futures_util::future::BoxFuture;
+use only1mcp_cluster::{ReportPort, Supervisor, Tasks};
 use only1mcp_domain::model::{Alert, JobId, Schedule, Sink, Webhook};
 use only1mcp_domain::outcome::Effect;
 use only1mcp_domain::state::State;
-use tokio::task::{AbortHandle, JoinSet};
+use tokio::task::AbortHandle;
 use tokio::time::{Duration, sleep};
 
 use crate::budget::{RequestSlots, TenantEvents};
@@ -37,6 +38,7 @@ pub struct Runner {
     pub(crate) shared: Arc<Shared>,
     /// Not part of `shared`, because it holds a runner itself.
     reports: Option<Arc<dyn ReportPort>>,
+    supervisor: Supervisor,
 }
 
 impl std::fmt::Debug for Runner {
@@ -70,12 +72,17 @@ impl Runner {
                 request_slots,
             }),
             reports: None,
+            supervisor: Supervisor::default(),
         }
     }
 
     /// Returns a runner whose [`Runner::run`] also runs schedules.
     pub fn with_reports(self, reports: Arc<dyn ReportPort>) -> Self {
         Self { reports: Some(reports), ..self }
+    }
+
+    pub fn with_supervisor(self, supervisor: Supervisor) -> Self {
+        Self { supervisor, ..self }
     }
 
     /// Reports an entry that this node applied.
@@ -99,7 +106,7 @@ impl Runner {
     /// Runs until the future is dropped or the state machine stops.
     pub async fn run(self) {
         let (mut applied, mut tasks, mut running) =
-            (self.shared.port.applied(), JoinSet::new(), BTreeMap::new());
+            (self.shared.port.applied(), Tasks::new(&self.supervisor), BTreeMap::new());
         let mut followed = None;
         loop {
             applied.borrow_and_update();
@@ -125,7 +132,7 @@ impl Runner {
                 ));
             }
             drop(state);
-            while tasks.try_join_next().is_some() {}
+            tasks.reap();
             if applied.changed().await.is_err() {
                 return;
             }
@@ -134,7 +141,7 @@ impl Runner {
     }
 
     /// Starts and aborts tasks, so that they match the singleton jobs and records of `state`.
-    fn follow(&self, state: &State, tasks: &mut JoinSet<()>, running: &mut BTreeMap<JobId, RunningTask>) {
+    fn follow(&self, state: &State, tasks: &mut Tasks, running: &mut BTreeMap<JobId, RunningTask>) {
         let me = self.shared.port.node();
         let mut previous = std::mem::take(running);
         for (id, job) in state.singleton_jobs.iter().filter(|(_, job)| job.node == Some(me)) {
@@ -148,23 +155,34 @@ impl Runner {
                 }
                 old.task.abort();
             }
-            let deliver = |target| Worker::new(self.shared.clone(), id.clone(), job, target, revision).run();
-            let task = match work {
-                Work::Budgets(webhook) => tasks.spawn(deliver(Target::Budgets(Box::new(webhook.clone())))),
-                Work::Sink(sink) => {
-                    tasks.spawn(deliver(Target::Sink(Box::new(Connector::new(&self.shared, sink)))))
-                }
-                Work::Schedule(schedule) => {
-                    let Some(reports) = self.reports.clone() else { continue };
-                    tasks.spawn(crate::schedule::run(self.shared.clone(), reports, schedule.clone(), fence))
-                }
-                Work::Alert(alert) => {
-                    tasks.spawn(crate::alert::watch(self.shared.clone(), alert.clone(), fence))
-                }
+            let name = match work {
+                Work::Budgets(_) => "webhook",
+                Work::Sink(_) => "sink",
+                Work::Schedule(_) => "schedule",
+                Work::Alert(_) => "alert",
             };
+            let task = tasks.until_done(name, (self.clone(), id.clone()), move |(runner, id)| {
+                runner.resume(&id, fence, revision).unwrap_or_else(|| Box::pin(async {}))
+            });
             running.insert(id.clone(), RunningTask { fence, revision, task });
         }
         previous.into_values().for_each(|old| old.task.abort());
+    }
+
+    /// Returns a job's work from its replicated cursor on; `None` if its assignment or record has changed since.
+    fn resume(self, id: &JobId, fence: u64, revision: u64) -> Option<BoxFuture<'static, ()>> {
+        let (shared, state) = (self.shared.clone(), self.shared.port.state());
+        let job = state.singleton_jobs.get(id).filter(|job| job.assigned_at == fence)?;
+        let (_, work) = work_of(&state, id).filter(|(current, _)| *current == revision)?;
+        let target = match work {
+            Work::Budgets(webhook) => Target::Budgets(Box::new(webhook.clone())),
+            Work::Sink(sink) => Target::Sink(Box::new(Connector::new(&shared, sink))),
+            Work::Schedule(schedule) => {
+                return Some(Box::pin(crate::schedule::run(shared, self.reports?, schedule.clone(), fence)));
+            }
+            Work::Alert(alert) => return Some(Box::pin(crate::alert::watch(shared, alert.clone(), fence))),
+        };
+        Some(Box::pin(Worker::new(shared, id.clone(), job, target, revision).run()))
     }
 }
 
@@ -200,6 +218,6 @@ fn work_of<'s>(state: &'s State, id: &JobId) -> Option<(u64, Work<'s>)> {
             let found = state.plain.schedules.get(&(tenant, schedule))?;
             Some((found.revision, Work::Schedule(&found.value)))
         }
-        JobId::Controls | JobId::Retention => None,
+        JobId::Backup | JobId::Controls | JobId::Retention => None,
     }
 }

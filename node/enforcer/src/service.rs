@@ -5,9 +5,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::BoxFuture;
+use only1mcp_cluster::Tasks;
 use only1mcp_domain::outcome::Effect;
 use tokio::sync::{broadcast, watch};
-use tokio::task::JoinSet;
 use tokio::time::Instant;
 
 use crate::batcher::{self, Intake};
@@ -20,7 +20,7 @@ use crate::recover::recover;
 /// The enforcer with its background tasks. `stop` ends them once all activity is applied.
 pub struct Service {
     enforcer: Arc<Enforcer>,
-    tasks: JoinSet<Result<(), String>>,
+    tasks: Tasks,
     stop: watch::Sender<bool>,
 }
 
@@ -42,27 +42,28 @@ impl Service {
         };
         let enforcer = parts.cluster.background().run(compile).await;
         let stop = watch::Sender::new(false);
-        let mut tasks = JoinSet::new();
-        tasks.spawn({
+        let mut tasks = Tasks::new(parts.cluster.background().supervisor());
+        tasks.essential("policy_view", {
             let enforcer = enforcer.clone();
             async move {
                 let cluster = enforcer.parts.cluster.clone();
                 enforcer.view.follow(&*cluster, cluster.applied()).await;
-                Err("the state machine ended".to_owned())
+                Err::<(), _>("the state machine ended".to_owned())
             }
         });
-        tasks.spawn({
+        tasks.essential("freshness", {
             let enforcer = enforcer.clone();
             async move {
                 let cluster = enforcer.parts.cluster.clone();
                 enforcer.freshness.keep_fresh(&*cluster, &enforcer.view).await;
-                Ok(())
             }
         });
-        tasks.spawn(forward_effects(enforcer.clone()));
-        tasks.spawn(flush_refusals(enforcer.clone()));
+        tasks.essential("effects", forward_effects(enforcer.clone()));
+        tasks.restarting("flush_refusals", enforcer.clone(), flush_refusals);
         let recovered = recover(&parts).await?;
-        tasks.spawn(batcher::run(parts, metrics, local_allowances, (submitted, recovered), stop.subscribe()));
+        let batches =
+            batcher::run(parts, metrics, local_allowances, (submitted, recovered), stop.subscribe());
+        tasks.essential("batcher", batches);
         Ok(Self { enforcer, tasks, stop })
     }
 
@@ -73,10 +74,9 @@ impl Service {
     /// Resolves with the reason when a task fails, which stops the node.
     pub async fn failed(&mut self) -> String {
         loop {
-            match self.tasks.join_next().await {
-                Some(Ok(Ok(()))) => {}
-                Some(Ok(Err(why))) => return why,
-                Some(Err(error)) => return format!("a task of the enforcer ended: {error}"),
+            match self.tasks.next_ended().await {
+                Some(Ok(())) => {}
+                Some(Err(why)) => return why,
                 None => std::future::pending().await,
             }
         }
@@ -91,21 +91,15 @@ impl Service {
             let _ = self.enforcer.intake.submit(record);
         }
         self.stop.send_replace(true);
-        let finished = async {
-            // Only the batcher ends by itself. The other tasks run until they are dropped.
-            match self.tasks.join_next().await {
-                Some(Ok(result)) => result,
-                Some(Err(error)) => Err(error.to_string()),
-                None => Ok(()),
-            }
-        };
+        // Only the batcher ends by itself. The other tasks run until they are dropped.
+        let finished = async { self.tasks.next_ended().await.unwrap_or(Ok(())) };
         tokio::time::timeout_at(deadline, finished)
             .await
             .unwrap_or_else(|_| Err("activity was not all applied in time; the journal keeps it".to_owned()))
     }
 }
 
-async fn flush_refusals(enforcer: Arc<Enforcer>) -> Result<(), String> {
+async fn flush_refusals(enforcer: Arc<Enforcer>) {
     loop {
         tokio::time::sleep(Duration::from_secs(1)).await;
         let reads = enforcer.audit_reads.flush(Instant::now());

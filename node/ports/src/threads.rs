@@ -4,6 +4,7 @@
 use std::num::NonZero;
 use std::time::Duration;
 
+use only1mcp_cluster::Supervisor;
 use tokio::runtime::{Builder, Handle, Runtime};
 use tokio_util::task::AbortOnDropHandle;
 
@@ -18,6 +19,8 @@ pub struct Threads {
     pub consensus: Handle,
     /// Everything else: administration, logins, segments, rows, proofs, singleton jobs.
     pub background: Handle,
+    /// Supervises the long-lived tasks of all three.
+    pub supervisor: Supervisor,
 }
 
 /// Owns the threads for calls and consensus.
@@ -32,8 +35,12 @@ impl Threads {
         let processors = std::thread::available_parallelism().map_or(1, NonZero::get);
         let (calls, consensus) = (start("calls", (processors - 1).max(1))?, start("consensus", 1)?);
         let background = Handle::current();
-        let threads =
-            Self { calls: calls.handle().clone(), consensus: consensus.handle().clone(), background };
+        let threads = Self {
+            calls: calls.handle().clone(),
+            consensus: consensus.handle().clone(),
+            background,
+            supervisor: Supervisor::default(),
+        };
         Ok((threads, Runtimes([calls, consensus])))
     }
 }

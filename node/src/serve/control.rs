@@ -11,6 +11,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::Context as _;
+use only1mcp_cluster::{Supervisor, Tasks};
 use serde::{Deserialize, Serialize};
 use subtle::ConstantTimeEq as _;
 use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, AsyncWriteExt as _, BufReader};
@@ -45,6 +46,8 @@ pub enum ControlRequest {
     ShowKeys,
     /// Flushes the journal and permanently leaves the cluster.
     Leave,
+    /// Lets the node vote although it may have lost log entries.
+    AcceptLogLoss,
 }
 
 /// A request as it is sent. Nodes without a secret ignore that field.
@@ -93,6 +96,9 @@ pub enum ControlAnswer {
         resealing: ReencryptionStatus,
     },
     Left,
+    LogLossAccepted {
+        node: u64,
+    },
     Failed {
         code: String,
         message: String,
@@ -105,11 +111,15 @@ pub type PendingRequest = (ControlRequest, oneshot::Sender<ControlAnswer>);
 /// The open control socket. It listens until dropped. Only this user can read and write it.
 pub struct ControlSocket {
     path: PathBuf,
-    task: tokio::task::JoinHandle<()>,
+    _tasks: Tasks,
 }
 
 impl ControlSocket {
-    pub fn open(path: &Path, asked: mpsc::Sender<PendingRequest>) -> anyhow::Result<Self> {
+    pub fn open(
+        path: &Path,
+        asked: mpsc::Sender<PendingRequest>,
+        supervisor: &Supervisor,
+    ) -> anyhow::Result<Self> {
         // This process holds the data directory's lock, so an existing socket was left by a process that has ended.
         if path.exists() {
             std::fs::remove_file(path)
@@ -120,7 +130,8 @@ impl ControlSocket {
         let listener = UnixListener::bind(path)
             .with_context(|| format!("cannot listen on {} (control_socket)", path.display()))?;
         std::fs::set_permissions(path, std::fs::Permissions::from_mode(0o600))?;
-        let task = tokio::spawn(async move {
+        let (mut tasks, input) = (Tasks::new(supervisor), (Arc::new(listener), secret, asked));
+        tasks.restarting("control_socket", input, |(listener, secret, asked)| async move {
             loop {
                 match listener.accept().await {
                     Ok((stream, _)) => drop(tokio::spawn(serve(stream, secret.clone(), asked.clone()))),
@@ -131,13 +142,12 @@ impl ControlSocket {
                 }
             }
         });
-        Ok(Self { path: path.to_owned(), task })
+        Ok(Self { path: path.to_owned(), _tasks: tasks })
     }
 }
 
 impl Drop for ControlSocket {
     fn drop(&mut self) {
-        self.task.abort();
         let _ = std::fs::remove_file(&self.path);
         let _ = std::fs::remove_file(secret_path(&self.path));
     }
@@ -240,7 +250,7 @@ mod tests {
                 answer.send(ControlAnswer::Left).unwrap();
             }
         });
-        let socket = ControlSocket::open(&path, sender).unwrap();
+        let socket = ControlSocket::open(&path, sender, &Supervisor::default()).unwrap();
         let file = secret_path(&path);
         assert_eq!(file.metadata().unwrap().permissions().mode() & 0o777, 0o600);
         assert!(matches!(request(&path, &ControlRequest::Leave).await.unwrap(), ControlAnswer::Left));

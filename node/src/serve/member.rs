@@ -6,7 +6,7 @@ use std::sync::{Arc, OnceLock};
 use anyhow::Context as _;
 use futures_util::future::BoxFuture;
 use only1mcp_admin::ports::Ports;
-use only1mcp_cluster::Background;
+use only1mcp_cluster::{Background, Tasks};
 use only1mcp_consensus::{
     Connector, Consensus, Handle, Handlers, Options, PeerIo, PeerTarget, StartError, Stores, Vitals,
     VitalsSource,
@@ -26,12 +26,12 @@ use only1mcp_recordings::Recorder;
 use only1mcp_storage::{DataDirectory, Engine, FileSegments, Journal, Key32, RaftLog, Segments, free_bytes};
 use rustls::pki_types::CertificateDer;
 use tokio::net::TcpListener;
-use tokio::task::JoinSet;
 use tokio::time::{Duration, Instant};
 use tokio_util::sync::CancellationToken;
 
 use crate::config::{NodeConfig, TlsFiles, TrustConfig};
 use crate::host::{HostClock, HostEntropy};
+use crate::serve::backup::BackupJob;
 use crate::serve::encryption::unused_keys::Stored;
 use crate::serve::erasure::{self, GenerationService, GenerationStore, PersonalKeys};
 use crate::serve::http::certificates::Certificates;
@@ -41,8 +41,9 @@ use crate::serve::http::{admin_port, metrics, network};
 use crate::serve::members::feature_level::feature_level_max;
 use crate::serve::members::identity::Identity;
 use crate::serve::members::join::MembershipService;
-use crate::serve::members::leadership::{self, hand_over};
+use crate::serve::members::leadership::hand_over;
 use crate::serve::members::leave;
+use crate::serve::members::log_damage;
 use crate::serve::members::node_record;
 use crate::serve::members::peer_port;
 use crate::serve::members::recall::RecallService;
@@ -59,6 +60,7 @@ use crate::serve::watch::capacity::{CapacityMonitor, LatestCapacity};
 use crate::serve::watch::clock_watch;
 use crate::serve::watch::disk_watch;
 use crate::serve::watch::follow_directory::{DirectoryStatus, Follower};
+use crate::serve::watch::quorum_watch;
 use crate::serve::watch::singleton_jobs;
 use crate::test_settings::test_setting;
 use crate::tls::{self, CertificateStore, ExpectedPeer, NodeConnector};
@@ -96,13 +98,16 @@ pub async fn cert_store(
     files: &TlsFiles,
     certificates: &Certificates,
     stop: &CancellationToken,
+    tasks: &mut Tasks,
 ) -> anyhow::Result<Arc<CertificateStore>> {
     let cert_store = CertificateStore::load(tls::TlsFiles {
         certificate: files.cert.clone(),
         key: files.key.clone(),
         ca: files.ca.clone(),
     })?;
-    tokio::spawn(cert_store.clone().watch(stop.clone()));
+    tasks.until_done("reload_certificates", (cert_store.clone(), stop.clone()), |(store, stop)| {
+        store.watch(stop)
+    });
     certificates.add(port, cert_store.clone());
     Ok(cert_store)
 }
@@ -166,7 +171,7 @@ pub struct Member {
     service: Service,
     gateway: Gateway,
     recorder: Arc<Recorder>,
-    tasks: JoinSet<()>,
+    tasks: Tasks,
     ports_stop: CancellationToken,
 }
 
@@ -185,7 +190,7 @@ pub struct Joined {
     vitals: Arc<OnceLock<Arc<Enforcer>>>,
     capacity: LatestCapacity,
     metrics: metrics::MetricsService,
-    tasks: JoinSet<()>,
+    tasks: Tasks,
     ports_stop: CancellationToken,
 }
 
@@ -197,11 +202,14 @@ impl Joined {
         keys: stores::Keys<'_>,
         (store, generations): (GenerationStore, BTreeMap<u32, Key32>),
         identity: &mut Identity,
-        (peer_keeper, certificates): (&Arc<CertificateStore>, &Certificates),
+        (peer_keeper, readiness): (&Arc<CertificateStore>, &Readiness),
         (threads, stop): (&Threads, &CancellationToken),
     ) -> anyhow::Result<Self> {
+        readiness.starting("opens its rows");
         let engine = stores::engine(directory, keys)?;
+        readiness.starting("reads its Raft log");
         let log = stores::log(directory.log(), keys)?;
+        readiness.starting("reads its journal");
         let journal = stores::journal(directory.journal(), keys)?;
         for cut in
             [RaftLog::truncated_at_open(&*log), Journal::truncated_at_open(&*journal)].into_iter().flatten()
@@ -209,23 +217,29 @@ impl Joined {
             tracing::warn!(%cut, "truncated a torn write at startup");
         }
         refuse_lost_log(identity, &*log)?;
-        let log_was_cut = RaftLog::truncated_at_open(&*log).is_some();
+        let journal_end =
+            only1mcp_enforcer::journal_end(&JournalFile(journal.clone())).map_err(anyhow::Error::msg)?;
         let connector = Arc::new(TlsConnector(NodeConnector::new(peer_keeper.clone(), CONNECT_MS_MAX)));
+        readiness.starting("opens its audit segments and signing key");
         let segments = stores::segments(FileSegments::open(directory.segments())?, keys);
         let stores = Stores { log: log.clone(), engine: engine.clone(), segments: segments.clone() };
         let key = proofs::signing_key(directory, keys)?;
         let record = proofs::Record::open(directory.clone())?;
         let signer = key.clone();
+        readiness.starting("loads its state, from another member if its rows are lost");
         let consensus =
-            start_consensus(config, directory, identity, stores, (connector, signer), threads).await?;
+            start_consensus(config, directory, identity, (stores, journal_end), (connector, signer), threads)
+                .await?;
         let handle = consensus.handle();
         let checkpoints = Arc::new(Checkpoints::open(handle.clone(), key, record));
+        readiness.starting("waits for the provider of tenants' keys");
         let tenants = (TenantKeys::of(&config.keys).await?, config.region.clone());
         let personal = PersonalKeys::new(handle.clone(), (store, generations), tenants);
         let doorkeeper = Arc::new(MembershipService { handle: OnceLock::from(handle.clone()) });
         let forwarded = ForwardService::default();
         let (vitals, capacity) = (Arc::new(OnceLock::new()), LatestCapacity::default());
         let metrics = metrics::MetricsService::default();
+        readiness.starting("opens its recordings and its peer port");
         let recorder = recordings::recorder(config, (&handle, &personal), segments.clone(), vitals.clone());
         let handlers = Handlers {
             metrics: Some(Arc::new(metrics.clone())),
@@ -240,15 +254,15 @@ impl Joined {
                 capacity: capacity.clone(),
                 engine: engine.clone(),
                 directory: directory.root().to_owned(),
-                certificates: certificates.clone(),
+                certificates: readiness.certificates().clone(),
             })),
         };
-        let mut tasks = JoinSet::new();
+        let mut tasks = Tasks::new(&threads.supervisor);
+        let (stalled, damaged) = (handle.clone(), handle.clone());
+        readiness.add_check(move || stalled.disk_stall().map(|stall| stall.to_string()));
+        readiness.add_check(move || damaged.log_problem());
+        quorum_watch::start(&handle, readiness, &mut tasks);
         let ports_stop = stop.child_token();
-        if log_was_cut {
-            // INVARIANT: P6
-            leadership::transfer_leadership(&handle).await;
-        }
         peer_port::serve(config, &consensus, handlers, peer_keeper, threads, &ports_stop, &mut tasks).await?;
         Ok(Self {
             handle,
@@ -287,20 +301,31 @@ impl Joined {
             zones: Arc::new(SystemZones),
             personal: self.personal.clone(),
         };
+        readiness.starting("waits for a quorum of its cluster");
         let service = run_on(self.threads.consensus.clone(), Service::start(parts))
             .await
             .map_err(|why| anyhow::anyhow!(why))?;
+        readiness.starting("opens its gateway and its admin port");
         let enforcer = service.enforcer();
         let _ = self.vitals.set(enforcer.clone());
         if let Some(rotation) = self.personal.rotation() {
             let enforcer = Arc::downgrade(&enforcer);
+            let source = enforcer.clone();
+            rotation.follow_horizon(move || Some(source.upgrade()?.view().state.horizon().0));
             rotation.on_change(move |what| {
                 if let Some(enforcer) = enforcer.upgrade() {
                     enforcer.notice(only1mcp_domain::activity::NoticeKind::Keys, what);
                 }
             });
         }
+        let trail = Arc::downgrade(&enforcer);
+        self.threads.supervisor.on_restart(move |what| {
+            if let Some(enforcer) = trail.upgrade() {
+                enforcer.notice(only1mcp_domain::activity::NoticeKind::Alarm, what);
+            }
+        });
         readiness.watch(enforcer.clone());
+        let low_disk = disk_watch::start(config, self.handle.clone(), enforcer.clone(), &mut self.tasks);
         network::enforce(guard, &enforcer, &mut self.tasks);
 
         let outside = only1mcp_gateway::Outbound::new(OUTBOUND_CONNECT_TIMEOUT, &authorities.webhooks);
@@ -321,7 +346,9 @@ impl Joined {
         let logins = only1mcp_login::Logins::new(Arc::new(login), ways, (own.clone(), tokens.clone()));
         let (login, console_logins) = (logins.router(), logins.console());
         let sandbox = Arc::new(config.sandbox_layout());
-        self.tasks.spawn(super::watch::sandbox_homes::run(self.handle.clone(), sandbox.clone()));
+        self.tasks.restarting("sandbox_homes", (self.handle.clone(), sandbox.clone()), |(handle, layout)| {
+            super::watch::sandbox_homes::run(handle, layout)
+        });
         let gateway_port = Arc::new(GatewayPort::new(
             enforcer.clone(),
             cluster,
@@ -338,6 +365,7 @@ impl Joined {
             collector: config.traces.as_ref().map(crate::telemetry::collector).transpose()?,
             upstream_authorities: authorities.upstreams,
             checker_authorities: authorities.webhooks.clone(),
+            supervisor: self.threads.supervisor.clone(),
             ..only1mcp_gateway::Config::default()
         };
         let homes = Arc::new(PeerHomes::new(self.handle.clone()));
@@ -346,9 +374,17 @@ impl Joined {
 
         let alarm = enforcer.clone();
         let alarm = Box::new(move |what| alarm.notice(only1mcp_domain::activity::NoticeKind::Alarm, what));
-        let witnesses = proofs::Witnesses::new(outside.clone(), &config.witnesses, alarm)?;
-        self.tasks.spawn(proofs::run(self.checkpoints.clone(), witnesses));
-        self.tasks.spawn(proofs::publish_key(self.handle.clone(), self.checkpoints.key.clone()));
+        let witnesses = Arc::new(proofs::Witnesses::new(outside.clone(), &config.witnesses, alarm)?);
+        self.tasks.restarting(
+            "signing",
+            (self.checkpoints.clone(), witnesses),
+            |(checkpoints, witnesses)| proofs::run(checkpoints, witnesses),
+        );
+        self.tasks.until_done(
+            "publish_key",
+            (self.handle.clone(), self.checkpoints.key.clone()),
+            |(handle, key)| proofs::publish_key(handle, key),
+        );
         let cluster = Arc::new(AdminCluster {
             handle: self.handle.clone(),
             enforcer: enforcer.clone(),
@@ -385,16 +421,22 @@ impl Joined {
             followed: followed.clone(),
             capacity: self.capacity.clone(),
             backup: LastBackup::read(&config.data_dir),
+            backup_interval_minutes: config.backup.as_ref().map_or(0, |backup| backup.interval_minutes),
             network: guard.clone(),
             recorder: self.recorder.clone(),
         };
-        self.tasks.spawn(self.metrics.serve(sources.clone()));
+        self.tasks.essential("peer_metrics", self.metrics.serve(sources.clone()));
         let scraped = metrics::router(sources.clone());
+        let (last, recorder) = (sources.backup.clone(), self.recorder.clone());
+        let backup = NodeBackup { handle: self.handle.clone(), last, recorder };
+        let personal = self.personal.clone();
+        let job = BackupJob { config: config.backup.clone(), node: backup.clone(), personal };
+        self.tasks.restarting("backups", job, BackupJob::run);
         let ports = Ports {
             cluster,
             sinks: Arc::new(runner.clone()),
             recordings: Arc::new(RecordingService(self.recorder.clone())),
-            backup: Arc::new(NodeBackup(self.handle.clone(), sources.backup.clone())),
+            backup: Arc::new(backup),
             host: Arc::new(AdminHost {
                 enforcer: enforcer.clone(),
                 gateway: gateway.clone(),
@@ -410,13 +452,13 @@ impl Joined {
             gateway: Arc::new(super::ports::gateway::AdminGateway(gateway.clone())),
             traffic: Arc::default(),
         };
-        self.tasks.spawn(erasure::run(self.personal.clone()));
-        self.tasks.spawn(self.recorder.clone().run());
+        self.tasks.restarting("erasure", self.personal.clone(), erasure::run);
+        self.tasks.restarting("recordings", self.recorder.clone(), Recorder::run);
         let reports = Arc::new(only1mcp_admin::ScheduledReports::new(ports.clone()));
-        self.tasks.spawn(runner.with_reports(reports).run());
-        self.tasks.spawn(only1mcp_admin::maintain_cost_totals(ports.clone()));
-        self.tasks.spawn(only1mcp_admin::maintain_call_summaries(ports.clone()));
-        self.tasks.spawn(only1mcp_admin::check_controls(ports.clone()));
+        self.tasks.restarting("run_jobs", runner.with_reports(reports), only1mcp_sinks::Runner::run);
+        self.tasks.restarting("cost_totals", ports.clone(), only1mcp_admin::maintain_cost_totals);
+        self.tasks.restarting("call_summaries", ports.clone(), only1mcp_admin::maintain_call_summaries);
+        self.tasks.restarting("check_controls", ports.clone(), only1mcp_admin::check_controls);
         let routes = only1mcp_admin::routes(ports)?;
         let console =
             super::ports::console::routes(config, self.handle.clone(), routes.clone(), console_logins);
@@ -424,7 +466,8 @@ impl Joined {
             later.set((gateway.clone(), gateway.router().merge(login).merge(scraped).merge(console.http)));
         if let Some(config) = config.apply.clone() {
             let (handle, routes) = (self.handle.clone(), routes.clone());
-            self.tasks.spawn(Follower { config, handle, routes, status: followed }.run());
+            let follower = Follower { config, handle, routes, status: followed };
+            self.tasks.restarting("follow_directory", follower, Follower::run);
         }
         let routes = metrics::beside_administration(routes, sources);
         admin_port::serve(
@@ -435,6 +478,8 @@ impl Joined {
             &mut self.tasks,
         )
         .await?;
+        // Only now: a low disk does not delay the start, and its remedies need the admin port.
+        readiness.add_check(low_disk);
         let monitor = CapacityMonitor {
             handle: self.handle.clone(),
             enforcer: enforcer.clone(),
@@ -448,14 +493,19 @@ impl Joined {
             recordings: config.recordings.unwrap_or_default(),
             latest: self.capacity,
         };
-        self.tasks.spawn(monitor.run());
-        self.tasks.spawn(clock_watch::run(self.handle.clone(), enforcer.clone()));
-        let mark = disk_watch::LowDiskThreshold { low: config.disk_low_bytes };
-        let directory = config.data_dir.clone();
-        self.tasks.spawn(disk_watch::run(self.handle.clone(), enforcer.clone(), directory, mark));
-        self.tasks.spawn(node_record::reconcile(config.clone(), self.handle.clone()));
+        self.tasks.restarting("capacity", monitor, CapacityMonitor::run);
+        self.tasks.restarting(
+            "clock_watch",
+            (self.handle.clone(), enforcer.clone()),
+            |(handle, enforcer)| clock_watch::run(handle, enforcer),
+        );
+        self.tasks.until_done("node_record", (config.clone(), self.handle.clone()), |(config, handle)| {
+            node_record::reconcile(config, handle)
+        });
+        let alarms = (self.handle.clone(), enforcer.clone());
+        self.tasks.restarting("log_alarms", alarms, log_damage::record_alarms);
         if config.wants_to_vote() {
-            self.tasks.spawn(node_record::become_voter(self.handle.clone()));
+            self.tasks.until_done("become_voter", self.handle.clone(), node_record::become_voter);
         }
         Ok(Member {
             handle: self.handle,
@@ -487,10 +537,12 @@ impl Member {
     }
 
     /// Resolves with the reason when the node fails.
-    pub async fn failed(&mut self) -> String {
+    pub async fn failed(&self) -> String {
         tokio::select! {
-            why = self.service.failed() => why,
+            biased;
+            // First, because other tasks end when consensus does.
             why = self.handle.stopped() => why,
+            why = self.handle.background().supervisor().failed() => why,
         }
     }
 
@@ -553,7 +605,7 @@ async fn start_consensus(
     config: &NodeConfig,
     directory: &DataDirectory,
     identity: &mut Identity,
-    stores: Stores,
+    (stores, journal_end): (Stores, Option<(u64, u64)>),
     (connector, signer): (Arc<dyn Connector>, Arc<SigningKey>),
     threads: &Threads,
 ) -> anyhow::Result<Consensus> {
@@ -566,9 +618,14 @@ async fn start_consensus(
     }
     options.timing = timing_change::configured(config).unwrap_or(identity.timing());
     identity.runs_with(options.timing, directory)?;
-    options.background = Background::on(threads.background.clone());
+    options.background =
+        Background::on(threads.background.clone()).with_supervisor(threads.supervisor.clone());
     options.seeds = identity.seeds();
+    options.contacts = config.listed_peers();
+    options.pending_writes = only1mcp_storage::PendingWrites::of_files().clone();
     options.signer = Some(signer);
+    options.journal_end = journal_end;
+    options.clock_guard = Some(Arc::default());
     options.scrub_bytes_per_second = config.scrub_bytes_per_second;
     options.promised_ms_max = identity.promised_ms_max;
     options.feature_level_max = feature_level_max();

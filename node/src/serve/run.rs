@@ -7,6 +7,7 @@ use tokio::sync::mpsc;
 use tokio::time::{Duration, Instant};
 use tokio_util::sync::CancellationToken;
 
+use only1mcp_cluster::Tasks;
 use only1mcp_ports::{DeferredRoutes, Threads};
 use only1mcp_storage::{DataDirectory, StorageError};
 
@@ -29,15 +30,21 @@ use crate::serve::members::form;
 use crate::serve::members::identity::Identity;
 use crate::serve::members::join;
 use crate::serve::members::leave;
+use crate::serve::members::log_damage;
 use crate::serve::members::timing_change;
+use crate::serve::next_start;
 use crate::serve::signals;
+use crate::serve::watch::disk_watch;
 use crate::telemetry;
+use crate::test_settings::test_setting;
 use crate::tls::{CertificateStore, NodeConnector};
 
 mod founding;
 
 const CONNECT_MS_MAX: u64 = 2_000;
 const ASKED_MAX: usize = 16;
+/// A stalled disk must not delay the exit.
+const LAST_REPAIR_TIMEOUT: Duration = Duration::from_secs(2);
 const SEEKS: &str = "forms its cluster with the listed peers, and needs no `init`: see /health";
 
 /// What to do after the node has ended without an error.
@@ -50,12 +57,26 @@ pub enum Next {
 
 /// Runs one node until it is asked to stop, has to restart, or fails.
 pub async fn run(config: NodeConfig, until_stdin_closes: bool) -> anyhow::Result<Next> {
-    telemetry::start(&config.log)?;
-    let directory = config.data_dir.clone();
+    let _flush = telemetry::start(&config.log)?;
+    let (directory, disk_low_bytes) = (config.data_dir.clone(), config.disk_low_bytes);
     let (threads, runtimes) = Threads::start()?;
+    telemetry::log_panics(threads.supervisor.clone());
+    if let Some(tasks) = test_setting::<String>("ONLY1MCP_TEST_PANIC_TASKS") {
+        tasks.split(',').for_each(|task| threads.supervisor.inject_panic(task));
+    }
     let ended = Box::pin(run_node(config, threads, until_stdin_closes)).await;
     runtimes.end().await;
-    ended.map_err(|error| add_doctor_hint(error, &directory))
+    ended.map_err(|error| add_disk_hint(add_doctor_hint(error, &directory), &directory, disk_low_bytes))
+}
+
+/// Says what a full disk lacks, because the operating system reports missing inodes as missing space.
+fn add_disk_hint(error: anyhow::Error, directory: &Path, low_bytes: u64) -> anyhow::Error {
+    match disk_watch::shortage(directory, low_bytes) {
+        Some(shortage) if format!("{error:#}").contains("No space left") => {
+            error.context(format!("the volume of data_dir is full ({shortage}): enlarge it"))
+        }
+        _ => error,
+    }
 }
 
 /// Adds to an error about damaged files that `only1mcp doctor` explains what the damage means.
@@ -79,7 +100,6 @@ async fn run_node(config: NodeConfig, threads: Threads, until_stdin_closes: bool
     let directory = DataDirectory::open(&config.data_dir)?;
     offline::refuse_unfinished(&directory)?;
     certificate::make(&config)?;
-    tokio::spawn(certificate::renew(config.clone()));
     first_entry::check_certificate(&config)?;
     // These ports open only once the node is a member. Trying them now reports a taken one before `init` runs.
     for (address, port) in [(config.peer.listen, "peer"), (config.admin.listen, "admin")] {
@@ -90,9 +110,15 @@ async fn run_node(config: NodeConfig, threads: Threads, until_stdin_closes: bool
         if until_stdin_closes { signals::ended_or_stdin_closed().await } else { signals::ended().await }
     };
     let mut ended = Box::pin(ended);
+    let supervisor = threads.supervisor.clone();
     let mut node = Node::open(config, directory, threads, stop.clone()).await?;
+    let (directory, readiness) = (node.directory.clone(), node.readiness.clone());
+    let watch = next_start::Watch::new(&node.config, directory.clone(), readiness.clone());
+    node.tasks.restarting("next_start", watch, next_start::Watch::run);
     let joined_member = tokio::select! {
+        biased;
         joined = node.become_member() => Some(joined?),
+        why = supervisor.failed() => anyhow::bail!("the node failed: {why}"),
         () = &mut ended => None,
     };
     let rotation = node.rotation.clone();
@@ -105,6 +131,7 @@ async fn run_node(config: NodeConfig, threads: Threads, until_stdin_closes: bool
     {
         tracing::warn!(code = "SEALED_BYTES_UNKNOWN", %error, "the number of bytes encrypted under the data key could not be stored");
     }
+    let _ = tokio::time::timeout(LAST_REPAIR_TIMEOUT, readiness.next_start().repair(directory)).await;
     stop.cancel();
     result
 }
@@ -123,6 +150,7 @@ struct Node {
     admin_keeper: Arc<CertificateStore>,
     authorities: Authorities,
     asked: mpsc::Receiver<PendingRequest>,
+    tasks: Tasks,
     _socket: ControlSocket,
 }
 
@@ -135,14 +163,17 @@ impl Node {
     ) -> anyhow::Result<Self> {
         let authorities = Authorities::read(&config)?;
         let certificates = Certificates::default();
-        let peer_keeper = cert_store("peer", &config.peer.tls, &certificates, &stop).await?;
-        let admin_keeper = cert_store("admin", &config.admin.tls, &certificates, &stop).await?;
+        let mut tasks = Tasks::new(&threads.supervisor);
+        let peer_keeper = cert_store("peer", &config.peer.tls, &certificates, &stop, &mut tasks).await?;
+        let admin_keeper = cert_store("admin", &config.admin.tls, &certificates, &stop, &mut tasks).await?;
         let (sender, asked) = mpsc::channel(ASKED_MAX);
-        let socket = ControlSocket::open(&config.control_socket(), sender)?;
-        let readiness = Readiness::new(Phase::Starting, certificates.clone());
+        let socket = ControlSocket::open(&config.control_socket(), sender, &threads.supervisor)?;
+        let readiness =
+            Readiness::new(Phase::Starting("waits for its key provider".to_owned()), certificates.clone());
         let later = DeferredRoutes::default();
-        let front = Front::open(&config, &readiness, &later, &threads, &stop).await?;
-        tokio::spawn(certificates.watch());
+        let front = Front::open(&config, &readiness, &later, &threads, &stop, &mut tasks).await?;
+        tasks.restarting("certificate_expiry", certificates, Certificates::watch);
+        tasks.restarting("renew_certificate", config.clone(), certificate::renew);
         Ok(Self {
             config,
             directory: Arc::new(directory),
@@ -156,6 +187,7 @@ impl Node {
             admin_keeper,
             authorities,
             asked,
+            tasks,
             _socket: socket,
         })
     }
@@ -164,6 +196,7 @@ impl Node {
     /// socket closed before.
     async fn become_member(&mut self) -> anyhow::Result<Option<Member>> {
         let Some(unsealed) = self.unseal().await? else { return Ok(None) };
+        self.readiness.starting("reads its identity");
         self.rotation = unsealed.rotation(&self.directory, &self.config);
         let mut forming = None;
         let mut identity = match self.identity(&unsealed)? {
@@ -173,6 +206,7 @@ impl Node {
                     Some(join) => self.join(&join).await?,
                     None if let Some(cluster) = &self.config.cluster => {
                         first_entry::check(&self.config, first_key::ADMINISTRATOR)?;
+                        self.readiness.starting("contacts the listed peers");
                         let seeking = Box::pin(seek::seek(
                             &self.config,
                             &cluster.peers,
@@ -181,7 +215,7 @@ impl Node {
                         ));
                         tokio::select! {
                             found = seeking => found?,
-                            () = answer_while_waiting(&mut self.asked, "waiting", SEEKS) => return Ok(None),
+                            () = answer_while_waiting(&mut self.asked, "waiting", || Some(SEEKS.to_owned())) => return Ok(None),
                         }
                     }
                     None => {
@@ -194,7 +228,6 @@ impl Node {
                 identity
             }
         };
-        self.readiness.set(Phase::Starting);
         let store = match &self.rotation {
             Some(rotation) => GenerationStore::Ring(rotation.clone()),
             None => GenerationStore::Plain(self.directory.clone()),
@@ -206,18 +239,18 @@ impl Node {
             unsealed.keys(),
             (store, generations),
             &mut identity,
-            (&self.peer_keeper, self.readiness.certificates()),
+            (&self.peer_keeper, &self.readiness),
             (&self.threads, &self.stop),
         )
         .await?;
         if identity.is_founder() && self.config.join.is_none() {
+            self.readiness.starting("forms its cluster");
             match &self.config.cluster {
                 Some(cluster) => {
                     Box::pin(first_key::found(&self.config, cluster, &joined, &self.readiness)).await
                 }
                 None => self.form(&joined, forming).await?,
             }
-            self.readiness.set(Phase::Starting);
         }
         // Older directories have no name in their identity. The cluster's records show which node they belong to.
         if let Some(known) = joined.handle.state().nodes.get(&joined.handle.node()) {
@@ -228,7 +261,8 @@ impl Node {
         let (handle, personal) = (joined.handle.clone(), joined.personal.clone());
         let member = tokio::select! {
             entered = joined.enter(&self.config, &self.readiness, (&self.later, &self.front.guard), &self.admin_keeper, authorities) => entered?,
-            () = answer_while_waiting(&mut self.asked, "starting", "waits for a quorum of its cluster") => return Ok(None),
+            () = answer_while_starting(&mut self.asked, &handle, &self.readiness) => return Ok(None),
+            why = handle.stopped() => anyhow::bail!("the node failed: {why}"),
             () = leave::wait_until_removed(&handle) => {
                 leave::destroy_keys(&handle, &personal).await;
                 anyhow::bail!("this node was removed from its cluster permanently: nothing in its data directory is needed any more");
@@ -245,32 +279,38 @@ impl Node {
     async fn unseal(&mut self) -> anyhow::Result<Option<Unsealed>> {
         tokio::select! {
             unsealed = unseal::unseal(&self.config, &self.directory, &self.readiness) => Ok(Some(unsealed?)),
-            () = answer_while_waiting(&mut self.asked, "sealed", "waits for its keys: see /health") => Ok(None),
+            () = answer_while_waiting(&mut self.asked, "sealed", || self.readiness.why_not()) => Ok(None),
         }
     }
 
     async fn join(&mut self, configured: &crate::config::JoinConfig) -> anyhow::Result<Identity> {
         self.readiness.set(Phase::Waiting { until: "a member of the cluster admits it".to_owned() });
         let connector = Arc::new(TlsConnector(NodeConnector::new(self.peer_keeper.clone(), CONNECT_MS_MAX)));
-        join::join(&self.config, configured, connector).await
+        tokio::select! {
+            joined = join::join(&self.config, configured, connector, &self.readiness) => joined,
+            () = answer_while_waiting(&mut self.asked, "waiting", || self.readiness.why_not()) => anyhow::bail!("the control socket closed"),
+        }
     }
 
-    async fn run_member(
-        mut self,
-        mut member: Member,
-        ended: impl Future<Output = ()>,
-    ) -> anyhow::Result<Next> {
+    async fn run_member(mut self, member: Member, ended: impl Future<Output = ()>) -> anyhow::Result<Next> {
+        self.readiness.next_start().lock().personal = Arc::downgrade(&member.personal);
         self.readiness.set(Phase::Serving);
         tracing::info!(node = %member.handle.node(), "serving");
         let patience = Duration::from_millis(self.config.shutdown_ms);
         if let Some(rotation) = &self.rotation {
-            tokio::spawn(rotation.clone().watch(self.stop.clone()));
+            self.tasks.until_done(
+                "key_rotation",
+                (rotation.clone(), self.stop.clone()),
+                |(rotation, stop)| rotation.watch(stop),
+            );
             let reencryptor = Reencryptor {
                 stored: member.stored(self.directory.clone()),
                 rotation: rotation.clone(),
                 bytes_per_second: self.config.keys.reseal_bytes_per_second,
             };
-            tokio::spawn(reencryptor.run(self.stop.clone()));
+            self.tasks.until_done("reencryption", (reencryptor, self.stop.clone()), |(reencryptor, stop)| {
+                reencryptor.run(stop)
+            });
         }
         let mut ended = std::pin::pin!(ended);
         let mut restart_turn = std::pin::pin!(timing_change::wait_for_turn(
@@ -366,6 +406,7 @@ impl Node {
                     .map_err(|error| founding::name_operators(error, &member.handle.state(), administrator));
                 key_answer(made, member.handle.node().0)
             }
+            ControlRequest::AcceptLogLoss => log_damage::accept_loss(&member.handle).await,
             ControlRequest::Init { .. } => {
                 let message = "this node is a member of a cluster already; where the administrator's key is lost, \
                                `only1mcp recover-admin` makes a new one";
@@ -421,9 +462,28 @@ fn not_ready(request: &ControlRequest, phase: &str, why: &str) -> ControlAnswer 
     }
 }
 
-/// Answers requests while the node waits. Returns only when the control socket closes.
-async fn answer_while_waiting(asked: &mut mpsc::Receiver<PendingRequest>, phase: &str, why: &str) {
+/// Works as [`answer_while_waiting`], for a node whose consensus runs.
+async fn answer_while_starting(
+    asked: &mut mpsc::Receiver<PendingRequest>,
+    handle: &only1mcp_consensus::Handle,
+    readiness: &Readiness,
+) {
     while let Some((request, answer)) = asked.recv().await {
-        drop(answer.send(not_ready(&request, phase, why)));
+        let response = match request {
+            ControlRequest::AcceptLogLoss => log_damage::accept_loss(handle).await,
+            _ => not_ready(&request, "starting", &readiness.why_not().unwrap_or_default()),
+        };
+        drop(answer.send(response));
+    }
+}
+
+/// Answers requests while the node waits. Returns only when the control socket closes.
+async fn answer_while_waiting(
+    asked: &mut mpsc::Receiver<PendingRequest>,
+    phase: &str,
+    why: impl Fn() -> Option<String>,
+) {
+    while let Some((request, answer)) = asked.recv().await {
+        drop(answer.send(not_ready(&request, phase, &why().unwrap_or_default())));
     }
 }

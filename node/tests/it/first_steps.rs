@@ -10,14 +10,14 @@ use tempfile::TempDir;
 use crate::cluster::{BINARY, eventually, run};
 
 /// A host with one node on three ports from `port` on. Each test has ports of its own.
-struct Host {
+pub struct Host {
     directory: TempDir,
-    port: u16,
-    node: Option<Child>,
+    pub port: u16,
+    pub node: Option<Child>,
 }
 
 impl Host {
-    async fn new(port: u16) -> Self {
+    pub async fn new(port: u16) -> Self {
         let host = Self { directory: tempfile::tempdir().unwrap(), port, node: None };
         host.pki(&["ca"], "pki").await;
         host.pki(&["node", "node-1", "--ip", "127.0.0.1"], "pki").await;
@@ -26,15 +26,15 @@ impl Host {
         host
     }
 
-    fn path(&self, name: &str) -> PathBuf {
+    pub fn path(&self, name: &str) -> PathBuf {
         self.directory.path().join(name)
     }
 
-    fn text(&self, name: &str) -> String {
+    pub fn text(&self, name: &str) -> String {
         self.path(name).to_str().unwrap().to_owned()
     }
 
-    fn configure(&self, name: &str, more: &str) {
+    pub fn configure(&self, name: &str, more: &str) {
         let listen = |offset| format!("'127.0.0.1:{}'", self.port + offset);
         let tls = "tls: { cert: pki/node-1.pem, key: pki/node-1-key.pem, ca: pki/ca.pem }";
         let text = format!(
@@ -53,12 +53,12 @@ impl Host {
         if succeeded { Ok(output) } else { Err(output) }
     }
 
-    async fn pki(&self, args: &[&str], directory: &str) {
+    pub async fn pki(&self, args: &[&str], directory: &str) {
         let directory = self.text(directory);
         self.only1mcp(&[&["pki"][..], args, &["--dir", directory.as_str()]].concat()).await.unwrap();
     }
 
-    async fn with_config(&self, args: &[&str]) -> Result<String, String> {
+    pub async fn with_config(&self, args: &[&str]) -> Result<String, String> {
         self.only1mcp(&[args, &["--config", self.text("node.yaml").as_str()]].concat()).await
     }
 
@@ -66,22 +66,27 @@ impl Host {
         self.with_config(&["serve", "--check"]).await
     }
 
-    fn start(&mut self) {
+    pub fn start(&mut self) {
         let log = std::fs::File::create(self.path("node.log")).unwrap();
+        self.start_with(log.into(), &[]);
+    }
+
+    pub fn start_with(&mut self, log: Stdio, environment: &[(&str, &str)]) {
         let mut command = Command::new(BINARY);
+        command.envs(environment.iter().copied());
         command.args(["serve", "--until-stdin-closes", "--config"]).arg(self.path("node.yaml"));
         let node = command.stdin(Stdio::piped()).stdout(Stdio::null()).stderr(log).spawn().unwrap();
         self.node = Some(node);
     }
 
-    fn kill(&mut self) {
+    pub fn kill(&mut self) {
         if let Some(mut node) = self.node.take() {
             let _ = node.kill();
             node.wait().unwrap();
         }
     }
 
-    async fn waits_for_init(&self) {
+    pub async fn waits_for_init(&self) {
         let socket = self.path("data/control.sock");
         eventually("the node waits for init", async || {
             let answer = crate::http::get(&format!("http://127.0.0.1:{}/health", self.port), None).await;
@@ -90,7 +95,7 @@ impl Host {
         .await;
     }
 
-    async fn is_ready(&self) {
+    pub async fn is_ready(&self) {
         let url = format!("http://127.0.0.1:{}/health/ready", self.port);
         eventually("the node is ready", async || {
             crate::http::get(&url, None).await.is_ok_and(|answer| answer.status == 200)

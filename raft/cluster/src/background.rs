@@ -3,23 +3,36 @@
 
 use tokio::runtime::Handle;
 
+use crate::supervisor::{Supervisor, catch};
+
 /// The runtime for slow work. The default is the caller's own thread, because a simulation must have no other.
 #[derive(Clone, Debug, Default)]
-pub struct Background(Option<Handle>);
+pub struct Background {
+    runtime: Option<Handle>,
+    supervisor: Supervisor,
+}
 
 impl Background {
     pub fn on(runtime: Handle) -> Self {
-        Self(Some(runtime))
+        Self { runtime: Some(runtime), supervisor: Supervisor::default() }
+    }
+
+    pub fn with_supervisor(self, supervisor: Supervisor) -> Self {
+        Self { supervisor, ..self }
+    }
+
+    pub fn supervisor(&self) -> &Supervisor {
+        &self.supervisor
     }
 
     /// Returns the runtime for tasks that may run long between two awaits.
     pub fn runtime(&self) -> Handle {
-        self.0.clone().unwrap_or_else(Handle::current)
+        self.runtime.clone().unwrap_or_else(Handle::current)
     }
 
     /// Runs `work` and returns its result. It runs to completion even if the caller is cancelled.
     pub async fn run<T: Send + 'static>(&self, work: impl FnOnce() -> T + Send + 'static) -> T {
-        let Some(runtime) = &self.0 else { return work() };
+        let Some(runtime) = &self.runtime else { return work() };
         match runtime.spawn_blocking(work).await.map_err(tokio::task::JoinError::try_into_panic) {
             Ok(result) => result,
             Err(Ok(panic)) => std::panic::resume_unwind(panic),
@@ -28,11 +41,10 @@ impl Background {
         }
     }
 
-    /// Runs `work` without waiting for it.
+    /// Runs `work` without waiting for it. Its panic fails the node.
     pub fn start(&self, work: impl FnOnce() + Send + 'static) {
-        match &self.0 {
-            Some(runtime) => drop(runtime.spawn_blocking(work)),
-            None => work(),
-        }
+        let Some(runtime) = &self.runtime else { return work() };
+        let supervisor = self.supervisor.clone();
+        runtime.spawn_blocking(move || catch(work).unwrap_or_else(|why| supervisor.fail("cleanup", &why)));
     }
 }

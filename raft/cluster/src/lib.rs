@@ -1,8 +1,8 @@
 //! The interface between the cluster and the crates above it: results and errors of proposals, reads and membership
 //! changes, notifications of applied entries, and the results of enforcement.
 //!
-//! It contains data types, the ports for personal data, sinks and statements, and the executor for slow work. It depends on
-//! neither consensus, enforcement nor the gateway, which implement them.
+//! It contains data types, the ports for personal data, sinks and statements, the executor for slow work, and the supervisor
+//! of tasks. It depends on neither consensus, enforcement nor the gateway, which implement them.
 
 mod background;
 mod calls;
@@ -14,6 +14,8 @@ mod recordings;
 mod reports;
 mod sinks;
 mod statements;
+mod supervisor;
+mod tasks;
 mod upstream_tokens;
 
 pub use background::Background;
@@ -28,4 +30,6 @@ pub use sinks::{Firing, Lag, Reconciled, Replayed, Resend, SinkAnswer, SinksPort
 pub use statements::{
     ClosedStatements, StatementAnswer, StatementDocument, StatementFailure, StatementFormat, StatementsPort,
 };
+pub use supervisor::{Supervised, Supervisor, TaskHealth, TaskOutput};
+pub use tasks::Tasks;
 pub use upstream_tokens::{Challenge, NoToken, TokenRequest};

@@ -198,6 +198,10 @@ impl Memory {
     }
 
     pub fn node(self: &Arc<Self>, node: u64) -> Arc<Node> {
+        self.supervised_node(node, only1mcp_cluster::Supervisor::default())
+    }
+
+    pub fn supervised_node(self: &Arc<Self>, node: u64, tasks: only1mcp_cluster::Supervisor) -> Arc<Node> {
         let (fresh, cut_off) = (AtomicBool::new(true), AtomicBool::new(false));
         let node = Arc::new(Node {
             cluster: self.clone(),
@@ -207,7 +211,7 @@ impl Memory {
             proposals_failed: AtomicU64::new(0),
         });
         let http = HttpClient(Outbound::new(Duration::from_secs(5), &[]));
-        let runner = Runner::new(node.clone(), Arc::new(http), self.clone());
+        let runner = Runner::new(node.clone(), Arc::new(http), self.clone()).with_supervisor(tasks);
         self.runners.lock().unwrap().push(runner.clone());
         tokio::spawn(runner.with_reports(Arc::new(crate::schedules::Reports)).run());
         node

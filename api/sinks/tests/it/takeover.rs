@@ -48,3 +48,15 @@ async fn next_holder_repeats_deliveries_missing_in_the_log() {
     );
     eventually("the log has the cursor", || memory.job("w").cursor.0.to_string() == received[2].id()).await;
 }
+
+#[tokio::test]
+async fn extended_delivery_that_panics_is_restarted() {
+    let (memory, supervisor) = (Memory::new(), only1mcp_cluster::Supervisor::default());
+    supervisor.inject_panic("webhook");
+    let _node = memory.supervised_node(1, supervisor.clone());
+    let receiver = Receiver::start(&[]).await;
+    memory.webhook("w", &receiver.url, 1);
+    memory.spend(75);
+    receiver.wait(1).await;
+    assert_eq!(supervisor.health()["webhook"].restarts, 1);
+}

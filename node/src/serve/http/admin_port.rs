@@ -7,8 +7,8 @@ use axum::extract::{Request, State};
 use axum::middleware::{Next, from_fn_with_state};
 use axum::response::Response;
 use only1mcp_admin::ports::{CertificateIssuedAt, ClientIdentity, SourceAddress};
+use only1mcp_cluster::Tasks;
 use only1mcp_network::{Guard, Port};
-use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
 use tonic::service::Routes;
 
@@ -22,7 +22,7 @@ pub async fn serve(
     (routes, console): (Routes, Router),
     (cert_store, guard): (&Arc<CertificateStore>, &Arc<Guard>),
     stop: &CancellationToken,
-    tasks: &mut JoinSet<()>,
+    tasks: &mut Tasks,
 ) -> anyhow::Result<()> {
     let listener = listen(config.admin.listen, "admin").await?;
     let clients =
@@ -34,7 +34,10 @@ pub async fn serve(
     let routes = routes.into_axum_router().merge(console);
     let routes = routes.layer(from_fn_with_state(config.admin.certificates_are_second_factor, identify));
     let handler = port.handler(routes.into());
-    tasks.spawn(tls::serve_http(incoming, handler, tls::HttpLimits::default(), stop.clone()));
+    tasks.essential(
+        "admin_port",
+        tls::serve_http(incoming, handler, tls::HttpLimits::default(), stop.clone()),
+    );
     Ok(())
 }
 

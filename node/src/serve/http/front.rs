@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use only1mcp_cluster::Tasks;
 use only1mcp_gateway::Gateway;
 use only1mcp_network::{Guard, Port};
 use only1mcp_ports::{DeferredRoutes, Threads};
@@ -29,22 +30,25 @@ impl Front {
         later: &DeferredRoutes,
         threads: &Threads,
         stop: &CancellationToken,
+        tasks: &mut Tasks,
     ) -> anyhow::Result<Self> {
         let (stop, serving) = (stop.child_token(), TaskTracker::new());
         let listener = listen(config.http.listen, "http").await?;
         let server_tls = match &config.http.tls {
             Some(files) => {
-                let cert_store = cert_store("http", files, readiness.certificates(), &stop).await?;
+                let cert_store = cert_store("http", files, readiness.certificates(), &stop, tasks).await?;
                 let port = ServerTls::new(cert_store, ClientCertificate::None, &["h2", "http/1.1"])?;
                 if let Some(dir) = config.http.domains_dir.clone() {
                     readiness.certificates().add_domains(port.domains().clone());
-                    tokio::spawn(stop.clone().run_until_cancelled_owned(port.domains().clone().watch(dir)));
+                    tasks.restarting("reload_domains", (port.domains().clone(), dir), |(domains, dir)| {
+                        domains.watch(dir)
+                    });
                 }
                 Some(port)
             }
             None => None,
         };
-        let guard = network::guard(config, &stop)?;
+        let guard = network::guard(config, tasks)?;
         let proxies = ProxiesConfig::trusted(config.http.trusted_proxies.as_ref());
         let port = Port::http(proxies, guard.clone(), Gateway::answers);
         let _with_calls = threads.calls.enter();
@@ -52,7 +56,10 @@ impl Front {
             tls::accept_screened(listener, server_tls, port.clone(), AcceptLimits::default(), stop.clone());
         let waits = readiness.clone();
         let why_not = move || {
-            format!("not ready: the node {}\n", waits.why_not().unwrap_or_else(|| "starts".to_owned()))
+            format!(
+                "not ready: the node {}\n",
+                waits.why_not().unwrap_or_else(|| "has just started".to_owned())
+            )
         };
         let handler = only1mcp_ports::http_port(
             health::router(readiness.clone()),
@@ -67,7 +74,8 @@ impl Front {
         if let Some(idle_ms) = config.http.idle_timeout_ms {
             limits.headers_ms_max = idle_ms.get().into();
         }
-        serving.spawn(tls::serve_http(incoming, port.handler(handler), limits, stop.clone()));
+        let server = tls::serve_http(incoming, port.handler(handler), limits, stop.clone());
+        serving.spawn(threads.supervisor.essential("http_port", server));
         serving.close();
         Ok(Self { stop, serving, guard })
     }

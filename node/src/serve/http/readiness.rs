@@ -1,10 +1,11 @@
 //! Decides whether this node may take requests, and why not. The health endpoints and `status` use it.
 
-use std::sync::{Arc, Mutex, OnceLock, PoisonError};
+use std::sync::{Arc, Mutex, OnceLock, PoisonError, RwLock};
 
 use only1mcp_enforcer::Enforcer;
 
 use crate::serve::http::certificates::Certificates;
+use crate::serve::next_start::NextStart;
 
 /// The node's lifecycle phase.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -13,7 +14,8 @@ pub enum Phase {
     Waiting {
         until: String,
     },
-    Starting,
+    /// The current step, such as "opens its rows".
+    Starting(String),
     /// No key source gives the keys of the data directory, for the reason given.
     Sealed(String),
     Serving,
@@ -25,7 +27,7 @@ impl Phase {
     pub fn name(&self) -> &'static str {
         match self {
             Self::Waiting { .. } => "waiting",
-            Self::Starting => "starting",
+            Self::Starting(_) => "starting",
             Self::Sealed(_) => "sealed",
             Self::Serving => "serving",
             Self::Draining => "draining",
@@ -34,11 +36,30 @@ impl Phase {
     }
 }
 
+/// Returns a text that continues "the node …", while it applies. It must be cheap, and must not touch the disk.
+type Reason = Box<dyn Fn() -> Option<String> + Send + Sync>;
+
+#[derive(Clone, Default)]
+struct Reasons(Arc<RwLock<Vec<Reason>>>);
+
+impl Reasons {
+    fn add(&self, reason: Reason) {
+        self.0.write().unwrap_or_else(PoisonError::into_inner).push(reason);
+    }
+
+    fn current(&self) -> Vec<String> {
+        self.0.read().unwrap_or_else(PoisonError::into_inner).iter().filter_map(|reason| reason()).collect()
+    }
+}
+
 /// The shared readiness of the node.
 #[derive(Clone)]
 pub struct Readiness {
     phase: Arc<Mutex<Phase>>,
     enforcer: Arc<OnceLock<Arc<Enforcer>>>,
+    checks: Reasons,
+    causes: Reasons,
+    next_start: NextStart,
     certificates: Certificates,
 }
 
@@ -47,7 +68,18 @@ pub const CLOCK_OFFSET_MS_MAX: i64 = 1_000;
 
 impl Readiness {
     pub fn new(phase: Phase, certificates: Certificates) -> Self {
-        Self { phase: Arc::new(Mutex::new(phase)), enforcer: Arc::default(), certificates }
+        Self {
+            phase: Arc::new(Mutex::new(phase)),
+            enforcer: Arc::default(),
+            checks: Reasons::default(),
+            causes: Reasons::default(),
+            next_start: NextStart::default(),
+            certificates,
+        }
+    }
+
+    pub fn next_start(&self) -> &NextStart {
+        &self.next_start
     }
 
     pub fn certificates(&self) -> &Certificates {
@@ -62,31 +94,58 @@ impl Readiness {
         self.phase.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
 
-    /// Includes freshness, disk space and clock offset in readiness from now on.
+    /// Includes freshness and clock offset in readiness from now on.
     pub fn watch(&self, enforcer: Arc<Enforcer>) {
         let _ = self.enforcer.set(enforcer);
     }
 
+    /// Names the step of the start that begins now.
+    pub fn starting(&self, step: impl Into<String>) {
+        self.set(Phase::Starting(step.into()));
+    }
+
+    /// Makes the node unready whenever `check` returns a reason.
+    pub fn add_check(&self, check: impl Fn() -> Option<String> + Send + Sync + 'static) {
+        self.checks.add(Box::new(check));
+    }
+
+    /// Adds a possible explanation for a node that is starting or stale.
+    pub fn add_cause(&self, cause: impl Fn() -> Option<String> + Send + Sync + 'static) {
+        self.causes.add(Box::new(cause));
+    }
+
+    /// Whether no quorum has confirmed this node's state, since its start or recently.
+    pub fn lacks_quorum(&self) -> bool {
+        matches!(self.phase(), Phase::Starting(_) | Phase::Serving)
+            && self.enforcer.get().is_none_or(|enforcer| !enforcer.is_fresh())
+    }
+
     /// `None` when the node accepts requests; otherwise why it does not.
     pub fn why_not(&self) -> Option<String> {
-        match self.phase() {
+        let waiting = match self.phase() {
             Phase::Waiting { until } => return Some(format!("waits until {until}")),
-            Phase::Starting => return Some(self.explained("starts")),
+            Phase::Starting(step) => Some(format!("is starting, and {step}")),
             Phase::Sealed(why) => return Some(format!("is sealed, and retries: {why}")),
             Phase::Draining => return Some("shuts down".to_owned()),
             Phase::Failed(why) => return Some(format!("has failed: {why}")),
-            Phase::Serving => {}
+            Phase::Serving => {
+                self.lacks_quorum().then(|| "is stale: no quorum confirmed its state recently".to_owned())
+            }
+        };
+        let mut reasons = self.checks.current();
+        if let Some(waiting) = waiting {
+            reasons.push(self.explained(&waiting));
+            reasons.extend(self.causes.current());
         }
-        let Some(enforcer) = self.enforcer.get() else { return Some(self.explained("starts")) };
-        if !enforcer.is_fresh() {
-            return Some(self.explained("is stale: no quorum confirmed its state recently"));
+        if !reasons.is_empty() {
+            return Some(reasons.join("; "));
         }
-        if enforcer.is_disk_low() {
-            return Some("is low on disk space: free space on the file system of its data_dir".to_owned());
-        }
+        let enforcer = self.enforcer.get()?;
         let offset = clock_offset_ms(enforcer);
         if offset.abs() > CLOCK_OFFSET_MS_MAX {
-            return Some(format!("its clock is {offset} ms from the cluster's: check time synchronization"));
+            return Some(format!(
+                "its clock is {offset} ms from the cluster's: check time synchronization, and `ctl cluster clock show`"
+            ));
         }
         None
     }

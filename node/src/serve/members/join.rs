@@ -18,6 +18,7 @@ use tokio::time::{Duration, Instant, sleep};
 use tonic::Status;
 
 use crate::config::{JoinConfig, NodeConfig};
+use crate::serve::http::readiness::{Phase, Readiness};
 use crate::serve::members::identity::{Identity, KnownMember};
 use crate::serve::members::own::node_entry;
 
@@ -31,6 +32,7 @@ pub async fn join(
     config: &NodeConfig,
     join: &JoinConfig,
     connector: Arc<dyn Connector>,
+    readiness: &Readiness,
 ) -> anyhow::Result<Identity> {
     let token = read_token(&join.token_file)?;
     loop {
@@ -43,7 +45,9 @@ pub async fn join(
                     anyhow::bail!("the cluster refuses this node: {}", status.message());
                 }
                 Err(status) => {
-                    tracing::info!(%address, code = ?status.code(), why = status.message(), "not admitted yet")
+                    tracing::info!(%address, code = ?status.code(), why = status.message(), "not admitted yet");
+                    let until = format!("a member of the cluster admits it: {address}: {}", status.message());
+                    readiness.set(Phase::Waiting { until });
                 }
             }
         }

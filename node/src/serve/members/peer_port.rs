@@ -2,11 +2,11 @@
 
 use std::sync::Arc;
 
+use only1mcp_cluster::Tasks;
 use only1mcp_consensus::{Consensus, Handlers, PeerIdentity};
 use only1mcp_ports::Threads;
 use only1mcp_proto::peer::listed_server::ListedServer;
 use tokio::net::TcpListener;
-use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
 use tonic::service::Routes;
 use tonic::service::interceptor::InterceptedService;
@@ -41,7 +41,7 @@ pub async fn serve(
     cert_store: &Arc<CertificateStore>,
     threads: &Threads,
     stop: &CancellationToken,
-    tasks: &mut JoinSet<()>,
+    tasks: &mut Tasks,
 ) -> anyhow::Result<()> {
     let listener = listen(config.peer.listen, "peer").await?;
     let _with_consensus = threads.consensus.enter();
@@ -55,7 +55,7 @@ pub async fn serve(
     // Forwarded streams share their connection with proposals, and last as long as their sessions.
     let streams_max = STREAMS_MAX.saturating_add(u32::try_from(config.http.sessions_max).unwrap_or(u32::MAX));
     let limits = tls::HttpLimits { streams_max, ..tls::HttpLimits::default() };
-    tasks.spawn(tls::serve_http(incoming, routes, limits, stop.clone()));
+    tasks.essential("peer_port", tls::serve_http(incoming, routes, limits, stop.clone()));
     Ok(())
 }
 

@@ -15,7 +15,7 @@ use only1mcp_domain::time::TimestampMs;
 use only1mcp_enforcer::Enforcer;
 use only1mcp_proto::peer;
 use only1mcp_recordings::{Host, Options, Peers, Recorder};
-use only1mcp_storage::{Segments, StorageError, free_bytes};
+use only1mcp_storage::{Segments, StorageError};
 use tokio::time::Duration;
 use tonic::Status;
 
@@ -45,7 +45,7 @@ pub fn recorder(
         personal: personal.clone(),
         enforcer,
         directory: config.data_dir.clone(),
-        free_bytes_min: config.disk_low_bytes.saturating_mul(2),
+        disk_low_bytes: config.disk_low_bytes,
     });
     Recorder::new(options, files, node.clone(), node)
 }
@@ -56,7 +56,7 @@ struct RecorderNode {
     enforcer: Arc<OnceLock<Arc<Enforcer>>>,
     directory: PathBuf,
     /// Above the space at which calls are refused, so that recordings do not bring the node there.
-    free_bytes_min: u64,
+    disk_low_bytes: u64,
 }
 
 impl Host for RecorderNode {
@@ -69,7 +69,7 @@ impl Host for RecorderNode {
     }
 
     fn has_disk_space(&self) -> bool {
-        free_bytes(&self.directory).unwrap_or(u64::MAX) >= self.free_bytes_min
+        crate::serve::watch::disk_watch::has_spare_room(&self.directory, self.disk_low_bytes)
     }
 
     fn alarm(&self, text: String) {

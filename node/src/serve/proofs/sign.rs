@@ -206,7 +206,7 @@ impl CheckpointHandler for Checkpoints {
 }
 
 /// Makes checkpoints while this node leads: at least one every ten seconds in which there were new events.
-pub async fn run(checkpoints: Arc<Checkpoints>, witnesses: Witnesses) {
+pub async fn run(checkpoints: Arc<Checkpoints>, witnesses: Arc<Witnesses>) {
     let mut made_at: Option<Instant> = None;
     loop {
         sleep(CHECK_INTERVAL).await;

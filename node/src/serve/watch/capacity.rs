@@ -48,6 +48,7 @@ impl LatestCapacity {
     }
 }
 
+#[derive(Clone)]
 pub struct CapacityMonitor {
     pub handle: Handle,
     pub enforcer: Arc<Enforcer>,

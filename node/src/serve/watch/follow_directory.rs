@@ -57,6 +57,7 @@ impl DirectoryStatus {
     }
 }
 
+#[derive(Clone)]
 pub struct Follower {
     pub config: FollowConfig,
     pub handle: Handle,

@@ -4,6 +4,7 @@ pub mod capacity;
 pub mod clock_watch;
 pub mod disk_watch;
 pub mod follow_directory;
+pub mod quorum_watch;
 pub mod retention;
 pub mod sandbox_homes;
 pub mod singleton_jobs;

@@ -1,15 +1,12 @@
 //! The retention job. Daily, or on request, it finds audit segments that are past their retention time and proposes
 //! to drop their payloads. The log decides which payloads are dropped, and every node then drops them.
 
-use std::sync::Arc;
-
 use only1mcp_consensus::Handle;
 use only1mcp_domain::State;
 use only1mcp_domain::command::{Command, JobProgress};
 use only1mcp_domain::ids::{AuditIndex, NodeId, TenantId};
 use only1mcp_domain::limits;
 use only1mcp_domain::model::{JobId, SingletonJob};
-use only1mcp_enforcer::Enforcer;
 use tokio::time::{Duration, sleep, timeout};
 
 use crate::serve::members::own::propose_own;
@@ -27,13 +24,11 @@ const PURGE_AGAIN_MS: u64 = 1_000;
 /// The timeout for a proposal.
 const PROPOSE_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// Runs as long as the node.
-pub async fn run(handle: Handle, enforcer: Arc<Enforcer>) {
+/// Runs as long as the node, also on a low disk: it frees space.
+pub async fn run(handle: Handle) {
     loop {
         sleep(CHECK_INTERVAL).await;
-        if !enforcer.is_disk_low() {
-            run_if_due(&handle).await;
-        }
+        run_if_due(&handle).await;
     }
 }
 

@@ -7,6 +7,7 @@ use bytes::Bytes;
 use futures_util::future::BoxFuture;
 use http_body_util::Full;
 use hyper::body::Incoming;
+use only1mcp_cluster::Tasks;
 use only1mcp_consensus::{AppliedNote, Handle, ProposeError, Role};
 use only1mcp_domain::State;
 use only1mcp_domain::audit::ChainedEvent;
@@ -22,7 +23,6 @@ use only1mcp_sinks::{Runner, plan, silence};
 use tokio::sync::broadcast::Receiver;
 use tokio::sync::broadcast::error::RecvError;
 use tokio::sync::watch;
-use tokio::task::JoinSet;
 use tokio::time::{Duration, Instant, sleep};
 
 use crate::host::{HostClock, HostEntropy};
@@ -108,16 +108,17 @@ pub fn start(
     outside: Outbound,
     node: SinksNode,
     threads: &only1mcp_ports::Threads,
-    tasks: &mut JoinSet<()>,
+    tasks: &mut Tasks,
 ) -> Runner {
     let notes = handle.notes();
     let port = Arc::new(Port { handle: handle.clone(), enforcer: enforcer.clone() });
     let runner = Runner::new(port, Arc::new(Outside(outside)), Arc::new(node));
+    tasks.restarting("assign_jobs", handle.clone(), assign_jobs);
+    tasks.restarting("retention", handle.clone(), retention::run);
     // It is notified of every entry, so it runs on the thread that applies them.
-    tasks.spawn_on(forward_notes(notes, runner.clone()), &threads.consensus);
-    tasks.spawn(assign_jobs(handle.clone()));
-    tasks.spawn(retention::run(handle.clone(), enforcer.clone()));
-    runner
+    let _with_consensus = threads.consensus.enter();
+    tasks.essential("job_notifications", forward_notes(notes, runner.clone()));
+    runner.with_supervisor(threads.supervisor.clone())
 }
 
 async fn forward_notes(mut notes: Receiver<Arc<AppliedNote>>, runner: Runner) {

@@ -5,9 +5,12 @@ use serde_json::json;
 use tokio::time::Instant;
 
 use crate::cluster::eventually;
+use crate::faults::disks::Disk;
 use crate::faults::load::{Load, locally};
 use crate::faults::oracle::{assert_consistent, exports};
 use crate::faults::world::{SMALL, Setup, TENANT, World, run_scenario_with};
+use crate::first_steps::Host;
+use crate::sick_node::Single;
 
 const DISK_BYTES: u64 = 192 << 20;
 const LOW_BYTES: u64 = 32 << 20;
@@ -95,4 +98,22 @@ async fn fill_disk(world: &mut World) {
 fn faults_full_disk_stops_its_node_without_data_loss() {
     let setup = Setup { small_disk: Some((DISK_BYTES, LOW_BYTES)), ..Setup::default() };
     run_scenario_with(12, setup, async |world| locally(fill_disk(world)).await);
+}
+
+#[tokio::test]
+#[ignore = "needs root: cargo xtask test --faults"]
+async fn faults_few_inodes_are_reported_and_allow_a_restart_and_a_backup() {
+    let (host, mount) = (Host::new(27_755).await, tempfile::tempdir().unwrap());
+    let disk = Disk::small(mount.path(), 1 << 30);
+    std::os::unix::fs::symlink(mount.path(), host.path("data")).unwrap();
+    let mut node = Single::form(host).await;
+    (0..1_000).for_each(|number| std::fs::write(mount.path().join(format!("filler-{number}")), "").unwrap());
+    disk.limit_inodes(100);
+    node.shows("/health/ready", "inodes are free").await;
+    node.host.kill();
+    node.host.start();
+    node.shows("/health", "\"serving\"").await;
+    node.ctl(&format!("backup create --to {} --plaintext", node.host.text("backups"))).await;
+    disk.limit_inodes(10_000);
+    node.host.is_ready().await;
 }

@@ -90,6 +90,13 @@ impl Disk {
         }
     }
 
+    /// Leaves a disk in memory with this many free inodes.
+    pub fn limit_inodes(&self, free: u64) {
+        let stat = rustix::fs::statvfs(&self.at).unwrap();
+        let options = format!("remount,nr_inodes={}", stat.f_files - stat.f_ffree + free);
+        run("mount", &["-o", &options, &text(&self.at)]);
+    }
+
     pub fn free_up(&self) {
         std::fs::remove_file(self.filler()).unwrap();
     }

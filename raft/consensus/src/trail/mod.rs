@@ -7,7 +7,7 @@
 //! finds payloads past their retention, and `expire.rs` drops them. `fetch.rs` fetches missing segments from other
 //! members. `tree.rs` maintains the Merkle tree. `names.rs` encodes segment names in rows and snapshots.
 //! `index.rs` reads the indexes of segments, and `index_builder.rs` maintains them.
-//! `compress.rs` enables compression and converts older files.
+//! `compress.rs` enables compression and converts older files. `import.rs` copies files from a backup.
 //!
 //! A segment has a fixed number of events, so every node creates identical segments.
 
@@ -22,6 +22,7 @@ mod expire;
 #[cfg(test)]
 mod expire_tests;
 mod fetch;
+mod import;
 mod index;
 mod index_builder;
 mod manifest;
@@ -34,11 +35,12 @@ mod tree;
 mod tree_roots;
 mod unstored;
 
-pub use archive::{ArchiveOptions, HistoryStatus};
+pub use archive::{ArchiveOptions, HistoryStatus, archive_key};
 pub use catalog::Location;
 pub use compress::enable_compression;
 pub use costs::SnapshotCosts;
 pub use error::{ArchiveProblem, TrailError};
+pub use import::{StoredHistory, copy_file};
 pub(crate) use index::IndexState;
 pub use manifest::Trail;
 pub use names::{segment_from_wire, segment_row, segment_to_wire, segments};
@@ -46,23 +48,23 @@ pub use tree::{Tree, TreeError};
 pub use tree_roots::{RootReader, StoredRoots, root_rows};
 pub use unstored::Produced;
 
+use only1mcp_cluster::Tasks;
 use only1mcp_storage::{SegmentCheck, SegmentCopy, SegmentName, Segments, StorageError, StoredFile};
-use tokio::task::JoinSet;
 
 use crate::handle::Handle;
 
 /// Starts the tasks that maintain the trail. They stop with the node.
-pub fn spawn_tasks(tasks: &mut JoinSet<()>, handle: &Handle) {
+pub fn spawn_tasks(tasks: &mut Tasks, handle: &Handle) {
     // Before any other task writes a file.
     enable_compression(&handle.trail(), &handle.state());
-    tasks.spawn(compress::run(handle.downgrade()));
-    tasks.spawn(close_segment::run(handle.downgrade()));
-    tasks.spawn(tree::run(handle.downgrade()));
-    tasks.spawn(expire::run(handle.downgrade()));
-    tasks.spawn(fetch::run(handle.downgrade()));
-    tasks.spawn(archive::run_uploads(handle.downgrade()));
-    tasks.spawn(archive::run_downloads(handle.downgrade()));
-    tasks.spawn(index_builder::run(handle.downgrade()));
+    tasks.restarting("compress_segments", handle.downgrade(), compress::run);
+    tasks.restarting("close_segments", handle.downgrade(), close_segment::run);
+    tasks.restarting("audit_tree", handle.downgrade(), tree::run);
+    tasks.restarting("drop_payloads", handle.downgrade(), expire::run);
+    tasks.restarting("fetch_segments", handle.downgrade(), fetch::run);
+    tasks.until_done("archive_uploads", handle.downgrade(), archive::run_uploads);
+    tasks.restarting("archive_downloads", handle.downgrade(), archive::run_downloads);
+    tasks.restarting("index_segments", handle.downgrade(), index_builder::run);
 }
 
 /// Checks a whole copy of a segment, and lets other tasks run in between.

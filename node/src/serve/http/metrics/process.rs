@@ -1,0 +1,18 @@
+//! Metrics of the node's background tasks and of its log.
+
+use std::fmt;
+
+use only1mcp_cluster::Supervisor;
+
+use super::{Writer, to_f64};
+use crate::telemetry;
+
+pub(super) fn write(supervisor: &Supervisor, writer: &mut Writer<'_>) -> fmt::Result {
+    let tasks = supervisor.health();
+    let restarts = tasks.iter().map(|(name, health)| (*name, health.restarts));
+    writer.counters("task_restarts", "Restarts of background tasks that died", "task", restarts)?;
+    let failing = tasks.values().filter(|health| health.is_failing()).count() as u64;
+    let help = "Background tasks that died in the last ten minutes";
+    writer.gauge("tasks_failing", help, None, to_f64(failing))?;
+    writer.counter("log_lines_dropped", "Log lines that could not be written", telemetry::lines_dropped())
+}

@@ -1,0 +1,74 @@
+//! Supervision of tasks, on a paused clock.
+
+#![allow(clippy::panic, reason = "the tasks under test have to die")]
+
+use std::future::pending;
+use std::sync::Arc;
+
+use only1mcp_cluster::{Background, Supervisor, Tasks};
+use tokio::sync::mpsc::unbounded_channel;
+use tokio::time::{Duration, Instant, sleep, timeout};
+
+const HOUR: Duration = Duration::from_secs(3_600);
+
+fn bug() {
+    panic!("a bug");
+}
+
+#[tokio::test(start_paused = true)]
+async fn task_that_keeps_dying_is_restarted_with_backoff_and_one_alarm() {
+    let (supervisor, began) = (Supervisor::default(), Instant::now());
+    let ((alarm, mut alarms), (started, mut starts)) = (unbounded_channel(), unbounded_channel());
+    supervisor.on_restart(move |text| alarm.send(text).unwrap());
+    let mut tasks = Tasks::new(&supervisor);
+    tasks.restarting("signing", started, move |started| async move {
+        started.send(began.elapsed().as_secs()).unwrap();
+        bug();
+    });
+    for second in [0, 1, 3, 7, 15, 31, 63, 123, 183] {
+        assert_eq!(starts.recv().await, Some(second));
+    }
+    assert_eq!(alarms.try_recv().unwrap(), "the background task signing died and is restarted");
+    assert!(alarms.is_empty() && supervisor.health()["signing"].is_failing());
+    drop(tasks);
+    assert!(timeout(HOUR, supervisor.failed()).await.is_err());
+    let health = supervisor.health()["signing"];
+    assert_eq!((health.restarts, health.is_failing()), (9, false));
+}
+
+#[tokio::test(start_paused = true)]
+async fn only_an_endless_task_is_restarted_when_it_returns() {
+    let supervisor = Supervisor::default();
+    let mut tasks = Tasks::new(&supervisor);
+    supervisor.inject_panic("finite");
+    tasks.restarting("endless", (), |()| async {});
+    tasks.until_done("finite", (), |()| async {});
+    sleep(HOUR).await;
+    assert!(supervisor.health()["endless"].restarts > 1);
+    assert_eq!(supervisor.health()["finite"].restarts, 1);
+}
+
+#[tokio::test]
+async fn essential_work_fails_the_node_by_name() {
+    let [panics, returns, errs, blocking]: [Supervisor; 4] = Default::default();
+    panics.essential("a", async { bug() }).await.unwrap_err();
+    assert_eq!(panics.failed().await, "the task a ended: it panicked: a bug");
+    returns.essential("b", async {}).await.unwrap();
+    assert_eq!(returns.failed().await, "the task b ended: it returned");
+    errs.essential("c", async { Err::<(), _>("no disk".to_owned()) }).await.unwrap_err();
+    assert_eq!(errs.failed().await, "the task c ended: no disk");
+    Background::on(tokio::runtime::Handle::current()).with_supervisor(blocking.clone()).start(bug);
+    assert_eq!(blocking.failed().await, "the task cleanup ended: it panicked: a bug");
+}
+
+#[tokio::test(start_paused = true)]
+async fn shutdown_is_no_failure_and_frees_the_input() {
+    let (supervisor, input) = (Supervisor::default(), Arc::new(()));
+    let mut tasks = Tasks::new(&supervisor);
+    tasks.essential("port", pending::<()>());
+    tasks.restarting("ends_with_its_node", input.clone(), |_| async {});
+    sleep(Duration::from_millis(100)).await;
+    tasks.shutdown().await;
+    assert!(timeout(HOUR, supervisor.failed()).await.is_err());
+    assert_eq!((supervisor.health()["ends_with_its_node"].restarts, Arc::strong_count(&input)), (0, 1));
+}
