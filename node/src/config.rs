@@ -11,6 +11,7 @@ use serde::{Deserialize, Serialize};
 use crate::keys::KeysConfig;
 
 mod archive;
+mod backup;
 mod cluster;
 mod console;
 mod proxies;
@@ -18,6 +19,7 @@ mod recordings;
 mod sandbox;
 
 pub use archive::ArchiveConfig;
+pub use backup::{BackupConfig, KeyTableConfig};
 pub use cluster::ClusterConfig;
 pub use console::{ConsoleConfig, ConsolePortName};
 pub use proxies::ProxiesConfig;
@@ -85,6 +87,9 @@ pub struct NodeConfig {
     /// Moves old segments to object storage. Without it they stay on disk.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub archive: Option<ArchiveConfig>,
+    /// Takes, verifies and prunes backups on a schedule.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub backup: Option<BackupConfig>,
     /// Limits the disk space for the recorded content of calls. Without this section, its defaults apply.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub recordings: Option<RecordingsConfig>,
@@ -432,6 +437,7 @@ impl NodeConfig {
             absolute(&mut apply.key_file);
         }
         self.cluster.iter_mut().flat_map(ClusterConfig::paths).for_each(absolute);
+        self.backup.iter_mut().flat_map(BackupConfig::paths).for_each(absolute);
         self.http.domains_dir.as_mut().map(absolute);
         self.http.country_database.as_mut().map(absolute);
         self.keys.resolve(absolute);
@@ -479,6 +485,9 @@ impl NodeConfig {
         }
         if let Some(console) = &self.console {
             console.check(&mut refuse);
+        }
+        if let Some(backup) = &self.backup {
+            backup.check(self, &mut refuse);
         }
         if let Some(archive) = &self.archive {
             archive.check(&mut refuse);
@@ -595,6 +604,32 @@ keys: { file: node.keys }
             found.len() == 2 && found[0].starts_with("peer.tls.ca") && found[1].starts_with("disk_low"),
             "{found:?}"
         );
+    }
+
+    #[test]
+    fn backup_section_is_checked() {
+        let section = |to: &str, table: &str, minutes: u32| {
+            let table = format!("key_table: {{ to: '{table}', recovery: r.pem }}");
+            let fields = format!("to: '{to}', keys_file: k.yaml, interval_minutes: {minutes}, {table}");
+            parse(&format!("{GOOD}archive: {{ url: 's3://b/old' }}\nbackup: {{ {fields} }}\n"))
+        };
+        for minutes in [1, 1_440] {
+            let config = section("s3://b/all", "table", minutes).unwrap();
+            let backup = config.backup.as_ref().unwrap();
+            assert!(backup.to.as_os_str() == "s3://b/all" && backup.key_table.to.is_absolute());
+            assert!(config.sandbox_layout().protected.contains(&backup.key_table.to));
+        }
+        for (to, table, minutes, problem) in [
+            ("all", "table", 0, "interval_minutes"),
+            ("all", "table", 1_441, "interval_minutes"),
+            ("data", "table", 1, "outside data_dir"),
+            ("gs://b", "table", 1, "s3://"),
+            ("s3://b/old/", "table", 1, "archive.url"),
+            ("s3://b/all", "s3://b/all/table", 1, "outside backup.to"),
+        ] {
+            let error = section(to, table, minutes).unwrap_err().to_string();
+            assert!(error.contains(problem), "{error}");
+        }
     }
 
     #[test]

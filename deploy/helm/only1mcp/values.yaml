@@ -56,12 +56,14 @@ apply:                        # records that the cluster follows, with `key` of 
 
 backup:                       # a CronJob, with `key` of the Secret RELEASE-backup
   enabled: false
+  intervalMinutes: 0          # 1 to 1440: no CronJob; the nodes take, verify and prune backups, with their own env and role
   schedule: '17 * * * *'      # UTC
   deadlineSeconds: 3000
   bucket: ''                  # s3://BUCKET/PREFIX
   claim: ''                   # or a PersistentVolumeClaim of your own
   awsKms: {}                  # the key that encrypts backups; without it the key file `keys` of the Secret RELEASE-backup
   keyTableClaim: ''           # another claim, for the table of personal keys; needs keys.recoveryPublicKey
+  keyTableObject: ''          # or s3://BUCKET/KEY, with intervalMinutes
   serviceAccount: { awsRoleArn: '', annotations: {} }
   env: []                     # AWS_REGION, for a bucket
   envFrom: []

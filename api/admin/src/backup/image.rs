@@ -27,6 +27,7 @@ pub(crate) async fn create(
     let result = core.write(&call, &message, TenantId::system(), |_, _| Ok(command)).await?;
     let recorded_at = result.as_ref().map_or(0, |result| result.log_index);
     let image = core.ports.backup.image(recorded_at, call.deadline).await?;
+    let recordings = if message.recordings { Some(super::recordings::list(&core).await?) } else { None };
     let state = core.ports.cluster.view().state;
     let cluster = state.cluster.as_ref();
     let header = pb::BackupHeader {
@@ -37,6 +38,7 @@ pub(crate) async fn create(
         node: node.0,
         version: env!("CARGO_PKG_VERSION").to_owned(),
         log_index: image.log_index,
+        recordings,
     };
     Ok(read.stream(BUFFERED, |outlet| async move {
         outlet.send(pb::CreateBackupResponse { header: Some(header), frame: Bytes::new() }).await?;

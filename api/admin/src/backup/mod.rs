@@ -2,6 +2,9 @@
 
 pub(crate) mod image;
 mod port;
+mod recordings;
+mod schedule;
 pub(crate) mod segment;
 
 pub use port::{BackupImage, BackupPort, ChunkRead};
+pub use schedule::backup_schedule;

@@ -35,4 +35,10 @@ pub trait BackupPort: Send + Sync + 'static {
     /// Reads one chunk of a segment or cost file. Returns an empty one at the end of the file, and `None` if this node
     /// has no such file.
     fn segment(&self, read: ChunkRead) -> BoxFuture<'_, Result<Option<ReadSegmentResponse>, AuditReadError>>;
+
+    /// Returns the ids of this node's files of recordings.
+    fn recording_ids(&self) -> BoxFuture<'_, Result<Vec<Digest>, String>>;
+
+    /// Reads a file of recordings. It is empty if they have expired.
+    fn recording_file(&self, id: Digest) -> BoxFuture<'_, Result<Bytes, String>>;
 }

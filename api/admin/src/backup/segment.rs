@@ -1,4 +1,4 @@
-//! Streams one sealed audit segment in chunks.
+//! Streams one sealed audit segment, or one file of recordings, in chunks.
 
 use std::sync::Arc;
 
@@ -37,7 +37,11 @@ pub(crate) async fn read(
         caller: call.caller(),
         tenant: TenantId::system(),
         everyone: true,
-        asked: format!("segment from index {first}, for a backup"),
+        asked: if message.recordings {
+            "encrypted recordings, for a backup".to_owned()
+        } else {
+            format!("segment from index {first}, for a backup")
+        },
         events: 0,
         count: 1,
         first_at: now,
@@ -47,6 +51,13 @@ pub(crate) async fn read(
         return Err(AdminError::Overloaded);
     }
     Ok(long_read.stream(BUFFERED, |outlet| async move {
+        if message.recordings {
+            for response in super::recordings::read(&core, address).await? {
+                check_authority(&core, &call)?;
+                outlet.send(response).await?;
+            }
+            return Ok(());
+        }
         let mut next = ChunkRead {
             first,
             address,

@@ -3,6 +3,7 @@
 
 use std::ops::Bound;
 
+use only1mcp_domain::State;
 use only1mcp_domain::command::{BackupNote, Command};
 use only1mcp_domain::ids::{PrincipalId, TenantId};
 use only1mcp_domain::limits;
@@ -13,6 +14,7 @@ use only1mcp_proto::codec;
 use crate::call::AdminCall;
 use crate::core::Core;
 use crate::error::AdminError;
+use crate::ports::PersonalPort;
 
 pub(crate) async fn page(
     core: &Core,
@@ -28,8 +30,34 @@ pub(crate) async fn page(
         after = Bound::Excluded(parse_token(&message.page_token)?);
     }
     let view = core.read(call, None, &TenantId::system()).await?;
-    let state = &view.state;
-    let copy = core.ports.personal.wrap_generation_key(state, &message.recovery_public);
+    read_page(&view.state, &*core.ports.personal, &message.recovery_public, after)
+}
+
+/// Returns the whole key table of one state, for a scheduled backup.
+pub fn key_table_pages(
+    state: &State,
+    personal: &dyn PersonalPort,
+    recovery_public: &str,
+) -> Result<Vec<pb::ReadKeyTableResponse>, AdminError> {
+    let (mut pages, mut after) = (Vec::new(), Bound::Unbounded);
+    loop {
+        let page = read_page(state, personal, recovery_public, after)?;
+        let token = page.next_page_token.clone();
+        pages.push(page);
+        if token.is_empty() {
+            return Ok(pages);
+        }
+        after = Bound::Excluded(parse_token(&token)?);
+    }
+}
+
+fn read_page(
+    state: &State,
+    personal: &dyn PersonalPort,
+    recovery_public: &str,
+    after: Bound<(TenantId, PrincipalId)>,
+) -> Result<pb::ReadKeyTableResponse, AdminError> {
+    let copy = personal.wrap_generation_key(state, recovery_public);
     let copy = copy.map_err(|problem| AdminError::invalid("recovery_public", problem))?;
     let (mut keys, mut erased, mut next_page_token) = (Vec::new(), Vec::new(), String::new());
     for ((tenant, principal), subject) in state.subjects.range((after, Bound::Unbounded)) {
@@ -58,6 +86,14 @@ pub(crate) async fn page(
         erased,
         purged_tenants: purged.map(|one| (one.value.id.to_string(), one.value.created_at.0)).collect(),
         next_page_token,
+        lineage: state
+            .cluster
+            .as_ref()
+            .map(|cluster| cluster.lineage().0.to_vec())
+            .unwrap_or_default()
+            .into(),
+        epoch: state.cluster.as_ref().map_or(0, |cluster| cluster.epoch),
+        log_index: state.last_applied,
         cluster_id: state.cluster.as_ref().map(|cluster| cluster.id.0.to_vec()).unwrap_or_default().into(),
     })
 }

@@ -42,6 +42,7 @@ async fn segment_comes_in_chunks_and_reading_is_recorded() {
         address: vec![1; 32].into(),
         offset,
         accept_compressed: true,
+        recordings: false,
     };
     for (offset, chunks) in [(0, vec![400, 400, 200]), (900, vec![100]), (1_000, vec![])] {
         let mut parts = client.read_segment(request(offset)).await.unwrap().into_inner();

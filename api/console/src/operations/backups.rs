@@ -1,8 +1,9 @@
-//! When backups were last taken, and how to take one.
+//! The recovery point, when backups were last taken, and how to take one.
 
-use maud::html;
+use maud::{Markup, html};
 use only1mcp_client::doctor::{self, Member, Observation};
-use only1mcp_design::{Card, Stat, Table, Tone, badge, callout, code_block, format};
+use only1mcp_design::{Card, Stat, Table, Tone, badge, callout, code_block, format, stats};
+use only1mcp_proto::admin as pb;
 
 use super::cluster::frame;
 use super::{findings, nodes};
@@ -12,8 +13,13 @@ use crate::visit::Visit;
 const COMMANDS: &str = "only1mcp ctl backup create --to /backups/only1mcp --keys backup-keys.yaml\n\
                         only1mcp ctl backup keys --recovery recovery-public.pem --to key-table";
 
-/// The age of the newest backup.
-pub(super) fn stat(visit: &Visit, members: &[Member<'_>]) -> Stat {
+const RUNBOOKS: [&str; 3] = ["BackupOld", "BackupFailing", "RecoveryPointOld"];
+
+/// The recovery point, or without a schedule the age of the newest backup.
+pub(super) fn stat(visit: &Visit, status: &pb::StatusResponse, members: &[Member<'_>]) -> Stat {
+    if let Some(schedule) = &status.backups {
+        return recovery_point(schedule);
+    }
     let taken = members.iter().filter_map(|member| Some((member.last_backup_ms()?, &member.status.name)));
     match taken.max() {
         Some((ms, node)) => {
@@ -27,17 +33,48 @@ pub(super) fn stat(visit: &Visit, members: &[Member<'_>]) -> Stat {
     }
 }
 
+fn recovery_point(schedule: &pb::BackupSchedule) -> Stat {
+    let Some(age_ms) = schedule.age_ms else {
+        return Stat::new("Recovery point", "Unknown").note(Tone::Warning, "No complete backup yet");
+    };
+    let stat = Stat::new("Recovery point", format!("{} ago", format::duration(age_ms)));
+    match (doctor::is_recovery_point_current(schedule), schedule.failures) {
+        (false, _) => stat.note(Tone::Danger, "Overdue"),
+        (true, 0) => stat.note(Tone::Success, "On schedule"),
+        (true, _) => stat.note(Tone::Warning, "The last run failed"),
+    }
+}
+
+fn schedule_stats(visit: &Visit, schedule: &pb::BackupSchedule) -> Markup {
+    let ago = |ms: u64| match visit.now_ms.checked_sub(ms) {
+        _ if ms == 0 => "Never".to_owned(),
+        Some(age_ms) => format!("{} ago", format::duration(age_ms)),
+        None => "Unknown".to_owned(),
+    };
+    stats([
+        recovery_point(schedule),
+        Stat::new("Last verified backup", ago(schedule.backup_at_ms)),
+        Stat::new("Key table saved", ago(schedule.key_table_at_ms)),
+        Stat::new("Interval", format::duration(schedule.interval_ms))
+            .note(Tone::Neutral, format!("Last run on node {}", schedule.node)),
+    ])
+}
+
 pub(super) async fn show(visit: &Visit) -> Outcome {
     let observation = Observation::read(&visit.admin, &[]).await?;
     let (status, members) = (&observation.status, observation.members());
     let found = doctor::check(status, &members);
     let overdue =
-        found.in_order().filter(|((_, runbook), _)| *runbook == "BackupOld").flat_map(|(_, all)| all);
+        found.in_order().filter(|((_, runbook), _)| RUNBOOKS.contains(runbook)).flat_map(|(_, all)| all);
     let warnings = html! {
         @for finding in overdue {
             (callout(Tone::Warning, html! { (findings::sentence(&finding.detail)) ". " (findings::sentence(&finding.advice)) "." }))
         }
     };
+    if let Some(schedule) = &status.backups {
+        let commands = Card::new("Take an extra backup").body(code_block("Backup commands", COMMANDS));
+        return frame(visit, status).add(warnings).add(schedule_stats(visit, schedule)).add(commands).reply();
+    }
     let mut table =
         Table::new("Last backup by node").column("Node").column("Last backup (UTC)").number("Age");
     for member in &members {
@@ -54,7 +91,8 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
     let instructions = html! {
         p {
             "A backup holds every secret of the cluster, so it is encrypted with your keys and never passes through a browser. "
-            "Run these commands daily, and check the result with " code { "only1mcp ctl backup verify" } "."
+            "To schedule verified backups, add a " code { "backup" } " section to each node's configuration. "
+            "Otherwise run these commands daily, and check the result with " code { "only1mcp ctl backup verify" } "."
         }
         (code_block("Backup commands", COMMANDS))
     };

@@ -77,6 +77,15 @@ keys:
   {{- if .Values.keys.tenantsSecret }}
   tenants: /run/only1mcp/tenants.keys
   {{- end }}
+{{- if and .Values.backup.enabled .Values.backup.intervalMinutes }}
+backup:
+  to: {{ .Values.backup.bucket | default "/backups/only1mcp" | quote }}
+  keys_file: /etc/only1mcp/config/backup-keys.yaml
+  interval_minutes: {{ .Values.backup.intervalMinutes }}
+  key_table:
+    to: {{ .Values.backup.keyTableObject | default "/key-table/newest" | quote }}
+    recovery: /etc/only1mcp/config/recovery-public.pem
+{{- end }}
 {{- if or .Values.apply.files .Values.apply.configMap }}
 apply:
   folder: /etc/only1mcp/records

@@ -12,6 +12,9 @@
 {{- if .Values.keys.tenantsSecret }}
 {{ include "only1mcp.copyKeys" (list . "tenants") }}
 {{- end }}
+{{- if and .Values.backup.enabled .Values.backup.intervalMinutes (not .Values.backup.awsKms) }}
+{{ include "only1mcp.copyKeys" (list . "backup") }}
+{{- end }}
 {{- end }}
 
 {{- define "only1mcp.node.claims" -}}
@@ -40,6 +43,9 @@
 {{- if or .Values.apply.files .Values.apply.configMap }}
 - { name: records, mountPath: /etc/only1mcp/records, readOnly: true }
 - { name: apply, mountPath: /etc/only1mcp/apply, readOnly: true }
+{{- end }}
+{{- if and .Values.backup.enabled .Values.backup.intervalMinutes }}
+{{- include "only1mcp.backup.claimMounts" . }}
 {{- end }}
 {{- with .Values.extraVolumeMounts }}
 {{ toYaml . }}
@@ -97,6 +103,9 @@
 {{- with .Values.keys.tenantsSecret }}
 - { name: tenants, secret: { secretName: {{ . }}, defaultMode: 288 } }
 {{- end }}
+{{- if and .Values.backup.enabled .Values.backup.intervalMinutes }}
+{{ include "only1mcp.backup.volumes" . }}
+{{- end }}
 {{- with .Values.extraVolumes }}
 {{ toYaml . }}
 {{- end }}
@@ -104,6 +113,12 @@
 
 {{- define "only1mcp.backup.mounts" -}}
 - { name: backup, mountPath: /etc/only1mcp/backup, readOnly: true }
+{{- if not .Values.backup.intervalMinutes }}
+{{- include "only1mcp.backup.claimMounts" . }}
+{{- end }}
+{{- end }}
+
+{{- define "only1mcp.backup.claimMounts" -}}
 {{- if .Values.backup.claim }}
 - { name: backups, mountPath: /backups }
 {{- end }}
@@ -113,7 +128,8 @@
 {{- end }}
 
 {{- define "only1mcp.backup.volumes" -}}
-- { name: backup, secret: { secretName: {{ .Release.Name }}-backup, defaultMode: 288 } }
+- { name: backup, secret: { secretName: {{ .Release.Name }}-backup, defaultMode: 288
+  {{- if and .Values.backup.intervalMinutes .Values.backup.awsKms }}, optional: true{{ end }} } }
 {{- with .Values.backup.claim }}
 - { name: backups, persistentVolumeClaim: { claimName: {{ . }} } }
 {{- end }}

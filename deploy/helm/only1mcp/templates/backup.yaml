@@ -17,7 +17,7 @@ volumeMounts:
   {{- include "only1mcp.mounts" .Values.backup.serviceAccount | nindent 2 }}
   {{- include "only1mcp.backup.mounts" . | nindent 2 }}
 {{- end }}
-{{- if .Values.backup.enabled }}
+{{- if and .Values.backup.enabled (not .Values.backup.intervalMinutes) }}
 {{- $authority := include "only1mcp.authority" . | fromYaml -}}
 apiVersion: v1
 kind: ServiceAccount

@@ -27,6 +27,12 @@
 {{- if and .enabled (eq (empty .bucket) (empty .claim)) }}
 {{- fail "backups need a place: give one of backup.bucket and backup.claim" }}
 {{- end }}
+{{- if and .intervalMinutes (or (eq (empty .keyTableClaim) (empty .keyTableObject)) (not $.Values.keys.recoveryPublicKey)) }}
+{{- fail "backup.intervalMinutes needs keys.recoveryPublicKey, and one of backup.keyTableClaim and backup.keyTableObject" }}
+{{- end }}
+{{- if and .keyTableObject (not .intervalMinutes) }}
+{{- fail "backup.keyTableObject needs backup.intervalMinutes" }}
+{{- end }}
 {{- if and .keyTableClaim (not $.Values.keys.recoveryPublicKey) }}
 {{- fail "backup.keyTableClaim needs keys.recoveryPublicKey: `only1mcp keys recovery-init` makes one" }}
 {{- end }}

@@ -8,7 +8,7 @@
 {{- /* A variable may appear only once. */}}
 {{- $env = concat $env .Values.backup.env | uniq }}
 {{- $envFrom = concat $envFrom .Values.backup.envFrom }}
-{{- if not .Values.backup.awsKms }}
+{{- if not (or .Values.backup.awsKms .Values.backup.intervalMinutes) }}
 {{- $init = print $init "\n" (include "only1mcp.copyKeys" (list . "backup")) }}
 {{- end }}
 {{- end -}}
@@ -61,7 +61,7 @@ spec:
         - { name: keys, persistentVolumeClaim: { claimName: keys-{{ $pod }} } }
         {{- end }}
         {{- include "only1mcp.node.volumes" . | nindent 8 }}
-        {{- if $restores }}
+        {{- if and $restores (not .Values.backup.intervalMinutes) }}
         {{- include "only1mcp.backup.volumes" . | nindent 8 }}
         {{- end }}
 {{- if $restores }}

@@ -212,6 +212,11 @@ impl Place for Bucket {
         Ok(WriteOutcome::Unguarded)
     }
 
+    fn remove(&self, name: &str) -> anyhow::Result<()> {
+        let deleted = self.shared.ask(name, |store, path| async move { store.delete(&path).await });
+        deleted.map(drop).with_context(|| format!("deleting {name} in {}", self.shared.location))
+    }
+
     /// Removes nothing: files without a manifest may belong to another backup that is under way.
     fn sweep(&self, _names: &[String]) -> anyhow::Result<()> {
         Ok(())

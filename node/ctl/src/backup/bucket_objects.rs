@@ -11,6 +11,7 @@ use only1mcp_storage::{FileSegments, SegmentCopy, Segments, StorageError};
 
 use super::bucket::BucketState;
 use super::place::Part;
+use super::warning::warn;
 
 /// The size of a part of an upload. S3 refuses parts under 5 MiB, except for the last one, and allows ten thousand
 /// parts.
@@ -121,7 +122,7 @@ impl Objects {
     /// Deletes the parts of an upload, which would cost money and not appear in any list.
     fn abort(&self, name: &str, upload: WriteMultipart) {
         if let Err(error) = self.shared.worker.wait(upload.abort()) {
-            eprintln!("warning: parts of {name} may be left in {}: {error}", self.shared.location());
+            warn(&format!("parts of {name} may be left in {}: {error}", self.shared.location()));
         }
     }
 }

@@ -221,6 +221,10 @@ impl Place for LateRing<'_> {
         self.place.write_new(name, content)
     }
 
+    fn remove(&self, name: &str) -> anyhow::Result<()> {
+        self.place.remove(name)
+    }
+
     fn sweep(&self, names: &[String]) -> anyhow::Result<()> {
         self.place.sweep(names)
     }

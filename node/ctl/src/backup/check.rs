@@ -1,5 +1,7 @@
 //! Reads a whole backup back and reports every defect.
 
+use std::collections::BTreeSet;
+
 use only1mcp_domain::State;
 use only1mcp_domain::hash::Sha3;
 use only1mcp_domain::ids::Digest;
@@ -9,6 +11,7 @@ use only1mcp_storage::{SegmentCopy, SegmentEntry, SegmentName, StoredFile};
 
 use super::copy::segment_entry;
 use super::manifest::Manifest;
+use super::recordings;
 use super::target::{Target, image_address};
 
 /// A defect that makes a backup unusable. Each kind has a stable code.
@@ -20,6 +23,8 @@ pub enum BackupDefect {
     Segment { first: u64, last: u64, address: Digest, problem: String },
     #[error("the manifest and the image differ: {0} (MANIFEST_MISMATCH)")]
     Manifest(&'static str),
+    #[error("the file of recordings {address}: {problem} (RECORDINGS_INVALID)")]
+    Recordings { address: String, problem: String },
 }
 
 /// A backup that can be restored.
@@ -33,11 +38,23 @@ pub struct CheckedBackup {
 /// Checks the image and every segment of a backup.
 /// Errors: all defects that were found.
 pub fn check(target: &Target, manifest: &Manifest) -> Result<CheckedBackup, Vec<BackupDefect>> {
+    check_unless_intact(target, manifest, &mut BTreeSet::new())
+}
+
+/// Works as [`check`], but skips the files whose addresses are in `intact`, and adds those that it finds intact.
+pub(super) fn check_unless_intact(
+    target: &Target,
+    manifest: &Manifest,
+    intact: &mut BTreeSet<String>,
+) -> Result<CheckedBackup, Vec<BackupDefect>> {
     let (state, entries) = image(target, manifest).map_err(|fault| vec![fault])?;
     let mut faults = Vec::new();
     let files = manifest.files(&entries);
     for file in &files {
-        if let Err(error) = file.check(target.segments(), SegmentCopy::Whole) {
+        if intact.insert(file.address.to_string())
+            && let Err(error) = file.check(target.segments(), SegmentCopy::Whole)
+        {
+            intact.remove(&file.address.to_string());
             faults.push(BackupDefect::Segment {
                 first: file.first.0,
                 last: file.last.0,
@@ -46,10 +63,22 @@ pub fn check(target: &Target, manifest: &Manifest) -> Result<CheckedBackup, Vec<
             });
         }
     }
+    for address in &manifest.recordings {
+        if intact.insert(address.clone())
+            && let Err(error) = recordings::read_recordings(target, address)
+        {
+            intact.remove(address);
+            faults.push(BackupDefect::Recordings { address: address.clone(), problem: format!("{error:#}") });
+        }
+    }
     if faults.is_empty() { Ok(CheckedBackup { state, files }) } else { Err(faults) }
 }
 
-fn image(target: &Target, manifest: &Manifest) -> Result<(State, Vec<SegmentEntry>), BackupDefect> {
+/// Reads and checks a backup's image.
+pub(super) fn image(
+    target: &Target,
+    manifest: &Manifest,
+) -> Result<(State, Vec<SegmentEntry>), BackupDefect> {
     let fault = |error: anyhow::Error| BackupDefect::Image(format!("{error:#}"));
     let bytes = target.images().size(&image_address(&manifest.name()), SegmentCopy::Whole);
     let bytes = bytes.map_err(|error| BackupDefect::Image(error.to_string()))?;

@@ -1,5 +1,6 @@
 //! `ctl backup`.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::io::{IsTerminal as _, Write as _};
 use std::path::{Path, PathBuf};
 
@@ -7,20 +8,22 @@ use anyhow::{bail, ensure};
 use clap::Subcommand;
 use serde_json::{Value, json};
 
-use super::check::{CheckedBackup, check};
+use super::check::{CheckedBackup, check_unless_intact};
 use super::copy::{CopySummary, Progress, copy};
 use super::key_table::fetch;
-use super::manifest::{Manifest, StoredManifest};
+use super::manifest::{Manifest, StoredManifest, name_prefix};
 use super::manifest_mac::{ManifestMac, UNSEALED};
+use super::marker;
 use super::node_source::NodeSource;
 use super::protection::Protection;
+use super::prune::delete_unused;
 use super::target::Target;
 use crate::client::session::{Connection, Session};
 use crate::client::write::WriteArgs;
 use crate::output::{Output, Printer};
 use crate::parse::time_text;
 
-const COLUMNS: [(&str, &str); 9] = [
+const COLUMNS: [(&str, &str); 10] = [
     ("BACKUP", "name"),
     ("CREATED", "created"),
     ("EPOCH", "epoch"),
@@ -28,6 +31,7 @@ const COLUMNS: [(&str, &str); 9] = [
     ("EVENTS", "audit_index"),
     ("SEGMENTS", "segments"),
     ("BYTES", "bytes"),
+    ("SCHEDULED", "scheduled"),
     ("SEAL", "seal"),
     ("PROBLEM", "problem"),
 ];
@@ -53,6 +57,9 @@ pub(crate) enum Command {
         /// Leave out the segments that are in the cluster's archive. A restored cluster then needs that archive.
         #[arg(long)]
         without_archived: bool,
+        /// Include the recorded arguments and results of calls.
+        #[arg(long)]
+        recordings: bool,
         #[command(flatten)]
         write: WriteArgs,
     },
@@ -60,6 +67,7 @@ pub(crate) enum Command {
     /// apart from backups, and keep only the newest one: older ones still hold the keys of persons who were erased
     /// since.
     Keys {
+        /// A file, or s3://BUCKET/KEY. The table of another cluster is not replaced.
         #[arg(long, value_name = "FILE")]
         to: PathBuf,
         /// The public part of a recovery key, as `only1mcp keys recovery-init` makes it. A restore needs the private
@@ -86,6 +94,22 @@ pub(crate) enum Command {
         #[arg(long, value_name = "BACKUP")]
         at: Option<String>,
     },
+    /// Deletes backups, and the files that no other backup needs. A schedule prunes only the backups that it took, so
+    /// use this for manual ones and for those from before a restore. Needs no server, and never deletes the last
+    /// intact backup of a location.
+    Delete {
+        /// A directory, or s3://BUCKET/PREFIX.
+        #[arg(long, value_name = "PLACE")]
+        from: String,
+        #[command(flatten)]
+        keys: KeysArgs,
+        /// Delete this backup, by its name in `list`.
+        #[arg(long, value_name = "BACKUP", required_unless_present = "cluster")]
+        at: Option<String>,
+        /// Delete all backups of this cluster, by its id or the eight characters with which their names begin.
+        #[arg(long, value_name = "ID", conflicts_with = "at")]
+        cluster: Option<String>,
+    },
 }
 
 #[derive(clap::Args, Debug)]
@@ -103,10 +127,23 @@ impl KeysArgs {
 
 pub(crate) async fn run(connection: &Connection, output: Output, command: Command) -> anyhow::Result<()> {
     match command {
-        Command::Create { to, keys, plaintext, here, without_archived, write } => {
+        Command::Create { to, keys, plaintext, here, without_archived, recordings, write } => {
             let protection = if plaintext { Protection::Plaintext } else { keys.protection()? };
             let target = Target::create(&to, &protection).await?;
-            create(connection, output, &target, here, without_archived, write).await
+            let node = NodeSource::open(connection, output, here, write).await?.with_recordings(recordings);
+            create(&node, &target, without_archived).await
+        }
+        Command::Delete { from, keys, at, cluster } => {
+            let protection = match keys.protection()? {
+                Protection::Unspecified => Protection::Plaintext,
+                protection => protection,
+            };
+            // Opening it for writing would create a mistyped location.
+            let mut names = Target::existing(&from, &protection).await?.names()?;
+            let prefix = cluster.as_deref().map(name_prefix);
+            names.retain(|name| at.as_ref() == Some(name) || prefix == Some(name_prefix(name)));
+            ensure!(!names.is_empty(), "{from} has no such backup: see `ctl backup list` (NOT_FOUND)");
+            delete(&Printer::new(output), &Target::create(&from, &protection).await?, &names)
         }
         Command::Keys { to, recovery, write } => keys(connection, output, &to, &recovery, write).await,
         Command::List { from, keys } => {
@@ -123,18 +160,10 @@ pub(crate) async fn run(connection: &Connection, output: Output, command: Comman
     }
 }
 
-async fn create(
-    connection: &Connection,
-    output: Output,
-    target: &Target,
-    here: bool,
-    without_archived: bool,
-    write: WriteArgs,
-) -> anyhow::Result<()> {
-    let node = NodeSource::open(connection, output, here, write).await?;
+async fn create(node: &NodeSource, target: &Target, without_archived: bool) -> anyhow::Result<()> {
     let on_terminal = std::io::stderr().is_terminal();
     let mut shown = String::new();
-    let copied = copy(&node, target, without_archived, |progress| {
+    let copied = copy(node, target, without_archived, |progress| {
         if on_terminal {
             show(progress, &mut shown);
         }
@@ -181,10 +210,37 @@ async fn keys(
     session.printer.done(&sentence, &record)
 }
 
+fn delete(printer: &Printer, target: &Target, names: &[String]) -> anyhow::Result<()> {
+    let (backups, mut intact) = (target.manifests()?.0, BTreeSet::new());
+    let mut others =
+        backups.iter().rev().map(|found| &found.manifest).filter(|other| !names.contains(&other.name()));
+    let has_another = others.any(|other| {
+        if std::io::stderr().is_terminal() {
+            eprintln!("verifying backup {}, which stays …", other.name());
+        }
+        check_unless_intact(target, other, &mut intact).is_ok()
+    });
+    ensure!(
+        has_another,
+        "no intact backup would remain in {}: take one first (LAST_BACKUP)",
+        target.location()
+    );
+    names.iter().try_for_each(|name| target.delete(name))?;
+    let files = delete_unused(target, marker::COMMAND, &mut BTreeMap::new())?;
+    let sentence = match files {
+        Some(files) => format!("deleted {} backups and {files} unused files", names.len()),
+        None => format!(
+            "deleted {} backups; unused files stay, because `markers/` shows a running backup",
+            names.len()
+        ),
+    };
+    printer.done(&sentence, &json!({"deleted": names, "files_deleted": files}))
+}
+
 /// Shows the progress in a line that overwrites itself.
 fn show(progress: Progress, shown: &mut String) {
     let mib = |bytes: u64| bytes >> 20;
-    let line = format!(
+    let mut line = format!(
         "image {} MiB, segments {} of {}, {} of {} MiB",
         mib(progress.image_bytes),
         progress.segments_done,
@@ -192,6 +248,9 @@ fn show(progress: Progress, shown: &mut String) {
         mib(progress.segment_bytes_done),
         mib(progress.segment_bytes),
     );
+    if progress.recording_files_done > 0 {
+        line = format!("{line}, {} files of recordings", progress.recording_files_done);
+    }
     if line != *shown {
         let _ = write!(std::io::stderr(), "\r{line}");
         *shown = line;
@@ -211,6 +270,8 @@ fn described(manifest: &Manifest) -> Value {
         "audit_hash": manifest.audit_hash,
         "segments": manifest.segments.len(),
         "without_archived": manifest.without_archived,
+        "recording_files": manifest.recordings.len(),
+        "scheduled": manifest.scheduled,
         "bytes": bytes.saturating_add(manifest.image.bytes),
     })
 }
@@ -249,10 +310,13 @@ fn verify(printer: &Printer, target: &Target, at: Option<&str>) -> anyhow::Resul
     };
     let mut records: Vec<Value> = bad.iter().map(|(name, problem)| broken(name, problem)).collect();
     let mut faults = records.len();
+    let mut intact = BTreeSet::new();
     for one in &good {
         let mut record = found(one);
-        let mut problems = match check(target, &one.manifest) {
+        let mut problems = match check_unless_intact(target, &one.manifest, &mut intact) {
             Ok(CheckedBackup { .. }) => Vec::new(),
+            // It was pruned meanwhile.
+            Err(_) if !target.has(&one.manifest.name())? => continue,
             Err(found) => found.iter().map(ToString::to_string).collect(),
         };
         if at.is_none() && !has_trusted_time(&good, one) {
@@ -268,8 +332,8 @@ fn verify(printer: &Printer, target: &Target, at: Option<&str>) -> anyhow::Resul
         }
         records.push(record);
     }
-    let leftovers = if at.is_none() { target.leftovers()? } else { Vec::new() };
-    let whole = good.len().saturating_add(bad.len()).saturating_sub(faults);
+    let leftovers = if at.is_none() { abandoned_files(target)? } else { Vec::new() };
+    let whole = records.len().saturating_sub(faults);
     records.extend(leftovers.iter().map(|left| {
         broken(left, "incomplete: a transfer was interrupted; `ctl backup create` continues it")
     }));
@@ -280,4 +344,13 @@ fn verify(printer: &Printer, target: &Target, at: Option<&str>) -> anyhow::Resul
         bail!("incomplete: {} holds no complete backup", target.location());
     }
     Ok(())
+}
+
+/// Returns the files of interrupted transfers, without those that a schedule is working on.
+fn abandoned_files(target: &Target) -> anyhow::Result<Vec<String>> {
+    let before = target.leftovers()?;
+    if before.is_empty() || marker::is_schedule_running(target.place())? {
+        return Ok(Vec::new());
+    }
+    Ok(target.leftovers()?.into_iter().filter(|file| before.contains(file)).collect())
 }

@@ -1,6 +1,8 @@
 //! Makes a backup: first the image, which is checked as it arrives, then the segments that the target lacks, and last
 //! the manifest.
 
+use std::collections::BTreeSet;
+
 use anyhow::{Context as _, ensure};
 use bytes::Bytes;
 use futures_util::StreamExt as _;
@@ -14,7 +16,11 @@ use only1mcp_proto::image::{Image, ImageCheck};
 use only1mcp_storage::{CostFileName, FileKind, SegmentCopy, SegmentEntry, SegmentName, StoredFile};
 use tokio::time::{Duration, sleep};
 
+use super::lineage::ensure_related;
 use super::manifest::{self, FORMAT, ImageFile, Manifest, SegmentFile};
+use super::marker::{self, Marker};
+use super::read_back::{self, Scrub, Transferred};
+use super::recordings;
 use super::target::{Target, image_address};
 use super::transfer::{SegmentChunks, take_segment};
 
@@ -36,7 +42,7 @@ pub struct Origin {
     pub node: u64,
     pub version: String,
     pub log_index: u64,
-    /// The wall clock of the host that makes the backup.
+    /// The wall clock of the host that makes the backup, or log time for a scheduled one.
     pub created_at_ms: u64,
 }
 
@@ -61,6 +67,16 @@ pub trait Source: Send + Sync {
         file: &'a StoredFile,
         offset: u64,
     ) -> BoxFuture<'a, anyhow::Result<SegmentChunks>>;
+
+    /// Returns the ids of the files of recordings that are to be included with the last image.
+    fn recording_ids(&self) -> BoxFuture<'_, anyhow::Result<Vec<Digest>>> {
+        Box::pin(async { Ok(Vec::new()) })
+    }
+
+    /// Reads one of those files. It is empty if its recordings have expired.
+    fn recording_file(&self, _id: Digest) -> BoxFuture<'_, anyhow::Result<Bytes>> {
+        Box::pin(async { Ok(Bytes::new()) })
+    }
 }
 
 /// The progress of a backup.
@@ -72,6 +88,7 @@ pub struct Progress {
     pub segments: usize,
     pub segment_bytes_done: u64,
     pub segment_bytes: u64,
+    pub recording_files_done: usize,
 }
 
 /// A backup that was made, and how much of it was sent.
@@ -88,70 +105,200 @@ pub async fn copy(
     source: &dyn Source,
     target: &Target,
     without_archived: bool,
-    mut report: impl FnMut(Progress),
+    report: impl FnMut(Progress),
 ) -> anyhow::Result<CopySummary> {
-    let (mut segments, mut bytes) = (0, 0);
-    let mut images = 1;
-    loop {
-        match attempt(source, target, without_archived, (&mut segments, &mut bytes), &mut report).await {
-            Ok(manifest) => {
-                return Ok(CopySummary { manifest, segments_sent: segments, segment_bytes_sent: bytes });
-            }
-            Err(error) if images < IMAGES && error.is::<Replaced>() => {
-                images += 1;
-                sleep(RETRY_PAUSE).await;
-            }
-            Err(error) => return Err(error),
-        }
-    }
+    Copier { source, target, without_archived, scrub: None, report, segments_sent: 0, segment_bytes_sent: 0 }
+        .run()
+        .await
 }
 
-/// Makes one attempt. Adds the segments and bytes that it sends to `sent`, even if it fails.
-async fn attempt(
+/// Works as [`copy`] for a cluster's schedule. The backup is completed only after it has been verified.
+pub async fn copy_scheduled(
     source: &dyn Source,
     target: &Target,
     without_archived: bool,
-    sent: (&mut usize, &mut u64),
-    report: &mut impl FnMut(Progress),
-) -> anyhow::Result<Manifest> {
-    let mut progress = Progress::default();
-    let (origin, pieces) = source.image().await?;
-    let name = manifest::name(&origin.cluster_id.to_string(), origin.epoch, origin.log_index);
-    let (image, file) = take_image(pieces, &name, target, &mut progress, report).await?;
-    let entries = image.segments.iter().map(segment_entry).collect::<anyhow::Result<Vec<_>>>()?;
-    let manifest = Manifest {
-        format: FORMAT.to_owned(),
-        cluster_id: origin.cluster_id.to_string(),
-        cluster_name: origin.cluster_name,
-        epoch: origin.epoch,
-        log_index: origin.log_index,
-        audit_index: image.state.chain.index.0,
-        audit_hash: image.state.chain.hash.to_string(),
-        node: origin.node,
-        version: origin.version,
-        created_at_ms: origin.created_at_ms,
-        image: file,
-        segments: entries.iter().map(|entry| SegmentFile::of(&entry.name)).collect(),
-        without_archived: without_archived
-            && entries.iter().any(|entry| entry.archived || entry.costs.is_some_and(|costs| costs.archived)),
-    };
-    let cluster = image.state.cluster.as_ref();
-    let same = cluster.is_some_and(|c| c.id == origin.cluster_id && c.epoch == origin.epoch);
-    ensure!(same, "the image is of another cluster than its header says");
-    let ahead = image.state.last_applied > origin.log_index;
-    ensure!(!ahead, "the image is of another index than its header says");
-    target.images().finish(&image_address(&name))?;
-    // Below this level, an older version must be able to restore the backup. The image is never compressed, because
-    // its size would then depend on how closely a tenant's own records resemble the secrets in it.
-    let is_compressed = image.state.feature_level() >= limits::FEATURE_LEVEL_GROWTH;
-    if is_compressed {
-        target.segments().enable_compression();
+    scrub: &mut Scrub,
+    report: impl FnMut(Progress),
+) -> anyhow::Result<CopySummary> {
+    let scrub = Some(scrub);
+    Copier { source, target, without_archived, scrub, report, segments_sent: 0, segment_bytes_sent: 0 }
+        .run()
+        .await
+}
+
+struct Copier<'a, R> {
+    source: &'a dyn Source,
+    target: &'a Target,
+    without_archived: bool,
+    /// Present for a scheduled backup.
+    scrub: Option<&'a mut Scrub>,
+    report: R,
+    /// Like the bytes, this includes the attempts that failed.
+    segments_sent: usize,
+    segment_bytes_sent: u64,
+}
+
+impl<R: FnMut(Progress)> Copier<'_, R> {
+    async fn run(mut self) -> anyhow::Result<CopySummary> {
+        let mut images = 1;
+        loop {
+            match Box::pin(self.attempt()).await {
+                Ok(manifest) => {
+                    let Self { segments_sent, segment_bytes_sent, .. } = self;
+                    return Ok(CopySummary { manifest, segments_sent, segment_bytes_sent });
+                }
+                Err(error) if images < IMAGES && error.is::<Replaced>() => {
+                    images += 1;
+                    sleep(RETRY_PAUSE).await;
+                }
+                Err(error) => return Err(error),
+            }
+        }
     }
-    take_segments(source, target, &manifest.files(&entries), is_compressed, sent, &mut progress, report)
-        .await?;
-    target.put_manifest(&manifest)?;
-    target.sweep()?;
-    Ok(manifest)
+
+    async fn attempt(&mut self) -> anyhow::Result<Manifest> {
+        let target = self.target;
+        let (origin, pieces) = self.source.image().await?;
+        let cluster_id = origin.cluster_id.to_string();
+        let name = manifest::name(&cluster_id, origin.epoch, origin.log_index);
+        let owner =
+            if self.scrub.is_some() { marker::schedule_of(&cluster_id) } else { marker::COMMAND.to_owned() };
+        let marker = Marker::of_backup(target.place(), &owner)?;
+        let outcome = self.store(origin, pieces, &name, &marker).await;
+        if outcome.is_err() && target.has(&name).is_ok_and(|is_complete| !is_complete) {
+            // No later attempt can use this image. If it stays, it is pruned.
+            for copy in [SegmentCopy::Part, SegmentCopy::Whole] {
+                let _ = target.images().remove(&image_address(&name), copy);
+            }
+        }
+        outcome
+    }
+
+    async fn store(
+        &mut self,
+        origin: Origin,
+        pieces: Chunks,
+        name: &str,
+        marker: &Marker<'_>,
+    ) -> anyhow::Result<Manifest> {
+        let (source, target, mut progress) = (self.source, self.target, Progress::default());
+        let (image, file) = take_image(pieces, name, target, &mut progress, &mut self.report).await?;
+        let (mut manifest, files) = self.describe(origin, &image, file)?;
+        ensure_related(target, &manifest)?;
+        let listed = source.recording_ids().await?;
+        let shared = manifest.addresses().chain(listed.iter().map(recordings::address));
+        marker.protect(&shared.chain([image_address(name)]).collect())?;
+        target.images().finish(&image_address(name))?;
+        // Below this level, an older version must be able to restore the backup. The image is never compressed, because
+        // its size would then depend on how closely a tenant's own records resemble the secrets in it.
+        let is_compressed = image.state.feature_level() >= limits::FEATURE_LEVEL_GROWTH;
+        drop(image);
+        if is_compressed {
+            target.segments().enable_compression();
+        }
+        let present = target.present(&files)?;
+        let lacking: Vec<&StoredFile> =
+            files.iter().filter(|file| !present.contains(&file.address)).collect();
+        self.take_segments(&lacking, is_compressed, &mut progress).await?;
+        let recording_ids = self.take_recordings(listed, &present, &mut progress).await?;
+        manifest.recordings = recording_ids.iter().map(|id| recordings::address(id).to_string()).collect();
+        if let Some(scrub) = &mut self.scrub {
+            let transferred = Transferred { files: &files, recording_ids: &recording_ids, present: &present };
+            read_back::verify(source, target, &manifest, transferred, scrub, &mut self.report).await?;
+        }
+        marker.ensure_held()?;
+        target.put_manifest(&manifest)?;
+        // Pruning may have seen neither the marker nor the manifest.
+        marker.ensure_held().or_else(|error| target.delete(name).and(Err(error)))?;
+        target.sweep()?;
+        Ok(manifest)
+    }
+
+    /// Returns the manifest of an image, without recordings, and the files that it needs.
+    fn describe(
+        &self,
+        origin: Origin,
+        image: &Image,
+        file: ImageFile,
+    ) -> anyhow::Result<(Manifest, Vec<StoredFile>)> {
+        let cluster =
+            image.state.cluster.as_ref().filter(|c| c.id == origin.cluster_id && c.epoch == origin.epoch);
+        let cluster = cluster.context("the image is of another cluster than its header says")?;
+        let ahead = image.state.last_applied > origin.log_index;
+        ensure!(!ahead, "the image is of another index than its header says");
+        let entries = image.segments.iter().map(segment_entry).collect::<anyhow::Result<Vec<_>>>()?;
+        let costs = entries.iter().filter_map(|entry| entry.costs).filter(|costs| costs.bytes > 0);
+        let manifest = Manifest {
+            format: FORMAT.to_owned(),
+            cluster_id: origin.cluster_id.to_string(),
+            cluster_name: origin.cluster_name,
+            epoch: origin.epoch,
+            log_index: origin.log_index,
+            audit_index: image.state.chain.index.0,
+            audit_hash: image.state.chain.hash.to_string(),
+            node: origin.node,
+            version: origin.version,
+            created_at_ms: origin.created_at_ms,
+            image: file,
+            segments: entries.iter().map(|entry| SegmentFile::of(&entry.name)).collect(),
+            without_archived: self.without_archived
+                && entries
+                    .iter()
+                    .any(|entry| entry.archived || entry.costs.is_some_and(|costs| costs.archived)),
+            lineage: Some(cluster.lineage().to_string()),
+            cost_files: Some(costs.map(|costs| costs.address.to_string()).collect()),
+            recordings: Vec::new(),
+            scheduled: self.scrub.is_some(),
+        };
+        let files = manifest.files(&entries);
+        Ok((manifest, files))
+    }
+
+    async fn take_segments(
+        &mut self,
+        lacking: &[&StoredFile],
+        is_compressed: bool,
+        progress: &mut Progress,
+    ) -> anyhow::Result<()> {
+        let target = self.target;
+        progress.segments = lacking.len();
+        progress.segment_bytes = lacking.iter().map(|file| file.bytes).sum();
+        let ratio = if is_compressed { COMPRESSION_RATIO } else { 1 };
+        let needed = (progress.segment_bytes / ratio).saturating_add(MARGIN_BYTES);
+        if let Some(free) = target.free_bytes()? {
+            ensure!(needed <= free, "the segments need {needed} bytes, {} has {free}", target.location());
+        }
+        for file in lacking {
+            let sent = take_segment(self.source, target, file, progress, &mut self.report).await?;
+            if file.kind == FileKind::Events {
+                self.segment_bytes_sent += sent;
+                self.segments_sent += 1;
+            }
+            progress.segments_done = progress.segments_done.saturating_add(1);
+            (self.report)(*progress);
+        }
+        Ok(())
+    }
+
+    /// Returns the ids of the files that the target has now.
+    async fn take_recordings(
+        &mut self,
+        listed: Vec<Digest>,
+        present: &BTreeSet<Digest>,
+        progress: &mut Progress,
+    ) -> anyhow::Result<Vec<Digest>> {
+        let mut stored = Vec::new();
+        for id in listed {
+            if present.contains(&recordings::address(&id))
+                || recordings::take(self.source, self.target, id).await?
+            {
+                stored.push(id);
+            }
+            progress.recording_files_done = stored.len();
+            (self.report)(*progress);
+        }
+        Ok(stored)
+    }
 }
 
 async fn take_image(
@@ -204,34 +351,4 @@ pub(super) fn segment_entry(segment: &only1mcp_proto::snapshot::Segment) -> anyh
         })
     });
     Ok(SegmentEntry { archived: segment.archived, costs: costs.transpose()?, ..SegmentEntry::new(name) })
-}
-
-async fn take_segments(
-    source: &dyn Source,
-    target: &Target,
-    files: &[StoredFile],
-    is_compressed: bool,
-    (segments, bytes): (&mut usize, &mut u64),
-    progress: &mut Progress,
-    report: &mut impl FnMut(Progress),
-) -> anyhow::Result<()> {
-    let present = target.present(files)?;
-    let lacking: Vec<&StoredFile> = files.iter().filter(|file| !present.contains(&file.address)).collect();
-    progress.segments = lacking.len();
-    progress.segment_bytes = lacking.iter().map(|file| file.bytes).sum();
-    let ratio = if is_compressed { COMPRESSION_RATIO } else { 1 };
-    let needed = (progress.segment_bytes / ratio).saturating_add(MARGIN_BYTES);
-    if let Some(free) = target.free_bytes()? {
-        ensure!(needed <= free, "the segments need {needed} bytes, {} has {free}", target.location());
-    }
-    for file in lacking {
-        let sent = take_segment(source, target, file, progress, report).await?;
-        if file.kind == FileKind::Events {
-            *bytes += sent;
-            *segments += 1;
-        }
-        progress.segments_done = progress.segments_done.saturating_add(1);
-        report(*progress);
-    }
-    Ok(())
 }

@@ -35,7 +35,9 @@ impl Directory {
         let lock = lock.with_context(|| format!("cannot open {}", path.display()))?;
         match lock.try_lock() {
             Ok(()) => {}
-            Err(TryLockError::WouldBlock) => bail!("another backup into {at} is under way"),
+            Err(TryLockError::WouldBlock) => bail!(
+                "another backup into {at} is under way: try again when it has finished (BACKUP_LOCATION_BUSY)"
+            ),
             Err(TryLockError::Error(error)) => return Err(error).context("the directory cannot be locked"),
         }
         Ok(Self { root: root.to_owned(), location: at.to_owned(), lock: Some(lock) })
@@ -113,6 +115,15 @@ impl Place for Directory {
         }
         File::open(&self.root)?.sync_all()?;
         Ok(WriteOutcome::New)
+    }
+
+    fn remove(&self, name: &str) -> anyhow::Result<()> {
+        let path = self.root.join(name);
+        match std::fs::remove_file(&path) {
+            Err(error) if error.kind() == ErrorKind::NotFound => return Ok(()),
+            other => other.with_context(|| format!("cannot delete {}", path.display()))?,
+        }
+        Ok(path.parent().map_or(Ok(()), |directory| File::open(directory)?.sync_all())?)
     }
 
     fn sweep(&self, names: &[String]) -> anyhow::Result<()> {

@@ -5,8 +5,7 @@
 //! The table is a JSON file. It holds persons' keys, wrapped by the key of a generation, and that key, wrapped for a
 //! recovery key.
 
-use std::collections::BTreeMap;
-use std::io::Write as _;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use anyhow::{Context as _, bail, ensure};
@@ -20,6 +19,7 @@ use only1mcp_proto::admin as pb;
 use only1mcp_proto::codec;
 use serde::{Deserialize, Serialize};
 
+use super::key_table_file::KeyTableFile;
 use crate::client::session::Session;
 use crate::client::write::WriteArgs;
 use only1mcp_client::Pager;
@@ -41,6 +41,12 @@ pub struct KeyTable {
     /// Each with the time of its creation, so that another cluster's table purges no tenant of the same name.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     purged_tenants: BTreeMap<String, u64>,
+    /// What the cluster shares with those that are restored from it. Empty in older tables.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub lineage: String,
+    /// The epoch and log index at which the table was read. Absent in older tables.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    position: Option<(u64, u64)>,
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -65,10 +71,17 @@ fn bytes(text: &str) -> anyhow::Result<Vec<u8>> {
 }
 
 impl KeyTable {
-    /// Reads a key table. Errors: the file is not a key table, or has another version.
+    /// Reads a key table from a file or `s3://BUCKET/KEY`. Errors: it is not a key table, or has another version.
     pub fn read(path: &Path) -> anyhow::Result<Self> {
-        let bytes = std::fs::read(path).with_context(|| format!("cannot read {}", path.display()))?;
-        let text = only1mcp_text::decode(&bytes).with_context(|| path.display().to_string())?;
+        let bytes = KeyTableFile::open(path)?.read()?;
+        Self::decode(
+            &bytes.with_context(|| format!("cannot read {}: it does not exist", path.display()))?,
+            path,
+        )
+    }
+
+    fn decode(bytes: &[u8], path: &Path) -> anyhow::Result<Self> {
+        let text = only1mcp_text::decode(bytes).with_context(|| path.display().to_string())?;
         let table: Self =
             serde_json::from_str(&text).with_context(|| format!("{} is no key table", path.display()))?;
         let known = [FORMAT, FORMAT_OLD].contains(&table.format.as_str());
@@ -140,20 +153,94 @@ impl KeyTable {
         parts.last_mut().context("there is no part")
     }
 
-    fn write(&self, path: &Path) -> anyhow::Result<()> {
-        use std::os::unix::fs::OpenOptionsExt as _;
-        let mut options = std::fs::OpenOptions::new();
-        let file = options.write(true).create(true).truncate(true).mode(0o600);
-        let partial = path.with_extension("partial");
-        let mut file = file.open(&partial).with_context(|| format!("cannot write {}", partial.display()))?;
-        serde_json::to_writer(&mut file, self)?;
-        file.flush()?;
-        file.sync_all()?;
-        std::fs::rename(&partial, path).with_context(|| format!("cannot write {}", path.display()))
+    /// Joins the pages in which a node returns its table.
+    pub fn from_pages(pages: Vec<pb::ReadKeyTableResponse>) -> anyhow::Result<Self> {
+        let mut table: Option<Self> = None;
+        for page in pages {
+            let so_far = table.get_or_insert_with(|| Self {
+                format: FORMAT.to_owned(),
+                cluster_id: hex(&page.cluster_id),
+                generation: page.generation,
+                check: hex(&page.check),
+                wrapped_generation: hex(&page.wrapped_generation),
+                keys: Vec::new(),
+                erased: Vec::new(),
+                purged_tenants: BTreeMap::new(),
+                lineage: hex(&page.lineage),
+                position: (page.epoch > 0).then_some((page.epoch, page.log_index)),
+            });
+            if so_far.generation != page.generation || so_far.check != hex(&page.check) {
+                bail!("another generation began while the table was read: try again");
+            }
+            so_far.purged_tenants.extend(page.purged_tenants);
+            for key in page.keys {
+                let wrapped = key.key.context("the server's answer is incomplete")?;
+                so_far.keys.push(Key {
+                    tenant: key.tenant,
+                    principal: key.principal,
+                    id: hex(&wrapped.id),
+                    wrapped: hex(&wrapped.wrapped),
+                });
+            }
+            for gone in page.erased {
+                let (tenant, principal, erased) = codec::read_erased(gone)?;
+                so_far.erased.push(ErasedSubject {
+                    tenant: tenant.to_string(),
+                    principal: principal.to_string(),
+                    at_ms: erased.at.0,
+                    generation: erased.generation,
+                    unrecoverable_since_ms: erased.unrecoverable_since.map(|at| at.0),
+                });
+            }
+        }
+        table.context("the server gave no table")
+    }
+
+    /// Replaces the table in a file or at `s3://BUCKET/KEY`, and reads it back.
+    /// Errors: the table there is newer, or another cluster still needs it. It is then unchanged.
+    pub fn save(&self, to: &Path) -> anyhow::Result<()> {
+        let file = KeyTableFile::open(to)?;
+        // A damaged table is of no use to any cluster.
+        if let Some(old) = file.read()?.and_then(|bytes| Self::decode(&bytes, to).ok()) {
+            ensure!(
+                self.cluster_id == old.cluster_id || self.succeeds(&old),
+                "{} is the key table of another cluster, {:.8}: restore with --key-table, move that table away, or \
+                 choose another location (KEY_TABLE_OF_OTHER_CLUSTER)",
+                to.display(),
+                old.cluster_id
+            );
+            ensure!(
+                self.cluster_id != old.cluster_id || self.position.is_none() || self.position >= old.position,
+                "{} is newer than this node's key table: try again (KEY_TABLE_NEWER)",
+                to.display()
+            );
+        }
+        let content = serde_json::to_vec(self)?;
+        file.write(&content)?;
+        ensure!(file.read()? == Some(content), "{} differs from what was written", to.display());
+        Ok(())
+    }
+
+    /// Whether this table's cluster was restored from that of `old`, and has taken over all its keys and erasures.
+    fn succeeds(&self, old: &Self) -> bool {
+        let ids: BTreeSet<&String> = self.keys.iter().map(|key| &key.id).collect();
+        let erased: BTreeSet<(&String, &String)> =
+            self.erased.iter().map(|one| (&one.tenant, &one.principal)).collect();
+        let is_erased = |tenant: &String, principal: &String| {
+            erased.contains(&(tenant, principal)) || self.purged_tenants.contains_key(tenant)
+        };
+        let is_related = match self.position.zip(old.position) {
+            Some(((epoch, _), (old_epoch, _))) => self.lineage == old.lineage && epoch >= old_epoch,
+            None => self.check == old.check || old.keys.iter().any(|key| ids.contains(&key.id)),
+        };
+        is_related
+            && self.generation >= old.generation
+            && old.keys.iter().all(|key| ids.contains(&key.id) || is_erased(&key.tenant, &key.principal))
+            && old.erased.iter().all(|one| is_erased(&one.tenant, &one.principal))
     }
 }
 
-/// Reads the whole table from a node, and writes it to the file `to`.
+/// Reads the whole table from a node, and saves it.
 pub(super) async fn fetch(
     session: &Session,
     recovery_public: &str,
@@ -161,50 +248,17 @@ pub(super) async fn fetch(
     write: WriteArgs,
 ) -> anyhow::Result<KeyTable> {
     let mut pager = Pager::new();
-    let mut table: Option<KeyTable> = None;
+    let mut pages = Vec::new();
     while let Some(page_token) = pager.next_token() {
         let request = pb::ReadKeyTableRequest {
             options: write.options(),
             recovery_public: recovery_public.to_owned(),
             page_token,
         };
-        let page = pager.advance(session.subjects().read_key_table(request).await?);
-        let so_far = table.get_or_insert_with(|| KeyTable {
-            format: FORMAT.to_owned(),
-            cluster_id: hex(&page.cluster_id),
-            generation: page.generation,
-            check: hex(&page.check),
-            wrapped_generation: hex(&page.wrapped_generation),
-            keys: Vec::new(),
-            erased: Vec::new(),
-            purged_tenants: BTreeMap::new(),
-        });
-        if so_far.generation != page.generation || so_far.check != hex(&page.check) {
-            bail!("another generation began while the table was read: try again");
-        }
-        so_far.purged_tenants.extend(page.purged_tenants);
-        for key in page.keys {
-            let wrapped = key.key.context("the server's answer is incomplete")?;
-            so_far.keys.push(Key {
-                tenant: key.tenant,
-                principal: key.principal,
-                id: hex(&wrapped.id),
-                wrapped: hex(&wrapped.wrapped),
-            });
-        }
-        for gone in page.erased {
-            let (tenant, principal, erased) = codec::read_erased(gone)?;
-            so_far.erased.push(ErasedSubject {
-                tenant: tenant.to_string(),
-                principal: principal.to_string(),
-                at_ms: erased.at.0,
-                generation: erased.generation,
-                unrecoverable_since_ms: erased.unrecoverable_since.map(|at| at.0),
-            });
-        }
+        pages.push(pager.advance(session.subjects().read_key_table(request).await?));
     }
-    let table = table.context("the server gave no table")?;
-    table.write(to)?;
+    let table = KeyTable::from_pages(pages)?;
+    table.save(to)?;
     Ok(table)
 }
 
@@ -236,6 +290,33 @@ mod tests {
             keys: vec![key("0a"), key("0b")],
             erased: vec![ErasedSubject { unrecoverable_since_ms: None, ..gone.clone() }, gone],
             purged_tenants: BTreeMap::new(),
+            lineage: String::new(),
+            position: None,
+        }
+    }
+
+    #[test]
+    fn table_is_replaced_only_by_a_newer_one_of_its_cluster_or_a_successor() {
+        let old = KeyTable { lineage: "01".to_owned(), position: Some((2, 50)), ..table(FORMAT) };
+        let restored = KeyTable { cluster_id: "cd".repeat(32), position: Some((3, 40)), ..old.clone() };
+        let other = Some("KEY_TABLE_OF_OTHER_CLUSTER");
+        for (what, new, code) in [
+            ("newer", KeyTable { position: Some((2, 51)), keys: Vec::new(), ..old.clone() }, None),
+            ("older", KeyTable { position: Some((2, 49)), ..old.clone() }, Some("KEY_TABLE_NEWER")),
+            ("restored", restored.clone(), None),
+            ("restored without keys", KeyTable { keys: Vec::new(), ..restored.clone() }, other),
+            ("restored without erasures", KeyTable { erased: Vec::new(), ..restored.clone() }, other),
+            ("predecessor", KeyTable { position: Some((1, 99)), ..restored.clone() }, other),
+            ("unrelated", KeyTable { lineage: "02".to_owned(), ..restored.clone() }, other),
+        ] {
+            let directory = tempfile::tempdir().unwrap();
+            let path = directory.path().join("table");
+            old.save(&path).unwrap();
+            let error = new.save(&path).err().map(|error| error.to_string()).unwrap_or_default();
+            assert!(code.map_or(error.is_empty(), |code| error.contains(code)), "{what}: {error}");
+            let expected = if code.is_some() { &old } else { &new };
+            assert_eq!(KeyTable::read(&path).unwrap().position, expected.position, "{what}");
+            assert_eq!(std::fs::read_dir(directory.path()).unwrap().count(), 1, "{what}");
         }
     }
 
@@ -245,7 +326,7 @@ mod tests {
         let directory = tempfile::tempdir().unwrap();
         let path = directory.path().join("table");
         for (name, format) in [("key-table.v1.json", FORMAT), ("key-table-before.v1.json", FORMAT_OLD)] {
-            table(format).write(&path).unwrap();
+            table(format).save(&path).unwrap();
             let stored = golden(name, &std::fs::read(&path).unwrap());
             std::fs::write(&path, stored).unwrap();
             let read = KeyTable::read(&path).unwrap();
@@ -254,7 +335,7 @@ mod tests {
             let parts = read.adoption().unwrap();
             assert_eq!((parts.len(), parts[0].keys.len(), parts[0].erased.len()), (1, 2, 2));
         }
-        table("only1mcp-key-table-2").write(&path).unwrap();
+        table("only1mcp-key-table-2").save(&path).unwrap();
         assert!(KeyTable::read(&path).is_err());
     }
 }

@@ -14,7 +14,7 @@ use super::manifest_mac::{ManifestMac, Seals};
 pub const FORMAT: &str = "only1mcp-backup-2";
 
 /// The content of one backup. Hashes are 64 hexadecimal characters.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct Manifest {
     pub format: String,
     pub cluster_id: String,
@@ -35,9 +35,21 @@ pub struct Manifest {
     /// Whether the files that the image marks as archived were left out, so that the backup needs the archive.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub without_archived: bool,
+    /// What the cluster shares with those that are restored from it. For older backups, only the image tells.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub lineage: Option<String>,
+    /// The addresses of the cost files. For older backups, only the image has them.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub cost_files: Option<Vec<String>>,
+    /// The addresses of the files of recordings.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub recordings: Vec<String>,
+    /// Whether the cluster's schedule took it. Such a backup was verified, is dated by log time, and expires.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub scheduled: bool,
 }
 
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct ImageFile {
     pub bytes: u64,
     /// The SHA3-256 hash of the decrypted content.
@@ -76,9 +88,13 @@ pub(super) fn digest_of(bytes: &[u8]) -> Digest {
     Sha3::digest(bytes)
 }
 
+/// Returns how the names of a cluster's backups begin.
+pub(super) fn name_prefix(cluster_id: &str) -> String {
+    cluster_id.chars().take(8).chain(['-']).collect()
+}
+
 pub(super) fn name(cluster_id: &str, epoch: u64, log_index: u64) -> String {
-    let cluster: String = cluster_id.chars().take(8).collect();
-    format!("{cluster}-{epoch}-{log_index:012}")
+    format!("{}{epoch}-{log_index:012}", name_prefix(cluster_id))
 }
 
 impl Manifest {
@@ -118,6 +134,13 @@ impl Manifest {
     /// Returns the files of the image's segments that the backup holds.
     pub(super) fn files(&self, entries: &[SegmentEntry]) -> Vec<StoredFile> {
         stored_files(entries).filter(|file| !(self.without_archived && file.archived)).collect()
+    }
+
+    /// Returns the addresses of the shared files that the manifest names.
+    pub(super) fn addresses(&self) -> impl Iterator<Item = Digest> {
+        let segments = self.segments.iter().map(|segment| &segment.address);
+        let all = segments.chain(self.cost_files.iter().flatten()).chain(&self.recordings);
+        all.filter_map(|address| Digest::parse_hex(address))
     }
 
     pub fn segment_names(&self) -> anyhow::Result<Vec<SegmentName>> {
@@ -180,7 +203,7 @@ mod tests {
                 bytes: 99,
                 hash: "02".repeat(32),
             }],
-            without_archived: false,
+            ..Manifest::default()
         }
     }
 

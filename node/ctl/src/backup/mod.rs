@@ -4,9 +4,10 @@
 //! data is. Manifests are readable. They contain only names, sizes and hashes, and a seal.
 //!
 //! `place.rs` is the interface to storage (`directory.rs`, `bucket.rs`), `protection.rs` the encryption, and `target.rs`
-//! both together. `manifest.rs` lists the content of a backup, and `seal.rs` proves who wrote that list. `copy.rs`
+//! both together. `manifest.rs` lists the content of a backup, and `manifest_mac.rs` proves who wrote that list. `copy.rs`
 //! makes a backup from a [`Source`], `node_source.rs` is a node as the source, `check.rs` reads a backup back, and
-//! `command.rs` is `ctl backup`.
+//! `command.rs` is `ctl backup`. A node's schedule also uses `read_back.rs`, `expiry.rs` and `prune.rs`. `lineage.rs`
+//! keeps clusters apart, and `marker.rs` keeps pruning away from running backups.
 
 mod bucket;
 mod bucket_objects;
@@ -16,21 +17,35 @@ mod check;
 mod command;
 mod copy;
 mod directory;
+mod expiry;
 mod key_table;
+mod key_table_file;
+mod lineage;
 mod manifest;
 mod manifest_mac;
+mod marker;
 mod node_source;
 mod place;
 mod protection;
+mod prune;
+mod read_back;
+mod recordings;
+pub(crate) mod status;
 mod target;
 mod transfer;
+mod warning;
 
 pub use check::{BackupDefect, CheckedBackup, check};
 pub(crate) use command::{Command, run};
-pub use copy::{CopySummary, Origin, Progress, Replaced, Source, copy};
+pub use copy::{Chunks, CopySummary, Origin, Progress, Replaced, Source, copy, copy_scheduled};
+pub use expiry::Expiry;
 pub use key_table::KeyTable;
+pub use lineage::lineage_of;
 pub use manifest::{FORMAT, ImageFile, Manifest, SegmentFile, StoredManifest};
 pub use manifest_mac::{ManifestMac, ManifestMacError, UNSEALED};
 pub use protection::{Protection, key_uses};
+pub use prune::Pruner;
+pub use read_back::Scrub;
+pub use recordings::read_recordings;
 pub use target::{Frames, Target};
 pub use transfer::{SegmentChunk, SegmentChunks};

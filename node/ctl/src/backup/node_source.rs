@@ -1,13 +1,14 @@
 //! A node as the source of a backup: a follower if there is one, to spare the leader.
 
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Mutex, PoisonError};
 
 use bytes::Bytes;
 use futures_util::StreamExt as _;
 use futures_util::future::BoxFuture;
 use only1mcp_domain::ids::Digest;
 use only1mcp_proto::admin as pb;
-use only1mcp_storage::{CompressedFrame, StoredFile};
+use only1mcp_storage::StoredFile;
 use tonic::Request;
 
 use super::copy::{Chunks, Origin, Replaced, Source};
@@ -23,6 +24,9 @@ pub(super) struct NodeSource {
     write: WriteArgs,
     /// Whether an image was requested already. Each further request is a write of its own.
     requested: AtomicBool,
+    includes_recordings: bool,
+    /// From the header of the last image.
+    recording_ids: Mutex<Vec<Digest>>,
 }
 
 /// Turns a status into an error. `Replaced` means that payloads were dropped from the segment meanwhile, and that a new
@@ -63,7 +67,17 @@ impl NodeSource {
     }
 
     fn of(session: Session, write: WriteArgs) -> Self {
-        Self { session, write, requested: AtomicBool::new(false) }
+        Self {
+            session,
+            write,
+            requested: AtomicBool::new(false),
+            includes_recordings: false,
+            recording_ids: Mutex::default(),
+        }
+    }
+
+    pub(super) fn with_recordings(self, includes_recordings: bool) -> Self {
+        Self { includes_recordings, ..self }
     }
 
     pub(super) fn session(&self) -> &Session {
@@ -94,7 +108,8 @@ impl Source for NodeSource {
         Box::pin(async move {
             let again = self.requested.swap(true, Ordering::Relaxed);
             let write = if again { self.write.with_new_command_id() } else { self.write };
-            let request = pb::CreateBackupRequest { options: write.options() };
+            let request =
+                pb::CreateBackupRequest { options: write.options(), recordings: self.includes_recordings };
             // All attempts have the same command id. Once the stream has begun, it is not requested again.
             let send = || async {
                 let mut request = Request::new(request.clone());
@@ -104,6 +119,15 @@ impl Source for NodeSource {
             let mut parts = self.session.send(send).await?;
             let first = parts.message().await?.and_then(|part| part.header);
             let header = first.ok_or_else(|| anyhow::anyhow!("the backup begins without a header"))?;
+            anyhow::ensure!(
+                header.recordings.is_some() || !self.includes_recordings,
+                "node {} cannot send recordings: upgrade it, or omit --recordings (FEATURE_LEVEL_LOW)",
+                header.node
+            );
+            let ids = header.recordings.iter().flat_map(|files| &files.ids);
+            let ids =
+                ids.map(|id| <[u8; 32]>::try_from(id.as_ref()).map(Digest)).collect::<Result<_, _>>()?;
+            *self.recording_ids.lock().unwrap_or_else(PoisonError::into_inner) = ids;
             let id: Result<[u8; 32], _> = header.cluster_id.as_ref().try_into();
             let origin = Origin {
                 cluster_id: id.map(Digest).map_err(|_| anyhow::anyhow!("the cluster is not formed yet"))?,
@@ -120,6 +144,25 @@ impl Source for NodeSource {
         })
     }
 
+    fn recording_ids(&self) -> BoxFuture<'_, anyhow::Result<Vec<Digest>>> {
+        Box::pin(async { Ok(self.recording_ids.lock().unwrap_or_else(PoisonError::into_inner).clone()) })
+    }
+
+    fn recording_file(&self, id: Digest) -> BoxFuture<'_, anyhow::Result<Bytes>> {
+        Box::pin(async move {
+            let address = Bytes::copy_from_slice(&id.0);
+            let mut request =
+                Request::new(pb::ReadSegmentRequest { address, recordings: true, ..Default::default() });
+            without_deadline(&mut request);
+            let mut responses = self.session.backups().read_segment(request).await?.into_inner();
+            let mut content = Vec::new();
+            while let Some(response) = responses.message().await? {
+                content.extend_from_slice(&response.chunk);
+            }
+            Ok(content.into())
+        })
+    }
+
     fn segment<'a>(
         &'a self,
         name: &'a StoredFile,
@@ -127,22 +170,20 @@ impl Source for NodeSource {
     ) -> BoxFuture<'a, anyhow::Result<SegmentChunks>> {
         Box::pin(async move {
             let (first, address) = (name.first.0, Bytes::copy_from_slice(&name.address.0));
-            let mut request =
-                Request::new(pb::ReadSegmentRequest { first, address, offset, accept_compressed: true });
+            let mut request = Request::new(pb::ReadSegmentRequest {
+                first,
+                address,
+                offset,
+                accept_compressed: true,
+                recordings: false,
+            });
             without_deadline(&mut request);
             let answer = self.session.backups().read_segment(request).await;
             let responses = answer.map_err(|status| failed(status, name))?.into_inner();
             let name = *name;
             Ok(responses
-                .map(move |response| response.map(chunk_of).map_err(|status| failed(status, &name)))
+                .map(move |response| response.map(SegmentChunk::from).map_err(|status| failed(status, &name)))
                 .boxed())
         })
-    }
-}
-
-fn chunk_of(pb::ReadSegmentResponse { chunk, uncompressed_bytes }: pb::ReadSegmentResponse) -> SegmentChunk {
-    match uncompressed_bytes {
-        0 => SegmentChunk::Plain(chunk),
-        _ => SegmentChunk::Compressed(CompressedFrame { payload: chunk, uncompressed_bytes }),
     }
 }

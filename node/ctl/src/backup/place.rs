@@ -16,16 +16,18 @@ pub(super) enum Part {
     Images,
     Segments,
     Manifests,
+    Markers,
 }
 
 impl Part {
-    pub(super) const ALL: [Self; 3] = [Self::Images, Self::Segments, Self::Manifests];
+    pub(super) const ALL: [Self; 4] = [Self::Images, Self::Segments, Self::Manifests, Self::Markers];
 
     pub(super) fn name(self) -> &'static str {
         match self {
             Self::Images => "images",
             Self::Segments => "segments",
             Self::Manifests => "manifests",
+            Self::Markers => "markers",
         }
     }
 }
@@ -58,6 +60,9 @@ pub(super) trait Place: Send + Sync + Debug {
 
     /// Writes a small file in the same way, unless a file with that name exists.
     fn write_new(&self, name: &str, content: &[u8]) -> anyhow::Result<WriteOutcome>;
+
+    /// Removes a file if it exists. That is durable on return.
+    fn remove(&self, name: &str) -> anyhow::Result<()>;
 
     /// Removes `names`, which no backup refers to, if no other backup can be under way.
     fn sweep(&self, names: &[String]) -> anyhow::Result<()>;

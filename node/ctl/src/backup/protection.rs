@@ -12,6 +12,7 @@ use serde::Deserialize;
 use tokio::time::{Duration, sleep};
 
 use super::place::{self, Part, Place, WriteOutcome};
+use super::warning::warn;
 
 const RING: &str = "key-ring";
 const RING_BYTES_MAX: u64 = 1 << 20;
@@ -121,11 +122,11 @@ pub(super) async fn begin(place: &dyn Place, protection: &Protection) -> anyhow:
         }
         // Another first backup has stored its key ring meanwhile: this one uses the same keys.
         WriteOutcome::AlreadyExists => {}
-        WriteOutcome::Unguarded => eprintln!(
-            "warning: the store of {} does not support conditional puts (If-None-Match): let the first backup there finish \
+        WriteOutcome::Unguarded => warn(&format!(
+            "the store of {} does not support conditional puts (If-None-Match): let the first backup there finish \
              before you start another one (CONDITIONAL_PUT_UNKNOWN)",
             place.location()
-        ),
+        )),
     }
     open(place, protection).await
 }

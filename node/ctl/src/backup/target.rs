@@ -85,6 +85,31 @@ impl Target {
         self.place.location()
     }
 
+    pub(super) fn place(&self) -> &dyn Place {
+        &*self.place
+    }
+
+    /// Returns the names of all backups without reading them. Those of one cluster are in the order of its log.
+    pub(super) fn names(&self) -> anyhow::Result<Vec<String>> {
+        let files = self.place.names(Part::Manifests)?;
+        let mut names: Vec<String> =
+            files.iter().filter_map(|file| file.strip_suffix(EXTENSION)).map(str::to_owned).collect();
+        // Epochs are not padded.
+        names.sort_by_key(String::len);
+        Ok(names)
+    }
+
+    /// Whether a backup has a manifest, readable or not.
+    pub fn has(&self, name: &str) -> anyhow::Result<bool> {
+        Ok(self.names()?.iter().any(|listed| listed == name))
+    }
+
+    /// Deletes a backup, except for the files that it may share with others.
+    pub(super) fn delete(&self, name: &str) -> anyhow::Result<()> {
+        self.place.remove(&manifest_file(name))?;
+        Ok(self.images().remove(&image_address(name), SegmentCopy::Whole)?)
+    }
+
     /// Returns the segments of the audit trail.
     pub fn segments(&self) -> &dyn Segments {
         &*self.stores.segments
@@ -124,11 +149,12 @@ impl Target {
     /// come first, because their time cannot be trusted.
     pub fn manifests(&self) -> anyhow::Result<(Vec<StoredManifest>, Vec<UnreadableManifest>)> {
         let (mut good, mut bad) = (Vec::new(), Vec::new());
-        for file in self.place.names(Part::Manifests)? {
-            let Some(name) = file.strip_suffix(EXTENSION) else { continue };
-            match self.manifest(name) {
+        for name in self.names()? {
+            match self.manifest(&name) {
                 Ok(found) => good.push(found),
-                Err(error) => bad.push((name.to_owned(), format!("{error:#}"))),
+                // It was pruned meanwhile.
+                Err(_) if !self.has(&name)? => {}
+                Err(error) => bad.push((name, format!("{error:#}"))),
             }
         }
         good.sort_by_key(|StoredManifest { manifest, seal }| {
@@ -173,9 +199,8 @@ impl Target {
     /// Returns the files that an interrupted transfer left behind.
     pub fn leftovers(&self) -> anyhow::Result<Vec<String>> {
         // Manifests are not read: each one lists every segment, and an unreadable one keeps its image too.
-        let manifests = self.place.names(Part::Manifests)?;
-        let backups = manifests.iter().filter_map(|file| file.strip_suffix(EXTENSION));
-        let named: BTreeSet<String> = backups.map(|name| image_address(name).to_string()).collect();
+        let named: BTreeSet<String> =
+            self.names()?.iter().map(|name| image_address(name).to_string()).collect();
         let images = self.place.names(Part::Images)?.into_iter().filter(|file| !named.contains(file));
         let parts = self.place.names(Part::Segments)?.into_iter().filter(|file| file.ends_with(".part"));
         let images = images.map(|file| format!("{}/{file}", Part::Images.name()));

@@ -7,6 +7,7 @@ use anyhow::{Context as _, bail, ensure};
 use bytes::Bytes;
 use futures_util::StreamExt as _;
 use futures_util::stream::BoxStream;
+use only1mcp_proto::admin::ReadSegmentResponse;
 use only1mcp_storage::{CompressedFrame, PartWriter, SegmentCopy, StorageError, StoredFile};
 use tokio::time::sleep;
 
@@ -25,8 +26,17 @@ pub enum SegmentChunk {
 
 pub type SegmentChunks = BoxStream<'static, anyhow::Result<SegmentChunk>>;
 
+impl From<ReadSegmentResponse> for SegmentChunk {
+    fn from(ReadSegmentResponse { chunk, uncompressed_bytes }: ReadSegmentResponse) -> Self {
+        match uncompressed_bytes {
+            0 => Self::Plain(chunk),
+            _ => Self::Compressed(CompressedFrame { payload: chunk, uncompressed_bytes }),
+        }
+    }
+}
+
 impl SegmentChunk {
-    fn uncompressed_bytes(&self) -> u64 {
+    pub fn uncompressed_bytes(&self) -> u64 {
         match self {
             Self::Plain(bytes) => u64::try_from(bytes.len()).unwrap_or(u64::MAX),
             Self::Compressed(frame) => u64::from(frame.uncompressed_bytes),

@@ -116,3 +116,24 @@ async fn expired_recordings_are_deleted_unless_their_caller_is_held() {
     sleep(Duration::from_mins(61)).await;
     assert_eq!((two.files(), two.recorder.usage().bytes), (Vec::new(), 0));
 }
+
+#[tokio::test(start_paused = true)]
+async fn file_that_is_merged_during_a_backup_is_still_exported() {
+    let world = World::new();
+    let one = world.start(1);
+    one.record(0, "first");
+    let listed = one.recorder.export_ids().await.unwrap();
+    for number in 1..4 {
+        one.record(number, "later");
+        one.recorder.close().await;
+    }
+    assert!(!one.recorder.export_ids().await.unwrap().contains(&listed[0]));
+    let exported = one.recorder.export(listed[0]).await.unwrap();
+    one.kill();
+    world.remove(1);
+
+    let disk = world.start(2).kill();
+    assert!(only1mcp_recordings::import(&disk.segments(), &exported[..30]).is_err());
+    only1mcp_recordings::import(&disk.segments(), &exported).unwrap();
+    assert_eq!(world.start_on(2, disk, (u64::MAX, u64::MAX)).read(0).await.unwrap().text, "first");
+}

@@ -4,13 +4,16 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
+use bytes::Bytes;
 use futures_util::StreamExt as _;
 use futures_util::future::BoxFuture;
 use futures_util::stream::try_unfold;
 use only1mcp_admin::ports::{AuditReadError, ReadError};
 use only1mcp_admin::{BackupImage, BackupPort, ChunkRead};
 use only1mcp_consensus::Handle;
+use only1mcp_domain::ids::Digest;
 use only1mcp_proto::admin::ReadSegmentResponse;
+use only1mcp_recordings::Recorder;
 use only1mcp_storage::CompressedFrame;
 use tokio::time::Instant;
 
@@ -44,15 +47,20 @@ impl LastBackup {
     }
 }
 
-pub struct NodeBackup(pub Handle, pub Arc<LastBackup>);
+#[derive(Clone)]
+pub struct NodeBackup {
+    pub handle: Handle,
+    pub last: Arc<LastBackup>,
+    pub recorder: Arc<Recorder>,
+}
 
 impl BackupPort for NodeBackup {
     fn image(&self, log_index_min: u64, deadline: Instant) -> BoxFuture<'_, Result<BackupImage, ReadError>> {
         Box::pin(async move {
-            let image = self.0.state_image(log_index_min, deadline).await?;
+            let image = self.handle.state_image(log_index_min, deadline).await?;
             let frames = image.frames.map(|frame| frame.map_err(|error| error.to_string()));
             // An error ends this stream before the time is recorded.
-            let frames = try_unfold((frames.boxed(), self.1.clone()), |(mut frames, last)| async move {
+            let frames = try_unfold((frames.boxed(), self.last.clone()), |(mut frames, last)| async move {
                 let Some(frame) = frames.next().await else {
                     last.note().await;
                     return Ok(None);
@@ -63,14 +71,24 @@ impl BackupPort for NodeBackup {
         })
     }
 
+    fn recording_ids(&self) -> BoxFuture<'_, Result<Vec<Digest>, String>> {
+        Box::pin(async { self.recorder.export_ids().await.map_err(|error| error.to_string()) })
+    }
+
+    fn recording_file(&self, id: Digest) -> BoxFuture<'_, Result<Bytes, String>> {
+        Box::pin(async move { self.recorder.export(id).await.map_err(|error| error.to_string()) })
+    }
+
     fn segment(&self, read: ChunkRead) -> BoxFuture<'_, Result<Option<ReadSegmentResponse>, AuditReadError>> {
         let ChunkRead { first, address, offset, accept_compressed } = read;
         Box::pin(async move {
-            if accept_compressed && let Some(frame) = self.0.segment_frame(first, address, offset).await? {
+            if accept_compressed
+                && let Some(frame) = self.handle.segment_frame(first, address, offset).await?
+            {
                 let CompressedFrame { payload: chunk, uncompressed_bytes } = frame;
                 return Ok(Some(ReadSegmentResponse { chunk, uncompressed_bytes }));
             }
-            let chunk = self.0.segment_chunk(first, address, offset).await?;
+            let chunk = self.handle.segment_chunk(first, address, offset).await?;
             Ok(chunk.map(|chunk| ReadSegmentResponse { chunk, uncompressed_bytes: 0 }))
         })
     }

@@ -26,6 +26,7 @@ REFUSED = [
     ({"domains": [{"name": "mcp.acme.example"}]}, "secretName"),
     ({"backup": {"enabled": True}}, "backups need a place"),
     ({"backup": BACKUP | {"keyTableClaim": "table"}}, "needs keys.recoveryPublicKey"),
+    ({"backup": BACKUP | {"intervalMinutes": 1}}, "one of backup.keyTableClaim"),
     ({"keys": {"recoveryPublicKey": "-----BEGIN PRIVATE KEY-----"}}, "holds a private key"),
     ({"apply": {"files": {"a.yaml": ""}, "configMap": "own"}}, "give one of"),
     ({"config": {"data_dir": "/data"}}, "config.data_dir follows"),
@@ -129,6 +130,8 @@ with Aws() as aws:
     far = {"peers": PEERS, "peerDomain": "us.example", "voters": 0, "timing": "regions", "region": "us", "zones": ["a"]}
     check(SMALL | far, join)
     render({"backup": BACKUP, "maintenance": {"args": ["restore", "--from=/backups/only1mcp"]}})
+    scheduled = {"backup": BACKUP | {"intervalMinutes": 1, "keyTableClaim": "table"}, "keys": {"recoveryPublicKey": "x"}}
+    render(scheduled | {"maintenance": {"args": ["restore", "--from=/backups/only1mcp"]}})
     say("defaults, an own authority, and a second region are taken")
     check(aws.values() | SMALL, {"apply": {"key": "unused"}})
     say("cert-manager's certificates, and KMS by the pod's identity, are taken")

@@ -1,0 +1,64 @@
+//! Where a key table is stored: a file, or the object `s3://BUCKET/KEY`.
+
+use std::fs::{File, OpenOptions};
+use std::io::{ErrorKind, Write as _};
+use std::os::unix::fs::OpenOptionsExt as _;
+use std::path::Path;
+
+use anyhow::{Context as _, ensure};
+
+use super::bucket::Bucket;
+use super::place::Place as _;
+
+/// A table of ten million persons is smaller.
+const TABLE_BYTES_MAX: u64 = 4 << 30;
+
+pub(super) enum KeyTableFile<'p> {
+    Local(&'p Path),
+    Object(Bucket, &'p str),
+}
+
+impl<'p> KeyTableFile<'p> {
+    pub(super) fn open(at: &'p Path) -> anyhow::Result<Self> {
+        let Some(object) = at.to_str().and_then(|at| at.strip_prefix("s3://")) else {
+            return Ok(Self::Local(at));
+        };
+        let (prefix, name) = object.rsplit_once('/').unwrap_or_default();
+        ensure!(!name.is_empty(), "{} names no object: write s3://BUCKET/KEY", at.display());
+        Ok(Self::Object(Bucket::open(&format!("s3://{prefix}"))?, name))
+    }
+
+    /// Returns `None` if it does not exist.
+    pub(super) fn read(&self) -> anyhow::Result<Option<Vec<u8>>> {
+        match self {
+            Self::Object(bucket, name) => bucket.read(name, TABLE_BYTES_MAX),
+            Self::Local(path) => match std::fs::read(path) {
+                Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
+                other => other.map(Some).with_context(|| format!("cannot read {}", path.display())),
+            },
+        }
+    }
+
+    /// Replaces the content atomically. It is durable on return.
+    pub(super) fn write(&self, content: &[u8]) -> anyhow::Result<()> {
+        match self {
+            Self::Object(bucket, name) => bucket.write(name, content),
+            Self::Local(path) => {
+                replace(path, content).with_context(|| format!("cannot write {}", path.display()))
+            }
+        }
+    }
+}
+
+/// The temporary name is fixed, so that the next write replaces a copy that a crash has left behind.
+fn replace(path: &Path, content: &[u8]) -> std::io::Result<()> {
+    let mut partial = path.as_os_str().to_owned();
+    partial.push(".partial");
+    let mut file = OpenOptions::new().write(true).create(true).truncate(false).mode(0o600).open(&partial)?;
+    file.try_lock()?;
+    file.set_len(0)?;
+    file.write_all(content)?;
+    file.sync_all()?;
+    std::fs::rename(&partial, path)?;
+    std::path::absolute(path)?.parent().map_or(Ok(()), |directory| File::open(directory)?.sync_all())
+}

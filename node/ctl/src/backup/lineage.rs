@@ -1,0 +1,43 @@
+//! Keeps a cluster's backups out of the location of an unrelated cluster, where they would pass for its newest.
+
+use std::collections::BTreeSet;
+
+use anyhow::{Context as _, bail};
+
+use super::check::image;
+use super::manifest::{Manifest, name_prefix};
+use super::target::Target;
+
+/// Returns a value that is equal for the backups of a cluster and of all clusters that were restored from it.
+pub fn lineage_of(target: &Target, manifest: &Manifest) -> anyhow::Result<String> {
+    if let Some(lineage) = &manifest.lineage {
+        return Ok(lineage.clone());
+    }
+    let (state, _) = image(target, manifest)?;
+    Ok(state.cluster.as_ref().context("the image holds no cluster")?.lineage().to_string())
+}
+
+/// Checks that the location is empty, or has a backup of the same lineage as `new`.
+pub(super) fn ensure_related(target: &Target, new: &Manifest) -> anyhow::Result<()> {
+    let (names, own) = (target.names()?, name_prefix(&new.cluster_id));
+    let Some(example) = names.last() else { return Ok(()) };
+    if names.iter().any(|name| name.starts_with(&own)) {
+        return Ok(());
+    }
+    let mut unrelated = BTreeSet::new();
+    for name in names.iter().rev() {
+        if !unrelated.contains(&name_prefix(name))
+            && let Ok(lineage) = target.manifest(name).and_then(|found| lineage_of(target, &found.manifest))
+        {
+            if Some(lineage) == new.lineage {
+                return Ok(());
+            }
+            unrelated.insert(name_prefix(name));
+        }
+    }
+    bail!(
+        "{} holds backups of another cluster, such as {example}. If this cluster started empty after its disks were \
+         lost, restore it. Otherwise choose another location (BACKUP_OF_OTHER_CLUSTER)",
+        target.location()
+    )
+}
