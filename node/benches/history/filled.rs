@@ -41,7 +41,7 @@ impl History {
     }
 
     fn fill(root: &Path, workload: Workload, days: u64) -> Self {
-        let site = Site::create(root, pick_ports(2 * Site::NODE_PORTS)).unwrap();
+        let site = Site::create(root, pick_ports(3 * Site::NODE_PORTS)).unwrap();
         let (began, own_cpu) = (Instant::now(), || cpu(&[std::process::id()]));
         let mut cpu_before = own_cpu();
         let mut progress = |day: u64| {

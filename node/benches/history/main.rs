@@ -19,13 +19,14 @@ mod common;
 mod figures;
 mod filled;
 mod measure;
+mod recovery;
 mod server;
 
 use std::path::{Path, PathBuf};
 
 use common::Args;
 use figures::Figures;
-use measure::{MONTH_DAYS, run};
+use measure::MONTH_DAYS;
 use only1mcp_company::Workload;
 
 const CALLS_PER_SESSION: usize = 25;
@@ -35,6 +36,7 @@ fn main() {
         "bench history: disk, memory, restart, join, queries, verification and backups by the length of the history",
         &[
             ("--calls", "N,N", "the numbers of past calls (1000000,10000000)"),
+            ("--measure", "WHAT", "`growth`, or `recovery` after the loss of all nodes (growth)"),
             ("--people", "N", "the company's head count (5000)"),
             ("--upstreams", "N", "its upstreams (500)"),
             ("--cache", "DIR", "keep the filled data directories there, and reuse them in later runs"),
@@ -65,6 +67,14 @@ fn main() {
     let program =
         PathBuf::from(args.own.get("--program").map_or(env!("CARGO_BIN_EXE_only1mcp"), String::as_str));
     let cache = args.own.get("--cache").map(Path::new);
+    let run = match args.own.get("--measure").map_or("growth", String::as_str) {
+        "growth" => measure::run,
+        "recovery" => recovery::run,
+        other => {
+            eprintln!("error: --measure takes `growth` or `recovery`, not `{other}`");
+            std::process::exit(2)
+        }
+    };
     let all: Vec<Figures> = sizes
         .iter()
         .map(|calls| run(&program, cache, workload, (calls * MONTH_DAYS).div_ceil(sizes[0]) as u64))

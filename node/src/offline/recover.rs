@@ -14,7 +14,7 @@ use only1mcp_proofs::SigningKey;
 use only1mcp_storage::DataDirectory;
 use serde_json::json;
 
-use super::restore::Output;
+use super::output::Output;
 use super::{single_node, stores};
 use crate::config::NodeConfig;
 use crate::print;
@@ -150,8 +150,8 @@ fn print_plan(survey: &StoreSurvey, node: NodeId, others: &[NodeId]) {
         let (first, last) = (survey.lacking.first(), survey.lacking.last());
         let events = first.zip(last).map(|(first, last)| format!("{} to {}", first.first, last.last));
         print::progress(format!(
-            "{} segments of the audit trail, within events {}, are not on this node: put their files into its `segments` \
-             directory if any other node's disk or a backup still has them.",
+            "{} segments of the audit trail, within events {}, are not on this node: import them from a backup \
+             with `only1mcp cluster import-segments` before you start it.",
             survey.lacking.len(),
             events.unwrap_or_default()
         ));

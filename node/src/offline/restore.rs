@@ -3,25 +3,22 @@
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, bail, ensure};
-use clap::{Args, ValueEnum};
-use only1mcp_consensus::offline::{InstalledImage, plant};
-use only1mcp_consensus::{Stores, inspect};
-use only1mcp_domain::command::{Command, EpochCause, Restored, Secret32};
-use only1mcp_domain::ids::Digest;
-use only1mcp_domain::limits;
+use clap::Args;
 use only1mcp_keys::{RecoveryKey, generation_check};
-use only1mcp_storage::{DataDirectory, Key32, PartWriter, SegmentCopy, StoredFile};
+use only1mcp_storage::{DataDirectory, Key32};
 use serde_json::json;
+use tokio::time::Instant;
 
-use super::{single_node, stores};
+use super::choose::ChoiceArgs;
+use super::install::Backup;
+use super::output::Output;
+use super::source::SourceArgs;
+use super::{drill, stores};
 use crate::config::NodeConfig;
-use crate::ctl::backup::{
-    CheckedBackup, KeyTable, Manifest, ManifestMac, Protection, Target, UNSEALED, check,
-};
-use crate::host::HostEntropy;
+use crate::ctl::backup::KeyTable;
 use crate::keys::table_context;
 use crate::print;
-use crate::serve::{Identity, check_certificate, check_first_entry, registration};
+use crate::serve::{Identity, check_certificate, check_first_entry};
 
 /// The mark of a directory that is being restored.
 const COMMAND: &str = "only1mcp restore";
@@ -30,29 +27,21 @@ const COMMAND: &str = "only1mcp restore";
 ///
 /// The node becomes the only member; others join by token as usual. Tenants, principals, keys, roles, budgets and the
 /// audit trail come from the backup. The cluster gets a new id and the next epoch. Earlier MCP sessions and join
-/// tokens are invalid. Budget allowances of the old members count as spent, because their use is unknown. The audit
-/// trail records all of this after the backup's last event.
+/// tokens are invalid. Budget allowances of the old members count as spent, because their use is unknown, but no
+/// statement bills them. The audit trail records all of this after the backup's last event.
 ///
 /// Changes made in the old cluster after the backup are lost. Make sure that none of its nodes is running.
 ///
-/// The configured data directory must be empty. An interrupted restore starts over.
+/// The configured data directory must be empty, apart from `lost+found`. An interrupted restore starts over.
 #[derive(Args, Debug)]
 #[command(
     after_help = "Example:\n  only1mcp restore --from /backups/only1mcp --config node.yaml && only1mcp serve --config node.yaml"
 )]
 pub struct RestoreArgs {
-    /// The location that `only1mcp ctl backup create` wrote to: a directory, or s3://BUCKET/PREFIX.
-    #[arg(long, value_name = "PLACE")]
-    from: String,
-    /// A file with the `keys:` section that the backups are encrypted with. Default: the keys of the configuration.
-    #[arg(long, value_name = "FILE", env = crate::ctl::variable("ONLY1MCP_BACKUP_KEYS"))]
-    keys: Option<PathBuf>,
-    /// The backups are not encrypted.
-    #[arg(long, conflicts_with = "keys")]
-    plaintext: bool,
-    /// The backup's name, as shown by `only1mcp ctl backup list`. Default: the newest.
-    #[arg(long, value_name = "BACKUP")]
-    at: Option<String>,
+    #[command(flatten)]
+    source: SourceArgs,
+    #[command(flatten)]
+    choice: ChoiceArgs,
     /// The configuration of the node.
     #[arg(long, value_name = "FILE", env = crate::ctl::variable("ONLY1MCP_CONFIG"))]
     config: PathBuf,
@@ -63,39 +52,27 @@ pub struct RestoreArgs {
     /// The private part of the recovery key that the key table is wrapped for.
     #[arg(long, value_name = "FILE", requires = "key_table")]
     recovery_private: Option<PathBuf>,
+    /// Rehearse: restore into a temporary directory, verify the result, and delete it. No sink or upstream is contacted,
+    /// and the data directory, the archive and the key provider are not changed. The cluster may keep running.
+    #[arg(long)]
+    drill: bool,
+    /// Where a drill keeps its copy, which is as large as a data directory. Default: the temporary directory.
+    #[arg(long, value_name = "DIR", requires = "drill")]
+    scratch: Option<PathBuf>,
     #[arg(long, value_enum, default_value_t)]
     output: Output,
 }
 
-#[derive(ValueEnum, Clone, Copy, PartialEq, Eq, Debug, Default)]
-pub(super) enum Output {
-    #[default]
-    Table,
-    Json,
-}
-
 pub async fn restore(args: &RestoreArgs) -> anyhow::Result<()> {
+    let began = Instant::now();
     let config = NodeConfig::load(&args.config)?;
     // The certificate may not exist yet.
     if config.peer.tls.cert.exists() {
         check_certificate(&config)?;
     }
     check_first_entry(&config, "root")?;
-    let protection = match &args.keys {
-        Some(file) => Protection::load(file)?,
-        None if args.plaintext => Protection::Plaintext,
-        None => Protection::from(config.keys.clone()),
-    };
-    let target = Target::existing(&args.from, &protection).await?;
-    let manifest = match &args.at {
-        Some(name) => named(&target, name)?,
-        None => target.newest()?,
-    };
-    print::progress(format!("reading backup {} …", manifest.name()));
-    let checked = check(&target, &manifest).map_err(|faults| {
-        let faults: Vec<String> = faults.iter().map(ToString::to_string).collect();
-        anyhow::anyhow!("backup {} cannot be restored: {}", manifest.name(), faults.join("; "))
-    })?;
+    let target = args.source.open(&config).await?;
+    let manifest = args.choice.choose(&target, &config)?;
     ensure!(
         !manifest.without_archived || config.archive.is_some(),
         "backup {} does not contain the archived segments: add the original cluster's `archive` section to {} \
@@ -103,49 +80,47 @@ pub async fn restore(args: &RestoreArgs) -> anyhow::Result<()> {
         manifest.name(),
         args.config.display()
     );
-    let table = table(args)?;
+    let backup = Backup::read(target, manifest, table(args)?)?;
+    let damaged = backup.damaged_keys()?;
+    if damaged > 0 {
+        let problem =
+            format!("{damaged} personal keys in the key table cannot be unwrapped (KEY_TABLE_DAMAGED)");
+        // In a real restore, the other keys are worth having.
+        ensure!(!args.drill, problem);
+        print::progress(format!("warning: {problem}"));
+    }
+    if args.drill {
+        let scratch = args.scratch.clone().unwrap_or_else(std::env::temp_dir);
+        return Box::pin(drill::run(&config, &backup, &scratch, began, args.output)).await;
+    }
+    Box::pin(create_node(&config, &backup, args.output)).await
+}
+
+async fn create_node(config: &NodeConfig, backup: &Backup, output: Output) -> anyhow::Result<()> {
+    let manifest = &backup.manifest;
     let directory = empty_directory(&config.data_dir)?;
     stores::begin(&directory, COMMAND)?;
-    let keys = stores::keys(&config, &directory).await?;
-    let mut adoption = Vec::new();
-    if let Some((table, key)) = &table {
-        stores::keep_generation(&config, &directory, table.generation, key).await?;
-        adoption.extend(table.adoption()?.into_iter().map(|part| Command::AdoptKeys(Box::new(part))));
+    let keys = stores::keys(config, &directory).await?;
+    if let Some((table, key)) = &backup.table {
+        stores::keep_generation(config, &directory, table.generation, key).await?;
     }
     let stores = stores::open(&directory, keys.as_ref())?;
     // The journal is created empty here, because a missing journal would count as lost.
     drop(only1mcp_storage::stores::journal(directory.journal(), keys.as_ref())?);
-    segments(&target, &checked, &stores)?;
-    let frames = target.frames(&manifest)?.map(|frame| frame.map_err(|error| format!("{error:#}")));
-    let planted = plant(&stores, frames, &config.name, &config.peer_address())?;
-    if let Some((table, _)) = &table {
-        let (found, needed) = (table.generation, planted.state.erasure.generation);
-        ensure!(
-            found >= needed,
-            "the key table has generation {found}, but the backup needs {needed} or later: use a newer table, an older \
-             backup, or omit --key-table and lose the personal data (INVALID)"
-        );
-        adoption.extend(purges(table, &planted.state));
-    }
-    let (engine, files) = (stores.engine.clone(), stores.segments.clone());
-    let state = begin(&config, stores, &planted, &manifest, adoption).await?;
-    // INVARIANT: P3 (from the first event to the one that records the restore)
-    if let Some(fault) = inspect(&*engine, &*files).faults.first() {
-        bail!("the restored data is invalid: {fault}");
-    }
+    let (node, state) = backup.install(config, stores).await?;
     let Some(cluster) = &state.cluster else { bail!("the cluster is gone") };
     let settings = &cluster.settings.value;
     let timing = only1mcp_consensus::Timing::of_settings(settings);
-    let mut identity = Identity::new(planted.node, settings.cluster_name.clone(), timing, Vec::new());
+    let mut identity = Identity::new(node, settings.cluster_name.clone(), timing, Vec::new());
     identity.belong_to(&config.name, &directory)?;
     identity.write(&directory)?;
     stores::end(&directory)?;
-    match args.output {
+    match output {
         Output::Json => println!(
             "{:#}",
             json!({
                 "backup": manifest.name(), "cluster_id": cluster.id.to_string(), "epoch": cluster.epoch,
-                "node": planted.node.0, "log_index": state.last_applied, "audit_index": state.chain.index.0,
+                "node": node.0, "log_index": state.last_applied, "audit_index": state.chain.index.0,
                 "audit_hash": state.chain.hash.to_string(),
             })
         ),
@@ -156,21 +131,12 @@ pub async fn restore(args: &RestoreArgs) -> anyhow::Result<()> {
             manifest.name(),
             cluster.id,
             cluster.epoch,
-            planted.node,
+            node,
             state.chain.index,
             state.chain.hash,
         ),
     }
     Ok(())
-}
-
-/// Returns the backup of that name. Its time is not checked, because the operator chose it by name.
-fn named(target: &Target, name: &str) -> anyhow::Result<Manifest> {
-    let found = target.manifest(name)?;
-    if found.seal == ManifestMac::Missing {
-        print::progress(format!("the time of backup {name} is not authenticated ({UNSEALED})"));
-    }
-    Ok(found.manifest)
 }
 
 /// Reads the key table, and unwraps the key of its generation.
@@ -189,52 +155,22 @@ fn table(args: &RestoreArgs) -> anyhow::Result<Option<(KeyTable, Key32)>> {
     Ok(Some((table, key)))
 }
 
-/// Returns the commands that repeat the purges since the backup. Warns of those that its feature level does not allow.
-fn purges(table: &KeyTable, backup: &only1mcp_domain::State) -> Vec<Command> {
-    let mut commands = Vec::new();
-    for tenant in table.purged_since(backup) {
-        if backup.feature_level() >= limits::FEATURE_LEVEL_SUCCESSION {
-            print::progress(format!("tenant {tenant} was purged after the backup, and is purged again"));
-            commands.push(Command::PurgeTenant { tenant });
-        } else {
-            print::progress(format!(
-                "warning: tenant {tenant} was purged after the backup, whose feature level is too low to repeat \
-                 that: close and purge it before you admit traffic (FEATURE_LEVEL_LOW)"
-            ));
-        }
-    }
-    commands
-}
-
-async fn begin(
-    config: &NodeConfig,
-    stores: Stores,
-    planted: &InstalledImage,
-    manifest: &Manifest,
-    adoption: Vec<Command>,
-) -> anyhow::Result<std::sync::Arc<only1mcp_domain::State>> {
-    let cause = EpochCause::Restored(Box::new(Restored {
-        cluster_id: Digest(HostEntropy.bytes()),
-        session_key: Secret32(HostEntropy.bytes()),
-        node: registration(config),
-        backup: manifest.digest()?,
-    }));
-    // Without a signing key: the node makes one at its first start, and announces it to the cluster then.
-    single_node::begin_epoch(config, stores, planted.node, &planted.state, cause, adoption, None).await
-}
-
 /// Opens the data directory, after removing what an interrupted restore left in it.
 /// Errors: it contains anything else.
 fn empty_directory(path: &Path) -> anyhow::Result<DataDirectory> {
-    let is_empty = !path.exists() || std::fs::read_dir(path)?.next().is_none();
-    if is_empty {
+    if is_empty(path)? {
         return Ok(DataDirectory::open(path)?);
     }
     let refused = || format!("{} is not empty: a restore needs an empty data directory", path.display());
     let found = DataDirectory::existing(path).with_context(refused)?;
-    ensure!(stores::unfinished(&found)?.as_deref() == Some(COMMAND), refused());
-    print::progress("restarting an interrupted restore");
-    for part in [found.log(), found.state(), found.journal(), found.segments()] {
+    // A node that was started on the new volume, and only waited for its peers, has stored nothing of a cluster.
+    let parts = [found.log(), found.state(), found.journal(), found.segments()];
+    let is_unused = found.identity()?.is_none() && parts.iter().all(|part| is_empty(part).unwrap_or(false));
+    if !is_unused {
+        ensure!(stores::unfinished(&found)?.as_deref() == Some(COMMAND), refused());
+        print::progress("restarting an interrupted restore");
+    }
+    for part in parts {
         if part.exists() {
             std::fs::remove_dir_all(part)?;
         }
@@ -243,30 +179,8 @@ fn empty_directory(path: &Path) -> anyhow::Result<DataDirectory> {
     Ok(DataDirectory::open(path)?)
 }
 
-/// Copies the segments and cost files of the backup, and reads each back.
-fn segments(target: &Target, checked: &CheckedBackup, stores: &Stores) -> anyhow::Result<()> {
-    let files = &*stores.segments;
-    if checked.state.feature_level() >= only1mcp_domain::limits::FEATURE_LEVEL_GROWTH {
-        files.enable_compression();
-    }
-    for (done, name) in checked.files.iter().enumerate() {
-        copy_segment(target, name, stores).with_context(|| format!("segment {}", name.address))?;
-        name.check(files, SegmentCopy::Part)?;
-        files.finish(&name.address)?;
-        if (done + 1).is_multiple_of(16) {
-            print::progress(format!("{} of {} files", done + 1, checked.files.len()));
-        }
-    }
-    Ok(())
-}
-
-fn copy_segment(target: &Target, name: &StoredFile, stores: &Stores) -> anyhow::Result<()> {
-    let mut part = PartWriter::open(&*stores.segments, name.address)?;
-    while part.position() < name.bytes {
-        let length = limits::SEGMENT_CHUNK_BYTES_MAX;
-        let chunk = target.segments().read(&name.address, SegmentCopy::Whole, part.position(), length)?;
-        ensure!(!chunk.is_empty(), "it is truncated");
-        part.push(&chunk)?;
-    }
-    Ok(part.flush()?)
+/// The root of a new ext4 volume is empty but for `lost+found`.
+fn is_empty(path: &Path) -> std::io::Result<bool> {
+    Ok(!path.exists()
+        || path.read_dir()?.all(|entry| entry.is_ok_and(|entry| entry.file_name() == "lost+found")))
 }

@@ -9,7 +9,7 @@ use hyper::Method;
 use serde_json::{Value, json};
 
 use crate::audit::assert_same_chain;
-use crate::cluster::{Cluster, eventually, run};
+use crate::cluster::{Cluster, eventually, run, run_in};
 use crate::http;
 use crate::load::Load;
 use crate::peers::peer;
@@ -107,6 +107,28 @@ async fn restore(cluster: &mut Cluster, from: &str, config: &str) -> Result<(), 
     Ok(())
 }
 
+async fn lost_object_fails_a_drill_until_it_is_imported(cluster: &Cluster, referring: &str, full: &str) {
+    let manifest = cluster.path("full/manifests").read_dir().unwrap().next().unwrap().unwrap().path();
+    let manifest: Value = serde_json::from_slice(&std::fs::read(manifest).unwrap()).unwrap();
+    let address = manifest["manifest"]["segments"][0]["address"].as_str().unwrap();
+    let object = format!("http://127.0.0.1:{}/buckets/history/prod/{address}", STORE_PORTS + 3);
+    http::send(Method::DELETE, &object, &[], "").await.unwrap();
+    let config = cluster.path("node-1.yaml").display().to_string();
+    let drill = async |from: &str| {
+        run_in(&["restore", "--drill", "--from", from, "--config", &config], &ENVIRONMENT).await
+    };
+    // This one has the file, and must not upload it.
+    let (passed, output) = drill(full).await;
+    assert!(passed, "{output}");
+    let (passed, output) = drill(referring).await;
+    assert!(!passed && output.contains("ARCHIVE_OBJECT_MISSING"), "{output}");
+    let import = ["cluster", "import-segments", "--archive", "--from", full, "--config", &config];
+    let (imported, output) = run_in(&import, &ENVIRONMENT).await;
+    assert!(imported && output.contains("imported 1."), "{output}");
+    let (passed, output) = drill(referring).await;
+    assert!(passed, "{output}");
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn extended_old_segments_move_to_a_bucket_and_stay_usable() {
     let mut cluster = Cluster::start_at(BASE_PORT, &[], &ENVIRONMENT).await;
@@ -174,6 +196,7 @@ async fn extended_old_segments_move_to_a_bucket_and_stay_usable() {
     store.signal("CONT");
 
     (1..=3).for_each(|number| cluster.kill(number));
+    lost_object_fails_a_drill_until_it_is_imported(&cluster, &referring, &full).await;
     let refused = restore(&mut cluster, &referring, &without_archive).await.unwrap_err();
     assert!(refused.contains("ARCHIVE_NOT_CONFIGURED"), "{refused}");
     for (backup, config) in [(referring, with_archive), (full, without_archive)] {

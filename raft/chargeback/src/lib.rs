@@ -5,7 +5,7 @@
 //!
 //! This crate does no I/O, reads no clock and renders nothing. Start at `closing.rs`. `terms.rs` decides whether and how
 //! a month can be closed, `tally.rs` adds up its records, `amounts.rs` converts and rounds, and `statement.rs` is the
-//! stored form. `provider.rs` adds up the same records as a provider bills them.
+//! stored form. `waiver.rs` finds the records that are not billed. `provider.rs` adds up the same records as a provider bills them.
 
 mod amounts;
 mod closing;
@@ -17,6 +17,7 @@ mod statement;
 mod tally;
 mod terms;
 mod usage;
+mod waiver;
 
 pub use closing::Closing;
 pub use error::ChargebackError;
@@ -27,3 +28,4 @@ pub use statement::{Item, Line, LineKind, STATEMENT_FORMAT, Statement};
 pub use tally::Tally;
 pub use terms::{Purpose, Terms, next_open_month, zone_of};
 pub use usage::{Progress, Usage};
+pub use waiver::AuditSource;

@@ -16,12 +16,15 @@ use crate::previews::{PreviewCache, PreviewKey};
 use crate::statement::{Item, LineKind};
 use crate::terms::Terms;
 use crate::usage::{Progress, Usage, each_record};
+use crate::waiver::{AuditSource, is_waived};
 
 /// The exact sums of a month.
 #[derive(Clone, Default)]
 pub struct Tally {
     pub(crate) centers: BTreeMap<String, BTreeMap<Item, (Usage, PicoUsd)>>,
     pub(crate) cost: PicoUsd,
+    /// The sum of the records that are on no statement.
+    waived: PicoUsd,
     pub(crate) items: usize,
 }
 
@@ -30,12 +33,13 @@ impl Tally {
     /// Errors: `LedgerMismatch` unless the sum is the one that cost reports show.
     pub async fn read<S: Source<Error: From<ChargebackError>>>(
         history: &CostHistory<'_, S>,
+        audit: &impl AuditSource<Error = S::Error>,
         terms: &Terms,
         earlier: &[ClosedMonth],
         progress: Progress<'_>,
     ) -> Result<Arc<Self>, S::Error> {
         let mut tally = Arc::new(Self::default());
-        Self::add_period(&mut tally, history, terms, terms.period(), earlier, progress).await?;
+        Self::add_period(&mut tally, history, audit, terms, terms.period(), earlier, progress).await?;
         tally.check_total(history, terms).await?;
         Ok(tally)
     }
@@ -43,6 +47,7 @@ impl Tally {
     /// Returns the same as [`Self::read`], but continues from the month's previous preview in `cache`.
     pub async fn preview<S: Source<Error: From<ChargebackError>>>(
         history: &CostHistory<'_, S>,
+        audit: &impl AuditSource<Error = S::Error>,
         terms: &Terms,
         earlier: &[ClosedMonth],
         progress: Progress<'_>,
@@ -52,10 +57,10 @@ impl Tally {
         let ended = history.now().min(to).max(from);
         let key = PreviewKey::new(terms, earlier, history.expired_since(TimestampMs(0)));
         let (mut tally, at) = cache.find(&key, ended).unwrap_or_else(|| (Arc::default(), from));
-        Self::add_period(&mut tally, history, terms, (at, ended), earlier, progress).await?;
+        Self::add_period(&mut tally, history, audit, terms, (at, ended), earlier, progress).await?;
         let ended_sums = tally.clone();
         // More records may still be posted at the current log time, so these are not cached.
-        Self::add_period(&mut tally, history, terms, (ended, to), earlier, progress).await?;
+        Self::add_period(&mut tally, history, audit, terms, (ended, to), earlier, progress).await?;
         tally.check_total(history, terms).await?;
         cache.keep(key, ended, ended_sums);
         Ok(tally)
@@ -65,17 +70,34 @@ impl Tally {
     async fn add_period<S: Source<Error: From<ChargebackError>>>(
         tally: &mut Arc<Self>,
         history: &CostHistory<'_, S>,
+        audit: &impl AuditSource<Error = S::Error>,
         terms: &Terms,
         period: (TimestampMs, TimestampMs),
         earlier: &[ClosedMonth],
         progress: Progress<'_>,
     ) -> Result<(), S::Error> {
+        let corrected_month = |record: &CostRecord| {
+            record.corrects.map_or(Ok(String::new()), |position| month_of(position.at, terms, earlier))
+        };
+        // These are few: each stems from a node's failure or an operator's command.
+        let mut without_call = Vec::new();
         each_record(history, period, progress, |record, cost, amount| {
-            let corrects =
-                record.corrects.map(|position| month_of(position.at, terms, earlier)).transpose()?;
-            Arc::make_mut(tally).add(record, cost, amount, corrects.unwrap_or_default())
+            if terms.waives_recovery && record.kind != CostKind::Call && cost.is_none() {
+                without_call.push((CostRecord { charges: Vec::new(), ..record.clone() }, amount));
+                return Ok(());
+            }
+            Arc::make_mut(tally).add(record, cost, amount, corrected_month(record)?)
         })
-        .await
+        .await?;
+        for (record, amount) in without_call {
+            let tally = Arc::make_mut(tally);
+            if is_waived(audit, &record, earlier).await? {
+                tally.waived = tally.waived.checked_add(amount).map_err(ChargebackError::from)?;
+            } else {
+                tally.add(&record, None, amount, corrected_month(&record)?)?;
+            }
+        }
+        Ok(())
     }
 
     async fn check_total<S: Source<Error: From<ChargebackError>>>(
@@ -86,8 +108,9 @@ impl Tally {
         let (from, to) = terms.period();
         let report = history.report(&Query { from, to, by: Dimension::None, limit: None }).await?;
         let totals = report.groups.list(1, true)?.total.cost;
-        if totals != self.cost {
-            return Err(ChargebackError::LedgerMismatch { records: self.cost, totals }.into());
+        let records = self.cost.checked_add(self.waived).map_err(ChargebackError::from)?;
+        if totals != records {
+            return Err(ChargebackError::LedgerMismatch { records, totals }.into());
         }
         Ok(())
     }

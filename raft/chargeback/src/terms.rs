@@ -40,6 +40,10 @@ pub struct Terms {
     /// Empty for the built-in template.
     #[serde(default, skip_serializing_if = "is_default")]
     pub template_sha3_256: String,
+    /// Whether allowances that a restore or a recovery counted as spent are left out. Older versions billed them, and a
+    /// closing that one of them began is finished in the same way.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub waives_recovery: bool,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -111,6 +115,7 @@ impl Terms {
             issuer: setting(policy, |policy| &policy.issuer, name).trim().to_owned(),
             note: setting(policy, |policy| &policy.note, "").trim().to_owned(),
             template_sha3_256: Self::digest_of(setting(policy, |policy| &policy.template, "")),
+            waives_recovery: true,
         })
     }
 

@@ -65,11 +65,13 @@ pub(super) async fn compute(
     let earlier: Vec<ClosedMonth> = earlier.cloned().collect();
     let source = PortSource { ports: &core.ports, deadline: None };
     let history = CostHistory::new(&source, state, tenant);
+    let audit = stored::Trail(core);
     let tally = match purpose {
-        Purpose::Close => Box::pin(Tally::read(&history, &terms, &earlier, progress)).await?,
+        Purpose::Close => Box::pin(Tally::read(&history, &audit, &terms, &earlier, progress)).await?,
         Purpose::Preview => {
             let history = history.with_cache(&core.cost_reports);
-            Box::pin(Tally::preview(&history, &terms, &earlier, progress, &core.statement_previews)).await?
+            Box::pin(Tally::preview(&history, &audit, &terms, &earlier, progress, &core.statement_previews))
+                .await?
         }
     };
     let closing = tokio::task::spawn_blocking(move || Closing::new(&tally, &terms, &earlier));

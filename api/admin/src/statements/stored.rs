@@ -1,8 +1,8 @@
 //! Reads the statements and the template of a closed month from the audit trail, and proves statements.
 
-use only1mcp_chargeback::{ChargebackError, Month, Statement};
-use only1mcp_domain::audit::{ChainedEvent, Expired};
-use only1mcp_domain::ids::Digest;
+use only1mcp_chargeback::{AuditSource, ChargebackError, Month, Statement, Terms};
+use only1mcp_domain::audit::{AuditEvent, ChainedEvent, Expired};
+use only1mcp_domain::ids::{AuditIndex, Digest};
 use only1mcp_domain::model::{ClosedMonth, statement_number};
 use only1mcp_statements::StatementProof;
 
@@ -96,5 +96,34 @@ impl StoredStatement {
     pub(super) async fn prove(&self, core: &Core, template: &str) -> Result<String, AdminError> {
         let event = bundle(core, self.previous, &self.event, step_deadline()).await?;
         Ok(StatementProof { event, template: template.to_owned() }.to_text())
+    }
+}
+
+/// This node's audit trail, as a closing reads it.
+pub(super) struct Trail<'a>(pub(super) &'a Core);
+
+impl Trail<'_> {
+    /// Returns `None` if the event's payload has expired.
+    async fn event(&self, index: AuditIndex) -> Result<Option<AuditEvent>, AdminError> {
+        let event = scan(self.0, index.0, index.0, false).await?.pop().ok_or(AdminError::AuditUnreadable)?;
+        if Expired::parse(&event.bytes).is_some() {
+            return Ok(None);
+        }
+        decode_event(&event).map(Some).ok_or(AdminError::AuditUnreadable)
+    }
+}
+
+impl AuditSource for Trail<'_> {
+    type Error = AdminError;
+
+    async fn action(&self, index: AuditIndex) -> Result<Option<String>, AdminError> {
+        Ok(self.event(index).await?.map(|event| event.action))
+    }
+
+    async fn terms(&self, month: &ClosedMonth) -> Result<Option<Terms>, AdminError> {
+        let Some((index, _)) = month.locate(1) else { return Ok(None) };
+        let Some(event) = self.event(index).await? else { return Ok(None) };
+        let text = Statement::text_in(&event).ok_or(AdminError::AuditUnreadable)?;
+        Ok(Some(Statement::parse(text)?.terms))
     }
 }

@@ -8,7 +8,7 @@ use std::process::Command;
 use crate::cluster::{BINARY, eventually};
 use crate::faults::load::{Load, locally};
 use crate::faults::oracle::assert_consistent;
-use crate::faults::world::{TENANT, World, run_scenario};
+use crate::faults::world::{Setup, TENANT, World, run_scenario_with};
 
 const VICTIM: usize = 3;
 /// The name of a principal, which is found in the rows and in the log.
@@ -133,5 +133,6 @@ async fn flip_bits(world: &mut World) {
 #[test]
 #[ignore = "needs root, and long: cargo xtask soak --faults"]
 fn faults_soak_flipped_bit_is_repaired_or_refused() {
-    run_scenario(14, async |world| locally(flip_bits(world)).await);
+    let setup = Setup { plaintext: true, ..Setup::default() };
+    run_scenario_with(14, setup, async |world| locally(flip_bits(world)).await);
 }

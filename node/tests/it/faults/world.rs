@@ -54,6 +54,8 @@ pub struct Setup {
     pub forgetful: bool,
     /// Only the first node runs.
     pub single_node: bool,
+    /// Turns encryption at rest off, for a scenario that searches the files for text.
+    pub plaintext: bool,
 }
 
 /// The size of a forgetful disk. The journal and sled preallocate space.
@@ -128,6 +130,7 @@ impl World {
             let (name, address) = (format!("node-{number}"), self.net.address(number));
             self.run(&["pki", "node", &name, "--dir", pki, "--ip", &address]).await;
             std::fs::write(self.path(&format!("{name}.yaml")), self.config(number)).unwrap();
+            self.run(&["keys", "init", "--file", self.path(&format!("{name}.keys")).to_str().unwrap()]).await;
             self.mount(number);
             let demo = self.start(
                 number,
@@ -182,6 +185,8 @@ impl World {
         } else if self.setup.forgetful {
             join += "disk_low_bytes: 8388608\n";
         }
+        let keys =
+            if self.setup.plaintext { "plaintext: true".to_owned() } else { format!("file: {name}.keys") };
         let advertise = self.peer_address(number);
         format!(
             "name: {name}\n\
@@ -189,7 +194,7 @@ impl World {
              peer: {{ listen: '{at}:{PEER_PORT}', advertise: '{advertise}', {tls} }}\n\
              admin: {{ listen: '{at}:{ADMIN_PORT}', {tls} }}\n\
              http: {{ listen: '{at}:{HTTP_PORT}', plain_http_beyond_loopback: true }}\n\
-             keys: {{ plaintext: true }}\n\
+             keys: {{ {keys} }}\n\
              {join}"
         )
     }

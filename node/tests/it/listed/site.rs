@@ -76,7 +76,7 @@ impl Site {
     pub async fn empty_disk(&self, node: usize) {
         let disk = self.path(&format!("disk-{node}"));
         let _ = std::fs::remove_dir_all(&disk);
-        std::fs::create_dir(&disk).unwrap();
+        std::fs::create_dir_all(disk.join("data/lost+found")).unwrap();
         assert!(run(&["keys", "init", "--file", &self.file(&format!("disk-{node}/keys"))]).await.0);
     }
 

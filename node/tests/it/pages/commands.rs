@@ -20,7 +20,7 @@ fn program() -> clap::Command {
 }
 
 /// The commands of a block, each with its line number. A trailing backslash continues the command.
-fn commands(block: &Block) -> Vec<(usize, String)> {
+pub fn commands(block: &Block) -> Vec<(usize, String)> {
     let mut found: Vec<(usize, String)> = Vec::new();
     let mut goes_on = false;
     for (line, text) in (block.line + 1..).zip(block.text.lines()) {
@@ -56,7 +56,7 @@ fn words(line: &str) -> Vec<String> {
 }
 
 /// The arguments of each call of the binary in a shell line, beginning with its name.
-fn calls(line: &str) -> Vec<Vec<String>> {
+pub fn calls(line: &str) -> Vec<Vec<String>> {
     let words = words(line);
     let parts = words.split(|word| ENDS.contains(&word.as_str()));
     let call = |part: &[String]| {

@@ -5,12 +5,12 @@
 //! font in its first column.
 
 mod codes;
-mod commands;
+pub mod commands;
 mod configuration;
 mod fields;
 mod links;
 mod literals;
-mod page;
+pub mod page;
 mod reference;
 
 use std::collections::BTreeSet;

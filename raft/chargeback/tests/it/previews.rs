@@ -19,9 +19,10 @@ fn check_preview(world: &mut World, (previews, reports): &(PreviewCache, ReportC
         Closing::new(tally, &terms, &[]).unwrap().statements.into_iter().map(|one| one.content).collect()
     };
     world.read_from.store(u64::MAX, Ordering::Relaxed);
-    let continued = Tally::preview(&history, &terms, &[], &|_| (), previews).now_or_never().unwrap().unwrap();
+    let continued =
+        Tally::preview(&history, &*world, &terms, &[], &|_| (), previews).now_or_never().unwrap().unwrap();
     let read_from = world.read_from.load(Ordering::Relaxed);
-    let whole = Tally::read(&history, &terms, &[], &|_| ()).now_or_never().unwrap().unwrap();
+    let whole = Tally::read(&history, &*world, &terms, &[], &|_| ()).now_or_never().unwrap().unwrap();
     assert_eq!(contents(&continued), contents(&whole));
     read_from
 }

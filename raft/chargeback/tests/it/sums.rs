@@ -106,3 +106,28 @@ fn records_that_disagree_with_the_totals_are_refused() {
     let mismatch = ChargebackError::LedgerMismatch { records: PicoUsd(5), totals: PicoUsd(6) };
     assert_eq!(world.closing("2026-11").err(), Some(mismatch.into()));
 }
+
+#[test]
+fn allowances_lost_in_a_restore_or_recovery_are_not_billed() {
+    let mut world = World::new();
+    world.lose_member(NOVEMBER, CostKind::UnattributedRestart, usd("40"));
+    world.lose_member(NOVEMBER, CostKind::NodeRemoved, usd("7"));
+    world.call(NOVEMBER, "a", "", usd("1"));
+    world.correct(NOVEMBER + 1, 1, usd("7"));
+    let (month, statements) = world.close("2026-11");
+    assert_eq!((&*month.total, &*month.cost_usd, statements.len()), ("1.00", "1", 1));
+}
+
+#[test]
+fn refund_of_a_lost_allowance_is_credited_only_if_it_was_billed() {
+    for (was_billed, totals) in [(false, ["1.00", "0.00"]), (true, ["41.00", "-40.00"])] {
+        let mut world = World::new();
+        world.lose_member(NOVEMBER, CostKind::UnattributedRestart, usd("40"));
+        world.call(NOVEMBER, "a", "", usd("1"));
+        world.correct(DECEMBER, 0, usd("40"));
+        world.bills_recovery = was_billed;
+        let november = world.close("2026-11").0.total;
+        world.bills_recovery = false;
+        assert_eq!([november, world.close("2026-12").0.total], totals);
+    }
+}

@@ -5,7 +5,7 @@ use std::sync::Mutex;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use futures_util::FutureExt as _;
-use only1mcp_chargeback::{ChargebackError, Closing, Month, Purpose, Statement, Tally, Terms};
+use only1mcp_chargeback::{AuditSource, ChargebackError, Closing, Month, Purpose, Statement, Tally, Terms};
 use only1mcp_domain::activity::ItemKind;
 use only1mcp_domain::cost::{Cost, CostCharge, CostKind, CostPosition, CostRecord, PricedLine};
 use only1mcp_domain::ids::{
@@ -39,6 +39,11 @@ pub struct World {
     pub records: Vec<CostRecord>,
     /// The earliest time from which records were requested, until a test resets it.
     pub read_from: AtomicU64,
+    /// The events with which a restore or a recovery posted a record.
+    lost_members: Vec<AuditIndex>,
+    /// Whether months are closed with the terms of an older version.
+    pub bills_recovery: bool,
+    issued_terms: BTreeMap<String, Terms>,
     totals: Mutex<BTreeMap<TotalsKey, Vec<u8>>>,
 }
 
@@ -69,6 +74,18 @@ impl Source for World {
     async fn save(&self, key: TotalsKey, payload: Vec<u8>) -> Result<(), Failure> {
         self.totals.lock().unwrap().insert(key, payload);
         Ok(())
+    }
+}
+
+impl AuditSource for World {
+    type Error = Failure;
+
+    async fn action(&self, index: AuditIndex) -> Result<Option<String>, Failure> {
+        Ok(Some(if self.lost_members.contains(&index) { "node.lost" } else { "node.remove" }.to_owned()))
+    }
+
+    async fn terms(&self, month: &ClosedMonth) -> Result<Option<Terms>, Failure> {
+        Ok(self.issued_terms.get(month.id.as_str()).cloned())
     }
 }
 
@@ -149,6 +166,12 @@ impl World {
         self.records.last_mut().unwrap()
     }
 
+    /// Posts a member's allowance, as a restore or a recovery does.
+    pub fn lose_member(&mut self, at: u64, kind: CostKind, pico: i128) {
+        let index = self.post(at, kind, pico).audit_index;
+        self.lost_members.push(index);
+    }
+
     pub fn call(&mut self, at: u64, cost_center: &str, project: &str, pico: i128) -> &mut Cost {
         self.post(at, CostKind::Call, pico).cost.insert(Box::new(Cost {
             team: String::new(),
@@ -179,19 +202,24 @@ impl World {
     }
 
     pub fn terms(&self, name: &str) -> Result<Terms, ChargebackError> {
-        Terms::new(&self.state, &acme(), month(name), Purpose::Close)
+        let mut terms = Terms::new(&self.state, &acme(), month(name), Purpose::Close)?;
+        terms.waives_recovery &= !self.bills_recovery;
+        Ok(terms)
     }
 
     pub fn closing(&self, name: &str) -> Result<Closing, Failure> {
         let (terms, tenant) = (self.terms(name)?, acme());
         let earlier: Vec<ClosedMonth> = self.state.closed_months(&tenant).cloned().collect();
         let history = CostHistory::new(self, &self.state, &tenant);
-        let tally = Tally::read(&history, &terms, &earlier, &|_| ()).now_or_never().unwrap()?;
+        let tally = Tally::read(&history, self, &terms, &earlier, &|_| ()).now_or_never().unwrap()?;
         Ok(Closing::new(&tally, &terms, &earlier)?)
     }
 
     pub fn close(&mut self, name: &str) -> (ClosedMonth, Vec<Statement>) {
         let Closing { month, statements } = self.closing(name).unwrap();
+        if let Some(first) = statements.first() {
+            self.issued_terms.insert(name.to_owned(), Statement::parse(&first.content).unwrap().terms);
+        }
         let value = ClosedMonth { part_sizes: vec![month.statements], ..month.clone() };
         self.state.plain.closed_months.insert((acme(), month.id.clone()), Versioned { revision: 1, value });
         (month, statements.iter().map(|one| Statement::parse(&one.content).unwrap()).collect())

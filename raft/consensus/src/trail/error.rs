@@ -11,7 +11,10 @@ pub enum TrailError {
     #[error(transparent)]
     Rows(#[from] LoadError),
     /// Retryable.
-    #[error("events {first} to {last} are not on this node yet: they are fetched from another member")]
+    #[error(
+        "events {first} to {last} are not on this node yet: they are fetched from another member. If none \
+         has them, an operator must run `only1mcp cluster import-segments`"
+    )]
     Lacking { first: AuditIndex, last: AuditIndex },
     /// Retryable, where another member has the events.
     #[error("the segment of events {first} to {last} is damaged on this node, and fetched again: {detail}")]
@@ -30,9 +33,13 @@ pub enum ArchiveProblem {
     NotConfigured,
     #[error("the archive is unreachable; try again later")]
     Unreachable,
-    #[error("their object is missing from the archive; an operator must restore it")]
+    #[error(
+        "their object is missing from the archive; an operator must restore it, as with `only1mcp cluster import-segments --archive`"
+    )]
     Missing,
-    #[error("their object in the archive is damaged; an operator must restore it")]
+    #[error(
+        "their object in the archive is damaged; an operator must restore it, as with `only1mcp cluster import-segments --archive`"
+    )]
     Damaged,
 }
 

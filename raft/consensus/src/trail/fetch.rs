@@ -61,7 +61,7 @@ pub async fn run(weak: WeakHandle) {
                     first = left.first.0,
                     last = left.last.0,
                     "no other member provides a segment of the audit trail; retrying. If no member has it, \
-                     restore the file of that name to this node's `segments` directory"
+                     stop this node and import it from a backup with `only1mcp cluster import-segments`"
                 );
                 warned = true;
             }
@@ -99,7 +99,7 @@ pub(super) fn remove_if_replaced(trail: &Trail, lacking: &StoredFile) {
     }
 }
 
-/// Returns whether the segment is here after all: an operator may have put it back, or a disk error was temporary.
+/// Returns whether the segment is here after all: a disk error may have been temporary.
 async fn is_here(trail: &Trail, lacking: &StoredFile) -> bool {
     super::check_file(trail.files(), lacking, SegmentCopy::Whole).await.is_ok()
 }

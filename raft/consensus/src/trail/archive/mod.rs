@@ -14,6 +14,7 @@ mod upload;
 
 pub(super) use download::run as run_downloads;
 pub(super) use index::download as download_index;
+pub use object::archive_key;
 pub(super) use state::ArchiveState;
 pub use state::{ArchiveOptions, HistoryStatus};
 pub(super) use upload::run as run_uploads;

@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use only1mcp_domain::ids::Digest;
+use only1mcp_domain::state::Cluster;
 use only1mcp_storage::Key32;
 use only1mcp_storage::archive::Archive;
 use only1mcp_storage::object::{pack, unpack};
@@ -14,6 +15,13 @@ use crate::trail::ArchiveProblem;
 
 /// Separates the archive's key from other keys that are derived from the same secret.
 const KEY_LABEL: &[u8] = b"only1mcp archive key 1";
+
+/// Returns the key of a cluster's objects. Its secret survives a restore, so a restored cluster can read the archive.
+pub fn archive_key(cluster: &Cluster) -> Key32 {
+    let mut key =
+        Sha3_256::new().chain_update(KEY_LABEL).chain_update(cluster.key_hash_key.0).finalize().into();
+    Key32::take(&mut key)
+}
 
 /// A failed request, with the cause for the node's log.
 #[derive(Debug, thiserror::Error)]
@@ -47,10 +55,7 @@ impl<'a> Objects<'a> {
         let state = handle.state();
         let cluster =
             state.cluster.as_ref().ok_or_else(|| unreachable("the cluster is not formed yet".into()))?;
-        // This secret survives a restore, so a restored cluster can read the archive.
-        let mut key =
-            Sha3_256::new().chain_update(KEY_LABEL).chain_update(cluster.key_hash_key.0).finalize().into();
-        Ok(Self { handle, store, key: Arc::new(Key32::take(&mut key)) })
+        Ok(Self { handle, store, key: Arc::new(archive_key(cluster)) })
     }
 
     /// Returns the content of a file.

@@ -1,0 +1,85 @@
+//! An operator who types the manual's commands into a shell in a cluster's directory.
+
+use std::process::Stdio;
+
+use super::documented;
+use super::manual::shell_line;
+use crate::cluster::{BINARY, Cluster};
+
+/// Small segments, so that few calls close some.
+pub const ENVIRONMENT: [(&str, &str); 1] = [("ONLY1MCP_TEST_SEGMENT_EVENTS", "16")];
+
+/// The manual's example paths, and those of this cluster. Nothing else in a command is replaced.
+const PATHS: [(&str, &str); 4] = [
+    ("/backups/only1mcp", "backups"),
+    ("/var/lib/only1mcp", "node-1"),
+    ("node-r.yaml", "node-1.yaml"),
+    ("node-5.yaml", "node-1.yaml"),
+];
+
+/// A page, and a heading on it.
+#[derive(Clone, Copy)]
+pub struct Runbook(pub &'static str, pub &'static str);
+
+fn localize(text: &str) -> String {
+    PATHS.iter().fold(text.to_owned(), |text, (example, own)| text.replace(example, own))
+}
+
+impl Runbook {
+    /// Runs the command that contains `words`, with `flags` added. Returns both output streams.
+    pub async fn attempt(self, cluster: &Cluster, words: &str, flags: &str) -> Result<String, String> {
+        let line = localize(&shell_line(self.0, self.1, words));
+        assert!(!line.contains(" /"), "a path is outside the cluster's directory: {line}");
+        let output = tokio::process::Command::new("sh")
+            .args(["-c", &format!("only1mcp() {{ \"$0\" \"$@\" {flags}; }}\n{line}"), BINARY])
+            .current_dir(cluster.path(""))
+            .env("ONLY1MCP_ENDPOINT", format!("https://127.0.0.1:{}", cluster.http_port(1) + 2))
+            .env("ONLY1MCP_CA", "pki/ca.pem")
+            .env("ONLY1MCP_KEY", cluster.root_key())
+            .stdin(Stdio::null())
+            .kill_on_drop(true)
+            .output()
+            .await
+            .unwrap();
+        let text = format!("$ {line}\n{}", String::from_utf8_lossy(&[output.stdout, output.stderr].concat()));
+        if output.status.success() { Ok(text) } else { Err(text) }
+    }
+
+    pub async fn run(self, cluster: &Cluster, words: &str) -> String {
+        self.attempt(cluster, words, "").await.unwrap_or_else(|output| panic!("{output}"))
+    }
+
+    pub async fn fails_with(self, cluster: &Cluster, words: &str, expected: &str) {
+        let output = self.attempt(cluster, words, "").await.unwrap_err();
+        assert!(output.contains(expected), "{output}");
+    }
+
+    /// Follows the procedure's `serve` command. The cluster starts the process, so that it ends with the test.
+    pub async fn serve(self, cluster: &mut Cluster, number: usize) {
+        let command = localize(&documented(self.0, self.1, "only1mcp serve").join(" "));
+        assert_eq!(command, format!("serve --config node-{number}.yaml"));
+        start(cluster, number).await;
+    }
+}
+
+pub async fn start(cluster: &mut Cluster, number: usize) {
+    cluster.spawn_in(number, &ENVIRONMENT);
+    cluster.wait_ready(number).await;
+}
+
+pub async fn stop(cluster: &mut Cluster, number: usize) {
+    cluster.signal(number, "TERM");
+    cluster.wait_ended(number).await;
+}
+
+pub fn edit(cluster: &Cluster, file: &str, old: &str, new: &str) {
+    let text = std::fs::read_to_string(cluster.path(file)).unwrap();
+    assert!(text.contains(old), "{text}");
+    std::fs::write(cluster.path(file), text.replace(old, new)).unwrap();
+}
+
+/// Replaces a data directory by what a new ext4 volume holds.
+pub fn new_volume(cluster: &Cluster, directory: &str) {
+    drop(std::fs::remove_dir_all(cluster.path(directory)));
+    std::fs::create_dir_all(cluster.path(directory).join("lost+found")).unwrap();
+}
