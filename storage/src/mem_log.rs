@@ -6,7 +6,7 @@ use crate::encryption::SEALED_BYTES;
 use crate::error::StorageError;
 use crate::log_content::{Change, Content, check_follows};
 use crate::memory::{Calls, Handle, Inner, SplitMix, flip_bit};
-use crate::raft_log::{Flushed, LogPosition, LogRecord, LogState, RaftLog, SavedVote};
+use crate::raft_log::{Flushed, LogDamage, LogPosition, LogRecord, LogState, RaftLog, SavedVote};
 
 /// The Raft log on a [`MemDisk`](crate::MemDisk).
 #[derive(Default)]
@@ -19,6 +19,7 @@ pub(crate) struct LogDisk {
     pending: Vec<(Change, Option<Flushed>)>,
     /// What the last crash left as an unfinished write.
     pub cut: Option<String>,
+    damage: Option<LogDamage>,
     vote_rotten: bool,
 }
 
@@ -61,6 +62,7 @@ impl LogDisk {
         let mut calls = self.sync_first(kept);
         if lost > 0 && random.up_to(1) == 1 {
             self.cut = Some("an unfinished write at the end of the log".to_owned());
+            self.damage.get_or_insert(LogDamage::Truncated);
         }
         self.live = self.durable.clone();
         calls.extend(self.take_calls());
@@ -73,6 +75,7 @@ impl LogDisk {
         self.live = self.durable.clone();
         if torn {
             self.cut = Some("a record at the end of the log that cannot be read".to_owned());
+            self.damage.get_or_insert(LogDamage::Truncated);
         }
         calls.extend(self.take_calls());
         calls
@@ -107,6 +110,7 @@ impl LogDisk {
         self.live = copy.clone();
         self.durable = copy;
         self.cut = None;
+        self.damage = None;
         self.vote_rotten = false;
         calls
     }
@@ -198,6 +202,19 @@ impl RaftLog for MemRaftLog {
 
     fn purge(&self, upto: LogPosition) -> Result<(), StorageError> {
         self.write(|disk| disk.log.write(Change::Purge(upto), None))
+    }
+
+    fn damage(&self) -> Option<LogDamage> {
+        // An unreadable disk is not known to be whole.
+        self.handle.read(|disk| Ok(disk.log.damage)).unwrap_or(Some(LogDamage::Truncated))
+    }
+
+    fn set_damage(&self, damage: Option<LogDamage>) -> Result<(), StorageError> {
+        self.handle.write(|disk| {
+            disk.write_allowed()?;
+            disk.log.damage = damage;
+            Ok(((), disk.log.sync()))
+        })
     }
 
     fn truncated_at_open(&self) -> Option<String> {

@@ -40,6 +40,22 @@ pub struct LogState {
     pub committed: Option<LogPosition>,
 }
 
+/// What a node knows to be wrong with its log. It is stored with the log until it is cleared.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum LogDamage {
+    /// Acknowledged entries may be missing at the end. The vote is intact.
+    Truncated,
+    /// The log may be an older copy, which lacks entries and votes.
+    RolledBack,
+    /// The cluster continued without some of this log's committed entries.
+    Overwritten {
+        /// The last index that this node knew to be committed.
+        committed: u64,
+        /// The first audit event that the cluster lacks, once that is known.
+        first_event: Option<u64>,
+    },
+}
+
 /// A callback that is called once, when the bytes are on disk or writing them failed. It is not called when the call
 /// that it was passed to returned an error. It runs on the writer's thread, so it must be quick and not wait for
 /// another write.
@@ -84,4 +100,8 @@ pub trait RaftLog: Send + Sync + 'static {
     }
     /// Describes what opening the log cut off as an unfinished write; `None` if nothing.
     fn truncated_at_open(&self) -> Option<String>;
+    /// Returns the damage that this or an earlier opening found, or that was set.
+    fn damage(&self) -> Option<LogDamage>;
+    /// Replaces the damage. On return it is durable, as is every earlier change.
+    fn set_damage(&self, damage: Option<LogDamage>) -> Result<(), StorageError>;
 }

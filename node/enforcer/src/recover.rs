@@ -22,7 +22,7 @@ use tokio::sync::oneshot;
 use crate::batcher::{approximate_bytes, is_only_member};
 use crate::incarnation;
 use crate::journal_record::{JournalRecord, NumberedBatch};
-use crate::ports::Parts;
+use crate::ports::{JournalPort, Parts};
 use crate::priced::UTC;
 
 /// The batches that a start passes to the batcher: journaled, numbered from 1, not sent yet.
@@ -70,6 +70,13 @@ pub(crate) async fn recover(parts: &Parts) -> Result<Recovered, String> {
         Ok(true) => Ok(Recovered { incarnation, position, batches }),
         _ => Err("the journal could not be written".to_owned()),
     }
+}
+
+/// Returns the incarnation and sequence of the journal's last batch; `None` for an empty journal.
+pub fn journal_end(journal: &dyn JournalPort) -> Result<Option<(u64, u64)>, String> {
+    let contents = JournalContents::read(&journal.read_all()?)?;
+    let sequence = contents.batches.keys().next_back().copied().unwrap_or(0);
+    Ok(contents.incarnation.map(|incarnation| (incarnation.0, sequence)))
 }
 
 /// Returns charges for everything that was held, and for the amounts that were only counted.

@@ -6,19 +6,22 @@ use std::time::Duration;
 
 use futures_util::StreamExt as _;
 use futures_util::future::BoxFuture;
+use only1mcp_cluster::Tasks;
 use only1mcp_domain::ids::NodeId;
 use only1mcp_domain::limits;
 use only1mcp_proto::peer;
 use only1mcp_proto::peer::peer_server::PeerServer;
 use openraft::{Config, SnapshotPolicy, StepDownPolicy};
-use tokio::task::JoinSet;
 use tokio::time::{Instant, timeout};
 
 use crate::compare_states;
+use crate::discovery;
+use crate::disk_stall::{self, StallDetector};
 use crate::early_election;
 use crate::finish_removals;
 use crate::handle::{Handle, Shared};
 use crate::leader_preference;
+use crate::log_damage::{DamageReports, evidence, overwritten, recovery};
 use crate::member_stability::MemberStability;
 use crate::network::{AckedLogs, Connector, Directory, Lane, Links, NetworkFactory, PeerTarget, Promises};
 use crate::options::{Options, Stores, Timing};
@@ -55,6 +58,8 @@ pub enum StartError {
     NoSnapshot { purged: u64, detail: String },
     #[error("a segment cannot hold {configured} audit events: choose 1 to {}", limits::SEGMENT_EVENTS_MAX)]
     SegmentEvents { configured: usize },
+    #[error("{detail}")]
+    Overwritten { detail: String },
     #[error("raft did not start: {detail}")]
     Raft { detail: String },
 }
@@ -130,6 +135,7 @@ impl Consensus {
             links: Arc::clone(&links),
             directory: Arc::clone(&directory),
             acked: Arc::new(AckedLogs::default()),
+            published: Arc::clone(&published),
             promises: Arc::clone(&promises),
             urgent_commits: published.urgent_commits.clone(),
         };
@@ -138,20 +144,12 @@ impl Consensus {
             .map_err(|fatal| StartError::Raft { detail: fatal.to_string() })?;
         directory.watch(raft.metrics());
         let gate = Arc::new(opened.gate);
-        if !gate.is_open(Instant::now()) {
-            raft.runtime_config().elect(false);
-            let (raft, gate) = (raft.clone(), Arc::clone(&gate));
-            tokio::spawn(async move {
-                while let Some(at) = gate.waits_until(Instant::now()) {
-                    // Checked again every 100 ms, because catching up with a leader may open the gate earlier.
-                    tokio::time::sleep_until(at.min(Instant::now() + Duration::from_millis(100))).await;
-                }
-                raft.runtime_config().elect(true);
-            });
-        }
+        raft.runtime_config().elect(gate.is_open(Instant::now()));
+        let log_was_cut = gate.knows_of_loss();
         raft.run();
         let suspend_detector = SuspendDetector::new(Arc::clone(&options.clock));
         let scrub_rate = options.scrub_bytes_per_second;
+        let (writes, contacts) = (options.pending_writes.clone(), options.contacts.clone());
         let shared = Shared {
             options,
             raft,
@@ -161,10 +159,12 @@ impl Consensus {
             links,
             gate,
             leader_contact: Arc::default(),
-            log_was_cut: stores.log.truncated_at_open().is_some(),
+            log_was_cut,
+            damage_reports: DamageReports::default(),
             suspend_detector,
             promises,
             stability: MemberStability::default(),
+            stall_detector: StallDetector::default(),
             trail,
             tree,
             indexes: Arc::default(),
@@ -173,14 +173,23 @@ impl Consensus {
             tasks: Mutex::default(),
         };
         let handle = Handle::new(shared);
-        let mut tasks = JoinSet::new();
-        tasks.spawn(early_election::run(handle.downgrade(), handle.leader_contact(), handle.timing()));
+        Box::pin(check_log(&handle, &stores)).await?;
+        let mut tasks = Tasks::new(handle.background().supervisor());
+        let (contact, timing) = (handle.leader_contact(), handle.timing());
+        tasks.restarting("early_election", handle.downgrade(), move |weak| {
+            early_election::run(weak, contact.clone(), timing)
+        });
+        tasks.until_done("vote_gate", handle.downgrade(), recovery::run);
+        tasks.restarting("disk_stall", handle.downgrade(), move |weak| disk_stall::run(weak, writes.clone()));
+        tasks.restarting("discovery", handle.downgrade(), move |weak| discovery::run(weak, contacts.clone()));
         let background = handle.background().runtime();
         let _in_background = background.enter();
-        tasks.spawn(finish_removals::run(handle.downgrade()));
-        tasks.spawn(compare_states::run(handle.downgrade()));
-        tasks.spawn(leader_preference::run(handle.downgrade()));
-        tasks.spawn(scrub::run(handle.downgrade(), stores.log, scrub_rate));
+        tasks.restarting("finish_removals", handle.downgrade(), finish_removals::run);
+        tasks.restarting("compare_states", handle.downgrade(), compare_states::run);
+        tasks.restarting("leader_preference", handle.downgrade(), leader_preference::run);
+        tasks.until_done("scrub", (handle.downgrade(), stores.log), move |(weak, log)| {
+            scrub::run(weak, log, scrub_rate)
+        });
         trail::spawn_tasks(&mut tasks, &handle);
         handle.keep_tasks(tasks);
         Ok(Self { handle })
@@ -195,6 +204,19 @@ impl Consensus {
     pub fn peer_service(&self, handlers: Handlers) -> PeerServer<PeerService> {
         service::server(self.handle(), handlers)
     }
+}
+
+/// Reports damage to the log, before any task can change the stores.
+async fn check_log(handle: &Handle, stores: &Stores) -> Result<(), StartError> {
+    if let Some(detail) = overwritten::report(handle).await {
+        handle.shutdown().await.map_err(OpenError::from)?;
+        return Err(StartError::Overwritten { detail });
+    }
+    evidence::check_journal(handle, &*stores.log).await.map_err(OpenError::from)?;
+    if let Some(problem) = handle.log_problem() {
+        tracing::warn!(code = "LOG_INCOMPLETE", "this node {problem}");
+    }
+    Ok(())
 }
 
 fn config(options: &Options) -> Result<Config, StartError> {
@@ -247,9 +269,14 @@ async fn restore_rows(
     purged: u64,
 ) -> Result<(), StartError> {
     let mut detail = String::from("no other member is configured");
-    for seed in options.seeds.iter().filter(|seed| seed.node != options.node) {
-        let target =
-            PeerTarget { node: Some(seed.node), name: seed.name.clone(), address: seed.peer_address.clone() };
+    let seeds: Vec<_> = options.seeds.iter().filter(|seed| seed.node != options.node).collect();
+    let mut sources: Vec<_> = seeds.iter().map(|seed| (*seed, &seed.peer_address)).collect();
+    // The members may have moved since this node joined.
+    for address in options.contacts.iter().filter(|address| **address != options.peer_address) {
+        sources.extend(seeds.iter().map(|seed| (*seed, address)));
+    }
+    for (seed, address) in sources {
+        let target = PeerTarget { node: Some(seed.node), name: seed.name.clone(), address: address.clone() };
         match timeout(
             Duration::from_millis(SNAPSHOT_MS_MAX),
             fetch_snapshot(options.node, links, &target, stores),

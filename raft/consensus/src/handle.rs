@@ -11,12 +11,13 @@ use only1mcp_proofs::SigningKey;
 use only1mcp_proto::peer::peer_client::PeerClient;
 use openraft::async_runtime::WatchReceiver as _;
 use tokio::sync::{broadcast, watch};
-use tokio::task::JoinSet;
 use tokio::time::{Instant, timeout_at};
 use tonic::transport::Channel;
 
 use crate::compare_states::{DigestPoint, Digests};
+use crate::disk_stall::StallDetector;
 use crate::early_election::LeaderContact;
+use crate::log_damage::DamageReports;
 use crate::member_stability::MemberStability;
 use crate::network::{Directory, Lane, Links, PeerTarget, Promises, UrgentCommits};
 use crate::options::{Options, Timing};
@@ -44,16 +45,18 @@ pub(crate) struct Shared {
     pub gate: Arc<VoteGate>,
     pub leader_contact: Arc<LeaderContact>,
     pub log_was_cut: bool,
+    pub damage_reports: DamageReports,
     pub sole_member: SoleMember,
     pub suspend_detector: SuspendDetector,
     pub promises: Arc<Promises>,
     pub stability: MemberStability,
+    pub stall_detector: StallDetector,
     pub trail: Arc<Trail>,
     pub tree: Arc<Tree>,
     pub indexes: Arc<IndexState>,
     pub digests: Arc<Digests>,
     pub scrub: Arc<ScrubState>,
-    pub tasks: Mutex<JoinSet<()>>,
+    pub tasks: Mutex<only1mcp_cluster::Tasks>,
 }
 
 /// A handle for tasks that run alongside Raft and must not keep it alive.
@@ -93,6 +96,10 @@ impl Handle {
         self.shared.options.feature_level_max
     }
 
+    pub(crate) fn stall_detector(&self) -> &StallDetector {
+        &self.shared.stall_detector
+    }
+
     pub(crate) fn stability(&self) -> &MemberStability {
         &self.shared.stability
     }
@@ -100,6 +107,14 @@ impl Handle {
     /// Returns the time on this node's wall clock. Units: milliseconds since the Unix epoch.
     pub fn now_ms(&self) -> u64 {
         self.shared.options.clock.now_ms()
+    }
+
+    /// Keeps a jump of this node's clock out of the entry.
+    pub(crate) fn guard_time(&self, entry: &mut only1mcp_domain::command::Entry, state: &State) {
+        let Options { clock, clock_guard, .. } = &self.shared.options;
+        if let Some(guard) = clock_guard {
+            entry.observed_at = guard.limit(entry.observed_at, &**clock, state);
+        }
     }
 
     pub(crate) fn member(&self) -> Member {
@@ -113,8 +128,26 @@ impl Handle {
         &self.shared.raft
     }
 
+    /// Reads Raft's state; `None` if Raft has stopped. Unlike `with_raft_state`, it logs no error if the caller is cancelled.
+    pub(crate) async fn read_raft<T: Send + 'static>(
+        &self,
+        read: impl FnOnce(&openraft::RaftState<crate::types::TypeConfig>) -> T + Send + 'static,
+    ) -> Option<T> {
+        let (sender, receiver) = tokio::sync::oneshot::channel();
+        self.raft().external_request(move |state| drop(sender.send(read(state)))).await.ok()?;
+        receiver.await.ok()
+    }
+
     pub(crate) fn gate(&self) -> Arc<VoteGate> {
         Arc::clone(&self.shared.gate)
+    }
+
+    pub(crate) fn damage_reports(&self) -> &DamageReports {
+        &self.shared.damage_reports
+    }
+
+    pub(crate) fn journal_end(&self) -> Option<(u64, u64)> {
+        self.shared.options.journal_end
     }
 
     pub(crate) fn leader_contact(&self) -> Arc<LeaderContact> {
@@ -331,7 +364,7 @@ impl Handle {
     }
 
     /// Keeps the tasks that run alongside Raft, so that [`Handle::shutdown`] can end them.
-    pub(crate) fn keep_tasks(&self, tasks: JoinSet<()>) {
+    pub(crate) fn keep_tasks(&self, tasks: only1mcp_cluster::Tasks) {
         *self.shared.tasks.lock().unwrap_or_else(PoisonError::into_inner) = tasks;
     }
 

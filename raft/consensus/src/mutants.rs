@@ -6,6 +6,7 @@ use std::sync::{Mutex, PoisonError};
 use only1mcp_cluster::OnSync;
 use only1mcp_domain::ids::NodeId;
 use only1mcp_domain::mutants::{Mutant, is};
+use only1mcp_storage::{LogDamage, RaftLog};
 
 use crate::types::SnapshotMeta;
 
@@ -43,4 +44,26 @@ pub(crate) fn snapshot_meta(mut meta: SnapshotMeta) -> SnapshotMeta {
         meta.last_membership = Default::default();
     }
     meta
+}
+
+/// Returns what a starting node remembers: whether it made a lease promise, and the damage to its log.
+pub(crate) fn vote_gate(
+    has_promised: bool,
+    damage: Option<LogDamage>,
+    log: &dyn RaftLog,
+) -> (bool, Option<LogDamage>) {
+    let forgets = is(Mutant::LossForgotten) && log.truncated_at_open().is_none();
+    (has_promised && !is(Mutant::NoVoteGate), damage.filter(|_| !forgets))
+}
+
+pub(crate) fn cut_log_votes() -> bool {
+    is(Mutant::CutLogVotes) || is(Mutant::NoVoteGate)
+}
+
+pub(crate) fn ignores_rollback() -> bool {
+    is(Mutant::RollbackUnnoticed)
+}
+
+pub(crate) fn ignores_overwrite() -> bool {
+    is(Mutant::OverwriteUnnoticed)
 }

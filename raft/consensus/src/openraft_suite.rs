@@ -3,8 +3,8 @@
 use std::sync::{Arc, Mutex};
 
 use only1mcp_storage::{
-    FileRaftLog, FileSegments, Flushed, LogPosition, LogRecord, LogState, MemDisk, MemOptions, RaftLog,
-    RaftLogOptions, SavedVote, SledEngine,
+    FileRaftLog, FileSegments, Flushed, LogDamage, LogPosition, LogRecord, LogState, MemDisk, MemOptions,
+    RaftLog, RaftLogOptions, SavedVote, SledEngine,
 };
 use openraft::StorageError;
 use openraft::testing::log::{StoreBuilder, Suite};
@@ -76,6 +76,14 @@ impl RaftLog for ToleratesEarlyPurge {
             return Ok(());
         }
         self.log.purge(upto)
+    }
+
+    fn damage(&self) -> Option<LogDamage> {
+        self.log.damage()
+    }
+
+    fn set_damage(&self, damage: Option<LogDamage>) -> Result<(), StorageError> {
+        self.log.set_damage(damage)
     }
 
     fn truncated_at_open(&self) -> Option<String> {

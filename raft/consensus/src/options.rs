@@ -8,7 +8,7 @@ use only1mcp_domain::ids::NodeId;
 use only1mcp_domain::limits;
 use only1mcp_domain::model::ClusterSettings;
 use only1mcp_proofs::SigningKey;
-use only1mcp_storage::{Engine, RaftLog, Segments};
+use only1mcp_storage::{Engine, PendingWrites, RaftLog, Segments};
 
 use crate::trail::ArchiveOptions;
 
@@ -78,6 +78,10 @@ pub struct Options {
     /// The members named in the join answer. While this node has no state, only they, and nodes they vouch for, may
     /// send it messages. If this node loses its rows, it asks them for a snapshot.
     pub seeds: Vec<Seed>,
+    /// Peer addresses at which to look for members that do not answer at their recorded ones.
+    pub contacts: Vec<String>,
+    /// The writes by which a stalled disk is detected.
+    pub pending_writes: PendingWrites,
     /// A snapshot point is taken after this many entries.
     pub snapshot_every_entries: u64,
     /// Entries kept in the log before a snapshot point, so that a node that was away briefly needs no snapshot.
@@ -88,12 +92,16 @@ pub struct Options {
     pub digest_every_entries: u64,
     /// The key for this node's proposals and checkpoints. `None`: they are not signed.
     pub signer: Option<Arc<SigningKey>>,
+    /// `None`: entries carry any time, as a clock needs that does not run in real time.
+    pub clock_guard: Option<Arc<crate::ClockGuard>>,
     /// How fast the scrubber reads this node's disk to find damage; 0 turns it off. Units: bytes per second.
     pub scrub_bytes_per_second: u64,
     /// The executor for slow work. Raft itself runs on the runtime that starts it.
     pub background: Background,
     /// Where old segments go. `None`: they stay on disk.
     pub archive: Option<ArchiveOptions>,
+    /// The incarnation and sequence of the last batch in the node's journal, by which a rollback can be recognized.
+    pub journal_end: Option<(u64, u64)>,
 }
 
 impl Options {
@@ -113,14 +121,18 @@ impl Options {
             feature_level_max: limits::FEATURE_LEVEL_MAX,
             clock,
             seeds: Vec::new(),
+            contacts: Vec::new(),
+            pending_writes: PendingWrites::default(),
             snapshot_every_entries: 20_000,
             keep_entries: 5_000,
             segment_events: limits::SEGMENT_EVENTS,
             digest_every_entries: 10_000,
             signer: None,
+            clock_guard: None,
             scrub_bytes_per_second: 0,
             background: Background::default(),
             archive: None,
+            journal_end: None,
         }
     }
 }

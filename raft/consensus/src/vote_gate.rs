@@ -1,114 +1,145 @@
-//! Keeps a restarted voter out of elections. It has forgotten its lease promise to the leader, so it neither grants
-//! votes nor campaigns until any such promise has expired.
+//! Keeps a voter out of elections while it has forgotten something that it promised.
 //!
-//! Both are needed, because a leader's lease depends on a quorum. A restarted member of that quorum that votes for
-//! another node, or for itself, could form a majority with a node that promised nothing, while the old leader still
-//! serves lease reads.
+//! After any restart that is its lease promise to the leader. It neither grants votes nor campaigns until any such
+//! promise has expired. Both are needed: by voting for another node, or for itself, it could form a majority with a node
+//! that promised nothing, while the old leader still serves lease reads.
+//!
+//! After damage to its log it is the entries that it acknowledged. That does not expire: `log_damage/` ends it.
 
-use std::sync::Mutex;
-use std::sync::PoisonError;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex, PoisonError, Weak};
 use std::time::Duration;
 
+use only1mcp_storage::{LogDamage, LogState, RaftLog, StorageError};
+use tokio::sync::watch;
 use tokio::time::Instant;
 
-/// The number of election timeouts that a node whose log was truncated waits for a leader to catch up with.
-const CUT_ELECTIONS: u32 = 10;
+use crate::types::LogId;
 
-/// Whether this node may take part in elections yet.
-#[derive(Debug)]
+/// Whether this node may take part in elections.
 pub struct VoteGate {
-    /// `None` if this node has never voted: the gate is open from the start.
-    opens_at: Option<Instant>,
-    /// The latest end of the wait after a truncated log. `None` once the log has caught up with a leader.
-    cut_until: Mutex<Option<Instant>>,
-    /// Whether the log was truncated at open and has not caught up since. Unlike `cut_until` this has no time limit.
-    cut_not_restored: AtomicBool,
+    /// When the promises of earlier processes have expired.
+    pub opens_at: Instant,
+    pub recovery: watch::Sender<Recovery>,
+    /// Weak, so that a stopped node does not keep its files locked.
+    log: Weak<dyn RaftLog>,
+    storing: Mutex<()>,
+}
+
+/// How far the node has recovered from damage to its log.
+#[derive(Clone, Debug, Default)]
+pub struct Recovery {
+    pub damage: Option<LogDamage>,
+    /// A log that reaches this entry has every committed entry that this node may have lost.
+    pub floor: Option<LogId>,
+    /// The names of the voters that did not answer the latest survey.
+    pub unanswered: Vec<String>,
+    /// Whether this process has dealt with a rollback, so that more evidence of it changes nothing.
+    pub is_rollback_known: bool,
 }
 
 impl VoteGate {
-    /// `has_voted`: a vote was found in the log. `log_was_cut`: opening the log removed a torn tail.
     // INVARIANT: P8, lease reads
-    pub fn at_start(has_voted: bool, log_was_cut: bool, election_ms_max: u64, now: Instant) -> Self {
+    pub fn at_start(
+        log: &Arc<dyn RaftLog>,
+        election_ms_max: u64,
+        now: Instant,
+    ) -> Result<Self, StorageError> {
+        let damage = log.damage();
+        let has_promised = log.state()?.vote.is_some() || damage.is_some();
         #[cfg(feature = "mutants")]
-        if only1mcp_domain::mutants::is(only1mcp_domain::mutants::Mutant::NoVoteGate) {
-            return Self {
-                opens_at: None,
-                cut_until: Mutex::new(None),
-                cut_not_restored: AtomicBool::new(log_was_cut),
-            };
-        }
+        let (has_promised, damage) = crate::mutants::vote_gate(has_promised, damage, &**log);
         // 1.1 x the lease, so that clocks may differ in rate by a tenth.
         let lease = Duration::from_millis(election_ms_max.saturating_mul(11).div_ceil(10));
-        let cut = Duration::from_millis(election_ms_max).saturating_mul(CUT_ELECTIONS);
-        Self {
-            opens_at: has_voted.then(|| now + lease),
-            cut_until: Mutex::new((has_voted && log_was_cut).then(|| now + cut)),
-            cut_not_restored: AtomicBool::new(log_was_cut),
-        }
+        Ok(Self {
+            opens_at: if has_promised { now + lease } else { now },
+            recovery: watch::Sender::new(Recovery { damage, ..Recovery::default() }),
+            log: Arc::downgrade(log),
+            storing: Mutex::default(),
+        })
     }
 
+    /// Whether this node may campaign, and vote as Raft sees fit.
     pub fn is_open(&self, now: Instant) -> bool {
-        self.waits_until(now).is_none()
+        self.admits(None, now)
     }
 
-    /// Returns when the gate opens by time alone; `None` when it is open.
-    pub fn waits_until(&self, now: Instant) -> Option<Instant> {
-        let cut = *self.cut_until.lock().unwrap_or_else(PoisonError::into_inner);
-        self.opens_at.into_iter().chain(cut).max().filter(|at| *at > now)
+    /// Whether this node may vote for a candidate whose log ends with `last`.
+    // INVARIANT: P6
+    pub fn admits(&self, last: Option<LogId>, now: Instant) -> bool {
+        let recovery = self.recovery.borrow();
+        let is_safe = recovery.damage.is_none() || recovery.is_covered_by(last);
+        #[cfg(feature = "mutants")]
+        let is_safe = is_safe || crate::mutants::cut_log_votes();
+        is_safe && now >= self.opens_at
     }
 
-    /// Returns whether the log was truncated at open and has not caught up with a leader since.
-    pub fn log_was_cut(&self) -> bool {
-        self.cut_not_restored.load(Ordering::Relaxed)
+    pub fn damage(&self) -> Option<LogDamage> {
+        self.recovery.borrow().damage
     }
 
-    /// Records that an append of the current leader was accepted. Once the log holds everything that leader says is
-    /// committed, the cut end has been restored.
-    pub fn caught_up(&self, last_index: Option<u64>, leader_commit: Option<u64>) {
-        if leader_commit.is_some() && last_index >= leader_commit {
-            *self.cut_until.lock().unwrap_or_else(PoisonError::into_inner) = None;
-            self.cut_not_restored.store(false, Ordering::Relaxed);
-        }
+    /// Whether this node knows that it may lack entries that it acknowledged.
+    pub fn knows_of_loss(&self) -> bool {
+        let recovery = self.recovery.borrow();
+        recovery.damage.is_some() || recovery.is_rollback_known
+    }
+
+    pub fn log_state(&self) -> Result<LogState, StorageError> {
+        self.log.upgrade().ok_or(StorageError::Closed)?.state()
+    }
+
+    /// Makes the current damage durable. Blocks on the disk.
+    pub fn store(&self) -> Result<(), StorageError> {
+        let _storing = self.storing.lock().unwrap_or_else(PoisonError::into_inner);
+        self.log.upgrade().ok_or(StorageError::Closed)?.set_damage(self.damage())
+    }
+}
+
+impl Recovery {
+    /// Whether a log that ends with `last` is known to have everything that this node lost.
+    pub fn is_covered_by(&self, last: Option<LogId>) -> bool {
+        self.damage == Some(LogDamage::Truncated) && self.floor.is_some() && last >= self.floor
     }
 }
 
 #[cfg(test)]
 mod tests {
+    use only1mcp_storage::{LogPosition, MemDisk, MemOptions, SavedVote};
+
     use super::*;
 
-    fn ms(ms: u64) -> Duration {
-        Duration::from_millis(ms)
+    fn gate(has_voted: bool, damage: Option<LogDamage>, now: Instant) -> VoteGate {
+        let log: Arc<dyn RaftLog> = Arc::new(MemDisk::new(MemOptions::default()).log());
+        if has_voted {
+            log.save_vote(SavedVote { term: 1, node: 1, committed: true }).unwrap();
+        }
+        log.set_damage(damage).unwrap();
+        VoteGate::at_start(&log, 1_000, now).unwrap()
     }
 
     #[test]
     fn a_node_that_never_voted_may_vote_at_once() {
         let now = Instant::now();
-        assert!(VoteGate::at_start(false, false, 1_000, now).is_open(now));
-        assert!(VoteGate::at_start(false, true, 1_000, now).is_open(now));
+        assert!(gate(false, None, now).is_open(now));
     }
 
     #[test]
     fn a_restarted_voter_waits_longer_than_any_lease() {
         let now = Instant::now();
-        let gate = VoteGate::at_start(true, false, 1_000, now);
-        assert!(!gate.is_open(now));
-        assert!(!gate.is_open(now + ms(1_099)));
-        assert!(gate.is_open(now + ms(1_100)));
-        assert_eq!(gate.waits_until(now), Some(now + ms(1_100)));
+        let gate = gate(true, None, now);
+        assert!(!gate.is_open(now + Duration::from_millis(1_099)));
+        assert!(gate.is_open(now + Duration::from_millis(1_100)));
     }
 
     #[test]
-    fn a_node_with_a_cut_log_waits_ten_elections_at_most() {
+    fn a_truncated_voter_admits_only_candidates_that_reach_its_floor_however_long_it_waits() {
+        let at = |index| Some(crate::convert::log_id(LogPosition { term: 1, node: 1, index }));
         let now = Instant::now();
-        let gate = VoteGate::at_start(true, true, 1_000, now);
-        assert!(!gate.is_open(now + ms(9_999)));
-        assert!(gate.is_open(now + ms(10_000)));
-        gate.caught_up(Some(4), Some(5));
-        assert!(!gate.is_open(now + ms(2_000)) && gate.log_was_cut());
-        gate.caught_up(Some(5), Some(5));
-        assert!(!gate.log_was_cut());
-        assert!(gate.is_open(now + ms(2_000)));
-        assert!(!gate.is_open(now + ms(1_000)), "catching up does not shorten the lease wait");
+        let next_year = now + Duration::from_secs(365 * 86_400);
+        let gate = gate(true, Some(LogDamage::Truncated), now);
+        assert!(!gate.admits(at(99), next_year));
+        gate.recovery.send_modify(|recovery| recovery.floor = at(5));
+        assert!(gate.admits(at(5), next_year));
+        assert!(!gate.admits(at(4), next_year) && !gate.is_open(next_year));
+        assert!(!gate.admits(at(5), now), "the lease wait still applies");
     }
 }

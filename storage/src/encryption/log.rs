@@ -8,7 +8,7 @@ use only1mcp_domain::limits::LOG_RECORD_BYTES_MAX;
 
 use super::encryptor::{Encryptor, Kind, data_key_of};
 use crate::error::StorageError;
-use crate::raft_log::{Flushed, LogPosition, LogRecord, LogState, RaftLog, SavedVote};
+use crate::raft_log::{Flushed, LogDamage, LogPosition, LogRecord, LogState, RaftLog, SavedVote};
 
 /// Encrypts the payloads of the Raft log `L`.
 pub struct EncryptedLog<L> {
@@ -110,6 +110,14 @@ impl<L: RaftLog> RaftLog for EncryptedLog<L> {
             Some(error) => Err(error),
             None => Ok(file.map(|file| (file, keys))),
         }
+    }
+
+    fn damage(&self) -> Option<LogDamage> {
+        self.inner.damage()
+    }
+
+    fn set_damage(&self, damage: Option<LogDamage>) -> Result<(), StorageError> {
+        self.inner.set_damage(damage)
     }
 
     fn truncated_at_open(&self) -> Option<String> {

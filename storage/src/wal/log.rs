@@ -11,6 +11,7 @@ use only1mcp_domain::limits::{LOG_CHUNK_BYTES, LOG_RECORD_BYTES_MAX};
 
 use super::buffer::Location;
 use super::files::{self, path_of};
+use super::guard::{Guard, Guarded};
 use super::record::Record;
 use super::recover::{Recovered, recover};
 use super::writer::{Queue, Shared, Writer};
@@ -18,11 +19,11 @@ use crate::encryption::SEALED_BYTES;
 use crate::error::StorageError;
 use crate::files::{CheckedFile, lock_directory};
 use crate::log_content::Change;
-use crate::raft_log::{Flushed, LogPosition, LogRecord, LogState, RaftLog, SavedVote};
+use crate::raft_log::{Flushed, LogDamage, LogPosition, LogRecord, LogState, RaftLog, SavedVote};
 
 /// The file that marks a log as begun, written when the first log file is durable. With it, an empty directory is
 /// damage and not a new node.
-const FORMAT: CheckedFile = CheckedFile { kind: "raft-log", version: 1 };
+pub(crate) const FORMAT: CheckedFile = CheckedFile { kind: "raft-log", version: 1 };
 
 /// The size of the log's files.
 #[derive(Clone, Copy, Debug)]
@@ -54,7 +55,8 @@ impl FileRaftLog {
             .map_err(|e| StorageError::io("create directory", &directory, e))?;
         let directory_lock = lock_directory(&directory, "LOCK")?;
         let begun = FORMAT.read(&format)?.is_some();
-        let Recovered { mut buffer, cut } = recover(&directory, begun)?;
+        let guard = Guard::open(format.with_file_name("guard"), begun)?;
+        let Recovered { mut buffer, cut } = recover(&directory, begun, &guard)?;
         if begun && buffer.files.is_empty() {
             return Err(StorageError::corrupt(&directory, "the log's files are missing"));
         }
@@ -63,7 +65,13 @@ impl FileRaftLog {
         }
         buffer.file_bytes = options.chunk_bytes as u64;
         let is_marked = buffer.mark.is_some();
-        let shared = Shared::new(directory, buffer);
+        let found = buffer.content.state.vote.map(|vote| (vote.term, vote.node));
+        let lost_vote = guard.get().vote.filter(|copy| Some(*copy) > found);
+        guard.update(|content| {
+            let damage = content.damage.filter(|_| begun);
+            *content = Guarded { end: buffer.end, is_open: false, vote: lost_vote.or(found), damage };
+        })?;
+        let shared = Shared::new(directory, buffer, guard);
         let writer = Writer::new(Arc::clone(&shared), directory_lock)?;
         let writer = thread::Builder::new()
             .name("raft-log".to_owned())
@@ -72,6 +80,10 @@ impl FileRaftLog {
         let opened = Self { shared, writer: Some(writer), cut: cut.filter(|_| begun) };
         if !is_marked {
             opened.sync(opened.shared.queue()?)?;
+        }
+        if let Some((term, node)) = lost_vote {
+            // INVARIANT: P6
+            opened.save_vote(SavedVote { term, node, committed: false })?;
         }
         if !begun {
             FORMAT.write(&format, b"")?;
@@ -175,7 +187,12 @@ impl RaftLog for FileRaftLog {
     }
 
     fn save_vote(&self, vote: SavedVote) -> Result<(), StorageError> {
-        self.sync(self.change(&Change::Vote(vote))?)
+        // Both copies are synced concurrently, because an election waits for them.
+        let (done, wait) = sync_channel(1);
+        self.shared.flush(self.change(&Change::Vote(vote))?, Box::new(move |result| drop(done.send(result))));
+        let copied = self.shared.guard.update(|content| content.vote = Some((vote.term, vote.node)));
+        self.shared.close_on_failure(copied)?;
+        wait.recv().map_err(|_| StorageError::Closed)?
     }
 
     fn append(&self, records: Vec<LogRecord>, flushed: Flushed) -> Result<(), StorageError> {
@@ -225,6 +242,15 @@ impl RaftLog for FileRaftLog {
             }
         })?;
         Ok(found.map(|(start, _)| start))
+    }
+
+    fn damage(&self) -> Option<LogDamage> {
+        self.shared.guard.get().damage
+    }
+
+    fn set_damage(&self, damage: Option<LogDamage>) -> Result<(), StorageError> {
+        self.sync(self.shared.queue()?)?;
+        self.shared.close_on_failure(self.shared.guard.update(|content| content.damage = damage))
     }
 
     fn truncated_at_open(&self) -> Option<String> {

@@ -2,13 +2,16 @@
 //!
 //! `record.rs` is the format and `files.rs` names the files. `buffer.rs` encodes changes and indexes the entries, and
 //! `writer.rs` syncs them in groups. `recover.rs` reads the files at startup, where `torn.rs` classifies damage.
+//! `guard.rs` keeps what must survive a truncation of the files.
 
 mod buffer;
 mod files;
+mod guard;
 mod log;
 mod record;
 mod recover;
 mod torn;
 mod writer;
 
+pub(crate) use log::FORMAT;
 pub use log::{FileRaftLog, RaftLogOptions};

@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 
 use super::buffer::{Buffer, Location, LogFile};
 use super::files::{damaged_at, list, read, remove};
+use super::guard::Guard;
 use super::record::Record;
 use super::torn::{Damage, check_torn, is_preallocated, next_whole_record};
 use crate::error::StorageError;
@@ -23,16 +24,21 @@ pub(super) struct Recovered {
 
 /// Checks all files in `directory`, cuts off an unfinished write at the end, and makes the rest durable. `begun`: whether
 /// the log existed before this start.
-pub(super) fn recover(directory: &Path, begun: bool) -> Result<Recovered, StorageError> {
+pub(super) fn recover(directory: &Path, begun: bool, guard: &Guard) -> Result<Recovered, StorageError> {
     let mut files = list(directory)?;
     let mut recovered = Recovered::default();
-    if let Some((start, path)) = remove_unfinished_file(&mut files, begun)? {
+    if let Some((start, path)) = remove_unfinished_file(&mut files, begun, guard)? {
         recovered.cut = Some(format!("the file {} begun at {start} and not finished", path.display()));
     }
     for (at, (start, path)) in files.iter().enumerate() {
-        recovered.read_file(*start, path, at + 1 == files.len())?;
+        recovered.read_file(*start, path, at + 1 == files.len(), guard)?;
     }
     recovered.check_complete(directory)?;
+    // A truncation between two records, or a missing last file, leaves nothing unreadable.
+    let expected = guard.get();
+    if expected.is_open || recovered.buffer.end < expected.end {
+        guard.record_truncation()?;
+    }
     sync_directory(directory)?;
     Ok(recovered)
 }
@@ -42,6 +48,7 @@ pub(super) fn recover(directory: &Path, begun: bool) -> Result<Recovered, Storag
 fn remove_unfinished_file(
     files: &mut Vec<(u64, PathBuf)>,
     begun: bool,
+    guard: &Guard,
 ) -> Result<Option<(u64, PathBuf)>, StorageError> {
     let Some((start, path)) = files.last().filter(|_| files.len() > 1 || !begun) else { return Ok(None) };
     let bytes = read(path)?;
@@ -50,12 +57,19 @@ fn remove_unfinished_file(
         return Ok(None);
     }
     check_torn(path, &bytes, Damage { file: *start, sound: 0, marked: false })?;
+    guard.record_truncation()?;
     remove(path)?;
     Ok(files.pop())
 }
 
 impl Recovered {
-    fn read_file(&mut self, start: u64, path: &Path, is_last: bool) -> Result<(), StorageError> {
+    fn read_file(
+        &mut self,
+        start: u64,
+        path: &Path,
+        is_last: bool,
+        guard: &Guard,
+    ) -> Result<(), StorageError> {
         let is_first = self.buffer.files.is_empty();
         if !is_first && self.buffer.end != start {
             return Err(StorageError::corrupt(path, "a file before this one is missing or cut"));
@@ -79,14 +93,18 @@ impl Recovered {
             if !is_last {
                 return Err(damaged_at(path, sound, "not at the end of the log"));
             }
-            if !is_preallocated(tail) {
+            if is_preallocated(tail) {
+                guard.update(|content| content.is_open = false)?;
+            } else {
                 check_torn(path, &bytes, Damage { file: start, sound, marked: self.buffer.mark.is_some() })?;
+                guard.record_truncation()?;
                 let lost = tail.iter().rposition(|byte| *byte != 0).map_or(tail.len(), |last| last + 1);
                 self.cut =
                     Some(format!("{lost} bytes of an unfinished write at the end of {}", path.display()));
             }
             if sound == 0 {
                 self.cut = Some(format!("the file {} whose beginning was not written", path.display()));
+                guard.record_truncation()?;
                 return remove(path);
             }
             let file = OpenOptions::new().write(true).open(path);

@@ -8,10 +8,12 @@ use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 
 use super::buffer::{Buffer, Write};
 use super::files::{path_of, remove};
+use super::guard::Guard;
 use super::record::END;
 use crate::error::StorageError;
 use crate::files::sync_directory;
 use crate::panic_safety::{call, lock};
+use crate::pending_writes::StoreKind;
 use crate::preallocate::{AHEAD_BYTES, LARGE_GROUP_BYTES, write_zeros};
 use crate::raft_log::{Flushed, LogState};
 use crate::segments::len64;
@@ -19,6 +21,7 @@ use crate::segments::len64;
 /// The state that callers and the writer thread share.
 pub(super) struct Shared {
     pub directory: PathBuf,
+    pub guard: Guard,
     /// Never held during I/O.
     queue: Mutex<Queue>,
     wake: Condvar,
@@ -47,9 +50,9 @@ struct Group {
 }
 
 impl Shared {
-    pub fn new(directory: PathBuf, buffer: Buffer) -> Arc<Self> {
+    pub fn new(directory: PathBuf, buffer: Buffer, guard: Guard) -> Arc<Self> {
         let queue = Queue { synced: buffer.end, stored: buffer.content.state, buffer, ..Queue::default() };
-        Arc::new(Self { directory, queue: Mutex::new(queue), wake: Condvar::new() })
+        Arc::new(Self { directory, guard, queue: Mutex::new(queue), wake: Condvar::new() })
     }
 
     /// Errors: `Closed`.
@@ -118,6 +121,7 @@ impl Writer {
 
     pub fn run(mut self) {
         while let Some(Group { writes, end, flushed, purged }) = self.shared.next_group() {
+            let _pending = StoreKind::Log.begin_write();
             let result = self.write(writes, end);
             let result = self.shared.close_on_failure(result);
             for flushed in flushed {
@@ -131,7 +135,7 @@ impl Writer {
         }
         if let Some(active) = self.active.as_ref().filter(|_| self.shared.queue().is_ok()) {
             // Older versions would report the preallocated space as a torn write. If this fails, the next start trims it.
-            let _ = active.trim();
+            let _ = active.trim(&self.shared.guard);
         }
         // A child process that is being started may share the descriptor, and with it the lock.
         let _ = self.directory_lock.unlock();
@@ -143,7 +147,7 @@ impl Writer {
         drop(self.shared.queue()?);
         for Write { file, bytes } in writes {
             if let Some(full) = self.active.take_if(|active| active.start != file) {
-                full.trim().map_err(|e| StorageError::io("truncate", &full.path, e))?;
+                full.trim(&self.shared.guard)?;
             }
             let is_new = self.active.is_none();
             let active = match &mut self.active {
@@ -156,6 +160,7 @@ impl Writer {
                 sync_directory(&self.shared.directory)?;
             }
         }
+        self.shared.guard.update(|content| (content.end, content.is_open) = (end, true))?;
         self.shared.queue()?.synced = end;
         Ok(())
     }
@@ -191,12 +196,13 @@ impl ActiveFile {
         Ok(Self { file, path, start, used, allocated: used })
     }
 
-    /// Afterwards the file ends with `records`, or with [`END`] and at least one zero after them.
+    /// Afterwards the file ends with `records`, [`END`] and at least one zero.
     fn append(&mut self, mut records: Vec<u8>) -> io::Result<()> {
         let at = self.used;
         self.used += len64(&records);
         if self.used >= self.allocated && records.len() >= LARGE_GROUP_BYTES {
-            self.allocated = self.used;
+            records.extend([END, 0]);
+            self.allocated = self.used + 2;
             return self.file.write_all_at(&records, at);
         }
         records.push(END);
@@ -209,8 +215,9 @@ impl ActiveFile {
     }
 
     /// Frees the preallocated space, durably.
-    fn trim(&self) -> io::Result<()> {
-        self.file.set_len(self.used)?;
-        self.file.sync_all()
+    fn trim(&self, guard: &Guard) -> Result<(), StorageError> {
+        guard.update(|content| content.is_open = false)?;
+        let trimmed = self.file.set_len(self.used).and_then(|()| self.file.sync_all());
+        trimmed.map_err(|e| StorageError::io("truncate", &self.path, e))
     }
 }

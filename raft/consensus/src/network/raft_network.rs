@@ -32,7 +32,9 @@ use super::directory::Directory;
 use super::links::{Lane, Links, never_sent};
 use super::promises::Promises;
 use crate::convert::{self, Malformed};
+use crate::log_damage::evidence;
 use crate::options::Timing;
+use crate::published::Published;
 use crate::snapshot::SnapshotData;
 use crate::types::{Member, RaftSnapshot, RaftVote, TypeConfig};
 
@@ -44,6 +46,7 @@ pub struct NetworkFactory {
     pub links: Arc<Links>,
     pub directory: Arc<Directory>,
     pub acked: Arc<AckedLogs>,
+    pub published: Arc<Published>,
     pub promises: Arc<Promises>,
     pub urgent_commits: UrgentCommits,
 }
@@ -60,6 +63,7 @@ impl NetworkFactory {
             links: Arc::clone(&self.links),
             directory: Arc::clone(&self.directory),
             acked: Arc::clone(&self.acked),
+            published: Arc::clone(&self.published),
             promises: Arc::clone(&self.promises),
             urgent_commits: self.urgent_commits.clone(),
         }
@@ -93,6 +97,7 @@ pub struct RaftPeer {
     links: Arc<Links>,
     directory: Arc<Directory>,
     acked: Arc<AckedLogs>,
+    published: Arc<Published>,
     promises: Arc<Promises>,
     urgent_commits: UrgentCommits,
 }
@@ -139,8 +144,8 @@ impl RaftPeer {
     /// Records what the peer acknowledges, and detects a peer that lacks entries it acknowledged.
     ///
     /// A peer that reports a truncated log does not vote until it has caught up, so this leader resends the missing
-    /// entries. A peer that is unaware of its loss might vote for a node that also lacks them, so its responses are
-    /// ignored.
+    /// entries. An older version does not learn of its loss from the request, and might vote for a node that also lacks
+    /// them, so its responses are ignored.
     /// INVARIANT: P6
     fn check_append_answer(
         &self,
@@ -196,6 +201,8 @@ impl RaftPeer {
             vote: Some(convert::vote_to_wire(&rpc.vote)),
             last: rpc.last_log_id.as_ref().map(convert::log_id_to_wire),
             leadership_transfer: rpc.leadership_transfer,
+            posted: evidence::posted(&self.published.state(), NodeId(self.to)),
+            survey: false,
         }
     }
 }
@@ -254,6 +261,7 @@ impl RaftNetworkV2<TypeConfig> for RaftPeer {
         } else {
             option.hard_ttl().max(self.append_deadline)
         };
+        let previous = rpc.prev_log_id.as_ref().map(|id| id.index);
         let request = peer::AppendEntriesRequest {
             from: self.from,
             to: self.to,
@@ -261,8 +269,9 @@ impl RaftNetworkV2<TypeConfig> for RaftPeer {
             previous: rpc.prev_log_id.as_ref().map(convert::log_id_to_wire),
             entries: rpc.entries.iter().map(convert::entry_to_wire).collect(),
             leader_commit: rpc.leader_commit.as_ref().map(convert::log_id_to_wire),
+            previous_acknowledged: previous
+                .is_some_and(|index| self.acked.has_acked(self.to, &rpc.vote, index)),
         };
-        let previous = rpc.prev_log_id.as_ref().map(|id| id.index);
         let last = rpc.entries.last().map(|entry| entry.log_id.index).or(previous);
         let (target, links, lane) = (self.target(), &self.links, self.lane);
         let send = self.appends.send(&target, || links.client(&target, lane), request);

@@ -36,6 +36,8 @@ pub fn server(handle: Handle, handlers: Handlers) -> PeerServer<PeerService> {
         raft: RaftCalls {
             raft: handle.raft().clone(),
             gate: handle.gate(),
+            handle: handle.clone(),
+            agreed: Default::default(),
             leader_contact: handle.leader_contact(),
             promise_ms: handle.timing().election_ms_max,
             trail: handle.trail(),
@@ -241,6 +243,17 @@ impl Peer for PeerService {
         Ok(Response::new(peer::VouchResponse { member }))
     }
 
+    async fn announce(
+        &self,
+        request: Request<peer::AnnounceRequest>,
+    ) -> Result<Response<peer::AnnounceResponse>, Status> {
+        if request.get_ref().to != 0 {
+            self.authorizer.check_receiver(request.get_ref().to)?;
+        }
+        let request = self.check_member(request, |r| r.from).await?;
+        crate::discovery::answer(&self.handle, request).map(Response::new)
+    }
+
     type FetchSnapshotStream = BoxStream<'static, Result<peer::SnapshotPart, Status>>;
 
     async fn fetch_snapshot(
@@ -280,6 +293,24 @@ impl Peer for PeerService {
         Ok(Response::new(crate::compare_states::answer(&self.handle)))
     }
 
+    async fn read_chain_hash(
+        &self,
+        request: Request<peer::ReadChainHashRequest>,
+    ) -> Result<Response<peer::ReadChainHashResponse>, Status> {
+        let request = self.check_member(request, |r| r.from).await?;
+        let hash = crate::log_damage::overwritten::answer_hash(&self.handle, request).await?;
+        Ok(Response::new(peer::ReadChainHashResponse { hash }))
+    }
+
+    async fn report_overwritten(
+        &self,
+        request: Request<peer::ReportOverwrittenRequest>,
+    ) -> Result<Response<peer::Accepted>, Status> {
+        let request = self.check_member(request, |r| r.from).await?;
+        self.handle.record_overwritten_member(NodeId(request.from));
+        Ok(Response::new(peer::Accepted {}))
+    }
+
     async fn status(
         &self,
         request: Request<peer::StatusRequest>,
@@ -287,7 +318,8 @@ impl Peer for PeerService {
         let request = self.check_member(request, |r| r.from).await?;
         let digest = request.with_digest.then(|| self.handle.state_digest());
         let vitals = self.handlers.vitals.as_ref().map(|source| source.vitals()).unwrap_or_default();
-        Ok(Response::new(self.handle.status().to_wire(&vitals, digest)))
+        let disk_is_slow = self.handle.stall_detector().is_slow();
+        Ok(Response::new(self.handle.status().to_wire(&vitals, digest, disk_is_slow)))
     }
 
     async fn read_metrics(

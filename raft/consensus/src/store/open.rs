@@ -5,7 +5,7 @@
 //! from another member's snapshot.
 
 use only1mcp_storage::{
-    Engine, FileKind, LogPosition, LogState, RaftLog, SegmentEntry, Segments, StorageError,
+    Engine, FileKind, LogDamage, LogPosition, LogState, RaftLog, SegmentEntry, Segments, StorageError,
 };
 use tokio::time::Instant;
 
@@ -63,9 +63,9 @@ pub fn open(stores: &Stores, election_ms_max: u64, now: Instant) -> Result<Opene
     let last = log.last.max(log.purged);
     let behind_purge =
         loaded.meta.last_log_id.as_ref().map(|id| id.index) < log.purged.map(|purged| purged.index);
-    let cut = stores.log.truncated_at_open();
-    if let Some(cut) = &cut {
-        tracing::warn!(cut, "opening the log removed a torn tail");
+    if log == LogState::default() && stores.log.damage() == Some(LogDamage::Truncated) {
+        // A node that has never voted has acknowledged nothing.
+        stores.log.set_damage(None)?;
     }
     let durable = Durable::at_open(last.map(|last| last.index));
     if let Some(id) = &loaded.meta.last_log_id {
@@ -75,7 +75,7 @@ pub fn open(stores: &Stores, election_ms_max: u64, now: Instant) -> Result<Opene
     Ok(Opened {
         loaded,
         durable,
-        gate: VoteGate::at_start(log.vote.is_some(), cut.is_some(), election_ms_max, now),
+        gate: VoteGate::at_start(&stores.log, election_ms_max, now)?,
         needs_snapshot: log.purged.filter(|_| discarded || behind_purge).map(|purged| purged.index),
     })
 }
@@ -128,6 +128,7 @@ fn trusted_rows(stores: &Stores, log: &LogState) -> Result<Result<Loaded, String
     }
     let last = log.last.max(log.purged);
     if last.is_none_or(|last| last.index < applied.index) {
+        record_rollback(&*stores.log)?;
         return Ok(Err(format!(
             "they are at {}, ahead of the log's {:?}",
             applied.index,
@@ -139,9 +140,19 @@ fn trusted_rows(stores: &Stores, log: &LogState) -> Result<Result<Loaded, String
     }
     let records = stores.log.read(applied.index, applied.index.saturating_add(1))?;
     if records.first().is_none_or(|record| record.position != applied) {
+        record_rollback(&*stores.log)?;
         return Ok(Err(format!("their position {applied:?} is not in the log")));
     }
     Ok(Ok(loaded))
+}
+
+/// Records that the log lacks an entry that was applied from it, before the rows that show it are discarded.
+fn record_rollback(log: &dyn RaftLog) -> Result<(), StorageError> {
+    #[cfg(feature = "mutants")]
+    if crate::mutants::ignores_rollback() {
+        return Ok(());
+    }
+    log.set_damage(log.damage().or(Some(LogDamage::RolledBack)))
 }
 
 /// Replaces all rows with those of a verified snapshot, durably. Returns the entries of its segments. A file that is in

@@ -140,31 +140,3 @@ async fn a_follower_with_a_cut_log_is_sent_it_again() {
         assert_eq!((status.fatal, status.role, status.term), (None, Role::Leader, term));
     }
 }
-
-/// A node that does not know what it lost might vote for another that lacks it too.
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_follower_that_lost_entries_unnoticed_is_ignored() {
-    let mut world = World::new(2).await;
-    world.form().await;
-    world.join(2).await;
-    let mut acknowledged = 0;
-    for _ in 0..5 {
-        acknowledged = world.tick(1).await;
-    }
-    world.agree(&[1, 2]).await;
-    world.kill(2).await;
-    world.disks[&2].drop_log_end(3, false);
-    world.start(2).await;
-    let entry = world.entry(Command::Tick { node: NodeId(1) }, Via::Node(NodeId(1)));
-    let proposed = world.handle(1).propose(entry, Instant::now() + Duration::from_secs(8)).await;
-    assert!(matches!(proposed, Err(ProposeError::Unknown { .. } | ProposeError::NotReady)), "{proposed:?}");
-    assert_eq!(world.handle(1).status().fatal, None);
-    assert!(world.handle(2).status().last_log < acknowledged, "the leader sent it entries");
-    // After a restart the leader asks every node for its log again, and sends what is lacking.
-    world.kill(1).await;
-    world.start(1).await;
-    assert_eq!(world.wait_leader(&[1, 2]).await, 1, "node 2 lacks committed entries and cannot win");
-    world.tick(1).await;
-    let state = world.agree(&[1, 2]).await;
-    assert!(state.last_applied > acknowledged);
-}

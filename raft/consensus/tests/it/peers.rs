@@ -33,8 +33,7 @@ pub fn vote_request(from: u64, to: u64) -> peer::VoteRequest {
         from,
         to,
         vote: Some(only1mcp_proto::log::Vote { term: 1_000, node: from, committed: false }),
-        last: None,
-        leadership_transfer: false,
+        ..Default::default()
     }
 }
 
