@@ -10,6 +10,7 @@ use only1mcp_domain::ids::Digest;
 
 use crate::error::StorageError;
 use crate::files::sync_directory;
+use crate::pending_writes::StoreKind;
 use crate::segments::{SegmentCopy, Segments, missing_segment, wrong_offset};
 
 const PART: &str = ".part";
@@ -92,6 +93,7 @@ impl Segments for FileSegments {
     }
 
     fn append(&self, address: &Digest, offset: u64, bytes: &[u8]) -> Result<(), StorageError> {
+        let _pending = StoreKind::Segments.begin_write();
         let path = self.path(address, SegmentCopy::Part);
         let failed = |e| StorageError::io("write", &path, e);
         let file = OpenOptions::new()
@@ -109,6 +111,7 @@ impl Segments for FileSegments {
     }
 
     fn finish(&self, address: &Digest) -> Result<(), StorageError> {
+        let _pending = StoreKind::Segments.begin_write();
         let (part, whole) = (self.path(address, SegmentCopy::Part), self.path(address, SegmentCopy::Whole));
         File::open(&part).and_then(|f| f.sync_all()).map_err(|e| StorageError::io("fsync", &part, e))?;
         std::fs::rename(&part, &whole).map_err(|e| StorageError::io("rename", &part, e))?;
@@ -116,6 +119,7 @@ impl Segments for FileSegments {
     }
 
     fn remove(&self, address: &Digest, copy: SegmentCopy) -> Result<(), StorageError> {
+        let _pending = StoreKind::Segments.begin_write();
         let path = self.path(address, copy);
         if none_if_missing(std::fs::remove_file(&path), "remove", &path)?.is_some() {
             sync_directory(&self.directory)?;

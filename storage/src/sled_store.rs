@@ -25,6 +25,7 @@ use crate::encryption::RowGuard;
 use crate::engine::Row;
 use crate::error::StorageError;
 use crate::files::sync_directory;
+use crate::pending_writes::StoreKind;
 use crate::sled_rows::{TALLY_KEY, Tally, open_value, rows_end, stored_key};
 
 /// This is persisted in sled's configuration file, and cannot be changed for existing data.
@@ -158,6 +159,7 @@ impl Store {
     }
 
     pub fn apply(&self, batch: sled::Batch) -> Result<(), StorageError> {
+        let _pending = StoreKind::Rows.begin_write();
         self.call("write", || self.db.apply_batch(batch).inspect(|()| collect_garbage()))
     }
 
@@ -188,6 +190,7 @@ impl Store {
     /// Makes everything written durable, up to the batch that wrote `tally`.
     // INVARIANT: P6
     pub fn sync(&self, tally: Tally) -> Result<(), StorageError> {
+        let _pending = StoreKind::Rows.begin_write();
         self.call("flush", || self.db.flush().inspect(|_| collect_garbage()))?;
         self.file.sync_data().map_err(|e| StorageError::io("fdatasync", self.directory.join("db"), e))?;
         // The mark is written after the rows, never before. It lies within one sector, so it is written whole or not at
@@ -200,6 +203,7 @@ impl Store {
 
     /// Makes the names of this database's files durable, and sled's configuration file, which sled never syncs.
     fn sync_names(&self) -> Result<(), StorageError> {
+        let _pending = StoreKind::Rows.begin_write();
         let path = self.directory.join("conf");
         File::open(&path).and_then(|f| f.sync_all()).map_err(|e| StorageError::io("fsync", &path, e))?;
         sync_directory(&self.directory)

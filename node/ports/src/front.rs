@@ -20,7 +20,7 @@ use crate::threads::{Threads, run_on};
 pub type DeferredRoutes = Arc<OnceLock<(Gateway, Router)>>;
 
 /// The HTTP port. Health is served from the start, and until `later` is there, `why_not` says what the node waits for. MCP
-/// is answered in place, the rest in the background.
+/// and readiness are answered in place, the rest in the background.
 pub fn http_port(
     health: Router,
     why_not: impl Fn() -> String + Clone + Send + Sync + 'static,
@@ -46,6 +46,8 @@ pub fn http_port(
         Some((gateway, _)) if Gateway::answers(request.uri().path()) => {
             gateway.answer(request, from.remote.ip())
         }
+        // Background threads may be waiting for a stalled disk, which readiness has to report.
+        _ if matches!(request.uri().path(), "/health" | "/health/ready") => routes.answer(request, from),
         _ => {
             request.extensions_mut().insert(ConnectInfo(from.remote));
             Box::pin(run_on(threads.background.clone(), routes.answer(request, from)))

@@ -254,7 +254,9 @@ impl Handle {
                 // heartbeats until another leader is elected.
                 if !self.would_accept_leadership(*to, deadline).await {
                     let last_attempt = Instant::now() + RETRY_PAUSE >= deadline;
-                    let detail = format!("node {to} does not answer, or has restarted and may not vote yet");
+                    let detail = format!(
+                        "node {to} does not answer, has a slow disk, or has restarted and may not vote yet"
+                    );
                     return last_attempt.then_some(ChangeOutcome::Refused { detail });
                 }
                 let began = Instant::now();
@@ -291,7 +293,20 @@ impl Handle {
         let Some(mut client) = self.peer(node) else { return false };
         let request = peer::StatusRequest { from: self.node().0, ..Default::default() };
         let answer = timeout_at(patience, client.status(request)).await;
-        matches!(answer, Ok(Ok(status)) if !status.get_ref().votes_withheld)
+        matches!(answer, Ok(Ok(status)) if !status.get_ref().votes_withheld && !status.get_ref().disk_is_slow)
+    }
+
+    /// Returns the voter that lags least among those that would accept the leadership.
+    pub async fn successor(&self, deadline: Instant) -> Option<NodeId> {
+        let mut others = self.status().members;
+        others.retain(|member| member.voter && member.node != self.node());
+        others.sort_by_key(|member| member.lag_entries.unwrap_or(u64::MAX));
+        for other in others {
+            if self.would_accept_leadership(other.node, deadline).await {
+                return Some(other.node);
+            }
+        }
+        None
     }
 
     /// Waits until `to` leads. A transfer takes at most one election timeout; after that it has failed, and the

@@ -1,8 +1,9 @@
 //! Names and addresses of nodes. Four sources are asked in this order: the replicated state, Raft's membership in this
 //! node's own log, the members named in the join answer, and nodes that registered members vouch for.
+//! An address that `discovery.rs` has found overrides theirs until that changes.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Arc, OnceLock, PoisonError, RwLock};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError, RwLock};
 
 use only1mcp_domain::ids::NodeId;
 use only1mcp_domain::model::NodeRole;
@@ -33,16 +34,53 @@ pub struct Directory {
     /// Members named in the join answer, and nodes that a member vouched for. Used only until the state itself has the
     /// node.
     seeds: RwLock<BTreeMap<NodeId, Seed>>,
+    discovered: Mutex<Discovered>,
+}
+
+/// The state of `discovery.rs`.
+#[derive(Default)]
+pub struct Discovered {
+    /// Addresses that members have announced, and that are not verified yet.
+    pub hints: BTreeMap<NodeId, String>,
+    moves: BTreeMap<NodeId, Move>,
+}
+
+struct Move {
+    recorded: String,
+    actual: String,
 }
 
 impl Directory {
     pub fn new(published: Arc<Published>, seeds: Vec<Seed>) -> Self {
         let seeds = seeds.into_iter().map(|seed| (seed.node, seed)).collect();
-        Self { published, metrics: OnceLock::new(), seeds: RwLock::new(seeds) }
+        Self { published, metrics: OnceLock::new(), seeds: RwLock::new(seeds), discovered: Mutex::default() }
+    }
+
+    pub fn discovered(&self) -> MutexGuard<'_, Discovered> {
+        self.discovered.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Uses the address `actual` for `node`, until its recorded address changes.
+    pub fn relocate(&self, node: NodeId, actual: String) {
+        if let Standing::Known { peer_address: recorded, .. } = self.standing(node) {
+            self.discovered().moves.insert(node, Move { recorded, actual });
+        }
+    }
+
+    /// Drops the discovered addresses of nodes whose records have changed since.
+    pub fn forget_superseded(&self) {
+        self.discovered().moves.retain(|node, moved| {
+            matches!(self.standing(*node), Standing::Known { peer_address, .. } if peer_address == moved.recorded)
+        });
     }
 
     pub fn watch(&self, metrics: Metrics) {
         let _ = self.metrics.set(metrics);
+    }
+
+    /// Returns the last index that Raft has purged from this node's log.
+    pub fn purged(&self) -> Option<u64> {
+        self.metrics.get()?.borrow_watched().purged.map(|id| id.index)
     }
 
     fn in_membership(&self, node: NodeId) -> Option<Member> {
@@ -89,12 +127,22 @@ impl Directory {
     pub fn target(&self, node: NodeId, fallback: Option<&Member>) -> Option<PeerTarget> {
         match self.standing(node) {
             Standing::Known { name, peer_address } => {
-                Some(PeerTarget { node: Some(node), name, address: peer_address })
+                let discovered = self.discovered();
+                let moved = discovered.moves.get(&node).filter(|moved| moved.recorded == peer_address);
+                let address = moved.map_or(peer_address, |moved| moved.actual.clone());
+                Some(PeerTarget { node: Some(node), name, address })
             }
             Standing::Removed | Standing::Unknown => fallback.map(|member| PeerTarget {
                 node: Some(node),
                 name: member.name.clone(),
-                address: member.peer_address.clone(),
+                // Raft's membership keeps the address with which the node joined.
+                address: self
+                    .published
+                    .state()
+                    .nodes
+                    .get(&node)
+                    .map_or(&member.peer_address, |record| &record.value.peer_address)
+                    .clone(),
             }),
         }
     }

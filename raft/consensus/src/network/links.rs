@@ -92,6 +92,11 @@ impl Links {
             .max_encoding_message_size(limits::PEER_MESSAGE_BYTES_MAX)
     }
 
+    /// Returns a client with a connection of its own, which leaves those to the node's known address open.
+    pub fn temporary_client(&self, target: PeerTarget) -> PeerClient<Channel> {
+        PeerClient::new(self.channel(target, Lane::Calls))
+    }
+
     /// Records whether a call passed its deadline. After `OVERDUE_MAX` such calls in a row the connection is closed:
     /// after a partition its stream may be stuck permanently, while a new one would work.
     pub fn report(&self, target: &PeerTarget, lane: Lane, overdue: bool) {

@@ -187,6 +187,10 @@ impl RaftLogReader<TypeConfig> for LogStore {
         let mut bytes: usize = 0;
         loop {
             let step = self.read(from, end, ENTRIES_PER_READ).await?;
+            // Entries after purged ones would leave a gap in the follower's log.
+            if step.first().is_some_and(|first| first.index() != from) {
+                return Ok(taken);
+            }
             let Some(last) = step.last() else { return Ok(taken) };
             from = last.index().saturating_add(1);
             for entry in step {

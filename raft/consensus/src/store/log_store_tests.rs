@@ -8,7 +8,7 @@ use futures_util::FutureExt as _;
 use only1mcp_storage::{Fault, LogPosition, MemDisk, MemOptions};
 use openraft::EntryPayload;
 use openraft::entry::RaftEntry as _;
-use openraft::storage::{IOFlushed, RaftLogStorage as _};
+use openraft::storage::{IOFlushed, RaftLogReader as _, RaftLogStorage as _};
 use openraft::type_config::TypeConfigExt as _;
 
 use super::durable::Durable;
@@ -136,4 +136,13 @@ async fn watcher_runs_only_after_a_sole_member_has_synced_its_entry() {
         fixture.disk.pump();
         assert_eq!(has_run(), runs);
     }
+}
+
+#[tokio::test]
+async fn entries_for_replication_never_skip_purged_ones() {
+    let mut log = Fixture::with_members(membership(NODE, &[2])).await.log;
+    log.append((1..=5).map(blank), IOFlushed::noop()).await.unwrap();
+    log.purge(log_id(2)).await.unwrap();
+    assert!(log.limited_get_log_entries(2, 6).await.unwrap().is_empty());
+    assert_eq!(log.limited_get_log_entries(3, 6).await.unwrap().len(), 3);
 }
