@@ -48,6 +48,7 @@ pub enum Job {
     /// Makes calls of the tight tenant, and at the end spends the rest of its budget.
     Spend,
     Administrate,
+    CreateExpiringKey,
     /// On a node that lags behind: calls as guests whose rights were revoked, and calls and reads as a permitted
     /// caller.
     Intrude,
@@ -272,6 +273,12 @@ impl Client {
             self.shared.violated("the harness", "the limits could not be lifted");
         }
         locked(&self.shared.oracle).administrator_is_done = true;
+    }
+
+    pub async fn create_expiring_key(mut self) {
+        if let Ok(key) = fixtures::expiring_key() {
+            self.write(Command::Record(RecordCommand::CreateApiKey(key)), |_| {}).await;
+        }
     }
 
     /// Changes one limit, down or up.

@@ -1,5 +1,7 @@
 //! The random faults of a world and their timing, such as crashes that lose unsynced data, and links that drop or delay
 //! messages.
+//!
+//! The manual lists every restriction on them, in internals/testing.md under "Limits of the simulation".
 
 use std::collections::BTreeMap;
 
@@ -47,6 +49,10 @@ pub enum Fault {
     Heal(u64, u64),
     /// The wall clock is wrong by this much; 0 corrects it. Units: milliseconds.
     Clock(u64, i64),
+    /// The wall clocks of a majority are wrong by this much. Units: milliseconds.
+    Clocks(Vec<u64>, i64),
+    /// The disk stops syncing while the process runs (`true`), or recovers.
+    Stall(u64, bool),
     /// The process and its disk pause for this long, after checking the next call and before sending it. Units:
     /// milliseconds.
     Pause(u64, u64),
@@ -81,6 +87,8 @@ impl Fault {
             Fault::Lossy(..) => "lossy link",
             Fault::Clock(_, jump_ms) if jump_ms.unsigned_abs() >= YEAR_MS => "clock a year off",
             Fault::Clock(_, jump_ms) if *jump_ms != 0 => "clock jump",
+            Fault::Clocks(..) => "clock jump on a majority",
+            Fault::Stall(_, true) => "stalled disk",
             Fault::Pause(..) => "pause",
             Fault::OldJournal(_) => "old journal put back",
             Fault::OldDirectory(_) => "old directory restored",
@@ -91,12 +99,14 @@ impl Fault {
             Fault::RotForGood(_, part) => part.rot(),
             Fault::Lied(..) => "lying disk",
             Fault::Lost(_) => "lost for good",
-            Fault::Restart(_) | Fault::Heal(..) | Fault::Clock(..) => return None,
+            Fault::Restart(_) | Fault::Heal(..) | Fault::Clock(..) | Fault::Stall(_, false) => return None,
         })
     }
 }
 
 const YEAR_MS: u64 = 365 * 24 * 3_600_000;
+/// The share of the faults in a severe world that other worlds do not have.
+const SEVERE_PERCENT: u64 = 30;
 
 /// A pair of nodes, the lower id first.
 type Link = (u64, u64);
@@ -113,12 +123,16 @@ pub struct Faults {
     broken: BTreeMap<Link, u64>,
     /// When one node is cut off, so that a period may end meanwhile.
     isolate_at_ms: Option<u64>,
-    /// The node whose clock is wrong, and until when. Only one at a time, because log time follows the majority of
-    /// clocks.
-    wrong_clock: Option<(u64, u64)>,
+    /// Nodes with a wrong clock, and when it is corrected.
+    wrong_clocks: BTreeMap<u64, u64>,
+    /// Nodes with a stalled disk, and when it recovers.
+    stalled: BTreeMap<u64, u64>,
+    is_severe: bool,
+    /// Whether several clocks may be wrong at once. Below feature level 27 that needs an operator's repair.
+    may_skew_many: bool,
     /// The highest number that may be drawn for the next fault.
     draw_max: u64,
-    /// Whether one node's rows and segments may be damaged. The others are needed to rebuild them.
+    /// Whether one node's log, rows and segments may be damaged. The others are needed to rebuild them.
     may_rot: bool,
     /// The node whose data is damaged.
     rotten: Option<u64>,
@@ -135,7 +149,10 @@ impl Faults {
             down: BTreeMap::new(),
             broken: BTreeMap::new(),
             isolate_at_ms: shape.cut_off_at_ms,
-            wrong_clock: None,
+            wrong_clocks: BTreeMap::new(),
+            stalled: BTreeMap::new(),
+            is_severe: shape.is_severe,
+            may_skew_many: shape.is_severe && !shape.upgrades,
             may_rot,
             draw_max: if shape.rots { 190 } else { 179 },
             rotten: None,
@@ -151,7 +168,11 @@ impl Faults {
         }
         if now_ms >= self.next_ms {
             self.next_ms = now_ms.saturating_add(self.rng.between(150, 1_400));
-            self.draw_fault(now_ms, &mut due);
+            if self.is_severe && self.rng.percent(SEVERE_PERCENT) {
+                self.draw_severe_fault(now_ms, &mut due);
+            } else {
+                self.draw_fault(now_ms, &mut due);
+            }
         }
         due
     }
@@ -185,7 +206,8 @@ impl Faults {
         self.rng.pick(&self.members).copied().unwrap_or(1)
     }
 
-    fn rotten_node(&mut self) -> u64 {
+    /// Returns the one node whose data may be damaged.
+    pub fn rotten_node(&mut self) -> u64 {
         let drawn = self.draw_node();
         *self.rotten.get_or_insert(drawn)
     }
@@ -200,9 +222,12 @@ impl Faults {
         let healed: Vec<Link> =
             self.broken.iter().filter(|(_, at)| **at <= now_ms).map(|(link, _)| *link).collect();
         let mut done = Vec::new();
-        if let Some((node, _)) = self.wrong_clock.take_if(|(_, until)| *until <= now_ms) {
-            done.push(Fault::Clock(node, 0));
-        }
+        done.extend(
+            self.wrong_clocks.extract_if(.., |_, at| *at <= now_ms).map(|(node, _)| Fault::Clock(node, 0)),
+        );
+        done.extend(
+            self.stalled.extract_if(.., |_, at| *at <= now_ms).map(|(node, _)| Fault::Stall(node, false)),
+        );
         for node in up {
             self.down.remove(&node);
             done.push(Fault::Restart(node));
@@ -251,7 +276,7 @@ impl Faults {
                 let (node, after, full) = (self.draw_node(), self.rng.between(0, 30), self.rng.percent(50));
                 self.crash(node, now_ms, |node| Fault::DiskFails(node, after, full), due);
             }
-            175..=179 if self.may_rot && !self.rows_rotted => {
+            175..=179 if self.may_rot && (self.is_severe || !self.rows_rotted) => {
                 let node = self.rotten_node();
                 if !self.down.contains_key(&node) {
                     self.rows_rotted = true;
@@ -260,6 +285,41 @@ impl Faults {
             }
             180..=190 if self.may_rot => due.push(Fault::RotSegment(self.rotten_node())),
             _ => self.break_some_link(now_ms, due, Fault::Hold),
+        }
+    }
+
+    fn draw_severe_fault(&mut self, now_ms: u64, due: &mut Vec<Fault>) {
+        match self.rng.between(0, 9) {
+            0..=3 if self.may_skew_many => self.skew_majority(now_ms, due),
+            4..=7 if self.may_rot => {
+                let (node, records) = (self.rotten_node(), self.rng.between(1, 40));
+                let records = usize::try_from(records).unwrap_or(1);
+                self.crash(node, now_ms, |node| Fault::Lied(node, records, true), due);
+            }
+            _ => {
+                let node = self.draw_node();
+                self.stalled.insert(node, now_ms.saturating_add(self.rng.between(500, 9_000)));
+                due.push(Fault::Stall(node, true));
+            }
+        }
+    }
+
+    /// Makes most clocks, or all, jump together. A node that restarts meanwhile cannot notice the jump.
+    fn skew_majority(&mut self, now_ms: u64, due: &mut Vec<Fault>) {
+        let mut nodes = self.members.clone();
+        self.rng.shuffle(&mut nodes);
+        if self.rng.percent(70) {
+            nodes.truncate(nodes.len() / 2 + 1);
+        }
+        let far_max = self.rng.pick(&[90_000, 24 * 3_600_000, 10 * YEAR_MS]).copied().unwrap_or(YEAR_MS);
+        let far = i64::try_from(self.rng.between(300, far_max)).unwrap_or(300);
+        due.push(Fault::Clocks(nodes.clone(), if self.rng.percent(75) { far } else { far.saturating_neg() }));
+        let restarts = self.rng.percent(50);
+        for node in nodes {
+            self.wrong_clocks.insert(node, now_ms.saturating_add(self.rng.between(2_000, 9_000)));
+            if restarts {
+                self.crash(node, now_ms, Fault::Crash, due);
+            }
         }
     }
 
@@ -298,14 +358,14 @@ impl Faults {
     }
 
     fn skew_clock(&mut self, now_ms: u64, due: &mut Vec<Fault>) {
-        if self.wrong_clock.is_some() {
+        if !self.may_skew_many && !self.wrong_clocks.is_empty() {
             return;
         }
         let node = self.draw_node();
         let far = if self.rng.percent(15) { YEAR_MS } else { self.rng.between(300, 90_000) };
         let far = i64::try_from(far).unwrap_or(300);
         let jump_ms = if self.rng.percent(50) { far } else { far.saturating_neg() };
-        self.wrong_clock = Some((node, now_ms.saturating_add(self.rng.between(500, 6_000))));
+        self.wrong_clocks.insert(node, now_ms.saturating_add(self.rng.between(500, 6_000)));
         due.push(Fault::Clock(node, jump_ms));
     }
 
@@ -317,7 +377,8 @@ impl Faults {
     }
 
     fn break_link(&mut self, link: Link, now_ms: u64, fault: Fault, due: &mut Vec<Fault>) {
-        if self.broken.contains_key(&link) {
+        // The simulated network can add latency to any other fault, but combines no others.
+        if self.broken.contains_key(&link) && !(self.is_severe && matches!(fault, Fault::Slow(..))) {
             return;
         }
         let until = now_ms.saturating_add(self.rng.between(100, 5_000));

@@ -115,6 +115,12 @@ pub fn key(tenant: &TenantId, owner: &str) -> Result<ApiKey, IdError> {
     })
 }
 
+/// Returns a key that expires after 30 days.
+pub fn expiring_key() -> Result<ApiKey, IdError> {
+    let expires_at = Some(AT.plus_ms(30 * 24 * 3_600_000));
+    Ok(ApiKey { id: ApiKeyId::new("expiring")?, expires_at, ..key(&TenantId::new("acme")?, "c0")? })
+}
+
 pub fn grant(tenant: &TenantId, id: &str, principal: &str) -> Result<Grant, IdError> {
     Ok(Grant {
         tenant: tenant.clone(),

@@ -132,6 +132,10 @@ pub struct Oracle {
     pub leaving_learner: Option<u64>,
     pub removed_learner: Option<u64>,
     pub faults_over: bool,
+    /// The node whose committed entries are overwritten on purpose. Its state is not compared with the others'.
+    pub overwritten_node: Option<u64>,
+    /// The joins that were rejected. Each needs a new token.
+    pub rejected_joins: u64,
     /// How often the callers of the tight tenant were asked to spend the rest.
     pub spending: u64,
     /// The node that is cut off meanwhile. Callers use the others.

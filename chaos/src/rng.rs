@@ -43,6 +43,10 @@ impl Rng {
         from.get(usize::try_from(self.between(0, last)).unwrap_or(0))
     }
 
+    pub fn shuffle<T>(&mut self, items: &mut [T]) {
+        items.sort_by_cached_key(|_| self.next_u64());
+    }
+
     pub fn fill(&mut self, bytes: &mut [u8]) {
         for chunk in bytes.chunks_mut(8) {
             let random = self.next_u64().to_be_bytes();

@@ -16,7 +16,8 @@ use only1mcp_chaos::{Mutant, Options, Scenario};
 const USAGE: &str = "usage: fuzz --seeds N [--from SEED] [--minutes M] [--jobs J] | --reproduce SEED
        | --mutants SEEDS [--only NAME,NAME]
        [--result FILE]
-       [--scenario storm|vote-gate|lease-drift|lease-sleep|regions|staleness|cut-off|rot|alone|migration|flow|failover]
+       [--scenario storm|vote-gate|lease-drift|lease-sleep|regions|staleness|cut-off|rot|alone|migration|flow|failover
+                   |clock-jump|cut-log|old-disk|overwritten|disk-stall]
        [--mutant NAME]";
 /// The number of lines shown of a failed world's trace. `--reproduce` shows all.
 const SHOWN_LINES: usize = 40;

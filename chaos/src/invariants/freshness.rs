@@ -14,8 +14,6 @@ const SLACK_MS: u64 = 10;
 pub struct Committed {
     /// Times and indexes, both growing.
     seen: Vec<(u64, u64)>,
-    /// Whether a node lost data that it had reported as stored. Committed entries may be lost then.
-    lost: bool,
 }
 
 impl Committed {
@@ -31,11 +29,6 @@ impl Committed {
         self.seen.get(before).map(|(ms, _)| *ms)
     }
 
-    /// Records that an older copy of a node's directory was restored, or that its disk lied.
-    pub fn restored(&mut self) {
-        self.lost = true;
-    }
-
     /// Checks a node that treated state up to `applied` as at most `bound_ms` old, at `at_ms` or later.
     pub fn check(&self, at_ms: u64, bound_ms: u64, applied: u64) -> Result<(), String> {
         let Some(by_ms) = at_ms.checked_sub(bound_ms.saturating_add(SLACK_MS)) else { return Ok(()) };
@@ -43,7 +36,7 @@ impl Committed {
         let Some((ms, index)) = seen_count.checked_sub(1).and_then(|last| self.seen.get(last)) else {
             return Ok(());
         };
-        if self.lost || applied >= *index {
+        if applied >= *index {
             return Ok(());
         }
         let age_ms = at_ms.saturating_sub(*ms);
@@ -93,12 +86,5 @@ mod tests {
         assert_eq!(committed.check(999, 0, 0), Ok(()));
         assert_eq!(committed.check(5, BOUND_MS, 0), Ok(()));
         assert_eq!(Committed::default().check(9_000, BOUND_MS, 0), Ok(()));
-    }
-
-    #[test]
-    fn after_a_disk_lied_nothing_is_judged() {
-        let mut committed = history();
-        committed.restored();
-        assert_eq!(committed.check(9_000, BOUND_MS, 0), Ok(()));
     }
 }

@@ -1,11 +1,11 @@
-//! Log time never goes back, and only advances to a time that the clocks of most voters have reached. So a single clock
-//! that is wrong, even by a year, cannot move it.
+//! Log time only advances to a time that the clocks of most voters have reached. So a single clock that is wrong, even
+//! by a year, cannot move it. It goes back only in an audited adjustment.
 //!
 //! Source: DESIGN, "The replicated state machine", log time.
 
 use std::collections::BTreeMap;
 
-use only1mcp_domain::command::Via;
+use only1mcp_domain::command::{Command, Via};
 use only1mcp_domain::ids::NodeId;
 use only1mcp_domain::model::NodeRole;
 use only1mcp_domain::time::TimestampMs;
@@ -24,10 +24,12 @@ impl LogTime {
             self.clocks.insert(node, step.entry.observed_at);
         }
         let (before, now) = (step.before.log_time, step.after.log_time);
-        if now < before {
+        let is_adjusted =
+            matches!(step.entry.command, Command::AdjustClock(_)) && !step.applied.audit.is_empty();
+        if now < before && !is_adjusted {
             return Err(format!("log time went back from {} to {}", before.0, now.0));
         }
-        if now == before || step.before.cluster.is_none() {
+        if now <= before || step.before.cluster.is_none() {
             return Ok(());
         }
         let nodes = || step.after.nodes.iter().filter(|(_, record)| record.value.role == NodeRole::Voter);
@@ -59,7 +61,7 @@ mod tests {
 
     fn state(log_time: u64) -> State {
         let mut state = State { log_time: TimestampMs(log_time), ..State::default() };
-        let only1mcp_domain::command::Command::FormCluster(form) = fixtures::form(ClusterSettings {
+        let Command::FormCluster(form) = fixtures::form(ClusterSettings {
             feature_level: FEATURE_LEVEL_MAX,
             ..ClusterSettings::new("sim")
         })

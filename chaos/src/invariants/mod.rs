@@ -14,6 +14,7 @@ pub mod escrow;
 mod exposure;
 mod fencing;
 pub mod freshness;
+pub mod horizon;
 mod lending;
 pub mod linearizable;
 pub mod log_matching;
@@ -64,7 +65,6 @@ impl Watch {
         self.acknowledged.restored(node);
         self.members.restored(node);
         self.monotonic.restored(node);
-        self.committed.restored();
     }
 }
 

@@ -73,6 +73,12 @@ pub fn check_entries(entries: &[(u64, Entry)], cut_off_at: impl Fn(u64) -> BTree
             }
         }
     });
+    for record in &mut produced {
+        record.log_time = state.clock.rewinds.corrected(record.audit_index, record.log_time);
+    }
+    if !state.clock.rewinds.is_empty() {
+        coincidences.insert("log time returned", 1);
+    }
     ReplayResult { state, broken, usage, cost_records: produced, coincidences }
 }
 

@@ -228,13 +228,22 @@ impl ClientPort {
 
     async fn admit(&self, node: NodeId) -> Option<Answer> {
         let [token, register] = fixtures::admit_node(node).ok()?;
-        let answer = self.propose(fixtures::write(operation(2, node), token).ok()?).await;
+        let rejected = locked(&self.host.shared.oracle).rejected_joins;
+        let id = |step| (u128::from_be_bytes(operation(step, node)) ^ u128::from(rejected)).to_be_bytes();
+        let answer = self.propose(fixtures::write(id(2), token).ok()?).await;
         // A token from an earlier attempt is rejected, which does no harm: nobody here needs its secret.
         if !matches!(answer, Answer::Done | Answer::Rejected) {
             return Some(answer);
         }
-        let answer = self.propose(fixtures::local(operation(3, node), register).ok()?).await;
-        if answer != Answer::Done {
+        let answer = self.propose(fixtures::local(id(3), register).ok()?).await;
+        let state = self.handle.state();
+        // A token does not survive a jump of log time.
+        if answer == Answer::Rejected && self.host.shared.shape.is_severe {
+            if !state.is_member(node) {
+                locked(&self.host.shared.oracle).rejected_joins = rejected.saturating_add(1);
+                return Some(Answer::Unknown);
+            }
+        } else if answer != Answer::Done {
             return Some(answer);
         }
         let added = self.handle.add_learner(node, Instant::now() + WRITE_WITHIN).await;

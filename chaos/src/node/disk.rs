@@ -6,18 +6,28 @@ use std::sync::{Arc, Mutex};
 use bytes::Bytes;
 use only1mcp_domain::ids::NodeId;
 use only1mcp_storage::{
-    EncryptedJournal, EncryptedLog, Flushed, Journal, JournalPosition, LogPosition, LogRecord, LogState,
-    MemJournal, MemRaftLog, RaftLog, SavedVote, StorageError,
+    EncryptedJournal, EncryptedLog, Flushed, Journal, JournalPosition, LogDamage, LogPosition, LogRecord,
+    LogState, MemJournal, MemRaftLog, PendingWrite, PendingWrites, RaftLog, SavedVote, StorageError,
+    StoreKind,
 };
 
 use crate::shared::{Shared, locked};
 use crate::world::Mutant;
+
+/// Keeps `write` pending until it is synced.
+fn tracked(write: PendingWrite, flushed: Flushed) -> Flushed {
+    Box::new(move |result| {
+        drop(write);
+        flushed(result);
+    })
+}
 
 /// A Raft log that reports its writes to the invariants.
 pub struct WatchedLog {
     pub node: NodeId,
     pub inner: EncryptedLog<MemRaftLog>,
     pub shared: Arc<Shared>,
+    pub writes: PendingWrites,
     pub mutant: Mutant,
 }
 
@@ -63,7 +73,7 @@ impl RaftLog for WatchedLog {
             locked(&self.shared.watch).log.appended(self.node, state.last.max(state.purged), &records);
         self.shared.check("log matching", result);
         locked(&self.shared.history).appended(self.node, &records);
-        let flushed = self.watched(&records, flushed);
+        let flushed = tracked(self.writes.begin(StoreKind::Log), self.watched(&records, flushed));
         if self.mutant == Mutant::LogBeforeSync {
             self.inner.append(records, Box::new(|_| {}))?;
             flushed(Ok(()));
@@ -91,6 +101,14 @@ impl RaftLog for WatchedLog {
         self.inner.purge(upto)
     }
 
+    fn damage(&self) -> Option<LogDamage> {
+        self.inner.damage()
+    }
+
+    fn set_damage(&self, damage: Option<LogDamage>) -> Result<(), StorageError> {
+        self.inner.set_damage(damage)
+    }
+
     fn truncated_at_open(&self) -> Option<String> {
         self.inner.truncated_at_open()
     }
@@ -99,6 +117,7 @@ impl RaftLog for WatchedLog {
 /// A journal that, as a mutant, acknowledges records that it has not synced or stored.
 pub struct WatchedJournal {
     pub inner: EncryptedJournal<MemJournal>,
+    pub writes: PendingWrites,
     pub mutant: Mutant,
     pub appended: AtomicU64,
     /// A record that is acknowledged but not written yet. The mutant writes it when the next one comes.
@@ -108,6 +127,7 @@ pub struct WatchedJournal {
 impl Journal for WatchedJournal {
     fn append(&self, record: Bytes, flushed: Flushed) -> Result<JournalPosition, StorageError> {
         let number = self.appended.fetch_add(1, Ordering::Relaxed);
+        let flushed = tracked(self.writes.begin(StoreKind::Journal), flushed);
         match self.mutant {
             Mutant::JournalBeforeSync => {
                 let earlier = locked(&self.late).replace(record);
@@ -126,6 +146,7 @@ impl Journal for WatchedJournal {
             | Mutant::None
             | Mutant::LogBeforeSync
             | Mutant::VoteNotSaved
+            | Mutant::StallUnnoticed
             | Mutant::Inside(_) => self.inner.append(record, flushed),
         }
     }

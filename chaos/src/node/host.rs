@@ -62,6 +62,10 @@ pub struct SimHost {
     /// Draws how long the disk takes to sync.
     pub disk_times: Mutex<Rng>,
     pub crash_points: Mutex<CrashPoints>,
+    /// Whether appends to log and journal wait for the disk, while the process runs.
+    pub is_stalled: AtomicBool,
+    /// Whether an operator is about to run `cluster accept-log-loss` here.
+    pub accepts_log_loss: AtomicBool,
 }
 
 impl SimHost {
@@ -96,6 +100,8 @@ impl SimHost {
             monotonic_skew: MonotonicSkew::default(),
             disk_times: Mutex::new(rng.fork()),
             crash_points: Mutex::default(),
+            is_stalled: AtomicBool::new(false),
+            accepts_log_loss: AtomicBool::new(false),
         }
     }
 
@@ -206,9 +212,13 @@ pub struct SkewedClock {
 
 impl SkewedClock {
     fn read_ms(&self) -> u64 {
+        self.correct_ms().saturating_add_signed(self.jump_ms.load(Ordering::Relaxed))
+    }
+
+    /// Returns what the clock would show without its jump.
+    pub fn correct_ms(&self) -> u64 {
         let passed = self.time.ms().saturating_mul(self.rate_per_mille) / 1_000;
-        let right = fixtures::BEGIN_MS.saturating_add(self.lead_ms).saturating_add(passed);
-        right.saturating_add_signed(self.jump_ms.load(Ordering::Relaxed))
+        fixtures::BEGIN_MS.saturating_add(self.lead_ms).saturating_add(passed)
     }
 
     /// Records that the host slept.

@@ -1,13 +1,14 @@
 //! Observes a node's status at short intervals, for the invariants of Raft and for the trace.
 
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use only1mcp_consensus::{Handle, Status};
 use tokio::time::Instant;
 
 use super::SimHost;
-use crate::invariants::election;
+use crate::invariants::{election, horizon};
 use crate::oracle::Life;
 use crate::shared::locked;
 
@@ -23,7 +24,14 @@ pub async fn observe(host: Arc<SimHost>, life: Life, handle: Handle) {
     let mut rounds: u32 = 0;
     // The last state with a digest, so that each state is digested once.
     let mut digested: u64 = 0;
-    loop {
+    while locked(&shared.oracle).overwritten_node != Some(host.node.0) {
+        if host.accepts_log_loss.swap(false, Ordering::Relaxed)
+            && matches!(handle.accept_log_loss().await, Ok(true))
+        {
+            shared.trace.line(&host.name, "an operator accepts the loss of entries");
+            locked(&shared.oracle).count_coincidence("log loss accepted");
+        }
+        shared.check("horizon", horizon::check(handle.state().horizon(), host.clock.correct_ms()));
         let status = handle.status();
         let (grown, elected, members) = {
             let mut watch = locked(&shared.watch);

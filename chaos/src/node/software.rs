@@ -1,6 +1,6 @@
 //! Runs a simulated node from each start to the next crash, with the same parts as `only1mcp serve`.
 
-use std::sync::atomic::AtomicU64;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
@@ -9,7 +9,7 @@ use only1mcp_domain::ids::NodeId;
 use only1mcp_enforcer::{Parts, Service, SystemZones};
 use only1mcp_storage::{
     EncryptedEngine, EncryptedJournal, EncryptedLog, Encryptor, Engine as _, Journal as _, JournalPosition,
-    MemEngine, RaftLog, StorageError, stores,
+    MemEngine, PendingWrites, RaftLog, StorageError, stores,
 };
 use turmoil::net::TcpListener;
 
@@ -26,6 +26,7 @@ use crate::faults::{Part, ROW_ROT};
 use crate::fixtures;
 use crate::oracle::Life;
 use crate::shared::locked;
+use crate::world::Mutant;
 
 /// How often a spare node checks whether it has to join.
 const LOOK: Duration = Duration::from_millis(20);
@@ -100,13 +101,16 @@ fn open_rows(host: &SimHost, encryptor: &Arc<Encryptor>) -> Result<EncryptedEngi
 async fn run_node(host: &Arc<SimHost>, life: Life) -> Result<(), String> {
     let text = |error: &dyn std::fmt::Display| error.to_string();
     let encryptor = encryption::encryptor(life).map_err(|error| text(&error))?;
+    let writes = PendingWrites::default();
     let log = WatchedLog {
+        writes: writes.clone(),
         node: host.node,
         inner: EncryptedLog::new(host.disk.log(), encryptor.clone()),
         shared: host.shared.clone(),
         mutant: host.mutant,
     };
     let journal = WatchedJournal {
+        writes: writes.clone(),
         inner: EncryptedJournal::new(host.disk.journal(), encryptor.clone()),
         mutant: host.mutant,
         appended: AtomicU64::new(0),
@@ -130,6 +134,12 @@ async fn run_node(host: &Arc<SimHost>, life: Life) -> Result<(), String> {
     let mut options = Options::new(host.node, host.name.clone(), address, host.clock.clone());
     options.seeds = seeds(host.node, host.shared.shape.founders);
     options.timing = host.timing;
+    options.clock_guard = Some(Arc::default());
+    let journal = Arc::new(JournalFile(Arc::new(journal)));
+    options.journal_end = only1mcp_enforcer::journal_end(&*journal)?;
+    if host.mutant != Mutant::StallUnnoticed {
+        options.pending_writes = writes;
+    }
     options.snapshot_every_entries = 80;
     options.keep_entries = 20;
     options.segment_events = SEGMENT_EVENTS;
@@ -168,7 +178,7 @@ async fn run_node(host: &Arc<SimHost>, life: Life) -> Result<(), String> {
 
     let parts = Parts {
         cluster: Arc::new(RepeatingPort { inner: ConsensusPort::new(handle.clone()), host: host.clone() }),
-        journal: Arc::new(JournalFile(Arc::new(journal))),
+        journal,
         clock: host.clock.clone(),
         entropy: host.entropy.clone(),
         zones: Arc::new(SystemZones),
@@ -197,7 +207,7 @@ async fn sync_disk(host: Arc<SimHost>) {
             if times.percent(1) { times.ms(20, SYNC_MS_MAX) } else { times.ms(1, 5) }
         };
         tokio::time::sleep(pause).await;
-        if !host.is_paused() {
+        if !host.is_paused() && !host.is_stalled.load(Ordering::Relaxed) {
             host.disk.pump();
         }
     }

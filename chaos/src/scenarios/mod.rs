@@ -1,7 +1,10 @@
 //! The scenarios: a storm of random faults, and one scenario for each failure that a specific safeguard prevents.
 
 mod alone;
+mod clock_jump;
 mod cut_off;
+mod damaged_voter;
+mod disk_stall;
 mod failover;
 mod flow;
 mod lease_clocks;
@@ -19,6 +22,7 @@ use std::time::Duration;
 
 use only1mcp_consensus::Timing;
 
+use self::damaged_voter::Damage;
 use crate::world::World;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
@@ -36,10 +40,15 @@ pub enum Scenario {
     Migration,
     Flow,
     Failover,
+    ClockJump,
+    CutLog,
+    OldDisk,
+    Overwritten,
+    DiskStall,
 }
 
 impl Scenario {
-    const ALL: [(Self, &'static str); 12] = [
+    const ALL: [(Self, &'static str); 17] = [
         (Self::Storm, "storm"),
         (Self::VoteGate, "vote-gate"),
         (Self::LeaseDrift, "lease-drift"),
@@ -52,6 +61,11 @@ impl Scenario {
         (Self::Migration, "migration"),
         (Self::Flow, "flow"),
         (Self::Failover, "failover"),
+        (Self::ClockJump, "clock-jump"),
+        (Self::CutLog, "cut-log"),
+        (Self::OldDisk, "old-disk"),
+        (Self::Overwritten, "overwritten"),
+        (Self::DiskStall, "disk-stall"),
     ];
 
     pub fn parse(text: &str) -> Option<Self> {
@@ -93,6 +107,11 @@ impl Scenario {
             "freshness-at-receipt" | "no-revoked-in-flight" => Self::Staleness,
             "exposure-not-rechecked" | "exposure-not-sealed" => Self::Flow,
             "published-before-sync" | "sent-before-sync" => Self::Alone,
+            "clock-jump-reported" | "horizon-follows-jump" => Self::ClockJump,
+            "cut-log-votes" | "loss-forgotten" => Self::CutLog,
+            "rollback-unnoticed" => Self::OldDisk,
+            "overwrite-unnoticed" => Self::Overwritten,
+            "stall-unnoticed" => Self::DiskStall,
             _ => Self::Storm,
         }
     }
@@ -111,6 +130,18 @@ impl Scenario {
             Self::Migration => migration::play(world),
             Self::Flow => flow::play(world),
             Self::Failover => failover::play(world),
+            Self::ClockJump => play_to_end(world, clock_jump::play),
+            Self::CutLog => play_to_end(world, |world| damaged_voter::play(world, Damage::CutLog)),
+            Self::OldDisk => play_to_end(world, |world| damaged_voter::play(world, Damage::OldDisk)),
+            Self::Overwritten => play_to_end(world, damaged_voter::undetectable),
+            Self::DiskStall => play_to_end(world, disk_stall::play),
         }
+    }
+}
+
+/// Plays a scenario that returns `None` when it ends early. Only a violation may cause that.
+fn play_to_end(world: &mut World, play: fn(&mut World) -> Option<()>) {
+    if play(world).is_none() && !world.shared.is_violated() {
+        world.shared.violated("the harness", "the scenario ended early");
     }
 }

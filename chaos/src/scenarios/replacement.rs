@@ -4,15 +4,19 @@
 //!
 //! Source: DESIGN, "Consensus": damage in vote or log retires a voter id permanently.
 
+use std::sync::atomic::Ordering;
+
 use crate::faults::{Fault, Faults, Part};
 use crate::rng::Rng;
 use crate::shared::locked;
 use crate::world::World;
 
-/// How long to wait until the others have everything that the node has. Only then is its directory restored. It
-/// contains an older vote and log, which no consensus can tolerate while another node lags too (seed 35).
+/// How long to wait until the others have everything that the node has. These rollbacks may leave no
+/// evidence, which no consensus can tolerate while another node lags too (seed 35). `damaged_voter.rs` has the others.
 const QUIET_MS: u64 = 30_000;
 const REMOVED_MS: u64 = 30_000;
+/// How long an operator waits for a replacement before accepting the loss of entries.
+const OPERATOR_WAITS_MS: u64 = 10_000;
 /// How long a starting node may take to notice damage. It reads its disk first.
 const NOTICED_MS: u64 = 100;
 /// Enough for every disk to sync, which takes 250 ms at most.
@@ -29,8 +33,8 @@ pub enum Replacement {
     Alive,
     /// The node finds a damaged part when it starts.
     Rotten(Part),
-    /// This many synced records of its log are lost. If the node notices, it stays and gets them again. If not, nodes
-    /// that know it had them ignore it, and it is replaced.
+    /// This many synced records of its log are lost. If the node notices, it stays and gets them again. If not, it is
+    /// replaced.
     Lied {
         records: usize,
         noticed: bool,
@@ -91,6 +95,12 @@ impl Replacement {
 
     /// Waits for the end of the replacement, after all faults have ended. False: an invariant was violated.
     pub fn end(self, world: &mut World, replaced_node: u64) -> bool {
+        // A voter with a torn log waits for the lost node. It lost nothing that it had synced, so every promise must hold.
+        if self != Self::Alive
+            && !world.until(OPERATOR_WAITS_MS, |world| locked(&world.shared.oracle).replaced)
+        {
+            world.hosts.iter().for_each(|host| host.accepts_log_loss.store(true, Ordering::Relaxed));
+        }
         if !world.until(REMOVED_MS, |world| locked(&world.shared.oracle).replaced) {
             if !world.shared.is_violated() {
                 world.shared.violated("liveness", "a node could not be replaced");

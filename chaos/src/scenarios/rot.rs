@@ -5,10 +5,9 @@
 //! Source: DESIGN, "Consensus": damage in vote or log retires a voter id permanently; "The promises", P6.
 
 use super::replacement::Replacement;
-use super::storm;
+use super::storm::end_faults;
 use crate::faults::{Fault, Part};
 use crate::scenarios::replacement;
-use crate::shared::locked;
 use crate::world::World;
 
 const CALLERS: u64 = 4;
@@ -58,10 +57,4 @@ fn damage_row(world: &mut World, node: u64) {
         world.inflict(&Fault::Restart(node));
         end_faults(world);
     }
-}
-
-fn end_faults(world: &mut World) {
-    world.shared.trace.line("--", "all faults have ended");
-    locked(&world.shared.oracle).faults_over = true;
-    storm::heal(world);
 }

@@ -3,18 +3,20 @@
 
 use only1mcp_index::{Probe, Span};
 
-use super::migration;
 use super::replacement::Replacement;
 use super::spending::{self, SPENDERS};
+use super::{damaged_voter, migration};
 use crate::faults::{Fault, Faults, SEGMENT_ROT};
+use crate::invariants::horizon;
 use crate::node::RunningNode;
 use crate::shared::locked;
 use crate::world::{World, judge, read_back};
 
 pub const CALLERS: u64 = 4;
 const FAULTS_MS: u64 = 8_000;
-/// The time to recover after all faults have ended. A node whose log was truncated at its end waits up to ten seconds
-/// for a leader before it votes again, and this may affect all three.
+/// Long enough for a stall to be detected, and for restarted nodes to commit with wrong clocks.
+const SEVERE_FAULTS_MS: u64 = 14_000;
+/// The time to recover after all faults have ended.
 const HEAL_MS: u64 = 30_000;
 /// The time for the administrator's last write with its retries.
 const DRAIN_MS: u64 = 12_000;
@@ -41,15 +43,19 @@ pub fn play(world: &mut World) {
     if changes {
         world.change();
     }
-    let begins_ms = world.rng.between(FAULTS_MS / 4, FAULTS_MS * 3 / 4);
+    let faults_ms = if shape.is_severe { SEVERE_FAULTS_MS } else { FAULTS_MS };
+    let begins_ms = world.rng.between(faults_ms / 4, faults_ms * 3 / 4);
     if !strike(world, &mut faults, begins_ms) {
+        return;
+    }
+    if shape.is_severe && keeps_members && !changes && damaged_voter::in_storm(world, &mut faults).is_none() {
         return;
     }
     let replaced_node = match replacement.begin(world, &mut faults) {
         Ok(replaced_node) => replaced_node,
         Err(()) => return,
     };
-    if !strike(world, &mut faults, FAULTS_MS.saturating_sub(begins_ms)) {
+    if !strike(world, &mut faults, faults_ms.saturating_sub(begins_ms)) {
         return;
     }
     for fault in faults.end() {
@@ -207,6 +213,22 @@ pub fn is_calm(world: &World) -> bool {
     })
 }
 
+/// Records that all faults have ended, and continues with [`heal`].
+pub fn end_faults(world: &mut World) {
+    world.shared.trace.line("--", "all faults have ended");
+    locked(&world.shared.oracle).faults_over = true;
+    heal(world);
+}
+
+/// Whether log time is far ahead of the true time on some node.
+pub fn is_log_time_ahead(world: &World) -> bool {
+    world.members().any(|host| {
+        host.running().is_some_and(|node| {
+            horizon::check(node.handle.state().log_time, host.clock.correct_ms()).is_err()
+        })
+    })
+}
+
 /// Checks that every client is served again and that all promises were kept.
 pub fn heal(world: &mut World) {
     let served = |world: &World| {
@@ -218,6 +240,12 @@ pub fn heal(world: &mut World) {
         if !world.shared.is_violated() {
             world.shared.violated("liveness", "the cluster did not heal and serve every client");
         }
+        return;
+    }
+    if world
+        .must_reach(HEAL_MS, "log time did not return with the clocks", |world| !is_log_time_ahead(world))
+        .is_none()
+    {
         return;
     }
     world.shared.trace.line("--", "healed");

@@ -15,7 +15,7 @@ const FASTER_PER_MILLE: u64 = 900;
 /// The number of steps without a pending write, enough for everything written to be synced.
 const QUIET_STEPS: usize = 50;
 const QUIET_STEPS_MAX: usize = 1_000;
-/// At least an election and, by the fast clocks, the ten election timeouts that a follower with a torn log waits.
+/// Enough for several elections.
 const WATCHED_MS: u64 = 8_000;
 
 pub fn play(world: &mut World) {
@@ -27,6 +27,7 @@ pub fn play(world: &mut World) {
             break;
         }
     }
+    world.hosts.iter().for_each(|host| host.disk.pump());
     for follower in &followers {
         world.inflict(&Fault::Crash(*follower));
         world.inflict(&Fault::Cut(leader, *follower));

@@ -44,6 +44,7 @@ async fn run(client: Client, job: Job) {
         Job::Probe(node) => client.probe(node).await,
         Job::Spend => client.spend().await,
         Job::Administrate => client.administrate().await,
+        Job::CreateExpiringKey => client.create_expiring_key().await,
         Job::Intrude => client.intrude().await,
         Job::Mislead(mode) => client.mislead(mode).await,
         Job::Register => client.register().await,

@@ -15,17 +15,20 @@ pub enum Mutant {
     JournalBeforeSync,
     /// The journal acknowledges every third record without storing it.
     JournalDrops,
+    /// The node does not watch its pending writes.
+    StallUnnoticed,
     /// A bug in the product itself, in builds with the feature `mutants`.
     Inside(&'static str),
 }
 
 impl Mutant {
-    const ALL: [(Self, &'static str); 5] = [
+    const ALL: [(Self, &'static str); 6] = [
         (Self::None, "none"),
         (Self::LogBeforeSync, "log-before-sync"),
         (Self::VoteNotSaved, "vote-not-saved"),
         (Self::JournalBeforeSync, "journal-before-sync"),
         (Self::JournalDrops, "journal-drops"),
+        (Self::StallUnnoticed, "stall-unnoticed"),
     ];
 
     pub fn parse(text: &str) -> Option<Self> {

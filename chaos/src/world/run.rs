@@ -2,6 +2,7 @@
 //! checked.
 
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use only1mcp_domain::ids::NodeId;
@@ -198,6 +199,22 @@ impl World {
         done(self)
     }
 
+    /// Works as [`Self::until`], and reports `what` as a violation of liveness if the time runs out.
+    pub fn must_reach(&mut self, within_ms: u64, what: &str, done: impl FnMut(&Self) -> bool) -> Option<()> {
+        let is_done = self.until(within_ms, done);
+        if !is_done && !self.shared.is_violated() {
+            self.shared.violated("liveness", what);
+        }
+        is_done.then_some(())
+    }
+
+    /// Returns the members in random order.
+    pub fn shuffled_members(&mut self) -> Vec<u64> {
+        let mut members = locked(&self.shared.oracle).members.clone();
+        self.rng.shuffle(&mut members);
+        members
+    }
+
     /// Waits until all founders are voters and admit calls.
     pub fn form(&mut self) -> bool {
         let formed = self.until(FORMED_WITHIN_MS, |world| world.all_admit());
@@ -347,6 +364,14 @@ impl World {
             Fault::Clock(node, jump_ms) => {
                 if let Some(host) = self.host(*node) {
                     host.clock.jump(*jump_ms);
+                }
+            }
+            Fault::Clocks(nodes, jump_ms) => {
+                nodes.iter().filter_map(|node| self.host(*node)).for_each(|host| host.clock.jump(*jump_ms));
+            }
+            Fault::Stall(node, is_stalled) => {
+                if let Some(host) = self.host(*node) {
+                    host.is_stalled.store(*is_stalled, Ordering::Relaxed);
                 }
             }
             Fault::Pause(node, ms) => {

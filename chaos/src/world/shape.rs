@@ -1,5 +1,6 @@
 //! The size of a world, the distances between its nodes, and the events planned in it.
 
+use std::ops::RangeInclusive;
 use std::time::Duration;
 
 use only1mcp_domain::ids::NodeId;
@@ -34,6 +35,13 @@ const UPGRADES_EVERY: u64 = 7;
 /// The remainders of their seeds.
 const UPGRADES_AT: [u64; 2] = [5, 6];
 
+/// Six in this many worlds are severe.
+const SEVERE_EVERY: u64 = 11;
+/// The remainders of their seeds.
+const SEVERE_AT: RangeInclusive<u64> = 1..=6;
+/// Lower seeds are pinned to the faults that they have.
+const SEVERE_FROM: u64 = 51;
+
 /// The size of a world and the events planned in it.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Shape {
@@ -49,6 +57,8 @@ pub struct Shape {
     pub transfers: bool,
     /// Whether segments, logs, votes and journals are damaged, and disks lose synced data.
     pub rots: bool,
+    /// Whether disks stall, most clocks jump at once, and a voter loses entries while others lag.
+    pub is_severe: bool,
     /// When one node is cut off, shortly before the hour ends.
     pub cut_off_at_ms: Option<u64>,
     /// Whether the rest of a limit is first spent while one node is cut off.
@@ -74,6 +84,7 @@ impl Shape {
             transfers: rng.percent(50),
             rots: seed % ROT_SELDOM_EVERY == ROT_SELDOM_AT
                 || (seed >= LONG_FROM && seed % ROT_EVERY == ROT_AT),
+            is_severe: seed >= SEVERE_FROM && SEVERE_AT.contains(&(seed % SEVERE_EVERY)),
             cut_off_at_ms: rng.percent(30).then(|| hour_ends_ms.saturating_sub(CUT_OFF_BEFORE_MS)),
             spends_apart: rng.percent(30),
             has_quotas: true,
@@ -92,6 +103,7 @@ impl Shape {
             changes: false,
             transfers: false,
             rots: false,
+            is_severe: false,
             cut_off_at_ms: None,
             spends_apart: false,
             has_quotas: true,

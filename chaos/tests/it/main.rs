@@ -24,6 +24,14 @@ fn text(output: &Output) -> String {
 }
 
 fn must_hold(arguments: &str) {
+    must_meet(arguments, &[]);
+}
+
+/// Also checks that the worlds had these faults or situations.
+fn must_meet(arguments: &str, kinds: &[&str]) {
     let output = fuzz(arguments);
     assert!(output.status.success(), "{}", text(&output));
+    for kind in kinds {
+        assert!(text(&output).contains(kind), "no world met {kind}:\n{}", text(&output));
+    }
 }

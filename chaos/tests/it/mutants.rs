@@ -23,3 +23,19 @@ fn extended_journal_acknowledging_before_sync_is_caught() {
 fn extended_journal_dropping_records_is_caught() {
     must_be_caught("journal-drops", 6);
 }
+
+#[test]
+fn extended_unnoticed_stall_is_caught() {
+    let text = text(&fuzz("--seeds 1 --scenario disk-stall --mutant stall-unnoticed"));
+    assert!(text.contains("VIOLATED liveness: a leader with a stalled disk"), "{text}");
+}
+
+#[cfg(feature = "mutants")]
+#[test]
+fn extended_trust_in_wrong_clocks_and_damaged_logs_is_caught() {
+    let output = fuzz(
+        "--mutants 20 --only clock-jump-reported,horizon-follows-jump,cut-log-votes,loss-forgotten,\
+         rollback-unnoticed,overwrite-unnoticed",
+    );
+    assert!(output.status.success(), "{}", text(&output));
+}

@@ -160,3 +160,25 @@ fn extended_same_seed_crashes_at_the_same_steps() {
     assert!(crate::text(&first).contains("crash with a cost file begun"));
     assert!(first.stdout == second.stdout, "the traces differ");
 }
+
+/// Ahead on running nodes, ahead across a restart, and back.
+#[test]
+fn extended_clock_jump_on_a_majority_destroys_nothing() {
+    crate::must_meet("--seeds 3 --jobs 1 --scenario clock-jump", &["log time returned"]);
+}
+
+#[test]
+fn extended_damaged_voter_does_not_elect_a_lagging_one() {
+    crate::must_hold("--seeds 2 --jobs 1 --scenario cut-log");
+    crate::must_hold("--seeds 2 --jobs 1 --scenario old-disk");
+}
+
+#[test]
+fn extended_node_with_overwritten_entries_stops() {
+    crate::must_hold("--seeds 3 --jobs 1 --scenario overwritten");
+}
+
+#[test]
+fn extended_leader_with_a_stalled_disk_steps_aside() {
+    crate::must_hold("--seeds 1 --jobs 1 --scenario disk-stall");
+}

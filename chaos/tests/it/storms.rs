@@ -125,6 +125,13 @@ fn extended_damaged_files_need_not_be_compressed() {
     crate::must_hold("--seeds 1 --jobs 1 --from 1798691001063");
 }
 
+/// In seed 58 a follower's log reverts, and the leader purges entries that its old replication stream has not sent.
+#[test]
+fn extended_severe_storms_hold() {
+    let kinds = ["stalled disk", "clock jump on a majority", "lying disk", "while others lagged"];
+    crate::must_meet("--seeds 4 --jobs 1 --from 56", &kinds);
+}
+
 /// Otherwise no failure could be reproduced.
 #[test]
 fn extended_same_seed_prints_the_same_bytes() {
