@@ -1,5 +1,5 @@
 # Alert rules for Prometheus. Each has a runbook, and a test in tests/alerts.yaml. A cluster is a pair of `job`, whose name
-# begins with only1mcp, and `namespace`. PromiseAtRisk needs availability.yaml.
+# begins with only1mcp, and `namespace`. PromiseAtRisk and CallBudget* need availability.yaml.
 groups:
   - name: only1mcp-cluster
     rules:
@@ -37,6 +37,12 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} gives no metrics'
           runbook_url: deploy/manual/operations/runbooks.md#nodedown
+      - alert: Only1mcpEntriesOverwritten
+        expr: max by (job, namespace) (only1mcp_raft_overwritten_members) > 0
+        labels: { severity: critical }
+        annotations:
+          summary: '{{ $labels.job }} lost acknowledged writes that a stopped member still has'
+          runbook_url: deploy/manual/operations/runbooks.md#entriesoverwritten
       - alert: Only1mcpNodeNotReady
         expr: only1mcp_ready == 0
         for: 1m
@@ -76,12 +82,30 @@ groups:
         annotations:
           summary: "The clock of {{ $labels.instance }} is more than half a second from the cluster's"
           runbook_url: deploy/manual/operations/runbooks.md#clockstrays
+      - alert: Only1mcpClockJumpUnconfirmed
+        expr: only1mcp_clock_unconfirmed_seconds > 86400
+        labels: { severity: warning }
+        annotations:
+          summary: "Retention on {{ $labels.instance }} waits for a jump of log time to be confirmed"
+          runbook_url: deploy/manual/operations/runbooks.md#clockjumpunconfirmed
       - alert: Only1mcpCertificateEnds
         expr: only1mcp_certificate_left_seconds < 14 * 86400
         labels: { severity: warning }
         annotations:
           summary: 'The {{ $labels.kind }} of port {{ $labels.port }} of {{ $labels.instance }} ends within 14 days'
           runbook_url: deploy/manual/operations/runbooks.md#certificateends
+      - alert: Only1mcpTaskFailing
+        expr: only1mcp_tasks_failing > 0
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.instance }} has a background task that died'
+          runbook_url: deploy/manual/operations/runbooks.md#taskfailing
+      - alert: Only1mcpLogLinesDropped
+        expr: increase(only1mcp_log_lines_dropped_total[15m]) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.instance }} cannot write its log'
+          runbook_url: deploy/manual/operations/runbooks.md#loglinesdropped
       - alert: Only1mcpDiskFills
         expr: >-
           only1mcp_disk_free_bytes < 2 * 2^30 or only1mcp_disk_low == 1
@@ -106,11 +130,25 @@ groups:
             {{ $labels.bound }}{{ with $labels.tenant }} of {{ . }}{{ end }} is at {{ $value | humanizePercentage }}
           runbook_url: deploy/manual/operations/runbooks.md#limitnear
       - alert: Only1mcpDiskDamaged
-        expr: only1mcp_scrub_faults_total > 0
+        expr: only1mcp_scrub_faults_total > 0 or only1mcp_files_repaired_total > 0
         labels: { severity: critical }
         annotations:
           summary: '{{ $labels.instance }} found damage in its data directory'
           runbook_url: deploy/manual/operations/runbooks.md#diskdamaged
+      - alert: Only1mcpRestartBlocked
+        expr: only1mcp_restart_blocked > 0
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: '{{ $labels.instance }} could not start again'
+          runbook_url: deploy/manual/operations/runbooks.md#restartblocked
+      - alert: Only1mcpGenerationLocked
+        expr: only1mcp_generations_locked > 0
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: '{{ $labels.instance }} lacks the key to personal data'
+          runbook_url: deploy/manual/operations/runbooks.md#generationlocked
       - alert: Only1mcpKeysNotRenewed
         expr: increase(only1mcp_keys_not_renewed_total[1h]) > 0
         labels: { severity: warning }
@@ -145,6 +183,24 @@ groups:
         annotations:
           summary: '{{ $labels.tenant }} has had more than half of the downtime that this month allows'
           runbook_url: deploy/manual/operations/runbooks.md#promiseatrisk
+      # At 14.4 times the allowed share, an hour uses 2 % of a month's budget. The short window ends the alert quickly.
+      - alert: Only1mcpCallBudgetBurning
+        expr: |
+          sum by (job, namespace, tenant) (rate(only1mcp_tenant_call_failures_total[1h]))
+          / sum by (job, namespace, tenant) (rate(only1mcp_tenant_calls_total[1h])) > 14.4 * only1mcp:tenant_call_budget
+          and sum by (job, namespace, tenant) (rate(only1mcp_tenant_call_failures_total[5m]))
+          / sum by (job, namespace, tenant) (rate(only1mcp_tenant_calls_total[5m])) > 14.4 * only1mcp:tenant_call_budget
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: 'Calls of {{ $labels.tenant }} fail much faster than its target allows'
+          runbook_url: deploy/manual/operations/runbooks.md#callbudgetburning
+      - alert: Only1mcpCallBudgetSpent
+        expr: only1mcp:tenant_left_calls:month < 0 and last_over_time(only1mcp:tenant_call_failures:2m[1h])
+        labels: { severity: warning }
+        annotations:
+          summary: 'More calls of {{ $labels.tenant }} have failed this month than its target allows'
+          runbook_url: deploy/manual/operations/runbooks.md#callbudgetspent
       - alert: Only1mcpCallsRefused
         expr: |
           sum by (job, namespace, reason) (rate(only1mcp_denials_total{
@@ -180,6 +236,22 @@ groups:
 
   - name: only1mcp-records
     rules:
+      - alert: Only1mcpRecoveryPointOld
+        expr: |
+          max by (job, namespace) (only1mcp_backup_interval_seconds) > 0
+          unless on (job, namespace) only1mcp_backup_recovery_point_age_seconds <= 2 * only1mcp_backup_interval_seconds + 300
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: 'The recovery point of {{ $labels.job }} is overdue or unknown'
+          runbook_url: deploy/manual/operations/runbooks.md#recoverypointold
+      - alert: Only1mcpBackupFailing
+        expr: max by (job, namespace) (only1mcp_backup_failures) > 0
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: 'Scheduled backups of {{ $labels.job }} are failing'
+          runbook_url: deploy/manual/operations/runbooks.md#backupfailing
       - alert: Only1mcpBackupOld
         expr: |
           max by (job, namespace) (only1mcp_backup_timestamp_seconds) == 0

@@ -1,5 +1,6 @@
 # Availability by tenant and calendar month (UTC), against the target. A tenant is available while a ready node runs its
-# calls. Explained in deploy/manual/operations/monitoring.md. A cluster is a pair of `job` and `namespace`.
+# calls, and the same target applies to the share of its calls that the cluster serves.
+# Explained in deploy/manual/operations/monitoring.md. A cluster is a pair of `job` and `namespace`.
 groups:
   - name: only1mcp-availability
     interval: 15s # The rules of the month count each sample as 15 seconds.
@@ -51,3 +52,33 @@ groups:
         expr: |
           round((1 - only1mcp:tenant_promise:month) * ignoring (tenant) group_left () last_over_time(only1mcp:month_seconds[10m]))
           - only1mcp:tenant_down_seconds:month
+
+  - name: only1mcp-availability-of-calls
+    interval: 2m # The first two rules count each sample as 120 seconds.
+    rules:
+      - record: only1mcp:tenant_calls:2m
+        expr: |
+          (120 * sum by (job, namespace, tenant) (rate(only1mcp_tenant_calls_total[4m])) > 0)
+          * on () group_left (month)
+          label_replace(count_values("month", year() * 100 + month()), "month", "$1-$2", "month", "(....)(..)")
+      - record: only1mcp:tenant_call_failures:2m
+        expr: |
+          (120 * sum by (job, namespace, tenant) (rate(only1mcp_tenant_call_failures_total[4m])) > 0)
+          * on () group_left (month)
+          label_replace(count_values("month", year() * 100 + month()), "month", "$1-$2", "month", "(....)(..)")
+      - record: only1mcp:tenant_calls:month
+        expr: sum_over_time(only1mcp:tenant_calls:2m[32d]) and on (job, namespace, month) last_over_time(only1mcp:month_seconds[10m])
+      - record: only1mcp:tenant_call_failures:month
+        expr: sum_over_time(only1mcp:tenant_call_failures:2m[32d]) and only1mcp:tenant_calls:month or 0 * only1mcp:tenant_calls:month
+      - record: only1mcp:tenant_call_availability:month
+        expr: 1 - only1mcp:tenant_call_failures:month / only1mcp:tenant_calls:month
+      # The share of calls that may fail.
+      - record: only1mcp:tenant_call_budget
+        expr: |
+          group without (month) (only1mcp:tenant_calls:month) - on (tenant) group_left () only1mcp:uptime_sla{tenant!=""}
+          or group without (month) (only1mcp:tenant_calls:month) - on () group_left () only1mcp:uptime_sla{tenant=""}
+      # How many more of this month's calls so far could have failed. Below 0 the target is missed.
+      - record: only1mcp:tenant_left_calls:month
+        expr: |
+          only1mcp:tenant_calls:month * ignoring (month) group_left () only1mcp:tenant_call_budget
+          - only1mcp:tenant_call_failures:month

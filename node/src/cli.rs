@@ -12,6 +12,7 @@ use tokio::time::{Duration, sleep, timeout};
 
 use crate::config::NodeConfig;
 use crate::serve::control::{ControlAnswer, ControlRequest};
+use crate::serve::signals::{Hangups, without_reload};
 use crate::{audit_verify, confine, ctl, demo, dev, doctor, keys, offline, pki, print, serve, witness};
 
 /// How long `init` waits for the node to become ready after printing the key.
@@ -39,6 +40,8 @@ enum Command {
     #[command(hide = true)]
     FillSampleData(dev::FillArgs),
     /// Run one node.
+    ///
+    /// SIGTERM stops it gracefully. SIGHUP reloads certificates and `log.filter`, and logs which changes need a restart.
     Serve(ServeArgs),
     /// Bootstrap the cluster on this host's node, and print the first administrator key once.
     Init(InitArgs),
@@ -56,8 +59,9 @@ enum Command {
     Audit(audit_verify::AuditArgs),
     Witness(witness::WitnessArgs),
     Doctor(doctor::DoctorArgs),
+    SupportBundle(doctor::BundleArgs),
     Restore(offline::RestoreArgs),
-    /// Repair a cluster from the host of a stopped node.
+    /// Repair a cluster from the host of one of its nodes.
     #[command(subcommand)]
     Cluster(ClusterCommand),
     /// Run the demo MCP server that `dev` puts behind the gateway.
@@ -86,6 +90,9 @@ enum Command {
 #[derive(Debug, Subcommand)]
 enum ClusterCommand {
     Recover(offline::RecoverArgs),
+    AcceptLogLoss(crate::log_loss::AcceptArgs),
+    LostEvents(crate::log_loss::LostEventsArgs),
+    ImportSegments(offline::ImportArgs),
 }
 
 #[derive(Debug, clap::Args)]
@@ -169,10 +176,12 @@ pub fn main() -> ExitCode {
 /// Runs one subcommand. Sets `restart` if the process must re-execute itself.
 async fn run(command: Command, restart: &Cell<bool>) -> anyhow::Result<ExitCode> {
     match command {
-        Command::Dev(args) => dev::run(args).await,
+        Command::Dev(args) => without_reload(Box::pin(dev::run(args))).await,
         Command::FillSampleData(args) => dev::fill_sample_data(args).await,
         Command::Serve(args) if args.check => Ok(serve::check(&args.config).await),
         Command::Serve(args) => {
+            // SIGHUP must not end a node that is still starting.
+            let _hangups = Hangups::listen();
             let mut config = NodeConfig::load(&args.config)?;
             config.region = args.region.filter(|given| !given.is_empty()).unwrap_or(config.region);
             config.zone = args.zone.filter(|given| !given.is_empty()).unwrap_or(config.zone);
@@ -190,15 +199,27 @@ async fn run(command: Command, restart: &Cell<bool>) -> anyhow::Result<ExitCode>
         }
         Command::Leave(args) => control(&args, ControlRequest::Leave).await,
         Command::Pki(args) => pki::run(args).map(|()| ExitCode::SUCCESS),
-        Command::Keys(args) => keys::run(args).await,
+        Command::Keys(args) => Box::pin(keys::run(args)).await,
         Command::Plan(args) => Ok(only1mcp_plan::run(&args).map(|()| ExitCode::SUCCESS)?),
         Command::Ctl(args) => Ok(ctl::run(*args).await),
         Command::Audit(args) => Ok(audit_verify::run(args)),
-        Command::Witness(args) => witness::run(args).await,
-        Command::Doctor(args) => Ok(doctor::run(&args).await),
+        Command::Witness(args) => without_reload(Box::pin(witness::run(args))).await,
+        Command::Doctor(args) => Ok(Box::pin(doctor::run(&args)).await),
+        Command::SupportBundle(args) => {
+            Box::pin(doctor::write_bundle(&args)).await.map(|()| ExitCode::SUCCESS)
+        }
         Command::Restore(args) => Box::pin(offline::restore(&args)).await.map(|()| ExitCode::SUCCESS),
         Command::Cluster(ClusterCommand::Recover(args)) => {
             offline::recover(&args).await.map(|()| ExitCode::SUCCESS)
+        }
+        Command::Cluster(ClusterCommand::ImportSegments(args)) => {
+            Box::pin(offline::import_segments(&args)).await.map(|()| ExitCode::SUCCESS)
+        }
+        Command::Cluster(ClusterCommand::AcceptLogLoss(args)) => {
+            crate::log_loss::accept(&args).await.map(|()| ExitCode::SUCCESS)
+        }
+        Command::Cluster(ClusterCommand::LostEvents(args)) => {
+            Box::pin(crate::log_loss::lost_events(&args)).await.map(|()| ExitCode::SUCCESS)
         }
         Command::Demo(args) => {
             let ended: Pin<Box<dyn Future<Output = ()> + Send>> = if args.until_stdin_closes {
@@ -206,7 +227,9 @@ async fn run(command: Command, restart: &Cell<bool>) -> anyhow::Result<ExitCode>
             } else {
                 Box::pin(serve::signals::ended())
             };
-            demo::run(args.demo, dev::sample_tools(), ended).await.map(|()| ExitCode::SUCCESS)
+            without_reload(Box::pin(demo::run(args.demo, dev::sample_tools(), ended)))
+                .await
+                .map(|()| ExitCode::SUCCESS)
         }
         Command::Confine(args) => Ok(confine::run(&args)),
         #[cfg(feature = "sql")]
@@ -268,6 +291,7 @@ async fn control(args: &ControlArgs, request: ControlRequest) -> anyhow::Result<
             println!("{} data keys", keys.len());
             Ok(ExitCode::SUCCESS)
         }
+        ControlAnswer::LogLossAccepted { .. } => Ok(ExitCode::SUCCESS),
         ControlAnswer::Left => {
             print::progress("the node has left the cluster; its data directory can be removed");
             Ok(ExitCode::SUCCESS)

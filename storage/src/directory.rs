@@ -1,5 +1,7 @@
 //! A node's data directory: its exclusive lock, its paths, and its small files.
 
+mod repair;
+
 use std::fs::{DirBuilder, File, TryLockError};
 use std::os::unix::fs::DirBuilderExt as _;
 use std::path::{Path, PathBuf};
@@ -22,7 +24,8 @@ const SEALED_BYTES: CheckedFile = CheckedFile { kind: "sealed-bytes", version: 1
 #[derive(Debug)]
 pub struct DataDirectory {
     root: PathBuf,
-    _lock: File,
+    _lock: Option<File>,
+    copies: repair::Copies,
 }
 
 impl DataDirectory {
@@ -32,7 +35,7 @@ impl DataDirectory {
         let root = root.as_ref().to_path_buf();
         make_directory(&root)?;
         let lock = lock_directory(&root, "lock")?;
-        let directory = Self { root, _lock: lock };
+        let directory = Self { _lock: Some(lock), ..Self::unlocked(root) };
         let format = directory.root.join("format");
         if FORMAT.read(&format)?.is_none() {
             FORMAT.write(&format, b"")?;
@@ -57,12 +60,17 @@ impl DataDirectory {
             }
             Err(TryLockError::Error(e)) => return Err(StorageError::io("lock", &path, e)),
         }
-        let directory = Self { root, _lock: lock };
+        let directory = Self { _lock: Some(lock), ..Self::unlocked(root) };
         let format = directory.root.join("format");
         match FORMAT.read(&format)? {
             Some(_) => Ok(directory),
             None => Err(StorageError::corrupt(&format, "missing")),
         }
+    }
+
+    /// Returns a view for reading the small files of a directory on which a node runs. They are replaced atomically.
+    pub fn unlocked(root: impl AsRef<Path>) -> Self {
+        Self { root: root.as_ref().to_path_buf(), _lock: None, copies: repair::Copies::default() }
     }
 
     pub fn root(&self) -> &Path {
@@ -113,7 +121,7 @@ impl DataDirectory {
 
     /// Durable on return.
     pub fn write_signing_key(&self, content: &[u8]) -> Result<(), StorageError> {
-        SIGNING_KEY.write(&self.root.join("signing-key"), content)
+        self.write_and_remember(&SIGNING_KEY, content)
     }
 
     /// Returns the last checkpoint that the node signed and the newest one it has received, as uninterpreted bytes.
@@ -123,7 +131,7 @@ impl DataDirectory {
 
     /// Durable on return.
     pub fn write_checkpoints(&self, content: &[u8]) -> Result<(), StorageError> {
-        CHECKPOINTS.write(&self.root.join("checkpoints"), content)
+        self.write_and_remember(&CHECKPOINTS, content)
     }
 
     /// Returns the node's wrapped data keys, as uninterpreted bytes. `None` in a directory that is not encrypted, or
@@ -134,7 +142,7 @@ impl DataDirectory {
 
     /// Replaces the key ring as a whole; durable on return.
     pub fn write_key_ring(&self, content: &[u8]) -> Result<(), StorageError> {
-        KEY_RING.write(&self.root.join("key-ring"), content)
+        self.write_and_remember(&KEY_RING, content)
     }
 
     /// Returns a data key's id and the number of bytes encrypted under it, as [`DataDirectory::write_sealed_bytes`] stored
@@ -161,7 +169,7 @@ impl DataDirectory {
 
     /// Replaces the generation keys as a whole; durable on return.
     pub fn write_generations(&self, content: &[u8]) -> Result<(), StorageError> {
-        GENERATIONS.write(&self.root.join("generations"), content)
+        self.write_and_remember(&GENERATIONS, content)
     }
 
     /// Whether a log, a journal or rows were ever created here.
@@ -172,7 +180,7 @@ impl DataDirectory {
 
     /// Replaces the identity as a whole; durable on return.
     pub fn write_identity(&self, content: &[u8]) -> Result<(), StorageError> {
-        IDENTITY.write(&self.root.join("identity"), content)
+        self.write_and_remember(&IDENTITY, content)
     }
 }
 

@@ -21,7 +21,7 @@ use crate::raft_log::Flushed;
 
 /// The file that marks a journal as begun, written when the first journal file is durable. With it, an empty
 /// directory is damage and not a new journal.
-const FORMAT: CheckedFile = CheckedFile { kind: "journal", version: 1 };
+pub(crate) const FORMAT: CheckedFile = CheckedFile { kind: "journal", version: 1 };
 
 /// Sizes of the journal's files and of its queue.
 #[derive(Clone, Copy, Debug)]

@@ -76,6 +76,25 @@ pub(crate) fn recover(directory: &Path) -> Result<Recovered, StorageError> {
     Ok(recovered)
 }
 
+/// Finds the damage that [`recover`] refuses, without writing.
+pub(crate) fn check(directory: &Path) -> Result<(), StorageError> {
+    let mut names = list(directory)?.into_iter().peekable();
+    while let Some((first, path)) = names.next() {
+        let (bytes, next) = (read(&path)?, names.peek().map(|(next, _)| *next));
+        if next.is_none() && is_unfinished(&bytes) {
+            break;
+        }
+        check_header(&path, &bytes, first)?;
+        let mut end = first;
+        let stop = walk(&path, &bytes, first, |_, frame| end = end.saturating_add(frame.len() as u64))?;
+        let is_damaged = stop.torn.is_some() && (next.is_some() || has_frame_after(&bytes, stop.at, end));
+        if is_damaged || next.is_some_and(|next| next != end) {
+            return Err(StorageError::corrupt(&path, format!("records are lost from byte {}", stop.at)));
+        }
+    }
+    Ok(())
+}
+
 /// Where reading a file stopped, and the reason if that was not its end.
 struct Stop {
     at: usize,

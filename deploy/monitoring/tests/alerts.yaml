@@ -71,6 +71,19 @@ tests:
             exp_annotations:
               summary: 'b gives no metrics'
               runbook_url: deploy/manual/operations/runbooks.md#nodedown
+  - name: EntriesOverwritten
+    interval: 1m
+    input_series:
+      - { series: 'only1mcp_raft_overwritten_members{job="only1mcp", instance="a"}', values: 0 1 }
+    alert_rule_test:
+      - { alertname: Only1mcpEntriesOverwritten, eval_time: 0m }
+      - alertname: Only1mcpEntriesOverwritten
+        eval_time: 1m
+        exp_alerts:
+          - exp_labels: { severity: critical, job: only1mcp }
+            exp_annotations:
+              summary: 'only1mcp lost acknowledged writes that a stopped member still has'
+              runbook_url: deploy/manual/operations/runbooks.md#entriesoverwritten
   - name: NodeNotReady
     interval: 1m
     input_series:
@@ -145,6 +158,19 @@ tests:
             exp_annotations:
               summary: "The clock of b is more than half a second from the cluster's"
               runbook_url: deploy/manual/operations/runbooks.md#clockstrays
+  - name: ClockJumpUnconfirmed
+    interval: 1m
+    input_series:
+      - { series: 'only1mcp_clock_unconfirmed_seconds{instance="a"}', values: 86400 86401 }
+    alert_rule_test:
+      - { alertname: Only1mcpClockJumpUnconfirmed, eval_time: 0m }
+      - alertname: Only1mcpClockJumpUnconfirmed
+        eval_time: 1m
+        exp_alerts:
+          - exp_labels: { severity: warning, instance: a }
+            exp_annotations:
+              summary: "Retention on a waits for a jump of log time to be confirmed"
+              runbook_url: deploy/manual/operations/runbooks.md#clockjumpunconfirmed
   - name: CertificateEnds
     interval: 1m
     input_series:
@@ -188,6 +214,34 @@ tests:
             exp_annotations:
               summary: 'b runs out of disk space'
               runbook_url: deploy/manual/operations/runbooks.md#diskfills
+  - name: TaskFailing
+    interval: 1m
+    input_series:
+      - { series: 'only1mcp_tasks_failing{instance="a"}', values: 0x9 }
+      - { series: 'only1mcp_tasks_failing{instance="b"}', values: 0 0 1x7 }
+    alert_rule_test:
+      - { alertname: Only1mcpTaskFailing, eval_time: 1m }
+      - alertname: Only1mcpTaskFailing
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: { severity: warning, instance: b }
+            exp_annotations:
+              summary: 'b has a background task that died'
+              runbook_url: deploy/manual/operations/runbooks.md#taskfailing
+  - name: LogLinesDropped
+    interval: 1m
+    input_series:
+      - { series: 'only1mcp_log_lines_dropped_total{instance="a"}', values: 0x9 }
+      - { series: 'only1mcp_log_lines_dropped_total{instance="b"}', values: 0 0 1x7 }
+    alert_rule_test:
+      - { alertname: Only1mcpLogLinesDropped, eval_time: 1m }
+      - alertname: Only1mcpLogLinesDropped
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: { severity: warning, instance: b }
+            exp_annotations:
+              summary: 'b cannot write its log'
+              runbook_url: deploy/manual/operations/runbooks.md#loglinesdropped
   - name: DiskFills, at 80 %
     interval: 1m
     input_series:
@@ -375,6 +429,48 @@ tests:
             exp_annotations:
               summary: 'b found a contradiction in the counting of a limit'
               runbook_url: deploy/manual/operations/runbooks.md#ledgerbroken
+  - name: RecoveryPointOld
+    interval: 1m
+    input_series:
+      - { series: 'only1mcp_backup_interval_seconds{job="only1mcp"}', values: 60x20 }
+      - { series: 'only1mcp_backup_recovery_point_age_seconds{job="only1mcp"}', values: 0+60x20 }
+    alert_rule_test:
+      - { alertname: Only1mcpRecoveryPointOld, eval_time: 12m }
+      - alertname: Only1mcpRecoveryPointOld
+        eval_time: 13m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: only1mcp }
+            exp_annotations:
+              summary: 'The recovery point of only1mcp is overdue or unknown'
+              runbook_url: deploy/manual/operations/runbooks.md#recoverypointold
+  - name: RecoveryPointOld, unknown
+    interval: 1m
+    input_series:
+      - { series: 'only1mcp_backup_interval_seconds{job="only1mcp"}', values: 60x20 }
+      - { series: 'only1mcp_backup_interval_seconds{job="only1mcp-2"}', values: 0x20 }
+    alert_rule_test:
+      - { alertname: Only1mcpRecoveryPointOld, eval_time: 4m }
+      - alertname: Only1mcpRecoveryPointOld
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: only1mcp }
+            exp_annotations:
+              summary: 'The recovery point of only1mcp is overdue or unknown'
+              runbook_url: deploy/manual/operations/runbooks.md#recoverypointold
+  - name: BackupFailing
+    interval: 1m
+    input_series:
+      - { series: 'only1mcp_backup_failures{job="only1mcp"}', values: 1x20 }
+      - { series: 'only1mcp_backup_failures{job="only1mcp-2"}', values: 0x20 }
+    alert_rule_test:
+      - { alertname: Only1mcpBackupFailing, eval_time: 14m }
+      - alertname: Only1mcpBackupFailing
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: only1mcp }
+            exp_annotations:
+              summary: 'Scheduled backups of only1mcp are failing'
+              runbook_url: deploy/manual/operations/runbooks.md#backupfailing
   - name: BackupOld
     interval: 1m
     input_series:
@@ -487,3 +583,62 @@ tests:
             exp_annotations:
               summary: 'only1mcp differs from the directory that it follows'
               runbook_url: deploy/manual/operations/runbooks.md#foldernotapplied
+  - name: RestartBlocked
+    interval: 1m
+    input_series:
+      - { series: 'only1mcp_restart_blocked{instance="a"}', values: 0 1x6 }
+    alert_rule_test:
+      - { alertname: Only1mcpRestartBlocked, eval_time: 5m }
+      - alertname: Only1mcpRestartBlocked
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: { severity: critical, instance: a }
+            exp_annotations:
+              summary: 'a could not start again'
+              runbook_url: deploy/manual/operations/runbooks.md#restartblocked
+  - name: GenerationLocked
+    interval: 1m
+    input_series:
+      - { series: 'only1mcp_generations_locked{instance="a"}', values: 0 1x6 }
+    alert_rule_test:
+      - { alertname: Only1mcpGenerationLocked, eval_time: 5m }
+      - alertname: Only1mcpGenerationLocked
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: { severity: critical, instance: a }
+            exp_annotations:
+              summary: 'a lacks the key to personal data'
+              runbook_url: deploy/manual/operations/runbooks.md#generationlocked
+  - name: CallBudgetBurning
+    interval: 1m
+    input_series:
+      - { series: 'only1mcp_tenant_calls_total{tenant="a"}', values: 0+10000x12 }
+      - { series: 'only1mcp_tenant_call_failures_total{tenant="a"}', values: 0+15x8 }
+      - { series: 'only1mcp:tenant_call_budget{tenant="a"}', values: 0.0001x12 }
+      - { series: 'only1mcp_tenant_calls_total{tenant="b"}', values: 0+10000x12 }
+      - { series: 'only1mcp_tenant_call_failures_total{tenant="b"}', values: 0+14x8 }
+      - { series: 'only1mcp:tenant_call_budget{tenant="b"}', values: 0.0001x12 }
+    alert_rule_test:
+      - { alertname: Only1mcpCallBudgetBurning, eval_time: 5m }
+      - alertname: Only1mcpCallBudgetBurning
+        eval_time: 7m
+        exp_alerts:
+          - exp_labels: { severity: critical, tenant: a }
+            exp_annotations:
+              summary: 'Calls of a fail much faster than its target allows'
+              runbook_url: deploy/manual/operations/runbooks.md#callbudgetburning
+  - name: CallBudgetSpent
+    interval: 1m
+    input_series:
+      - { series: 'only1mcp:tenant_left_calls:month{tenant="a"}', values: 0 -1 }
+      - { series: 'only1mcp:tenant_left_calls:month{tenant="recovered"}', values: -1 -1 }
+      - { series: 'only1mcp:tenant_call_failures:2m{tenant="a"}', values: 1 1 }
+    alert_rule_test:
+      - { alertname: Only1mcpCallBudgetSpent, eval_time: 0m }
+      - alertname: Only1mcpCallBudgetSpent
+        eval_time: 1m
+        exp_alerts:
+          - exp_labels: { severity: warning, tenant: a }
+            exp_annotations:
+              summary: 'More calls of a have failed this month than its target allows'
+              runbook_url: deploy/manual/operations/runbooks.md#callbudgetspent

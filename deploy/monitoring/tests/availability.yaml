@@ -1,7 +1,7 @@
 # For `promtool test rules`. Its time begins on 1 January 1970, a month in which 99.99 % allow 268 seconds.
 rule_files: [../availability.yaml]
 evaluation_interval: 15s
-group_eval_order: [only1mcp-availability, only1mcp-availability-by-month]
+group_eval_order: [only1mcp-availability, only1mcp-availability-by-month, only1mcp-availability-of-calls]
 tests:
   - name: one ready node is enough, a suspended tenant is not down, and a tenant may have its own promise
     interval: 15s

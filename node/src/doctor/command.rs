@@ -10,7 +10,7 @@ use only1mcp_keys::{KeyRing, RingError};
 use only1mcp_storage::{DataDirectory, Encryptor, StorageError};
 
 use super::examine::examine;
-use super::report::{Part, Report};
+use super::report::{Part, Report, Verdict};
 use crate::config::NodeConfig;
 use crate::ctl::Connection;
 use crate::keys::KeysConfig;
@@ -22,6 +22,9 @@ use crate::print;
 /// zones, versions, disks, limits, clocks, certificates, keys, the audit trail, tenants, upstreams, sinks, webhooks and
 /// backups. Connects like `ctl`, needs GlobalRead in the tenant `system`, and changes nothing. Exit codes: 0 healthy,
 /// 1 problems found, 2 the cluster or a member could not be examined.
+///
+/// Each member also reports whether it could start again. With only --config, the same is checked for the node on this
+/// host, running or not: configuration, certificates, keys, files, permissions and space. Run it as the node's user.
 ///
 /// With DIR, checks the directory's version, node id and identity; every Raft log record, the vote and the journal;
 /// the key ring, the signing key and the signed checkpoints; every row; every closed audit segment against its hash;
@@ -37,6 +40,7 @@ use crate::print;
 /// with an empty directory. A node rebuilds rows and refetches segments automatically.
 #[derive(Args, Debug)]
 #[command(
+    group = clap::ArgGroup::new("local").args(["directory", "config"]).multiple(true),
     after_help = "Examples:\n  only1mcp doctor --endpoint https://10.0.0.1:7402,https://10.0.0.2:7402 --ca ca.pem --key-file root.key\n  only1mcp doctor /var/lib/only1mcp --output json | jq '.findings[] | select(.verdict == \"damaged\")'"
 )]
 pub struct DoctorArgs {
@@ -44,10 +48,10 @@ pub struct DoctorArgs {
     #[arg(value_name = "DIR")]
     directory: Option<PathBuf>,
     /// The directory for the temporary copy of log, journal and rows.
-    #[arg(long, value_name = "DIR", requires = "directory")]
+    #[arg(long, value_name = "DIR", requires = "local")]
     scratch: Option<PathBuf>,
-    /// The node's configuration, which names the key provider for the directory.
-    #[arg(long, value_name = "FILE", requires = "directory")]
+    /// The node's configuration, which names the key provider for DIR. Without DIR, checks whether that node could start.
+    #[arg(long, value_name = "FILE")]
     config: Option<PathBuf>,
     /// The key file that wraps the directory's keys, as an alternative to --config.
     #[arg(long, value_name = "FILE", conflicts_with = "config", requires = "directory")]
@@ -59,7 +63,7 @@ pub struct DoctorArgs {
 }
 
 #[derive(ValueEnum, Clone, Copy, PartialEq, Eq, Debug, Default)]
-enum Output {
+pub enum Output {
     #[default]
     Table,
     Json,
@@ -77,7 +81,7 @@ async fn keys(args: &DoctorArgs, directory: &Path) -> anyhow::Result<Option<Arc<
     let source = crate::keys::source(&configured).await?;
     let source = source
         .context("the directory is encrypted: pass the node's --config, or its key file with --keys")?;
-    let keys = ring.open(source.provider.as_ref()).await?;
+    let keys = ring.open_available(source.provider.as_ref()).await?;
     Ok(Some(Arc::new(Encryptor::with_system_randomness(keys)?)))
 }
 
@@ -100,12 +104,43 @@ fn report_damaged_ring(error: &anyhow::Error) -> Option<Report> {
     })
 }
 
+/// Makes the startup checks and, if they pass and the node is stopped, reads all its data.
+async fn examine_node(args: &DoctorArgs, config: &Path, scratch: &Path) -> ExitCode {
+    let mut report = Box::pin(crate::serve::check_start(config)).await;
+    let directory = NodeConfig::read(config).ok().map(|config| config.data_dir);
+    if let Some(directory) =
+        directory.filter(|path| report.wrong() == 0 && DataDirectory::existing(path).is_ok())
+    {
+        print::progress(format!("reading {}", directory.display()));
+        let examined =
+            keys(args, &directory).await.and_then(|keys| examine(&directory, scratch, keys.as_ref()));
+        let findings = match examined {
+            Ok(examined) => examined.findings,
+            Err(error) => {
+                print::failure(&error);
+                return ExitCode::from(2);
+            }
+        };
+        for found in findings.iter().filter(|found| found.verdict == Verdict::Damaged) {
+            report.add("data_dir", Err(anyhow::anyhow!("{}: {}", found.detail, found.advice)));
+        }
+    }
+    match args.output {
+        Output::Table => println!("{report}"),
+        Output::Json => println!("{:#}", report.as_json()),
+    }
+    ExitCode::from(u8::from(report.wrong() > 0))
+}
+
 /// Exit codes: 0 sound, 1 damaged, 2 not examined.
 pub async fn run(args: &DoctorArgs) -> ExitCode {
+    let scratch = args.scratch.clone().unwrap_or_else(std::env::temp_dir);
     let Some(directory) = &args.directory else {
+        if let Some(config) = &args.config {
+            return examine_node(args, config, &scratch).await;
+        }
         return args.connection.examine_cluster(args.output == Output::Json).await;
     };
-    let scratch = args.scratch.clone().unwrap_or_else(std::env::temp_dir);
     let examined = match keys(args, directory).await {
         Ok(keys) => examine(directory, &scratch, keys.as_ref()),
         Err(error) => report_damaged_ring(&error).ok_or(error),

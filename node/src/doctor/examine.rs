@@ -7,10 +7,10 @@ use std::path::{Path, PathBuf};
 use anyhow::Context as _;
 use only1mcp_consensus::{InspectError, inspect};
 use only1mcp_storage::{
-    DataDirectory, FileSegments, Journal, JournalPosition, RaftLog, SegmentCheck, Segments, StorageError,
-    free_bytes,
+    DataDirectory, FileSegments, Journal, JournalPosition, SegmentCheck, Segments, StorageError, free_bytes,
 };
 
+use super::log_damage;
 use super::report::{Part, Report};
 use crate::serve::erasure::plain_generations;
 use crate::serve::proofs;
@@ -23,8 +23,8 @@ const LOST_LOG: &str = "do not start this node: remove it with `ctl cluster remo
                         empty directory";
 const LOST_JOURNAL: &str = "what it held is lost: remove the node with `ctl cluster remove --lose-journal`, and rejoin it with an empty directory";
 const REBUILT: &str = "start the node: it rebuilds its rows from its log or from another member's snapshot";
-const FETCHED: &str =
-    "start the node: it fetches the segment again from another member. Keep this file until it has";
+const FETCHED: &str = "start the node: it fetches the segment again from another member. Keep this file until it has. \
+                       If no member has it, run `only1mcp cluster import-segments`";
 const IDENTITY: &str =
     "restore `node-id` and `identity` from a backup, or rejoin the node with an empty directory";
 
@@ -139,7 +139,7 @@ fn check_reach(view: &DataDirectory, applied: u64, end: Option<u64>, report: &mu
     if end.is_some_and(|end| end < applied) {
         let detail =
             format!("it ends at {}, but the rows are at {applied}: its tail is lost", end.unwrap_or(0));
-        report.damaged(Part::Log, detail, LOST_LOG);
+        report.damaged(Part::Log, detail, log_damage::ROLLED_BACK);
     }
 }
 
@@ -147,11 +147,7 @@ fn check_reach(view: &DataDirectory, applied: u64, end: Option<u64>, report: &mu
 fn log(directory: &Path, keys: Keys<'_>, report: &mut Report) -> anyhow::Result<Option<u64>> {
     let opened = stores::log(directory, keys);
     let Some(log) = report_damage(opened, report, (Part::Log, LOST_LOG))? else { return Ok(None) };
-    if let Some(cut) = RaftLog::truncated_at_open(&*log) {
-        let advice =
-            "expected after a crash; the node truncates the tail at startup, and catches up before it votes";
-        report.note(Part::Log, cut, advice);
-    }
+    log_damage::report(&*log, report);
     let state = log.state()?;
     let purged = state.purged.map_or(0, |purged| purged.index);
     let (mut from, end) =
@@ -281,7 +277,7 @@ impl Drop for ScratchCopy {
     }
 }
 
-fn bytes_in(directory: &Path) -> std::io::Result<u64> {
+pub(super) fn bytes_in(directory: &Path) -> std::io::Result<u64> {
     if !directory.is_dir() {
         return Ok(0);
     }

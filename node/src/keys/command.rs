@@ -12,7 +12,7 @@ use clap::{Args, Subcommand};
 use only1mcp_keys::{KeyFile, KeyRing, RecoveryKey};
 use only1mcp_storage::{DataDirectory, StorageError};
 
-use super::{Source, source};
+use super::{Source, locked, source};
 use crate::config::NodeConfig;
 use crate::host::HostClock;
 use crate::print;
@@ -100,10 +100,20 @@ enum KeysCommand {
         #[arg(long, value_name = "FILE")]
         private: PathBuf,
     },
+    /// Make personal data readable again on a stopped node whose key file is an older copy, from the key table.
+    ///
+    /// Needed on one node, and only if `doctor` reports GenerationLocked for all of them. The others then get the key
+    /// from this one. The table must be of the current generation; it may be older than the data.
+    RestoreGeneration(locked::RestoreArgs),
+    /// Permanently give up the personal data that a stopped node's key file does not open.
+    ///
+    /// The last resort if `doctor` reports GenerationLocked for all nodes, and there is no key table. Run it on every
+    /// node, start them, and run `ctl erasure renew`.
+    DiscardGenerations(locked::DiscardArgs),
 }
 
 #[derive(Debug, Args)]
-struct NodeArgs {
+pub(super) struct NodeArgs {
     /// The configuration of the node on this host.
     #[arg(long, value_name = "FILE", env = crate::ctl::variable("ONLY1MCP_CONFIG"))]
     config: PathBuf,
@@ -127,6 +137,7 @@ pub async fn run(args: KeysArgs) -> anyhow::Result<ExitCode> {
         KeysCommand::Add { file } => {
             let made = KeyFile::add_key(&file)?;
             print::progress(format!("{} wraps with key {} from now on", file.display(), made.current()));
+            print::progress("back up the file again: earlier copies lack this key");
         }
         KeysCommand::Remove { file, key, config, backups } => remove(&file, &key, config, &backups).await?,
         KeysCommand::Show(node) => show(&node).await?,
@@ -134,11 +145,13 @@ pub async fn run(args: KeysArgs) -> anyhow::Result<ExitCode> {
         KeysCommand::Rotate(node) => rotate(&node).await?,
         KeysCommand::RecoveryInit { private, public } => recovery_init(&private, &public)?,
         KeysCommand::Recover { node, private } => recover(&node, &private).await?,
+        KeysCommand::RestoreGeneration(args) => locked::restore(&args).await?,
+        KeysCommand::DiscardGenerations(args) => locked::discard(&args).await?,
     }
     Ok(ExitCode::SUCCESS)
 }
 
-fn directory_of(node: &NodeArgs) -> anyhow::Result<(NodeConfig, DataDirectory, KeyRing)> {
+pub(super) fn directory_of(node: &NodeArgs) -> anyhow::Result<(NodeConfig, DataDirectory, KeyRing)> {
     let config = NodeConfig::load(&node.config)?;
     let directory = match DataDirectory::existing(&config.data_dir) {
         Err(StorageError::Locked { path }) => anyhow::bail!("a node runs on {path}: stop it first"),
@@ -149,7 +162,7 @@ fn directory_of(node: &NodeArgs) -> anyhow::Result<(NodeConfig, DataDirectory, K
     Ok((config, directory, ring))
 }
 
-async fn configured(config: &NodeConfig) -> anyhow::Result<Source> {
+pub(super) async fn configured(config: &NodeConfig) -> anyhow::Result<Source> {
     source(&config.keys).await?.context("the configuration says that nothing is encrypted")
 }
 
@@ -215,6 +228,10 @@ async fn remove(file: &Path, key: &str, configs: Vec<PathBuf>, backups: &[String
     if key_file.current() == key {
         return Err(in_use("it is the current key; add another first".to_owned()));
     }
+    // A restored copy of the file lacks renewed keys, and derives them from this one.
+    let uses_in = |wraps: BTreeMap<String, Vec<String>>| {
+        wraps.into_iter().find(|(id, _)| key_file.source_of(id).as_deref() == Some(key)).map(|(_, uses)| uses)
+    };
     for config in configs {
         let known = NodeConfig::load(&config)?;
         // The cluster's state knows which tenants' keys the file wraps. No key ring does.
@@ -226,12 +243,12 @@ async fn remove(file: &Path, key: &str, configs: Vec<PathBuf>, backups: &[String
         );
         let node = NodeArgs { config };
         let (_, wraps, _) = read_keys(&node).await?;
-        if let Some(uses) = wraps.get(key) {
+        if let Some(uses) = uses_in(wraps) {
             return Err(in_use(format!("it wraps {} of {}", uses.join(", "), node.config.display())));
         }
     }
     for at in backups {
-        if let Some(uses) = only1mcp_ctl::backup::key_uses(at)?.get(key) {
+        if let Some(uses) = uses_in(only1mcp_ctl::backup::key_uses(at)?) {
             return Err(in_use(format!("it wraps {} of the backups in {at}", uses.join(", "))));
         }
     }

@@ -2,6 +2,7 @@
 //! `only1mcp-keys`.
 
 mod command;
+mod locked;
 
 pub use command::{KeysArgs, run};
 pub use only1mcp_keys::{KeysConfig, Opened, Source, open, source, table_context};

@@ -3,6 +3,7 @@
 //! `run.rs` orders startup and shutdown, `member.rs` composes the node, and `control.rs` serves the local socket.
 //! Everything else is in submodules, each described in its `mod.rs`.
 
+pub(crate) mod backup;
 mod check;
 pub mod control;
 pub mod encryption;
@@ -11,6 +12,7 @@ mod http;
 mod listed;
 mod member;
 mod members;
+mod next_start;
 pub mod ports;
 pub mod proofs;
 mod run;
@@ -18,6 +20,7 @@ pub mod signals;
 mod watch;
 
 pub use check::check;
+pub(crate) use check::check_start;
 pub(crate) use encryption::progress::ReencryptionStatus;
 pub(crate) use members::first_entry::{check as check_first_entry, check_certificate};
 pub(crate) use members::form::socket_entry;

@@ -26,11 +26,12 @@ fn nested(file: &str, outer: &str, inner: &str) -> Vec<serde_json::Value> {
 
 #[tokio::test]
 async fn every_alert_fires_and_has_a_runbook() {
-    let [alerts, availability, alert_tests, availability_tests, month_tests] =
-        ["alerts", "availability", "tests/alerts", "tests/availability", "tests/months"]
+    let [alerts, availability, alert_tests, availability_tests, month_tests, call_tests] =
+        ["alerts", "availability", "tests/alerts", "tests/availability", "tests/months", "tests/calls"]
             .map(|name| format!("{SHIPPED}/{name}.yaml"));
     succeed("promtool", &["check", "rules", "--lint-fatal", &alerts, &availability]).await;
-    succeed("promtool", &["test", "rules", &alert_tests, &availability_tests, &month_tests]).await;
+    succeed("promtool", &["test", "rules", &alert_tests, &availability_tests, &month_tests, &call_tests])
+        .await;
     let runbooks = std::fs::read_to_string(format!("{SHIPPED}/../manual/operations/runbooks.md")).unwrap();
     let (rules, tests) =
         (nested(&alerts, "groups", "rules"), nested(&alert_tests, "tests", "alert_rule_test"));

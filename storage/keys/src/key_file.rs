@@ -2,6 +2,9 @@
 //!
 //! The file protects against theft of the data disk, so it belongs on a different disk. It is rejected unless only
 //! its owner can read it. It holds several keys: the current one wraps, and the others still unwrap.
+//!
+//! A copy of the file must keep opening its node. So automatic renewal derives the key `ID.1` from `ID`, `ID.2` from
+//! `ID.1`, and so on. Only dedicated keys, and those that an operator adds, are random.
 
 use std::fs::{File, OpenOptions, TryLockError};
 use std::io::{Read as _, Write as _};
@@ -10,6 +13,7 @@ use std::path::{Path, PathBuf};
 use std::sync::{PoisonError, RwLock, RwLockReadGuard};
 use std::time::Duration;
 
+use aws_lc_rs::hmac;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use futures_util::future::{BoxFuture, ready};
@@ -106,6 +110,20 @@ impl KeyFile {
         Self::parse(path, &content)
     }
 
+    /// Adds the key that derives from the current one, and wraps from now on.
+    fn add_derived_key(path: &Path) -> Result<Self, KeyError> {
+        let content = change(path, |content| {
+            let (root, renewals) = lineage(&content.current);
+            let id = format!("{root}.{}", renewals.saturating_add(1));
+            let key = STANDARD.encode(Self::parse(path, content)?.find(&id)?.bytes());
+            content.keys.retain(|entry| entry.id != id);
+            content.current.clone_from(&id);
+            content.keys.push(KeyFileEntry { id, key });
+            Ok(())
+        })?;
+        Self::parse(path, &content)
+    }
+
     /// Removes a key forever. What it wrapped can never be opened again.
     /// Errors: `Refused` for the current key.
     pub fn remove_key(path: &Path, id: &str) -> Result<Self, KeyError> {
@@ -175,8 +193,19 @@ impl KeyFile {
         self.keys().keys.iter().map(|(id, _)| id.clone()).collect()
     }
 
+    /// Returns the id of the stored key that provides the key `id`: itself, or the nearest one from which it derives.
+    pub fn source_of(&self, id: &str) -> Option<String> {
+        let (root, renewals) = lineage(id);
+        let sources =
+            self.ids().into_iter().filter(|own| lineage(own).0 == root && lineage(own).1 <= renewals);
+        sources.max_by_key(|own| (own == id, lineage(own).1))
+    }
+
     fn find(&self, id: &str) -> Result<Key32, KeyError> {
-        let found = self.keys().keys.iter().find(|(own, _)| own == id).map(|(_, key)| key.clone());
+        let found = self.source_of(id).and_then(|source| {
+            let stored = self.keys().keys.iter().find(|(own, _)| *own == source)?.1.clone();
+            (lineage(&source).1..lineage(id).1).try_fold(stored, |key, _| renewed(&key))
+        });
         found.ok_or_else(|| KeyError::Refused { provider: NAME, detail: format!("it holds no key {id}") })
     }
 
@@ -191,9 +220,9 @@ impl KeyFile {
     }
 
     /// Adds a dedicated key to the file. `None` if the file cannot be changed.
-    fn add_dedicated_key(&self) -> Result<Option<String>, KeyError> {
+    fn add_dedicated_key(&self, context: &KeyContext) -> Result<Option<String>, KeyError> {
         let entry = new_entry(&self.path)?;
-        let id = format!("{DEDICATED_PREFIX}{}", entry.id);
+        let id = format!("{}{}-{}", dedicated_prefix(context.ring), context.id, entry.id);
         let added = change(&self.path, |content| {
             content.keys.push(KeyFileEntry { id: id.clone(), key: entry.key.clone() });
             Ok(())
@@ -218,7 +247,9 @@ impl KeyFile {
             let detail = format!("key {id} is not a key for a single generation");
             return Err(KeyError::Refused { provider: NAME, detail });
         }
-        self.replace_keys(Self::remove_key(&self.path, id)?);
+        // A restored copy lacks the key, and may be read-only.
+        let file = Self::open(&self.path)?;
+        self.replace_keys(if file.find(id).is_ok() { Self::remove_key(&self.path, id)? } else { file });
         Ok(0)
     }
 
@@ -241,6 +272,21 @@ impl KeyFile {
             detail: "it was changed, or made for another node or purpose".into(),
         })
     }
+}
+
+/// Splits an id into that of a random key and the number of renewals since.
+fn lineage(id: &str) -> (&str, u16) {
+    id.rsplit_once('.').and_then(|(root, renewals)| Some((root, renewals.parse().ok()?))).unwrap_or((id, 0))
+}
+
+fn renewed(key: &Key32) -> Option<Key32> {
+    let tag = hmac::sign(&hmac::Key::new(hmac::HMAC_SHA256, key.bytes()), b"only1mcp renewed 1");
+    wrap::key_from_bytes(tag.as_ref()).ok()
+}
+
+/// A dedicated key's id names its ring, because several nodes may use one file.
+fn dedicated_prefix(ring: [u8; 16]) -> String {
+    format!("{DEDICATED_PREFIX}{:032x}-", u128::from_be_bytes(ring))
 }
 
 /// Locks the file's directory. The lock is released when `directory` is dropped.
@@ -365,9 +411,9 @@ impl KeyProvider for KeyFile {
 
     fn make_dedicated_key<'a>(
         &'a self,
-        _: &'a KeyContext,
+        context: &'a KeyContext,
     ) -> BoxFuture<'a, Result<Option<String>, CreateKeyError>> {
-        Box::pin(ready(self.add_dedicated_key().map_err(CreateKeyError::from)))
+        Box::pin(ready(self.add_dedicated_key(context).map_err(CreateKeyError::from)))
     }
 
     fn wrap_under<'a>(
@@ -392,13 +438,18 @@ impl KeyProvider for KeyFile {
         Box::pin(ready(self.destroy_dedicated_key(key)))
     }
 
-    /// Returns none: several nodes may use one file, and its keys do not record their owner.
-    fn list_dedicated_keys(&self, _: [u8; 16]) -> BoxFuture<'_, Result<Vec<DedicatedKey>, KeyError>> {
-        Box::pin(ready(Ok(Vec::new())))
+    /// Finds keys that a restored copy has brought back. The file does not record when a key was made.
+    fn list_dedicated_keys(&self, ring: [u8; 16]) -> BoxFuture<'_, Result<Vec<DedicatedKey>, KeyError>> {
+        let prefix = dedicated_prefix(ring);
+        let listed = self.ids().into_iter().filter_map(|key| {
+            let id = key.strip_prefix(&prefix)?.split_once('-')?.0.parse().ok()?;
+            Some(DedicatedKey { key, id, made_ms: 0 })
+        });
+        Box::pin(ready(Ok(listed.collect())))
     }
 
     fn renew(&self) -> BoxFuture<'_, Result<(), KeyError>> {
-        Box::pin(ready(Self::add_key(&self.path).map(|now| self.replace_keys(now))))
+        Box::pin(ready(Self::add_derived_key(&self.path).map(|now| self.replace_keys(now))))
     }
 
     fn reload(&self) -> Result<(), KeyError> {

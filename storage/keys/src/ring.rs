@@ -206,6 +206,19 @@ impl KeyRing {
         self.encryption_keys(plain)
     }
 
+    /// As [`KeyRing::open`], but skips generations whose dedicated key is not in the key file. An older copy of the file
+    /// must lack those keys, or it would undo erasures. The generations stay in the ring, *locked*.
+    pub async fn open_available(&self, provider: &dyn KeyProvider) -> Result<EncryptionKeys, RingError> {
+        let mut available = self.clone();
+        for entry in self.keys.iter().filter(|entry| entry.own && provider.kind() == ProviderKind::File) {
+            let unwrapped = provider.unwrap(&entry.wrapped()?, &self.context(entry)?).await;
+            if matches!(unwrapped, Err(KeyError::Refused { .. } | KeyError::Wrong { .. })) {
+                available.keys.retain(|other| other.id != entry.id);
+            }
+        }
+        available.open(provider).await
+    }
+
     /// Returns what each key-encryption key wraps, by the provider's name for it.
     pub fn uses(&self) -> BTreeMap<String, Vec<String>> {
         let mut out: BTreeMap<String, Vec<String>> = BTreeMap::new();

@@ -93,7 +93,7 @@ pub async fn open(
 ) -> Result<Opened, RingError> {
     let (ring, keys) = match KeyRing::read(directory)? {
         Some(mut ring) => {
-            let keys = ring.open(source.provider.as_ref()).await?;
+            let keys = ring.open_available(source.provider.as_ref()).await?;
             if ring.wrap_for_recovery(directory, &keys, source.recovery.as_deref())? {
                 tracing::warn!(
                     code = "GENERATION_WAS_RECOVERABLE",

@@ -23,11 +23,25 @@ struct Bound {
 
 const BOUNDS: &[Bound] = &[
     Bound {
+        metric: "raft_overwritten_members",
+        max: 0.0,
+        problem: (Verdict::Wrong, "EntriesOverwritten"),
+        detail: "another member has stopped with acknowledged writes that the cluster lost",
+        advice: "keep the stopped node's data, and run `only1mcp cluster lost-events` on its host",
+    },
+    Bound {
         metric: "disk_low",
         max: 0.0,
         problem: (Verdict::Wrong, "DiskFills"),
         detail: "calls are refused for want of disk space",
         advice: "make room beside its data_dir",
+    },
+    Bound {
+        metric: "tasks_failing",
+        max: 0.0,
+        problem: (Verdict::Wrong, "TaskFailing"),
+        detail: "a background task died in the last ten minutes",
+        advice: "this is a defect: find TASK_RESTARTED in its log, and report it",
     },
     Bound {
         metric: "scrub_faults_total",
@@ -49,6 +63,20 @@ const BOUNDS: &[Bound] = &[
         problem: (Verdict::Wrong, "TenantKeyLocked"),
         detail: "a tenant's key does not open, and its calls are refused",
         advice: "the log names the key: give the node access to it",
+    },
+    Bound {
+        metric: "files_repaired_total",
+        max: 0.0,
+        problem: (Verdict::Soon, "DiskDamaged"),
+        detail: "a file that the next start needs was damaged, and the node has rewritten it",
+        advice: "its log names the file; replace the disk if it repeats",
+    },
+    Bound {
+        metric: "generations_locked",
+        max: 0.0,
+        problem: (Verdict::Wrong, "GenerationLocked"),
+        detail: "the key file is an older copy, and no member has sent the key to personal data",
+        advice: "start a member that has it, or run `only1mcp keys restore-generation` with the key table",
     },
     Bound {
         metric: "folder_failed",
@@ -76,7 +104,7 @@ const BOUNDS: &[Bound] = &[
         max: 0.0,
         problem: (Verdict::Soon, "SegmentsLacking"),
         detail: "parts of the audit trail are still to be fetched",
-        advice: "remove no other node until they are here",
+        advice: "remove no other node until they are here; if no member has them: `only1mcp cluster import-segments`",
     },
     Bound {
         metric: "keys_not_renewed_total",
@@ -104,7 +132,8 @@ pub(super) fn check(member: &Member<'_>, has_quorum: bool, found: &mut Findings)
     if member.why_not.is_some() || member.value("ready") == Some(0.0) {
         let why = member.why_not.as_deref().unwrap_or("/health on its HTTP port says why");
         let advice =
-            if has_quorum { "remove that cause; it recovers by itself" } else { "restore the quorum first" };
+            if has_quorum { "remove that cause; its log says more" } else { "restore the quorum first" };
+        let advice = super::log_damage_advice(why).unwrap_or(advice);
         found.wrong("NodeNotReady", name, format!("not ready: {why}"), advice);
     } else if !member.status.reachable() {
         let advice = if member.metrics.is_ok() {
@@ -125,6 +154,7 @@ pub(super) fn check(member: &Member<'_>, has_quorum: bool, found: &mut Findings)
         }
         certificates(name, metrics, found);
         super::network::check(name, metrics, found);
+        super::next_start::check(name, metrics, found);
         failing(name, metrics, found);
         super::sandbox::check(name, metrics, found);
     }

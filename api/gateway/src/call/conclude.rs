@@ -95,6 +95,10 @@ impl GatewayCall {
                     .await
             }
             End::Overloaded => {
+                dispatcher
+                    .metrics
+                    .by_name()
+                    .refused_after_admission(self.caller.tenant.as_str(), Reason::Overloaded);
                 let error = RpcError::reason(Reason::Overloaded);
                 self.conclude_failure(dispatcher, admitted, ending(CallOutcome::UpstreamFailed, used), &error)
                     .await
@@ -320,6 +324,7 @@ impl GatewayCall {
 
     fn refusal(&self, dispatcher: &Dispatcher, refused: &Refused) -> Line {
         dispatcher.metrics.refused();
+        dispatcher.metrics.by_name().refused_after_admission(self.caller.tenant.as_str(), refused.reason);
         RpcError::refused(refused).to_response(Some(&self.id.raw)).into()
     }
 

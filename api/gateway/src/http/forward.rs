@@ -62,7 +62,11 @@ impl Forwarder {
         let request = self.to_forwarded(incoming, body, false);
         // The SDKs fail one call for an error that names it, but their whole session for an HTTP status.
         let status = if id.is_some() { StatusCode::OK } else { StatusCode::SERVICE_UNAVAILABLE };
-        let failed = |problem| Some(error(status, &problem, id.map(|id| &*id.raw)));
+        let failed = |problem| {
+            let mut answer = error(status, &problem, id.map(|id| &*id.raw));
+            answer.extensions_mut().insert(ForwardFailed);
+            Some(answer)
+        };
         let answer = match self.lifecycle.left.run_until_cancelled(self.homes.forward(node, request)).await {
             Some(Ok(answer)) => answer,
             Some(Err(ForwardError::Gone(_))) => return None,
@@ -210,3 +214,7 @@ pub(crate) async fn handle_forwarded(frontend: Arc<Frontend>, request: Forwarded
         body: body.into_data_stream().map(|chunk| chunk.map_err(std::io::Error::other)).boxed(),
     }
 }
+
+/// Marks the answer to a request that was lost between nodes.
+#[derive(Clone, Copy)]
+pub(super) struct ForwardFailed;

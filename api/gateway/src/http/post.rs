@@ -59,7 +59,7 @@ impl Frontend {
     }
 
     pub(crate) async fn post(self: &Arc<Self>, mut incoming: Incoming) -> Result<Answer, Answer> {
-        let mut caller = match self.receive(&mut incoming).await {
+        let caller = match self.receive(&mut incoming).await {
             Ok(caller) => caller,
             Err(refusal) => {
                 // An answer before the end of the body closes the connection, and a client that has begun its next
@@ -70,6 +70,24 @@ impl Frontend {
                 return Err(refusal);
             }
         };
+        let (tenant, is_copy) = (caller.tenant.clone(), incoming.copy);
+        let answered = self.post_as(caller, incoming).await;
+        // An answer that another node gave is `Ok`, and is counted there.
+        let has_failed = match &answered {
+            Ok(answer) => answer.extensions().get::<super::forward::ForwardFailed>().is_some(),
+            Err(answer) => answer.status() == StatusCode::SERVICE_UNAVAILABLE,
+        };
+        if has_failed && !is_copy {
+            self.metrics.by_name().request_failed(tenant.as_str());
+        }
+        answered
+    }
+
+    async fn post_as(
+        self: &Arc<Self>,
+        mut caller: CallerInfo,
+        mut incoming: Incoming,
+    ) -> Result<Answer, Answer> {
         let body = self.body(&mut incoming).await?;
         let posted = self.parse(&body)?;
         if !incoming.copy && !self.placement.runs_here(&caller.tenant) {

@@ -34,6 +34,10 @@ pub struct TenantCalls {
     pub denied: u64,
     /// Refused because the cluster could not serve them.
     pub unavailable: u64,
+    /// Admitted, and then not served by the cluster.
+    failed_after_admission: u64,
+    /// Requests that the cluster failed before they reached admission, or while it forwarded them.
+    failed_requests: u64,
     /// Findings of inspection rules, by action and place.
     pub findings: BTreeMap<(&'static str, &'static str), u64>,
     /// Checks by external checkers, by outcome.
@@ -66,6 +70,32 @@ pub(crate) struct Names<'a> {
     pub(crate) upstream: &'a str,
     /// `None` for prompts and resources.
     pub(crate) tool: Option<&'a str>,
+}
+
+impl TenantCalls {
+    /// Returns the number of calls that have ended in any way.
+    pub fn total(&self) -> u64 {
+        let admitted: u64 = self.upstreams.values().flat_map(|upstream| upstream.outcomes).sum();
+        admitted + self.denied + self.unavailable + self.failed_requests
+    }
+
+    /// Returns the number of calls that failed because of the cluster, and not of a rule, the caller or an upstream.
+    pub fn failures(&self) -> u64 {
+        self.unavailable + self.failed_after_admission + self.failed_requests
+    }
+}
+
+fn is_unavailability(reason: Reason) -> bool {
+    matches!(
+        reason,
+        Reason::Stale
+            | Reason::Draining
+            | Reason::Overloaded
+            | Reason::AuditUnavailable
+            | Reason::BudgetUnavailable
+            | Reason::TenantKeyLocked
+            | Reason::DiskLow
+    )
 }
 
 impl UpstreamCalls {
@@ -101,16 +131,23 @@ impl CallsByName {
     pub(super) fn refused(&mut self, tenant: &str, reason: Reason) {
         let has_room = self.tenants.len() < TENANTS_MAX;
         let Some((tenant, _)) = slot(&mut self.tenants, tenant, || has_room) else { return };
-        match reason {
-            Reason::Stale
-            | Reason::Draining
-            | Reason::Overloaded
-            | Reason::AuditUnavailable
-            | Reason::BudgetUnavailable
-            | Reason::TenantKeyLocked
-            | Reason::DiskLow => tenant.unavailable += 1,
-            _ => tenant.denied += 1,
+        if is_unavailability(reason) {
+            tenant.unavailable += 1;
+        } else {
+            tenant.denied += 1;
         }
+    }
+
+    pub(crate) fn refused_after_admission(&mut self, tenant: &str, reason: Reason) {
+        let has_room = self.tenants.len() < TENANTS_MAX;
+        let Some((tenant, _)) = slot(&mut self.tenants, tenant, || has_room) else { return };
+        tenant.failed_after_admission += u64::from(is_unavailability(reason));
+    }
+
+    pub(crate) fn request_failed(&mut self, tenant: &str) {
+        let has_room = self.tenants.len() < TENANTS_MAX;
+        let Some((tenant, _)) = slot(&mut self.tenants, tenant, || has_room) else { return };
+        tenant.failed_requests += 1;
     }
 
     pub(super) fn found(&mut self, tenant: &str, findings: &[Finding]) {
@@ -161,6 +198,19 @@ impl CallsByName {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_failures_of_the_cluster_count_against_availability() {
+        let (mut counted, names) = (CallsByName::default(), Names { tenant: "t", upstream: "u", tool: None });
+        counted.ended(names, CallOutcome::UpstreamFailed, Duration::ZERO);
+        for reason in [Reason::AuditUnavailable, Reason::ContentNotAllowed] {
+            counted.refused("t", reason);
+            counted.refused_after_admission("t", reason);
+            counted.ended(names, CallOutcome::Withheld, Duration::ZERO);
+        }
+        counted.request_failed("t");
+        assert_eq!((counted.tenants["t"].total(), counted.tenants["t"].failures()), (6, 3));
+    }
 
     #[test]
     fn names_are_bounded_and_no_call_is_lost() {

@@ -25,7 +25,7 @@ impl Connection {
     /// a part of it was not examined.
     pub fn examine_cluster(&self, as_json: bool) -> Pin<Box<dyn Future<Output = ExitCode> + '_>> {
         Box::pin(async move {
-            let printed = examine(self).await.and_then(|found| {
+            let printed = examine(self, &mut |_, _| ()).await.and_then(|found| {
                 line(&if as_json { format!("{:#}", findings::as_json(&found)) } else { in_words(&found) })?;
                 Ok(exit_code(&found))
             });
@@ -55,7 +55,11 @@ async fn within<T>(
     timeout(connection.request_timeout(), work).await.context("no answer within --timeout")?
 }
 
-async fn examine(connection: &Connection) -> anyhow::Result<Findings> {
+/// `observe` receives what the findings are based on, if an admin port answers.
+pub(super) async fn examine(
+    connection: &Connection,
+    observe: &mut dyn FnMut(&pb::StatusResponse, &[Member<'_>]),
+) -> anyhow::Result<Findings> {
     let endpoints = connection.endpoints();
     let asked = join_all(endpoints.iter().map(async |endpoint| {
         let session = Session::open(&connection.only(endpoint), Output::Table).await?;
@@ -88,7 +92,9 @@ async fn examine(connection: &Connection) -> anyhow::Result<Findings> {
         let why_not = if is_ready { None } else { probe::why_not_ready(connection, &http).await };
         Member { status: member, metrics, why_not }
     }));
-    Ok(check(status, &members.await))
+    let members = members.await;
+    observe(status, &members);
+    Ok(check(status, &members))
 }
 
 /// Reports the endpoints that are HTTP ports of nodes that are not ready; `None` if there are none.
@@ -100,6 +106,7 @@ async fn waiting(connection: &Connection) -> Option<Findings> {
     for (endpoint, why) in endpoints.iter().zip(reasons) {
         if let Some(why) = why {
             let advice = "start a majority of the voters, and give a sealed node its keys; its log says more";
+            let advice = only1mcp_client::doctor::log_damage_advice(&why).unwrap_or(advice);
             found.wrong("NodeNotReady", endpoint, format!("not ready: {why}"), advice);
         }
     }

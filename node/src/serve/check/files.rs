@@ -23,6 +23,12 @@ pub fn certificates(config: &NodeConfig, now_ms: u64, report: &mut CheckReport) 
         let read = pki::JoinSecret::read(file, only1mcp_domain::time::TimestampMs(now_ms));
         report.add_if_wrong("cluster.secret_file", read.map(drop).map_err(Into::into));
     }
+    if let Some(dir) = config.cluster.as_ref().and_then(|cluster| cluster.certificate_dir.as_ref()) {
+        report.add_if_wrong(
+            "cluster.certificate_dir",
+            if dir.exists() { super::host::may_write(dir) } else { Ok(()) },
+        );
+    }
     let certificate = |files, now_ms| match config.makes(files) {
         true => Ok("made from the join secret at each start".to_owned()),
         false => certificate(files, now_ms),
@@ -69,10 +75,7 @@ pub async fn keys(config: &NodeConfig, directory: &DirectoryState) -> anyhow::Re
     if let Some(file) = &config.keys.tenants {
         KeyFile::open(file).context("keys.tenants")?;
     }
-    let ring = match directory {
-        DirectoryState::Found(found) => KeyRing::read(found)?,
-        _ => None,
-    };
+    let ring = directory.existing().map_or(Ok(None), KeyRing::read)?;
     let Some(source) = keys::source(&config.keys).await? else {
         ensure!(
             ring.is_none(),
@@ -80,18 +83,27 @@ pub async fn keys(config: &NodeConfig, directory: &DirectoryState) -> anyhow::Re
         );
         return Ok("none: everything is written unencrypted, as configured".to_owned());
     };
+    ensure!(
+        ring.is_some() || !directory.existing().is_some_and(|found| found.holds_data()),
+        "the data directory is not encrypted, or has lost its file `key-ring`: set `plaintext: true`, or put the file back"
+    );
     let owner = keys::owner(config);
     let context =
         KeyContext { cluster: owner.cluster, node: owner.node, ring: [0; 16], id: 0, purpose: Purpose::Data };
-    let asked = async {
-        match &ring {
-            Some(ring) => ring.open(source.provider.as_ref()).await.map(|_| "they open the data directory"),
+    let asked =
+        async {
+            match &ring {
+            Some(ring) => ring.open_available(source.provider.as_ref()).await.map(|opened| {
+match ring.locked_generations(&opened.generations).is_empty() {
+true => "they open the data directory",
+false => "they open the data directory; personal data needs another member or the key table",
+}}),
             None => {
                 let made = source.provider.generate(&context).await;
                 made.map(|_| "the key source gives keys for a new data directory").map_err(RingError::from)
             }
         }
-    };
+        };
     let result = timeout(KEYS_TIMEOUT, asked).await.context("the key service does not answer")??;
     Ok(result.to_owned())
 }
@@ -102,8 +114,8 @@ pub fn membership(config: &NodeConfig, directory: &DirectoryState) -> anyhow::Re
     if let Some(identity) = directory.identity()? {
         return Ok(format!("node {} of cluster {}", identity.node, identity.cluster_name));
     }
-    if matches!(directory, DirectoryState::InUse) {
-        return Ok("not read: a node is running on the data directory".to_owned());
+    if matches!(directory, DirectoryState::InUse(_)) {
+        return Ok("none yet: the running node waits for its cluster".to_owned());
     }
     let Some(join) = &config.join else {
         first_entry::check(config, ADMINISTRATOR)?;

@@ -6,18 +6,22 @@ use std::path::Path;
 use std::time::UNIX_EPOCH;
 
 use anyhow::{Context as _, anyhow, ensure};
-use only1mcp_storage::{DataDirectory, StorageError, free_bytes};
+use only1mcp_storage::{DataDirectory, StorageError, free_bytes, inodes};
 use rustix::fs::{Access, access};
 
 use super::report::CheckReport;
 use crate::config::NodeConfig;
 use crate::offline;
 use crate::serve::members::identity::Identity;
+use crate::serve::watch::disk_watch;
 
 /// 2026-01-01T00:00:00Z. This binary was built later, so an earlier clock is wrong.
 const CLOCK_MS_MIN: u64 = 1_767_225_600_000;
 /// A data directory that was written to further in the future than this shows that the clock was set back.
 const SET_BACK_MS_MAX: u64 = 3_600_000;
+/// A start creates the control socket, and replaces a few small files.
+const START_BYTES_MIN: u64 = 1 << 20;
+const START_INODES_MIN: u64 = 8;
 
 /// The state of the data directory.
 pub enum DirectoryState {
@@ -25,7 +29,7 @@ pub enum DirectoryState {
     New,
     Found(DataDirectory),
     /// A node runs on it.
-    InUse,
+    InUse(DataDirectory),
     Unusable(StorageError),
 }
 
@@ -36,7 +40,7 @@ impl DirectoryState {
         }
         match DataDirectory::existing(&config.data_dir) {
             Ok(directory) => Self::Found(directory),
-            Err(StorageError::Locked { .. }) => Self::InUse,
+            Err(StorageError::Locked { .. }) => Self::InUse(DataDirectory::unlocked(&config.data_dir)),
             Err(error) => Self::Unusable(error),
         }
     }
@@ -47,37 +51,48 @@ impl DirectoryState {
         let path = &config.data_dir;
         let there = path.ancestors().find(|directory| directory.exists()).unwrap_or(Path::new("."));
         may_write(there)?;
-        let free = free_bytes(there)?;
         ensure!(
-            free >= config.disk_low_bytes,
-            "{} has {free} bytes free, and calls are refused below disk_low_bytes ({}): free some space",
-            there.display(),
-            config.disk_low_bytes
+            has_room_to_start(free_bytes(there)?, inodes(there)?.map(|(_, free)| free)),
+            "the volume of {} is out of space or inodes: enlarge it",
+            there.display()
         );
+        // Not an error: the node must start for a backup, or for retention to free space.
+        let low = disk_watch::shortage(there, config.disk_low_bytes)
+            .map(|shortage| format!("; calls are refused, because {shortage}"))
+            .unwrap_or_default();
         let shown = path.display();
         match self {
-            Self::New => Ok(format!("{shown}, to be created")),
-            Self::InUse => Ok(format!("{shown}, on which a node runs")),
+            Self::New => Ok(format!("{shown}, to be created{low}")),
             Self::Unusable(error) => Err(anyhow!("{error}: `only1mcp doctor {shown}` says more")),
-            Self::Found(directory) => {
+            Self::Found(directory) | Self::InUse(directory) => {
                 offline::refuse_unfinished(directory)?;
+                super::stored::files(directory)?;
                 if let Some(mut identity) = Identity::read(directory)? {
                     identity.belong_to(&config.name, directory)?;
                 }
-                Ok(shown.to_string())
+                let running = if matches!(self, Self::InUse(_)) { ", on which a node runs" } else { "" };
+                Ok(format!("{shown}{running}{low}"))
             }
         }
     }
 
     pub fn identity(&self) -> anyhow::Result<Option<Identity>> {
+        self.existing().map_or(Ok(None), Identity::read)
+    }
+
+    pub fn existing(&self) -> Option<&DataDirectory> {
         match self {
-            Self::Found(directory) => Identity::read(directory),
-            _ => Ok(None),
+            Self::Found(directory) | Self::InUse(directory) => Some(directory),
+            Self::New | Self::Unusable(_) => None,
         }
     }
 }
 
-fn may_write(directory: &Path) -> anyhow::Result<()> {
+fn has_room_to_start(bytes: u64, inodes: Option<u64>) -> bool {
+    bytes >= START_BYTES_MIN && inodes.is_none_or(|free| free >= START_INODES_MIN)
+}
+
+pub fn may_write(directory: &Path) -> anyhow::Result<()> {
     ensure!(directory.is_dir(), "{} is not a directory", directory.display());
     access(directory, Access::WRITE_OK | Access::EXEC_OK)
         .with_context(|| format!("{} is not writable by the current user", directory.display()))
@@ -114,7 +129,7 @@ pub fn ports(config: &NodeConfig, directory: &DirectoryState, report: &mut Check
             anyhow!("other nodes cannot reach {address}: set it to HOST:PORT as they know this host");
         report.add("peer.advertise", Err(problem));
     }
-    if matches!(directory, DirectoryState::InUse) {
+    if matches!(directory, DirectoryState::InUse(_)) {
         return;
     }
     let wanted = [
@@ -133,7 +148,7 @@ pub fn ports(config: &NodeConfig, directory: &DirectoryState, report: &mut Check
     }
 }
 
-fn listen(address: SocketAddr) -> anyhow::Result<TcpListener> {
+pub fn listen(address: SocketAddr) -> anyhow::Result<TcpListener> {
     TcpListener::bind(address).map_err(|error| match error.kind() {
         ErrorKind::AddrInUse => {
             anyhow!("{address} is taken: stop the process that listens on it, or use another port")
@@ -168,6 +183,14 @@ mod tests {
         let nowhere = NodeConfig { data_dir: directory.path().join("none"), ..config };
         assert!(clock(&nowhere, CLOCK_MS_MIN).is_ok());
         assert!(clock(&nowhere, CLOCK_MS_MIN - 1).is_err());
+    }
+
+    #[test]
+    fn start_needs_space_and_inodes() {
+        assert!(has_room_to_start(START_BYTES_MIN, Some(START_INODES_MIN)));
+        assert!(has_room_to_start(START_BYTES_MIN, None));
+        assert!(!has_room_to_start(START_BYTES_MIN - 1, None));
+        assert!(!has_room_to_start(START_BYTES_MIN, Some(START_INODES_MIN - 1)));
     }
 
     #[test]

@@ -19,6 +19,19 @@ impl CheckReport {
         }
     }
 
+    /// Returns each check's name, with its description or its problem.
+    pub fn results(&self) -> &[(&'static str, Result<String, String>)] {
+        &self.0
+    }
+
+    pub fn as_json(&self) -> serde_json::Value {
+        let checks = self.0.iter().map(|(what, result)| {
+            let (Ok(detail) | Err(detail)) = result;
+            serde_json::json!({ "check": what, "ok": result.is_ok(), "detail": detail })
+        });
+        serde_json::json!({ "sound": self.wrong() == 0, "checks": Vec::from_iter(checks) })
+    }
+
     pub fn wrong(&self) -> usize {
         self.0.iter().filter(|(_, result)| result.is_err()).count()
     }

@@ -5,10 +5,11 @@
 //! unreachable, the current key stays in use.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, AtomicU32, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 
-use only1mcp_keys::{KeyRing, RingError};
+use only1mcp_keys::{KeyFile, KeyRing, RingError};
 use only1mcp_storage::{DataDirectory, Encryptor, Key32};
 use tokio::time::{Duration, Instant, sleep};
 use tokio_util::sync::CancellationToken;
@@ -31,6 +32,9 @@ pub struct Rotation {
     ring: tokio::sync::Mutex<KeyRing>,
     encryptor: Arc<Encryptor>,
     source: Source,
+    key_file: Option<PathBuf>,
+    /// Generations of the ring that the key file did not open at startup.
+    locked: Mutex<BTreeSet<u32>>,
     age_ms_max: u64,
     bytes_max: u64,
     /// How old key-encryption keys may get. 0: they are renewed on request only.
@@ -46,6 +50,7 @@ pub struct Rotation {
     progress: Progress,
     /// Records a change of keys in the audit chain.
     on_change: OnceLock<Box<dyn Fn(String) + Send + Sync>>,
+    horizon_ms: OnceLock<Box<dyn Fn() -> Option<u64> + Send + Sync>>,
 }
 
 /// Counters since the node started.
@@ -89,6 +94,8 @@ impl Rotation {
             ring: tokio::sync::Mutex::new(opened.ring.clone()),
             encryptor: opened.encryptor.clone(),
             source: source.clone(),
+            key_file: config.file.clone(),
+            locked: Mutex::new(opened.ring.locked_generations(&opened.generations)),
             age_ms_max: u64::from(config.rotate_days).saturating_mul(DAY_MS),
             bytes_max: u64::from(config.rotate_gib) << 30,
             renew_ms: u64::from(config.renew_days).saturating_mul(DAY_MS),
@@ -99,12 +106,18 @@ impl Rotation {
             counters,
             progress: Progress::default(),
             on_change: OnceLock::new(),
+            horizon_ms: OnceLock::new(),
         }
     }
 
     /// Makes `notify` receive a description of every change of keys from now on.
     pub fn on_change(&self, notify: impl Fn(String) + Send + Sync + 'static) {
         let _ = self.on_change.set(Box::new(notify));
+    }
+
+    /// Sets the time by which keys age. A renewal destroys the old keys, so none is due by age before this call.
+    pub fn follow_horizon(&self, horizon_ms: impl Fn() -> Option<u64> + Send + Sync + 'static) {
+        let _ = self.horizon_ms.set(Box::new(horizon_ms));
     }
 
     fn notify(&self, what: String) {
@@ -123,10 +136,10 @@ impl Rotation {
         let mut ring = self.ring.lock().await;
         let (provider, recovery) = (self.source.provider.as_ref(), self.source.recovery.as_deref());
         provider.reload()?;
+        let keys = ring.open(provider).await?;
         if renew {
             provider.renew().await?;
         }
-        let keys = ring.open(provider).await?;
         let left = ring.rewrap(&self.directory, &keys, provider, recovery, HostClock.now_ms()).await?;
         self.counters.rewrapped.fetch_add(1, Ordering::Relaxed);
         tracing::info!(
@@ -220,14 +233,30 @@ impl Rotation {
         self.has_keys_to_destroy.store(ring.has_keys_to_destroy(), Ordering::Relaxed);
         if kept.is_err() {
             self.sweep_from.store(0, Ordering::Relaxed);
+        } else {
+            self.locked.lock().unwrap_or_else(PoisonError::into_inner).remove(&generation);
         }
         kept
+    }
+
+    /// Returns the generations that this node stores, but has not been able to open.
+    pub fn locked_generations(&self) -> BTreeSet<u32> {
+        self.locked.lock().unwrap_or_else(PoisonError::into_inner).clone()
+    }
+
+    /// Returns the generations that the key file opens as it is now; `None` if there is none that opens this node.
+    pub async fn generations_in_key_file(&self) -> Option<BTreeMap<u32, Key32>> {
+        let path = self.key_file.clone()?;
+        let file = tokio::task::spawn_blocking(move || KeyFile::open(&path)).await.ok()?.ok()?;
+        Some(self.ring().await.open_available(&file).await.ok()?.generations)
     }
 
     /// Removes the generation keys before `oldest` forever.
     pub async fn forget_generations(&self, oldest: u32) -> Result<(), RingError> {
         let mut ring = self.ring.lock().await;
         let done = ring.forget_generations(&self.directory, self.source.provider.as_ref(), oldest).await;
+        let stored = ring.generations();
+        self.locked.lock().unwrap_or_else(PoisonError::into_inner).retain(|one| stored.contains(one));
         self.destroyed_at_ms.store(ring.destroyed_at_ms(), Ordering::Relaxed);
         self.has_keys_to_destroy.store(ring.has_keys_to_destroy(), Ordering::Relaxed);
         done
@@ -282,7 +311,7 @@ impl Rotation {
                 () = sleep(pause) => {}
             }
             pause = CHECK_INTERVAL;
-            let now_ms = HostClock.now_ms();
+            let now_ms = self.horizon_ms.get().and_then(|read| read()).unwrap_or(0).min(HostClock.now_ms());
             if let Err(error) = self.note_sealed().await {
                 tracing::warn!(code = "SEALED_BYTES_UNKNOWN", %error, "the number of bytes encrypted under the data key could not be stored");
             }
@@ -305,7 +334,7 @@ impl Rotation {
 
 #[cfg(test)]
 mod tests {
-    use only1mcp_keys::{KeyFile, Owner};
+    use only1mcp_keys::Owner;
 
     use super::*;
     use crate::keys;

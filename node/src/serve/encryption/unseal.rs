@@ -80,6 +80,13 @@ pub async fn unseal(
         match keys::open(directory, &source, &owner, HostClock.now_ms()).await {
             Ok(opened) => {
                 tracing::info!(data_key = opened.ring.current(), "the data directory is open");
+                for generation in opened.ring.locked_generations(&opened.generations) {
+                    tracing::warn!(
+                        code = "GENERATION_LOCKED",
+                        generation,
+                        "the key file is an older copy: personal data is unreadable until another member sends this generation"
+                    );
+                }
                 return Ok(Unsealed(Some((opened, source))));
             }
             Err(error) if error.is_temporary() => {

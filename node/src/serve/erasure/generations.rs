@@ -39,6 +39,9 @@ const KEYS_PER_ENTRY: usize = 200;
 pub async fn run(handle: Handle, keys: Arc<PersonalKeys>) {
     let mut pause = CHECK_INTERVAL;
     loop {
+        if let Err(error) = keys.follow_key_file().await {
+            log_waiting(&error);
+        }
         pause = match next_step(&handle, &keys).await {
             Ok(true) => {
                 pause = CHECK_INTERVAL;
@@ -189,13 +192,17 @@ async fn report_held(handle: &Handle, keys: &PersonalKeys, state: &State) -> any
 /// Returns the leader's next command, if any.
 async fn leader_command(own: NodeId, keys: &PersonalKeys, state: &State) -> anyhow::Result<Option<Command>> {
     let erasure = &state.erasure;
+    if keys.locked_generations().contains(&erasure.generation) {
+        // This leader could not rewrap personal keys, and members send only the newest generation.
+        return Ok(None);
+    }
     if let Some(offer) = &erasure.offer {
         let voters = state.nodes.values().filter(|node| node.value.role == NodeRole::Voter);
         let voters: Vec<NodeId> = voters.map(|node| node.value.id).collect();
         if holders(state, &voters, offer) > voters.len() / 2 {
             return Ok(Some(Command::BeginGeneration { generation: offer.generation }));
         }
-        if offer.node == own || state.is_member(offer.node) && keys.has(offer.generation, &offer.check) {
+        if state.is_member(offer.node) && keys.has(offer.generation, &offer.check) {
             return Ok(None);
         }
         // The node that offered the key may be lost, so this leader makes another key in its place.

@@ -1,6 +1,6 @@
 //! The in-memory generation keys and personal keys, which encrypt and decrypt personal data.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 use std::sync::{Arc, Mutex, PoisonError, RwLock};
 
@@ -170,7 +170,27 @@ impl PersonalKeys {
         // A key that was removed here can still be opened until the key that wrapped it is destroyed.
         let reported = state.erasure.held.get(&self.handle.node()).map(|held| held.oldest);
         let oldest = reported.filter(|_| self.is_destruction_pending()).unwrap_or(*oldest).min(*oldest);
+        // A newer copy of the key file would open a locked generation, so it is not destroyed yet.
+        let oldest = self.locked_generations().into_iter().fold(oldest, u32::min);
         Some(HeldGenerations { oldest, newest: *newest, check: generation_check(key), destroyed_at })
+    }
+
+    /// Returns the generations that this node stores, but for which its key file has no key.
+    pub fn locked_generations(&self) -> BTreeSet<u32> {
+        self.store.rotation().map(|rotation| rotation.locked_generations()).unwrap_or_default()
+    }
+
+    /// After the key file was replaced by a copy, stores again each generation that is only in memory or only in the file.
+    pub(super) async fn follow_key_file(&self) -> anyhow::Result<()> {
+        let Some(rotation) = self.store.rotation() else { return Ok(()) };
+        let Some(mut in_file) = rotation.generations_in_key_file().await else { return Ok(()) };
+        for generation in rotation.ring().await.generations() {
+            if let Some(key) = self.generation(generation).xor(in_file.remove(&generation)) {
+                self.keep(generation, key).await?;
+                tracing::info!(generation, "the key file was replaced; it now opens this generation");
+            }
+        }
+        Ok(())
     }
 
     /// Stores a generation key. Durable on return.

@@ -57,6 +57,15 @@ impl Certificates {
         cert_stores
     }
 
+    /// Reloads the ports' files now. Returns the problems.
+    pub async fn reload(&self) -> Vec<String> {
+        let mut problems = Vec::new();
+        for (port, cert_store) in self.cert_stores() {
+            problems.extend(cert_store.reload().await.err().map(|error| format!("{port}: {error}")));
+        }
+        problems
+    }
+
     /// Returns the expiry of each certificate and CA that has one.
     pub fn expiries(&self) -> Vec<Expiry> {
         let now = i64::try_from(HostClock.now_ms()).unwrap_or(i64::MAX);

@@ -1,5 +1,7 @@
 //! Stores the generation keys in a ring, and removes them forever.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use only1mcp_storage::{DataDirectory, Key32};
@@ -51,6 +53,31 @@ impl KeyRing {
         if let Err(error) = self.destroy_unused(directory, provider).await {
             tracing::warn!(code = "KEY_LEFT", %error, "a key-encryption key is not needed any more and could not be destroyed: retrying later");
         }
+        Ok(())
+    }
+
+    /// Whether `key` is the one that the ring stores for `generation`, which may be locked.
+    pub fn is_key_of(&self, generation: u32, key: &Key32) -> bool {
+        self.keys.iter().filter(|entry| entry.generation == Some(generation)).any(|entry| {
+            self.context(entry).and_then(|context| entry.checked(key.clone(), &context, "")).is_ok()
+        })
+    }
+
+    /// Returns the ring's generations that are not among the `opened` ones.
+    pub fn locked_generations(&self, opened: &BTreeMap<u32, Key32>) -> BTreeSet<u32> {
+        self.generations().into_iter().filter(|generation| !opened.contains_key(generation)).collect()
+    }
+
+    /// Removes locked generations forever. The ring is stored on return.
+    pub fn discard_generations(
+        &mut self,
+        directory: &DataDirectory,
+        locked: &BTreeSet<u32>,
+    ) -> Result<(), RingError> {
+        let mut next = self.clone();
+        next.keys.retain(|entry| entry.generation.is_none_or(|generation| !locked.contains(&generation)));
+        next.write(directory)?;
+        *self = next;
         Ok(())
     }
 

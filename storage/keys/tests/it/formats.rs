@@ -51,9 +51,18 @@ async fn key_file_and_ring() {
     let written = [std::fs::read(&path).unwrap(), ring.encode().unwrap(), private.as_bytes().to_vec()];
     let names = ["key-file.v1.json", "key-ring.v1.json", "recovery-key.v1.pem"];
     let stored = [0, 1, 2].map(|at| read_golden(names[at], &written[at]));
-    for at in [0, 1] {
-        assert_eq!(shape(&written[at]), shape(&stored[at]), "{}", names[at]);
-    }
+    // In the second form, the id of a dedicated key names its ring.
+    let [newer_file, newer_ring] = [(0, "key-file.v2.json"), (1, "key-ring.v2.json")].map(|(at, name)| {
+        let newer = read_golden(name, &written[at]);
+        assert_eq!(shape(&written[at]), shape(&newer), "{name}");
+        newer
+    });
+    put(&path, &newer_file);
+    let file = KeyFile::open(&path).unwrap();
+    assert_eq!(KeyRing::decode(&newer_ring).unwrap().list_dedicated_keys(&file).await.unwrap().len(), 1);
+    // Older copies of a file depend on how renewed keys are derived.
+    only1mcp_keys::KeyProvider::renew(&file).await.unwrap();
+    golden("key-file-renewed.v2.json", &std::fs::read(&path).unwrap());
 
     put(&path, &stored[0]);
     let ring = KeyRing::decode(&stored[1]).unwrap();

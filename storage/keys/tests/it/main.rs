@@ -13,6 +13,7 @@ mod formats;
 #[path = "../../../../proto/tests/it/golden_file.rs"]
 mod golden_file;
 mod key_file;
+mod key_file_copy;
 mod kms;
 mod moto;
 mod new_keys;

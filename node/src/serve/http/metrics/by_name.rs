@@ -1,6 +1,7 @@
 //! The metrics whose labels name tenants, upstreams, tools, sinks and webhooks. None of these names needs escaping: they
 //! are ids, or tools that the gateway has found plain.
 
+use std::collections::BTreeMap;
 use std::fmt;
 
 use only1mcp_cluster::PersonalPort as _;
@@ -42,6 +43,7 @@ impl Sources {
     pub(super) fn by_name(&self, writer: &mut Writer<'_>) -> fmt::Result {
         let (calls, state) = (self.gateway.calls_by_name(), self.handle.state());
         refusals(&calls, writer)?;
+        availability(&calls, &state, writer)?;
         findings(&calls, writer)?;
         checks(&calls, writer)?;
         upstreams(&calls, writer)?;
@@ -95,7 +97,7 @@ fn failing_deliveries(state: &State, writer: &mut Writer<'_>) -> fmt::Result {
                 let record = state.plain.schedules.get(&(tenant.clone(), schedule.clone()))?;
                 ("schedule", tenant, schedule.as_str(), record.value.enabled)
             }
-            JobId::Controls | JobId::Retention | JobId::Watch { .. } => return None,
+            JobId::Backup | JobId::Controls | JobId::Retention | JobId::Watch { .. } => return None,
         };
         let is_due = is_enabled && state.tenants.get(tenant)?.value.status != TenantStatus::Closed;
         is_due.then(|| {
@@ -104,6 +106,22 @@ fn failing_deliveries(state: &State, writer: &mut Writer<'_>) -> fmt::Result {
     });
     let help = "Consecutive failures of a failing sink, webhook or schedule, as last reported to the cluster";
     writer.series("delivery_failing", help, MetricType::Gauge, failing.take(FAILING_MAX))
+}
+
+/// Every active tenant has samples from the start, because Prometheus misses the increase with which a series begins.
+fn availability(calls: &CallsByName, state: &State, writer: &mut Writer<'_>) -> fmt::Result {
+    let active = state.tenants.iter().filter(|(_, record)| record.value.status == TenantStatus::Active);
+    let mut counts: BTreeMap<&str, (u64, u64)> = active.map(|(id, _)| (id.as_str(), (0, 0))).collect();
+    counts.extend(calls.tenants.iter().map(|(id, calls)| (id.as_str(), (calls.total(), calls.failures()))));
+    let series = counts.iter().map(|(id, (total, _))| ([("tenant", *id)], ConstCounter::new(*total)));
+    writer.series("tenant_calls", "Calls that have ended, admitted or not", MetricType::Counter, series)?;
+    let series = counts.iter().map(|(id, (_, failed))| ([("tenant", *id)], ConstCounter::new(*failed)));
+    writer.series(
+        "tenant_call_failures",
+        "Calls that the cluster failed to serve",
+        MetricType::Counter,
+        series,
+    )
 }
 
 fn refusals(calls: &CallsByName, writer: &mut Writer<'_>) -> fmt::Result {

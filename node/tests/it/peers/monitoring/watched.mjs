@@ -119,6 +119,9 @@ await fires('TenantUnavailable', 'No ready node runs the calls of globex');
 await finds(1, sink, 'wrong NodeDown node-3', 'wrong TenantUnavailable globex', upstream, 'soon QuorumAtRisk cluster');
 await becomes(() => values('only1mcp:tenant_available{tenant=~"acme|globex"}'), [1, 0]);
 
+// A denial and a failing upstream are no failures of the cluster.
+await becomes(() => values('only1mcp:tenant_call_availability:month{tenant="acme"}'), [1]);
+
 // The majority is lost.
 process.kill(dev.nodes[1].pid, 'SIGKILL');
 await fires('NodeNotReady', `${HOST}:${port(1)} takes no calls`);
@@ -126,6 +129,8 @@ await finds(1, 'wrong NoQuorum cluster', sink, 'wrong NodeDown node-2', 'wrong N
 assert.match((await doctor()).stdout, /^WRONG +cluster: no quorum: 1 of 3 voters answer.*\n +-> bring the voters back/m);
 await fires('NoQuorum', 'No node of only1mcp reaches a majority: calls are refused');
 await becomes(() => values('only1mcp:tenant_availability:month{tenant="acme"} < bool 0.9999'), [1]);
+await assert.rejects(call(1, 'demo__echo'));
+await fires('CallBudgetSpent', 'More calls of acme have failed this month than its target allows');
 
 // Nobody is left to say so, and the tenant's downtime goes on.
 process.kill(dev.nodes[0].pid, 'SIGKILL');

@@ -1,0 +1,77 @@
+//! Restores or discards the generations that a stopped node's key file does not open.
+
+use std::collections::BTreeSet;
+use std::path::PathBuf;
+
+use anyhow::ensure;
+use clap::Args;
+use only1mcp_keys::RecoveryKey;
+
+use super::command::{NodeArgs, configured, directory_of};
+use super::table_context;
+use crate::ctl::backup::KeyTable;
+use crate::doctor::Output;
+use crate::host::HostClock;
+
+#[derive(Debug, Args)]
+pub(super) struct RestoreArgs {
+    #[command(flatten)]
+    node: NodeArgs,
+    /// The key table, from `ctl backup keys` or the backup schedule.
+    #[arg(long, value_name = "FILE")]
+    key_table: PathBuf,
+    /// The private part of the recovery key for which the table was written.
+    #[arg(long, value_name = "FILE")]
+    private: PathBuf,
+    /// The output format.
+    #[arg(long, value_enum, default_value_t)]
+    output: Output,
+}
+
+#[derive(Debug, Args)]
+pub(super) struct DiscardArgs {
+    #[command(flatten)]
+    node: NodeArgs,
+    /// Confirms that names, addresses, passwords, second factors and recordings stay unreadable.
+    #[arg(long, required = true)]
+    lose_personal_data: bool,
+    /// The output format.
+    #[arg(long, value_enum, default_value_t)]
+    output: Output,
+}
+
+pub(super) async fn restore(args: &RestoreArgs) -> anyhow::Result<()> {
+    let (config, directory, mut ring) = directory_of(&args.node)?;
+    let provider = configured(&config).await?.provider;
+    // Another node's key file must not receive the key.
+    ring.open_available(provider.as_ref()).await?;
+    let table = KeyTable::read(&args.key_table)?;
+    let (generation, recovery) =
+        (table.generation, RecoveryKey::parse(&only1mcp_text::read(&args.private)?)?);
+    let key = recovery.unwrap(&table.wrapped_generation()?, &table_context(generation))?;
+    // This also keeps a destroyed generation from returning.
+    ensure!(
+        ring.is_key_of(generation, &key),
+        "this node does not store the table's generation {generation}: use the newest table of this cluster (KEY_TABLE_MISMATCH)"
+    );
+    ring.keep_generation(&directory, provider.as_ref(), (generation, &key), HostClock.now_ms()).await?;
+    print(args.output, "restored", &BTreeSet::from([generation]));
+    Ok(())
+}
+
+pub(super) async fn discard(args: &DiscardArgs) -> anyhow::Result<()> {
+    let (config, directory, mut ring) = directory_of(&args.node)?;
+    let opened = ring.open_available(configured(&config).await?.provider.as_ref()).await?;
+    let locked = ring.locked_generations(&opened.generations);
+    ring.discard_generations(&directory, &locked)?;
+    print(args.output, "discarded", &locked);
+    Ok(())
+}
+
+fn print(output: Output, done: &str, generations: &BTreeSet<u32>) {
+    match output {
+        Output::Json => println!("{:#}", serde_json::json!({ done: generations })),
+        Output::Table if generations.is_empty() => println!("no generation is locked"),
+        Output::Table => generations.iter().for_each(|generation| println!("{done} generation {generation}")),
+    }
+}
