@@ -95,6 +95,18 @@ async fn statuses(cluster: &Cluster, node: usize) -> Vec<String> {
     parts.flatten().map(|part| part["status"].as_str().unwrap().to_owned()).collect()
 }
 
+async fn exposing_uri_stays_in_the_region(cluster: &Cluster, key: &str) {
+    let label = "flow label put files --tools own__file:* --labels private --tenant resident --wait";
+    cluster.ctl(1, &label.split(' ').collect::<Vec<_>>()).await;
+    cluster.client(1, key).await.request("resources/read", json!({"uri": "own+file:///diary"})).await;
+    for (node, shown) in [(2, "own__file:///diary"), (3, "[sealed]")] {
+        eventually(shown, async || {
+            cluster.ctl(node, &["flow", "list", "--tenant", "resident"]).await.to_string().contains(shown)
+        })
+        .await;
+    }
+}
+
 async fn free_text_stays_in_the_region(cluster: &Cluster) {
     let hold = ["subject", "hold", "edel", "--tenant", "resident", "--reason", "case of Edel"];
     let output = cluster.try_ctl(3, &cluster.root_key(), &hold).await.unwrap_err();
@@ -168,6 +180,7 @@ async fn resident_data_is_read_only_in_its_region() {
     assert!(!there.is_empty() && there.iter().all(|status| status == "sealed:eu"), "{there:?}");
 
     Box::pin(free_text_stays_in_the_region(&cluster)).await;
+    Box::pin(exposing_uri_stays_in_the_region(&cluster, &edel)).await;
 
     let rules = cluster.path("recording.json");
     std::fs::write(&rules, json!({"recording_rules": [{"id": "all", "tools": "*"}]}).to_string()).unwrap();

@@ -120,8 +120,9 @@ pub(crate) async fn get(
         }
         ApprovalSubject::Call { .. } | ApprovalSubject::Tool(_) => None,
     };
+    let calls = crate::subjects::open_calls(core, &view.state, &tenant, &approval.exposed_by);
     // A relay learns nothing about the requester's other calls.
-    let exposed_by = approval.exposed_by.iter().filter(|_| visibility.sees_names(approval));
+    let exposed_by = calls.iter().filter(|_| visibility.sees_names(approval));
     Ok(pb::GetApprovalResponse {
         read: core.read_info(&view),
         approval: Some(info(&visibility, approval)),

@@ -12,7 +12,7 @@ use pb::record::Kind;
 use crate::call::AdminCall;
 use crate::core::Core;
 use crate::ports::View;
-use crate::subjects::{open_approval, open_incident, open_instance, open_key, open_principal};
+use crate::subjects::{open_approval, open_calls, open_incident, open_instance, open_key, open_principal};
 use crate::upstream_record::RecordBuilder;
 use crate::{budgets, hex, prices, webhooks};
 
@@ -44,6 +44,11 @@ impl RecordPresenter<'_> {
             AnyRecord::Matter(instance) => Some(AnyRecord::Matter(open_instance(self.core, state, instance))),
             AnyRecord::Approval(approval) => {
                 Some(AnyRecord::Approval(open_approval(self.core, state, approval)))
+            }
+            AnyRecord::Exposure(stored) => {
+                let mut shown = stored.clone();
+                shown.calls = open_calls(self.core, state, &stored.tenant, &stored.calls);
+                Some(AnyRecord::Exposure(shown))
             }
             _ => None,
         };

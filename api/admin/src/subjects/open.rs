@@ -2,8 +2,11 @@
 
 use only1mcp_domain::audit::AuditEvent;
 use only1mcp_domain::erasable::{self, Erasable, tenant_of_alert_texts};
+use only1mcp_domain::free_text::is_free_item;
 use only1mcp_domain::ids::TenantId;
-use only1mcp_domain::model::{AlertInstance, ApiKey, Approval, Incident, Permission, Principal, SlotPart};
+use only1mcp_domain::model::{
+    AlertInstance, ApiKey, Approval, ExposingCall, Incident, Permission, Principal, SlotPart,
+};
 use only1mcp_domain::state::State;
 use only1mcp_proto::model as m;
 
@@ -52,8 +55,26 @@ pub(crate) fn open_approval(core: &Core, state: &State, approval: &Approval) -> 
     Approval {
         reason: reveal(&approval.reason),
         answer: reveal(&approval.answer),
+        exposed_by: open_calls(core, state, &approval.tenant, &approval.exposed_by),
         ..approval.with_revealed_item(reveal)
     }
+}
+
+/// Returns the calls that exposed a key. Their URIs are shown only in the tenant's region.
+pub(crate) fn open_calls(
+    core: &Core,
+    state: &State,
+    tenant: &TenantId,
+    calls: &[ExposingCall],
+) -> Vec<ExposingCall> {
+    let mut calls = calls.to_vec();
+    if core.ports.personal.serves(state, tenant).is_err() {
+        calls
+            .iter_mut()
+            .filter(|call| is_free_item(&call.item))
+            .for_each(|call| "[sealed]".clone_into(&mut call.item));
+    }
+    calls
 }
 
 /// Returns an incident with its texts decrypted.

@@ -22,19 +22,28 @@ fn is_free_text(kind: ItemKind, item: &str) -> bool {
     }
 }
 
-/// A call is refused before its upstream is asked, so only pins and decoys show that a name is not the caller's invention.
-fn may_be_invented(state: &State, refusal: &Refusal) -> bool {
+/// A call is refused before its upstream is asked, so only pins and the form of a name show that the caller invented it.
+/// Real names stay readable, because programs read them from exports.
+fn is_invented(state: &State, refusal: &Refusal) -> bool {
     let kind = match refusal.kind {
         ItemKind::Tool => PinKind::Tool,
         ItemKind::Prompt => PinKind::Prompt,
         ItemKind::Resource | ItemKind::Administration | ItemKind::ApiKey => return false,
     };
-    let is_unpinned = |(upstream, name): (&str, &str)| {
-        !UpstreamId::new(upstream).is_ok_and(|id| state.pin(&refusal.tenant, &id, kind, name).is_some())
+    let is_unknown = |(upstream, name): (&str, &str)| {
+        let upstream = UpstreamId::new(upstream).ok().and_then(|id| upstream_in(state, &refusal.tenant, &id));
+        let has_pin =
+            |name| upstream.is_some_and(|one| state.pin(&one.tenant, &one.id, kind, name).is_some());
+        // The empty name shows that the upstream's list is pinned.
+        if has_pin("") {
+            !has_pin(name)
+        } else {
+            kind == PinKind::Tool && !name.bytes().all(|byte| byte.is_ascii_graphic())
+        }
     };
     state.feature_level() >= limits::FEATURE_LEVEL_SUCCESSION
         && refusal.reason != Reason::DecoyTool
-        && split_item(&refusal.item).is_some_and(is_unpinned)
+        && split_item(&refusal.item).is_some_and(is_unknown)
 }
 
 fn has_key(state: &State, tenant: &TenantId, principal: &PrincipalId) -> bool {
@@ -113,7 +122,7 @@ impl PersonalKeys {
             Record::Refusal(refusal)
                 if refusal.reason == Reason::UpstreamUnknown
                     || is_free_text(refusal.kind, &refusal.item)
-                    || may_be_invented(&self.handle().state(), refusal) =>
+                    || is_invented(&self.handle().state(), refusal) =>
             {
                 let (prefix, text) = self.split_off_upstream(&refusal.tenant, &refusal.item);
                 if let Some(text) = self.caller_text(&refusal.caller, &refusal.tenant, text) {

@@ -13,7 +13,7 @@ principals: [{id: p2}]
 grants: [{principal: p2, role: developer}]
 denies:
   - {id: secrets, subject: {principal: p2}, tools: 'demo__file:///secret/*', description: yusufDeny}
-  - {id: guesses, subject: everyone, tools: 'demo__*Guess'}
+  - {id: guesses, subject: everyone, tools: 'demo__*Guess*'}
 budgets: [{id: each, measure: calls, period: month, amount: 1000, per: tool}]
 access_offers: [{id: files, tools: ['demo__*'], for_max: 1h}]
 sinks: [{id: chat, type: slack, secret: RECEIVER}]
@@ -81,8 +81,8 @@ async fn make_calls(site: &Site) {
         })
         .await;
     }
-    assert_eq!(client.call("demo__yusufGuess", json!({})).await.refusal(), Some("explicit_deny"));
-    eventually("the guess is recorded", async || count(site, "--item demo__*Guess").await == 1).await;
+    assert_eq!(client.call("demo__yusufGuess Demir", json!({})).await.refusal(), Some("explicit_deny"));
+    eventually("the guess is recorded", async || count(site, "--item demo__yusufGuess*").await == 1).await;
     let asked =
         site.try_as(&key, "approval ask --tool demo__file:///yusufAsked --reason work").await.unwrap();
     site.ctl(&format!("approval approve {}", asked["id"].as_str().unwrap())).await;

@@ -63,6 +63,6 @@ pub use smallest::{SmallestGrant, smallest_grant};
 pub use span::{AccessPeriod, could_during, principals_during};
 pub use survey::{HeldPermission, held, known_tools};
 pub use tenant::CompiledTenant;
-pub(crate) use uri::{Matching, is_uri};
+pub(crate) use uri::{Matching, coarsest_reading, is_uri};
 pub use uri::{decoded_uri, has_dot_segment, normalize_uri};
 pub(crate) use url_host::HostPattern;

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use crate::audit::DigestKey;
-use crate::decide::split_item;
+use crate::decide::{coarsest_reading, split_item};
 use crate::free_text::is_free_item;
 use crate::ids::TenantId;
 use crate::ledger::{AccountKey, LimitId, subject};
@@ -17,6 +17,8 @@ pub fn item_pseudonym(state: &State, tenant: &TenantId, item: &str) -> Option<St
         return None;
     }
     let (upstream, _) = split_item(item)?;
+    // Otherwise each spelling would get a budget of its own.
+    let item = coarsest_reading(item);
     // The prefix keeps it apart from the pseudonyms of alerts.
     let pseudonym = DigestKey::of_pseudonyms(state, tenant)?.pseudonym(&format!("account {item}"));
     Some(format!("{upstream}__{pseudonym}"))

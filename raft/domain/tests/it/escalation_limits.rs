@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use only1mcp_domain::command::{Actor, Command};
+use only1mcp_domain::command::{Actor, Command, RecordCommand};
 use only1mcp_domain::ids::RecordId;
 use only1mcp_domain::limits::*;
 use only1mcp_domain::model::*;
@@ -18,7 +18,7 @@ use crate::survey::deny_rule;
 /// At feature level 25, with these further roles for `lena`.
 fn lead_with(roles: &[&str]) -> World {
     let mut world = company(FEATURE_LEVEL_AUTHORITY);
-    world.must(put_role("acme", "servers", &["ServerModify"], &[]));
+    world.must(put_role("acme", "servers", &["ServerModify", "ServerDelete"], &[]));
     world.must(put_role("acme", "tools", &["ToolAll"], &[]));
     for role in roles {
         world.must(put(role_for("lena", role)));
@@ -191,6 +191,7 @@ fn lead_does_not_change_what_their_own_deny_tests() {
     set_level(&mut newest, FEATURE_LEVEL_SUCCESSION);
     for escape in [
         placed(Environment::Staging),
+        Command::Record(RecordCommand::DeleteUpstream { tenant: acme(), upstream: upstream_id("files") }),
         delete("tool_label", "outward"),
         put(label("outward", "mail__*")),
         put(ToolLabel { except_tools: vec![glob("files__send")], ..outward() }),

@@ -693,4 +693,7 @@ fn account_of_a_uri_has_a_pseudonym_unless_it_was_open_before() {
         .map(|item| account_of(&world, item).subject);
     assert!(one.starts_with("files__#") && other.starts_with("files__#") && one != other, "{one} {other}");
     assert_eq!(&*tool, "files__read");
+    for spelling in ["localhost/new", "host/new", "/new#1", "/new?2", "/new;3", "/new/", "/NEW", "/%6eew"] {
+        assert_eq!(account_of(&world, &format!("files__file://{spelling}")).subject, other, "{spelling}");
+    }
 }

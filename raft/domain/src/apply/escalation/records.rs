@@ -55,6 +55,7 @@ fn check_limits(change: &Change<'_>, tenant: &TenantId, record: &AnyRecord) -> C
         R::Exposure(one) => rule_inputs::check_cleared(change, one),
         R::Upstream(one) => match (before(change, one), after(change, one)) {
             (Some(old), Some(new)) => scopes::check_upstream(change, old, new),
+            (Some(old), None) => rule_inputs::check_removed(change, old),
             _ => Ok(()),
         },
         R::VirtualServer(one) => {

@@ -6,7 +6,7 @@ use crate::apply::change::Change;
 use crate::apply::validate::Check;
 use crate::ids::{PrincipalId, TenantId};
 use crate::limits;
-use crate::model::{CallConditions, Environment, Exposure, FlowLabels, Permission, ToolLabel};
+use crate::model::{CallConditions, Environment, Exposure, FlowLabels, Permission, ToolLabel, Upstream};
 use crate::outcome::Rejection;
 
 pub(super) fn check_move(
@@ -18,6 +18,11 @@ pub(super) fn check_move(
     check(change, tenant, "environment", |_, when| {
         when.environments.contains(&from) && !when.environments.contains(&to)
     })
+}
+
+/// The upstream could be added again in another environment.
+pub(super) fn check_removed(change: &Change<'_>, old: &Upstream) -> Check {
+    check(change, &old.tenant, "environment", |_, when| when.environments.contains(&old.environment))
 }
 
 pub(super) fn check_label(change: &Change<'_>, old: &ToolLabel, new: Option<&ToolLabel>) -> Check {

@@ -26,4 +26,5 @@ pub use canonical::{decoded_uri, normalize_uri};
 pub(crate) use matching::Matching;
 pub(super) use matching::Resource;
 pub(crate) use parts::is_uri;
+pub(crate) use readings::coarsest_reading;
 pub(super) use unicode::{may_have_unicode, nfkc};

@@ -1,9 +1,11 @@
 //! The ways in which servers read a URI that the standards call different: they decode slashes, merge them, and ignore
 //! the query, a part of the authority, or the case of a file's name. A reading has the form `scheme:/host/a/b`.
 
-use super::canonical::host_and_port;
+use super::canonical::{canonical, host_and_port};
 use super::escapes::decode_fully;
 use super::parts::{Parts, before, split_port};
+use super::unicode::nfkc;
+use super::url_parsers::with_parsed_authority;
 use crate::model::Glob;
 
 /// What a server does to the text after decoding it.
@@ -12,6 +14,7 @@ type Normalize = fn(String) -> String;
 pub(super) struct Readings {
     is_file: bool,
     normalize: Normalize,
+    /// From the finest to the coarsest.
     with_host: Vec<String>,
     /// For patterns without a host, whose server need not look at one.
     without_host: Vec<String>,
@@ -64,6 +67,15 @@ impl Readings {
                 || Glob::text_matches(trimmed, reading.trim_end_matches('/'))
         })
     }
+}
+
+/// Returns one text for all spellings that a server may read as the same resource.
+pub(crate) fn coarsest_reading(item: &str) -> String {
+    let parsed = with_parsed_authority(item);
+    let item = canonical(&parsed);
+    let Readings { is_file, mut with_host, mut without_host, .. } = Readings::of(&item, nfkc);
+    let last = if is_file { without_host.pop() } else { with_host.pop() };
+    last.unwrap_or_default().trim_end_matches('/').to_owned()
 }
 
 fn reading(parts: Parts<'_>, is_file: bool, normalize: Normalize) -> String {
