@@ -34,9 +34,14 @@ pub(crate) fn decode_event(sealed: &ChainedEvent) -> Option<AuditEvent> {
     decode_with(sealed, audit::decode)
 }
 
-/// Decodes an event, and decrypts its erasable texts.
+/// Decodes an event for a reader that relies on the order of times: its log time is corrected by later rewinds.
+pub(crate) fn decode_in_order(core: &Core, sealed: &ChainedEvent) -> Option<AuditEvent> {
+    Some(core.ports.cluster.view().state.clock.rewinds.redated(sealed.index, decode_event(sealed)?))
+}
+
+/// Decodes an event as [`decode_in_order`] does, and decrypts its erasable texts.
 pub(crate) fn read_event(core: &Core, sealed: &ChainedEvent) -> Option<AuditEvent> {
-    let event = decode_event(sealed)?;
+    let event = decode_in_order(core, sealed)?;
     Some(decrypted(core, &event).unwrap_or(event))
 }
 

@@ -5,6 +5,7 @@
 
 pub mod audit;
 mod client;
+pub mod clock;
 pub mod comparison;
 pub mod connect;
 mod dashboard;

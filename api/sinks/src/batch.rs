@@ -85,11 +85,11 @@ fn payload(state: &State, sealed: &ChainedEvent) -> Result<Option<AuditEvent>, S
         return Ok(None);
     }
     decode(&sealed.bytes)
-        .map(Some)
+        .map(|event| Some(state.clock.rewinds.redated(sealed.index, event)))
         .map_err(|error| format!("this node cannot read event {}: {error}", sealed.index))
 }
 
-/// Returns the index of the last event before a log time, at most `head`. Log time never goes back.
+/// Returns the index of the last event before a log time, at most `head`. Corrected times never decrease.
 pub(crate) async fn last_before(port: &dyn JobPort, at_ms: u64, head: u64) -> Result<u64, String> {
     let step = port.seek(&Probe::all().during(0, at_ms), Span { from: 1, to: head }, true);
     let (mut low, mut high) = (0, step.left.to);

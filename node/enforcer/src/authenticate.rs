@@ -36,7 +36,7 @@ impl Enforcer {
         let stored = record.map(|key| key.mac).unwrap_or_default();
         let right = self.verified_keys.verify(&cluster.key_hash_key, secret, &stored);
         let key = record.filter(|_| right).ok_or(Reason::KeyUnknown)?;
-        key.check(view.now())?;
+        key.check(self.key_time(&view))?;
         Ok((key.tenant.clone(), key.principal.clone(), key.id.clone()))
     }
 }

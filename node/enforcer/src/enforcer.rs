@@ -63,6 +63,7 @@ pub struct Enforcer {
     pub(crate) verified_keys: VerifiedKeys,
     paces: Arc<Paces>,
     draining: AtomicBool,
+    clock_strays: AtomicBool,
     disk_low: AtomicBool,
     pub(crate) effects: broadcast::Sender<Effect>,
 }
@@ -88,6 +89,7 @@ impl Enforcer {
             verified_keys: VerifiedKeys::default(),
             paces: Arc::default(),
             draining: AtomicBool::new(false),
+            clock_strays: AtomicBool::new(false),
             disk_low: AtomicBool::new(false),
             effects: broadcast::Sender::new(EFFECTS_MAX),
         }
@@ -134,6 +136,16 @@ impl Enforcer {
     /// Refuses all calls from now on, as `draining`.
     pub fn drain(&self) {
         self.draining.store(true, Ordering::Release);
+    }
+
+    /// While the wall clock and log time disagree, either may be right, so a key must be valid by both.
+    pub fn set_clock_strays(&self, strays: bool) {
+        self.clock_strays.store(strays, Ordering::Release);
+    }
+
+    /// Returns the time at which a key must be valid.
+    pub(crate) fn key_time(&self, view: &View) -> TimestampMs {
+        if self.clock_strays.load(Ordering::Acquire) { view.now().max(self.now()) } else { view.now() }
     }
 
     pub fn is_draining(&self) -> bool {

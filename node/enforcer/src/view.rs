@@ -56,6 +56,9 @@ impl LogClock {
         if log_time == self.log_time {
             return self;
         }
+        if log_time < self.log_time {
+            return Self::new(log_time);
+        }
         let base = self.now().max(log_time).min(log_time.plus_ms(AHEAD_MS_MAX));
         Self { log_time, base, since: Instant::now() }
     }
@@ -187,5 +190,6 @@ mod tests {
         assert_eq!(clock.now(), TimestampMs(11_200), "at most a second ahead");
         let clock = clock.updated(TimestampMs(20_000));
         assert_eq!(clock.now(), TimestampMs(20_000), "log time ahead is believed");
+        assert_eq!(clock.updated(TimestampMs(5_000)).now(), TimestampMs(5_000), "and so is a rewind");
     }
 }

@@ -74,7 +74,7 @@ impl Store {
     /// the moment at which it is applied.
     /// Errors: the last failure. The other files are still processed.
     pub(crate) fn expire(&self, state: impl Fn() -> Arc<State>) -> Result<(), StorageError> {
-        let now = state().log_time;
+        let now = state().horizon();
         let mut outcome = Ok(());
         for name in self.inspect(|catalog| catalog.select(|file| file.first_expiry_ms <= now.0))? {
             outcome = self.with_catalog(|catalog| self.expire_file(catalog, name, &state())).and(outcome);
@@ -189,5 +189,5 @@ impl Store {
 pub(crate) fn is_kept(state: &State, recording: &StoredRecording) -> bool {
     let caller =
         TenantId::new(&recording.caller_tenant).ok().zip(PrincipalId::new(&recording.principal).ok());
-    caller.is_some_and(|caller| state.keeps_recording(&caller, TimestampMs(recording.expires_at_ms)))
+    caller.is_some_and(|caller| state.stores_recording(&caller, TimestampMs(recording.expires_at_ms)))
 }

@@ -5,6 +5,7 @@ use futures_util::future::try_join_all;
 use only1mcp_cluster::PersonalPort as _;
 use only1mcp_domain::command::{Actor, Command, Entry, Via};
 use only1mcp_domain::ids::{ApiKeyId, CommandId, Digest, PrincipalId, TenantId};
+use only1mcp_domain::model::ClockAdjustment;
 use only1mcp_domain::outcome::{Outcome, Rejection};
 use only1mcp_domain::secret;
 use only1mcp_domain::time::TimestampMs;
@@ -66,6 +67,12 @@ impl Node {
         };
         self.personal.seal_entry(&mut entry).await?;
         self.propose(entry).await
+    }
+
+    /// Confirms in advance the clock's jumps up to `until`, so that retention follows them.
+    pub async fn confirm_clock(&self, operator: &Account, until: TimestampMs) -> Result<()> {
+        self.send(operator, Command::AdjustClock(ClockAdjustment::Confirm { until })).await??;
+        Ok(())
     }
 
     /// Sends commands that do not depend on each other. Returns their outcomes in the same order.

@@ -69,6 +69,7 @@ async fn fill(args: FillArgs) -> Result<String> {
     };
     let (node, key) = Box::pin(Node::form(config, environment)).await?;
     let (service, operator) = (node.serve().await?, Account::operator(&key)?);
+    Box::pin(node.confirm_clock(&operator, now)).await?;
     for commands in setup {
         for outcome in node.send_all(commands.into_iter().map(|command| (operator.clone(), command))).await? {
             outcome.context("a record of the sample company was rejected")?;

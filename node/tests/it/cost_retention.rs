@@ -37,6 +37,7 @@ async fn extended_cost_records_are_totaled_and_expire_on_every_node() {
         assert_eq!((&report["groups"], &report["expired_before"]), (&groups, &Value::Null));
     }
 
+    crate::clocks::confirm(&cluster).await;
     cluster.ctl_text("audit retention set costs=90").await;
     let preview = cluster.ctl_text("audit retention run --dry-run").await;
     assert!(preview.contains("would expire"), "{preview}");

@@ -204,6 +204,7 @@ async fn receipts_and_checkpoints_satisfy_both_verifiers() {
     assert!(output.starts_with("valid"), "{output}");
     // The run that is due once a day would otherwise drop what is to be listed first.
     next_retention_run(&cluster, &last_run).await;
+    crate::clocks::confirm(&cluster).await;
     retention(&cluster, &keys, &receipt).await;
     let text = std::fs::read_to_string(&export).unwrap();
     let mut lines: Vec<&str> = text.lines().collect();

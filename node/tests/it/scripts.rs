@@ -100,6 +100,7 @@ async fn extended_chargeback_schedule_closes_a_month_that_ended_during_downtime(
     for number in 1..=3 {
         cluster.wait_ready(number).await;
     }
+    crate::clocks::confirm(&cluster).await;
     run(&cluster, "sinks", &["statements"]).await;
 }
 

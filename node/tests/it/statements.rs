@@ -87,6 +87,7 @@ async fn extended_statement_is_the_same_everywhere_and_outlives_its_records() {
         assert_eq!(cluster.try_ctl(1, &cluster.root_key(), &reconcile).await.is_ok(), matches);
     }
 
+    crate::clocks::confirm(&cluster).await;
     cluster.ctl_text("audit retention set costs=90").await;
     cluster.ctl_text("audit retention run").await;
     cluster.ctl_text("subject erase admin --tenant acme").await;

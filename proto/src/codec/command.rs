@@ -29,6 +29,7 @@ fn write(command: &Command) -> Kind {
         Command::CreateJoinToken(token) => Kind::CreateJoinToken(token.into()),
         Command::BeginEpoch(begin) => Kind::BeginEpoch((&**begin).into()),
         Command::NoteBackup(note) => Kind::NoteBackup(note.into()),
+        Command::RecordBackup(report) => Kind::RecordBackup((&**report).into()),
         Command::AdmitListed { node, replaces } => {
             Kind::AdmitListed(log::AdmitListed { node: Some(node.into()), replaces: replaces.map(|id| id.0) })
         }
@@ -216,6 +217,7 @@ fn write(command: &Command) -> Kind {
             Kind::SetRetention(log::SetRetention { days: Some(days.into()), if_revision: *if_revision })
         }
         Command::PurgeTenant { tenant } => Kind::PurgeTenant(log::PurgeTenant { tenant: tenant.to_wire() }),
+        Command::AdjustClock(adjustment) => Kind::AdjustClock(super::clock::write_adjustment(*adjustment)),
         Command::RunRetention => Kind::RunRetention(log::Nothing {}),
         Command::DropPayloads { fence, drop } => {
             Kind::DropPayloads(log::DropPayloads { fence: *fence, drop: Some((&**drop).into()) })
@@ -333,6 +335,7 @@ impl TryFrom<log::Command> for Command {
             Kind::AdoptKeys(c) => Self::AdoptKeys(Box::new(c.try_into()?)),
             Kind::SetRetention(c) => retention::read_set(c)?,
             Kind::PurgeTenant(c) => Self::PurgeTenant { tenant: text("PurgeTenant.tenant", &c.tenant)? },
+            Kind::AdjustClock(c) => Self::AdjustClock(super::clock::read_adjustment(c)?),
             Kind::RunRetention(_) => Self::RunRetention,
             Kind::DropPayloads(c) => retention::read_drop(c)?,
             Kind::PutBudget(c) => Self::Record(RecordCommand::PutBudget {
@@ -385,6 +388,7 @@ impl TryFrom<log::Command> for Command {
             Kind::CreateJoinToken(c) => Self::CreateJoinToken(c.try_into()?),
             Kind::BeginEpoch(c) => Self::BeginEpoch(Box::new(c.try_into()?)),
             Kind::NoteBackup(c) => Self::NoteBackup(c.into()),
+            Kind::RecordBackup(c) => Self::RecordBackup(Box::new(c.try_into()?)),
             Kind::AdmitListed(c) => Self::AdmitListed {
                 node: record("AdmitListed.node", c.node)?,
                 replaces: c.replaces.map(NodeId),

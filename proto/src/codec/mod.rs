@@ -10,6 +10,7 @@ mod alert_evaluation;
 mod approval;
 mod audit_read;
 mod calls;
+mod clock;
 mod command;
 mod controls;
 mod cost;

@@ -61,6 +61,7 @@ fn write(row: &RowValue) -> Option<Kind> {
             log_time_ms: head.log_time.0,
             policy_revision: head.policy_revision,
             last_applied: head.last_applied,
+            clock: super::clock::write_state(&head.clock),
         }),
         RowValue::Node(node) => {
             Kind::Node(log::NodeRow { revision: node.revision, value: Some((&node.value).into()) })
@@ -145,6 +146,7 @@ fn read(kind: Kind) -> Decoded<RowValue> {
             log_time: TimestampMs(r.log_time_ms),
             policy_revision: r.policy_revision,
             last_applied: r.last_applied,
+            clock: r.clock.map(super::clock::read_state).unwrap_or_default(),
         }),
         Kind::Node(r) => RowValue::Node(Versioned {
             revision: r.revision,

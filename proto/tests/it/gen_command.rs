@@ -106,9 +106,11 @@ impl Gen {
         entries.push(self.close_month_entry());
         entries.push(self.review_entry());
         entries.push(self.check_report_entry());
+        entries.push(self.backup_report_entry());
         let mut separate = self.separate(270);
         let (tenant, principal) = (separate.tenant_id(), separate.principal_id());
         entries.push(separate.entry(Command::EndSessions { tenant, principal }));
+        entries.extend(self.clock_entries());
         entries
     }
 

@@ -45,6 +45,7 @@ impl Gen {
         all.extend(self.interop_rows());
         all.extend(self.grant_activity_rows());
         all.push(self.controls_job_row());
+        all.push(self.backup_job_row());
         all
     }
 
@@ -65,6 +66,7 @@ impl Gen {
                 log_time: self.time(),
                 policy_revision: self.number(),
                 last_applied: self.number(),
+                clock: Default::default(),
             }),
             RowValue::from(self.versioned(Gen::tenant)),
             RowValue::from(self.versioned(Gen::principal)),

@@ -11,11 +11,13 @@
 
 mod attribution;
 mod checkers;
+mod clock;
 mod data_protection;
 mod descriptors;
 mod flow;
 mod gen_activity;
 mod gen_alone;
+mod gen_backup;
 mod gen_catalogue;
 mod gen_command;
 mod gen_controls;

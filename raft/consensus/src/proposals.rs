@@ -103,6 +103,7 @@ impl Handle {
     /// Encodes the entry, and signs it once the cluster has this node's key. INVARIANT: P3
     fn signed(&self, mut entry: Entry, encode: impl FnOnce(&Entry) -> Vec<u8>) -> Vec<u8> {
         let (state, node) = (self.state(), self.node());
+        self.guard_time(&mut entry, &state);
         let registered = state.nodes.get(&node).and_then(|record| record.value.signing_key);
         // An entry that sets this node's key is signed with that key: a reader of its event knows the key from there
         // on.

@@ -128,6 +128,8 @@ pub enum Command {
     // apply/epoch.rs
     BeginEpoch(Box<BeginEpoch>),
     NoteBackup(BackupNote),
+    // apply/backup.rs
+    RecordBackup(Box<crate::model::BackupReport>),
     // apply/member.rs
     RegisterNode(RegisterNode),
     /// Registers a node that the proposer has found at an address of its list of peers. It needs no token.
@@ -166,6 +168,9 @@ pub enum Command {
     Tick {
         node: NodeId,
     },
+
+    // apply/clock_adjustment.rs; feature level 27
+    AdjustClock(crate::model::ClockAdjustment),
 
     // apply/activity.rs
     OpenIncarnation {

@@ -2,6 +2,7 @@
 //! has a test on both sides, named after it.
 
 mod checkers;
+mod clock;
 mod controls;
 mod data_access;
 mod escalation;
@@ -17,6 +18,7 @@ mod reviews;
 mod sql;
 
 pub use checkers::*;
+pub use clock::*;
 pub use controls::*;
 pub use data_access::*;
 pub use escalation::*;
@@ -350,6 +352,8 @@ pub const FEATURE_LEVEL_AUTHORITY: u32 = 25;
 pub const FEATURE_LEVEL_DELEGATION: u32 = 26;
 /// The level from which a deleted principal passes on no usage, and P10 covers what the conditions of rules test.
 pub const FEATURE_LEVEL_SUCCESSION: u32 = 27;
+/// The level from which irreversible actions follow the horizon, and the cluster takes backups.
+pub const FEATURE_LEVEL_RECOVERY: u32 = 27;
 /// The feature level from which an adopted key table never returns the key of an erased user.
 pub const FEATURE_LEVEL_FINAL_ERASURES: u32 = 8;
 /// A signed note: a checkpoint with all its signatures.

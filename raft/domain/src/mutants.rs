@@ -35,6 +35,10 @@ pub enum Mutant {
     ApplyReadsClock,
     /// Log time is the latest of the voters' clocks.
     LogTimeMaximum,
+    /// A running node reports its wall clock, however far that has jumped.
+    ClockJumpReported,
+    /// The horizon of irreversible actions follows a jump of log time.
+    HorizonFollowsJump,
     /// Authority that is withdrawn during a call is not checked.
     NoRevokedInFlight,
     /// What is lent to nodes counts as used up where a call is refused.
@@ -49,10 +53,18 @@ pub enum Mutant {
     PublishedBeforeSync,
     /// A single node sends a call before its log has the admission on disk.
     SentBeforeSync,
+    /// A voter whose log is damaged votes once its lease promise has expired.
+    CutLogVotes,
+    /// A second restart erases the knowledge that the log was truncated.
+    LossForgotten,
+    /// Evidence of a rollback from peers, rows and the journal is ignored.
+    RollbackUnnoticed,
+    /// A node whose committed entries were overwritten does not stop.
+    OverwriteUnnoticed,
 }
 
 impl Mutant {
-    pub const ALL: [(Self, &'static str); 21] = [
+    pub const ALL: [(Self, &'static str); 27] = [
         (Self::NoVoteGate, "no-vote-gate"),
         (Self::TtlReclaim, "ttl-reclaim"),
         (Self::RefundAtRestart, "refund-at-restart"),
@@ -67,6 +79,8 @@ impl Mutant {
         (Self::FreshnessAtReceipt, "freshness-at-receipt"),
         (Self::ApplyReadsClock, "apply-reads-clock"),
         (Self::LogTimeMaximum, "log-time-maximum"),
+        (Self::ClockJumpReported, "clock-jump-reported"),
+        (Self::HorizonFollowsJump, "horizon-follows-jump"),
         (Self::NoRevokedInFlight, "no-revoked-in-flight"),
         (Self::LentIsUsedUp, "lent-is-used-up"),
         (Self::NothingGivenBack, "nothing-given-back"),
@@ -74,6 +88,10 @@ impl Mutant {
         (Self::ExposureNotSealed, "exposure-not-sealed"),
         (Self::PublishedBeforeSync, "published-before-sync"),
         (Self::SentBeforeSync, "sent-before-sync"),
+        (Self::CutLogVotes, "cut-log-votes"),
+        (Self::LossForgotten, "loss-forgotten"),
+        (Self::RollbackUnnoticed, "rollback-unnoticed"),
+        (Self::OverwriteUnnoticed, "overwrite-unnoticed"),
     ];
 
     pub fn parse(text: &str) -> Option<Self> {

@@ -254,6 +254,7 @@ impl RowKey {
                 Self::of(Table::SingletonJobs).text("webhook").text(tenant).text(webhook)
             }
             // Sorts after the singleton jobs of webhooks, in the order of the kinds.
+            JobId::Backup => Self::of(Table::SingletonJobs).text("work").text("backup"),
             JobId::Controls => Self::of(Table::SingletonJobs).text("work").text("controls"),
             JobId::Retention => Self::of(Table::SingletonJobs).text("work").text("retention"),
             JobId::Schedule { tenant, schedule } => {
@@ -330,13 +331,14 @@ pub struct MetaRow {
 }
 
 /// The head of the chain, log time and revisions. It is written with every entry.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Debug)]
 pub struct HeadRow {
     pub chain_index: u64,
     pub chain_hash: Digest,
     pub log_time: TimestampMs,
     pub policy_revision: u64,
     pub last_applied: u64,
+    pub clock: crate::model::ClockState,
 }
 
 /// A node's activity without its window. The batches of the window have rows of their own.

@@ -121,8 +121,9 @@ pub struct State {
     pub closed_sessions: OrdMap<McpSessionId, TimestampMs>,
     pub closed_by_expiry: OrdSet<(TimestampMs, McpSessionId)>,
     pub chain: ChainHead,
-    /// The log time: `max(last, lower median of the voters' clocks)`.
+    /// The log time: `max(last, lower median of the voters' clocks)`. Only a rewind lowers it.
     pub log_time: TimestampMs,
+    pub clock: crate::model::ClockState,
     /// The latest wall clock time that each member has reported.
     pub clocks: OrdMap<NodeId, TimestampMs>,
     /// The log index of the last change that decisions depend on.

@@ -13,7 +13,7 @@ fn union(sets: impl Iterator<Item = u32>) -> u32 {
 
 impl SegmentIndex {
     /// Returns the log times of its oldest and newest readable event.
-    pub(crate) fn times_ms(&self) -> Option<(u64, u64)> {
+    pub fn times_ms(&self) -> Option<(u64, u64)> {
         Some((self.0.times.first()?.oldest_ms, self.0.times.last()?.newest_ms))
     }
 

@@ -87,7 +87,7 @@ impl<'a, S: Source> CostHistory<'a, S> {
             source,
             tenant,
             // Before a cluster is formed there are no records, and no span has ended.
-            secret: state.cluster.as_ref().map_or(Secret32([0; 32]), |cluster| cluster.session_key.clone()),
+            secret: state.derived_files_key().unwrap_or(Secret32([0; 32])),
             now: state.log_time,
             since: TimestampMs(0),
             expired_before: state.costs_expired_before(tenant),

@@ -3,7 +3,7 @@
 //! A key is the day since the Unix epoch (4 bytes, big-endian), a slot (1 byte: the hour, or a constant below), 6 bytes
 //! of a MAC over the tenant, and 13 bytes of a MAC over the tenant, the layer and the first position covered.
 //! So obsolete totals and those of purged tenants are found without reading them,
-//! and a file name does not reveal its tenant. The MAC's key changes when a cluster is restored, as its history may.
+//! and a file name does not reveal its tenant. The MAC's key changes with a restore or a rewind, as history may.
 //! The slots 64 to 88 belong to the call summaries of `api/admin`, which deletes its own files.
 
 use std::collections::BTreeSet;
@@ -100,7 +100,7 @@ pub struct FileOwners(BTreeSet<TenantTag>);
 impl FileOwners {
     /// Returns `None` before the cluster is formed.
     pub fn of(state: &State) -> Option<Self> {
-        let secret = &state.cluster.as_ref()?.session_key;
+        let secret = &state.derived_files_key()?;
         let tenants = state.tenants.keys().filter(|id| state.purge_of(id).is_none());
         Some(Self(tenants.map(|id| tenant_tag(secret, id)).collect()))
     }

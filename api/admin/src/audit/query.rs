@@ -12,7 +12,7 @@ use super::admission_search::{AdmissionSearch, PausedSearch};
 use super::filter::{Filter, Match};
 use super::read_record::{filter_text, record_trail_read};
 use super::{Candidates, scan, scan_matching};
-use crate::audit_event::{decode_event, full_record};
+use crate::audit_event::{decode_in_order, full_record};
 use crate::authority::RequiredAuthority;
 use crate::call::AdminCall;
 use crate::core::Core;
@@ -74,7 +74,7 @@ pub(crate) async fn query(
         let Candidates { events, skip_cost } = scan_matching(core, &filter.probe, &mut left, reverse).await?;
         looked_at += skip_cost;
         // Unreadable events are in the node's log, and `VerifyAudit` names them.
-        let events: Vec<_> = events.iter().map(|sealed| (sealed, decode_event(sealed))).collect();
+        let events: Vec<_> = events.iter().map(|sealed| (sealed, decode_in_order(core, sealed))).collect();
         events.iter().for_each(|(sealed, event)| search.note(sealed, event.as_ref()));
         for (sealed, event) in &events {
             if let Some(event) = event {
@@ -125,7 +125,7 @@ pub(crate) async fn query(
 
 async fn log_time_of(core: &Core, index: u64) -> Option<u64> {
     let events = scan(core, index, index, false).await.ok()?;
-    Some(decode_event(events.first()?)?.log_time.0)
+    Some(decode_in_order(core, events.first()?)?.log_time.0)
 }
 
 fn next_token(view: &View, left: (Span, Option<u64>), digest: [u8; 16]) -> String {

@@ -13,7 +13,7 @@ use super::admission_search::AdmissionSearch;
 use super::filter::{Filter, Match};
 use super::read_record::{filter_text, record_trail_read};
 use super::scan_matching;
-use crate::audit_event::{decode_event, full_record};
+use crate::audit_event::{decode_in_order, full_record};
 use crate::call::AdminCall;
 use crate::core::Core;
 use crate::error::AdminError;
@@ -82,7 +82,7 @@ async fn follow(
             next = if left.is_empty() { head + 1 } else { left.from };
             for sealed in &events {
                 next = sealed.index.0 + 1;
-                let event = decode_event(sealed);
+                let event = decode_in_order(core, sealed);
                 search.start_page(None);
                 search.note(sealed, event.as_ref());
                 let Some(event) = event else { continue };

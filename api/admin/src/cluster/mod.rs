@@ -1,5 +1,6 @@
 //! The Cluster service: members, join tokens, settings, and the stream of configuration changes.
 
+pub(crate) mod clock;
 pub(crate) mod handlers;
 pub(crate) mod join_token;
 pub(crate) mod status;

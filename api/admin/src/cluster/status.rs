@@ -59,6 +59,11 @@ pub(crate) async fn status(
         applied_index: observed.applied_index,
         committed_index: observed.committed_index,
         log_time_ms: state.log_time.0,
+        clock: Some(pb::ClockStatus {
+            host_time_ms: core.ports.host.now_ms(),
+            unconfirmed_ms: state.clock.unconfirmed_ms,
+            last_rewind_index: state.clock.rewinds.last_index().0,
+        }),
         audit_index: state.chain.index.0,
         audit_hash: state.chain.hash.0.to_vec().into(),
         policy_revision: state.policy_revision.0,
@@ -71,6 +76,7 @@ pub(crate) async fn status(
             part: observed.scrub.part.to_owned(),
         }),
         agreed_index: observed.agreed_index,
+        backups: crate::backup_schedule(state, core.ports.host.now_ms()),
         capacity: observed.capacity.clone(),
         epoch: cluster.map(|c| c.epoch).unwrap_or_default(),
     })

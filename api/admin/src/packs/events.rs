@@ -10,7 +10,7 @@ use only1mcp_proto::admin::export_evidence_pack_response::{Part, Progress};
 use super::export::{Export, response};
 use crate::audit::archive::{scan_waiting, wait_for_archive};
 use crate::audit::batches;
-use crate::audit_event::{decode_event, decrypted};
+use crate::audit_event::{decode_in_order, decrypted};
 use crate::core::Core;
 use crate::error::AdminError;
 
@@ -33,7 +33,7 @@ async fn first_from(core: &Core, mut left: Span, from_ms: u64) -> Result<u64, Ad
     while !left.is_empty() {
         let events = scan_waiting(core, &probe, &mut left).await?;
         for chained in events {
-            if decode_event(&chained).is_some_and(|event| event.log_time.0 >= from_ms) {
+            if decode_in_order(core, &chained).is_some_and(|event| event.log_time.0 >= from_ms) {
                 return Ok(chained.index.0);
             }
             left = left.after(chained.index.0, false);

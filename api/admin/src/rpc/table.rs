@@ -44,6 +44,8 @@ services! {
         unary PROMOTE_NODE: InSystem(GlobalAdmin) => cluster::handlers::promote_node,
             write(PromoteNodeRequest);
         unary FINISH_UPGRADE: InSystem(GlobalAdmin) => cluster::upgrade::finish, write(FinishUpgradeRequest);
+        unary CONFIRM_CLOCK: InSystem(GlobalAdmin) => cluster::clock::confirm, write(ConfirmClockRequest);
+        unary REPAIR_CLOCK: InSystem(GlobalAdmin) => cluster::clock::repair, write(RepairClockRequest);
         stream WATCH_CONFIGURATION: InTenant(GlobalRead) => cluster::watch::watch;
     }
 

@@ -16,7 +16,7 @@ use only1mcp_tables::{AUDIT_LOG, AuditRow, Batch, BatchBuilder, CallRow, Complet
 use super::error::SqlError;
 use crate::audit::admission_search::{AdmissionSearch, PausedSearch, SearchResult};
 use crate::audit::scan_matching;
-use crate::audit_event::{decode_event, decrypted, read_event};
+use crate::audit_event::{decode_in_order, decrypted, read_event};
 use crate::core::Core;
 use crate::error::AdminError;
 use crate::ports::Opened;
@@ -90,7 +90,7 @@ impl EventScan {
         let (mut rows, mut left) = (BatchBuilder::new(columns)?, self.left);
         self.admissions.start_page(None);
         for chained in scan_matching(core, &self.probe, &mut left, false).await?.events {
-            let (index, event) = (chained.index.0, decode_event(&chained));
+            let (index, event) = (chained.index.0, decode_in_order(core, &chained));
             self.admissions.note(&chained, event.as_ref());
             left = left.after(index, false);
             let Some(mut event) = event else { continue };

@@ -50,9 +50,11 @@ async fn follow(core: &Core) {
     }
 }
 
-/// Counts the current hour until it has ended, and stores it.
+/// Counts the current hour until it has ended, and stores it. A rewind of log time discards the count.
 async fn count_hour(core: &Core) -> Result<(), Failure> {
     let Ports { cluster, totals, traffic, .. } = &core.ports;
+    let last_rewind = || cluster.view().state.clock.rewinds.last_index();
+    let began_after = last_rewind();
     let hour = cluster.view().state.log_time.0 / HOUR_MS;
     traffic.begin(hour);
     let mut scan = TrailScan::start(core, Slice::Hour(hour).period_ms()).await?;
@@ -64,6 +66,9 @@ async fn count_hour(core: &Core) -> Result<(), Failure> {
         while let Some(batch) = scan.next(core, audit_index).await? {
             traffic.add(batch);
             tokio::task::yield_now().await;
+        }
+        if last_rewind() != began_after {
+            return Ok(());
         }
         let before = traffic.progress.send_replace(Progress { hour, audit_index }).audit_index;
         if now_ms / HOUR_MS > hour {

@@ -10,7 +10,7 @@ use only1mcp_tables::Completion;
 use super::summary::{ByTenant, Counts, Observation};
 use crate::audit::admission_search::{AdmissionSearch, CallOrigin, PausedSearch, SearchResult};
 use crate::audit::scan_matching;
-use crate::audit_event::{decode_event, decode_event_borrowed};
+use crate::audit_event::{decode_event_borrowed, decode_in_order};
 use crate::core::Core;
 use crate::error::AdminError;
 
@@ -45,7 +45,7 @@ impl TrailScan {
         while !left.is_empty() {
             let events = scan_matching(core, &earlier, &mut left, true).await?.events;
             let Some(oldest) = events.last().map(|event| event.index.0) else { continue };
-            let oldest_readable = events.iter().rev().find_map(decode_event);
+            let oldest_readable = events.iter().rev().find_map(|event| decode_in_order(core, event));
             if oldest_readable.is_some_and(|event| event.log_time.0 < period_ms.start) {
                 next = oldest;
                 break;
@@ -69,9 +69,10 @@ impl TrailScan {
         self.next = if left.is_empty() { head + 1 } else { left.from };
         self.admissions.start_page(None);
         let mut batch = Batch(Vec::with_capacity(events.len()));
+        let rewinds = core.ports.cluster.view().state.clock.rewinds.clone();
         for chained in &events {
             self.next = chained.index.0 + 1;
-            let event = decode_event_borrowed(chained);
+            let event = decode_event_borrowed(chained).map(|event| rewinds.redated(chained.index, event));
             self.admissions.note(chained, event.as_ref());
             let Some(event) = event.filter(|event| event.log_time.0 >= self.period_ms.start) else {
                 continue;

@@ -54,7 +54,7 @@ struct Manifest {
 /// The stored summaries, as of one state.
 pub(super) struct Store<'a> {
     files: &'a dyn TotalsPort,
-    /// It changes when a cluster is restored, as its history may.
+    /// It changes with a restore or a rewind, as history may.
     secret: Secret32,
     formed_at_ms: u64,
     /// The ids of the purged tenants, which get no summaries.
@@ -71,7 +71,7 @@ impl<'a> Store<'a> {
         let system = state.tenants.get(&TenantId::system());
         Self {
             files,
-            secret: state.cluster.as_ref().map_or(Secret32([0; 32]), |cluster| cluster.session_key.clone()),
+            secret: state.derived_files_key().unwrap_or(Secret32([0; 32])),
             formed_at_ms: system.map_or(u64::MAX, |system| system.value.created_at.0),
             purged: state.purged_tenants().map(ToString::to_string).collect(),
             today,
@@ -189,6 +189,8 @@ impl<'a> Store<'a> {
         let [a, b, c, d, slot, ..] = *key;
         let day = u64::from(u32::from_be_bytes([a, b, c, d]));
         match slot {
+            // From before a rewind.
+            FIRST_HOUR_SLOT..=DAY_SLOT if day > self.today + 1 => true,
             FIRST_HOUR_SLOT..DAY_SLOT => day < self.yesterday(),
             DAY_SLOT => day < self.first_day,
             _ => false,

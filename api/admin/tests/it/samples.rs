@@ -41,6 +41,8 @@ pub fn sample(method: &str, tenant: &str) -> Vec<u8> {
             ..Default::default()
         },
         "Cluster/PromoteNode" => pb::PromoteNodeRequest { node: 9, ..Default::default() },
+        "Cluster/ConfirmClock" => pb::ConfirmClockRequest { options: None, time_ms: crate::memory::NOW_MS },
+        "Cluster/RepairClock" => pb::RepairClockRequest { options: None, time_ms: crate::memory::NOW_MS },
         "Cluster/FinishUpgrade" => pb::FinishUpgradeRequest::default(),
         "Cluster/WatchConfiguration" => pb::WatchConfigurationRequest { from_revision: 0, tenant: t() },
         "AccessReviews/ListCampaigns" => pb::ListCampaignsRequest { tenant: t(), ..Default::default() },

@@ -68,6 +68,17 @@ fn apply(
 }
 
 #[tokio::test]
+async fn a_node_closes_no_month_beyond_the_horizon() {
+    let world = world(&[]).await;
+    crate::retention::set_level(&world, only1mcp_domain::limits::FEATURE_LEVEL_RECOVERY);
+    let observed_at = TimestampMs(NOW_MS + 90 * DAY_MS);
+    world.memory.apply(&Entry { observed_at, ..by_node(Command::Tick { node: NodeId(1) }) }).outcome.unwrap();
+    let refusal = apply(&world, first_part("2027-02", NOW_MS + 30 * DAY_MS), |_| ()).unwrap_err();
+    assert!(refusal.to_string().contains("clock confirm"), "{refusal}");
+    apply(&world, first_part("2026-12", DECEMBER), |_| ()).unwrap();
+}
+
+#[tokio::test]
 async fn statements_must_add_up_and_months_must_follow_one_another() {
     let world = world(&[]).await;
     let refusal =

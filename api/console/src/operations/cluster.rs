@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use maud::{Markup, html};
+use only1mcp_client::clock::ClockProblem;
 use only1mcp_client::doctor::{self, Findings, Member, Observation, Verdict};
 use only1mcp_design::{Card, Stat, Table, Tone, callout, format, stats, tabs};
 use only1mcp_proto::admin as pb;
@@ -36,6 +37,7 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
     frame(visit, status)
         .add(summary(visit, status, &members, &found))
         .add(upgrade(visit, status))
+        .add(clock(status))
         .add(findings::card(&found))
         .add(Card::new("Nodes").flush(nodes::table(visit, &members)))
         .add(regions(&members))
@@ -68,8 +70,23 @@ fn summary(visit: &Visit, status: &pb::StatusResponse, members: &[Member<'_>], f
         Stat::new("Leader", leader).note(Tone::Neutral, format!("Term {}", format::count(status.term))),
         Stat::new("Version", Vec::from_iter(versions).join(", "))
             .note(Tone::Neutral, format!("Feature level {}", status.feature_level)),
-        backups::stat(visit, members).link(visit.link("cluster/backups", &[])),
+        backups::stat(visit, status, members).link(visit.link("cluster/backups", &[])),
     ])
+}
+
+/// It has no button, because the true time must come from outside the cluster.
+fn clock(status: &pb::StatusResponse) -> Markup {
+    let Some((problem, clock)) = ClockProblem::of(status).zip(status.clock) else { return Markup::default() };
+    let command = if matches!(problem, ClockProblem::LogAhead { .. }) { "repair" } else { "confirm" };
+    let content = html! {
+        p {
+            "This node's clock shows " (format::time(clock.host_time_ms)) ", and log time is " (format::time(status.log_time_ms))
+            ". Retention and other deletions act as of " (format::time(status.log_time_ms.saturating_sub(clock.unconfirmed_ms)))
+            ". If the node's clock is right, run:"
+        }
+        (ctl_command(&["cluster", "clock", command]))
+    };
+    callout(Tone::Warning, content)
 }
 
 fn upgrade(visit: &Visit, status: &pb::StatusResponse) -> Markup {

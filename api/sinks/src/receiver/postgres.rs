@@ -153,7 +153,7 @@ pub(super) async fn send(link: &Connector, batch: &Batch) -> AttemptResult {
 async fn drop_old_months(link: &Connector, client: &Client) -> Result<(), tokio_postgres::Error> {
     // Uses log time, which no single clock can move.
     let kept_from_ms =
-        link.shared.port.state().log_time.0.saturating_sub(u64::from(link.sink.retention_days) * DAY_MS);
+        link.shared.port.state().horizon().0.saturating_sub(u64::from(link.sink.retention_days) * DAY_MS);
     let (table, month) = (table(link), dated(kept_from_ms, "%Y_%m"));
     let owner = client
         .query_one(&format!("SELECT obj_description('\"{table}\"'::regclass, 'pg_class')"), &[])

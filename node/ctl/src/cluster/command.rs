@@ -7,6 +7,7 @@ use pb::watch_configuration_response::Kind;
 use serde_json::{Value, json};
 
 use super::capacity;
+use super::clock;
 use super::replace;
 use crate::client::session::Session;
 use crate::client::write::{ConditionalArgs, WriteArgs};
@@ -50,6 +51,9 @@ pub(crate) enum Command {
     /// Upgrade to a new version: once every node runs it, `finish` raises the feature level.
     #[command(subcommand)]
     Upgrade(Upgrade),
+    /// Log time after a downtime or a jump of the clocks.
+    #[command(subcommand)]
+    Clock(clock::Command),
     /// Cluster-wide settings.
     #[command(subcommand)]
     Settings(Settings),
@@ -160,6 +164,7 @@ pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<(
                 json!({"node": node}),
             )
         }
+        Command::Clock(command) => clock::run(session, command).await,
         Command::Replace(args) => replace::run(session, args).await,
         Command::Upgrade(Upgrade::Finish { write }) => finish_upgrade(session, write).await,
         Command::Settings(Settings::Show) => show_settings(session).await,
@@ -182,11 +187,13 @@ async fn status(session: &Session) -> anyhow::Result<()> {
             "applied_index": answer.applied_index,
             "committed_index": answer.committed_index,
             "log_time": time_text(answer.log_time_ms),
+            "clock": clock::to_json(&answer),
             "audit_index": answer.audit_index,
             "audit_hash": hex(&answer.audit_hash),
             "policy_revision": answer.policy_revision,
             "feature_level": answer.feature_level,
             "agreed_index": answer.agreed_index,
+            "backups": answer.backups.as_ref().map(crate::backup::status::to_json),
             "scrub": answer.scrub.as_ref().map(|scrub| json!({
                 "rounds": scrub.rounds, "bytes": scrub.bytes, "faults": scrub.faults, "part": scrub.part,
             })),
@@ -229,6 +236,10 @@ async fn status(session: &Session) -> anyhow::Result<()> {
         ("LEVEL", "feature_level_max"),
     ];
     session.printer.list(&columns, members)?;
+    if let Some(warning) = clock::warning(&answer) {
+        line(&format!("warning: {warning}"))?;
+    }
+    line(&crate::backup::status::to_text(answer.backups.as_ref()))?;
     only1mcp_client::doctor::capacity_warnings(&answer)
         .try_for_each(|(owner, usage)| line(&format!("warning: {owner}: {}", usage.summary)))
 }

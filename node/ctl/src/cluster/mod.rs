@@ -1,10 +1,12 @@
 //! `ctl cluster`.
 
 mod capacity;
+mod clock;
 mod command;
 mod doctor;
 mod findings;
 mod probe;
 mod replace;
+mod support;
 
 pub(crate) use command::{Command, run};

@@ -26,6 +26,7 @@ use only1mcp_domain::activity::{Batch, Record, keeps_open_calls};
 use only1mcp_domain::command::{Command, Entry};
 use only1mcp_domain::ids::NodeId;
 use only1mcp_domain::ledger::Limit;
+use only1mcp_domain::model::ClockAdjustment;
 use only1mcp_domain::outcome::Outcome;
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_domain::{State, limits};
@@ -297,12 +298,15 @@ impl Batcher {
         }
     }
 
+    /// Asks for log time to be set back if most clocks have returned from an unconfirmed jump.
+    fn follow_clocks(&mut self) {
+        if self.parts.cluster.state().return_time(TimestampMs(self.parts.clock.now_ms())).is_some() {
+            self.propose_once(Command::AdjustClock(ClockAdjustment::Return));
+        }
+    }
+
     /// Asks for the slices that calls will need in the next period.
     fn look_ahead(&mut self) {
-        if self.looked_ahead_at.elapsed() < TICK {
-            return;
-        }
-        self.looked_ahead_at = Instant::now();
         let state = self.parts.cluster.state();
         let next = |limit: &Limit, at| self.parts.zones.period(&limit.zone, limit.period, at);
         for record in self.local_allowances.look_ahead(&state, next) {
@@ -314,17 +318,25 @@ impl Batcher {
     fn tick(&mut self, stopping: bool) {
         if !stopping {
             self.report_settled();
-            self.look_ahead();
+            if self.looked_ahead_at.elapsed() >= TICK {
+                self.looked_ahead_at = Instant::now();
+                self.look_ahead();
+                self.follow_clocks();
+            }
         }
         if stopping || self.ticking || self.last_reported.elapsed() < TICK {
             return;
         }
         self.last_reported = Instant::now();
         self.ticking = true;
-        let entry = self.entry(Command::Tick { node: self.parts.cluster.node() });
+        self.propose_once(Command::Tick { node: self.parts.cluster.node() });
+    }
+
+    /// Proposes a periodic command. One that is lost is replaced by the next.
+    fn propose_once(&mut self, command: Command) {
+        let entry = self.entry(command);
         let cluster = self.parts.cluster.clone();
         self.deliveries.push(Box::pin(async move {
-            // A tick that is lost is replaced by the next.
             let _ = cluster.propose(entry, Instant::now() + TICK).await;
             Ok(())
         }));

@@ -152,7 +152,16 @@ impl AllowanceTable {
         self.opened = true;
     }
 
+    /// Lowers the times that lie ahead because log time was set back. New calls would be charged to a future period.
+    fn follow_rewind(&mut self, now: TimestampMs) {
+        if self.settled.since_ms(now) > only1mcp_domain::limits::CLOCK_JUMP_MS {
+            self.settled = now;
+            self.calls.values_mut().for_each(|at| *at = now.min(*at));
+        }
+    }
+
     pub(super) fn enter(&mut self, call: CallId, now: TimestampMs) -> TimestampMs {
+        self.follow_rewind(now);
         let at = now.max(self.settled);
         self.calls.insert(call, at);
         at
@@ -161,6 +170,7 @@ impl AllowanceTable {
     pub(super) fn settled_through(&mut self, log_time: TimestampMs) -> TimestampMs {
         let through = self.calls.values().copied().min().unwrap_or(log_time);
         self.settled = self.settled.max(through);
+        self.follow_rewind(log_time);
         self.settled
     }
 

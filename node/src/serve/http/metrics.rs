@@ -2,12 +2,15 @@
 //! no principal ever becomes one. Needs an API key whose holder may read the operators' tenant.
 
 mod admin_port;
+mod backup;
 mod by_name;
 mod capacity;
 mod directory;
 mod history;
 mod members;
 mod network;
+mod next_start;
+mod process;
 mod recordings;
 mod sandbox;
 
@@ -63,6 +66,8 @@ pub struct Sources {
     pub directory: PathBuf,
     pub followed: Arc<DirectoryStatus>,
     pub backup: Arc<LastBackup>,
+    /// From this node's configuration; 0 without a schedule.
+    pub backup_interval_minutes: u32,
     pub capacity: LatestCapacity,
     pub network: Arc<only1mcp_network::Guard>,
     pub recorder: Arc<only1mcp_recordings::Recorder>,
@@ -249,12 +254,13 @@ impl Collector for Sources {
         self.decisions(&mut writer)?;
         self.calls(&mut writer)?;
         self.by_name(&mut writer)?;
-        let help = "When this node last served a complete backup image; 0: never";
-        writer.gauge("backup_timestamp", help, Some(&Unit::Seconds), to_f64(self.backup.at_ms() / 1_000))?;
+        backup::write(self, &mut writer)?;
         self.webhooks(&mut writer)?;
         self.sinks(&mut writer)?;
+        process::write(self.handle.background().supervisor(), &mut writer)?;
         recordings::write(&self.recorder, &mut writer)?;
         self.certificates(&mut writer)?;
+        self.next_start(&mut writer)?;
         capacity::write(&self.capacity.get(), &mut writer)?;
         network::write(&self.network.status(), &mut writer)?;
         sandbox::write(&self.handle.state(), &mut writer)?;
@@ -433,6 +439,9 @@ impl Sources {
             count_to_f64(lacking),
         )?;
         self.history(writer)?;
+        let help = "Members that stopped because the cluster overwrote their committed entries";
+        let overwritten = count_to_f64(self.handle.overwritten_members().len());
+        writer.gauge("raft_overwritten_members", help, None, overwritten)?;
         writer.gauge(
             "audit_segments_unindexed",
             "Closed segments whose index this node still has to check or build",
@@ -464,10 +473,20 @@ impl Sources {
         )]
         let offset_s = offset as f64 / 1e3;
         writer.gauge("clock_offset", "This host's clock minus log time", Some(&Unit::Seconds), offset_s)?;
+        let unconfirmed_s = to_f64(self.handle.state().clock.unconfirmed_ms) / 1e3;
+        let help = "How far the horizon of irreversible actions is behind log time";
+        writer.gauge("clock_unconfirmed", help, Some(&Unit::Seconds), unconfirmed_s)?;
         if let Ok(free) = only1mcp_storage::free_bytes(&self.directory) {
             let help = "Space left on the file system of the data directory";
             writer.gauge("disk_free", help, Some(&Unit::Bytes), to_f64(free))?;
         }
+        if let Ok(inodes) = only1mcp_storage::inodes(&self.directory) {
+            let help = "Inodes left on the file system of the data directory";
+            let free = inodes.map_or(f64::INFINITY, |(_, free)| to_f64(free));
+            writer.gauge("disk_free_inodes", help, None, free)?;
+        }
+        let stalled = u64::from(self.handle.disk_stall().is_some());
+        writer.gauge("disk_stalled", "1 while disk writes do not complete in time", None, to_f64(stalled))?;
         let low = u64::from(self.enforcer.is_disk_low());
         writer.gauge("disk_low", "1 while calls are refused because disk space is low", None, to_f64(low))?;
         let ready = u64::from(self.readiness.why_not().is_none());

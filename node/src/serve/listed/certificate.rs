@@ -5,13 +5,14 @@ use std::net::IpAddr;
 
 use anyhow::Context as _;
 use only1mcp_domain::time::TimestampMs;
-use tokio::time::{Duration, sleep};
+use tokio::time::{Duration, Instant, sleep};
 
 use crate::config::{ClusterConfig, NodeConfig};
 use crate::host::HostClock;
 use crate::pki::{JoinSecret, NodeSubject};
 
 const RENEW_EVERY: Duration = Duration::from_secs(30 * 86_400);
+const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Does nothing without a join secret.
 pub fn make(config: &NodeConfig) -> anyhow::Result<()> {
@@ -37,9 +38,14 @@ pub fn make(config: &NodeConfig) -> anyhow::Result<()> {
     Ok(JoinSecret::read(file, now).context("cluster.secret_file")?.certify(&subject, dir, now)?)
 }
 
+/// Renews by the wall clock too, because a host that booted with its clock far behind has issued an expired certificate.
 pub async fn renew(config: NodeConfig) {
     loop {
-        sleep(RENEW_EVERY).await;
+        let (issued, issued_ms) = (Instant::now(), HostClock.now_ms());
+        let age_by_clock = || Duration::from_millis(HostClock.now_ms().saturating_sub(issued_ms));
+        while issued.elapsed().max(age_by_clock()) < RENEW_EVERY {
+            sleep(CHECK_INTERVAL).await;
+        }
         if let Err(error) = make(&config) {
             tracing::error!(error = format!("{error:#}"), "the node's certificate was not renewed");
         }

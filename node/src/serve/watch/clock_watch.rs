@@ -15,15 +15,19 @@ const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 const HAND_OVER_TIMEOUT: Duration = Duration::from_secs(2);
 /// Number of bad readings in a row that count. A single one may come from a pause of the process.
 const READINGS: u32 = 3;
+/// Number of readings between two handovers. If all clocks deviate, the next leader is no better.
+const HAND_OVER_READINGS: u32 = 30;
 
 pub async fn run(handle: Handle, enforcer: Arc<Enforcer>) {
-    let mut strayed = 0;
+    let (mut strayed, mut hand_over_at) = (0, READINGS);
     loop {
         sleep(CHECK_INTERVAL).await;
         let offset = clock_offset_ms(&enforcer);
         // Without a quorum, log time does not advance, so it cannot be compared with the clock.
-        if offset.abs() <= CLOCK_OFFSET_MS_MAX || !enforcer.is_fresh() {
-            strayed = 0;
+        let strays = offset.abs() > CLOCK_OFFSET_MS_MAX && enforcer.is_fresh();
+        enforcer.set_clock_strays(strays);
+        if !strays {
+            (strayed, hand_over_at) = (0, READINGS);
             continue;
         }
         strayed += 1;
@@ -32,7 +36,8 @@ pub async fn run(handle: Handle, enforcer: Arc<Enforcer>) {
             let detail = format!("the host's clock is {offset} ms from the cluster's");
             enforcer.notice(NoticeKind::Alarm, detail);
         }
-        if strayed >= READINGS {
+        if strayed >= hand_over_at && handle.leader() == Some(handle.node()) {
+            hand_over_at = strayed + HAND_OVER_READINGS;
             hand_over(&handle, Instant::now() + HAND_OVER_TIMEOUT).await;
         }
     }

@@ -25,6 +25,7 @@ const DAY_S: u64 = 86_400;
 /// The period in which a certificate is valid.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Validity {
+    from: TimestampMs,
     now: TimestampMs,
     days: u32,
 }
@@ -35,13 +36,18 @@ impl Validity {
         if !(1..=VALID_DAYS_MAX).contains(&days) {
             return Err(PkiError::BadValidity { days, days_max: VALID_DAYS_MAX });
         }
-        Ok(Self { now, days })
+        Ok(Self { from: now, now, days })
+    }
+
+    /// Begins the period in the year 2000 at the latest, so that it has begun even if the issuer's clock is ahead.
+    pub(super) fn without_start(self) -> Self {
+        Self { from: self.from.min(TimestampMs(946_684_800_000)), ..self }
     }
 
     fn apply(self, params: &mut CertificateParams) {
         let epoch = rcgen::date_time_ymd(1970, 1, 1);
         let now_s = self.now.0 / 1_000;
-        params.not_before = epoch + Duration::from_secs(now_s.saturating_sub(BACKDATED_S));
+        params.not_before = epoch + Duration::from_secs((self.from.0 / 1_000).saturating_sub(BACKDATED_S));
         params.not_after = epoch + Duration::from_secs(now_s.saturating_add(u64::from(self.days) * DAY_S));
     }
 }

@@ -52,7 +52,7 @@ impl JoinSecret {
         let root = |secret| {
             Authority::root_of(
                 &key_of(secret).ok_or_else(|| bad("gives no key"))?,
-                Validity::new(now, VALID_DAYS_MAX)?,
+                Validity::new(now, VALID_DAYS_MAX)?.without_start(),
             )
         };
         let roots: Vec<Issued> = secrets.into_iter().map(root).collect::<Result<_, _>>()?;
@@ -65,7 +65,8 @@ impl JoinSecret {
 
     /// Writes `ca.pem`, `node.pem` and `node-key.pem`. The authority's key is never written.
     pub fn certify(&self, subject: &NodeSubject, dir: &Path, now: TimestampMs) -> Result<(), PkiError> {
-        let issued = self.authority.issue_node(subject, Validity::new(now, CERTIFICATE_DAYS)?)?;
+        let issued =
+            self.authority.issue_node(subject, Validity::new(now, CERTIFICATE_DAYS)?.without_start())?;
         PkiDirectory::save_issued(dir, "node", &issued, Overwrite::Replace)?;
         write_public(&dir.join(CA_BUNDLE_FILE), &self.roots_pem)
     }
@@ -82,6 +83,19 @@ fn key_of(secret: &str) -> Option<KeyPair> {
 mod tests {
     use super::*;
     use crate::pki::check_node_certificate;
+
+    #[test]
+    fn a_certificate_from_a_clock_that_is_ahead_is_valid_today() {
+        let directory = tempfile::tempdir().unwrap();
+        let (path, ahead) = (|name: &str| directory.path().join(name), TimestampMs(2_500_000_000_000));
+        std::fs::write(path("secret"), JoinSecret::generate()).unwrap();
+        let subject = NodeSubject { name: "n".to_owned(), dns: Vec::new(), ips: Vec::new() };
+        JoinSecret::read(&path("secret"), ahead).unwrap().certify(&subject, &path("pki"), ahead).unwrap();
+        for file in ["pki/node.pem", "pki/ca.pem"] {
+            let der = CertificateDer::from_pem_slice(&std::fs::read(path(file)).unwrap()).unwrap();
+            assert!(crate::pki::valid_from_ms(&der).unwrap() < 1_000_000_000_000, "{file}");
+        }
+    }
 
     #[test]
     fn nodes_trust_each_other_if_they_share_a_secret() {

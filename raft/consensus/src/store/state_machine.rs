@@ -73,6 +73,7 @@ impl StateMachine {
         durable: Option<Durable>,
     ) -> Self {
         let rows::Loaded { state, meta, .. } = loaded;
+        trail.follow_rewinds(&state);
         trail.begin_at(&meta, state.chain.index);
         let (level_max, digest_every) = (limits::FEATURE_LEVEL_MAX, u64::MAX);
         let mut machine = Self {
@@ -143,6 +144,7 @@ impl StateMachine {
         if let Some(sole_member) = &self.sole_member {
             sole_member.applied(&meta);
         }
+        self.trail.follow_rewinds(&state);
         let is_full = self.trail.push(produced, meta.clone(), state.chain.index).map_err(io::Error::other)?;
         // Other nodes enforce a change, and return or receive allowances, only once they have applied it.
         if is_administered || [&self.state, &state].iter().any(|state| !state.ledger.waiters.is_empty()) {
@@ -201,6 +203,7 @@ impl StateMachine {
         enable_compression(&self.trail, &verified.state);
         let (trail, at) = (Arc::clone(&self.trail), meta.clone());
         let install = move || {
+            trail.follow_rewinds(&verified.state);
             trail.install(&at, &verified).map(|()| (verified.state.clone(), trail.names(0, usize::MAX)))
         };
         let (state, names) = self.background.run(install).await.map_err(io::Error::other)?;

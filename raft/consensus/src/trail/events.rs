@@ -70,11 +70,11 @@ impl Trail {
     /// Returns the log time of a segment's last event. After a drop, the event may have lost it, but the state has it.
     pub(super) fn newest_time(&self, state: &State, name: &SegmentName) -> Result<TimestampMs, TrailError> {
         if let Some(dropped) = state.drops_of(name.first).next_back() {
-            return Ok(dropped.drop.newest);
+            return Ok(state.clock.rewinds.corrected(name.last, dropped.drop.newest));
         }
         let last = self.events(name.last, 1)?;
         let event = last.first().and_then(|event| audit::decode(&event.bytes).ok());
-        Ok(event.map(|event| event.log_time).unwrap_or_default())
+        Ok(event.map(|event| state.clock.rewinds.corrected(name.last, event.log_time)).unwrap_or_default())
     }
 
     /// Lowers `limit` so that a read at `from` ends with its segment. A read that needs more archived segments than the

@@ -52,7 +52,7 @@ impl Rewrite {
 
 /// Returns the event as it will be stored, its class if its payload is dropped, and its log time. An event whose bytes
 /// cannot be read stays as it is.
-fn without_payload(
+pub(super) fn without_payload(
     event: &ChainedEvent,
     rule: &DropRule,
     number: u32,
@@ -93,9 +93,10 @@ pub(super) async fn rewrite(
     let classes = if rule.purged.is_empty() { rule.classes.as_slice() } else { &RetentionClass::ALL };
     let mut counts: Vec<(RetentionClass, u32)> = classes.iter().map(|class| (*class, 0)).collect();
     let (mut hasher, mut newest) = (Sha3_256::new(), TimestampMs(0));
+    let rewinds = trail.rewinds().until(name.last);
     for_each_event(trail, &name, |event| {
         let (left, class, at) = without_payload(event, rule, number);
-        newest = at.map_or(newest, |at| at.max(newest));
+        newest = at.map_or(newest, |at| rewinds.corrected(event.index, at).max(newest));
         if let Some((_, count)) = counts.iter_mut().find(|(of, _)| Some(*of) == class) {
             *count = count.saturating_add(1);
             hasher.update(event.index.0.to_be_bytes());

@@ -154,6 +154,12 @@ impl Indexes for TrailIndexes<'_> {
         let last_drop = self.state.drops_of(name.first).next_back();
         let is_current = last_drop.is_none_or(|dropped| dropped.drop.address == name.address);
         let index = if is_current { self.indexes.load(self.trail, &name) } else { None };
+        // An index has the recorded times, so it cannot rule out events whose times a rewind has corrected.
+        let index = index.filter(|index| {
+            let newest_ms = index.times_ms().map_or(0, |(_, newest_ms)| newest_ms);
+            let mut later = self.state.clock.rewinds.0.iter().filter(|rewind| rewind.index > name.first);
+            later.all(|rewind| rewind.index > name.last && rewind.to.0 >= newest_ms)
+        });
         Some(Segment { span: span_of(&name), index })
     }
 }

@@ -41,10 +41,12 @@ impl Handle {
                 Some(last) => last.drop.newest,
                 None => self.with_archive(|| newest_event_time(&trail, &segment)).await?,
             };
-            let past = |class: &RetentionClass| state.retention.days.is_past(*class, newest, state.log_time);
+            let corrected = state.clock.rewinds.corrected(segment.name.last, newest);
+            let past =
+                |class: &RetentionClass| state.retention.days.is_past(*class, corrected, state.horizon());
             let classes: Vec<RetentionClass> = RetentionClass::ALL.into_iter().filter(past).collect();
             if classes.is_empty() {
-                // Log time never goes back, so all later segments are newer.
+                // Corrected times never decrease, so all later segments are newer.
                 return Ok(None);
             }
             let classes: Vec<_> = classes

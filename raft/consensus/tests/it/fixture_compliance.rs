@@ -264,6 +264,8 @@ pub async fn add_history(world: &mut World) {
         .command(1, Command::AssignJob { job: JobId::Controls, node: NODE, after: 0 }, Via::Node(NODE))
         .await;
     report_check(world, Some(CheckStatus::NotMet)).await;
+    let confirm = only1mcp_domain::model::ClockAdjustment::Confirm { until: expires_at };
+    world.command(1, Command::AdjustClock(confirm), Via::ApiKey).await;
     for status in [Some(CheckStatus::NotMet), None] {
         world.advance_days(1);
         world.tick(1).await;

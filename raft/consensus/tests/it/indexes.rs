@@ -20,7 +20,7 @@ fn index_addresses(files: &dyn Segments) -> Vec<Digest> {
 }
 
 /// Waits until node `id` has one index for each of its segments, and no other.
-async fn wait_until_indexed(world: &World, id: u64) {
+pub async fn wait_until_indexed(world: &World, id: u64) {
     let (handle, files) = (world.handle(id), world.disks[&id].segments());
     until("all segments are indexed", || {
         let segments = segment_addresses(&files);
@@ -33,7 +33,7 @@ async fn wait_until_indexed(world: &World, id: u64) {
 }
 
 /// Returns the events in closed segments that the indexes of node `id` do not rule out.
-fn candidates(world: &World, id: u64, probe: &Probe) -> Vec<u64> {
+pub fn candidates(world: &World, id: u64, probe: &Probe) -> Vec<u64> {
     let handle = world.handle(id);
     let mut left = Span { from: 1, to: (handle.audit_segments().0 * world.segment_events) as u64 };
     let mut found = Vec::new();

@@ -10,10 +10,12 @@
 
 mod address_change;
 mod archive;
+mod clock;
 mod cluster;
 mod compare;
 mod compression;
 mod cost_files;
+mod damaged_voters;
 mod faults;
 mod fixture;
 mod fixture_analytics;

@@ -84,7 +84,9 @@ pub(super) fn apply_batch(change: &mut Change<'_>, batch: &Batch) -> Result<Repo
         return Err(Rejection::Gap { expected, found: batch.sequence });
     }
     ensure(!activity.journal_closed, "batch", "comes after the journal was sealed")?;
-    check(batch, change.state.feature_level(), change.now())?;
+    // A call may have been admitted before a rewind.
+    let latest = change.state.clock.rewinds.0.iter().fold(change.now(), |at, rewind| at.max(rewind.from));
+    check(batch, change.state.feature_level(), latest)?;
     let is_known = change.state.feature_level() >= limits::FEATURE_LEVEL_ALONE;
     ensure(is_known || !keeps_open_calls(&batch.records), "batch", "needs a higher feature level")?;
 

@@ -388,7 +388,12 @@ fn target_of(command: &Command) -> Target {
             };
             of(kind, action, system, "cluster", &"epoch")
         }
-        Command::NoteBackup(_) => of(BackupCreated, "backup.create", system, "cluster", &"backup"),
+        Command::RecordBackup(report) if report.status.is_none() => {
+            of(ConfigurationChange, "backup.end_schedule", system, "cluster", &"backup")
+        }
+        Command::NoteBackup(_) | Command::RecordBackup(_) => {
+            of(BackupCreated, "backup.create", system, "cluster", &"backup")
+        }
         Command::RegisterNode(node) | Command::AdmitListed { node, replaces: None } => {
             cluster("node.register", "node", &cut(&node.name))
         }
@@ -398,6 +403,7 @@ fn target_of(command: &Command) -> Target {
         }
         Command::UpdateNode { node, .. } => cluster("node.update", "node", node),
         Command::SetSigningKey { node, .. } => cluster("node.set_signing_key", "node", node),
+        Command::AdjustClock(adjustment) => cluster(adjustment.action(), "cluster", &"clock"),
         Command::Tick { node } => cluster("node.tick", "node", node),
         Command::OpenIncarnation { node } => cluster("node.open_incarnation", "node", node),
         Command::Activity(batch) => cluster("node.activity", "node", &batch.node),

@@ -90,7 +90,8 @@ pub fn required(state: &State, command: &Command, actor: &Actor) -> Required {
         Command::RemoveNode { node, lose_journal: false } if matches!(actor.via, Via::Node(_)) => {
             Node { node: Some(*node) }
         }
-        Command::ForceClose { .. } => operator(),
+        Command::AdjustClock(crate::model::ClockAdjustment::Return) => Node { node: None },
+        Command::ForceClose { .. } | Command::AdjustClock(_) => operator(),
         Command::CorrectCost(correction) => within(&correction.tenant, CostBudgetSet),
         Command::CloseMonth(close) => match actor.via {
             Via::Node(_) => Node { node: None },
@@ -109,6 +110,7 @@ pub fn required(state: &State, command: &Command, actor: &Actor) -> Required {
         | Command::ReportAlertEvaluation(_)
         | Command::RecordRun(_)
         | Command::RecordChecks(_)
+        | Command::RecordBackup(_)
         | Command::RecordTools(_)
         | Command::KeepTokens(_)
         | Command::Prove(_)

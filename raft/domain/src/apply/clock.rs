@@ -4,6 +4,7 @@
 use crate::apply::change::Change;
 use crate::command::{Command, Via};
 use crate::ids::NodeId;
+use crate::limits;
 use crate::model::NodeRole;
 use crate::state::State;
 use crate::time::TimestampMs;
@@ -21,7 +22,7 @@ impl Change<'_> {
             _ => {}
         }
         if let Some(median) = voters_time(self.state) {
-            self.state.log_time = self.state.log_time.max(median);
+            self.state.advance_to(median);
         }
         #[cfg(feature = "mutants")]
         if crate::mutants::is(crate::mutants::Mutant::ApplyReadsClock) {
@@ -31,6 +32,33 @@ impl Change<'_> {
 }
 
 impl State {
+    /// Moves log time forward. The horizon follows, except over a jump.
+    fn advance_to(&mut self, time: TimestampMs) {
+        let (before, now) = (self.log_time, self.log_time.max(time));
+        self.log_time = now;
+        if self.feature_level() < limits::FEATURE_LEVEL_RECOVERY {
+            return;
+        }
+        let clock = &mut self.clock;
+        let step_ms = now.since_ms(before.max(clock.confirmed_until));
+        if step_ms > limits::CLOCK_JUMP_MS {
+            clock.unconfirmed_ms = clock.unconfirmed_ms.saturating_add(step_ms);
+            clock.reversible_ms = clock.reversible_ms.saturating_add(step_ms);
+            clock.jumped_to = now;
+        } else {
+            // Each time is divided, because most steps are too short to divide.
+            let [from, to] = [before, now].map(|at| at.0 / limits::HORIZON_CATCH_UP_MS);
+            clock.unconfirmed_ms = clock.unconfirmed_ms.saturating_sub(to.saturating_sub(from));
+            if now.since_ms(clock.jumped_to) > limits::CLOCK_RETURN_MS {
+                clock.reversible_ms = 0;
+            }
+        }
+        #[cfg(feature = "mutants")]
+        if crate::mutants::is(crate::mutants::Mutant::HorizonFollowsJump) {
+            clock.unconfirmed_ms = 0;
+        }
+    }
+
     /// Whether the node is registered and not removed.
     pub fn is_member(&self, node: NodeId) -> bool {
         self.nodes.get(&node).is_some_and(|record| record.value.role != NodeRole::Removed)
@@ -39,7 +67,7 @@ impl State {
 
 /// The lower median of the voters' clocks. A voter that has not reported its clock yet counts as the earliest, so that
 /// fewer than half of the voters cannot move time on.
-fn voters_time(state: &State) -> Option<TimestampMs> {
+pub(super) fn voters_time(state: &State) -> Option<TimestampMs> {
     let voters = state.nodes.iter().filter(|(_, record)| record.value.role == NodeRole::Voter);
     let mut clocks: Vec<TimestampMs> =
         voters.map(|(id, _)| state.clocks.get(id).copied().unwrap_or_default()).collect();

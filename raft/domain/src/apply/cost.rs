@@ -43,7 +43,10 @@ pub(super) fn check(completion: &Completion, now: TimestampMs) -> Check {
 pub(super) fn count_usage(change: &mut Change<'_>, completion: &Completion) -> Vec<(Meter, u64)> {
     let Some(cost) = &completion.cost else { return Vec::new() };
     let used = cost.usage();
-    change.count_usage(&completion.tenant, cost.month, &used);
+    // A month from before a rewind would displace a real one.
+    if cost.month <= change.now().plus_ms(MONTH_AHEAD_MS) {
+        change.count_usage(&completion.tenant, cost.month, &used);
+    }
     let Some(id) = &cost.metering else { return Vec::new() };
     let Some(declared) = known_bounds(change.state, &completion.tenant, id) else { return Vec::new() };
     let over = |(meter, units): &(Meter, u64)| declared.get(*meter).is_some_and(|bound| *units > bound);

@@ -28,11 +28,11 @@ pub(super) fn checked_days(state: &State, days: RetentionDays) -> Result<Retenti
     Ok(days)
 }
 
-/// Runs after every entry, and acts when a UTC day has begun since `time_before` or an operator has requested a run. So
+/// Runs after every entry, and acts when the horizon has entered a UTC day or an operator has requested a run. So
 /// a new setting deletes nothing by itself, and a mistyped one can be changed until midnight.
-pub(super) fn expire_due(change: &mut Change<'_>, time_before: TimestampMs, is_applied: bool) {
+pub(super) fn expire_due(change: &mut Change<'_>, horizon_before: TimestampMs, is_applied: bool) {
     let Retention { days, costs_expired_before: old, wanted, .. } = change.state.retention;
-    let is_new_day = days.costs_kept_from(time_before) < days.costs_kept_from(change.now());
+    let is_new_day = days.costs_kept_from(horizon_before) < days.costs_kept_from(change.state.horizon());
     let is_requested = is_applied && wanted && matches!(change.entry.command, Command::RunRetention);
     if !is_new_day && !is_requested {
         return;
@@ -93,7 +93,7 @@ fn sweep_corrections(change: &mut Change<'_>, watermark: TimestampMs, held: &BTr
 impl State {
     /// Returns the time before which cost records are past their retention, if it is later than the watermark.
     pub fn costs_due_before(&self) -> Option<TimestampMs> {
-        let due = self.retention.days.costs_kept_from(self.log_time);
+        let due = self.retention.days.costs_kept_from(self.horizon());
         (due > self.retention.costs_expired_before).then_some(due)
     }
 

@@ -16,7 +16,7 @@ use crate::apply::{
     activity, approvals, authority, cluster, cost, cost_retention, epoch, force_close, ledger, member,
     memory, past, records, retention, session, singleton_job, storage, subject,
 };
-use crate::apply::{grant_usage, purge, reviews};
+use crate::apply::{clock_adjustment, grant_usage, purge, reviews};
 use crate::command::{Command, Entry};
 use crate::ids::TenantId;
 use crate::outcome::{Applied, Outcome, Rejection};
@@ -28,7 +28,7 @@ impl State {
     /// command.
     pub fn apply(&mut self, log_index: u64, entry: &Entry) -> Applied {
         let before = past::Before::of(self);
-        let time_before = self.log_time;
+        let (time_before, horizon_before) = (self.log_time, self.horizon());
         let approved_on = approvals::Dependencies::of(self);
         let mut reviewed = reviews::Before::of(self);
         let needed = grant_usage::needed_by(self, entry);
@@ -47,7 +47,7 @@ impl State {
         expiry::expire_due(&mut change);
         exposure::expire_due(&mut change);
         agreement::remind_due(&mut change, time_before);
-        cost_retention::expire_due(&mut change, time_before, outcome.is_ok());
+        cost_retention::expire_due(&mut change, horizon_before, outcome.is_ok());
         ledger::serve_waiters(&mut change);
         memory::forget_expired(&mut change);
         ledger::forget_accounts(&mut change);
@@ -145,6 +145,7 @@ fn run(change: &mut Change<'_>, command: &Command) -> Result<Report, Rejection> 
         Command::CreateJoinToken(token) => cluster::create_join_token(change, token),
         Command::BeginEpoch(begin) => epoch::begin(change, begin),
         Command::NoteBackup(note) => epoch::note_backup(change, note),
+        Command::RecordBackup(report) => super::backup::record(change, report),
         Command::AdmitListed { node, replaces } => member::admit_listed(change, node, *replaces),
         Command::RegisterNode(node) => member::register(change, node),
         Command::SetNodeRole { node, role } => member::set_role(change, *node, *role),
@@ -152,6 +153,7 @@ fn run(change: &mut Change<'_>, command: &Command) -> Result<Report, Rejection> 
         Command::UpdateNode { node, .. } => member::update(change, *node, command),
         Command::SetSigningKey { node, key } => member::set_signing_key(change, *node, *key),
         Command::Tick { .. } => Ok(Report::silent()),
+        Command::AdjustClock(adjustment) => clock_adjustment::adjust(change, *adjustment),
         Command::OpenIncarnation { node } => activity::open_incarnation(change, *node),
         Command::Activity(batch) => activity::apply_batch(change, batch),
         Command::CloseJournal { node } => activity::seal_journal(change, *node),

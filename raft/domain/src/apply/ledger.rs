@@ -161,7 +161,9 @@ pub(super) fn report_forfeits(
 /// Records that the node has no open call that was admitted before `at`. The time never goes back.
 pub(super) fn set_settled_through(change: &mut Change<'_>, node: NodeId, at: TimestampMs) {
     let before = change.state.ledger.settled_through.get(&node).copied().unwrap_or_default();
-    if at > before {
+    // The report may be from before a rewind.
+    let is_ahead = at.since_ms(change.now()) > limits::CLOCK_AGREEMENT_MS;
+    if at > before && (!is_ahead || change.state.clock.rewinds.is_empty()) {
         change.put_settled(node, at);
     }
 }
@@ -196,12 +198,12 @@ fn reclaim_silent(change: &mut Change<'_>) {
 
 /// Forgets accounts that are old enough, a bounded number for each entry.
 pub(super) fn forget_accounts(change: &mut Change<'_>) {
-    let now = change.now();
+    let times = (change.state.horizon(), change.state.return_limit());
     for _ in 0..limits::FORGET_PER_ENTRY_MAX {
         let state = &*change.state;
         let members: Vec<NodeId> =
             state.nodes.keys().copied().filter(|node| state.is_member(*node)).collect();
-        let Some(key) = state.ledger.forgettable(now, state.feature_level(), &members) else { break };
+        let Some(key) = state.ledger.forgettable(times, state.feature_level(), &members) else { break };
         change.state.ledger.unset_account(&key);
         change.touch(&key);
     }

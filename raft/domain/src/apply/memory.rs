@@ -59,12 +59,14 @@ fn secret_of(command: &Command) -> Option<&ApiKeyId> {
 
 /// Forgets commands and sessions that are old enough, a bounded number for each entry.
 pub(super) fn forget_expired(change: &mut Change<'_>) {
-    let now = change.now();
+    let now = change.state.return_limit();
     for _ in 0..limits::FORGET_PER_ENTRY_MAX {
         let state = &*change.state;
         let spare = state.commands_seen.len() > limits::COMMAND_IDS_MIN;
         let Some((_, id)) = state.commands_by_index.get_min().copied().filter(|_| spare) else { break };
-        let age_ms = state.commands_seen.get(&id).map_or(u64::MAX, |seen| now.since_ms(seen.log_time));
+        // A time from before a rewind must not keep all later commands.
+        let seen = state.commands_seen.get(&id).filter(|seen| seen.log_time <= state.log_time);
+        let age_ms = seen.map_or(u64::MAX, |seen| now.since_ms(seen.log_time));
         if age_ms <= limits::COMMAND_ID_AGE_MS {
             break;
         }

@@ -1,11 +1,12 @@
 //! Maintains the policy history, so that decisions can be evaluated as of a past time. `keep.rs` records versions,
 //! `strip.rs` selects the fields to keep, and `rewind.rs` restores them.
 
+mod erase;
 mod keep;
 mod rewind;
 mod strip;
 
-pub(super) use self::keep::{Before, forget, keep};
+pub(super) use self::keep::{Before, forget, keep, redate};
 use crate::apply::records::{Kind, RecordVisitor};
 use crate::ids::TenantId;
 use crate::limits::{EARLIER_PAST_BYTES_PER_TENANT_MAX, PAST_VERSION_BYTES};

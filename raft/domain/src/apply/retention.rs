@@ -194,8 +194,8 @@ fn check_rule(state: &State, drop: &PayloadDrop) -> Check {
         && drop.rule.held_tenants == held_tenants
         && drop.rule.held_fingerprints == held_fingerprints;
     ensure(is_current, "held", "are not those under a legal hold now")?;
-    let early =
-        classes.iter().find(|class| !state.retention.days.is_past(**class, drop.newest, state.log_time));
+    let newest = state.clock.rewinds.corrected(drop.last, drop.newest);
+    let early = classes.iter().find(|class| !state.retention.days.is_past(**class, newest, state.horizon()));
     match early {
         None => Ok(()),
         Some(class) => Err(Rejection::RetentionTooEarly {

@@ -225,12 +225,14 @@ impl State {
             log_time: self.log_time,
             policy_revision: self.policy_revision.0,
             last_applied: self.last_applied,
+            clock: self.clock.clone(),
         }
     }
 
     fn set_head(&mut self, head: &HeadRow) {
         self.chain = ChainHead { index: AuditIndex(head.chain_index), hash: head.chain_hash };
         self.log_time = head.log_time;
+        self.clock = head.clock.clone();
         self.policy_revision = Revision(head.policy_revision);
         self.last_applied = head.last_applied;
     }

@@ -12,11 +12,11 @@ impl Ledger {
         self.waiters.values().any(|waiter| waiter.parts.iter().any(|(wanted, _)| wanted == key))
     }
 
-    /// Returns the oldest account that may be forgotten at `now`: its period ended long ago, or its tenant has too many,
-    /// and no node can have an open call in it.
+    /// Returns the oldest account that may be forgotten: its period ended long before `horizon`, or before `now` in a
+    /// tenant that has too many, and no node can have an open call in it.
     pub(crate) fn forgettable(
         &self,
-        now: TimestampMs,
+        (horizon, now): (TimestampMs, TimestampMs),
         feature_level: u32,
         members: &[NodeId],
     ) -> Option<AccountKey> {
@@ -28,7 +28,7 @@ impl Ledger {
         // Nodes of one feature level must forget the same accounts.
         let has_each = feature_level >= limits::FEATURE_LEVEL_RECORDS;
         let oldest = [self.by_age.get_min(), self.each_by_age.get_min().filter(|_| has_each)];
-        let found = oldest.into_iter().flatten().find(|(at, key)| *at <= now && settled(key));
+        let found = oldest.into_iter().flatten().find(|(at, key)| *at <= horizon.min(now) && settled(key));
         let surplus =
             || (feature_level >= limits::FEATURE_LEVEL_GROWTH).then(|| self.surplus(now, members)).flatten();
         found.map(|(_, key)| key).or_else(surplus).cloned()

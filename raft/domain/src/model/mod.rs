@@ -8,6 +8,7 @@ mod alert_instance;
 mod api_key;
 mod approval;
 mod attribution;
+mod backup;
 mod baseline;
 mod budget;
 mod call_conditions;
@@ -15,6 +16,7 @@ mod catalogue;
 mod chargeback;
 mod check_result;
 mod checker;
+mod clock;
 mod constraint;
 mod credential;
 mod dashboard;
@@ -82,6 +84,7 @@ pub use approval::{
     Approval, ApprovalChange, ApprovalStatus, ApprovalStep, ApprovalSubject, Approvers, StandingApproval,
 };
 pub use attribution::{Attribution, AttributionTarget};
+pub use backup::{BackupReport, BackupStatus};
 pub use baseline::Baseline;
 pub use budget::{Budget, BudgetScope, Dimension, Measure, PeriodKind};
 pub use call_conditions::{
@@ -94,6 +97,7 @@ pub use chargeback::{
 };
 pub use check_result::{CheckReport, CheckResult, CheckStatus};
 pub use checker::{Checker, CheckerType};
+pub use clock::{ClockAdjustment, ClockRewind, ClockState, Rewinds};
 pub use constraint::{Constraints, TimeWindow, Weekdays};
 pub use credential::Credential;
 pub use dashboard::{Dashboard, Widget, WidgetType};

@@ -105,7 +105,21 @@ impl RecordingRule {
 impl State {
     /// Whether a caller's recording that expires at `expires_at` is still kept. A legal hold keeps it beyond that.
     pub fn keeps_recording(&self, caller: &(TenantId, PrincipalId), expires_at: TimestampMs) -> bool {
-        (self.log_time < expires_at && self.purge_of(&caller.0).is_none())
+        self.keeps_recording_at(self.log_time, caller, expires_at)
+    }
+
+    /// Whether the recording must stay on disk. After an unconfirmed jump that is longer than it can be read.
+    pub fn stores_recording(&self, caller: &(TenantId, PrincipalId), expires_at: TimestampMs) -> bool {
+        self.keeps_recording_at(self.horizon(), caller, expires_at)
+    }
+
+    fn keeps_recording_at(
+        &self,
+        now: TimestampMs,
+        caller: &(TenantId, PrincipalId),
+        expires_at: TimestampMs,
+    ) -> bool {
+        (now < expires_at && self.purge_of(&caller.0).is_none())
             || self.subjects.get(caller).is_some_and(|subject| !subject.hold.is_empty())
     }
 }

@@ -130,7 +130,7 @@ impl World {
         }
         assert_eq!(self.verifier.head(), self.state.chain);
         assert_eq!(self.state.last_applied, log_index);
-        assert!(self.state.log_time >= before.log_time);
+        assert!(self.state.log_time >= before.log_time || self.state.clock.rewinds != before.clock.rewinds);
         if applied.outcome.is_err() {
             assert_unchanged(&before, &self.state);
             assert!(applied.effects.is_empty());
@@ -185,6 +185,7 @@ pub fn assert_unchanged(before: &State, after: &State) {
     after.chain = before.chain;
     after.clocks = before.clocks.clone();
     after.log_time = before.log_time;
+    after.clock = before.clock.clone();
     after.last_applied = before.last_applied;
     after.commands_seen = before.commands_seen.clone();
     after.commands_by_index = before.commands_by_index.clone();

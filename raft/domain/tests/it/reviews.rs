@@ -84,6 +84,16 @@ fn with_viewers(count: usize) -> World {
 }
 
 #[test]
+fn a_campaign_closes_by_the_horizon() {
+    let review = AccessReview { revoke_unreviewed: true, ..review() };
+    let mut world = started(at_level(FEATURE_LEVEL_RECOVERY), review);
+    tick_on_day(&mut world, 400);
+    assert!(exists(&world, "g-dev") && count(&world, REVIEW_OPEN_ACTION) == 1);
+    crate::clock::confirm(&mut world);
+    assert!(!exists(&world, "g-dev") && campaign(&world).closed_at_ms > 0);
+}
+
+#[test]
 fn reviews_wait_for_their_feature_level() {
     let mut world = at_level(FEATURE_LEVEL_COMPLIANCE - 1);
     world.refused(put(review()));

@@ -60,7 +60,7 @@ fn next_pending(trail: &Trail, from: usize, may_archive: bool) -> Option<(usize,
 }
 
 async fn round(handle: &Handle, options: &ArchiveOptions) -> Result<(), UploadError> {
-    let (trail, objects, now) = (handle.trail(), Objects::open(handle)?, handle.state().log_time);
+    let (trail, objects, now) = (handle.trail(), Objects::open(handle)?, handle.state().horizon());
     let (mut from, mut may_archive) = (0, true);
     while let Some((place, entry)) = next_pending(&trail, from, may_archive) {
         if handle.stopped_because().is_some() {

@@ -9,6 +9,7 @@ mod file;
 mod mover;
 mod purge;
 mod read;
+mod rewinds;
 mod rows;
 mod snapshot;
 mod tenants;

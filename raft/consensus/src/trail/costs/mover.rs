@@ -34,11 +34,21 @@ pub(in crate::trail) fn write_cost_file(
     if trail.read().costs_moved_until().0 != moved {
         return Ok(None);
     }
-    let records = records_between((moved, newest_before), name.last, usize::MAX, |from, to, limit| {
-        trail.cost_rows(from, to, limit)
-    })?;
+    let read = |is_ordered| {
+        records_between((moved, newest_before), name.last, is_ordered, usize::MAX, |from, to, limit| {
+            trail.cost_rows(from, to, limit)
+        })
+    };
+    let mut records = read(true)?;
+    // Checked afterwards, because a rewind can be applied during the read.
+    if !trail.rewinds().is_empty() {
+        records = read(false)?;
+    }
     drop(storing);
-    let times = || records.iter().map(|record| record.log_time);
+    // Later rewinds are left to readers, so that the name is the same on every node.
+    let rewinds = trail.rewinds().until(name.last);
+    let newest_before = rewinds.corrected(moved, newest_before);
+    let times = || records.iter().map(|record| rewinds.corrected(record.audit_index, record.log_time));
     let (Some(oldest), Some(newest)) = (times().min(), times().max()) else {
         return Ok(Some(CostFileName::empty(newest_before)));
     };
@@ -76,9 +86,11 @@ fn delete_moved_rows(trail: &Trail) -> Result<bool, TrailError> {
     if trail.costs.snapshots.load(Ordering::SeqCst) > 0 {
         return Ok(false);
     }
-    let found = records_between(Default::default(), moved, ROWS_PER_DELETE, |from, to, limit| {
-        trail.stored_costs(from, to, limit)
-    })?;
+    let is_ordered = trail.rewinds().is_empty();
+    let found =
+        records_between(Default::default(), moved, is_ordered, ROWS_PER_DELETE, |from, to, limit| {
+            trail.stored_costs(from, to, limit)
+        })?;
     if found.is_empty() {
         trail.write().cost_rows_deleted = true;
         return Ok(false);
@@ -114,7 +126,10 @@ fn expire_next_file(trail: &Trail, before: TimestampMs, now: TimestampMs) -> Res
         .iter()
         .enumerate()
         .map_while(|(place, entry)| Some((place, entry.name, entry.costs?)));
-    let due = files.take_while(|(.., costs)| costs.newest < before).find(|(.., costs)| costs.bytes > 0);
+    let rewinds = trail.rewinds();
+    let due = files
+        .take_while(|(_, name, costs)| rewinds.corrected(name.last, costs.newest) < before)
+        .find(|(.., costs)| costs.bytes > 0);
     let Some((place, name, costs)) = due else { return Ok(false) };
     // The file goes before its name, so that a crash leaves no records behind. Until then it is not read.
     catalog.lacking.insert((place, FileKind::Costs));

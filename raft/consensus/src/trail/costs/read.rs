@@ -6,6 +6,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use only1mcp_domain::cost::{CostPosition, CostRecord};
 use only1mcp_domain::ids::{AuditIndex, Digest, TenantId};
+use only1mcp_domain::model::Rewinds;
 use only1mcp_domain::row::RowKey;
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_storage::blob::read_blob;
@@ -13,6 +14,7 @@ use only1mcp_storage::{FileKind, SegmentCopy, StorageError};
 use tokio::task::yield_now;
 
 use super::file;
+use super::rewinds::corrected;
 use super::tenants::TenantsOfFiles;
 use crate::handle::Handle;
 use crate::trail::{Trail, TrailError};
@@ -20,12 +22,14 @@ use crate::trail::{Trail, TrailError};
 /// The number of decoded files that stay in memory, because readers take a file in several pages.
 const DECODED_MAX: usize = 4;
 
-type Decoded = VecDeque<(Digest, TenantId, Arc<[CostRecord]>)>;
+/// A file is identified by its address and by the last rewind that its times reflect.
+type Decoded = VecDeque<((Digest, AuditIndex), TenantId, Arc<[CostRecord]>)>;
 
 #[derive(Default)]
 pub(in crate::trail) struct CostState {
     decoded: Mutex<Decoded>,
     tenants: Mutex<TenantsOfFiles>,
+    pub(super) rewinds: Mutex<Rewinds>,
     /// The number of snapshots that are reading cost rows. No row is deleted meanwhile.
     pub(super) snapshots: AtomicUsize,
 }
@@ -48,9 +52,11 @@ impl Handle {
     pub fn costs_archived_until(&self) -> TimestampMs {
         let trail = self.trail();
         let catalog = trail.read();
-        let archived =
-            catalog.entries().iter().rev().find_map(|entry| entry.costs.filter(|costs| costs.archived));
-        archived.map(|costs| costs.newest).unwrap_or_default()
+        let newest = catalog.entries().iter().rev().find_map(|entry| {
+            let costs = entry.costs.filter(|costs| costs.archived)?;
+            Some(trail.rewinds().corrected(entry.name.last, costs.newest))
+        });
+        newest.unwrap_or_default()
     }
 
     /// Returns the tenant's first `limit` cost records from `from` on that were posted before `to`.
@@ -63,10 +69,10 @@ impl Handle {
         limit: usize,
     ) -> Result<Vec<CostRecord>, TrailError> {
         let (trail, mut out) = (self.trail(), Vec::new());
-        let mut place = trail
-            .read()
-            .entries()
-            .partition_point(|entry| entry.costs.is_some_and(|costs| costs.newest < from.at));
+        let rewinds = trail.rewinds();
+        let mut place = trail.read().entries().partition_point(|entry| {
+            entry.costs.is_some_and(|costs| rewinds.corrected(entry.name.last, costs.newest) < from.at)
+        });
         while out.len() < limit {
             let left = limit.saturating_sub(out.len());
             let (records, more) =
@@ -95,23 +101,37 @@ impl Trail {
         self.ensure_not_installing(from.index)?;
         // While the lock is held, no further records move into a file.
         let catalog = self.read();
-        let Some(costs) = catalog.entries().get(place).and_then(|entry| entry.costs) else {
+        let rewinds = self.rewinds();
+        let file = catalog.entries().get(place).and_then(|entry| Some((entry.name.last, entry.costs?)));
+        let Some((last, costs)) = file else {
             if place != catalog.with_costs() {
                 // A snapshot has replaced the list since the read began.
                 return Err(TrailError::Lacking { first: from.index, last: from.index });
             }
             // Rows that have moved may not be deleted yet.
             let (moved, at) = catalog.costs_moved_until();
+            let at = rewinds.corrected(moved, at);
             let from = from.max(CostPosition { at, index: AuditIndex(moved.0.saturating_add(1)), part: 0 });
             let first = RowKey::cost(tenant, from.at, from.index, from.part);
-            return Ok((self.cost_rows(&first, &RowKey::cost(tenant, to, AuditIndex(0), 0), limit)?, false));
+            let end = |at| RowKey::cost(tenant, at, AuditIndex(0), 0);
+            if rewinds.is_empty() {
+                return Ok((self.cost_rows(&first, &end(to), limit)?, false));
+            }
+            // A row from before a rewind can have any later key.
+            let has_such = rewinds.last_index() > moved && rewinds.0.iter().any(|rewind| rewind.to < to);
+            let until = if has_such { TimestampMs(u64::MAX) } else { to };
+            let mut rows = corrected(self.cost_rows(&first, &end(until), usize::MAX)?, &rewinds);
+            rows.retain(|row| row.audit_index > moved && CostPosition::of(row) >= from && row.log_time < to);
+            rows.truncate(limit);
+            return Ok((rows, false));
         };
         drop(catalog);
-        if costs.oldest >= to {
+        if rewinds.corrected(last, costs.oldest) >= to {
             return Ok((Vec::new(), false));
         }
-        let cached = self.costs.decoded().iter().find_map(|(address, owner, records)| {
-            (*address == costs.address && owner == tenant).then(|| Arc::clone(records))
+        let id = (costs.address, rewinds.last_index());
+        let cached = self.costs.decoded().iter().find_map(|(known, owner, records)| {
+            (*known == id && owner == tenant).then(|| Arc::clone(records))
         });
         let records = match cached {
             Some(records) => records,
@@ -119,9 +139,10 @@ impl Trail {
                 return Ok((Vec::new(), true));
             }
             None => {
-                let records: Arc<[CostRecord]> = self.read_cost_file(place, Some(tenant))?.into();
+                let records: Arc<[CostRecord]> =
+                    corrected(self.read_cost_file(place, Some(tenant))?, &rewinds).into();
                 let mut decoded = self.costs.decoded();
-                decoded.push_front((costs.address, tenant.clone(), Arc::clone(&records)));
+                decoded.push_front((id, tenant.clone(), Arc::clone(&records)));
                 decoded.truncate(DECODED_MAX);
                 records
             }

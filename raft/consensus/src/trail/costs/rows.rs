@@ -76,11 +76,12 @@ impl Trail {
 }
 
 /// Returns the first `limit` records of events after `moved` and up to `last`, in key order. `moved_at` is the time of
-/// the last record up to `moved`, and `scan` reads a range of keys. A tenant's records are ordered by event, so its
-/// earlier and later ones are skipped without being read.
+/// the last record up to `moved`, and `scan` reads a range of keys. `is_ordered`: log time was never set back. A
+/// tenant's records are then ordered by event, so its earlier and later ones are skipped without being read.
 pub(super) fn records_between(
     (moved, moved_at): (AuditIndex, TimestampMs),
     last: AuditIndex,
+    is_ordered: bool,
     limit: usize,
     scan: impl Fn(&RowKey, &RowKey, usize) -> Result<Vec<CostRecord>, LoadError>,
 ) -> Result<Vec<CostRecord>, LoadError> {
@@ -89,11 +90,11 @@ pub(super) fn records_between(
     while out.len() < limit {
         let records = scan(&from, &end, page)?;
         let Some(newest) = records.last() else { break };
-        (from, page) = if newest.audit_index > last {
+        (from, page) = if is_ordered && newest.audit_index > last {
             let tenant_end =
                 RowKey::cost(&newest.tenant, TimestampMs(u64::MAX), AuditIndex(u64::MAX), u32::MAX);
             (key_after(tenant_end), PAGE_MIN)
-        } else if newest.audit_index <= moved {
+        } else if is_ordered && newest.audit_index <= moved {
             let unmoved = RowKey::cost(&newest.tenant, moved_at, AuditIndex(moved.0.saturating_add(1)), 0);
             (unmoved.max(key_after(key_of(newest))), PAGE_MIN)
         } else {
@@ -145,7 +146,7 @@ mod tests {
             Ok(page)
         };
         let moved = (AuditIndex(1_005), TimestampMs(100));
-        let found = records_between(moved, AuditIndex(1_011), usize::MAX, scan).unwrap();
+        let found = records_between(moved, AuditIndex(1_011), true, usize::MAX, scan).unwrap();
         assert_eq!(found, [1_006, 1_008, 1_010, 1_007, 1_009, 1_011].map(record));
         assert!(read.get() <= 4 * PAGE_MIN, "{} rows were read", read.get());
     }

@@ -79,7 +79,7 @@ fn replaceable_successors(change: &Change<'_>, old: &ApiKey) -> Result<Vec<ApiKe
     }
     let keys = change.state.keys_of(&old.tenant, &old.principal);
     let live: Vec<&ApiKey> = keys
-        .filter(|key| key.rotated_from.as_ref() == Some(&old.id) && key.check(change.now()).is_ok())
+        .filter(|key| key.rotated_from.as_ref() == Some(&old.id) && change.state.may_be_valid(key))
         .collect();
     ensure(!live.is_empty(), "old", "was already rotated, and its successor has ended: use the newest key")?;
     let is_replaceable = |key: &ApiKey| {

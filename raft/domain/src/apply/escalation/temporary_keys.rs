@@ -46,7 +46,7 @@ pub(in crate::apply) fn follow_issuers(
         .into_iter()
         .flat_map(|(tenant, issuer)| lookup::of(&state.lookup.temporary_keys_by, tenant, issuer))
         .filter_map(|id| Some(&state.api_keys.get(id)?.value))
-        .filter(|key| key.check(change.now()).is_ok() && !could_issue(change, key))
+        .filter(|key| change.state.may_be_valid(key) && !could_issue(change, key))
         .cloned()
         .collect();
     for key in ended {

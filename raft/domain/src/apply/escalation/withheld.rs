@@ -40,7 +40,7 @@ pub(in crate::apply) fn follow_grants(
 
 fn issued_keys(change: &Change<'_>, grant: &Grant) -> Vec<ApiKey> {
     let keys = change.state.keys_of(&grant.tenant, &grant.principal);
-    keys.filter(|key| key.issuer().is_some() && key.check(change.now()).is_ok()).cloned().collect()
+    keys.filter(|key| key.issuer().is_some() && change.state.may_be_valid(key)).cloned().collect()
 }
 
 fn forget(change: &mut Change<'_>, grant: &Grant) {

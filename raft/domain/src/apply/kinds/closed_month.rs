@@ -32,7 +32,7 @@ pub(in crate::apply) fn close(change: &mut Change<'_>, command: &CloseMonth) -> 
     ensure(is_supported, ClosedMonth::NAME, "needs feature level 21")?;
     let mut record = match change.state.plain.closed_months.get(&month.key()) {
         Some(stored) => continued(&stored.value, command)?,
-        None => begun(change.state, command)?,
+        None => begun(change, command)?,
     };
     let size = u32::try_from(statements.len()).unwrap_or(u32::MAX);
     let issued = issued_before.saturating_add(size);
@@ -81,7 +81,8 @@ fn amount(field: &str, text: &str) -> Result<PicoUsd, Rejection> {
 }
 
 /// Checks the first entry of a month, and returns its record without statements.
-fn begun(state: &State, command: &CloseMonth) -> Result<ClosedMonth, Rejection> {
+fn begun(change: &Change<'_>, command: &CloseMonth) -> Result<ClosedMonth, Rejection> {
+    let state: &State = change.state;
     let CloseMonth { month, issued_before, template, .. } = command;
     // A tenant that is closed still gets its last statements.
     if !state.tenants.contains_key(&month.tenant) {
@@ -90,6 +91,12 @@ fn begun(state: &State, command: &CloseMonth) -> Result<ClosedMonth, Rejection> 
     ensure(*issued_before == 0, "issued_before", "is not 0, and the month is open")?;
     let has_ended = month.starts_at_ms < month.ends_at_ms && month.ends_at_ms <= state.log_time.0;
     ensure(has_ended, "month", "has not ended")?;
+    let is_automatic = matches!(change.actor().via, crate::command::Via::Node(_));
+    ensure(
+        !is_automatic || month.ends_at_ms <= state.horizon().0,
+        "month",
+        "has ended only by an unconfirmed jump of the clocks: run `ctl cluster clock confirm`",
+    )?;
     if let Some(last) = state.closed_months(&month.tenant).last() {
         // Months whose cost records expired before they were closed are left out.
         let is_gap_expired = last.ends_at_ms < month.starts_at_ms
@@ -135,7 +142,7 @@ fn append(change: &mut Change<'_>, month: &ClosedMonth, action: &str, id: String
 
 /// Removes the earlier months whose statements are past their retention.
 fn sweep_expired(change: &mut Change<'_>, newest: &ClosedMonth) {
-    let (days, now) = (change.state.retention.days, change.now());
+    let (days, now) = (change.state.retention.days, change.state.horizon());
     let is_expired = |month: &&ClosedMonth| {
         month.id != newest.id
             && days.is_past(RetentionClass::Compliance, TimestampMs(month.closed_at_ms), now)

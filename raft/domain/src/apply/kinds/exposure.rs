@@ -31,7 +31,9 @@ pub(in crate::apply) fn has_grown(state: &State, admission: &Admission) -> bool 
 pub(in crate::apply) fn record(change: &mut Change<'_>, admission: &Admission) {
     let (flow, caller, now) = (admission.rules.flow, &admission.caller, change.now());
     let Some(key) = caller.key.as_ref().filter(|_| !flow.sources().is_empty()) else { return };
-    let mut calls: Vec<ExposingCall> = change.state.exposing_calls(&caller.tenant, key).cloned().collect();
+    let stored = change.state.plain.exposures.get(&(caller.tenant.clone(), RecordId::from(key)));
+    let mut calls = stored.map(|record| record.value.calls.clone()).unwrap_or_default();
+    calls.retain(|call| call.expires_at > change.state.return_limit());
     for label in flow.sources().iter() {
         let call = ExposingCall {
             label,
@@ -88,7 +90,7 @@ pub(in crate::apply) fn forget(change: &mut Change<'_>, tenant: &TenantId, key: 
 
 /// Runs after every entry; there is at least one per second. It leaves no event, because expired calls count for nothing.
 pub(in crate::apply) fn expire_due(change: &mut Change<'_>) {
-    let now = change.now();
+    let now = change.state.return_limit();
     for _ in 0..limits::FORGET_PER_ENTRY_MAX {
         let next = change.state.lookup.exposures_by_end.get_min().filter(|(at, _)| *at <= now);
         let Some(record) = next.and_then(|(_, key)| change.state.plain.exposures.get(key)) else { break };

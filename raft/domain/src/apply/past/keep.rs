@@ -126,6 +126,7 @@ pub(in crate::apply) fn keep(change: &mut Change<'_>, before: Option<Before>, is
         }
     }
     if is_accepted {
+        super::erase::follow_erasures(change);
         trim(change, most);
     }
 }
@@ -147,6 +148,32 @@ pub(in crate::apply) fn forget(change: &mut Change<'_>, tenant: &TenantId, most:
     count
 }
 
+/// Dates the whole history no later than `latest`, to which log time has been set back.
+pub(in crate::apply) fn redate(change: &mut Change<'_>, latest: TimestampMs) {
+    let old = change.state.past.clone();
+    if old.since.is_some_and(|since| since > latest) {
+        put(change, PolicyHistoryRow::Since(latest));
+    }
+    for (from, to) in old.gaps.into_iter().filter(|(_, to)| *to > latest) {
+        if from < latest {
+            put(change, PolicyHistoryRow::Gap { from, to: latest });
+        } else {
+            change.state.past.gaps.remove(&from);
+            change.erase(PolicyHistoryRow::Gap { from, to }.key());
+        }
+    }
+    for (tenant, _) in old.dropped.into_iter().filter(|(_, until)| *until > latest) {
+        put(change, PolicyHistoryRow::Dropped { tenant, until: latest });
+    }
+    for version in old.versions.values().filter(|version| version.until > latest) {
+        change.state.past.unset(version);
+        put(
+            change,
+            PolicyHistoryRow::Version(Arc::new(Version { until: latest, ..Version::clone(version) })),
+        );
+    }
+}
+
 fn drop_version(change: &mut Change<'_>, version: Arc<Version>) {
     change.state.past.unset(&version);
     note_dropped(change, &version.tenant, version.until);
@@ -154,7 +181,7 @@ fn drop_version(change: &mut Change<'_>, version: Arc<Version>) {
 }
 
 fn next_to_drop(state: &State) -> Option<&Arc<Version>> {
-    let (past, now) = (&state.past, state.log_time);
+    let (past, now) = (&state.past, state.horizon());
     let max = limits::past_bytes_per_tenant_max(state.feature_level());
     let is_over = |tenant: &&TenantId| past.bytes.get(*tenant).is_some_and(|bytes| *bytes > max);
     if let Some(tenant) = past.large.iter().find(is_over) {
@@ -170,7 +197,7 @@ fn note_dropped(change: &mut Change<'_>, tenant: &TenantId, until: TimestampMs) 
     }
 }
 
-fn put(change: &mut Change<'_>, row: PolicyHistoryRow) {
+pub(super) fn put(change: &mut Change<'_>, row: PolicyHistoryRow) {
     change.write(RowValue::Past(row.clone()));
     change.state.past.set(row);
 }

@@ -27,7 +27,7 @@ pub(super) fn end_keys(
     ends: impl Fn(&ApiKey) -> bool,
 ) -> usize {
     let now = change.now();
-    let keys = change.state.keys_of(tenant, id).filter(|key| key.check(now).is_ok() && ends(key));
+    let keys = change.state.keys_of(tenant, id).filter(|key| change.state.may_be_valid(key) && ends(key));
     let keys: Vec<ApiKey> = keys.cloned().collect();
     let count = keys.len();
     for key in keys {

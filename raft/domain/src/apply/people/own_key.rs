@@ -125,7 +125,9 @@ pub(in crate::apply) fn end_with_parent(change: &mut Change<'_>, parent: &ApiKey
     let is_child =
         |key: &ApiKey| key.self_service.as_ref().is_some_and(|own| own.parent.as_ref() == Some(&parent.id));
     let keys = change.state.keys_of(&parent.tenant, &parent.principal);
-    let children: Vec<ApiKey> = keys.filter(|key| is_child(key) && key.check(end).is_ok()).cloned().collect();
+    let earliest_end = TimestampMs(end.0.saturating_sub(change.state.clock.reversible_ms));
+    let outlives = |key: &ApiKey| key.check(earliest_end).is_ok() && key.revoked_at.is_none_or(|at| at > end);
+    let children: Vec<ApiKey> = keys.filter(|key| is_child(key) && outlives(key)).cloned().collect();
     if children.is_empty() {
         return report;
     }

@@ -67,7 +67,7 @@ pub(super) fn revoke(
     report: Report,
 ) -> Report {
     let now = change.now();
-    let keys = change.state.keys_of(tenant, person).filter(|key| key.check(now).is_ok() && ends(key));
+    let keys = change.state.keys_of(tenant, person).filter(|key| change.state.may_be_valid(key) && ends(key));
     let keys: Vec<ApiKey> = keys.cloned().collect();
     let ids: Vec<String> = keys.iter().map(|key| key.id.to_string()).collect();
     keys.iter().for_each(|key| ending::follow_logout(change, key));

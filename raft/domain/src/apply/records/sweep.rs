@@ -51,7 +51,7 @@ pub(in crate::apply) fn displaced_by<T: Kind>(
 
 fn is_due(state: &State, end: TimestampMs) -> bool {
     state.feature_level() >= limits::FEATURE_LEVEL_GROWTH
-        && end.plus_ms(limits::ENDED_RECORD_AGE_MS) <= state.log_time
+        && end.plus_ms(limits::ENDED_RECORD_AGE_MS) <= state.horizon()
 }
 
 struct Sweep<'s, 'c>(&'s mut Change<'c>, &'s RecordName);

@@ -21,6 +21,7 @@ use crate::model::{
 };
 use crate::outcome::Rejection;
 use crate::state::{State, Versioned};
+use crate::time::TimestampMs;
 
 /// The grants and their holders, as campaigns last saw them.
 pub(in crate::apply) struct Before {
@@ -81,7 +82,8 @@ fn record(
 pub(in crate::apply) fn advance(change: &mut Change<'_>, before: &mut Before) {
     follow_grants(change, before);
     let now = change.now();
-    let due = change.state.lookup.reviews_due.get_min().filter(|(due_ms, _)| *due_ms <= now.0);
+    let certain = change.state.horizon().max(change.state.return_limit());
+    let due = change.state.lookup.reviews_due.get_min().filter(|(due_ms, _)| *due_ms <= certain.0);
     if let Some(stored) = due.and_then(|(_, key)| change.state.plain.access_reviews.get(key)).cloned() {
         let review = AccessReview { next_at_ms: stored.value.next_after(now), ..stored.value };
         if change.state.is_active(&review.tenant) == Some(true) {
@@ -90,10 +92,8 @@ pub(in crate::apply) fn advance(change: &mut Change<'_>, before: &mut Before) {
         }
         change.put_unchanged(Versioned { revision: stored.revision, value: review });
     }
-    let due = change.state.lookup.campaigns_due.get_min().filter(|(due_ms, _)| *due_ms <= now.0);
-    let due = due.and_then(|(_, key)| change.state.plain.review_campaigns.get(key));
-    let Some(mut campaign) = due.map(|record| record.value.clone()) else { return };
-    if campaign.pending() > 0 && campaign.is_open(now.0) {
+    let Some((mut campaign, reached)) = next_due(change.state) else { return };
+    if campaign.pending() > 0 && campaign.is_open(reached.0) {
         campaign.remind_at_ms = next_reminder_ms(change.state, &campaign);
         announce(change, &campaign, REVIEW_REMIND_ACTION);
     } else if conclude_unreviewed(change, &mut campaign) {
@@ -105,6 +105,21 @@ pub(in crate::apply) fn advance(change: &mut Change<'_>, before: &mut Before) {
         announce(change, &campaign, REVIEW_CLOSE_ACTION);
     }
     change.put(campaign);
+}
+
+/// Returns a campaign that needs a reminder or has ended, and the time by which it is judged. A deadline revokes grants, so
+/// it follows the horizon. A campaign that somebody has ended does not wait.
+fn next_due(state: &State) -> Option<(ReviewCampaign, TimestampMs)> {
+    let due = state.lookup.campaigns_due.iter().take_while(|(due_ms, _)| *due_ms <= state.log_time.0);
+    due.take(limits::FORGET_PER_ENTRY_MAX).find_map(|(due_ms, key)| {
+        let campaign = &state.plain.review_campaigns.get(key)?.value;
+        let reached = if campaign.ends_at_ms == campaign.deadline_ms {
+            state.horizon_since(TimestampMs(campaign.opened_at_ms))
+        } else {
+            state.log_time
+        };
+        (*due_ms <= reached.0).then(|| (campaign.clone(), reached))
+    })
 }
 
 /// Opens a campaign on the current grants, and returns its id.
