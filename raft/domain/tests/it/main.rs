@@ -42,6 +42,7 @@ mod escalation_keys;
 mod escalation_limits;
 mod escalation_oracle;
 mod escalation_random;
+mod escalation_self;
 mod flow;
 mod frameworks;
 mod free_text;

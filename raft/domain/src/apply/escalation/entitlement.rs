@@ -58,6 +58,11 @@ impl State {
     pub(super) fn checks_delegation(&self) -> bool {
         self.feature_level() >= limits::FEATURE_LEVEL_DELEGATION
     }
+
+    /// Whether the checks of feature level 27 apply to what issuers give to themselves.
+    pub(super) fn checks_own_gains(&self) -> bool {
+        self.feature_level() >= limits::FEATURE_LEVEL_SUCCESSION
+    }
 }
 
 impl Change<'_> {
@@ -169,7 +174,7 @@ impl<'s> Entitlement<'s> {
         };
         for given in after {
             for permission in given.permissions.iter() {
-                if !self.was_given(before, given, permission)? {
+                if !self.was_given(before, given, permission, recipient)? {
                     self.check_one(&shared, given, permission, recipient)?;
                 }
             }
@@ -196,15 +201,21 @@ impl<'s> Entitlement<'s> {
         Ok(shared)
     }
 
+    fn is_own_gain(&self, recipient: Recipient) -> bool {
+        recipient != Recipient::Other && self.rights.state.checks_own_gains()
+    }
+
     fn was_given(
         &self,
         before: &[Right<'s>],
         given: &Right<'s>,
         permission: &Permission,
+        recipient: Recipient,
     ) -> Result<bool, Rejection> {
         for old in before {
             if self.includes(old, given, permission)?
                 && old.limit_missing_from(given, permission, true).is_none()
+                && (!self.is_own_gain(recipient) || old.terms.share_counters_with(&given.terms, permission))
             {
                 return Ok(true);
             }
@@ -237,7 +248,7 @@ impl<'s> Entitlement<'s> {
         recipient: Recipient,
     ) -> Check {
         let mut nearest = None;
-        for Held { right, delegates, is_from_group, .. } in self.held.iter().chain(shared) {
+        for Held { right, delegates, is_from_group, is_borrowed } in self.held.iter().chain(shared) {
             if !self.includes(right, given, permission)? {
                 continue;
             }
@@ -248,7 +259,16 @@ impl<'s> Entitlement<'s> {
             let keeps_conditions = !delegates || (recipient != Recipient::Other && !is_everyday);
             let leaves_group = *is_from_group && recipient == Recipient::IssuerDirectly && !is_everyday;
             let group = leaves_group.then_some("directory group");
-            match right.limit_missing_from(given, permission, keeps_conditions).or(group) {
+            let is_own = self.is_own_gain(recipient);
+            let approval = (is_own && *is_borrowed).then_some("approval or break-glass");
+            let counters = (is_own && !right.terms.share_counters_with(&given.terms, permission))
+                .then_some("limited role or grant");
+            match right
+                .limit_missing_from(given, permission, keeps_conditions)
+                .or(group)
+                .or(approval)
+                .or(counters)
+            {
                 None => return Ok(()),
                 Some(missing) => nearest = nearest.or(Some(missing)),
             }

@@ -7,9 +7,10 @@
 
 pub(super) mod credentials;
 pub(super) mod entitlement;
+mod exemptions;
 mod issuer;
 pub(super) mod offers;
-mod own_rules;
+pub(super) mod own_rules;
 pub(super) mod records;
 mod rights;
 pub(super) mod rotation;

@@ -1,6 +1,7 @@
 //! Access offers. Their author counts as the grantor, when the offer is written and again when it leads to a grant.
 
 use super::entitlement::{Entitlement, Recipient, advise};
+use super::own_rules;
 use super::terms::Terms;
 use crate::apply::change::Change;
 use crate::apply::records::fits_row;
@@ -91,14 +92,21 @@ pub(in crate::apply) fn check_redemption(change: &Change<'_>, approval: &Approva
     }
     let given = rights.with_reach(rights.of_offer(&wanted, &Terms::until(grant.expires_at))?)?;
     if lacks_second_person {
-        let checked = change.entitlement(tenant)?.check(&[], &given, Recipient::Other);
+        let entitled = change.entitlement(tenant)?;
+        let checked = entitled
+            .check(&[], &given, Recipient::Other)
+            .and_then(|()| own_rules::check_offered(rights, &entitled.issuer, grant));
         advise(
             checked,
             "the approver invited the requester or issued their key, so another approver must decide",
         )?;
     }
     let Some(author) = author else { return Ok(()) };
-    let checked = Entitlement::of(author, rights)?.check(&[], &given, Recipient::issuer_if(is_own(author)));
+    let entitled = Entitlement::of(author, rights)?;
+    let mut checked = entitled.check(&[], &given, Recipient::issuer_if(is_own(author)));
+    if checked.is_ok() && own_rules::can_act_as(rights, &author.principal, &grant.principal) {
+        checked = own_rules::check_offered(rights, &entitled.issuer, grant);
+    }
     advise(
         checked,
         &format!("that principal wrote the offer {}, so ask an administrator to update it", offer.id),

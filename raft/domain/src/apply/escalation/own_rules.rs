@@ -4,7 +4,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::rights::Rights;
+use super::exemptions::{self, Exemption};
+use super::rights::{Rights, Steps};
 use crate::apply::change::Change;
 use crate::apply::holdings::{is_past, reachable_roles};
 use crate::apply::records::Kind as _;
@@ -13,6 +14,7 @@ use crate::ids::{PrincipalId, RoleId, TenantId};
 use crate::lookup::of_tenant;
 use crate::model::{ApiKey, DenyRule, DenySubject, Glob, Grant, InspectionRule, Issuer, Mask, Permission};
 use crate::outcome::Rejection;
+use crate::state::State;
 use crate::time::TimestampMs;
 
 const NEVER: TimestampMs = TimestampMs(u64::MAX);
@@ -33,6 +35,9 @@ struct Binding<'s> {
     ends_at: TimestampMs,
     /// The principal's roles for which the rule makes an exception.
     exemptions: Vec<&'s RoleId>,
+    /// All roles for which it makes one.
+    except_roles: &'s [RoleId],
+    exempt_when: Vec<Exemption<'s>>,
 }
 
 /// The kind and id of a rule.
@@ -83,6 +88,33 @@ pub(super) fn check_acting_as<'s>(
     refuse(escapes(rights, &rules, owner, grants)?.first(), &issuer.principal, owner)
 }
 
+/// Checks that a grant from an offer, which the issuer could use, widens none of the issuer's exemptions.
+pub(super) fn check_offered<'s>(rights: Rights<'s>, issuer: &'s Issuer, grant: &'s Grant) -> Check {
+    if issuer.administrator || issuer.tenant != *rights.tenant || !rights.state.checks_own_gains() {
+        return Ok(());
+    }
+    for (name, rule) in bindings(rights, &issuer.principal)? {
+        let given = exemptions::find(rights, std::iter::once(grant), rule.except_roles)?;
+        if !exemptions::are_within(rights, &given, &rule.exempt_when)? {
+            let escape = Escape(name, Permission::ToolExecute(rule.tools().clone()));
+            return refuse(Some(&escape), &issuer.principal, &grant.principal);
+        }
+    }
+    Ok(())
+}
+
+/// Whether the impersonator escapes no rule with this run-as key.
+pub(in crate::apply) fn bind_impersonator(state: &State, key: &ApiKey) -> bool {
+    let by = key.run_as.as_deref().filter(|by| by.tenant == key.tenant && state.checks_own_gains());
+    let Some(by) = by else { return true };
+    let steps = Steps::default();
+    let rights = Rights { state, tenant: &key.tenant, steps: &steps };
+    let grants = rights.grants_of(&key.principal).filter(|grant| key.counts_grant(&grant.id, &grant.role));
+    bindings(rights, &by.principal)
+        .and_then(|rules| escapes(rights, &rules, &key.principal, grants))
+        .is_ok_and(|found| found.is_empty())
+}
+
 fn refuse(escape: Option<&Escape<'_>>, limited: &PrincipalId, owner: &PrincipalId) -> Check {
     let Some(Escape((kind, id), permission)) = escape else { return Ok(()) };
     let way_out = if limited == owner { String::new() } else { format!(", who could act as {owner}") };
@@ -125,7 +157,11 @@ fn escapes<'s>(
             rights.steps.take(rules.len().saturating_mul(1 + right.permissions.len()))?;
             let until = right.terms.ends_at.unwrap_or(NEVER);
             for (name, rule) in rules {
-                if !own.get(name).is_some_and(|own| own.keeps(rule, until)) {
+                let is_kept = match own.get(name).filter(|own| own.keeps(rule, until)) {
+                    Some(own) => exemptions::are_within(rights, &own.exempt_when, &rule.exempt_when)?,
+                    None => false,
+                };
+                if !is_kept {
                     let limited = right.permissions.iter().filter(|one| rule.may_limit(one));
                     found.extend(limited.map(|one| Escape(*name, one.clone())));
                 }
@@ -142,19 +178,22 @@ impl Binding<'_> {
             && self.exemptions.iter().all(|role| old.exemptions.contains(role))
     }
 
+    fn tools(&self) -> &Glob {
+        match &self.effect {
+            Effect::Deny(rule) => &rule.tools,
+            Effect::Mask(rule) => &rule.tools,
+            Effect::Inspection(rule) => &rule.tools,
+        }
+    }
+
     /// Compares only the plain beginnings of the patterns, because a URI has many spellings.
     fn may_limit(&self, permission: &Permission) -> bool {
         fn start(glob: &Glob) -> impl Iterator<Item = u8> {
             glob.as_str().bytes().take_while(|byte| byte.is_ascii_alphanumeric() || b"_-".contains(byte))
         }
-        let tools = match &self.effect {
-            Effect::Deny(rule) => &rule.tools,
-            Effect::Mask(rule) => &rule.tools,
-            Effect::Inspection(rule) => &rule.tools,
-        };
         match permission {
             Permission::ToolExecute(glob) => {
-                start(glob).zip(start(tools)).all(|(one, other)| one.eq_ignore_ascii_case(&other))
+                start(glob).zip(start(self.tools())).all(|(one, other)| one.eq_ignore_ascii_case(&other))
             }
             other => matches!(other, Permission::GlobalAdmin | Permission::ToolAll),
         }
@@ -165,7 +204,11 @@ fn bindings<'s>(rights: Rights<'s>, principal: &'s PrincipalId) -> Result<Bindin
     let Rights { state, tenant, steps } = rights;
     let memberships = memberships(rights, principal)?;
     let last_of = |roles: &[RoleId]| roles.iter().filter_map(|id| *memberships.get(id)?).max();
-    let exempting = |roles: &'s [RoleId]| roles.iter().filter(|id| memberships.contains_key(*id)).collect();
+    let bind = |effect: Effect, ends_at: TimestampMs, except_roles: &'s [RoleId]| {
+        let exemptions = except_roles.iter().filter(|id| memberships.contains_key(*id)).collect();
+        let exempt_when = exemptions::find(rights, rights.grants_of(principal), except_roles)?;
+        Ok::<_, Rejection>(Binding { effect, ends_at, exemptions, except_roles, exempt_when })
+    };
     let mut found = Bindings::new();
     for rule in of_tenant(&state.denies, tenant) {
         steps.take(1)?;
@@ -180,7 +223,16 @@ fn bindings<'s>(rights: Rights<'s>, principal: &'s PrincipalId) -> Result<Bindin
             let effect =
                 Effect::Deny(Box::new(DenyRule { subject, description, expires_at: None, ..rule.clone() }));
             let ends_at = end.min(rule.expires_at.unwrap_or(NEVER));
-            found.insert(("deny", rule.id.as_str()), Binding { effect, ends_at, exemptions: Vec::new() });
+            found.insert(
+                ("deny", rule.id.as_str()),
+                Binding {
+                    effect,
+                    ends_at,
+                    exemptions: Vec::new(),
+                    except_roles: &[],
+                    exempt_when: Vec::new(),
+                },
+            );
         }
     }
     for rule in of_tenant(&state.plain.masks, tenant) {
@@ -189,8 +241,7 @@ fn bindings<'s>(rights: Rights<'s>, principal: &'s PrincipalId) -> Result<Bindin
             steps.take(rule.size_bytes() / BYTES_PER_STEP)?;
             let (roles, except_roles, description) = Default::default();
             let effect = Effect::Mask(Box::new(Mask { roles, except_roles, description, ..rule.clone() }));
-            let exemptions = exempting(&rule.except_roles);
-            found.insert(("mask", rule.id.as_str()), Binding { effect, ends_at, exemptions });
+            found.insert(("mask", rule.id.as_str()), bind(effect, ends_at, &rule.except_roles)?);
         }
     }
     for rule in of_tenant(&state.plain.inspection_rules, tenant) {
@@ -204,8 +255,7 @@ fn bindings<'s>(rights: Rights<'s>, principal: &'s PrincipalId) -> Result<Bindin
                 description,
                 ..rule.clone()
             }));
-            let exemptions = exempting(&rule.except_roles);
-            found.insert(("inspection rule", rule.id.as_str()), Binding { effect, ends_at, exemptions });
+            found.insert(("inspection rule", rule.id.as_str()), bind(effect, ends_at, &rule.except_roles)?);
         }
     }
     Ok(found)

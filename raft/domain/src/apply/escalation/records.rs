@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::entitlement::{Recipient, advise};
+use super::entitlement::{Entitlement, Recipient, advise};
 use super::rights::{Right, Rights, Source};
 use super::terms::Terms;
 use super::{credentials, offers, own_rules, rule_inputs, scopes};
@@ -14,7 +14,8 @@ use crate::command::Command;
 use crate::ids::{PrincipalId, TenantId};
 use crate::lookup::of_tenant;
 use crate::model::{
-    AnyRecord, Environment, Grant, LoginPolicy, Permission, Principal, Provider, Role, Schedule, Sender,
+    AnyRecord, ApiKey, Environment, Grant, LoginPolicy, Permission, Principal, Provider, Role, Schedule,
+    Sender,
 };
 use crate::outcome::Rejection;
 use crate::time::TimestampMs;
@@ -50,6 +51,10 @@ fn check_limits(change: &Change<'_>, tenant: &TenantId, record: &AnyRecord) -> C
             own_rules::check(change, tenant, Some(&holders))
         }
         R::Role(_) | R::Deny(_) | R::Mask(_) | R::InspectionRule(_) => own_rules::check(change, tenant, None),
+        R::AccessOffer(_) if change.state.checks_own_gains() => own_rules::check(change, tenant, None),
+        R::Principal(one) if change.state.checks_own_gains() => {
+            own_rules::check(change, tenant, Some(&[&one.id]))
+        }
         R::ToolLabel(one) => before(change, one)
             .map_or(Ok(()), |old| rule_inputs::check_label(change, old, after(change, one))),
         R::Exposure(one) => rule_inputs::check_cleared(change, one),
@@ -177,7 +182,14 @@ fn grant(change: &Change<'_>, new: &Grant) -> Check {
             Some(old) => entitled.rights.with_reach(entitled.rights.of_grant(old, None)?)?,
             None => Vec::new(),
         };
-    entitled.check(&had, &rights.with_reach(rights.of_grant(new, None)?)?, recipient)
+    let given = rights.with_reach(rights.of_grant(new, None)?)?;
+    entitled.check(&had, &given, recipient)?;
+    // A key gives its issuer nothing that the issuer could not take without it.
+    let issuer = change.judged_by().key_of(change.actor()).and_then(ApiKey::issuer);
+    match issuer.filter(|by| by.is(&new.tenant, &new.principal) && change.state.checks_own_gains()) {
+        Some(issuer) => Entitlement::of(issuer, entitled.rights)?.check(&had, &given, recipient),
+        None => Ok(()),
+    }
 }
 
 /// A role gives nothing until it is granted, inherited, offered or mapped.

@@ -3,7 +3,7 @@
 use std::cell::Cell;
 use std::collections::BTreeMap;
 
-use super::terms::{Terms, lower};
+use super::terms::{Carrier, Terms, lower};
 use crate::apply::holdings::{Holdings, is_past, role};
 use crate::apply::validate::{Check, at_most};
 use crate::ids::{PrincipalId, RecordId, RoleId, TenantId};
@@ -64,7 +64,7 @@ pub(super) struct Right<'s> {
     /// The conditions of taking or approving. The resulting grant does not have them.
     pub(super) access: Terms<'s>,
     /// The role that carries the permissions. The holder is a member of it.
-    role: Option<&'s RoleId>,
+    pub(super) role: Option<&'s RoleId>,
 }
 
 impl<'s> Right<'s> {
@@ -134,7 +134,7 @@ impl<'s> Rights<'s> {
         {
             return Ok(Vec::new());
         }
-        let mut terms = Terms::until(grant.expires_at).and(&grant.conditions);
+        let mut terms = Terms::until(grant.expires_at).and(&grant.conditions, Carrier::Grant(&grant.id));
         if !grant.projects.is_empty() {
             terms.limit_to_projects(&grant.projects);
         }
@@ -152,7 +152,7 @@ impl<'s> Rights<'s> {
             if role.constraints.has_networks_or_window() && met.is_some_and(|met| !met.roles.contains(id)) {
                 continue;
             }
-            let mut terms = terms.and(&role.constraints);
+            let mut terms = terms.and(&role.constraints, Carrier::Role(id));
             terms.second_factor |= self.state.policy_asks_second_factor(self.tenant, id);
             self.count(role.permissions.len(), &terms)?;
             open.extend(role.inherits_from.iter().map(|parent| (parent, terms.clone())));

@@ -4,9 +4,16 @@ use std::collections::BTreeSet;
 
 use ipnet::IpNet;
 
-use crate::ids::{ProjectId, RecordId};
+use crate::ids::{GrantId, ProjectId, RecordId, RoleId};
 use crate::model::{CallConditions, Constraints, Permission, TimeWindow};
 use crate::time::TimestampMs;
+
+/// The record that sets a limit. Each has its own counters.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Carrier<'s> {
+    Grant(&'s GrantId),
+    Role(&'s RoleId),
+}
 
 /// The default is unconditional and permanent. `None` is no limit.
 #[derive(Clone, Default)]
@@ -20,6 +27,7 @@ pub(super) struct Terms<'s> {
     calls: Vec<&'s CallConditions>,
     requests_per_hour: Option<u32>,
     cost_daily_pico_usd: Option<i128>,
+    counters: Vec<(Carrier<'s>, &'s Constraints)>,
 }
 
 impl<'s> Terms<'s> {
@@ -27,7 +35,7 @@ impl<'s> Terms<'s> {
         Self { ends_at, ..Self::default() }
     }
 
-    pub(super) fn and(mut self, constraints: &'s Constraints) -> Self {
+    pub(super) fn and(mut self, constraints: &'s Constraints, carrier: Carrier<'s>) -> Self {
         // Without `..`, so that a new constraint cannot be forgotten.
         let Constraints {
             time_window,
@@ -47,6 +55,9 @@ impl<'s> Terms<'s> {
         self.calls.extend(calls.as_deref());
         self.requests_per_hour = lower(self.requests_per_hour, *max_requests_per_hour);
         self.cost_daily_pico_usd = lower(self.cost_daily_pico_usd, *cost_limit_daily_pico_usd);
+        if max_requests_per_hour.is_some() || cost_limit_daily_pico_usd.is_some() {
+            self.counters.push((carrier, constraints));
+        }
         self
     }
 
@@ -107,6 +118,19 @@ impl<'s> Terms<'s> {
             (!calls || is_within(given.requests_per_hour, self.requests_per_hour), "hourly request limit"),
             (!calls || is_within(given.cost_daily_pico_usd, self.cost_daily_pico_usd), "daily cost limit"),
         ])
+    }
+
+    /// Whether calls under `given` count toward the same hourly and daily limits as calls under these terms.
+    pub(super) fn share_counters_with(&self, given: &Self, permission: &Permission) -> bool {
+        !matches!(permission, Permission::GlobalAdmin | Permission::ToolAll | Permission::ToolExecute(_))
+            || given.requests_per_hour == Some(0)
+            || self.counters.iter().all(|(carrier, held)| {
+                given.counters.iter().any(|(other, new)| {
+                    other == carrier
+                        && is_within(new.max_requests_per_hour, held.max_requests_per_hour)
+                        && is_within(new.cost_limit_daily_pico_usd, held.cost_limit_daily_pico_usd)
+                })
+            })
     }
 
     /// Names a condition on the request that these terms have and `given` lacks.

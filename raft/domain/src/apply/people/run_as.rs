@@ -1,6 +1,7 @@
 //! Temporary impersonation, through a key of the impersonated user that names both parties.
 
 use crate::apply::change::Change;
+use crate::apply::escalation::own_rules;
 use crate::apply::holdings::Holdings;
 use crate::apply::people::person;
 use crate::apply::validate::{Check, ensure, stated_reason};
@@ -51,9 +52,12 @@ pub(super) fn without_authority(state: &State) -> Vec<ApiKeyId> {
             if by.tenant == key.tenant { Permission::UserImpersonate } else { Permission::GlobalAdmin };
         let caller = CallerId { tenant: &by.tenant, principal: &by.principal, key: None };
         let gained = Holdings::in_prospect(state, &key.tenant, &key.principal, now);
+        // A permanent administrator's key records no issuer.
+        let is_administrator = key.issuer().is_none() && held.has(&Permission::GlobalAdmin);
         state.check_caller(caller, now).is_ok()
             && held.has(&needed)
             && held.lacks(&gained, state.feature_level()).is_none()
+            && (is_administrator || own_rules::bind_impersonator(state, key))
     };
     let keys = state.lookup.run_as.iter().filter_map(|id| state.api_keys.get(id));
     keys.filter(|key| !stands(&key.value)).map(|key| key.value.id.clone()).collect()
