@@ -37,7 +37,10 @@ pub async fn observe(host: Arc<SimHost>, life: Life, handle: Handle) {
             let mut watch = locked(&shared.watch);
             watch.committed.seen(status.committed, shared.time.ms());
             let members = watch.members.seen(&status);
-            (watch.monotonic.seen(life, &status), election::check(&watch.votes, &status), members)
+            // Raft reports a term before it is stored, which takes long on a stalled disk (seed 134).
+            let stored_term = watch.votes.latest(host.node).map_or(0, |vote| vote.term);
+            let stored = Status { term: status.term.min(stored_term), ..status.clone() };
+            (watch.monotonic.seen(life, &stored), election::check(&watch.votes, &status), members)
         };
         shared.check("members", members);
         shared.check("monotonic", grown);

@@ -125,6 +125,7 @@ fn extended_damaged_files_need_not_be_compressed() {
     crate::must_hold("--seeds 1 --jobs 1 --from 1798691001063");
 }
 
+/// In seed 57 a node restarts from a copy with an open call, which it had completed since.
 /// In seed 58 a follower's log reverts, and the leader purges entries that its old replication stream has not sent.
 #[test]
 fn extended_severe_storms_hold() {

@@ -222,17 +222,8 @@ impl JournalContents {
     fn is_complete(&self, state: &State, parts: &Parts) -> bool {
         let node = parts.cluster.node();
         let Some(activity) = state.activity.get(&node) else { return true };
-        let newest = activity.window.iter().map(|seen| (seen.incarnation, seen.sequence)).max();
-        let covers_posted = match (self.incarnation, newest) {
-            (_, None) => true,
-            (None, Some(_)) => false,
-            (Some(incarnation), Some((posted_in, sequence))) => {
-                let highest = self.batches.keys().next_back().copied().unwrap_or(0);
-                // Nothing is sent between a start and its recovery record, so no newer incarnation has posted.
-                incarnation > posted_in
-                    || (incarnation == posted_in && highest >= sequence.saturating_sub(activity.unjournaled))
-            }
-        };
+        let covers_posted =
+            activity.window.is_empty() || (self.incarnation.is_some() && !self.is_superseded(state, parts));
         // A log that replaced the journal is equally untrusted once it was truncated.
         let log_is_whole = !(parts.cluster.log_was_cut() && is_only_member(state, node));
         // A batch that neither has may have been in a log that was replaced by an older one.
@@ -241,13 +232,16 @@ impl JournalContents {
         covers_posted && is_gapless && parts.journal.is_whole() && log_is_whole
     }
 
-    /// Whether a later incarnation than the journal's has posted. Then the journal is an old copy that was put back.
-    /// The later incarnation recovered all of it, so its records must not be sent again, nor its calls closed again.
+    /// Whether the node has posted batches after the journal's end. Then the journal is an old copy that was put back.
+    /// Its records must not be sent again, nor its open calls closed, because later batches may have closed them.
     /// What the copy lacks is posted in full by the restart. INVARIANT: P1, P3
     fn is_superseded(&self, state: &State, parts: &Parts) -> bool {
-        let activity = state.activity.get(&parts.cluster.node());
-        let newest = activity.and_then(|activity| activity.window.iter().map(|seen| seen.incarnation).max());
-        self.incarnation.zip(newest).is_some_and(|(own, newest)| own < newest)
+        let Some(activity) = state.activity.get(&parts.cluster.node()) else { return false };
+        let newest = activity.window.iter().map(|seen| (seen.incarnation, seen.sequence)).max();
+        let highest = self.batches.keys().next_back().copied().unwrap_or(0);
+        self.incarnation.zip(newest).is_some_and(|(own, (posted_in, sequence))| {
+            (own, highest) < (posted_in, sequence.saturating_sub(activity.unjournaled))
+        })
     }
 
     /// Returns the last sequence of the journal's incarnation that the state has applied. It is in the window, because

@@ -79,6 +79,20 @@ async fn old_journal_copy_sends_nothing_twice() {
     assert_eq!(count_records(&world, call), (1, 1));
 }
 
+/// A volume snapshot of a running node has open calls that the same incarnation completed later.
+#[tokio::test]
+async fn copy_of_a_running_journal_completes_no_call_twice() {
+    let mut world = World::new(|state| grant(state, "a", Constraints::default())).await;
+    let open = world.admit().await.unwrap();
+    let (call, copy) = (open.call(), world.copy_journal());
+    open.complete(CallOutcome::Success, only1mcp_domain::ids::Digest([6; 32]), 1).await.unwrap();
+    world.wait_until("the call has ended", |_| count_records(&world, call) == (1, 1)).await;
+
+    world.crash_with_journal(Some(copy)).await;
+    assert_eq!(restarts(&world, 2).await, [true, false]);
+    assert_eq!(count_records(&world, call), (1, 1));
+}
+
 /// FEATURE_LEVEL_KEY_NOTICES: an older member could not read the record, and would stop.
 #[tokio::test]
 async fn key_notices_require_their_feature_level() {
