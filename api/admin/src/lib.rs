@@ -66,7 +66,7 @@ mod webhooks;
 mod wire;
 mod write;
 
-pub use backup::{BackupImage, BackupPort, ChunkRead};
+pub use backup::{BackupImage, BackupPort, ChunkRead, backup_schedule};
 pub use controls::job::check_controls;
 pub use costs::maintain::maintain_cost_totals;
 pub use json_transport::openapi_document;
@@ -74,4 +74,5 @@ pub use routes::routes;
 pub use rpc::SERVICES;
 pub use schedules::ScheduledReports;
 pub use statements::NodeStatements;
+pub use subjects::key_table::key_table_pages;
 pub use traffic::maintain::maintain_call_summaries;

@@ -65,7 +65,7 @@ pub fn plan(state: &State, alive: &BTreeSet<NodeId>) -> Vec<Assignment> {
 fn may_hold(state: &State, alive: &BTreeSet<NodeId>, job: &JobId, node: NodeId) -> bool {
     let tenant = match job {
         JobId::Schedule { tenant, .. } | JobId::Sink { tenant, .. } | JobId::Watch { tenant, .. } => tenant,
-        JobId::Webhook { .. } | JobId::Controls | JobId::Retention => return true,
+        JobId::Webhook { .. } | JobId::Backup | JobId::Controls | JobId::Retention => return true,
     };
     let Some(tenant) = state.tenants.get(tenant).filter(|tenant| tenant.value.key.is_some()) else {
         return true;
@@ -94,6 +94,7 @@ mod tests {
                 attempts: 0,
                 last_error: String::new(),
                 reported_at: TimestampMs(0),
+                backups: None,
             };
             state
                 .singleton_jobs

@@ -99,6 +99,10 @@ impl Catalog {
         (bytes <= FILE_BYTES_MAX).then_some(parent)
     }
 
+    pub(crate) fn summaries(&self) -> impl Iterator<Item = (FileName, &RecordingFileSummary)> {
+        self.files.iter().map(|(name, listed)| (*name, &listed.summary))
+    }
+
     /// Returns the files whose summaries satisfy `wanted`.
     pub(crate) fn select(&self, wanted: impl Fn(&RecordingFileSummary) -> bool) -> Vec<FileName> {
         self.files.iter().filter(|(_, listed)| wanted(&listed.summary)).map(|(name, _)| *name).collect()

@@ -9,6 +9,7 @@
 //! `replicate.rs` copies them.
 
 mod catalog;
+mod export;
 mod file;
 mod gaps;
 mod name;
@@ -19,6 +20,7 @@ mod replicate;
 mod store;
 
 pub use catalog::StoreUsage;
+pub use export::import;
 pub use gaps::Gap;
 pub use ports::{Host, Peers};
 pub use queue::QUEUE_BYTES_MAX;

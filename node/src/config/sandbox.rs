@@ -39,6 +39,7 @@ impl NodeConfig {
         paths.extend(self.traces.as_ref().and_then(|traces| traces.headers_file.clone()));
         paths.extend(self.join.as_ref().map(|join| join.token_file.clone()));
         paths.extend(self.apply.iter().flat_map(|apply| [apply.folder.clone(), apply.key_file.clone()]));
+        paths.extend(self.backup.iter().flat_map(super::BackupConfig::private_paths));
         if let Some(mut cluster) = self.cluster.clone() {
             paths.extend(cluster.paths().map(std::mem::take));
         }

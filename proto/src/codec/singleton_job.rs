@@ -2,7 +2,7 @@
 
 use only1mcp_domain::command::JobProgress;
 use only1mcp_domain::ids::{AuditIndex, NodeId};
-use only1mcp_domain::model::{JobId, SingletonJob};
+use only1mcp_domain::model::{BackupReport, BackupStatus, JobId, SingletonJob};
 use only1mcp_domain::row::RowValue;
 use only1mcp_domain::time::TimestampMs;
 
@@ -18,6 +18,7 @@ impl From<&JobId> for log::DutyId {
             JobId::Webhook { tenant, webhook } => {
                 Kind::Webhook(log::WebhookDuty { tenant: tenant.to_wire(), webhook: webhook.to_wire() })
             }
+            JobId::Backup => Kind::Backup(log::BackupJob {}),
             JobId::Controls => Kind::Controls(log::ControlsJob {}),
             JobId::Retention => Kind::Retention(log::RetentionDuty {}),
             JobId::Schedule { tenant, schedule } => {
@@ -43,6 +44,7 @@ impl TryFrom<log::DutyId> for JobId {
                 tenant: text("WebhookDuty.tenant", &job.tenant)?,
                 webhook: text("WebhookDuty.webhook", &job.webhook)?,
             },
+            Kind::Backup(_) => Self::Backup,
             Kind::Controls(_) => Self::Controls,
             Kind::Retention(_) => Self::Retention,
             Kind::Schedule(job) => Self::Schedule {
@@ -63,6 +65,10 @@ impl TryFrom<log::DutyId> for JobId {
 
 messages! {
     JobProgress <=> log::AdvanceDuty { job as duty: message, fence, cursor: number, attempts, last_error }
+    BackupStatus <=> log::BackupStatus {
+        node: number, interval_ms, is_running, recovery_backup, recovery_point_ms, backup_at_ms, key_table_at_ms
+    }
+    BackupReport <=> log::BackupReport { fence, status: optional_message, error }
 }
 
 pub(super) fn write_job(id: &JobId, job: &SingletonJob) -> log::DutyRow {
@@ -74,6 +80,7 @@ pub(super) fn write_job(id: &JobId, job: &SingletonJob) -> log::DutyRow {
         attempts: job.attempts,
         last_error: job.last_error.clone(),
         told_at_ms: job.reported_at.0,
+        backups: job.backups.as_deref().map(Into::into),
     }
 }
 
@@ -85,6 +92,7 @@ pub(super) fn read_job(wire: log::DutyRow) -> Decoded<RowValue> {
         attempts: wire.attempts,
         last_error: wire.last_error,
         reported_at: TimestampMs(wire.told_at_ms),
+        backups: wire.backups.map(BackupStatus::try_from).transpose()?.map(Box::new),
     };
     Ok(RowValue::SingletonJob { id: record("DutyRow.duty", wire.duty)?, job })
 }

@@ -46,6 +46,7 @@ impl Gen {
             attempts: self.number32(),
             last_error: self.text(),
             reported_at: self.time(),
+            backups: None,
         }
     }
 

@@ -405,6 +405,14 @@ impl Zones for TwoZones {
 }
 
 impl BackupPort for Memory {
+    fn recording_ids(&self) -> BoxFuture<'_, Result<Vec<only1mcp_domain::ids::Digest>, String>> {
+        Box::pin(async { Ok(Vec::new()) })
+    }
+
+    fn recording_file(&self, _: only1mcp_domain::ids::Digest) -> BoxFuture<'_, Result<bytes::Bytes, String>> {
+        Box::pin(async { Ok(bytes::Bytes::new()) })
+    }
+
     /// The image has no segments, because every event is a row.
     fn image(&self, index: u64, _: Instant) -> BoxFuture<'_, Result<BackupImage, ReadError>> {
         use only1mcp_proto::codec::encode_row;

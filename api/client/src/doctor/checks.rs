@@ -43,6 +43,9 @@ pub fn check(status: &pb::StatusResponse, members: &[Member<'_>]) -> Findings {
         members.len(),
     ));
     let has_quorum = quorum(status, members, &mut found);
+    if let Some(problem) = crate::clock::ClockProblem::of(status).filter(|_| has_quorum) {
+        found.soon(problem.name(), CLUSTER, problem.detail(), problem.advice());
+    }
     placement(members, &mut found);
     versions(status, members, &mut found);
     capacity::check_capacity(status, &mut found);
@@ -53,7 +56,9 @@ pub fn check(status: &pb::StatusResponse, members: &[Member<'_>]) -> Findings {
     if has_quorum && members.iter().all(|member| member.metrics.is_ok() || !member.status.reachable()) {
         tenants(members, &mut found);
     }
-    if members.iter().all(|member| member.metrics.is_ok()) {
+    if let Some(schedule) = &status.backups {
+        super::recovery_point::check(schedule, &mut found);
+    } else if members.iter().all(|member| member.metrics.is_ok()) {
         backups(status, members, &mut found);
     }
     found
@@ -138,7 +143,7 @@ fn backups(status: &pb::StatusResponse, members: &[Member<'_>], found: &mut Find
     let last_ms = members.iter().filter_map(Member::last_backup_ms).max();
     let age = Duration::from_millis(status.log_time_ms.saturating_sub(last_ms.unwrap_or(0)));
     let hours = age.as_secs_f64() / 3_600.0;
-    let advice = "run `ctl backup create` daily";
+    let advice = "add a `backup` section to each node's configuration, or run `ctl backup create` daily";
     if last_ms.is_none() {
         found.soon("BackupOld", CLUSTER, "no member remembers a backup", advice);
     } else if age > Duration::from_millis(limits::BACKUP_AGE_MS_MAX) {

@@ -94,11 +94,12 @@ pub(super) fn release_node(change: &mut Change<'_>, node: NodeId) {
     }
 }
 
-/// Returns the job. Retention and control checks are singleton jobs of every cluster whose feature level includes them,
+/// Returns the job. Retention, backups and control checks are singleton jobs of every cluster whose feature level includes them,
 /// even if they were never assigned.
 fn find(change: &Change<'_>, id: &JobId) -> Result<SingletonJob, Rejection> {
     let known = change.state.singleton_jobs.get(id).cloned();
     let is_built_in = (*id == JobId::Retention && retention::ensure_supported(change.state).is_ok())
+        || (*id == JobId::Backup && change.state.feature_level() >= limits::FEATURE_LEVEL_RECOVERY)
         || (*id == JobId::Controls && change.state.feature_level() >= limits::FEATURE_LEVEL_COMPLIANCE);
     let own = is_built_in.then(SingletonJob::unassigned);
     known.or(own).ok_or_else(|| not_found("duty", &id.to_string()))

@@ -8,6 +8,8 @@ use crate::time::TimestampMs;
 pub enum JobId {
     /// Delivering events to a webhook.
     Webhook { tenant: TenantId, webhook: WebhookId },
+    /// Taking scheduled backups. A node whose configuration has a schedule creates it. Feature level 27.
+    Backup,
     /// Checking the controls of all tenants that have a framework, and verifying the chain. Feature level 24.
     Controls,
     /// Dropping payloads of audit events after their retention time. Feature level 5.
@@ -24,6 +26,7 @@ impl std::fmt::Display for JobId {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match self {
             Self::Webhook { tenant, webhook } => write!(f, "webhook {tenant}/{webhook}"),
+            Self::Backup => f.write_str("backup"),
             Self::Controls => f.write_str("controls"),
             Self::Retention => f.write_str("retention"),
             Self::Schedule { tenant, schedule } => write!(f, "schedule {tenant}/{schedule}"),
@@ -48,6 +51,8 @@ pub struct SingletonJob {
     pub last_error: String,
     /// The log time of the last assignment or report.
     pub reported_at: TimestampMs,
+    /// The progress of [`JobId::Backup`], which has no use for `cursor`.
+    pub backups: Option<Box<super::BackupStatus>>,
 }
 
 impl SingletonJob {
@@ -60,6 +65,7 @@ impl SingletonJob {
             attempts: 0,
             last_error: String::new(),
             reported_at: TimestampMs(0),
+            backups: None,
         }
     }
 }

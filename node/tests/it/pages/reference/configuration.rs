@@ -10,9 +10,10 @@ use super::{check_or_write, table};
 use crate::pages::fields;
 use crate::pages::page::root;
 
-const SOURCES: [&str; 7] = [
+const SOURCES: [&str; 8] = [
     "node/src/config.rs",
     "node/src/config/archive.rs",
+    "node/src/config/backup.rs",
     "node/src/config/cluster.rs",
     "node/src/config/console.rs",
     "node/src/config/proxies.rs",
@@ -38,6 +39,7 @@ form: {}
 timing: { heartbeat_ms: 1, election_ms_min: 1, election_ms_max: 1 }
 traces: { url: x }
 archive: { url: x }
+backup: { to: x, keys_file: x, key_table: { to: x, recovery: x } }
 recordings: {}
 keys: { aws_kms: { key_id: x, region: x, fallback: [{ region: x }] } }
 ";
