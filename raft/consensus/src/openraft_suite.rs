@@ -82,7 +82,7 @@ impl RaftLog for ToleratesEarlyPurge {
         self.log.damage()
     }
 
-    fn set_damage(&self, damage: Option<LogDamage>) -> Result<(), StorageError> {
+    fn set_damage(&self, damage: Option<LogDamage>) -> Result<(), only1mcp_storage::StorageError> {
         self.log.set_damage(damage)
     }
 
