@@ -81,12 +81,13 @@ impl DataDirectory {
         })
     }
 
-    /// Reads the journal's files, which a node may be writing.
-    /// Errors: damage for which the journal would not open.
-    pub fn check_journal(&self) -> Result<(), StorageError> {
-        let Err(first) = journal_files::check(&self.journal()) else { return Ok(()) };
-        // A concurrent write can look like damage, but not twice at the same byte.
-        match journal_files::check(&self.journal()) {
+    /// Reads the Raft log and the journal of a running node.
+    /// Errors: records are damaged or lost.
+    pub fn check_records(&self) -> Result<(), StorageError> {
+        let check = || wal::check(&self.log()).and_then(|()| journal_files::check(&self.journal()));
+        let Err(first) = check() else { return Ok(()) };
+        // A concurrent write or removal can look like damage, but not twice at the same byte.
+        match check() {
             Err(second) if second.to_string() == first.to_string() => Err(second),
             _ => Ok(()),
         }

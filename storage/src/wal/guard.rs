@@ -107,7 +107,7 @@ impl Guarded {
         bytes
     }
 
-    fn decode(bytes: &[u8]) -> Option<Self> {
+    pub fn decode(bytes: &[u8]) -> Option<Self> {
         let (body, checksum) = bytes.split_last_chunk::<4>()?;
         let numbers = <[[u8; 8]; 9]>::try_from(body.as_chunks::<8>().0).ok()?;
         let [version, end, is_open, has_vote, term, node, kind, committed, event] =

@@ -15,3 +15,4 @@ mod writer;
 
 pub(crate) use log::FORMAT;
 pub use log::{FileRaftLog, RaftLogOptions};
+pub(crate) use recover::check;

@@ -7,11 +7,11 @@ use std::path::{Path, PathBuf};
 
 use super::buffer::{Buffer, Location, LogFile};
 use super::files::{damaged_at, list, read, remove};
-use super::guard::Guard;
+use super::guard::{Guard, Guarded};
 use super::record::Record;
 use super::torn::{Damage, check_torn, is_preallocated, next_whole_record};
 use crate::error::StorageError;
-use crate::files::sync_directory;
+use crate::files::{read_if_exists, sync_directory};
 use crate::log_content::{Change, Content};
 
 /// The log that the files hold.
@@ -41,6 +41,21 @@ pub(super) fn recover(directory: &Path, begun: bool, guard: &Guard) -> Result<Re
     }
     sync_directory(directory)?;
     Ok(recovered)
+}
+
+/// Checks that every synced record of an open log is intact, without writing. `directory` has `guard` and `wal/`.
+pub(crate) fn check(directory: &Path) -> Result<(), StorageError> {
+    let guarded = read_if_exists(&directory.join("guard"))?;
+    let synced = guarded.as_deref().and_then(Guarded::decode).map_or(0, |guarded| guarded.end);
+    let mut files = list(&directory.join("wal"))?.into_iter().peekable();
+    while let Some((start, path)) = files.next() {
+        let bytes = read(&path)?;
+        let sound = Record::decode_all(&bytes, 0).last().map_or(0, |(_, end)| end);
+        if start.saturating_add(sound as u64) < files.peek().map_or(synced, |(next, _)| synced.min(*next)) {
+            return Err(damaged_at(&path, sound, "synced records are lost"));
+        }
+    }
+    Ok(())
 }
 
 /// Removes a last file whose first record is unfinished. Released versions create a new file before they finish the

@@ -11,7 +11,7 @@ pub(super) fn check(name: &str, metrics: &Metrics, found: &mut Findings) {
             "configuration" => "its configuration file is missing or invalid".to_owned(),
             "keys" => "its key file or key service does not open its key ring".to_owned(),
             "data_dir" => "its data directory is damaged, full or not accessible".to_owned(),
-            "journal" => "its journal is damaged".to_owned(),
+            "records" => "its Raft log or journal is damaged".to_owned(),
             field => format!("`{field}` cannot be used"),
         };
         let advice = "do not stop it; its log has the cause under RESTART_BLOCKED";

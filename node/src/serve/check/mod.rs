@@ -40,7 +40,7 @@ pub async fn check_start(path: &Path) -> CheckReport {
 async fn check_all(config: &NodeConfig, report: &mut CheckReport) {
     let directory = host::DirectoryState::open(config);
     check_files(config, &directory, report);
-    report.add_if_wrong("journal", stored::journal(&directory));
+    report.add_if_wrong("records", stored::records(&directory));
     report.add("clock", host::clock(config, HostClock.now_ms()));
     if let Some(dir) = &config.http.domains_dir {
         for problem in crate::tls::Domains::default().reload(dir).await {

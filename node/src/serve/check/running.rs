@@ -58,9 +58,9 @@ fn has_tenant_keys(next: &NodeConfig, needed: &[String]) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Blocks while it reads the whole journal.
-pub fn journal(next: &NodeConfig) -> anyhow::Result<()> {
-    stored::journal(&directory(next))
+/// Blocks while it reads the whole Raft log and journal.
+pub fn records(next: &NodeConfig) -> anyhow::Result<()> {
+    stored::records(&directory(next))
 }
 
 /// With a key service, sends one request for each key in the ring.

@@ -32,9 +32,14 @@ pub fn files(directory: &DataDirectory) -> anyhow::Result<()> {
     Ok(())
 }
 
-pub fn journal(directory: &DirectoryState) -> anyhow::Result<()> {
-    let directory = directory.existing().filter(|directory| directory.journal().exists());
-    directory.map_or(Ok(()), DataDirectory::check_journal).context("the node has to be replaced")
+/// Only for a running node: a stopped one may have a torn write, which `doctor` tells from damage.
+pub fn records(directory: &DirectoryState) -> anyhow::Result<()> {
+    match directory {
+        DirectoryState::InUse(directory) if directory.holds_data() => {
+            directory.check_records().context("take a backup, and replace the node")
+        }
+        _ => Ok(()),
+    }
 }
 
 /// Files with records are numbered.

@@ -15,8 +15,11 @@ use crate::serve::signals::Hangups;
 use crate::telemetry;
 
 const INTERVAL: Duration = Duration::from_secs(5);
-/// The interval of the checks that read the journal or call a key service.
+/// The interval of the checks that read the Raft log and the journal, or call a key service.
 const FULL_INTERVAL: Duration = Duration::from_secs(60);
+/// A large log is read less often, so that reading takes about 1 % of the time.
+const PAUSE_PER_READ: u32 = 100;
+const FULL_INTERVAL_MAX: Duration = Duration::from_secs(600);
 
 type Problems = BTreeMap<&'static str, String>;
 
@@ -79,9 +82,11 @@ impl Watch {
                 }
                 record(&mut costly, "keys", opened);
             }
-            if is_full && let Ok(checked) = spawn_blocking(move || running::journal(&next)).await {
-                record(&mut costly, "journal", checked);
-                full_at = Instant::now() + FULL_INTERVAL;
+            let began = Instant::now();
+            if is_full && let Ok(checked) = spawn_blocking(move || running::records(&next)).await {
+                record(&mut costly, "records", checked);
+                let pause = began.elapsed().saturating_mul(PAUSE_PER_READ);
+                full_at = Instant::now() + pause.clamp(FULL_INTERVAL, FULL_INTERVAL_MAX);
             }
             problems.extend(costly.clone());
             status.set_blocked(problems);

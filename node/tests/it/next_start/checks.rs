@@ -53,10 +53,17 @@ async fn extended_doctor_reports_what_would_prevent_a_start() {
 
     fs::set_permissions(cluster.path("keys/node-1.json"), Permissions::from_mode(0o644)).unwrap();
     eventually("found without a signal", async || doctor_says(&cluster, "its key file").await).await;
-    let journal =
-        fs::File::options().write(true).open(cluster.path(&format!("node-1/journal/journal-{:020}.log", 1)));
-    journal.unwrap().write_all_at(b"damage", 2).unwrap();
-    blocked(&cluster, "its journal").await;
+    fs::set_permissions(cluster.path("keys/node-1.json"), Permissions::from_mode(0o600)).unwrap();
+    for directory in ["node-1/journal", "node-1/log/wal"] {
+        let paths = fs::read_dir(cluster.path(directory)).unwrap().map(|entry| entry.unwrap().path());
+        let largest = paths.max_by_key(|path| path.metadata().unwrap().len()).unwrap();
+        let (byte, file) = (fs::read(&largest).unwrap()[2], fs::File::options().write(true).open(largest));
+        let file = file.unwrap();
+        file.write_all_at(&[byte ^ 4], 2).unwrap();
+        blocked(&cluster, "its Raft log or journal").await;
+        file.write_all_at(&[byte], 2).unwrap();
+        unblocked(&cluster).await;
+    }
 }
 
 #[tokio::test]
