@@ -24,7 +24,7 @@ pub struct Tally {
     pub(crate) centers: BTreeMap<String, BTreeMap<Item, (Usage, PicoUsd)>>,
     pub(crate) cost: PicoUsd,
     /// The sum of the records that are on no statement.
-    waived: PicoUsd,
+    pub(crate) waived: PicoUsd,
     pub(crate) items: usize,
 }
 
