@@ -102,7 +102,7 @@ fn empty_input_is_refused() {
 }
 
 /// Commands that are valid with every field at its default.
-const VALID_WHEN_EMPTY: [&str; 14] = [
+const VALID_WHEN_EMPTY: [&str; 15] = [
     "register_node",
     "remove_node",
     "update_node",
@@ -111,6 +111,7 @@ const VALID_WHEN_EMPTY: [&str; 14] = [
     "seal_journal",
     "force_close",
     "note_backup",
+    "record_backup",
     "add_subject_keys",
     "begin_generation",
     "rewrap_subjects",

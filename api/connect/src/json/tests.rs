@@ -21,8 +21,8 @@ fn parse(method: &str, json: &Value) -> Result<Vec<u8>, String> {
 #[test]
 fn every_field_has_a_json_form() {
     let opaque = "address arguments_digest call canonical check chunk ciphertext cluster_id command_id commitment content \
-                  decision digest digests frame frontier hash audit_hash html id json key path previous resume_token \
-                  signature start_hash subjects wrapped wrapped_generation wrapped_key";
+                  decision digest digests frame frontier hash audit_hash html id ids json key lineage path previous \
+                  resume_token signature start_hash subjects wrapped wrapped_generation wrapped_key";
     let opaque: BTreeSet<&str> = opaque.split_whitespace().collect();
     for message in reachable_messages() {
         for field in message.fields() {
