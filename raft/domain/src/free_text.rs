@@ -80,7 +80,12 @@ pub(crate) fn recorded_description(level: u32, is_for_one_person: bool, descript
 /// Whether an item of unknown kind is more than a name from a catalogue: a URI, an address, or a text that could pass for
 /// erasable text. `apply` depends on it.
 pub fn is_free_item(item: &str) -> bool {
-    crate::decide::is_uri(item) || item.contains(['@', '['])
+    crate::decide::is_uri(item) || is_free_name(item)
+}
+
+/// The same for the name of a tool or a prompt.
+pub fn is_free_name(item: &str) -> bool {
+    item.bytes().any(|byte| byte == b'@' || byte == b'[')
 }
 
 /// Returns a requested item as the events show it that have no encrypted copy.

@@ -7,5 +7,5 @@ mod open;
 pub(crate) mod status;
 
 pub(crate) use open::{
-    Context, open_approval, open_event, open_incident, open_instance, open_key, open_principal,
+    Context, open_approval, open_calls, open_event, open_incident, open_instance, open_key, open_principal,
 };

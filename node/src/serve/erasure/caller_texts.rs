@@ -4,7 +4,7 @@ use only1mcp_domain::State;
 use only1mcp_domain::activity::{Caller, ItemKind, Record, Refusal, trail};
 use only1mcp_domain::command::{Command, Entry};
 use only1mcp_domain::decide::{Reason, split_item, upstream_in};
-use only1mcp_domain::free_text::is_free_item;
+use only1mcp_domain::free_text::{is_free_item, is_free_name};
 use only1mcp_domain::ids::{PrincipalId, SubjectKeyId, TenantId, UpstreamId};
 use only1mcp_domain::limits;
 use only1mcp_domain::model::{ApiKey, ApprovalChange, ApprovalStep, ApprovalSubject, PinKind};
@@ -17,7 +17,7 @@ use super::reasons::{NOT_STORED, encrypt};
 fn is_free_text(kind: ItemKind, item: &str) -> bool {
     match kind {
         ItemKind::Resource => true,
-        ItemKind::Tool | ItemKind::Prompt => item.bytes().any(|byte| byte == b'@' || byte == b'['),
+        ItemKind::Tool | ItemKind::Prompt => is_free_name(item),
         ItemKind::Administration | ItemKind::ApiKey => false,
     }
 }

@@ -28,6 +28,7 @@ pub async fn erasure_reaches_texts_of_calls(site: &Site) {
     assert!(!site.apply(RECORDS).await.unwrap().to_string().contains("leak"), "the incident is unchanged");
     site.ctl("compliance incident close leak --resolution yusufEnd").await;
     site.ctl("price set all --tools demo__file:///* --line call=0.25 --wait").await;
+    site.ctl("price set mail --tools demo__*@* --line call=0.25 --wait").await;
     site.ctl("subject hold p2 --reason yusufCase").await;
     site.ctl("subject release p2").await;
     make_calls(site).await;
@@ -48,7 +49,8 @@ pub async fn erasure_reaches_texts_of_calls(site: &Site) {
     assert!(site.ctl("get incident").await.to_string().contains("yusufStory"));
     assert!(before.contains("approval list: yusufAsked"), "{before:#?}");
     assert!(before.contains("get matter: yusufUri"), "{before:#?}");
-    assert!(site.ctl("cost export --period this-month").await.to_string().contains("demo__file:///*"));
+    let costs = site.ctl("cost export --period this-month").await.to_string();
+    assert!(costs.contains("demo__file:///*") && costs.contains("demo__*@*"), "{costs}");
     for (item, kind) in [(ITEM, "AccessGranted"), (ITEM, "DataAccess"), ("yusufOne", "AccessDenied")] {
         assert_eq!(count(site, &format!("--item {item} --kind {kind}")).await, 2, "{item} {kind}");
     }
@@ -73,6 +75,7 @@ async fn make_calls(site: &Site) {
     for path in ["yusufUri", "yusufUri", &format!("{:-<2000}", "secret/yusufRefused")] {
         client.request("resources/read", json!({"uri": format!("demo+file:///{path}")})).await;
     }
+    client.call("demo__yusufMail@example.com", json!({})).await;
     for (refused, tool) in (2..).zip(["yusufOne", "yusufOne", "yusufTwo"]) {
         assert_eq!(client.call(tool, json!({})).await.refusal(), Some("upstream_unknown"));
         // Otherwise the refusals could be combined.

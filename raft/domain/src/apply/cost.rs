@@ -89,9 +89,11 @@ pub(super) fn record_call(
         return;
     }
     let mut cost = completion.cost.clone();
-    // A URI can name a person. The call's event has it, where erasure reaches it.
-    if let Some(cost) = cost.as_mut().filter(|cost| cost.kind == ItemKind::Resource)
-        && change.state.feature_level() >= limits::FEATURE_LEVEL_DELEGATION
+    // A URI or an address can name a person. The call's event has it, where erasure reaches it.
+    let level = change.state.feature_level();
+    if let Some(cost) = cost.as_mut()
+        && ((cost.kind == ItemKind::Resource && level >= limits::FEATURE_LEVEL_DELEGATION)
+            || (level >= limits::FEATURE_LEVEL_SUCCESSION && crate::free_text::is_free_name(&cost.item)))
     {
         cost.item = resource_group(change.state, &completion.tenant, cost);
     }

@@ -340,7 +340,7 @@ mod tests {
         let (mut book, none) = (PriceBook::default(), &Amounts::default());
         for (id, path) in [("large", "ai/*"), ("small", "ai/small/*"), ("only", "ocr/*")] {
             let (id, tools) =
-                (MeteringId::new(id).unwrap(), Glob::new(&format!("up__file:///{path}")).unwrap());
+                (MeteringId::new(id).unwrap(), Glob::new(format!("up__file:///{path}")).unwrap());
             book.add_metering(Arc::new(Metering { id, tools, ..metering(&[], Amounts::default()) }));
         }
         for (path, expected) in [

@@ -316,7 +316,7 @@ fn requested_uri_is_in_no_event_and_goes_with_its_requester() {
         assert!(find(&world, "a1").is_none());
         assert_eq!(format!("{:?}", world.last_event()).contains("marker"), is_kept);
         assert_eq!(format!("{:?}", world.state.roles).contains("marker"), is_kept);
-        assert!(!format!("{:?}", world.state.past).contains("marker"));
+        assert_eq!(format!("{:?}", world.state.past).contains("marker"), is_kept);
         world.assert_mirrored();
     }
 }

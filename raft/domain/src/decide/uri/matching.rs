@@ -9,7 +9,7 @@ use super::escapes::decode_fully;
 use super::parts::{Parts, before, is_uri};
 use super::readings::Readings;
 use super::unicode::{may_have_unicode, nfkc};
-use super::url_parsers::with_parsed_authority;
+use super::url_parsers::{with_parsed_authority, with_parsed_origin};
 use crate::decide::split_item;
 use crate::limits;
 use crate::model::Glob;
@@ -51,6 +51,17 @@ impl<'i> Resource<'i> {
 
     /// See [`Glob::restricts`].
     pub(in crate::decide) fn is_restricted_by(&self, pattern: &str) -> bool {
+        self.shares_upstream(pattern)
+            && (self.matches_with_literal_origin(pattern) || self.matches_with_parsed_origin(pattern))
+    }
+
+    fn matches_with_parsed_origin(&self, pattern: &str) -> bool {
+        let (item, parsed) = (with_parsed_origin(self.item), with_parsed_origin(pattern));
+        (item != self.item || parsed != pattern)
+            && Resource::of(&item).is_some_and(|uri| uri.matches_with_literal_origin(&parsed))
+    }
+
+    fn matches_with_literal_origin(&self, pattern: &str) -> bool {
         self.shares_upstream(pattern)
             && (self.matches_as_written(pattern) || self.matches_when_parsed(pattern))
     }
@@ -155,13 +166,16 @@ pub(crate) enum Matching {
     Literal,
     /// Like `Uris`, without Unicode normalization and the authority as URL parsers read it.
     UnnormalizedUris,
+    /// Like `Uris`, without decoding Punycode and completing an empty path.
+    LiteralOrigins,
     Uris,
 }
 
 impl Matching {
     pub(crate) fn of(state: &State) -> Self {
         match state.feature_level() {
-            limits::FEATURE_LEVEL_DELEGATION.. => Self::Uris,
+            limits::FEATURE_LEVEL_SUCCESSION.. => Self::Uris,
+            limits::FEATURE_LEVEL_DELEGATION => Self::LiteralOrigins,
             limits::FEATURE_LEVEL_AUTHORITY => Self::UnnormalizedUris,
             _ => Self::Literal,
         }
@@ -170,7 +184,7 @@ impl Matching {
     pub(crate) fn allows(self, pattern: &Glob, item: &str) -> bool {
         match self {
             Self::Literal => pattern.matches(item),
-            Self::UnnormalizedUris | Self::Uris => pattern.allows(item),
+            Self::UnnormalizedUris | Self::LiteralOrigins | Self::Uris => pattern.allows(item),
         }
     }
 
@@ -179,6 +193,10 @@ impl Matching {
             Self::Literal => pattern.matches(item),
             Self::UnnormalizedUris => Resource::of(item)
                 .map_or_else(|| pattern.matches(item), |uri| uri.matches_a_reading(pattern.as_str())),
+            Self::LiteralOrigins => Resource::of(item).map_or_else(
+                || pattern.matches(item),
+                |uri| uri.matches_with_literal_origin(pattern.as_str()),
+            ),
             Self::Uris => pattern.restricts(item),
         }
     }

@@ -15,6 +15,24 @@ fn verdicts(pattern: &str, uri: &str) -> (bool, bool) {
 }
 
 #[test]
+fn rules_apply_to_an_empty_path_and_to_both_forms_of_an_international_host() {
+    for (pattern, uri) in [
+        ("https://wiki.example/*", "https://wiki.example?page=pay"),
+        ("https://*.example/*", "https://wiki.example:443"),
+        ("https://wiki.example/?page=pay", "https://wiki.example?page=pay"),
+        ("https://wiki.example?page=*", "https://wiki.example/?page=pay"),
+        ("file://xn--bro-hoa/pay", "file://büro/pay"),
+        ("https://büro.example/*", "https://XN--bro-hoa.example/pay"),
+    ] {
+        assert_eq!(verdicts(pattern, uri), (false, true), "{pattern} {uri}");
+        let pattern = Glob::new(format!("up__{pattern}")).unwrap();
+        assert!(!Matching::LiteralOrigins.restricts(&pattern, &format!("up__{uri}")), "{uri}");
+    }
+    assert_eq!(verdicts("https://wiki.example/*", "https://wiki.example.org"), (false, false));
+    assert_eq!(verdicts("file://xn--bro-hoa/pay", "file://bäro/pay"), (false, false));
+}
+
+#[test]
 fn ambiguous_uris_are_refused() {
     for step in [
         "../",

@@ -9,6 +9,9 @@ use super::unicode::nfkc;
 
 /// They count as letters, but are invisible.
 const HANGUL_FILLERS: [char; 2] = ['\u{115f}', '\u{1160}'];
+const LABEL_ENDS: [char; 4] = ['.', ':', '@', '*'];
+/// Decoding is quadratic. Source: RFC 1035, section 2.3.4.
+const LABEL_BYTES_MAX: usize = 63;
 
 /// Returns an item or a pattern with a drive letter moved into the path, and without a password, which may be empty.
 pub(super) fn with_parsed_authority(text: &str) -> Cow<'_, str> {
@@ -20,6 +23,23 @@ pub(super) fn with_parsed_authority(text: &str) -> Cow<'_, str> {
         Some(_) | None => return text.into(),
     };
     [parts.prefix, &parts.lowercase_scheme(), "//", &authority, parts.rest].concat().into()
+}
+
+/// Returns an item or a pattern with its host decoded from Punycode, and with `/` for an empty path.
+pub(super) fn with_parsed_origin(text: &str) -> Cow<'_, str> {
+    let parts = Parts::of(text);
+    let is_special = parts.is_web() || parts.is_file() || parts.scheme.eq_ignore_ascii_case("ftp");
+    let Some(authority) = parts.authority.filter(|_| is_special) else { return text.into() };
+    let decoded = |piece: &str| {
+        let label = piece.trim_end_matches(LABEL_ENDS);
+        let encoded = (label.len() <= LABEL_BYTES_MAX).then(|| label.to_ascii_lowercase())?;
+        Some(idna::punycode::decode_to_string(encoded.strip_prefix("xn--")?)? + piece.strip_prefix(label)?)
+    };
+    let pieces = authority.split_inclusive(LABEL_ENDS);
+    let host: String = pieces.map(|piece| decoded(piece).unwrap_or_else(|| piece.to_owned())).collect();
+    // A final wildcard stands for the path too.
+    let root = if parts.rest.starts_with('/') || authority.ends_with('*') { "" } else { "/" };
+    [parts.prefix, &parts.lowercase_scheme(), "//", &host, root, parts.rest].concat().into()
 }
 
 fn is_drive(authority: &str) -> bool {
