@@ -104,7 +104,7 @@ impl SubjectSearch<'_> {
                     return Ok(entries);
                 }
                 if event.tenant == *self.tenant && event.log_time.0 >= from_ms && self.is_named_in(&event) {
-                    entries.extend(self.entry(IndexedEvent { index, event }).await?);
+                    entries.extend(self.entry(IndexedEvent::new(&chained, event)).await?);
                     if entries.len() >= size || Instant::now() >= until {
                         return Ok(entries);
                     }

@@ -46,6 +46,31 @@ impl ChoiceArgs {
     }
 }
 
+/// Warns if `chosen` has no recordings, but an earlier backup has some.
+pub(super) fn warn_of_omitted_recordings(target: &Target, chosen: &Manifest) {
+    if chosen.recordings.is_empty()
+        && let Ok((stored, _)) = target.manifests()
+        && let Some(earlier) = last_with_recordings(stored.iter().map(|found| &found.manifest), chosen)
+    {
+        print::progress(format!(
+            "warning: backup {} has no recordings, but the earlier backup {} has some. To get them, restore that one \
+             with --at, which loses the changes after it (RECORDINGS_NOT_IN_BACKUP)",
+            chosen.name(),
+            earlier.name()
+        ));
+    }
+}
+
+fn last_with_recordings<'a>(
+    manifests: impl Iterator<Item = &'a Manifest>,
+    before: &Manifest,
+) -> Option<&'a Manifest> {
+    manifests
+        .filter(|one| !one.recordings.is_empty() && one.lineage == before.lineage)
+        .filter(|one| (one.epoch, one.log_index) < (before.epoch, before.log_index))
+        .max_by_key(|one| (one.epoch, one.log_index))
+}
+
 /// The first and the last backup of one cluster id.
 struct Backups<'a> {
     oldest: &'a Manifest,
@@ -144,6 +169,15 @@ mod tests {
             assert_eq!(chosen(&[backup("a1", 1, 50, 5), other], None), expected, "{case}");
         }
         assert_eq!(chosen(&[backup("a2", 2, 50, 5), backup("a3", 2, 60, 9)], None), None);
+    }
+
+    #[test]
+    fn last_earlier_backup_with_recordings_is_named() {
+        let with = |log_index| Manifest { recordings: vec![String::new()], ..backup("a1", 1, log_index, 5) };
+        let unrelated = Manifest { lineage: Some("b".to_owned()), ..with(40) };
+        let all = [with(10), with(20), backup("a1", 1, 30, 5), unrelated, with(60)];
+        let named = |before| last_with_recordings(all.iter(), &backup("a1", 1, before, 5));
+        assert_eq!((named(50), named(5)), (Some(&all[1]), None));
     }
 
     #[test]

@@ -125,10 +125,6 @@ fn refuse(survey: &StoreSurvey, node: NodeId, others: &[NodeId]) -> anyhow::Resu
 fn print_plan(survey: &StoreSurvey, node: NodeId, others: &[NodeId]) {
     let state = &survey.state;
     let name = |id: &NodeId| state.nodes.get(id).map_or("", |record| record.value.name.as_str()).to_owned();
-    let lent = |id: NodeId| {
-        let accounts = state.ledger.accounts.values();
-        accounts.filter(|account| account.lent_to(id).outstanding > 0).count()
-    };
     print::progress(format!(
         "node {node} has the log up to entry {}; it knew entry {} to be committed, and has applied {}.",
         survey.last_index, survey.committed_index, state.last_applied
@@ -140,10 +136,9 @@ fn print_plan(survey: &StoreSurvey, node: NodeId, others: &[NodeId]) {
     ));
     for other in others {
         print::progress(format!(
-            "Node {other} ({}) will be removed and its certificate barred; its allowances on {} accounts, as of entry {}, count as spent.",
+            "Node {other} ({}) will be removed and its certificate barred; {} count as spent.",
             name(other),
-            lent(*other),
-            state.last_applied
+            forfeited(survey, *other)
         ));
     }
     if !survey.lacking.is_empty() {
@@ -158,6 +153,16 @@ fn print_plan(survey: &StoreSurvey, node: NodeId, others: &[NodeId]) {
     }
 }
 
+/// Describes a node's allowances. They are counted only if the rows are current, because later entries may lend more.
+fn forfeited(survey: &StoreSurvey, node: NodeId) -> String {
+    if survey.state.last_applied < survey.last_index {
+        return format!("all allowances that it holds at entry {}", survey.last_index);
+    }
+    let accounts = survey.state.ledger.accounts.values();
+    let count = accounts.filter(|account| account.lent_to(node).outstanding > 0).count();
+    format!("its allowances on {count} accounts")
+}
+
 fn confirm(args: &RecoverArgs, cluster: &str) -> anyhow::Result<()> {
     if args.yes_i_lost_the_majority {
         return Ok(());
@@ -168,4 +173,22 @@ fn confirm(args: &RecoverArgs, cluster: &str) -> anyhow::Result<()> {
     std::io::stdin().lock().read_line(&mut typed)?;
     ensure!(typed.trim() == cluster, "nothing was done: that is not its name");
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use only1mcp_domain::State;
+
+    use super::*;
+
+    #[test]
+    fn allowances_are_not_counted_from_stale_rows() {
+        for (last_index, expected) in
+            [(0, "its allowances on 0 accounts"), (1, "all allowances that it holds at entry 1")]
+        {
+            let survey =
+                StoreSurvey { state: State::default(), last_index, committed_index: 0, lacking: Vec::new() };
+            assert_eq!(forfeited(&survey, NodeId(2)), expected);
+        }
+    }
 }

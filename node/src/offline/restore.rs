@@ -9,7 +9,7 @@ use only1mcp_storage::{DataDirectory, Key32};
 use serde_json::json;
 use tokio::time::Instant;
 
-use super::choose::ChoiceArgs;
+use super::choose::{ChoiceArgs, warn_of_omitted_recordings};
 use super::install::Backup;
 use super::output::Output;
 use super::source::SourceArgs;
@@ -80,6 +80,7 @@ pub async fn restore(args: &RestoreArgs) -> anyhow::Result<()> {
         manifest.name(),
         args.config.display()
     );
+    warn_of_omitted_recordings(&target, &manifest);
     let backup = Backup::read(target, manifest, table(args)?)?;
     let damaged = backup.damaged_keys()?;
     if damaged > 0 {

@@ -104,6 +104,12 @@ async fn extended_pruning_deletes_only_own_expired_backups_and_unused_files() {
         unused.iter().all(|path| !path.exists()) && kept.iter().all(|backup| location.defects(backup) == 0)
     );
 
+    assert!(pruner.unreadable(target).unwrap().is_empty());
+    location.write(&format!("manifests/{}.json", kept[0].name()));
+    assert_eq!(target.newest().unwrap(), kept[2], "a damaged older manifest does not hide the newest");
+    let found = (0..kept.len()).flat_map(|_| pruner.unreadable(target).unwrap());
+    assert_eq!(found.map(|(name, _)| name).collect::<Vec<_>>(), [kept[0].name()]);
+
     drop(location.target);
     let delete = ["ctl", "backup", "delete", "--from", location.directory.path().to_str().unwrap()];
     let name = kept[0].name();

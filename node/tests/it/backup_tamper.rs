@@ -193,6 +193,10 @@ async fn tampered_backups_are_refused_with_a_code() {
         assert!(!restored && output.contains(code), "{what}: {output}");
         assert!(!world.place("data").exists(), "{what}: a data directory was created");
     }
+    std::fs::write(world.place("lost.yaml"), "keys: { file: lost.keys }").unwrap();
+    let lost = Protection::load(&world.place("lost.yaml")).unwrap();
+    let error = Target::create(world.place("good").to_str().unwrap(), &lost).await.unwrap_err().to_string();
+    assert!(error.contains("KEY_MISSING") && !error.contains("keys init"), "{error}");
 }
 
 /// Even without keys it is reported that the key ring is missing.

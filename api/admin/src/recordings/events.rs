@@ -1,19 +1,30 @@
 //! Finds the events of a call, which say what was to be recorded and hold the digests.
 
-use only1mcp_domain::audit::{AuditEvent, EventKind};
+use only1mcp_domain::audit::{AuditEvent, ChainedEvent, EventKind};
 use only1mcp_domain::ids::{CallId, TenantId};
 use only1mcp_domain::limits;
 use only1mcp_index::{Probe, Selector, Span};
 use tokio::time::Instant;
 
 use crate::audit::scan_matching;
-use crate::audit_event::read_event;
+use crate::audit_event::{decode_event, read_event};
 use crate::core::Core;
 use crate::error::AdminError;
 
 pub(crate) struct IndexedEvent {
     pub(crate) index: u64,
     pub(crate) event: Box<AuditEvent>,
+    /// How far a wrong clock dated it ahead, if log time was set back since.
+    pub(crate) ahead_ms: u64,
+}
+
+impl IndexedEvent {
+    /// `event` is what [`read_event`] returns for `sealed`.
+    pub(crate) fn new(sealed: &ChainedEvent, event: Box<AuditEvent>) -> Self {
+        let logged_at = decode_event(sealed).map_or(event.log_time, |stored| stored.log_time);
+        let ahead_ms = logged_at.min(event.observed_at).since_ms(event.log_time);
+        Self { index: sealed.index.0, event, ahead_ms }
+    }
 }
 
 /// A search for one call in the trail of one tenant. INVARIANT: P7
@@ -71,7 +82,7 @@ impl CallSearch<'_> {
                 let is_of_call =
                     |event: &AuditEvent| event.call == Some(self.call) && event.tenant == *self.tenant;
                 if let Some(event) = read_event(self.core, &sealed).filter(is_of_call).filter(is_wanted) {
-                    return Ok(Some(IndexedEvent { index: sealed.index.0, event: Box::new(event) }));
+                    return Ok(Some(IndexedEvent::new(&sealed, Box::new(event))));
                 }
             }
         }

@@ -83,10 +83,12 @@ struct RecordedCall<'a> {
 impl RecordedCall<'_> {
     /// `digested` is the event with the part's digest, if the trail has it.
     async fn content(&self, part: CallPart, digested: Option<&IndexedEvent>) -> pb::RecordedContent {
-        let Some(expires_at_ms) = self.admission.event.detail(part.detail()).and_then(|at| at.parse().ok())
+        let Some(planned_ms) =
+            self.admission.event.detail(part.detail()).and_then(|at| at.parse::<u64>().ok())
         else {
             return Absence::NotRecorded.describe();
         };
+        let expires_at_ms = planned_ms.saturating_sub(self.admission.ahead_ms);
         let (what, name) = match part {
             CallPart::Arguments => (Digested::Arguments, "argument_digest"),
             CallPart::Result => (Digested::Result, "result_digest"),

@@ -41,6 +41,10 @@ pub struct KeyTable {
     /// Each with the time of its creation, so that another cluster's table purges no tenant of the same name.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     purged_tenants: BTreeMap<String, u64>,
+    /// The purges of replaced tables that this cluster does not know, because it was restored from before those tenants
+    /// were created. A name may have been used again since.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    inherited_purges: BTreeSet<(String, u64)>,
     /// What the cluster shares with those that are restored from it. Empty in older tables.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub lineage: String,
@@ -133,10 +137,15 @@ impl KeyTable {
     pub fn purged_since(&self, backup: &State) -> Vec<TenantId> {
         let tenants = backup.tenants.values().map(|record| &record.value);
         tenants
-            .filter(|one| self.purged_tenants.get(one.id.as_str()) == Some(&one.created_at.0))
+            .filter(|one| self.has_purge(one.id.as_str(), one.created_at.0))
             .filter(|one| backup.purge_of(&one.id).is_none())
             .map(|one| one.id.clone())
             .collect()
+    }
+
+    fn has_purge(&self, tenant: &str, created_at_ms: u64) -> bool {
+        self.purged_tenants.get(tenant) == Some(&created_at_ms)
+            || self.inherited_purges.contains(&(tenant.to_owned(), created_at_ms))
     }
 
     fn part(&self) -> anyhow::Result<AdoptKeys> {
@@ -166,6 +175,7 @@ impl KeyTable {
                 keys: Vec::new(),
                 erased: Vec::new(),
                 purged_tenants: BTreeMap::new(),
+                inherited_purges: BTreeSet::new(),
                 lineage: hex(&page.lineage),
                 position: (page.epoch > 0).then_some((page.epoch, page.log_index)),
             });
@@ -196,10 +206,11 @@ impl KeyTable {
         table.context("the server gave no table")
     }
 
-    /// Replaces the table in a file or at `s3://BUCKET/KEY`, and reads it back.
+    /// Replaces the table in a file or at `s3://BUCKET/KEY`, and reads it back. The replaced table's purges are kept.
     /// Errors: the table there is newer, or another cluster still needs it. It is then unchanged.
     pub fn save(&self, to: &Path) -> anyhow::Result<()> {
         let file = KeyTableFile::open(to)?;
+        let mut merged = self.clone();
         // A damaged table is of no use to any cluster.
         if let Some(old) = file.read()?.and_then(|bytes| Self::decode(&bytes, to).ok()) {
             ensure!(
@@ -214,8 +225,10 @@ impl KeyTable {
                 "{} is newer than this node's key table: try again (KEY_TABLE_NEWER)",
                 to.display()
             );
+            let purges = old.purged_tenants.into_iter().chain(old.inherited_purges);
+            merged.inherited_purges.extend(purges.filter(|(tenant, at_ms)| !self.has_purge(tenant, *at_ms)));
         }
-        let content = serde_json::to_vec(self)?;
+        let content = serde_json::to_vec(&merged)?;
         file.write(&content)?;
         ensure!(file.read()? == Some(content), "{} differs from what was written", to.display());
         Ok(())
@@ -290,6 +303,7 @@ mod tests {
             keys: vec![key("0a"), key("0b")],
             erased: vec![ErasedSubject { unrecoverable_since_ms: None, ..gone.clone() }, gone],
             purged_tenants: BTreeMap::new(),
+            inherited_purges: BTreeSet::new(),
             lineage: String::new(),
             position: None,
         }
@@ -318,6 +332,19 @@ mod tests {
             assert_eq!(KeyTable::read(&path).unwrap().position, expected.position, "{what}");
             assert_eq!(std::fs::read_dir(directory.path()).unwrap().count(), 1, "{what}");
         }
+    }
+
+    #[test]
+    fn purges_outlast_a_cluster_that_never_knew_the_tenant() {
+        let directory = tempfile::tempdir().unwrap();
+        let path = directory.path().join("table");
+        let purged = |created_at_ms: u64| BTreeMap::from([("late".to_owned(), created_at_ms)]);
+        KeyTable { purged_tenants: purged(5), ..table(FORMAT) }.save(&path).unwrap();
+        for purged_tenants in [BTreeMap::new(), purged(9)] {
+            KeyTable { cluster_id: "cd".repeat(32), purged_tenants, ..table(FORMAT) }.save(&path).unwrap();
+        }
+        let saved = KeyTable::read(&path).unwrap();
+        assert_eq!([5, 7, 9].map(|at_ms| saved.has_purge("late", at_ms)), [true, false, true]);
     }
 
     /// Covers the old format name as well.

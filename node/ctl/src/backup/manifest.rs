@@ -103,6 +103,16 @@ impl Manifest {
         name(&self.cluster_id, self.epoch, self.log_index)
     }
 
+    /// Whether `other` is the name of an earlier backup of the same cluster.
+    pub(super) fn follows(&self, other: &str) -> bool {
+        let position = || -> Option<(u64, u64)> {
+            let (epoch, log_index) =
+                other.strip_prefix(name_prefix(&self.cluster_id).as_str())?.split_once('-')?;
+            epoch.parse().ok().zip(log_index.parse().ok())
+        };
+        position().is_some_and(|position| position < (self.epoch, self.log_index))
+    }
+
     /// Returns the hash of the manifest's text, by which a restored cluster names its origin.
     pub fn digest(&self) -> anyhow::Result<Digest> {
         Ok(digest_of(serde_json::to_string(self)?.as_bytes()))
@@ -243,6 +253,18 @@ mod tests {
         let bytes = later.encode(FILE, &Seals::None).unwrap();
         let refused = decode(&bytes, &Seals::None).unwrap_err().to_string();
         assert!(refused.contains("only1mcp-backup-3"), "{refused}");
+    }
+
+    #[test]
+    fn backup_follows_only_earlier_names_of_its_cluster() {
+        for name in ["abababab-2-000000000076", "abababab-1-000000000099"] {
+            assert!(manifest().follows(name), "{name}");
+        }
+        for name in
+            ["abababab-2-000000000077", "abababab-10-000000000001", "cdcdcdcd-1-000000000001", "abababab-x"]
+        {
+            assert!(!manifest().follows(name), "{name}");
+        }
     }
 
     /// The first golden file also stands for versions without seals.

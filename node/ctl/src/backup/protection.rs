@@ -157,6 +157,13 @@ pub(super) async fn open(place: &dyn Place, protection: &Protection) -> anyhow::
         }
         (Some(ring), Protection::Keys(keys)) => (ring, keys),
     };
+    if let Some(file) = keys.file.as_ref().filter(|file| matches!(file.try_exists(), Ok(false))) {
+        bail!(
+            "{} does not exist: restore it from its copy. A new key file would not open the backups in {location} \
+             (KEY_MISSING)",
+            file.display()
+        );
+    }
     let source = source(keys).await?.context("the keys come from nowhere")?;
     let keys = ring.open(source.provider.as_ref()).await.map_err(|error| with_code(error, location))?;
     Ok(Some(OpenKeys { encryptor: Arc::new(Encryptor::with_system_randomness(keys)?), ring }))

@@ -12,7 +12,7 @@ use super::expiry::Expiry;
 use super::manifest::name_prefix;
 use super::manifest_mac::ManifestMac;
 use super::marker::{self, Marker};
-use super::target::{Target, image_address};
+use super::target::{Target, UnreadableManifest, image_address};
 
 /// A marker that has been seen for this long belongs to a process that was killed.
 const ABANDONED_AFTER: Duration = Duration::from_hours(24);
@@ -26,12 +26,14 @@ pub struct Pruner {
     /// For each shared file, one backup that needs it.
     needed_by: BTreeMap<Digest, String>,
     markers_seen: BTreeMap<String, Instant>,
+    /// Selects the manifest that is read again.
+    turn: usize,
 }
 
 impl Pruner {
     pub fn new(cluster_id: Digest) -> Self {
         let (times_ms, needed_by, markers_seen) = Default::default();
-        Self { cluster_id: cluster_id.to_string(), times_ms, needed_by, markers_seen }
+        Self { cluster_id: cluster_id.to_string(), times_ms, needed_by, markers_seen, turn: 0 }
     }
 
     /// Cancels the earlier runs of this cluster's schedule, and all work that was abandoned.
@@ -68,6 +70,23 @@ impl Pruner {
         let expired = expiry.expired(&backups);
         expired.iter().try_for_each(|name| target.delete(name))?;
         Ok(expired.len())
+    }
+
+    /// Returns unreadable manifests. It tries those that [`Self::delete_expired`] could not read, and one other in turn.
+    pub fn unreadable(&mut self, target: &Target) -> anyhow::Result<Vec<UnreadableManifest>> {
+        let (names, own) = (target.names()?, name_prefix(&self.cluster_id));
+        let again = self.turn.checked_rem(names.len());
+        self.turn = self.turn.wrapping_add(1);
+        let mut unreadable = Vec::new();
+        for (position, name) in names.into_iter().enumerate() {
+            let is_unread = name.starts_with(&own) && !self.times_ms.contains_key(&name);
+            if (is_unread || again == Some(position))
+                && let Err(error) = target.manifest(&name)
+            {
+                unreadable.push((name, format!("{error:#}")));
+            }
+        }
+        Ok(unreadable)
     }
 
     /// Deletes the files that no backup of any cluster needs. Returns their number; `None` if it yielded to a backup.

@@ -16,6 +16,7 @@ use super::manifest::{Manifest, StoredManifest};
 use super::manifest_mac::{ManifestMac, Seals, UNSEALED};
 use super::place::{self, Part, Place};
 use super::protection::{self, OpenKeys, Protection};
+use super::warning::warn;
 
 /// The largest manifest that is read. One with a million segments is smaller.
 const MANIFEST_BYTES_MAX: u64 = 512 << 20;
@@ -182,8 +183,15 @@ impl Target {
     /// cannot be read or has no seal. So an old state is never taken for the newest.
     pub fn newest(&self) -> anyhow::Result<Manifest> {
         let (mut good, bad) = self.manifests()?;
-        if let Some((name, problem)) = bad.first() {
-            bail!("backup {name} may be the newest: choose a backup with --at; {problem}");
+        for (name, problem) in &bad {
+            let is_older =
+                good.iter().any(|found| found.seal != ManifestMac::Missing && found.manifest.follows(name));
+            // The name of a forged manifest proves nothing: it may be the newest one, renamed.
+            ensure!(
+                is_older && problem.contains("(MANIFEST_DAMAGED)"),
+                "backup {name} may be the newest: choose a backup with --at; {problem}"
+            );
+            warn(&format!("the older backup {name} cannot be restored: {problem}"));
         }
         match good.pop() {
             Some(StoredManifest { manifest, seal: ManifestMac::Missing }) => bail!(

@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use only1mcp_cluster::RecordingSearch;
-use only1mcp_domain::ids::{PrincipalId, TenantId};
-use only1mcp_domain::model::{CallPart, Subject};
+use only1mcp_domain::ids::{AuditIndex, PrincipalId, TenantId};
+use only1mcp_domain::model::{CallPart, ClockRewind, Rewinds, Subject};
 use only1mcp_domain::time::TimestampMs;
 use tokio::time::{Instant, sleep};
 
@@ -136,4 +136,25 @@ async fn file_that_is_merged_during_a_backup_is_still_exported() {
     assert!(only1mcp_recordings::import(&disk.segments(), &exported[..30]).is_err());
     only1mcp_recordings::import(&disk.segments(), &exported).unwrap();
     assert_eq!(world.start_on(2, disk, (u64::MAX, u64::MAX)).read(0).await.unwrap().text, "first");
+}
+
+#[tokio::test(start_paused = true)]
+async fn retention_of_a_misdated_recording_counts_from_the_rewind() {
+    let day = |number: u64| TimestampMs(number * 86_400_000);
+    // The last two were made after the rewind: one that this node's state lags behind, and one by a clock that stayed wrong.
+    for (admitted, today, files) in [(41, 10, 1), (41, 11, 0), (14, 11, 1), (42, 11, 1)] {
+        let world = World::new();
+        let one = world.start(1);
+        let mut call = admission(1, ("acme", "ann"), day(admitted + 10).0);
+        call.observed_at = day(admitted);
+        one.recorder.record(&call, CallPart::Arguments, "x", false);
+        let rewind = ClockRewind { index: AuditIndex(9), from: day(41), to: day(1) };
+        world.change(|state| {
+            state.log_time = day(today);
+            state.clock.rewinds = Rewinds(vec![rewind].into());
+        });
+        sleep(Duration::from_mins(61)).await;
+        assert_eq!(one.files().len(), files, "admitted on day {admitted}, as of day {today}");
+        one.kill();
+    }
 }

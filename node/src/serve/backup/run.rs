@@ -117,6 +117,9 @@ impl Runner {
     fn prune(&mut self, target: &Target, status: &BackupStatus, has_new_backup: bool) -> anyhow::Result<()> {
         let expiry = expiry(&self.config, &self.node.handle.state(), status);
         let backups = self.pruner.delete_expired(target, &expiry)?;
+        for (backup, error) in self.pruner.unreadable(target)? {
+            tracing::warn!(code = "BACKUP_UNREADABLE", backup, error, "a backup's manifest cannot be read");
+        }
         // The next attempt continues with the files of a failed one.
         let files = if has_new_backup { self.pruner.delete_unused(target)?.unwrap_or(0) } else { 0 };
         if backups > 0 || files > 0 {
