@@ -13,6 +13,7 @@ pub mod doctor;
 #[path = "../../proto/tests/it/golden_file.rs"]
 mod golden_file;
 pub mod keys;
+mod log_loss;
 mod offline;
 mod print;
 pub mod serve;

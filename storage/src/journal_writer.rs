@@ -14,6 +14,7 @@ use crate::files::sync_directory;
 use crate::journal_files::{Segment, create};
 use crate::journal_format::{FILE_HEADER_BYTES, encode_frame};
 use crate::panic_safety::{call, lock};
+use crate::pending_writes::StoreKind;
 use crate::preallocate::{AHEAD_BYTES, LARGE_GROUP_BYTES, write_zeros};
 use crate::raft_log::Flushed;
 
@@ -63,6 +64,7 @@ pub(crate) struct Writer {
 impl Writer {
     pub fn run(mut self) {
         while let Some(work) = self.shared.next_work() {
+            let _pending = StoreKind::Journal.begin_write();
             let result = self.perform(&work.records, work.first, work.discard);
             if result.is_err() {
                 self.shared.closed.store(true, Ordering::Release);

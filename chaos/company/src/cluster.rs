@@ -42,6 +42,7 @@ impl Cluster {
         };
         let (node, operator_key) = Box::pin(Node::form(site.add_node(1)?, environment.clone())).await?;
         let (service, operator) = (node.serve().await?, Account::operator(&operator_key)?);
+        Box::pin(node.confirm_clock(&operator, TimestampMs(u64::MAX))).await?;
         let refusals = Refusals::default();
         Ok(Self { environment, archive, node, service, operator, operator_key, refusals })
     }

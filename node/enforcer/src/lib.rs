@@ -59,6 +59,7 @@ pub use incarnation::close_journal_entry;
 pub use metrics::{Buckets, BucketsSnapshot, Metrics, MetricsSnapshot};
 pub use ports::{Clock, ClusterPort, Entropy, Flushed, JournalPort, JournalRecordAt, Parts};
 pub use recall::RecallUnknown;
+pub use recover::journal_end;
 pub use routes::{CompiledRoute, RouteKey};
 pub use service::Service;
 pub use session_permit::SessionPermit;

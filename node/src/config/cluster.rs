@@ -111,6 +111,12 @@ impl NodeConfig {
             && self.cluster.as_ref().is_none_or(|cluster| cluster.voter)
     }
 
+    /// Returns the addresses in `cluster.peers` or `join.peers`.
+    pub fn listed_peers(&self) -> Vec<String> {
+        let listed = self.cluster.iter().flat_map(|cluster| &cluster.peers);
+        listed.chain(self.join.iter().flat_map(|join| &join.peers)).cloned().collect()
+    }
+
     /// Whether the node writes these files itself when it starts.
     pub fn makes(&self, files: &TlsFiles) -> bool {
         self.own_certificate().is_some_and(|own| own.cert == files.cert)

@@ -1,6 +1,7 @@
 //! Nodes with one list of peers form one cluster, once, and heal it without a person where that is safe. INVARIANT: P6
 
 mod site;
+mod stalled_disk;
 
 use std::os::unix::fs::PermissionsExt as _;
 
@@ -208,4 +209,24 @@ async fn extended_idle_connection_stays_open_as_configured() {
     let mut response = String::new();
     connection.read_to_string(&mut response).await.unwrap();
     assert!(response.starts_with("HTTP/1.1 200"), "{response}");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn extended_cluster_recovers_after_all_peer_addresses_have_changed() {
+    let (mut site, ids) = formed(Site::new(13_850, false).await).await;
+    for node in 1..=3 {
+        site.kill(node);
+        let name = format!("node-{node}.yaml");
+        let moved = [13_861, 13_871, 13_881]
+            .iter()
+            .fold(site.read(&name), |text, port| text.replace(&port.to_string(), &(port + 4).to_string()));
+        std::fs::write(site.path(&name), moved).unwrap();
+    }
+    site.start(1);
+    let unreachable = format!("cannot reach node-2 at {}", site.peer(2));
+    eventually("it names the old address", async || site.read("node-1.log").contains(&unreachable)).await;
+    site.start(2);
+    eventually("two nodes serve", async || site.ctl(2, &["tenant", "list"]).await.is_ok()).await;
+    site.start(3);
+    assert_eq!(site.whole().await, ids);
 }

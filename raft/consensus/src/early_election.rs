@@ -24,7 +24,7 @@ impl LeaderContact {
         *self.0.lock().unwrap_or_else(PoisonError::into_inner) = Some(now);
     }
 
-    fn last(&self) -> Option<Instant> {
+    pub fn last(&self) -> Option<Instant> {
         *self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

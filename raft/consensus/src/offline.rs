@@ -23,6 +23,7 @@ use crate::received_snapshot::SnapshotReceiver;
 use crate::snapshot::SnapshotError;
 use crate::store::install_rows;
 use crate::store::rows::{self, LoadError};
+pub use crate::trail::{StoredHistory, archive_key, copy_file};
 use crate::types::{Member, RaftEntry, RaftMembership, SnapshotMeta, StoredMembership};
 
 /// A connector that refuses every connection.
@@ -150,6 +151,8 @@ pub fn make_sole_voter(
 ) -> Result<(), OfflineError> {
     let log = stores.log.state()?;
     let Some(last) = log.last.max(log.purged) else { return refused("its log is empty") };
+    // This log is the cluster's from now on, whatever it lacks.
+    stores.log.set_damage(None)?;
     let term = log.vote.map_or(0, |vote| vote.term).max(last.term).saturating_add(1);
     stores.log.save_vote(SavedVote { term, node: node.0, committed: false })?;
     let position = LogPosition { term, node: node.0, index: last.index.saturating_add(1) };

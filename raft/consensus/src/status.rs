@@ -155,7 +155,12 @@ impl Handle {
 }
 
 impl Status {
-    pub(crate) fn to_wire(&self, vitals: &Vitals, digest: Option<StateDigest>) -> peer::StatusResponse {
+    pub(crate) fn to_wire(
+        &self,
+        vitals: &Vitals,
+        digest: Option<StateDigest>,
+        disk_is_slow: bool,
+    ) -> peer::StatusResponse {
         peer::StatusResponse {
             node: self.node.0,
             name: self.name.clone(),
@@ -183,6 +188,7 @@ impl Status {
             election_ms_min: self.timing.election_ms_min,
             election_ms_max: self.timing.election_ms_max,
             votes_withheld: self.votes_withheld,
+            disk_is_slow,
             certificate_days_left: vitals.certificate_days_left,
             capacity: vitals.capacity.clone(),
         }

@@ -35,3 +35,4 @@ mod segments;
 mod sled_garbage;
 mod support;
 mod torn_log;
+mod truncated_log;

@@ -7,6 +7,7 @@ pub mod identity;
 pub mod join;
 pub mod leadership;
 pub mod leave;
+pub mod log_damage;
 pub mod node_record;
 pub mod own;
 pub mod peer_port;

@@ -256,6 +256,14 @@ impl RaftNetworkV2<TypeConfig> for RaftPeer {
         rpc: AppendEntriesRequest<TypeConfig>,
         option: RPCOption,
     ) -> Result<AppendEntriesResponse<TypeConfig>, Failure> {
+        // After a follower's log has reverted, Raft may purge entries that its old stream still wants to send. That
+        // stream would repeat empty appends forever, and only an error ends it.
+        if self.lane == Lane::Replication
+            && rpc.entries.is_empty()
+            && rpc.prev_log_id.map(|id| id.index) < self.directory.purged()
+        {
+            return Err(RPCError::Network(NetworkError::from_string("the next entries are purged")));
+        }
         let within = if rpc.entries.is_empty() {
             option.hard_ttl()
         } else {

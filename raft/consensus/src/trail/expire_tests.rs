@@ -19,6 +19,7 @@ use only1mcp_storage::{
 use super::catalog::ChainedSegment;
 use super::expire::{PayloadDropper, rewrite};
 use super::fetch::remove_if_replaced;
+use super::import::StoredHistory;
 use super::manifest::Trail;
 
 const EVENTS: u64 = 4;
@@ -153,4 +154,29 @@ async fn a_segment_keeps_its_age_when_its_payloads_are_dropped() {
     assert!(PayloadDropper::default().apply_drops(&world.trail, world.drops.iter()).await.unwrap());
     world.assert_dropped();
     assert_eq!(world.trail.newest_time(&state, &world.new).unwrap(), TimestampMs(EVENTS));
+}
+
+#[tokio::test]
+async fn import_from_an_older_backup_brings_no_payload_back() {
+    let (backup, mut state) = (world().await, State::default());
+    state.dropped.insert((backup.new.first, 1), Arc::clone(&backup.drops[0]));
+    let history = StoredHistory { state, entries: vec![SegmentEntry::new(backup.new)] };
+    let (file, node) = (history.files()[0], MemDisk::new(MemOptions::default()).segments());
+    assert!(!history.import(&file, &node, &node).unwrap());
+    assert!(history.import(&file, &backup.disk.segments(), &node).unwrap());
+    assert_eq!(node.addresses().unwrap(), [backup.new.address]);
+}
+
+#[tokio::test]
+async fn damaged_copy_in_a_backup_replaces_nothing() {
+    let (node, backup) = (world().await, MemDisk::new(MemOptions::default()).segments());
+    let history = StoredHistory { state: State::default(), entries: vec![SegmentEntry::new(node.old.name)] };
+    let (file, files) = (history.files()[0], node.disk.segments());
+    let mut content = files.read(&file.address, SegmentCopy::Whole, 0, usize::MAX).unwrap();
+    content[200] ^= 1;
+    backup.append(&file.address, 0, &content).unwrap();
+    backup.finish(&file.address).unwrap();
+    assert!(history.import(&file, &backup, &files).is_err());
+    file.check(&files, SegmentCopy::Whole).unwrap();
+    assert!(files.parts().unwrap().is_empty());
 }

@@ -228,7 +228,8 @@ impl Trail {
             first = file.first.0,
             last = file.last.0,
             detail,
-            "a segment of the audit trail is damaged: it is fetched again from another member"
+            "a segment of the audit trail is damaged: it is fetched again from another member. If none has it, \
+             use `only1mcp cluster import-segments`"
         );
         self.notify_lacking();
         true

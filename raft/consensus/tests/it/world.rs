@@ -175,6 +175,8 @@ pub struct World {
     pub addresses: BTreeMap<u64, SocketAddr>,
     held_ports: Vec<TcpSocket>,
     pub seeds: Vec<Seed>,
+    /// The nodes whose current addresses are in each node's configuration.
+    pub contacts: BTreeMap<u64, Vec<u64>>,
     pub running: BTreeMap<u64, Running>,
     /// How long each host was suspended. Units: milliseconds.
     pub suspended: BTreeMap<u64, Arc<AtomicU64>>,
@@ -199,6 +201,8 @@ pub struct World {
     /// Row stores in place of those on the nodes' disks.
     pub engines: BTreeMap<u64, Arc<dyn only1mcp_storage::Engine>>,
     pub archive: Option<only1mcp_consensus::ArchiveOptions>,
+    /// The last batch in the journals of nodes that have one.
+    pub journal_ends: BTreeMap<u64, (u64, u64)>,
     commands: u64,
 }
 
@@ -229,6 +233,7 @@ impl World {
             addresses: BTreeMap::new(),
             held_ports: Vec::new(),
             seeds: Vec::new(),
+            contacts: BTreeMap::new(),
             running: BTreeMap::new(),
             suspended: BTreeMap::new(),
             snapshot_every: 20_000,
@@ -245,6 +250,7 @@ impl World {
             background: Default::default(),
             engines: BTreeMap::new(),
             archive: None,
+            journal_ends: BTreeMap::new(),
             commands: 0,
         };
         for id in 1..=nodes {
@@ -279,6 +285,8 @@ impl World {
         let clock = Arc::new(FixedClock { suspended_ms: self.suspended[&id].clone() });
         let mut options = Options::new(NodeId(id), name(id), self.addresses[&id].to_string(), clock);
         options.timing = timing();
+        let contacts = self.contacts.get(&id).into_iter().flatten();
+        options.contacts = contacts.map(|id| self.addresses[id].to_string()).collect();
         options.background = self.background.clone();
         options.archive = self.archive.clone();
         // It signs only after `SetSigningKey`.
@@ -289,6 +297,7 @@ impl World {
         options.digest_every_entries = self.digest_every;
         options.scrub_bytes_per_second = self.scrub;
         options.promised_ms_max = self.promised_ms;
+        options.journal_end = self.journal_ends.get(&id).copied();
         if self.old_version.contains(&id) {
             options.feature_level_max = 1;
         }
@@ -405,6 +414,13 @@ impl World {
         self.addresses.insert(id, address);
         self.suspended.insert(id, Arc::default());
         self.seeds.push(Seed { node: NodeId(id), name: name(id), peer_address: address.to_string() });
+    }
+
+    /// Gives a node a new address for its next start. Nothing answers at the old one.
+    pub fn move_node(&mut self, id: u64) {
+        let port = hold_port();
+        self.addresses.insert(id, port.local_addr().unwrap());
+        self.held_ports.push(port);
     }
 
     /// Drops the disk and the seed of a removed node.
