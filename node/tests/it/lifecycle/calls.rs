@@ -93,7 +93,7 @@ async fn make_calls(site: &Site) {
 
 /// Somebody who guesses an erased person's URI must not land in that person's alert instance.
 pub async fn pseudonyms_end_with_their_generation(site: &Site) {
-    site.ctl("erasure renew").await;
+    site.cluster.ctl(1, &["erasure", "renew"]).await;
     let mut client = site.cluster.client(1, &site.cluster.key("developer")).await;
     eventually("the URI gets a new instance", async || {
         client.request("resources/read", json!({"uri": "demo+file:///yusufUri"})).await;
