@@ -1,10 +1,12 @@
 {{- if .Values.maintenance.args }}
 {{- $pod := printf "%s-%d" .Release.Name (int .Values.maintenance.ordinal) }}
 {{- $restores := eq (first .Values.maintenance.args) "restore" }}
+{{- $imports := and .Values.backup.enabled (has "import-segments" .Values.maintenance.args) }}
+{{- $readsBackups := or $restores $imports }}
 {{- $init := include "only1mcp.node.init" . }}
 {{- $env := .Values.env }}
 {{- $envFrom := .Values.envFrom }}
-{{- if $restores }}
+{{- if $readsBackups }}
 {{- /* A variable may appear only once. */}}
 {{- $env = concat $env .Values.backup.env | uniq }}
 {{- $envFrom = concat $envFrom .Values.backup.envFrom }}
@@ -40,7 +42,7 @@ spec:
           args: {{ append .Values.maintenance.args (printf "--config=/etc/only1mcp/config/%s.yaml" $pod) | toJson }}
           env:
             {{- include "only1mcp.env" .Values.serviceAccount | nindent 12 }}
-            {{- if $restores }}
+            {{- if $readsBackups }}
             - { name: ONLY1MCP_BACKUP_KEYS, value: /etc/only1mcp/config/backup-keys.yaml }
             {{- end }}
             {{- with $env }}
@@ -52,7 +54,7 @@ spec:
           resources: {{- toYaml .Values.resources | nindent 12 }}
           volumeMounts:
             {{- include "only1mcp.node.mounts" . | nindent 12 }}
-            {{- if $restores }}
+            {{- if $readsBackups }}
             {{- include "only1mcp.backup.mounts" . | nindent 12 }}
             {{- end }}
       volumes:
@@ -61,7 +63,7 @@ spec:
         - { name: keys, persistentVolumeClaim: { claimName: keys-{{ $pod }} } }
         {{- end }}
         {{- include "only1mcp.node.volumes" . | nindent 8 }}
-        {{- if and $restores (not .Values.backup.intervalMinutes) }}
+        {{- if and $readsBackups (not .Values.backup.intervalMinutes) }}
         {{- include "only1mcp.backup.volumes" . | nindent 8 }}
         {{- end }}
 {{- if $restores }}

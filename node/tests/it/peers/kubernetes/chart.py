@@ -130,6 +130,8 @@ with Aws() as aws:
     far = {"peers": PEERS, "peerDomain": "us.example", "voters": 0, "timing": "regions", "region": "us", "zones": ["a"]}
     check(SMALL | far, join)
     render({"backup": BACKUP, "maintenance": {"args": ["restore", "--from=/backups/only1mcp"]}})
+    imports = render({"backup": BACKUP, "maintenance": {"args": ["cluster", "import-segments"]}})
+    assert any(found["kind"] == "Job" and "ONLY1MCP_BACKUP_KEYS" in json.dumps(found) for found in imports)
     scheduled = {"backup": BACKUP | {"intervalMinutes": 1, "keyTableClaim": "table"}, "keys": {"recoveryPublicKey": "x"}}
     render(scheduled | {"maintenance": {"args": ["restore", "--from=/backups/only1mcp"]}})
     say("defaults, an own authority, and a second region are taken")
