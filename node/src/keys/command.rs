@@ -228,6 +228,11 @@ async fn remove(file: &Path, key: &str, configs: Vec<PathBuf>, backups: &[String
     if key_file.current() == key {
         return Err(in_use("it is the current key; add another first".to_owned()));
     }
+    if let Some(source) = key_file.oldest_ancestor_of(key) {
+        return Err(in_use(format!(
+            "the file could still derive it from key {source}; remove that one first"
+        )));
+    }
     // A restored copy of the file lacks renewed keys, and derives them from this one.
     let uses_in = |wraps: BTreeMap<String, Vec<String>>| {
         wraps.into_iter().find(|(id, _)| key_file.source_of(id).as_deref() == Some(key)).map(|(_, uses)| uses)

@@ -3,6 +3,7 @@
 mod accept;
 mod changes;
 mod export;
+mod revocations;
 
 pub use accept::{AcceptArgs, accept};
 pub use export::{LostEventsArgs, lost_events};

@@ -1,5 +1,6 @@
 //! What a schedule does in its location: incremental verification, and pruning beside other backups.
 
+use std::collections::BTreeSet;
 use std::path::PathBuf;
 
 use only1mcp_domain::ids::Digest;
@@ -108,7 +109,10 @@ async fn extended_pruning_deletes_only_own_expired_backups_and_unused_files() {
     location.write(&format!("manifests/{}.json", kept[0].name()));
     assert_eq!(target.newest().unwrap(), kept[2], "a damaged older manifest does not hide the newest");
     let found = (0..kept.len()).flat_map(|_| pruner.unreadable(target).unwrap());
-    assert_eq!(found.map(|(name, _)| name).collect::<Vec<_>>(), [kept[0].name()]);
+    assert_eq!(found.map(|(name, _)| name).collect::<BTreeSet<_>>(), BTreeSet::from([kept[0].name()]));
+    for _ in &kept {
+        assert_eq!(pruner.unreadable(target).unwrap().len(), 1, "every later run reports it");
+    }
 
     drop(location.target);
     let delete = ["ctl", "backup", "delete", "--from", location.directory.path().to_str().unwrap()];

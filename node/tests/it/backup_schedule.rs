@@ -157,8 +157,10 @@ async fn extended_recovery_point_needs_the_key_table_and_other_clusters_harm_nei
     let mut browser = Browser::with_key(&cluster, &cluster.root_key()).await;
     assert!(browser.get("/console/system/cluster/backups").await.text().contains("No complete backup yet"));
     std::fs::create_dir(cluster.path("apart")).unwrap();
-    next_backup(&cluster, 1).await;
+    let original = next_backup(&cluster, 1).await;
+    let original = &original["recovery_backup"].as_str().unwrap()[..8];
     assert!(browser.get("/console/system/cluster/backups").await.text().contains("On schedule"));
+    Box::pin(doctor_reports_an_unreadable_manifest(&cluster, original)).await;
     configure(&mut cluster, 1, "", &[]).await;
     status_when(&cluster, 1, "the schedule ends", Value::is_null).await;
     cluster.kill(1);
@@ -175,4 +177,38 @@ async fn extended_recovery_point_needs_the_key_table_and_other_clusters_harm_nei
     configure(&mut cluster, 1, &section, &[FAST]).await;
     status_when(&cluster, 1, "it lacks the keys", |now| fails_with(now, "KEY_TABLE_OF_OTHER_CLUSTER")).await;
     assert_eq!(std::fs::read(&table).unwrap(), saved);
+    cluster.kill(1);
+    Box::pin(last_backup_goes_only_if_superseded_or_abandoned(&cluster, original)).await;
+}
+
+async fn doctor_reports_an_unreadable_manifest(cluster: &Cluster, id: &str) {
+    let endpoint = format!("https://127.0.0.1:{}", cluster.http_port(1) + 2);
+    let (ca, key) = (path(cluster, "pki/ca.pem"), cluster.root_key());
+    let doctor = ["doctor", "--endpoint", &endpoint, "--ca", &ca, "--key", &key];
+    let manifest = cluster.path(&format!("backups/manifests/{id}-1-000000000001.json"));
+    std::fs::write(&manifest, "x").unwrap();
+    eventually("doctor reports it", async || run(&doctor).await.1.contains("BACKUP_UNREADABLE")).await;
+    std::fs::remove_file(manifest).unwrap();
+    eventually("the finding ends", async || !run(&doctor).await.1.contains("BACKUP_UNREADABLE")).await;
+}
+
+/// The location has backups of `original`, and of one cluster that was restored from it.
+async fn last_backup_goes_only_if_superseded_or_abandoned(cluster: &Cluster, original: &str) {
+    let [to, copy, keys] = ["backups", "copy", "backup.yaml"].map(|name| path(cluster, name));
+    assert!(std::process::Command::new("cp").args(["-a", &to, &copy]).status().unwrap().success());
+    let files = std::fs::read_dir(cluster.path("backups/manifests")).unwrap();
+    let mut names = files.map(|file| file.unwrap().file_name().into_string().unwrap());
+    let restored = names.find(|name| name.get(8..11) == Some("-2-")).unwrap();
+    let (restored, abandon) = (&restored[..8], Some("--abandon-cluster"));
+    for (from, id, flag, expected) in [
+        (&to, restored, None, "LAST_BACKUP"),
+        (&to, original, None, "deleted"),
+        (&to, restored, abandon, "LAST_BACKUP"),
+        (&copy, restored, abandon, "deleted"),
+    ] {
+        let mut args = vec!["ctl", "backup", "delete", "--from", from, "--keys", &keys, "--cluster", id];
+        args.extend(flag);
+        let (_, output) = run(&args).await;
+        assert!(output.contains(expected), "{args:?}: {output}");
+    }
 }

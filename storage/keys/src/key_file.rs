@@ -125,11 +125,15 @@ impl KeyFile {
     }
 
     /// Removes a key forever. What it wrapped can never be opened again.
-    /// Errors: `Refused` for the current key.
+    /// Errors: `Refused` for the current key, and for one that derives from another key of the file.
     pub fn remove_key(path: &Path, id: &str) -> Result<Self, KeyError> {
         let content = change(path, |content| {
             if content.current == id {
                 let detail = format!("key {id} is the current one: add another first");
+                return Err(KeyError::Refused { provider: NAME, detail });
+            }
+            if let Some(source) = Self::parse(path, content)?.oldest_ancestor_of(id) {
+                let detail = format!("key {id} derives from key {source}: remove that one first");
                 return Err(KeyError::Refused { provider: NAME, detail });
             }
             content.keys.retain(|entry| entry.id != id);
@@ -199,6 +203,14 @@ impl KeyFile {
         let sources =
             self.ids().into_iter().filter(|own| lineage(own).0 == root && lineage(own).1 <= renewals);
         sources.max_by_key(|own| (own == id, lineage(own).1))
+    }
+
+    /// Returns the id of the oldest other stored key from which the key `id` can be derived.
+    pub fn oldest_ancestor_of(&self, id: &str) -> Option<String> {
+        let (root, renewals) = lineage(id);
+        let ancestors =
+            self.ids().into_iter().filter(|own| lineage(own).0 == root && lineage(own).1 < renewals);
+        ancestors.min_by_key(|own| lineage(own).1)
     }
 
     fn find(&self, id: &str) -> Result<Key32, KeyError> {

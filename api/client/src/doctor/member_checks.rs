@@ -65,6 +65,13 @@ const BOUNDS: &[Bound] = &[
         advice: "the log names the key: give the node access to it",
     },
     Bound {
+        metric: "backup_unreadable",
+        max: 0.0,
+        problem: (Verdict::Soon, "BackupFailing"),
+        detail: "the schedule cannot read the manifest of a backup (BACKUP_UNREADABLE)",
+        advice: "find it with `ctl backup verify`, and remove it with `ctl backup delete`",
+    },
+    Bound {
         metric: "files_repaired_total",
         max: 0.0,
         problem: (Verdict::Soon, "DiskDamaged"),

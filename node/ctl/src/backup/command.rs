@@ -11,6 +11,7 @@ use serde_json::{Value, json};
 use super::check::{CheckedBackup, check_unless_intact};
 use super::copy::{CopySummary, Progress, copy};
 use super::key_table::fetch;
+use super::lineage::supersedes;
 use super::manifest::{Manifest, StoredManifest, name_prefix};
 use super::manifest_mac::{ManifestMac, UNSEALED};
 use super::marker;
@@ -109,6 +110,10 @@ pub(crate) enum Command {
         /// Delete all backups of this cluster, by its id or the eight characters with which their names begin.
         #[arg(long, value_name = "ID", conflicts_with = "at")]
         cluster: Option<String>,
+        /// Delete even the last intact backup of a cluster that no restored cluster continues. That cluster can then
+        /// never be restored.
+        #[arg(long)]
+        abandon_cluster: bool,
     },
 }
 
@@ -133,7 +138,7 @@ pub(crate) async fn run(connection: &Connection, output: Output, command: Comman
             let node = NodeSource::open(connection, output, here, write).await?.with_recordings(recordings);
             create(&node, &target, without_archived).await
         }
-        Command::Delete { from, keys, at, cluster } => {
+        Command::Delete { from, keys, at, cluster, abandon_cluster } => {
             let protection = match keys.protection()? {
                 Protection::Unspecified => Protection::Plaintext,
                 protection => protection,
@@ -143,7 +148,7 @@ pub(crate) async fn run(connection: &Connection, output: Output, command: Comman
             let prefix = cluster.as_deref().map(name_prefix);
             names.retain(|name| at.as_ref() == Some(name) || prefix == Some(name_prefix(name)));
             ensure!(!names.is_empty(), "{from} has no such backup: see `ctl backup list` (NOT_FOUND)");
-            delete(&Printer::new(output), &Target::create(&from, &protection).await?, &names)
+            delete(&Printer::new(output), &Target::create(&from, &protection).await?, &names, abandon_cluster)
         }
         Command::Keys { to, recovery, write } => keys(connection, output, &to, &recovery, write).await,
         Command::List { from, keys } => {
@@ -210,16 +215,29 @@ async fn keys(
     session.printer.done(&sentence, &record)
 }
 
-fn delete(printer: &Printer, target: &Target, names: &[String]) -> anyhow::Result<()> {
+/// Deletes the backups `names`, which are all of one cluster.
+fn delete(printer: &Printer, target: &Target, names: &[String], abandon_cluster: bool) -> anyhow::Result<()> {
     let (backups, mut intact) = (target.manifests()?.0, BTreeSet::new());
-    let mut others =
-        backups.iter().rev().map(|found| &found.manifest).filter(|other| !names.contains(&other.name()));
+    let (deleted, kept): (Vec<&Manifest>, Vec<&Manifest>) =
+        backups.iter().rev().map(|found| &found.manifest).partition(|one| names.contains(&one.name()));
+    let cluster = names.first().map(|name| name_prefix(name));
+    let mut others = kept.into_iter().filter(|other| {
+        abandon_cluster
+            || cluster == Some(name_prefix(&other.cluster_id))
+            || deleted.first().is_some_and(|newest| supersedes(target, other, newest))
+    });
     let has_another = others.any(|other| {
         if std::io::stderr().is_terminal() {
             eprintln!("verifying backup {}, which stays …", other.name());
         }
         check_unless_intact(target, other, &mut intact).is_ok()
     });
+    ensure!(
+        has_another || abandon_cluster,
+        "no intact backup of this cluster, or of one restored from it, would remain in {}: take one first, or pass \
+         --abandon-cluster if the cluster is no longer needed (LAST_BACKUP)",
+        target.location()
+    );
     ensure!(
         has_another,
         "no intact backup would remain in {}: take one first (LAST_BACKUP)",

@@ -28,6 +28,16 @@ use only1mcp_proofs::{hex, unhex};
 const FORMAT: &str = "only1mcp-key-table-1";
 /// The format name in older tables, which the file of a cluster's signers has as well.
 const FORMAT_OLD: &str = "only1mcp-keys-1";
+/// What the names of later formats begin with.
+const FORMAT_PREFIX: &str = "only1mcp-key-table-";
+/// How many replaced clusters a table remembers. Each restore adds one.
+const PREDECESSORS_MAX: usize = 64;
+
+/// The part that all formats share.
+#[derive(Deserialize)]
+struct Header {
+    format: String,
+}
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct KeyTable {
@@ -51,6 +61,10 @@ pub struct KeyTable {
     /// The epoch and log index at which the table was read. Absent in older tables.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     position: Option<(u64, u64)>,
+    /// The clusters whose tables this one has replaced, the latest first. Epochs do not order clusters, because a
+    /// restore counts on from the epoch of its backup.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    predecessors: Vec<String>,
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -74,14 +88,25 @@ fn bytes(text: &str) -> anyhow::Result<Vec<u8>> {
     unhex(text).context("the key table holds text that is not hexadecimal")
 }
 
+/// Tells a table that a newer version wrote from a damaged one.
+fn refuse_newer_format(bytes: &[u8], path: &Path) -> anyhow::Result<()> {
+    let header =
+        only1mcp_text::decode(bytes).ok().and_then(|text| serde_json::from_str::<Header>(&text).ok());
+    let Some(Header { format }) = header else { return Ok(()) };
+    ensure!(
+        format == FORMAT || !format.starts_with(FORMAT_PREFIX),
+        "{} is of format {format}; this version reads {FORMAT}: use the version that wrote it (KEY_TABLE_FORMAT_UNKNOWN)",
+        path.display()
+    );
+    Ok(())
+}
+
 impl KeyTable {
     /// Reads a key table from a file or `s3://BUCKET/KEY`. Errors: it is not a key table, or has another version.
     pub fn read(path: &Path) -> anyhow::Result<Self> {
         let bytes = KeyTableFile::open(path)?.read()?;
-        Self::decode(
-            &bytes.with_context(|| format!("cannot read {}: it does not exist", path.display()))?,
-            path,
-        )
+        let bytes = bytes.with_context(|| format!("cannot read {}: it does not exist", path.display()))?;
+        Self::decode(&bytes, path).or_else(|error| refuse_newer_format(&bytes, path).and(Err(error)))
     }
 
     fn decode(bytes: &[u8], path: &Path) -> anyhow::Result<Self> {
@@ -178,6 +203,7 @@ impl KeyTable {
                 inherited_purges: BTreeSet::new(),
                 lineage: hex(&page.lineage),
                 position: (page.epoch > 0).then_some((page.epoch, page.log_index)),
+                predecessors: Vec::new(),
             });
             if so_far.generation != page.generation || so_far.check != hex(&page.check) {
                 bail!("another generation began while the table was read: try again");
@@ -207,12 +233,11 @@ impl KeyTable {
     }
 
     /// Replaces the table in a file or at `s3://BUCKET/KEY`, and reads it back. The replaced table's purges are kept.
-    /// Errors: the table there is newer, or another cluster still needs it. It is then unchanged.
+    /// Errors: the table there is newer or of a newer format, or another cluster still needs it. It is then unchanged.
     pub fn save(&self, to: &Path) -> anyhow::Result<()> {
         let file = KeyTableFile::open(to)?;
         let mut merged = self.clone();
-        // A damaged table is of no use to any cluster.
-        if let Some(old) = file.read()?.and_then(|bytes| Self::decode(&bytes, to).ok()) {
+        if let Some(old) = Self::read_unless_damaged(&file, to)? {
             ensure!(
                 self.cluster_id == old.cluster_id || self.succeeds(&old),
                 "{} is the key table of another cluster, {:.8}: restore with --key-table, move that table away, or \
@@ -225,6 +250,9 @@ impl KeyTable {
                 "{} is newer than this node's key table: try again (KEY_TABLE_NEWER)",
                 to.display()
             );
+            let replaced = (old.cluster_id != self.cluster_id).then_some(old.cluster_id);
+            merged.predecessors =
+                replaced.into_iter().chain(old.predecessors).take(PREDECESSORS_MAX).collect();
             let purges = old.purged_tenants.into_iter().chain(old.inherited_purges);
             merged.inherited_purges.extend(purges.filter(|(tenant, at_ms)| !self.has_purge(tenant, *at_ms)));
         }
@@ -234,7 +262,13 @@ impl KeyTable {
         Ok(())
     }
 
-    /// Whether this table's cluster was restored from that of `old`, and has taken over all its keys and erasures.
+    /// A damaged table counts as absent, because it is of no use to any cluster.
+    fn read_unless_damaged(file: &KeyTableFile<'_>, path: &Path) -> anyhow::Result<Option<Self>> {
+        let Some(bytes) = file.read()? else { return Ok(None) };
+        Self::decode(&bytes, path).map(Some).or_else(|_| refuse_newer_format(&bytes, path).map(|()| None))
+    }
+
+    /// Whether this table's cluster is related to that of `old`, was not replaced by it, and has all its keys and erasures.
     fn succeeds(&self, old: &Self) -> bool {
         let ids: BTreeSet<&String> = self.keys.iter().map(|key| &key.id).collect();
         let erased: BTreeSet<(&String, &String)> =
@@ -243,10 +277,11 @@ impl KeyTable {
             erased.contains(&(tenant, principal)) || self.purged_tenants.contains_key(tenant)
         };
         let is_related = match self.position.zip(old.position) {
-            Some(((epoch, _), (old_epoch, _))) => self.lineage == old.lineage && epoch >= old_epoch,
+            Some(_) => self.lineage == old.lineage,
             None => self.check == old.check || old.keys.iter().any(|key| ids.contains(&key.id)),
         };
         is_related
+            && !old.predecessors.contains(&self.cluster_id)
             && self.generation >= old.generation
             && old.keys.iter().all(|key| ids.contains(&key.id) || is_erased(&key.tenant, &key.principal))
             && old.erased.iter().all(|one| is_erased(&one.tenant, &one.principal))
@@ -306,6 +341,7 @@ mod tests {
             inherited_purges: BTreeSet::new(),
             lineage: String::new(),
             position: None,
+            predecessors: Vec::new(),
         }
     }
 
@@ -320,7 +356,11 @@ mod tests {
             ("restored", restored.clone(), None),
             ("restored without keys", KeyTable { keys: Vec::new(), ..restored.clone() }, other),
             ("restored without erasures", KeyTable { erased: Vec::new(), ..restored.clone() }, other),
-            ("predecessor", KeyTable { position: Some((1, 99)), ..restored.clone() }, other),
+            (
+                "restored from an earlier epoch",
+                KeyTable { position: Some((1, 99)), ..restored.clone() },
+                None,
+            ),
             ("unrelated", KeyTable { lineage: "02".to_owned(), ..restored.clone() }, other),
         ] {
             let directory = tempfile::tempdir().unwrap();
@@ -331,6 +371,39 @@ mod tests {
             let expected = if code.is_some() { &old } else { &new };
             assert_eq!(KeyTable::read(&path).unwrap().position, expected.position, "{what}");
             assert_eq!(std::fs::read_dir(directory.path()).unwrap().count(), 1, "{what}");
+        }
+    }
+
+    #[test]
+    fn replaced_cluster_cannot_take_the_table_back() {
+        let directory = tempfile::tempdir().unwrap();
+        let path = directory.path().join("table");
+        let of = |cluster: usize| KeyTable {
+            cluster_id: cluster.to_string(),
+            position: Some((2, 1)),
+            ..table(FORMAT)
+        };
+        for cluster in (0..=PREDECESSORS_MAX).chain([PREDECESSORS_MAX]) {
+            of(cluster).save(&path).unwrap();
+        }
+        assert!(of(0).save(&path).unwrap_err().to_string().contains("KEY_TABLE_OF_OTHER_CLUSTER"));
+        of(PREDECESSORS_MAX + 1).save(&path).unwrap();
+        assert_eq!(KeyTable::read(&path).unwrap().predecessors.len(), PREDECESSORS_MAX);
+    }
+
+    #[test]
+    fn damaged_table_is_replaced_but_not_one_of_a_newer_format() {
+        let directory = tempfile::tempdir().unwrap();
+        let path = directory.path().join("table");
+        let newer = r#"{"format":"only1mcp-key-table-2","keys":{}}"#;
+        std::fs::write(&path, newer).unwrap();
+        for error in [table(FORMAT).save(&path).unwrap_err(), KeyTable::read(&path).unwrap_err()] {
+            assert!(error.to_string().contains("KEY_TABLE_FORMAT_UNKNOWN"), "{error}");
+        }
+        assert_eq!(std::fs::read_to_string(&path).unwrap(), newer);
+        for damaged in ["", r#"{"format":"only1mcp-key-table-1"}"#] {
+            std::fs::write(&path, damaged).unwrap();
+            table(FORMAT).save(&path).unwrap();
         }
     }
 

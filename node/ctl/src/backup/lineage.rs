@@ -17,6 +17,14 @@ pub fn lineage_of(target: &Target, manifest: &Manifest) -> anyhow::Result<String
     Ok(state.cluster.as_ref().context("the image holds no cluster")?.lineage().to_string())
 }
 
+/// Whether `later` is a backup of a cluster that has taken the place of that of `earlier`.
+pub(super) fn supersedes(target: &Target, later: &Manifest, earlier: &Manifest) -> bool {
+    let lineage = |manifest: &Manifest| lineage_of(target, manifest).ok();
+    later.epoch > earlier.epoch
+        && later.created_at_ms >= earlier.created_at_ms
+        && lineage(later).is_some_and(|own| Some(own) == lineage(earlier))
+}
+
 /// Checks that the location is empty, or has a backup of the same lineage as `new`.
 pub(super) fn ensure_related(target: &Target, new: &Manifest) -> anyhow::Result<()> {
     let (names, own) = (target.names()?, name_prefix(&new.cluster_id));

@@ -28,12 +28,14 @@ pub struct Pruner {
     markers_seen: BTreeMap<String, Instant>,
     /// Selects the manifest that is read again.
     turn: usize,
+    /// The manifests that the last run could not read.
+    unreadable: BTreeSet<String>,
 }
 
 impl Pruner {
     pub fn new(cluster_id: Digest) -> Self {
-        let (times_ms, needed_by, markers_seen) = Default::default();
-        Self { cluster_id: cluster_id.to_string(), times_ms, needed_by, markers_seen, turn: 0 }
+        let (times_ms, needed_by, markers_seen, unreadable) = Default::default();
+        Self { cluster_id: cluster_id.to_string(), times_ms, needed_by, markers_seen, turn: 0, unreadable }
     }
 
     /// Cancels the earlier runs of this cluster's schedule, and all work that was abandoned.
@@ -72,7 +74,8 @@ impl Pruner {
         Ok(expired.len())
     }
 
-    /// Returns unreadable manifests. It tries those that [`Self::delete_expired`] could not read, and one other in turn.
+    /// Returns unreadable manifests. It tries those that it or [`Self::delete_expired`] could not read, and one other
+    /// in turn.
     pub fn unreadable(&mut self, target: &Target) -> anyhow::Result<Vec<UnreadableManifest>> {
         let (names, own) = (target.names()?, name_prefix(&self.cluster_id));
         let again = self.turn.checked_rem(names.len());
@@ -80,12 +83,13 @@ impl Pruner {
         let mut unreadable = Vec::new();
         for (position, name) in names.into_iter().enumerate() {
             let is_unread = name.starts_with(&own) && !self.times_ms.contains_key(&name);
-            if (is_unread || again == Some(position))
+            if (is_unread || self.unreadable.contains(&name) || again == Some(position))
                 && let Err(error) = target.manifest(&name)
             {
                 unreadable.push((name, format!("{error:#}")));
             }
         }
+        self.unreadable = unreadable.iter().map(|(name, _)| name.clone()).collect();
         Ok(unreadable)
     }
 

@@ -117,7 +117,9 @@ impl Runner {
     fn prune(&mut self, target: &Target, status: &BackupStatus, has_new_backup: bool) -> anyhow::Result<()> {
         let expiry = expiry(&self.config, &self.node.handle.state(), status);
         let backups = self.pruner.delete_expired(target, &expiry)?;
-        for (backup, error) in self.pruner.unreadable(target)? {
+        let unreadable = self.pruner.unreadable(target)?;
+        self.node.last.set_unreadable(unreadable.len());
+        for (backup, error) in unreadable {
             tracing::warn!(code = "BACKUP_UNREADABLE", backup, error, "a backup's manifest cannot be read");
         }
         // The next attempt continues with the files of a failed one.

@@ -90,20 +90,18 @@ pub async fn keys(config: &NodeConfig, directory: &DirectoryState) -> anyhow::Re
     let owner = keys::owner(config);
     let context =
         KeyContext { cluster: owner.cluster, node: owner.node, ring: [0; 16], id: 0, purpose: Purpose::Data };
-    let asked =
-        async {
-            match &ring {
-            Some(ring) => ring.open_available(source.provider.as_ref()).await.map(|opened| {
-match ring.locked_generations(&opened.generations).is_empty() {
-true => "they open the data directory",
-false => "they open the data directory; personal data needs another member or the key table",
-}}),
-            None => {
-                let made = source.provider.generate(&context).await;
-                made.map(|_| "the key source gives keys for a new data directory").map_err(RingError::from)
-            }
-        }
+    let asked = async {
+        let Some(ring) = &ring else {
+            source.provider.generate(&context).await?;
+            return Ok::<_, RingError>("the key source gives keys for a new data directory");
         };
+        let opened = ring.open_available(source.provider.as_ref()).await?;
+        Ok(if ring.locked_generations(&opened.generations).is_empty() {
+            "they open the data directory"
+        } else {
+            "they open the data directory; personal data needs another member or the key table"
+        })
+    };
     let result = timeout(KEYS_TIMEOUT, asked).await.context("the key service does not answer")??;
     Ok(result.to_owned())
 }

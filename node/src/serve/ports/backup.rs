@@ -24,18 +24,28 @@ use crate::host::HostClock;
 pub struct LastBackup {
     file: PathBuf,
     at_ms: AtomicU64,
+    /// How many manifests this node's last scheduled run could not read. Not persisted.
+    unreadable: AtomicU64,
 }
 
 impl LastBackup {
     pub fn read(data_dir: &Path) -> Arc<Self> {
         let file = data_dir.join("last-backup");
         let at_ms = only1mcp_text::read(&file).ok().and_then(|text| text.trim().parse().ok());
-        Arc::new(Self { file, at_ms: AtomicU64::new(at_ms.unwrap_or(0)) })
+        Arc::new(Self { file, at_ms: AtomicU64::new(at_ms.unwrap_or(0)), unreadable: AtomicU64::new(0) })
     }
 
     /// Units: milliseconds since the Unix epoch; 0 for never.
     pub fn at_ms(&self) -> u64 {
         self.at_ms.load(Ordering::Relaxed)
+    }
+
+    pub fn unreadable(&self) -> u64 {
+        self.unreadable.load(Ordering::Relaxed)
+    }
+
+    pub fn set_unreadable(&self, manifests: usize) {
+        self.unreadable.store(u64::try_from(manifests).unwrap_or(u64::MAX), Ordering::Relaxed);
     }
 
     async fn note(&self) {

@@ -24,7 +24,10 @@ async fn first_copy_opens_data_after_renewals_but_no_generation() {
     assert_eq!(ring.locked_generations(&opened.generations), [1].into());
     assert!(ring.is_key_of(1, &generation));
     assert!(!ring.is_key_of(2, &generation) && !ring.is_key_of(1, &keys.names));
+    let renewed = format!("{}.1", copy.current());
+    assert!(KeyFile::remove_key(&path, &renewed).is_err(), "the file could still derive it");
     assert_eq!(KeyFile::remove_key(&path, &copy.current()).unwrap().source_of(&copy.current()), None);
+    assert_eq!(KeyFile::remove_key(&path, &renewed).unwrap().source_of(&renewed), None);
 
     ring.rewrap(&directory, &keys, &KeyFile::add_key(&path).unwrap(), None, 3).await.unwrap();
     assert!(ring.open_available(&copy).await.is_err(), "an added key is independent");

@@ -1,4 +1,4 @@
-//! Metrics of backups. Those of the schedule come from the replicated state, so every node reports them.
+//! Metrics of backups. Most of the schedule's come from the replicated state, so every node reports them.
 
 use std::fmt;
 
@@ -29,6 +29,10 @@ pub(super) fn write(sources: &Sources, writer: &mut Writer<'_>) -> fmt::Result {
     )?;
     let help = "Failed runs of the backup schedule since the last successful one";
     writer.gauge("backup_failures", help, None, f64::from(schedule.failures))?;
+    // The count of a former holder of the job is outdated.
+    let unreadable = if schedule.node == sources.handle.node().0 { sources.backup.unreadable() } else { 0 };
+    let help = "Backups whose manifest the schedule cannot read";
+    writer.gauge("backup_unreadable", help, None, to_f64(unreadable))?;
     let help = "Age of the newest verified backup whose key table was saved; absent if unknown";
     writer.family("backup_recovery_point_age", help, unit, MetricType::Gauge, |encoder| {
         schedule.age_ms.map_or(Ok(()), |ms| ConstGauge::new(seconds(ms)).encode(encoder))
