@@ -33,6 +33,8 @@ pub(crate) fn write(
         summary.first_expiry_ms = summary.first_expiry_ms.min(recording.expires_at_ms);
         *summary.bytes_by_tenant.entry(recording.tenant.clone()).or_default() += size_bytes(recording);
     }
+    let known = recordings.iter().map(|recording| recording.audit_index).filter(|index| *index > 0);
+    summary.first_audit_index = known.min().unwrap_or(0);
     let encoded = summary.encode_to_vec();
     let length = u32::try_from(encoded.len()).unwrap_or(u32::MAX).to_be_bytes();
     let (head, body) = ([length.as_slice(), encoded.as_slice()].concat(), StoredRecordings { recordings });
@@ -99,6 +101,7 @@ mod tests {
             expires_at_ms: 6,
             content: Some(Default::default()),
             part: "r".into(),
+            ..Default::default()
         };
         let summary = write(&files, name, vec![recording.clone()]).unwrap();
         let head = b"\0\0\0\x0d\x08\x05\x10\x05\x18\x06\x22\x05\x0a\x01t\x10\x15";

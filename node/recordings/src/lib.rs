@@ -9,6 +9,7 @@
 //! `replicate.rs` copies them.
 
 mod catalog;
+mod expiry;
 mod export;
 mod file;
 mod gaps;

@@ -20,9 +20,9 @@ use only1mcp_proto::peer::{self, RecordingCursor, RecordingName};
 use only1mcp_storage::StorageError;
 use tokio::time::{Duration, Instant, sleep};
 
+use crate::expiry::is_kept;
 use crate::name::FileName;
 use crate::recorder::Recorder;
-use crate::store::is_kept;
 
 const COPY_INTERVAL: Duration = Duration::from_secs(1);
 /// The interval while no tenant has a recording rule, and nothing is left to copy.

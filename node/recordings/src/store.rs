@@ -4,18 +4,14 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 
 use only1mcp_domain::State;
-use only1mcp_domain::ids::{PrincipalId, TenantId};
-use only1mcp_domain::time::TimestampMs;
-use only1mcp_proto::model::{RecordingFileSummary, StoredRecording};
+use only1mcp_proto::model::StoredRecording;
 use only1mcp_proto::peer::RecordingName;
 use only1mcp_storage::{SegmentCopy, Segments, StorageError};
 
 use crate::catalog::{Catalog, StoreUsage};
+use crate::expiry::{is_due, is_kept};
 use crate::file;
 use crate::name::FileName;
-
-/// How far after log time a recording must be dated to count as misdated: a day. A node's state may lag.
-const MISDATED_MS_MIN: u64 = 86_400_000;
 
 pub(crate) struct Store {
     files: Arc<dyn Segments>,
@@ -78,12 +74,8 @@ impl Store {
     /// Errors: the last failure. The other files are still processed.
     pub(crate) fn expire(&self, state: impl Fn() -> Arc<State>) -> Result<(), StorageError> {
         let current = state();
-        let is_due = |file: &RecordingFileSummary| {
-            let may_be_misdated = file.to_ms.saturating_sub(current.log_time.0) > MISDATED_MS_MIN;
-            file.first_expiry_ms <= current.horizon().0 || may_be_misdated
-        };
         let mut outcome = Ok(());
-        for name in self.inspect(|catalog| catalog.select(is_due))? {
+        for name in self.inspect(|catalog| catalog.select(|file| is_due(&current, file)))? {
             outcome = self.with_catalog(|catalog| self.expire_file(catalog, name, &state())).and(outcome);
         }
         outcome
@@ -189,26 +181,5 @@ impl Store {
             name = parent;
         }
         Ok(())
-    }
-}
-
-/// Whether a recording has not expired, or its caller is under a legal hold.
-pub(crate) fn is_kept(state: &State, recording: &StoredRecording) -> bool {
-    let caller =
-        TenantId::new(&recording.caller_tenant).ok().zip(PrincipalId::new(&recording.principal).ok());
-    caller.is_some_and(|caller| state.stores_recording(&caller, expiry(state, recording)))
-}
-
-/// The retention of a recording that a wrong clock dated ahead counts from the latest rewind. Files have no audit index,
-/// so it is recognized by its date: still in the future, and nearer to where a rewind began than to log time.
-fn expiry(state: &State, recording: &StoredRecording) -> TimestampMs {
-    let (at, expires_at) = (TimestampMs(recording.admitted_at_ms), TimestampMs(recording.expires_at_ms));
-    let (rewinds, ahead_ms) = (&state.clock.rewinds.0, at.since_ms(state.log_time));
-    let is_misdated = ahead_ms > MISDATED_MS_MIN
-        && at < expires_at
-        && rewinds.iter().any(|rewind| at <= rewind.from && rewind.from.since_ms(at) < ahead_ms);
-    match rewinds.last() {
-        Some(rewind) if is_misdated => rewind.to.plus_ms(expires_at.since_ms(at)),
-        _ => expires_at,
     }
 }

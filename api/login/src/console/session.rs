@@ -6,6 +6,7 @@
 
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+use only1mcp_domain::State;
 use only1mcp_domain::ids::{ApiKeyId, PrincipalId, TenantId};
 use only1mcp_domain::limits;
 use only1mcp_domain::model::Provider;
@@ -59,8 +60,22 @@ pub struct ConsoleSession {
     principal: String,
     credential: Credential,
     started_at: u64,
+    /// The event of the latest rewind of log time before it began, or 0. Nodes before 0.28 do not set it.
+    #[serde(default)]
+    last_rewind: Option<u64>,
     #[serde(skip)]
     active_at: u64,
+}
+
+impl ConsoleSession {
+    /// Such a session has ended, because its times may lie beyond every timeout and logout. INVARIANT: P4
+    fn predates_rewind(&self, state: &State, now: TimestampMs) -> bool {
+        let rewinds = &state.clock.rewinds;
+        match self.last_rewind {
+            Some(index) => index < rewinds.last_index().0,
+            None => !rewinds.is_empty() && self.active_at > now.plus_ms(limits::CLOCK_AGREEMENT_MS).0,
+        }
+    }
 }
 
 /// What a valid session gives to one request.
@@ -96,13 +111,15 @@ impl ConsoleLogins {
         credential: Credential,
         is_secure: bool,
     ) -> Result<String, SessionError> {
+        let (state, now) = self.issuer.port.state();
         let session = ConsoleSession {
             csrf_token: URL_SAFE_NO_PAD.encode(random::<16>().ok_or(SessionError::Unavailable)?),
             tenant: tenant.to_owned(),
             is_secure,
             principal: principal.to_owned(),
             credential,
-            started_at: self.issuer.port.state().1.0,
+            started_at: now.0,
+            last_rewind: Some(state.clock.rewinds.last_index().0),
             active_at: 0,
         };
         self.cipher()?.seal(Purpose::ConsoleSession, &session).ok_or(SessionError::Unavailable)
@@ -156,7 +173,10 @@ impl ConsoleLogins {
 
     /// Returns the idle timeout and the end of the session by the current policy; `None` if it was ended.
     fn timeouts(&self, session: &ConsoleSession) -> Option<(Option<u64>, u64)> {
-        let state = self.issuer.port.state().0;
+        let (state, now) = self.issuer.port.state();
+        if session.predates_rewind(&state, now) {
+            return None;
+        }
         let (tenant, principal) =
             (TenantId::new(&session.tenant).ok()?, PrincipalId::new(&session.principal).ok()?);
         let provider = match &session.credential {
@@ -211,5 +231,26 @@ impl ConsoleLogins {
         };
         let Some((key, _)) = site.login(key) else { return Ok(()) };
         self.issuer.store.end(key, &browser.request()).await.map_err(|_| SessionError::Unavailable)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use only1mcp_domain::ids::AuditIndex;
+    use only1mcp_domain::model::{ClockRewind, Rewinds};
+
+    use super::*;
+
+    #[test]
+    fn session_of_an_older_node_lasts_unless_it_is_dated_ahead() {
+        let stored = r#"{"csrf_token":"c","tenant":"t","is_secure":true,"principal":"p",
+            "credential":{"ApiKey":"k"},"started_at":90000}"#;
+        let session = ConsoleSession { active_at: 90_000, ..serde_json::from_str(stored).unwrap() };
+        let rewind = ClockRewind { index: AuditIndex(9), from: TimestampMs(99_000), to: TimestampMs(1) };
+        let mut state = State::default();
+        assert!(!session.predates_rewind(&state, rewind.to));
+        state.clock.rewinds = Rewinds([rewind].into());
+        assert!(session.predates_rewind(&state, rewind.to));
+        assert!(!session.predates_rewind(&state, TimestampMs(90_000)));
     }
 }

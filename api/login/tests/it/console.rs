@@ -167,3 +167,18 @@ async fn session_of_an_api_key_ends_when_its_principal_is_disabled() {
     assert_eq!(old.request(&world, true).await, Err(SessionError::Ended));
     assert!(start().request(&world, true).await.is_ok() && other.request(&world, true).await.is_ok());
 }
+
+#[tokio::test]
+async fn session_of_an_api_key_ends_when_log_time_is_set_back() {
+    let world = World::new();
+    world.pass_ms(10 * MINUTE_MS);
+    let mut misdated = Cookies::of_operator(&world);
+    assert!(misdated.request(&world, true).await.is_ok());
+    world.cluster.rewind_ms(10 * MINUTE_MS);
+    let mut new = Cookies::of_operator(&world);
+    for ms in [0, 10 * MINUTE_MS] {
+        world.pass_ms(ms);
+        assert_eq!(misdated.request(&world, true).await, Err(SessionError::Ended));
+        assert!(new.request(&world, true).await.is_ok());
+    }
+}

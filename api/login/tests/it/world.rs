@@ -52,6 +52,12 @@ impl Cluster {
         self.command(records::operator(), Command::Change(Changes { source: None, take_over: false, list }));
     }
 
+    /// Sets the clock back after a jump, and log time with it.
+    pub fn rewind_ms(&self, ms: u64) {
+        *self.now_ms.lock().unwrap() -= ms;
+        self.command(records::node(1), Command::AdjustClock(only1mcp_domain::model::ClockAdjustment::Return));
+    }
+
     pub fn command(&self, actor: only1mcp_domain::command::Actor, command: Command) {
         let entry = Entry {
             actor,

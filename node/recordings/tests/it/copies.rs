@@ -158,3 +158,27 @@ async fn retention_of_a_misdated_recording_counts_from_the_rewind() {
         one.kill();
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn small_jump_does_not_prolong_retention() {
+    let hour = |number: u64| TimestampMs(number * 3_600_000);
+    let world = World::new();
+    let one = world.start(1);
+    let rewind = ClockRewind { index: AuditIndex(9), from: hour(6), to: hour(1) };
+    // Equal dates: before the rewind, by a call that ran during it, and when that time has really come.
+    for (number, index, now) in [(1, 8, 6), (2, 9, 1), (3, 10, 6)] {
+        world.change(|state| {
+            (state.chain.index, state.log_time) = (AuditIndex(index), hour(now));
+            state.clock.rewinds = Rewinds([rewind].into()).until(AuditIndex(index));
+        });
+        let mut call = admission(number, ("acme", "ann"), hour(30).0);
+        call.observed_at = hour(6);
+        one.recorder.record(&call, CallPart::Arguments, "x", false);
+        one.recorder.close().await;
+    }
+    for (now, files) in [(24, 3), (25, 1), (29, 1), (30, 0)] {
+        world.change(|state| state.log_time = hour(now));
+        sleep(Duration::from_mins(61)).await;
+        assert_eq!(one.files().len(), files, "at hour {now}");
+    }
+}

@@ -40,7 +40,7 @@ use crate::spender::read_costs;
 use crate::world::{PlainConnector, START_MS, World, name, soon};
 
 /// Fixtures are numbered from 1. If retention had dropped payloads, the fourth line of `state.txt` is their number.
-const NEWEST_VERSION: u32 = 24;
+const NEWEST_VERSION: u32 = 25;
 
 fn directory_of(version: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/fixtures").join(version)
@@ -631,6 +631,7 @@ async fn write() {
     assert!(dropped > 0);
     // Must be the level that is released, because a fixture never changes afterwards.
     world.set(1, |settings| settings.feature_level = limits::FEATURE_LEVEL_MAX).await;
+    crate::fixture_redating::add(&mut world).await;
     crate::fixture_compliance::add_history(&mut world).await;
     add_spending(&mut world).await;
     crate::fixture_upstreams::add(&mut world).await;

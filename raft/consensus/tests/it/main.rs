@@ -29,6 +29,7 @@ mod fixture_interop;
 mod fixture_listed;
 mod fixture_policy;
 mod fixture_protection;
+mod fixture_redating;
 mod fixture_sinks;
 mod fixture_succession;
 mod fixture_upstreams;

@@ -4,6 +4,7 @@
 //! Dates that people have chosen stay. So do accounts of periods that now lie ahead, because running calls hold on them.
 
 use crate::apply::change::Change;
+use crate::apply::clock_redating;
 use crate::apply::past;
 use crate::apply::records::Kind;
 use crate::limits;
@@ -19,17 +20,18 @@ const DAY_MS: u64 = 24 * 3_600_000;
 
 impl ClockRewind {
     /// Corrects the time of something that has happened.
-    fn cap(self, at_ms: &mut u64) {
+    pub(super) fn cap(self, at_ms: &mut u64) {
         *at_ms = self.to.0.min(*at_ms);
     }
 
     /// Corrects a deadline that was computed from the wrong time.
-    fn shift(self, at_ms: &mut u64) {
+    pub(super) fn shift(self, at_ms: &mut u64) {
         *at_ms = self.to.0.min(*at_ms).saturating_add(at_ms.saturating_sub(self.from.0));
     }
 }
 
 pub(super) fn redate(change: &mut Change<'_>, rewind: ClockRewind) {
+    clock_redating::redate(change, rewind);
     credentials(change, rewind);
     access(change, rewind);
     people(change, rewind);
@@ -44,7 +46,7 @@ pub(super) fn redate(change: &mut Change<'_>, rewind: ClockRewind) {
 }
 
 /// Stores the records of a kind that `correct` changes.
-fn update<T: Kind>(change: &mut Change<'_>, correct: impl Fn(&mut T)) {
+pub(super) fn update<T: Kind>(change: &mut Change<'_>, correct: impl Fn(&mut T)) {
     let corrected = |old: &T| {
         let mut new = old.clone();
         correct(&mut new);

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use crate::apply::audit::Report;
 use crate::apply::change::Change;
+use crate::apply::clock_redating;
 use crate::apply::kinds::price::free_calls;
 use crate::apply::people::leftovers;
 use crate::apply::validate::{at_most, ensure, filled, invalid, revision, text};
@@ -134,6 +135,7 @@ pub(super) fn set_settings(
     let settings = Versioned { revision: change.log_index, value: settings.clone() };
     change.put_cluster(Cluster { settings, ..cluster });
     change.effect(Effect::SettingsChanged);
+    clock_redating::catch_up(change, level_before);
     leftovers::end_all(change, level_before, report)
 }
 

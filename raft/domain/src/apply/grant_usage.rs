@@ -177,6 +177,18 @@ pub(super) fn put(change: &mut Change<'_>, (tenant, grant): GrantKey, activity: 
     write(change, GrantActivityRow::Grant { tenant, grant, activity });
 }
 
+/// Dates all use no later than `latest`, to which log time has been set back.
+pub(super) fn redate(change: &mut Change<'_>, latest: TimestampMs) {
+    if change.state.grant_activity.since > Some(latest) {
+        write(change, GrantActivityRow::Since(latest));
+    }
+    for (key, activity) in change.state.grant_activity.grants.clone() {
+        if activity.last_used_at > Some(latest) {
+            put(change, key, GrantActivity { last_used_at: Some(latest), ..activity });
+        }
+    }
+}
+
 fn write(change: &mut Change<'_>, row: GrantActivityRow) {
     change.write(RowValue::GrantActivity(row.clone()));
     change.state.grant_activity.set(row);

@@ -11,6 +11,7 @@ mod call_conditions;
 mod change;
 mod clock;
 mod clock_adjustment;
+mod clock_redating;
 mod clock_rewind;
 mod cluster;
 mod cost;

@@ -12,7 +12,7 @@ use crate::approvals::*;
 use crate::login_policy::pass_ms;
 use crate::logins::{at_level, put, roles};
 
-fn offer() -> AccessOffer {
+pub fn offer() -> AccessOffer {
     AccessOffer {
         tenant: tenant_id("acme"),
         id: id("more"),

@@ -23,7 +23,7 @@ pub fn confirm(world: &mut World) {
 }
 
 /// Sets a node's clock and lets it ask for a return. Returns whether log time went back.
-fn returns(world: &mut World, id: u64, at_ms: u64) -> bool {
+pub fn returns(world: &mut World, id: u64, at_ms: u64) -> bool {
     let before = world.state.log_time;
     world.now_ms = at_ms;
     world.submit(&node(id), Command::AdjustClock(ClockAdjustment::Return)).outcome.unwrap();

@@ -377,6 +377,20 @@ fn upgrade_ends_what_earlier_levels_kept() {
 }
 
 #[test]
+fn tokens_log_in_again_after_log_time_has_returned() {
+    let mut world = at_level(FEATURE_LEVEL_RECOVERY);
+    world.must(put(tokens()));
+    log_in_by_token(&mut world, "engineering", true);
+    crate::login_policy::pass_ms(&mut world, 2 * LOGIN_MS_DEFAULT);
+    crate::clock_redating::assert_corrected(&world, |world| {
+        assert!(!is_good(world, "k1"));
+        let mut new = login("l1", "eve", "k1", &["engineering"], false);
+        new.key.login.as_mut().unwrap().roles = vec![role_id("developer")];
+        log_in(world, new).is_ok() && is_good(world, "k1")
+    });
+}
+
+#[test]
 fn sessions_without_a_record_stay_ended() {
     let (acme, mut world) = (tenant_id("acme"), at_level(FEATURE_LEVEL_AUTHORITY));
     world.must(put(tokens()));

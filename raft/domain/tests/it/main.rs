@@ -30,6 +30,7 @@ mod chain;
 mod changes;
 mod checkers;
 mod clock;
+mod clock_redating;
 mod conditions;
 mod control_checks;
 mod control_results;

@@ -7,7 +7,6 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use only1mcp_domain::cost::{CostPosition, CostRecord};
 use only1mcp_domain::ids::{AuditIndex, Digest, TenantId};
 use only1mcp_domain::model::Rewinds;
-use only1mcp_domain::row::RowKey;
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_storage::blob::read_blob;
 use only1mcp_storage::{FileKind, SegmentCopy, StorageError};
@@ -15,6 +14,7 @@ use tokio::task::yield_now;
 
 use super::file;
 use super::rewinds::corrected;
+use super::rows::tenant_records;
 use super::tenants::TenantsOfFiles;
 use crate::handle::Handle;
 use crate::trail::{Trail, TrailError};
@@ -112,17 +112,9 @@ impl Trail {
             let (moved, at) = catalog.costs_moved_until();
             let at = rewinds.corrected(moved, at);
             let from = from.max(CostPosition { at, index: AuditIndex(moved.0.saturating_add(1)), part: 0 });
-            let first = RowKey::cost(tenant, from.at, from.index, from.part);
-            let end = |at| RowKey::cost(tenant, at, AuditIndex(0), 0);
-            if rewinds.is_empty() {
-                return Ok((self.cost_rows(&first, &end(to), limit)?, false));
-            }
-            // A row from before a rewind can have any later key.
-            let has_such = rewinds.last_index() > moved && rewinds.0.iter().any(|rewind| rewind.to < to);
-            let until = if has_such { TimestampMs(u64::MAX) } else { to };
-            let mut rows = corrected(self.cost_rows(&first, &end(until), usize::MAX)?, &rewinds);
-            rows.retain(|row| row.audit_index > moved && CostPosition::of(row) >= from && row.log_time < to);
-            rows.truncate(limit);
+            let rows = tenant_records(tenant, (from, to), moved, &rewinds, limit, |from, to, limit| {
+                self.cost_rows(from, to, limit)
+            })?;
             return Ok((rows, false));
         };
         drop(catalog);

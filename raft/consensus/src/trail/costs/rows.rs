@@ -2,12 +2,14 @@
 
 use std::collections::BTreeMap;
 
-use only1mcp_domain::cost::CostRecord;
-use only1mcp_domain::ids::AuditIndex;
+use only1mcp_domain::cost::{CostPosition, CostRecord};
+use only1mcp_domain::ids::{AuditIndex, TenantId};
+use only1mcp_domain::model::Rewinds;
 use only1mcp_domain::row::{RowKey, RowValue, Table};
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_proto::codec;
 
+use super::rewinds::corrected;
 use crate::store::rows::{LoadError, bad_row};
 use crate::trail::Trail;
 
@@ -108,12 +110,47 @@ pub(super) fn records_between(
     Ok(out)
 }
 
+/// Returns the tenant's first `limit` records of events after `moved` whose corrected positions are in `from..to`.
+pub(super) fn tenant_records(
+    tenant: &TenantId,
+    (from, to): (CostPosition, TimestampMs),
+    moved: AuditIndex,
+    rewinds: &Rewinds,
+    limit: usize,
+    scan: impl Fn(&RowKey, &RowKey, usize) -> Result<Vec<CostRecord>, LoadError>,
+) -> Result<Vec<CostRecord>, LoadError> {
+    // A row from before a rewind counts at the rewind's time, and can have any later key.
+    let unmoved = rewinds.0.iter().filter(|rewind| rewind.index > moved);
+    let unordered_from = unmoved.map(|rewind| rewind.to).filter(|at| (from.at..to).contains(at)).min();
+    let end = RowKey::cost(tenant, unordered_from.map_or(to, |_| TimestampMs(u64::MAX)), AuditIndex(0), 0);
+    let mut next = RowKey::cost(tenant, from.at, from.index, from.part);
+    if rewinds.is_empty() {
+        return scan(&next, &end, limit);
+    }
+    let (mut out, page) = (Vec::<CostRecord>::new(), limit.max(PAGE_MIN));
+    loop {
+        let rows = scan(&next, &end, page)?;
+        let Some(newest) = rows.last() else { return Ok(out) };
+        next = key_after(key_of(newest));
+        let is_last = rows.len() < page;
+        out.extend(rows);
+        out = corrected(out, rewinds);
+        out.retain(|row| row.audit_index > moved && CostPosition::of(row) >= from && row.log_time < to);
+        out.truncate(limit);
+        let is_ordered = unordered_from.zip(out.last()).is_none_or(|(at, last)| last.log_time < at);
+        if is_last || (is_ordered && out.len() == limit) {
+            return Ok(out);
+        }
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use std::cell::Cell;
 
     use only1mcp_domain::cost::CostKind;
-    use only1mcp_domain::ids::{NodeId, TenantId};
+    use only1mcp_domain::ids::NodeId;
+    use only1mcp_domain::model::ClockRewind;
 
     use super::*;
 
@@ -131,6 +168,35 @@ mod tests {
             cost: None,
             charges: Vec::new(),
             corrects: None,
+        }
+    }
+
+    #[test]
+    fn pages_keep_their_limit_after_a_rewind() {
+        // The times of the events from 510 to 999 occur again after the rewind.
+        let rewind = ClockRewind { index: AuditIndex(1_000), from: TimestampMs(100), to: TimestampMs(50) };
+        let rewinds = Rewinds([rewind].into());
+        let dated = |index: u64| CostRecord {
+            log_time: TimestampMs(if index < 1_000 { index / 10 } else { index / 10 - 50 }),
+            ..record(index)
+        };
+        let all: Vec<CostRecord> = (2..=4_000).step_by(2).map(dated).collect();
+        let rows: BTreeMap<RowKey, CostRecord> = all.iter().map(|one| (key_of(one), one.clone())).collect();
+        let read = Cell::new(0_usize);
+        let scan = |from: &RowKey, to: &RowKey, limit: usize| -> Result<Vec<CostRecord>, LoadError> {
+            assert_eq!(limit, 20);
+            read.set(read.get() + limit);
+            Ok(rows.range(from.clone()..to.clone()).take(limit).map(|(_, one)| one.clone()).collect())
+        };
+        for moved in [0, 700, 1_200].map(AuditIndex) {
+            let mut expected = corrected(all.clone(), &rewinds);
+            expected.retain(|one| one.audit_index > moved);
+            for page in expected.chunks(20) {
+                read.set(0);
+                let period = (CostPosition::of(&page[0]), TimestampMs(u64::MAX));
+                assert_eq!(tenant_records(&page[0].tenant, period, moved, &rewinds, 20, scan).unwrap(), page);
+                assert!(read.get() <= 60 || page.iter().any(|one| one.log_time == rewind.to));
+            }
         }
     }
 

@@ -39,7 +39,7 @@ pub(super) fn end_keys(
 }
 
 /// Whether the key is the login that a caller's external tokens share.
-pub(super) fn is_shared_login(key: &ApiKey) -> bool {
+pub(in crate::apply) fn is_shared_login(key: &ApiKey) -> bool {
     key.login.as_ref().is_some_and(|login| !login.roles.is_empty())
 }
 
