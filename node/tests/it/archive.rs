@@ -13,6 +13,7 @@ use crate::cluster::{Cluster, eventually, run, run_in};
 use crate::http;
 use crate::load::Load;
 use crate::peers::peer;
+use crate::runbooks::documented;
 
 const BASE_PORT: u16 = 15_400;
 /// S3, master, volume server and filer, then their gRPC ports.
@@ -122,7 +123,9 @@ async fn lost_object_fails_a_drill_until_it_is_imported(cluster: &Cluster, refer
     assert!(passed, "{output}");
     let (passed, output) = drill(referring).await;
     assert!(!passed && output.contains("ARCHIVE_OBJECT_MISSING"), "{output}");
-    let import = ["cluster", "import-segments", "--archive", "--from", full, "--config", &config];
+    let import = documented("operations/archive.md", "Reading archived history", "import-segments");
+    let import =
+        Vec::from_iter(import.iter().map(String::as_str).chain(["--from", full, "--config", &config]));
     let (imported, output) = run_in(&import, &ENVIRONMENT).await;
     assert!(imported && output.contains("imported 1."), "{output}");
     let (passed, output) = drill(referring).await;

@@ -10,6 +10,7 @@ use serde_json::Value;
 
 use crate::cluster::{BINARY, Cluster, eventually, run};
 use crate::http;
+use crate::runbooks::{Runbook, Terminal};
 
 const DAY_MS: u64 = 24 * 3_600_000;
 
@@ -65,7 +66,8 @@ async fn extended_certificate_expiry_is_announced_and_reported_by_both_sides() {
     .await;
 
     // A new certificate is enough to recover, without another restart.
-    issue(&cluster, 0, 365);
+    let renew = Runbook("operations/certificates.md", "Certificate renewal").line("pki node");
+    Terminal::of(&cluster).run(&renew.replace("node-1", "node-3")).await;
     cluster.wait_ready(3).await;
 }
 

@@ -13,6 +13,7 @@ use tokio::time::Instant;
 use crate::audit::assert_same_chain;
 use crate::cluster::{Cluster, eventually, run};
 use crate::load::Load;
+use crate::runbooks::{Runbook, Terminal};
 
 /// The name and role of each member, as node `asked` lists them.
 pub async fn members(cluster: &Cluster, asked: usize) -> Vec<(String, String)> {
@@ -110,8 +111,8 @@ async fn extended_join_token_works_once_and_removed_nodes_stay_out() {
         assert_refused(&mut cluster, 5, "unknown or used").await;
     }
 
-    let (left, output) = run(&["leave", "--config", cluster.path("node-3.yaml").to_str().unwrap()]).await;
-    assert!(left, "{output}");
+    let runbook = Runbook("operations/nodes.md", "Replace or remove a node");
+    Terminal::of(&cluster).run(&runbook.line("only1mcp leave").replace("node.yaml", "node-3.yaml")).await;
     cluster.wait_ended(3).await;
     assert!(!is_voter(&cluster, 1, "node-3").await);
     let held = |ring: &str| std::fs::read_to_string(cluster.path(ring)).unwrap().contains("\"generation\": ");
@@ -141,7 +142,7 @@ async fn extended_join_token_works_once_and_removed_nodes_stay_out() {
     // A node that was removed while it was stopped deletes its keys, too, but only when two members confirm the
     // removal.
     cluster.kill(4);
-    cluster.ctl(1, &["cluster", "remove", "4", "--lose-journal"]).await;
+    Terminal::of(&cluster).run(&runbook.line("cluster remove").replace(" N ", " 4 ")).await;
     eventually("node 2 knows of the removal", async || !is_voter(&cluster, 2, "node-4").await).await;
     cluster.kill(1);
     cluster.spawn(4);

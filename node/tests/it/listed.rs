@@ -9,6 +9,7 @@ use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::time::{Duration, Instant, sleep};
 
 use crate::cluster::{BINARY, eventually, run};
+use crate::runbooks::{BACK_UP, LOST_MAJORITY, RESTORE, Runbook};
 use site::Site;
 
 async fn formed(mut site: Site) -> (Site, [u64; 3]) {
@@ -20,6 +21,17 @@ async fn formed(mut site: Site) -> (Site, [u64; 3]) {
 async fn lose_disk(site: &mut Site, node: usize) {
     site.kill(node);
     site.empty_disk(node).await;
+}
+
+/// Has `member` readmit the other two nodes, which show their former `ids`.
+async fn readmit(site: &Site, member: usize, ids: [u64; 3]) {
+    let field = Runbook("operations/nodes.md", "Lost disk").cluster_field("readmit");
+    let mut removed = Vec::new();
+    for (node, id) in (1..).zip(ids).filter(|(node, _)| *node != member) {
+        site.waits(node, &format!("add {id} to a member's cluster.{field}")).await;
+        removed.push(id);
+    }
+    site.configure(member, "127.0.0.1", &format!("{field}: {removed:?}"));
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -65,13 +77,10 @@ async fn cluster_forms_heals_and_never_begins_anew() {
     site.kill(3);
     site.start(1);
     site.waits(1, &site.peer(3)).await;
-    let config = site.file("node-3.yaml");
-    let (done, output) =
-        run(&["cluster", "recover", "--unsafe", "--yes-i-lost-the-majority", "--config", &config]).await;
-    assert!(done, "{output}");
+    let recover = LOST_MAJORITY.line("cluster recover").replace("node-1", "node-3");
+    site.terminal().attempt(&recover, &LOST_MAJORITY.line("--yes")).await.unwrap();
     site.start(3);
-    site.waits(1, "add 4 to a member's cluster.readmit").await;
-    site.configure(3, "127.0.0.1", &format!("readmit: {:?}", &ids[..2]));
+    readmit(&site, 3, ids).await;
     assert_eq!(site.whole().await[2], ids[2]);
     site.ctl(2, &["tenant", "show", "acme"]).await.unwrap();
     assert_eq!(site.read("root.key"), key);
@@ -175,20 +184,23 @@ async fn faults_soak_one_cluster_whatever_starts_when() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn extended_former_names_need_readmission_after_a_restore() {
     let (mut site, ids) = formed(Site::new(14_850, false).await).await;
-    let (backups, config) = (site.file("backups"), site.file("node-1.yaml"));
-    site.ctl(1, &["backup", "create", "--to", &backups, "--keys", &config]).await.unwrap();
-    site.kill(1);
-    std::fs::remove_dir_all(site.path("disk-1/data")).unwrap();
-    lose_disk(&mut site, 2).await;
-    lose_disk(&mut site, 3).await;
-    let (restored, output) = run(&["restore", "--from", &backups, "--config", &config]).await;
-    assert!(restored, "{output}");
-    (1..=3).for_each(|node| site.start(node));
-    for node in [2, 3] {
-        site.waits(node, &format!("add {} to a member's cluster.readmit", ids[node - 1])).await;
+    let create = ["principal", "create", "ann", "--tenant", "system", "--display-name", "Annabel", "--wait"];
+    site.ctl(1, &create).await.unwrap();
+    for words in ["keys init", "echo", "recovery-init", "backup create", "backup keys"] {
+        site.terminal().run(&BACK_UP.line(words)).await;
     }
-    site.configure(1, "127.0.0.1", &format!("readmit: {:?}", &ids[1..]));
+    for node in 1..=3 {
+        lose_disk(&mut site, node).await;
+    }
+    site.terminal().run(&RESTORE.line("only1mcp restore")).await;
+    (1..=3).for_each(|node| site.start(node));
+    readmit(&site, 1, ids).await;
     site.whole().await;
+    let show = ["principal", "show", "ann", "--tenant", "system"];
+    eventually("a readmitted node reads names", async || {
+        site.ctl(3, &show).await.is_ok_and(|ann| ann["display_name"] == "Annabel")
+    })
+    .await;
 }
 
 /// A load balancer reuses connections that have been idle for longer than the default of ten seconds.

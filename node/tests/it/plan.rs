@@ -1,5 +1,6 @@
 //! `only1mcp plan`: what it says of the specification's file and of others, and whether their readers take its files.
 
+mod aws;
 mod running;
 mod site;
 mod terraform;

@@ -9,6 +9,7 @@ use tokio::time::{Duration, Instant, sleep};
 
 use crate::cluster::{BINARY, PATIENCE, run, run_in};
 use crate::http;
+use crate::runbooks::Terminal;
 
 /// Nodes are numbered from 1.
 pub struct Site {
@@ -122,6 +123,15 @@ impl Site {
         let says =
             async || http::get(&url, None).await.is_ok_and(|it| it.status == 503 && it.text().contains(why));
         self.until(&format!("node {node} waits with `{why}`"), says).await;
+    }
+
+    pub fn terminal(&self) -> Terminal {
+        Terminal {
+            directory: self.path(""),
+            endpoint: format!("https://127.0.0.1:{}", self.port(1) + 2),
+            ca: "pki-1/ca.pem",
+            key: self.read("root.key").trim().to_owned(),
+        }
     }
 
     pub async fn ctl(&self, node: usize, args: &[&str]) -> Result<Value, String> {

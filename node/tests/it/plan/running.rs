@@ -9,6 +9,7 @@ use super::site::{HAPROXY_TLS, Site};
 use super::{Planned, SPECIFICATION};
 use crate::cluster::eventually;
 use crate::mcp::Client;
+use crate::runbooks::Runbook;
 
 /// Two active voters, one on standby, and a learner in another region.
 const TOPOLOGY: &str = "
@@ -23,7 +24,7 @@ high_availability:
 async fn extended_haproxy_keeps_sessions_and_passes_over_a_killed_node() {
     let rest = &SPECIFICATION[SPECIFICATION.find("  load_balancing").unwrap()..];
     let rest = rest.replace("interval: 10s", "interval: 5s").replace("timeout: 5s", "timeout: 4s");
-    let mut site = Site::start(&(TOPOLOGY.to_owned() + &rest), 12_800).await;
+    let mut site = Site::start(&(TOPOLOGY.to_owned() + &rest), 13_400).await;
     assert!(site.is_healthy(site.base + HAPROXY_TLS).await.unwrap());
     let archive = format!("ctl apply --tenant system --dry-run -f {}", site.plan.path("archive.yaml"));
     assert!(site.run(&archive).await.unwrap().contains("archive"));
@@ -95,17 +96,19 @@ async fn faults_soak_each_loss_of_the_specification_goes_as_planned() {
     go_on_without_the_primary_region(&mut site).await;
 }
 
-/// The steps of `planning.md`.
 async fn go_on_without_the_primary_region(site: &mut Site) {
     let (lost, left) = (nodes_in(site, "region", "us-east-1"), nodes_in(site, "region", "eu-west-1"));
     let survivor = &left[0];
     site.kill(&lost).await;
     site.stop(&left).await;
     let (began, file) = (Instant::now(), format!("{survivor}/node.yaml"));
-    let recover = "cluster recover --unsafe --yes-i-lost-the-majority --output json --config";
-    let said = site.run(&format!("{recover} {}", site.plan.path(&file))).await.unwrap();
+    let runbook = Runbook("operations/cluster-planning.md", "Losing the primary region");
+    let recover = runbook.line("cluster recover").replace("only1mcp ", "");
+    let recover = recover.replace("/etc/only1mcp/node.yaml", &site.plan.path(&file));
+    let said = site.run(&format!("{recover} --yes-i-lost-the-majority --output json")).await.unwrap();
     let recovered = serde_json::Deserializer::from_str(&said).into_iter::<Value>().next().unwrap().unwrap();
-    let readmit = format!("voter: true\n  readmit: {}", recovered["removed"]);
+    let [voter, readmit] = ["voter", "readmit"].map(|word| runbook.cluster_field(word));
+    let readmit = format!("{voter}\n  {readmit}: {}", recovered["removed"]);
     site.plan.write(&file, &site.plan.read(&file).replace("voter: false", &readmit));
     site.serve(survivor);
     let mut client = site.client().await;

@@ -31,9 +31,8 @@ pub struct Site {
 }
 
 impl Site {
-    /// Follows the plan's steps, and starts the HAProxy of its primary region.
-    pub async fn start(deployment: &str, base: usize) -> Self {
-        let plan = Planned::new(deployment, &["--domain", "test"]).unwrap();
+    /// Starts the plan's nodes, and waits for their cluster.
+    pub async fn form(plan: Planned, base: usize) -> Self {
         let names: Vec<String> = plan.names("nodes", |_| true).into_iter().map(str::to_owned).collect();
         let mut site = Self { running: BTreeMap::new(), plan, names: names.clone(), base };
         let secret = Command::new(BINARY).args(["pki", "secret"]).output().await.unwrap().stdout;
@@ -42,9 +41,16 @@ impl Site {
             site.install(name).await;
             site.serve(name);
         }
+        site.wait_for_members(&site.plan.voters()).await;
+        site
+    }
+
+    /// Follows the plan's steps, and starts the HAProxy of its primary region.
+    pub async fn start(deployment: &str, base: usize) -> Self {
+        let mut site = Self::form(Planned::new(deployment, &["--domain", "test"]).unwrap(), base).await;
         site.spawn("demo", BINARY, &["demo", "--port", &(base + UPSTREAM).to_string()]);
-        let voters = site.plan.voters();
-        site.wait_for_members(&voters).await;
+        let demo = format!("127.0.0.1:{}", base + UPSTREAM);
+        eventually("the upstream listens", async || TcpStream::connect(&demo).await.is_ok()).await;
         let settings = site.plan.report["steps"][3]["command"].as_str().unwrap();
         site.run(settings.strip_prefix("only1mcp ").unwrap()).await.unwrap();
         let upstream = format!("ctl upstream add demo --url http://127.0.0.1:{}/mcp --wait", base + UPSTREAM);
@@ -57,12 +63,16 @@ impl Site {
         self.base + 10 * self.names.iter().position(|one| one == name).unwrap()
     }
 
+    pub fn endpoint(&self, name: &str) -> String {
+        format!("https://127.0.0.1:{}", self.port(name) + 2)
+    }
+
     /// The path of a file of the node that forms the cluster.
     pub fn first(&self, file: &str) -> String {
         self.plan.path(&format!("{}/{file}", self.names[0]))
     }
 
-    async fn install(&self, name: &str) {
+    pub async fn install(&self, name: &str) {
         let home = self.plan.path(name);
         std::fs::create_dir(&home).unwrap();
         let mut text = self.plan.read(&format!("nodes/{name}.yaml"));
@@ -108,6 +118,7 @@ impl Site {
         let log = std::fs::File::create(self.plan.path(&format!("{name}.log"))).unwrap();
         let mut command = Command::new(program);
         command.args(args).env("AWS_EC2_METADATA_DISABLED", "true");
+        command.env("AWS_ACCESS_KEY_ID", "AKIATEST").env("AWS_SECRET_ACCESS_KEY", "the-secret-of-the-test");
         command.stdin(Stdio::piped()).stdout(log.try_clone().unwrap()).stderr(log);
         self.running.insert(name.to_owned(), command.kill_on_drop(true).spawn().unwrap());
     }
@@ -149,8 +160,7 @@ impl Site {
 
     /// Runs `only1mcp LINE`, as the first administrator.
     pub async fn run(&self, line: &str) -> Result<String, String> {
-        let endpoint = |name: &String| format!("https://127.0.0.1:{}", self.port(name) + 2);
-        let endpoints = self.names.iter().map(endpoint).collect::<Vec<_>>().join(",");
+        let endpoints = self.names.iter().map(|name| self.endpoint(name)).collect::<Vec<_>>().join(",");
         let (authority, key) = (self.first("pki/ca.pem"), self.key());
         let variables = [
             ("ONLY1MCP_ENDPOINT", endpoints.as_str()),

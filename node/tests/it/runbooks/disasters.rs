@@ -5,21 +5,21 @@ use std::net::TcpListener;
 use std::path::PathBuf;
 
 use only1mcp_domain::ids::Digest;
+use only1mcp_keys::KeyFile;
 use only1mcp_storage::DataDirectory;
 use only1mcp_storage::blob::BlobKind;
 use serde_json::{Value, json};
 
-use super::operator::{ENVIRONMENT, Runbook, edit, new_volume, start, stop};
+use super::operator::{
+    BACK_UP, BACKUPS, ENVIRONMENT, LOST_MAJORITY, RESTORE, Runbook, Terminal, edit, new_volume, start, stop,
+};
 use crate::cluster::{Cluster, eventually};
 use crate::doctor::is_segment;
 use crate::joining::{is_voter, prepare};
 
 const BASE_PORT: u16 = 19_700;
 const CALLS: usize = 24;
-const BACKUPS: &str = "operations/backup-and-restore.md";
 const RECOVERY: &str = "operations/disaster-recovery.md";
-const BACK_UP: Runbook = Runbook(BACKUPS, "Backup and restore");
-const RESTORE: Runbook = Runbook(BACKUPS, "Restore");
 
 /// Each step needs the one before it, so the first failure ends the test.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -31,12 +31,14 @@ async fn extended_recovery_runbooks_work_as_written() {
     Box::pin(set_up(&cluster, &sink)).await;
     Box::pin(lost_node(&mut cluster)).await;
     Box::pin(lost_key_file(&mut cluster)).await;
+    Box::pin(leaked_key_file(&cluster)).await;
     Box::pin(call_and_back_up(&mut cluster)).await;
     Box::pin(lost_majority(&mut cluster)).await;
     Box::pin(lost_segments(&mut cluster)).await;
     cluster.kill(1);
     Box::pin(drill(&cluster, &sink)).await;
     Box::pin(lost_cluster(&mut cluster)).await;
+    Box::pin(leaked_api_key(&cluster)).await;
     Box::pin(lost_administrator_key(&cluster)).await;
     Box::pin(empty_cluster_in_the_same_location(&mut cluster)).await;
 }
@@ -113,6 +115,17 @@ async fn lost_key_file(cluster: &mut Cluster) {
     assert_names_are_readable(cluster).await;
 }
 
+/// Later steps restart the node without the old key.
+async fn leaked_key_file(cluster: &Cluster) {
+    let runbook = Runbook("security/encryption-at-rest.md", "Replace key-encryption keys");
+    let leaked = KeyFile::open(&cluster.path("node-1.keys")).unwrap().current();
+    runbook.run(cluster, "keys add").await;
+    runbook.run(cluster, "keys rewrap").await;
+    Terminal::of(cluster).run(&runbook.line("keys remove").replace("2ba8a851c5791f9a", &leaked)).await;
+    Runbook(runbook.0, "Rotate data keys").run(cluster, "keys rotate").await;
+    assert!(!cluster.log("node-1/key-ring").contains(&leaked));
+}
+
 /// Node 2 is killed at once, so that it cannot return its allowance.
 async fn call_and_back_up(cluster: &mut Cluster) {
     let mut client = cluster.client(2, &cluster.key("admin")).await;
@@ -131,8 +144,7 @@ async fn call_and_back_up(cluster: &mut Cluster) {
 async fn lost_majority(cluster: &mut Cluster) {
     cluster.kill(4);
     cluster.kill(1);
-    let runbook = Runbook(BACKUPS, "Lost majority");
-    runbook.attempt(cluster, "cluster recover", "--yes-i-lost-the-majority").await.unwrap();
+    LOST_MAJORITY.attempt(cluster, "cluster recover", "--yes-i-lost-the-majority").await.unwrap();
     start(cluster, 1).await;
     assert_recovered(cluster, "node_removed").await;
 }
@@ -194,6 +206,16 @@ async fn lost_cluster(cluster: &mut Cluster) {
     assert_recovered(cluster, "unattributed_restart").await;
     let mut client = cluster.client(1, &cluster.key("admin")).await;
     client.call_until_sealed("demo__echo", json!({"text": "x"})).await;
+}
+
+async fn leaked_api_key(cluster: &Cluster) {
+    let (runbook, key) = (Runbook("operations/runbooks.md", "Intrusion alerts"), cluster.key("admin"));
+    let [revoke, query] = ["key revoke", "audit query"]
+        .map(|words| runbook.line(words).replace("KEY_ID", key.split('_').nth(1).unwrap()));
+    Terminal::of(cluster).run(&revoke).await;
+    assert!(cluster.try_ctl(1, &key, &["whoami"]).await.is_err());
+    let events = Terminal::of(cluster).run(&query).await;
+    assert!(events.contains("demo__echo"), "{events}");
 }
 
 async fn lost_administrator_key(cluster: &Cluster) {

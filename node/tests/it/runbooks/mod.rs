@@ -5,3 +5,4 @@ mod manual;
 mod operator;
 
 pub use manual::documented;
+pub use operator::{BACK_UP, LOST_MAJORITY, RESTORE, Runbook, Terminal};

@@ -1,5 +1,6 @@
 //! An operator who types the manual's commands into a shell in a cluster's directory.
 
+use std::path::PathBuf;
 use std::process::Stdio;
 
 use super::documented;
@@ -9,7 +10,7 @@ use crate::cluster::{BINARY, Cluster};
 /// Small segments, so that few calls close some.
 pub const ENVIRONMENT: [(&str, &str); 1] = [("ONLY1MCP_TEST_SEGMENT_EVENTS", "16")];
 
-/// The manual's example paths, and those of this cluster. Nothing else in a command is replaced.
+/// The manual's example paths, and those of this cluster.
 const PATHS: [(&str, &str); 4] = [
     ("/backups/only1mcp", "backups"),
     ("/var/lib/only1mcp", "node-1"),
@@ -21,21 +22,38 @@ const PATHS: [(&str, &str); 4] = [
 #[derive(Clone, Copy)]
 pub struct Runbook(pub &'static str, pub &'static str);
 
-fn localize(text: &str) -> String {
-    PATHS.iter().fold(text.to_owned(), |text, (example, own)| text.replace(example, own))
+pub const BACKUPS: &str = "operations/backup-and-restore.md";
+pub const BACK_UP: Runbook = Runbook(BACKUPS, "Backup and restore");
+pub const RESTORE: Runbook = Runbook(BACKUPS, "Restore");
+pub const LOST_MAJORITY: Runbook = Runbook(BACKUPS, "Lost majority");
+
+/// The working directory of the operator's shell, and its credentials for `ctl`.
+pub struct Terminal {
+    pub directory: PathBuf,
+    pub endpoint: String,
+    pub ca: &'static str,
+    pub key: String,
 }
 
-impl Runbook {
-    /// Runs the command that contains `words`, with `flags` added. Returns both output streams.
-    pub async fn attempt(self, cluster: &Cluster, words: &str, flags: &str) -> Result<String, String> {
-        let line = localize(&shell_line(self.0, self.1, words));
+impl Terminal {
+    pub fn of(cluster: &Cluster) -> Self {
+        Self {
+            directory: cluster.path(""),
+            endpoint: format!("https://127.0.0.1:{}", cluster.http_port(1) + 2),
+            ca: "pki/ca.pem",
+            key: cluster.root_key(),
+        }
+    }
+
+    /// Runs a shell line, with `flags` added to `only1mcp`. Returns both output streams.
+    pub async fn attempt(&self, line: &str, flags: &str) -> Result<String, String> {
         assert!(!line.contains(" /"), "a path is outside the cluster's directory: {line}");
         let output = tokio::process::Command::new("sh")
             .args(["-c", &format!("only1mcp() {{ \"$0\" \"$@\" {flags}; }}\n{line}"), BINARY])
-            .current_dir(cluster.path(""))
-            .env("ONLY1MCP_ENDPOINT", format!("https://127.0.0.1:{}", cluster.http_port(1) + 2))
-            .env("ONLY1MCP_CA", "pki/ca.pem")
-            .env("ONLY1MCP_KEY", cluster.root_key())
+            .current_dir(&self.directory)
+            .env("ONLY1MCP_ENDPOINT", &self.endpoint)
+            .env("ONLY1MCP_CA", self.ca)
+            .env("ONLY1MCP_KEY", &self.key)
             .stdin(Stdio::null())
             .kill_on_drop(true)
             .output()
@@ -45,8 +63,33 @@ impl Runbook {
         if output.status.success() { Ok(text) } else { Err(text) }
     }
 
+    pub async fn run(&self, line: &str) -> String {
+        self.attempt(line, "").await.unwrap_or_else(|output| panic!("{output}"))
+    }
+}
+
+fn localize(text: &str) -> String {
+    PATHS.iter().fold(text.to_owned(), |text, (example, own)| text.replace(example, own))
+}
+
+impl Runbook {
+    /// Returns the command that contains `words`.
+    pub fn line(self, words: &str) -> String {
+        localize(&shell_line(self.0, self.1, words))
+    }
+
+    /// Returns the setting under `cluster` that the procedure names with `word`.
+    pub fn cluster_field(self, word: &str) -> String {
+        self.line(word).strip_prefix("cluster.").unwrap().to_owned()
+    }
+
+    /// Runs the command that contains `words`, with `flags` added. Returns both output streams.
+    pub async fn attempt(self, cluster: &Cluster, words: &str, flags: &str) -> Result<String, String> {
+        Terminal::of(cluster).attempt(&self.line(words), flags).await
+    }
+
     pub async fn run(self, cluster: &Cluster, words: &str) -> String {
-        self.attempt(cluster, words, "").await.unwrap_or_else(|output| panic!("{output}"))
+        Terminal::of(cluster).run(&self.line(words)).await
     }
 
     pub async fn fails_with(self, cluster: &Cluster, words: &str, expected: &str) {

@@ -6,6 +6,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import domains
 import helm
+import manual
 from api import Api
 from controllers import Release
 from kit import FOLDER, RELEASE, only1mcp, say, until
@@ -58,9 +59,8 @@ def follow(release, operator):
 def lose_a_disk(release, operator, before):
     """That of the first peer, which forms a cluster when it finds none."""
     cluster, lost = operator.json("cluster status")["cluster_id"], before[f"{RELEASE}-0"]["id"]
-    release.lose(0)
+    manual.follow(release, "Lost disks", pod=f"{RELEASE}-0")
     began = time.monotonic()
-    release.scale()
     until("the pod is ready", lambda: release.pods[0].ready_since)
     successor = operator.members(3)[f"{RELEASE}-0"]["id"]
     say(f"node {lost} lost its disks, and votes as node {successor} after {time.monotonic() - began:.1f} s")
