@@ -100,6 +100,12 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} has a background task that died'
           runbook_url: deploy/manual/operations/runbooks.md#taskfailing
+      - alert: Only1mcpTaskHung
+        expr: only1mcp_task_hung > 0
+        labels: { severity: warning }
+        annotations:
+          summary: 'The task {{ $labels.task }} hangs on {{ $labels.instance }}'
+          runbook_url: deploy/manual/operations/runbooks.md#taskhung
       - alert: Only1mcpLogLinesDropped
         expr: increase(only1mcp_log_lines_dropped_total[15m]) > 0
         labels: { severity: warning }

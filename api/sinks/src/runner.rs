@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use futures_util::future::BoxFuture;
-use only1mcp_cluster::{ReportPort, Supervisor, Tasks};
+use only1mcp_cluster::{ReportPort, Supervisor, Tasks, idle};
 use only1mcp_domain::model::{Alert, JobId, Schedule, Sink, Webhook};
 use only1mcp_domain::outcome::Effect;
 use only1mcp_domain::state::State;
@@ -133,7 +133,7 @@ impl Runner {
             }
             drop(state);
             tasks.reap();
-            if applied.changed().await.is_err() {
+            if idle(applied.changed()).await.is_err() {
                 return;
             }
             sleep(GATHER_PAUSE).await;

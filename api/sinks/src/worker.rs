@@ -8,6 +8,7 @@ mod refused;
 use std::sync::Arc;
 use std::time::Duration;
 
+use only1mcp_cluster::idle;
 use only1mcp_domain::ids::AuditIndex;
 use only1mcp_domain::limits;
 use only1mcp_domain::model::{JobId, SingletonJob, Webhook};
@@ -239,7 +240,7 @@ impl Worker {
     }
 
     async fn back_off(&mut self, failure: Failure) -> Result<(), JobLost> {
-        sleep(self.count_failure(&failure).await?).await;
+        idle(sleep(self.count_failure(&failure).await?)).await;
         Ok(())
     }
 

@@ -228,6 +228,19 @@ tests:
             exp_annotations:
               summary: 'b has a background task that died'
               runbook_url: deploy/manual/operations/runbooks.md#taskfailing
+  - name: TaskHung
+    interval: 1m
+    input_series:
+      - { series: 'only1mcp_task_hung{instance="b", task="signing"}', values: _ _ 1x7 }
+    alert_rule_test:
+      - { alertname: Only1mcpTaskHung, eval_time: 1m }
+      - alertname: Only1mcpTaskHung
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: { severity: warning, instance: b, task: signing }
+            exp_annotations:
+              summary: 'The task signing hangs on b'
+              runbook_url: deploy/manual/operations/runbooks.md#taskhung
   - name: LogLinesDropped
     interval: 1m
     input_series:

@@ -162,6 +162,24 @@ impl Enforcer {
         self.disk_low.load(Ordering::Acquire)
     }
 
+    /// Whether the disk allows new calls and sessions.
+    pub fn has_usable_disk(&self) -> bool {
+        self.check_disk().is_ok()
+    }
+
+    pub(crate) fn check_disk(&self) -> Result<(), NotAdmitted> {
+        if self.is_disk_low() { Err(Reason::DiskLow.into()) } else { self.check_stall() }
+    }
+
+    /// Refuses work that would wait for a stalled disk.
+    pub(crate) fn check_stall(&self) -> Result<(), NotAdmitted> {
+        if !self.parts.cluster.is_disk_stalled() {
+            return Ok(());
+        }
+        let detail = "its disk is stalled, so this request was not executed; use another node".to_owned();
+        Err(NotAdmitted { detail: Some(detail), ..Reason::AuditUnavailable.into() })
+    }
+
     /// Returns what this node holds for calls in progress, by account; empty if there are none.
     pub fn held(&self) -> std::collections::BTreeMap<only1mcp_domain::ledger::AccountKey, i128> {
         self.local_allowances.committed()
@@ -188,9 +206,6 @@ impl Enforcer {
     fn takes_calls(&self, item: &str) -> Result<(), Reason> {
         if self.is_draining() {
             return Err(Reason::Draining);
-        }
-        if self.is_disk_low() {
-            return Err(Reason::DiskLow);
         }
         // A longer name could not be recorded completely, so no item of that name is admitted. INVARIANT: P5
         if item.len() > ITEM_BYTES_MAX { Err(Reason::UpstreamUnknown) } else { Ok(()) }
@@ -268,6 +283,7 @@ impl Enforcer {
     /// Waits for a fresh view, decides on it, and holds what the call needs.
     async fn allow(&self, call: &CallToAdmit<'_>, deadline: Instant) -> Result<Allowed, NotAdmitted> {
         self.takes_calls(call.item)?;
+        self.check_disk()?;
         self.wait_until_fresh(&call.facts.tenant, deadline).await?;
         let view = self.view();
         let of_call = CallApprovals::find(&view, call.facts, call.item, call.argument_digest);

@@ -36,6 +36,7 @@ impl Enforcer {
             if self.is_exposed(facts, evidence.flow) {
                 return Ok(());
             }
+            self.check_stall()?;
             let admission = self.delivery(facts, kind, item, &evidence).ok_or(Reason::UpstreamUnknown)?;
             let committed = timeout_at(deadline, self.commit_delivery(Box::new(admission))).await;
             if committed.ok().flatten().ok_or(Reason::AuditUnavailable)? {

@@ -60,6 +60,10 @@ pub trait ClusterPort: Send + Sync + 'static {
     fn is_alone(&self) -> bool;
     /// Whether the end of this node's log was cut when it started.
     fn log_was_cut(&self) -> bool;
+    /// Whether writes to this node's disk do not complete in time. Never waits for the disk.
+    fn is_disk_stalled(&self) -> bool {
+        false
+    }
     /// Where slow work runs. Enforcement shares its thread with consensus.
     fn background(&self) -> Background {
         Background::default()

@@ -34,7 +34,7 @@ impl Enforcer {
     }
 
     /// Refuses as [`Enforcer::refuse`] does, and waits until the record is on this node's disk, but no longer than two
-    /// seconds. The caller gets the refusal in any case. INVARIANT: P3
+    /// seconds, and not for a stalled disk. The caller gets the refusal in any case. INVARIANT: P3
     pub async fn refuse_durably(
         &self,
         facts: &CallFacts,
@@ -75,6 +75,7 @@ impl Enforcer {
         let tenant = trail(&self.view().state, &refusal.caller.tenant, &refusal.tenant).clone();
         if let Some(record) = self.fold.refused(refusal, tenant)
             && let Ok(progress) = self.intake.submit_and_follow(record, true)
+            && !self.parts.cluster.is_disk_stalled()
         {
             let _ = tokio::time::timeout(REFUSAL_WAIT, progress.synced()).await;
         }

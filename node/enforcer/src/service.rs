@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::BoxFuture;
-use only1mcp_cluster::Tasks;
+use only1mcp_cluster::{Tasks, idle, watched};
 use only1mcp_domain::outcome::Effect;
 use tokio::sync::{broadcast, watch};
 use tokio::time::Instant;
@@ -58,7 +58,7 @@ impl Service {
                 enforcer.freshness.keep_fresh(&*cluster, &enforcer.view).await;
             }
         });
-        tasks.essential("effects", forward_effects(enforcer.clone()));
+        tasks.essential("effects", watched(forward_effects(enforcer.clone())));
         tasks.restarting("flush_refusals", enforcer.clone(), flush_refusals);
         let recovered = recover(&parts).await?;
         let batches =
@@ -134,7 +134,7 @@ fn log_budget(metrics: &Metrics, effect: &Effect) {
 async fn forward_effects(enforcer: Arc<Enforcer>) -> Result<(), String> {
     let mut changes = enforcer.parts.cluster.changes();
     loop {
-        match changes.recv().await {
+        match idle(changes.recv()).await {
             Ok(note) if note.resync => {
                 enforcer.wait_view(note.log_index).await;
                 let _ = enforcer.effects.send(Effect::PolicyChanged { tenant: None });

@@ -4,7 +4,6 @@ use std::sync::Arc;
 
 use only1mcp_cluster::Refused;
 use only1mcp_domain::activity::{Hold, ItemKind};
-use only1mcp_domain::decide::Reason;
 
 use crate::call::CallFacts;
 use crate::enforcer::Enforcer;
@@ -21,8 +20,8 @@ impl Enforcer {
         self: &Arc<Self>,
         facts: &CallFacts,
     ) -> Result<SessionPermit, Refused> {
-        if self.is_disk_low() {
-            return Err(self.refuse_durably(facts, ItemKind::Tool, "session", Reason::DiskLow, None).await);
+        if let Err(why) = self.check_disk() {
+            return Err(self.refuse_admission(facts, ItemKind::Tool, "session", why).await);
         }
         match self.hold_session(&facts.tenant).await {
             Ok(permits) => Ok(SessionPermit { enforcer: self.clone(), permits }),

@@ -70,6 +70,10 @@ impl ClusterPort for ConsensusPort {
         self.0.is_alone()
     }
 
+    fn is_disk_stalled(&self) -> bool {
+        self.0.disk_stall().is_some()
+    }
+
     fn log_was_cut(&self) -> bool {
         self.0.log_was_cut()
     }

@@ -4,7 +4,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 
 use bytes::Bytes;
-use only1mcp_cluster::{Background, RecordedText};
+use only1mcp_cluster::{Background, RecordedText, idle, watched};
 use only1mcp_domain::activity::Admission;
 use only1mcp_domain::model::CallPart;
 use only1mcp_proto::model::StoredRecording;
@@ -13,6 +13,7 @@ use tokio::sync::Notify;
 use tokio::time::{Duration, Instant, sleep, timeout};
 
 use crate::catalog::StoreUsage;
+use crate::expiry;
 use crate::file::{FILE_BYTES_MAX, size_bytes};
 use crate::gaps::{Gap, Gaps};
 use crate::name::FileName;
@@ -116,7 +117,11 @@ impl Recorder {
 
     /// Writes, copies and expires recordings until the node stops.
     pub async fn run(self: Arc<Self>) {
-        tokio::join!(self.keep_writing(), self.keep_copying(), self.keep_expiring());
+        tokio::join!(
+            watched(self.keep_writing()),
+            watched(self.keep_copying()),
+            watched(self.keep_expiring())
+        );
     }
 
     /// Writes what still waits, and reports the last gaps.
@@ -143,7 +148,7 @@ impl Recorder {
             if let Err(error) = self.on_disk(|this| this.store.expire(|| this.host.state())).await {
                 tracing::error!(code = "RECORDINGS_NOT_EXPIRED", %error, "expired recordings cannot be deleted; retrying in an hour");
             }
-            sleep(EXPIRY_INTERVAL).await;
+            idle(sleep(EXPIRY_INTERVAL)).await;
         }
     }
 
@@ -207,6 +212,7 @@ impl Recorder {
             return Err(Gap::TenantFull);
         }
         let slot = content.with_fields(|fields| self.host.encrypt(caller, fields)).ok_or(Gap::NoKey)?;
+        let (audit_index, log_time) = expiry::position(&self.host.state(), *admitted_at);
         Ok(StoredRecording {
             call: Bytes::copy_from_slice(&content.call.0),
             tenant: tenant.to_string(),
@@ -216,6 +222,8 @@ impl Recorder {
             expires_at_ms: expires_at.0,
             content: Some((&slot).into()),
             part: content.part.name().to_owned(),
+            audit_index: audit_index.0,
+            log_time_ms: log_time.0,
         })
     }
 

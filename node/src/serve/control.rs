@@ -11,7 +11,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::Context as _;
-use only1mcp_cluster::{Supervisor, Tasks};
+use only1mcp_cluster::{Supervisor, Tasks, idle};
 use serde::{Deserialize, Serialize};
 use subtle::ConstantTimeEq as _;
 use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, AsyncWriteExt as _, BufReader};
@@ -133,7 +133,7 @@ impl ControlSocket {
         let (mut tasks, input) = (Tasks::new(supervisor), (Arc::new(listener), secret, asked));
         tasks.restarting("control_socket", input, |(listener, secret, asked)| async move {
             loop {
-                match listener.accept().await {
+                match idle(listener.accept()).await {
                     Ok((stream, _)) => drop(tokio::spawn(serve(stream, secret.clone(), asked.clone()))),
                     Err(error) => {
                         tracing::warn!(%error, "the control socket could not accept");

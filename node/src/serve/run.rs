@@ -7,7 +7,7 @@ use tokio::sync::mpsc;
 use tokio::time::{Duration, Instant};
 use tokio_util::sync::CancellationToken;
 
-use only1mcp_cluster::Tasks;
+use only1mcp_cluster::{Tasks, Watchdog};
 use only1mcp_ports::{DeferredRoutes, Threads};
 use only1mcp_storage::{DataDirectory, StorageError};
 
@@ -34,7 +34,7 @@ use crate::serve::members::log_damage;
 use crate::serve::members::timing_change;
 use crate::serve::next_start;
 use crate::serve::signals;
-use crate::serve::watch::disk_watch;
+use crate::serve::watch::{disk_reserve, disk_watch};
 use crate::telemetry;
 use crate::test_settings::test_setting;
 use crate::tls::{CertificateStore, NodeConnector};
@@ -97,6 +97,7 @@ fn add_doctor_hint(error: anyhow::Error, directory: &Path) -> anyhow::Error {
 }
 
 async fn run_node(config: NodeConfig, threads: Threads, until_stdin_closes: bool) -> anyhow::Result<Next> {
+    disk_reserve::release_if_needed(&config.data_dir);
     let directory = DataDirectory::open(&config.data_dir)?;
     offline::refuse_unfinished(&directory)?;
     certificate::make(&config)?;
@@ -136,6 +137,14 @@ async fn run_node(config: NodeConfig, threads: Threads, until_stdin_closes: bool
     result
 }
 
+fn start_watchdog(threads: &Threads, tasks: &mut Tasks) {
+    let period =
+        test_setting("ONLY1MCP_TEST_WATCHDOG_MS").map_or(Watchdog::SAMPLE_PERIOD, Duration::from_millis);
+    // Any other thread may be blocked by the task that hangs.
+    let _consensus = threads.consensus.enter();
+    tasks.restarting("watchdog", threads.supervisor.watchdog().clone(), move |watchdog| watchdog.run(period));
+}
+
 struct Node {
     config: NodeConfig,
     directory: Arc<DataDirectory>,
@@ -164,6 +173,7 @@ impl Node {
         let authorities = Authorities::read(&config)?;
         let certificates = Certificates::default();
         let mut tasks = Tasks::new(&threads.supervisor);
+        start_watchdog(&threads, &mut tasks);
         let peer_keeper = cert_store("peer", &config.peer.tls, &certificates, &stop, &mut tasks).await?;
         let admin_keeper = cert_store("admin", &config.admin.tls, &certificates, &stop, &mut tasks).await?;
         let (sender, asked) = mpsc::channel(ASKED_MAX);

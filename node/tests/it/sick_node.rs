@@ -28,14 +28,17 @@ impl Single {
     }
 
     pub async fn ctl(&self, line: &str) -> String {
+        let (succeeded, output) = self.run(&format!("ctl {line}")).await;
+        assert!(succeeded, "ctl {line}: {output}");
+        output
+    }
+
+    async fn run(&self, line: &str) -> (bool, String) {
         let (endpoint, ca) =
             (format!("https://127.0.0.1:{}", self.host.port + 2), self.host.text("pki/ca.pem"));
         let variables =
             [("ONLY1MCP_ENDPOINT", &*endpoint), ("ONLY1MCP_CA", &ca), ("ONLY1MCP_KEY", &self.key)];
-        let args: Vec<&str> = ["ctl"].into_iter().chain(line.split(' ')).collect();
-        let (succeeded, output) = run_in(&args, &variables).await;
-        assert!(succeeded, "ctl {line}: {output}");
-        output
+        run_in(&line.split(' ').collect::<Vec<_>>(), &variables).await
     }
 
     async fn get(&self, path: &str) -> String {
@@ -88,6 +91,28 @@ async fn extended_dead_task_is_restarted_or_fails_the_node() {
         let log = node.log();
         assert!(log.lines().last().unwrap().contains(&format!("the task {task} ended")), "{log}");
     }
+}
+
+#[tokio::test]
+async fn extended_hung_task_is_named_and_waiting_tasks_are_not() {
+    // These pause for longer than the 18 seconds that this test allows.
+    const SLOW: [&str; 3] = ["capacity", "cost_totals", "scrub"];
+    let mut node = Single::form(Host::new(27_775).await).await;
+    node.host.kill();
+    let log = File::create(node.host.path("node.log")).unwrap();
+    node.host.start_with(log.into(), &[("ONLY1MCP_TEST_WATCHDOG_MS", "200")]);
+    node.host.is_ready().await;
+    // Reading a pipe without a writer hangs, as on a dead network mount.
+    let config = node.host.path("node.yaml");
+    std::fs::remove_file(&config).unwrap();
+    assert!(std::process::Command::new("mkfifo").arg(&config).status().unwrap().success());
+    node.shows("/metrics", "only1mcp_task_hung{task=\"next_start\"} 1").await;
+    let metrics = node.get("/metrics").await;
+    let hung = metrics.lines().filter_map(|line| line.strip_prefix("only1mcp_task_hung{")?.split('"').nth(1));
+    assert_eq!(hung.filter(|task| !SLOW.contains(task)).collect::<Vec<_>>(), ["next_start"]);
+    let (is_healthy, report) = node.run("doctor").await;
+    assert!(!is_healthy && report.contains("task next_start makes no progress"), "{report}");
+    eventually("the hang is logged", async || node.log().contains("TASK_HUNG")).await;
 }
 
 #[tokio::test]

@@ -17,6 +17,7 @@ mod statements;
 mod supervisor;
 mod tasks;
 mod upstream_tokens;
+mod watchdog;
 
 pub use background::Background;
 pub use calls::{Recalled, Receipt, Refused, ReportedUsage};
@@ -33,3 +34,4 @@ pub use statements::{
 pub use supervisor::{Supervised, Supervisor, TaskHealth, TaskOutput};
 pub use tasks::Tasks;
 pub use upstream_tokens::{Challenge, NoToken, TokenRequest};
+pub use watchdog::{Watchdog, idle, watched};

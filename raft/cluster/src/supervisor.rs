@@ -14,6 +14,8 @@ use std::task::Poll;
 use tokio::sync::SetOnce;
 use tokio::time::{Duration, Instant, sleep};
 
+use crate::watchdog::{Watchdog, idle};
+
 const PAUSE_MIN: Duration = Duration::from_secs(1);
 const PAUSE_MAX: Duration = Duration::from_secs(60);
 /// A task that has not died for this long is healthy again.
@@ -66,6 +68,7 @@ struct Shared {
     tasks: Mutex<BTreeMap<&'static str, TaskHealth>>,
     failure: SetOnce<String>,
     alarm: OnceLock<Alarm>,
+    watchdog: Watchdog,
     injected: Mutex<Vec<String>>,
 }
 
@@ -96,13 +99,14 @@ impl Supervisor {
         self.keep_running(name, true, Box::new(move || Box::pin(run(input.clone()))))
     }
 
-    /// Supervises a task that cannot be restarted. However it ends, [`Supervisor::failed`] resolves.
+    /// Supervises a task that cannot be restarted. However it ends, [`Supervisor::failed`] resolves. It counts as
+    /// [`idle`] whenever it waits, except in work that is [`watched`](crate::watched).
     pub fn essential<T: TaskOutput + 'static>(
         &self,
         name: &'static str,
         task: impl Future<Output = T> + Send + 'static,
     ) -> Supervised {
-        let task: Boxed<T> = Box::pin(task);
+        let task: Boxed<T> = Box::pin(idle(Box::pin(task)));
         let supervisor = self.clone();
         Box::pin(async move {
             let result = supervisor.catch_panic(name, task).await.and_then(T::into_result);
@@ -124,6 +128,10 @@ impl Supervisor {
     /// Returns the restartable tasks by name.
     pub fn health(&self) -> BTreeMap<&'static str, TaskHealth> {
         lock(&self.0.tasks).clone()
+    }
+
+    pub fn watchdog(&self) -> &Watchdog {
+        &self.0.watchdog
     }
 
     /// Calls `alarm` from now on whenever a healthy task dies.
@@ -179,15 +187,15 @@ impl Supervisor {
         }
     }
 
-    async fn catch_panic<T>(&self, name: &str, mut task: Boxed<T>) -> Result<T, String> {
+    async fn catch_panic<T>(&self, name: &'static str, mut task: Boxed<T>) -> Result<T, String> {
         if lock(&self.0.injected).extract_if(.., |injected| injected == name).next().is_some() {
             return catch(|| resume_unwind(Box::new("injected by a test")));
         }
-        poll_fn(|context| match catch(|| task.as_mut().poll(context)) {
+        let caught = poll_fn(move |context| match catch(|| task.as_mut().poll(context)) {
             Ok(polled) => polled.map(Ok),
             Err(why) => Poll::Ready(Err(why)),
-        })
-        .await
+        });
+        self.0.watchdog.watch(name, caught).await
     }
 }
 
@@ -205,6 +213,6 @@ fn describe(name: &str, why: &str) -> String {
     format!("the task {name} ended: {why}")
 }
 
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+pub(crate) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

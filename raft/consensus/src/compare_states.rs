@@ -6,6 +6,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 
 use bytes::Bytes;
+use only1mcp_cluster::idle;
 use only1mcp_domain::State;
 use only1mcp_domain::apply::StateHasher;
 use only1mcp_domain::ids::{Digest, NodeId};
@@ -67,7 +68,7 @@ pub async fn run(weak: WeakHandle) {
     let mut digest_points = handle.digest_points();
     drop(handle);
     loop {
-        if digest_points.changed().await.is_err() {
+        if idle(digest_points.changed()).await.is_err() {
             return;
         }
         let Some(point) = digest_points.borrow_and_update().clone() else { continue };

@@ -1,6 +1,7 @@
 //! Finishes removals that a former leader began. A removal is an entry that bars the node's name, followed by a Raft
 //! membership change. If the leader dies between the two, the barred node still counts in quorums.
 
+use only1mcp_cluster::idle;
 use only1mcp_domain::ids::NodeId;
 use only1mcp_domain::model::NodeRole;
 use only1mcp_domain::outcome::Effect;
@@ -34,7 +35,7 @@ pub async fn run(weak: WeakHandle) {
         drop(handle);
         tokio::select! {
             biased;
-            changed = metrics.changed() => if changed.is_err() { return },
+            changed = idle(metrics.changed()) => if changed.is_err() { return },
             () = nodes_changed(&mut changes) => {}
         }
     }

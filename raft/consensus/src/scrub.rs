@@ -7,7 +7,7 @@
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 
-use only1mcp_cluster::Scrub;
+use only1mcp_cluster::{Scrub, idle};
 use only1mcp_storage::{FileKind, RaftLog, Row, SegmentCopy, StorageError, StoredFile};
 use tokio::time::{Duration, sleep};
 
@@ -89,7 +89,7 @@ impl Reader {
     async fn pace(&self, bytes: u64) -> KeepGoing {
         self.handle()?.scrub_state().bytes.fetch_add(bytes, Ordering::Relaxed);
         let ms = bytes.saturating_mul(1_000).div_ceil(self.rate);
-        sleep(Duration::from_millis(ms.max(1))).await;
+        idle(sleep(Duration::from_millis(ms.max(1)))).await;
         Some(())
     }
 

@@ -1,5 +1,6 @@
 //! The background task that counts the current hour, builds missing summaries, and deletes old ones.
 
+use only1mcp_cluster::{idle, watched};
 use only1mcp_totals::HOUR_MS;
 use tokio::time::{Duration, Instant, sleep, timeout};
 
@@ -36,7 +37,7 @@ fn warn(error: &Failure) {
 /// Runs as long as the node. Without it, `SummarizeCalls` reports all hours as missing.
 pub async fn maintain_call_summaries(ports: Ports) {
     let core = Core::new(ports);
-    tokio::join!(Box::pin(follow(&core)), Box::pin(fill_gaps(&core)));
+    tokio::join!(watched(follow(&core)), watched(fill_gaps(&core)));
 }
 
 async fn follow(core: &Core) {
@@ -87,7 +88,7 @@ async fn fill_gaps(core: &Core) {
     let (mut progress, mut hour) = (traffic.progress.subscribe(), 0);
     loop {
         let is_requested = tokio::select! {
-            () = traffic.missed.notified() => true,
+            () = idle(traffic.missed.notified()) => true,
             _ = progress.wait_for(|progress| progress.hour != hour) => false,
         };
         hour = progress.borrow().hour;

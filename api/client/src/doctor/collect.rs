@@ -9,7 +9,7 @@ use super::metrics::{Metrics, MetricsUnread};
 use crate::AdminClient;
 
 /// The metrics that the checks read, apart from those with a bound.
-const METRICS: [&str; 8] = [
+const METRICS: [&str; 9] = [
     "ready",
     "raft_leader",
     "tenant_ready",
@@ -18,6 +18,7 @@ const METRICS: [&str; 8] = [
     "certificate_left_seconds",
     "upstream_failing",
     "delivery_failing",
+    "task_hung",
 ];
 
 /// A cluster as one node sees it.

@@ -205,6 +205,10 @@ fn certificates(name: &str, metrics: &Metrics, found: &mut Findings) {
 }
 
 fn failing(name: &str, metrics: &Metrics, found: &mut Findings) {
+    for sample in metrics.samples("task_hung") {
+        let detail = format!("the background task {} makes no progress", sample.label("task"));
+        found.wrong("TaskHung", name, detail, "check the node's mounts, then restart it");
+    }
     for sample in metrics.samples("upstream_failing") {
         let [tenant, id] = ["tenant", "upstream"].map(|label| sample.label(label));
         let advice = format!("`ctl upstream show {id} --tenant {tenant}` at that node says why");

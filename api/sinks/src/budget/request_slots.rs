@@ -4,6 +4,7 @@
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, PoisonError, Weak};
 
+use only1mcp_cluster::idle;
 use only1mcp_domain::ids::TenantId;
 use only1mcp_domain::limits;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
@@ -39,10 +40,10 @@ impl RequestSlots {
     /// because no semaphore is ever closed.
     pub(crate) async fn take(&self, tenant: &TenantId) -> Option<RequestSlot> {
         let tenant = self.tenant(tenant);
-        let of_tenant = tenant.all.clone().acquire_owned().await.ok()?;
+        let of_tenant = idle(tenant.all.clone().acquire_owned()).await.ok()?;
         let slot = tokio::select! {
             biased;
-            own = tenant.own.clone().acquire_owned() => own,
+            own = idle(tenant.own.clone().acquire_owned()) => own,
             shared = self.shared.clone().acquire_owned() => shared,
         };
         Some(RequestSlot { _slot: slot.ok()?, _of_tenant: of_tenant, _tenant: tenant })

@@ -3,6 +3,7 @@
 //! A refusal can mean a bad notification or a bad sink, such as a wrong password. So a notification is dropped only if
 //! the receiver refuses it again after it has accepted a later one. While it refuses all, none is lost.
 
+use only1mcp_cluster::idle;
 use only1mcp_domain::ids::AuditIndex;
 use tokio::time::{Instant, sleep, sleep_until};
 
@@ -74,7 +75,7 @@ impl Worker {
         match probe {
             Probe::Accepted => {}
             Probe::Inconclusive => self.wait_for_notice(retry_at).await,
-            Probe::Unavailable => sleep_until(retry_at).await,
+            Probe::Unavailable => idle(sleep_until(retry_at)).await,
         }
         Ok(())
     }

@@ -26,7 +26,7 @@ impl ClusterView for GatewayPort {
 
     fn serves(&self, tenant: &TenantId) -> bool {
         let is_active = self.enforcer.view().policy.is_active(tenant) == Some(true);
-        is_active && self.enforcer.serves(tenant).is_ok() && !self.enforcer.is_disk_low()
+        is_active && self.enforcer.serves(tenant).is_ok() && self.enforcer.has_usable_disk()
     }
 
     fn catch_up(&self) -> BoxFuture<'_, bool> {

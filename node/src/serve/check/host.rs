@@ -13,7 +13,7 @@ use super::report::CheckReport;
 use crate::config::NodeConfig;
 use crate::offline;
 use crate::serve::members::identity::Identity;
-use crate::serve::watch::disk_watch;
+use crate::serve::watch::{disk_reserve, disk_watch};
 
 /// 2026-01-01T00:00:00Z. This binary was built later, so an earlier clock is wrong.
 const CLOCK_MS_MIN: u64 = 1_767_225_600_000;
@@ -51,8 +51,10 @@ impl DirectoryState {
         let path = &config.data_dir;
         let there = path.ancestors().find(|directory| directory.exists()).unwrap_or(Path::new("."));
         may_write(there)?;
+        let (reserved_bytes, reserved_inodes) = disk_reserve::held(path);
+        let free_inodes = inodes(there)?.map(|(_, free)| free.saturating_add(reserved_inodes));
         ensure!(
-            has_room_to_start(free_bytes(there)?, inodes(there)?.map(|(_, free)| free)),
+            has_room_to_start(free_bytes(there)?.saturating_add(reserved_bytes), free_inodes),
             "the volume of {} is out of space or inodes: enlarge it",
             there.display()
         );

@@ -7,6 +7,7 @@
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, PoisonError};
 
+use only1mcp_cluster::idle;
 use only1mcp_storage::StorageError;
 use tokio::time::{Duration, Instant, sleep};
 use tokio_util::sync::CancellationToken;
@@ -141,6 +142,6 @@ impl Reencryptor {
     }
 
     async fn pause(&self, bytes: u64) {
-        sleep(Duration::from_millis(bytes.saturating_mul(1_000) / self.bytes_per_second.max(1))).await;
+        idle(sleep(Duration::from_millis(bytes.saturating_mul(1_000) / self.bytes_per_second.max(1)))).await;
     }
 }

@@ -9,6 +9,7 @@ use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, AtomicU32, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 
+use only1mcp_cluster::idle;
 use only1mcp_keys::{KeyFile, KeyRing, RingError};
 use only1mcp_storage::{DataDirectory, Encryptor, Key32};
 use tokio::time::{Duration, Instant, sleep};
@@ -308,7 +309,7 @@ impl Rotation {
             }
             tokio::select! {
                 () = stop.cancelled() => return,
-                () = sleep(pause) => {}
+                () = idle(sleep(pause)) => {}
             }
             pause = CHECK_INTERVAL;
             let now_ms = self.horizon_ms.get().and_then(|read| read()).unwrap_or(0).min(HostClock.now_ms());

@@ -20,6 +20,8 @@ mod store;
 
 use std::sync::Arc;
 
+use only1mcp_cluster::watched;
+
 pub use generations::{first_generation, next_step};
 pub use keys::PersonalKeys;
 pub use peers::GenerationService;
@@ -28,5 +30,8 @@ pub use store::{GenerationStore, keep_plain_generation, plain_generations};
 /// Keeps generation keys and tenant keys up to date until the node stops.
 pub async fn run(keys: Arc<PersonalKeys>) {
     let handle = keys.handle().clone();
-    tokio::join!(generations::run(handle.clone(), keys.clone()), residents::run(handle, keys));
+    tokio::join!(
+        watched(generations::run(handle.clone(), keys.clone())),
+        watched(residents::run(handle, keys))
+    );
 }

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use only1mcp_cluster::idle;
 use only1mcp_consensus::Handle;
 use only1mcp_domain::activity::NoticeKind;
 use only1mcp_enforcer::Enforcer;
@@ -11,7 +12,7 @@ use crate::serve::control::{ControlAnswer, failed};
 /// Records the alarms in the audit trail, beginning with those from before the node had a quorum.
 pub async fn record_alarms((handle, enforcer): (Handle, Arc<Enforcer>)) {
     let (mut alarms, mut recorded) = (handle.log_alarms(), 0);
-    while let Ok(all) = alarms.wait_for(|all| all.len() > recorded).await {
+    while let Ok(all) = idle(alarms.wait_for(|all| all.len() > recorded)).await {
         for alarm in all.iter().skip(recorded) {
             enforcer.notice(NoticeKind::Alarm, alarm.clone());
         }

@@ -1,5 +1,6 @@
 //! Brings the node's record in the cluster in line with its configuration.
 
+use only1mcp_cluster::idle;
 use only1mcp_consensus::Handle;
 use only1mcp_domain::command::Command;
 use only1mcp_domain::model::{NodeRecord, NodeRole};
@@ -18,7 +19,7 @@ pub async fn reconcile(config: NodeConfig, handle: Handle) {
     let mut changes = handle.administered();
     loop {
         if handle.state().nodes.get(&handle.node()).is_some_and(|record| is_current(&record.value, &config)) {
-            if changes.changed().await.is_err() {
+            if idle(changes.changed()).await.is_err() {
                 return;
             }
             continue;

@@ -17,6 +17,7 @@ use tokio::time::{Duration, Instant, sleep};
 
 use crate::config::NodeConfig;
 use crate::serve::members::leadership::hand_over;
+use crate::serve::watch::disk_reserve;
 
 const CHECK_INTERVAL: Duration = Duration::from_millis(500);
 const HAND_OVER_TIMEOUT: Duration = Duration::from_secs(2);
@@ -90,7 +91,7 @@ pub fn start(
 
 impl DiskWatch {
     async fn run(self) {
-        let mut was_low = false;
+        let (mut was_low, mut had_room) = (false, false);
         loop {
             let is_low = self.enforcer.is_disk_low();
             if is_low && !was_low {
@@ -102,6 +103,12 @@ impl DiskWatch {
             let directory = self.directory.clone();
             let free = self.handle.background().run(move || FreeSpace::of(&directory)).await;
             self.update(&free);
+            let has_room = free.shortage(self.low_bytes, SPARE_PERCENT).is_none();
+            if has_room && !had_room {
+                let (directory, low_bytes) = (self.directory.clone(), self.low_bytes);
+                self.handle.background().run(move || disk_reserve::create(&directory, low_bytes)).await;
+            }
+            had_room = has_room;
         }
     }
 

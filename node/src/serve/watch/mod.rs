@@ -2,6 +2,7 @@
 
 pub mod capacity;
 pub mod clock_watch;
+pub mod disk_reserve;
 pub mod disk_watch;
 pub mod follow_directory;
 pub mod quorum_watch;

@@ -1,6 +1,8 @@
 //! P5, P6: a disk that fills up. While space is low, the node refuses new work and says why. When the disk is full, it
 //! ends, because it cannot store its answers. With free space it serves again.
 
+use std::os::unix::fs::MetadataExt as _;
+
 use serde_json::json;
 use tokio::time::Instant;
 
@@ -116,4 +118,42 @@ async fn faults_few_inodes_are_reported_and_allow_a_restart_and_a_backup() {
     node.ctl(&format!("backup create --to {} --plaintext", node.host.text("backups"))).await;
     disk.limit_inodes(10_000);
     node.host.is_ready().await;
+}
+
+#[tokio::test]
+#[ignore = "needs root: cargo xtask test --faults"]
+async fn faults_node_starts_on_a_full_volume_and_accepts_the_remedies() {
+    let (host, mount) = (Host::new(27_765).await, tempfile::tempdir().unwrap());
+    let disk = Disk::small(mount.path(), 400 << 20);
+    std::os::unix::fs::symlink(mount.path(), host.path("data")).unwrap();
+    host.configure("node-1", "disk_low_bytes: 134217728\n");
+    let mut node = Single::form(host).await;
+    (0..1_000).for_each(|number| std::fs::write(mount.path().join(format!("filler-{number}")), "").unwrap());
+    let reserve = mount.path().join("disk-reserve/space");
+    for (lacks_inodes, days) in [(false, 400), (true, 401)] {
+        eventually("space is reserved", async || {
+            reserve.metadata().is_ok_and(|file| file.blocks() * 512 >= 64 << 20)
+        })
+        .await;
+        node.host.kill();
+        if lacks_inodes {
+            disk.limit_inodes(0)
+        } else {
+            disk.fill(0)
+        }
+        node.host.with_config(&["serve", "--check"]).await.unwrap();
+        node.host.start();
+        node.shows("/health", "\"serving\"").await;
+        node.shows("/health/ready", WHY).await;
+        node.ctl(&format!("backup create --to {} --plaintext", node.host.text("backups"))).await;
+        node.ctl(&format!("audit retention set authentication={days}")).await;
+        node.ctl("audit retention run").await;
+        assert!(!reserve.exists());
+        if lacks_inodes {
+            disk.limit_inodes(10_000)
+        } else {
+            disk.free_up()
+        }
+        node.host.is_ready().await;
+    }
 }

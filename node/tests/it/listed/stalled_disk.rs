@@ -3,19 +3,33 @@
 use std::os::unix::fs::{PermissionsExt as _, symlink};
 use std::process::Command;
 
+use serde_json::json;
+
 use super::formed;
 use super::site::Site;
-use crate::cluster::{BINARY, eventually};
+use crate::cluster::{BINARY, Cluster, eventually};
 use crate::http;
+use crate::mcp::Client;
 
 const BASE_PORT: usize = 13_900;
 
-fn preload_library(site: &mut Site) {
-    let (source, library) = (site.file("stall.c"), site.file("stall.so"));
+/// Builds the library that holds syncs while the symbolic link `link` exists, and returns its path.
+fn build_library(link: &str) -> String {
+    let (source, library) = (format!("{link}.c"), format!("{link}.so"));
+    let define = format!("-DLINK={link:?}");
     std::fs::write(&source, include_str!("stalled_disk.c")).unwrap();
     assert!(
-        Command::new("cc").args(["-shared", "-fPIC", "-o", &library, &source]).status().unwrap().success()
+        Command::new("cc")
+            .args(["-shared", "-fPIC", &define, "-o", &library, &source])
+            .status()
+            .unwrap()
+            .success()
     );
+    library
+}
+
+fn preload_library(site: &mut Site) {
+    let library = build_library(&site.file("stall"));
     site.program = site.file("preloaded");
     // Rows are written whenever a segment is full.
     let script =
@@ -59,4 +73,35 @@ async fn extended_leader_steps_aside_while_any_store_stalls() {
         assert_eq!(site.whole().await, ids);
         site.ctl(stalled, &["tenant", "show", directory]).await.unwrap();
     }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn extended_stalled_node_refuses_new_calls_and_sessions() {
+    let mut cluster = Cluster::start_at(18_600, &[], &[]).await;
+    let (link, key) = (cluster.path("stall"), cluster.key("admin"));
+    cluster.kill(3);
+    cluster.spawn_in(3, &[("LD_PRELOAD", &build_library(link.to_str().unwrap()))]);
+    cluster.wait_ready(3).await;
+    let mut session = cluster.client(3, &key).await;
+    session.call_until_sealed("demo__echo", json!({"text": "x"})).await;
+    symlink("node-3/", &link).unwrap();
+    eventually("the stall is known", async || {
+        cluster.get(3, "/mcp", Some("wrong")).await;
+        cluster.get(3, "/health/ready", None).await.text().contains("has a stalled disk")
+    })
+    .await;
+
+    let call = session.call("demo__echo", json!({"text": "x"})).await;
+    assert_eq!(call.refusal(), Some("audit_unavailable"), "{}", call.answer);
+    assert!(call.answer.to_string().contains("its disk is stalled"), "{}", call.answer);
+    let opened = Client::new(&cluster.mcp_url(3), &key).initialize().await;
+    let data = opened.json()["error"]["data"].clone();
+    assert_eq!(
+        (opened.status, &data["code"], &data["retry"]),
+        (503, &json!("audit_unavailable"), &json!(true))
+    );
+
+    std::fs::remove_file(link).unwrap();
+    cluster.wait_ready(3).await;
+    session.call_until_sealed("demo__echo", json!({"text": "x"})).await;
 }

@@ -4,8 +4,9 @@
 
 use std::future::pending;
 use std::sync::Arc;
+use std::task::{Context, Waker};
 
-use only1mcp_cluster::{Background, Supervisor, Tasks};
+use only1mcp_cluster::{Background, Supervisor, Tasks, Watchdog, idle, watched};
 use tokio::sync::mpsc::unbounded_channel;
 use tokio::time::{Duration, Instant, sleep, timeout};
 
@@ -71,4 +72,50 @@ async fn shutdown_is_no_failure_and_frees_the_input() {
     tasks.shutdown().await;
     assert!(timeout(HOUR, supervisor.failed()).await.is_err());
     assert_eq!((supervisor.health()["ends_with_its_node"].restarts, Arc::strong_count(&input)), (0, 1));
+}
+
+#[tokio::test(start_paused = true)]
+async fn only_tasks_without_progress_hang() {
+    async fn long_work() {
+        loop {
+            sleep(Duration::from_mins(14)).await;
+        }
+    }
+    let supervisor = Supervisor::default();
+    let (mut tasks, watchdog) = (Tasks::new(&supervisor), supervisor.watchdog());
+    tasks.essential("watchdog", watchdog.clone().run(Watchdog::SAMPLE_PERIOD));
+    tasks.essential("port", pending::<()>());
+    tasks.restarting("waits", (), |()| idle(pending()));
+    tasks.restarting("works", (), |()| long_work());
+    tasks.restarting("recovers", (), |()| async {
+        idle(sleep(Duration::from_secs(1))).await;
+        sleep(HOUR).await;
+        long_work().await;
+    });
+    let branch = tasks.until_done("branch", (), |()| async {
+        tokio::join!(watched(long_work()), watched(pending::<()>()));
+    });
+    sleep(Duration::from_secs(14 * 60 - 1)).await;
+    assert!(watchdog.hung().is_empty());
+    sleep(Duration::from_mins(2)).await;
+    assert_eq!(Vec::from_iter(watchdog.hung()), ["branch", "recovers"]);
+    branch.abort();
+    sleep(HOUR).await;
+    assert!(watchdog.hung().is_empty());
+}
+
+#[tokio::test(start_paused = true)]
+async fn task_that_blocks_a_thread_hangs_but_not_those_that_wait_for_one() {
+    let supervisor = Supervisor::default();
+    let context = || Context::from_waker(Waker::noop());
+    let mut starved = supervisor.restarting("starved", (), |()| sleep(Duration::from_secs(1)));
+    assert!(starved.as_mut().poll(&mut context()).is_pending());
+    let (sender, receiver) = std::sync::mpsc::sync_channel(0);
+    let mut blocks = supervisor.essential("blocks", async move { while receiver.recv().is_ok() {} });
+    let thread = std::thread::spawn(move || blocks.as_mut().poll(&mut context()).is_ready());
+    sender.send(()).unwrap();
+    timeout(HOUR, supervisor.watchdog().clone().run(Watchdog::SAMPLE_PERIOD)).await.unwrap_err();
+    assert_eq!(Vec::from_iter(supervisor.watchdog().hung()), ["blocks"]);
+    drop(sender);
+    assert!(thread.join().unwrap());
 }

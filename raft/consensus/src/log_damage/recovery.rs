@@ -3,6 +3,7 @@
 
 use std::time::Duration;
 
+use only1mcp_cluster::idle;
 use only1mcp_storage::{LogDamage, LogPosition, StorageError};
 use openraft::raft::VoteRequest;
 use tokio::time::{Instant, sleep, sleep_until};
@@ -41,7 +42,7 @@ async fn recover(weak: &WeakHandle, gate: &VoteGate) -> Option<()> {
         Survey::take(&weak.upgrade()?, &membership).await?;
     }
     loop {
-        changes.wait_for(|recovery| recovery.damage.is_some()).await.ok()?;
+        idle(changes.wait_for(|recovery| recovery.damage.is_some())).await.ok()?;
         let handle = weak.upgrade()?;
         if let Some(why) = overwritten::report(&handle).await {
             handle.fail(why);

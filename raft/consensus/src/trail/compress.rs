@@ -2,6 +2,7 @@
 //!
 //! Progress is not stored: each pass skips the files that are compressed already.
 
+use only1mcp_cluster::idle;
 use only1mcp_domain::{State, limits};
 use only1mcp_storage::StorageError;
 use tokio::time::{Duration, sleep};
@@ -31,7 +32,7 @@ fn running(weak: &WeakHandle) -> Option<Handle> {
 pub async fn run(weak: WeakHandle) {
     let Some(mut administered) = weak.upgrade().map(|handle| handle.administered()) else { return };
     while !running(&weak).is_some_and(|handle| enable_compression(&handle.trail(), &handle.state())) {
-        if administered.changed().await.is_err() {
+        if idle(administered.changed()).await.is_err() {
             return;
         }
     }
@@ -44,7 +45,7 @@ pub async fn run(weak: WeakHandle) {
             Err(StorageError::Closed) => return,
             Err(error) => warn(&error),
         }
-        sleep(interval).await;
+        idle(sleep(interval)).await;
     }
 }
 

@@ -8,6 +8,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use only1mcp_cluster::idle;
 use only1mcp_domain::audit::{self, ChainHead, ChainedEvent, DropRule, Expired, RetentionClass};
 use only1mcp_domain::ids::{AuditIndex, Digest};
 use only1mcp_domain::model::{AppliedDrop, PayloadDrop};
@@ -160,7 +161,7 @@ pub async fn run(weak: WeakHandle) {
         drop(trail);
         let woken = tokio::select! {
             biased;
-            changed = administered.changed() => changed,
+            changed = idle(administered.changed()) => changed,
             changed = lacking.changed() => changed,
             () = sleep(WAIT_PAUSE), if finished.is_none() => Ok(()),
         };

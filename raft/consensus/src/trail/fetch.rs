@@ -1,6 +1,7 @@
 //! Fetches missing segments and cost files from any member or from the archive, in chunks, and resumes after an interruption. A copy is used only once
 //! it is fully verified and synced.
 
+use only1mcp_cluster::idle;
 use only1mcp_domain::limits;
 use only1mcp_proto::peer;
 use only1mcp_storage::{PartWriter, SegmentCopy, StorageError, StoredFile};
@@ -46,7 +47,7 @@ pub async fn run(weak: WeakHandle) {
         if trail.is_whole() {
             warned = false;
             drop((handle, trail));
-            if lacking.changed().await.is_err() {
+            if idle(lacking.changed()).await.is_err() {
                 return;
             }
             continue;

@@ -4,7 +4,7 @@
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use only1mcp_cluster::AuditReadError;
+use only1mcp_cluster::{AuditReadError, idle};
 use only1mcp_domain::audit::merkle::{self, Complete, Frontier, Nodes, TreeHead};
 use only1mcp_domain::ids::{AuditIndex, Digest};
 use only1mcp_storage::StorageError;
@@ -290,7 +290,7 @@ pub async fn run(weak: WeakHandle) {
             Ok(true) => yield_now().await,
             Ok(false) => {
                 drop(tree);
-                if head.changed().await.is_err() {
+                if idle(head.changed()).await.is_err() {
                     return;
                 }
                 sleep(GATHER_PAUSE).await;

@@ -1,5 +1,6 @@
 //! Downloads archived files into a bounded cache on this node's disk. A file is verified in full before it is read.
 
+use only1mcp_cluster::idle;
 use only1mcp_domain::ids::{AuditIndex, Digest};
 use only1mcp_storage::{SegmentCopy, Segments, StorageError, StoredFile};
 use tokio::time::{Duration, Instant};
@@ -28,7 +29,7 @@ pub(in crate::trail) async fn run(weak: WeakHandle) {
             Some((first, address)) => drop(handle.download(first, address).await),
             None => {
                 drop(handle);
-                requested.notified().await;
+                idle(requested.notified()).await;
             }
         }
     }

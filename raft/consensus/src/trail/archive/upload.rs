@@ -3,6 +3,7 @@
 //! A file is checked, uploaded, read back, recorded as archived, and only then removed. After a crash at any point the
 //! next round repeats the steps that are left.
 
+use only1mcp_cluster::idle;
 use only1mcp_domain::limits::FEATURE_LEVEL_GROWTH;
 use only1mcp_storage::blob::BlobKind;
 use only1mcp_storage::{FileKind, SegmentCopy, SegmentEntry, StorageError, StoredFile};
@@ -44,7 +45,7 @@ pub(in crate::trail) async fn run(weak: WeakHandle) {
             tracing::warn!(code = "ARCHIVE_UPLOAD_FAILED", %error, "cannot archive old segments; they stay on disk");
         }
         drop(handle);
-        sleep(options.interval).await;
+        idle(sleep(options.interval)).await;
     }
 }
 
