@@ -28,7 +28,9 @@ async fn form(moto: &Moto) -> Site {
         plan.write(&format!("nodes/{name}.yaml"), &text.replace("aws_kms:", &local));
     }
     let alias = moto.client(REGION).create_alias().alias_name("alias/only1mcp");
-    alias.target_key_id(moto.key(REGION).await).send().await.unwrap();
+    // moto creates the alias, but answers with a body that the client rejects.
+    drop(alias.target_key_id(moto.key(REGION).await).send().await);
+    moto.client(REGION).describe_key().key_id("alias/only1mcp").send().await.unwrap();
     Site::form(plan, 13_300).await
 }
 
