@@ -108,7 +108,7 @@ async fn lost_key_file(cluster: &mut Cluster) {
     start(cluster, 1).await;
     stop(cluster, 1).await;
     std::fs::remove_file(cluster.path("keys/node-1.json")).unwrap();
-    edit(cluster, "node-1.yaml", "keys/node-1.json", "node-1.keys");
+    edit(cluster, "node-1.yaml", "keys/node-1.json", "keys/node-1.keys");
     runbook.run(cluster, "keys init").await;
     runbook.run(cluster, "keys recover ").await;
     start(cluster, 1).await;
@@ -118,7 +118,7 @@ async fn lost_key_file(cluster: &mut Cluster) {
 /// Later steps restart the node without the old key.
 async fn leaked_key_file(cluster: &Cluster) {
     let runbook = Runbook("security/encryption-at-rest.md", "Replace key-encryption keys");
-    let leaked = KeyFile::open(&cluster.path("node-1.keys")).unwrap().current();
+    let leaked = KeyFile::open(&cluster.path("keys/node-1.keys")).unwrap().current();
     runbook.run(cluster, "keys add").await;
     runbook.run(cluster, "keys rewrap").await;
     Terminal::of(cluster).run(&runbook.line("keys remove").replace("2ba8a851c5791f9a", &leaked)).await;
@@ -185,7 +185,7 @@ async fn drill(cluster: &Cluster, outside: &TcpListener) {
     let runbook = Runbook(RECOVERY, "Drills");
     outside.set_nonblocking(true).unwrap();
     while outside.accept().is_ok() {}
-    let files = ["node-1.keys", "backup.keys", "backups/key-ring", "node-1/key-ring", "node-1/identity"];
+    let files = ["keys/node-1.keys", "backup.keys", "backups/key-ring", "node-1/key-ring", "node-1/identity"];
     let contents = || files.map(|file| std::fs::read(cluster.path(file)).unwrap());
     let (before, _as_if_running) = (contents(), DataDirectory::existing(cluster.path("node-1")).unwrap());
     std::fs::create_dir(cluster.path("scratch")).unwrap();

@@ -11,9 +11,11 @@ use crate::cluster::{BINARY, Cluster};
 pub const ENVIRONMENT: [(&str, &str); 1] = [("ONLY1MCP_TEST_SEGMENT_EVENTS", "16")];
 
 /// The manual's example paths, and those of this cluster.
-const PATHS: [(&str, &str); 4] = [
+const PATHS: [(&str, &str); 5] = [
     ("/backups/only1mcp", "backups"),
     ("/var/lib/only1mcp", "node-1"),
+    // Changing a key file locks its directory, and `dev` holds the lock of its own.
+    ("node-1.keys", "keys/node-1.keys"),
     ("node-r.yaml", "node-1.yaml"),
     ("node-5.yaml", "node-1.yaml"),
 ];
