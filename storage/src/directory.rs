@@ -19,7 +19,7 @@ const GENERATIONS: CheckedFile = CheckedFile { kind: "generations", version: 1 }
 const SEALED_BYTES: CheckedFile = CheckedFile { kind: "sealed-bytes", version: 1 };
 
 /// An open and locked data directory. It holds the files `lock`, `format`, `node-id`, `identity`, `key-ring`,
-/// `signing-key`, `sealed-bytes`, `checkpoints` and the directories `log/`, `state/`, `journal/` and `segments/`. The
+/// `signing-key`, `sealed-bytes`, `checkpoints`, `log.end` and the directories `log/`, `state/`, `journal/` and `segments/`. The
 /// lock is held until this value is dropped.
 #[derive(Debug)]
 pub struct DataDirectory {

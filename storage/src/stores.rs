@@ -13,7 +13,7 @@ use crate::{
 pub type Keys<'a> = Option<&'a Arc<Encryptor>>;
 
 pub fn log(directory: impl AsRef<Path>, keys: Keys<'_>) -> Result<Arc<dyn RaftLog>, StorageError> {
-    let log = FileRaftLog::open(directory, RaftLogOptions::default())?;
+    let log = FileRaftLog::open_anchored(directory, RaftLogOptions::default())?;
     Ok(match keys {
         Some(encryptor) => Arc::new(EncryptedLog::new(log, encryptor.clone())),
         None => Arc::new(log),

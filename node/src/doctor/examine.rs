@@ -7,7 +7,8 @@ use std::path::{Path, PathBuf};
 use anyhow::Context as _;
 use only1mcp_consensus::{InspectError, inspect};
 use only1mcp_storage::{
-    DataDirectory, FileSegments, Journal, JournalPosition, SegmentCheck, Segments, StorageError, free_bytes,
+    DataDirectory, FileRaftLog, FileSegments, Journal, JournalPosition, SegmentCheck, Segments, StorageError,
+    free_bytes,
 };
 
 use super::log_damage;
@@ -260,6 +261,11 @@ impl ScratchCopy {
         let copy = Self { root };
         for (name, from) in parts {
             copy_directory(&from, &copy.part(name)).with_context(|| format!("copying {}", from.display()))?;
+        }
+        let anchor = FileRaftLog::anchor_of(&view.log());
+        if anchor.exists() {
+            std::fs::copy(&anchor, FileRaftLog::anchor_of(&copy.part("log")))
+                .with_context(|| format!("copying {}", anchor.display()))?;
         }
         Ok(copy)
     }

@@ -33,7 +33,7 @@ impl ChoiceArgs {
         target.newest()?;
         let (stored, _) = target.manifests()?;
         let trusted = stored.iter().filter(|found| found.seal != ManifestMac::Missing);
-        let clusters = by_cluster(trusted.map(|found| &found.manifest));
+        let clusters = by_cluster(trusted.clone().map(|found| &found.manifest));
         let chosen = match &self.cluster {
             Some(id) => with_id(&clusters, id)?,
             None => {
@@ -42,8 +42,23 @@ impl ChoiceArgs {
                 last_successor(&clusters, name, |manifest| lineage_of(target, manifest).ok())?
             }
         };
+        ensure_latest(trusted.map(|found| &found.manifest), chosen)?;
         Ok(chosen.clone())
     }
+}
+
+/// Fails if the cluster has a backup with a later time than `chosen`, which is furthest in its log.
+fn ensure_latest<'a>(manifests: impl Iterator<Item = &'a Manifest>, chosen: &Manifest) -> anyhow::Result<()> {
+    let later = manifests
+        .filter(|one| one.cluster_id == chosen.cluster_id && one.created_at_ms > chosen.created_at_ms);
+    let Some(latest) = later.max_by_key(|one| one.created_at_ms) else { return Ok(()) };
+    bail!(
+        "the latest backup is not the furthest in the log: choose one (BACKUP_ORDER_AMBIGUOUS)\n  \
+         --at {}  the latest, if the cluster was rolled back and continued from there\n  \
+         --at {}  the furthest, if a clock was wrong",
+        latest.name(),
+        chosen.name()
+    )
 }
 
 /// Warns if `chosen` has no recordings, but an earlier backup has some.
@@ -178,6 +193,15 @@ mod tests {
         let all = [with(10), with(20), backup("a1", 1, 30, 5), unrelated, with(60)];
         let named = |before| last_with_recordings(all.iter(), &backup("a1", 1, before, 5));
         assert_eq!((named(50), named(5)), (Some(&all[1]), None));
+    }
+
+    #[test]
+    fn time_and_position_must_agree() {
+        let furthest = backup("a1", 1, 269, 5);
+        ensure_latest([backup("a1", 1, 91, 5), backup("b1", 1, 3, 9)].iter(), &furthest).unwrap();
+        let live = backup("a1", 1, 110, 6);
+        let error = ensure_latest([&furthest, &live].into_iter(), &furthest).unwrap_err().to_string();
+        assert!(error.contains("BACKUP_ORDER_AMBIGUOUS") && error.contains(&live.name()), "{error}");
     }
 
     #[test]

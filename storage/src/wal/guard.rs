@@ -11,6 +11,7 @@ use std::os::unix::fs::FileExt as _;
 use std::path::PathBuf;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
+use super::anchor::Anchor;
 use crate::error::StorageError;
 use crate::files::{read_if_exists, write_atomic};
 use crate::raft_log::LogDamage;
@@ -32,6 +33,7 @@ pub(super) struct Guard {
     path: PathBuf,
     file: File,
     content: Mutex<Guarded>,
+    pub anchor: Option<Anchor>,
 }
 
 impl Guard {
@@ -49,7 +51,7 @@ impl Guard {
         };
         let file =
             OpenOptions::new().write(true).open(&path).map_err(|e| StorageError::io("open", &path, e))?;
-        Ok(Self { path, file, content: Mutex::new(content) })
+        Ok(Self { path, file, content: Mutex::new(content), anchor: None })
     }
 
     fn content(&self) -> MutexGuard<'_, Guarded> {

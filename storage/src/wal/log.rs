@@ -2,13 +2,14 @@
 
 use std::fs::File;
 use std::os::unix::fs::FileExt as _;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::mpsc::sync_channel;
 use std::sync::{Arc, MutexGuard};
 use std::thread::{self, JoinHandle};
 
 use only1mcp_domain::limits::{LOG_CHUNK_BYTES, LOG_RECORD_BYTES_MAX};
 
+use super::anchor::Anchor;
 use super::buffer::Location;
 use super::files::{self, path_of};
 use super::guard::{Guard, Guarded};
@@ -49,13 +50,31 @@ impl FileRaftLog {
     /// [`RaftLog::truncated_at_open`].
     /// Errors: `Corrupt` on any other damage. This node's vote is lost then.
     pub fn open(directory: impl AsRef<Path>, options: RaftLogOptions) -> Result<Self, StorageError> {
-        let format = directory.as_ref().join("format");
-        let directory = directory.as_ref().join("wal");
+        Self::open_with(directory.as_ref(), None, options)
+    }
+
+    /// Like [`Self::open`], and detects an earlier copy of `directory` by the file [`Self::anchor_of`] it.
+    pub fn open_anchored(directory: impl AsRef<Path>, options: RaftLogOptions) -> Result<Self, StorageError> {
+        Self::open_with(directory.as_ref(), Some(Self::anchor_of(directory.as_ref())), options)
+    }
+
+    /// Returns the file beside `directory` that records how far its log reached.
+    pub fn anchor_of(directory: &Path) -> PathBuf {
+        directory.with_extension("end")
+    }
+
+    fn open_with(
+        directory: &Path,
+        anchor: Option<PathBuf>,
+        options: RaftLogOptions,
+    ) -> Result<Self, StorageError> {
+        let format = directory.join("format");
+        let directory = directory.join("wal");
         std::fs::create_dir_all(&directory)
             .map_err(|e| StorageError::io("create directory", &directory, e))?;
         let directory_lock = lock_directory(&directory, "LOCK")?;
         let begun = FORMAT.read(&format)?.is_some();
-        let guard = Guard::open(format.with_file_name("guard"), begun)?;
+        let mut guard = Guard::open(format.with_file_name("guard"), begun)?;
         let Recovered { mut buffer, cut } = recover(&directory, begun, &guard)?;
         if begun && buffer.files.is_empty() {
             return Err(StorageError::corrupt(&directory, "the log's files are missing"));
@@ -63,6 +82,7 @@ impl FileRaftLog {
         if !begun && buffer.content.state != LogState::default() {
             return Err(StorageError::corrupt(&format, "missing, although the directory holds a log"));
         }
+        guard.anchor = anchor.map(|path| Anchor::open(path, buffer.end, &guard)).transpose()?;
         buffer.file_bytes = options.chunk_bytes as u64;
         let is_marked = buffer.mark.is_some();
         let found = buffer.content.state.vote.map(|vote| (vote.term, vote.node));

@@ -2,8 +2,9 @@
 //!
 //! `record.rs` is the format and `files.rs` names the files. `buffer.rs` encodes changes and indexes the entries, and
 //! `writer.rs` syncs them in groups. `recover.rs` reads the files at startup, where `torn.rs` classifies damage.
-//! `guard.rs` keeps what must survive a truncation of the files.
+//! `guard.rs` keeps what must survive a truncation of the files, and `anchor.rs` what must survive their rollback.
 
+mod anchor;
 mod buffer;
 mod files;
 mod guard;

@@ -161,6 +161,9 @@ impl Writer {
             }
         }
         self.shared.guard.update(|content| (content.end, content.is_open) = (end, true))?;
+        if let Some(anchor) = &self.shared.guard.anchor {
+            anchor.advance(end)?;
+        }
         self.shared.queue()?.synced = end;
         Ok(())
     }

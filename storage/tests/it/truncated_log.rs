@@ -91,3 +91,30 @@ fn without_its_guard_a_truncated_log_may_have_lost_its_vote() {
     truncate(&directory, records_end(&newest(&directory)) - 9);
     assert_eq!(open(directory.path()).damage(), Some(LogDamage::RolledBack));
 }
+
+#[test]
+fn anchor_exposes_an_earlier_copy_but_not_a_power_failure_or_a_new_log() {
+    let root = tempfile::tempdir().unwrap();
+    let (path, anchor) = (root.path().join("log"), root.path().join("log.end"));
+    let anchored = || FileRaftLog::open_anchored(&path, RaftLogOptions::default()).unwrap();
+    append(&anchored(), 0, 60);
+    let earlier = copy(&root);
+    for (index, stale) in (1..).zip([std::fs::read(&anchor).unwrap(), vec![0xfe; 12], Vec::new()]) {
+        append(&anchored(), index, 60);
+        std::fs::write(&anchor, stale).unwrap();
+        assert_eq!(anchored().damage(), None);
+    }
+    std::fs::copy(earlier.path().join("log.end"), &anchor).unwrap();
+    append(&anchored(), 4, 60);
+    std::fs::remove_dir_all(&path).unwrap();
+    std::fs::rename(earlier.path().join("log"), &path).unwrap();
+    for _ in 0..2 {
+        assert_eq!(anchored().damage(), Some(LogDamage::RolledBack));
+    }
+    anchored().set_damage(None).unwrap();
+    assert_eq!(anchored().damage(), None);
+    std::fs::remove_dir_all(&path).unwrap();
+    for _ in 0..2 {
+        assert_eq!(anchored().damage(), None);
+    }
+}

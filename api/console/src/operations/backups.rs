@@ -13,6 +13,10 @@ use crate::visit::Visit;
 const COMMANDS: &str = "only1mcp ctl backup create --to /backups/only1mcp --keys backup-keys.yaml\n\
                         only1mcp ctl backup keys --recovery recovery-public.pem --to key-table";
 
+/// A second key table would keep the keys of persons who are erased later.
+const EXTRA_COMMANDS: &str = "# The schedule saves the key table. Keep no second copy.\n\
+                              only1mcp ctl backup create --to /backups/only1mcp --keys backup-keys.yaml";
+
 const RUNBOOKS: [&str; 3] = ["BackupOld", "BackupFailing", "RecoveryPointOld"];
 
 /// The recovery point, or without a schedule the age of the newest backup.
@@ -72,7 +76,7 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
         }
     };
     if let Some(schedule) = &status.backups {
-        let commands = Card::new("Take an extra backup").body(code_block("Backup commands", COMMANDS));
+        let commands = Card::new("Take an extra backup").body(code_block("Backup commands", EXTRA_COMMANDS));
         return frame(visit, status).add(warnings).add(schedule_stats(visit, schedule)).add(commands).reply();
     }
     let mut table =

@@ -21,8 +21,10 @@ impl Expiry {
         let Some(((_, newest_ms), older)) = backups.split_last() else { return Vec::new() };
         let (mut expired, mut next_ms) = (Vec::new(), *newest_ms);
         for (name, at_ms) in older.iter().rev() {
-            // A backup that a wrong clock dated in the future is as old as the next one.
-            let at_ms = next_ms.min(*at_ms);
+            // A backup that a wrong clock dated in the future is as old as the next one. Any other keeps its time,
+            // because after a rollback the next one may be an older backup of the abandoned history.
+            let is_future = *at_ms > self.horizon_ms.saturating_add(DAY_MS);
+            let at_ms = if is_future { next_ms.min(*at_ms) } else { *at_ms };
             let is_last_of_day = at_ms / DAY_MS != next_ms / DAY_MS;
             let keep_ms =
                 if is_last_of_day { self.keep_daily_ms.max(self.keep_all_ms) } else { self.keep_all_ms };
@@ -51,6 +53,11 @@ mod tests {
         assert_eq!(at(111).expired(&BACKUPS), ["a"]);
         assert_eq!(at(2 * DAY_MS + 20).expired(&BACKUPS), ["c", "a"]);
         assert_eq!(at(2 * DAY_MS + 21).expired(&BACKUPS), ["c", "b", "a"]);
+    }
+
+    #[test]
+    fn abandoned_history_does_not_age_later_backups() {
+        assert!(at(500).expired(&[("live", 450), ("latest", 501), ("abandoned", 10)]).is_empty());
     }
 
     #[test]

@@ -245,11 +245,9 @@ impl KeyTable {
                 to.display(),
                 old.cluster_id
             );
-            ensure!(
-                self.cluster_id != old.cluster_id || self.position.is_none() || self.position >= old.position,
-                "{} is newer than this node's key table: try again (KEY_TABLE_NEWER)",
-                to.display()
-            );
+            if self.cluster_id == old.cluster_id {
+                self.ensure_current(&old, to)?;
+            }
             let replaced = (old.cluster_id != self.cluster_id).then_some(old.cluster_id);
             merged.predecessors =
                 replaced.into_iter().chain(old.predecessors).take(PREDECESSORS_MAX).collect();
@@ -259,6 +257,34 @@ impl KeyTable {
         let content = serde_json::to_vec(&merged)?;
         file.write(&content)?;
         ensure!(file.read()? == Some(content), "{} differs from what was written", to.display());
+        Ok(())
+    }
+
+    /// Checks this table against an earlier save of its cluster. Positions alone do not order them, because a cluster
+    /// that lost entries uses their positions again.
+    fn ensure_current(&self, old: &Self, path: &Path) -> anyhow::Result<()> {
+        let held: BTreeSet<_> = self.keys.iter().map(|key| (&key.tenant, &key.principal)).collect();
+        let revived: Vec<String> = old
+            .erased
+            .iter()
+            .filter(|one| held.contains(&(&one.tenant, &one.principal)))
+            // After a later purge, the name is another tenant's.
+            .filter(|one| self.purged_tenants.get(&one.tenant) <= old.purged_tenants.get(&one.tenant))
+            .map(|one| format!("`only1mcp ctl subject erase {} --tenant {}`", one.principal, one.tenant))
+            .collect();
+        ensure!(
+            revived.is_empty(),
+            "{} has erasures that this node lacks: try again. If the cluster lost them, first run {} (KEY_TABLE_NEWER)",
+            path.display(),
+            revived.join(", ")
+        );
+        let has_purges = old.purged_tenants.iter().all(|(tenant, at_ms)| self.has_purge(tenant, *at_ms));
+        ensure!(
+            self.position.is_none() || self.position >= old.position || (has_purges && self.succeeds(old)),
+            "{} is newer than this node's key table: try again. If the cluster was rolled back, repeat any lost tenant \
+             purges, save to a new location, and replace this table with that one (KEY_TABLE_NEWER)",
+            path.display()
+        );
         Ok(())
     }
 
@@ -349,10 +375,18 @@ mod tests {
     fn table_is_replaced_only_by_a_newer_one_of_its_cluster_or_a_successor() {
         let old = KeyTable { lineage: "01".to_owned(), position: Some((2, 50)), ..table(FORMAT) };
         let restored = KeyTable { cluster_id: "cd".repeat(32), position: Some((3, 40)), ..old.clone() };
+        let keys = vec![Key { principal: "bob".to_owned(), ..old.keys[0].clone() }];
+        let revived = KeyTable { position: Some((2, 51)), keys, erased: Vec::new(), ..old.clone() };
         let other = Some("KEY_TABLE_OF_OTHER_CLUSTER");
         for (what, new, code) in [
             ("newer", KeyTable { position: Some((2, 51)), keys: Vec::new(), ..old.clone() }, None),
-            ("older", KeyTable { position: Some((2, 49)), ..old.clone() }, Some("KEY_TABLE_NEWER")),
+            (
+                "older",
+                KeyTable { position: Some((2, 49)), keys: Vec::new(), ..old.clone() },
+                Some("KEY_TABLE_NEWER"),
+            ),
+            ("rolled back, but complete", KeyTable { position: Some((2, 49)), ..old.clone() }, None),
+            ("further, but lost an erasure", revived, Some("subject erase bob --tenant acme")),
             ("restored", restored.clone(), None),
             ("restored without keys", KeyTable { keys: Vec::new(), ..restored.clone() }, other),
             ("restored without erasures", KeyTable { erased: Vec::new(), ..restored.clone() }, other),
