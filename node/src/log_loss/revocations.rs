@@ -4,8 +4,9 @@ use only1mcp_domain::audit::{AuditEvent, EventKind};
 use serde_json::Value;
 
 /// Revocations, and the `ctl` command that repeats each from its resource alone.
-const COMMANDS: [(&str, &str); 5] = [
+const COMMANDS: [(&str, &str); 6] = [
     ("api_key.revoke", "key revoke"),
+    ("api_key.rotate", "key rotate"),
     ("grant.revoke", "grant revoke"),
     ("principal.delete", "principal delete"),
     ("principal.end_sessions", "principal logout"),
@@ -15,7 +16,6 @@ const COMMANDS: [(&str, &str); 5] = [
 const ACTIONS: &[&str] = &[
     "access_offer.delete",
     "api_key.delete",
-    "api_key.rotate",
     "api_key.withhold_grant",
     "approval.refuse",
     "credential.change",
@@ -184,5 +184,11 @@ mod tests {
             let line = format!("only1mcp ctl {command} some-id --tenant acme");
             assert!(crate::cli::command().try_get_matches_from(line.split(' ')).is_ok(), "{line}");
         }
+    }
+
+    #[test]
+    fn lost_rotation_has_a_command_that_ends_the_old_key() {
+        let command = LostChange::of(1, &event("api_key.rotate")).unwrap().command;
+        assert_eq!(command.as_deref(), Some("only1mcp ctl key rotate one --tenant system"));
     }
 }
