@@ -32,7 +32,8 @@ def resources() -> Resources:
 def apply(args: list[str], replaced: set[str]) -> Resources:
     """Checks that of all instances and volumes only these types of NODE are new, and that they are connected."""
     before = resources()
-    command = ["terraform", "apply", "-auto-approve", *args]
+    # moto does not read instances back as they were created, so a refresh would replace all of them.
+    command = ["terraform", "apply", "-auto-approve", "-refresh=false", *args]
     subprocess.run(command, stdout=subprocess.DEVNULL, check=True)
     after = resources()
     stateful = [key for key in before if key[0] in ("aws_instance", "aws_ebs_volume")]
