@@ -32,8 +32,7 @@ def resources() -> Resources:
 def apply(args: list[str], replaced: set[str]) -> Resources:
     """Checks that of all instances and volumes only these types of NODE are new, and that they are connected."""
     before = resources()
-    # moto does not read instances back as they were created, so a refresh would replace all of them.
-    command = ["terraform", "apply", "-auto-approve", "-refresh=false", *args]
+    command = ["terraform", "apply", "-auto-approve", *args]
     subprocess.run(command, stdout=subprocess.DEVNULL, check=True)
     after = resources()
     stateful = [key for key in before if key[0] in ("aws_instance", "aws_ebs_volume")]
@@ -49,6 +48,10 @@ def apply(args: list[str], replaced: set[str]) -> Resources:
     return after
 
 
+# moto gives each instance a public address although none is requested. Terraform would replace them all to remove it.
+Path("modules/nodes/moto_override.tf").write_text(
+    'resource "aws_instance" "node" { associate_public_ip_address = true }\n'
+)
 new_instance = arguments("replace an instance")
 apply(new_instance, {"aws_instance"})
 apply(new_instance + arguments("replace a lost volume"), {"aws_instance", "aws_ebs_volume"})
