@@ -48,7 +48,7 @@ def apply(args: list[str], replaced: set[str]) -> Resources:
     return after
 
 
-# moto gives each instance a public address although none is requested. Terraform would replace them all to remove it.
+# From moto, the provider reads this attribute as true although false was requested, and would replace all instances.
 Path("modules/nodes/moto_override.tf").write_text(
     'resource "aws_instance" "node" { associate_public_ip_address = true }\n'
 )
