@@ -15,7 +15,7 @@ const FEATURES: [(&str, &str); 1] = [("decide", "bench-peers")];
 /// Benchmarks whose peer is in a package outside the workspace, because of its dependencies. It runs after the
 /// benchmark.
 const PEER_PACKAGES: [(&str, &str); 1] =
-    [("allowances", "node/enforcer/benches/beside/limitador/Cargo.toml")];
+    [("allowances", "raft/enforcer/benches/beside/limitador/Cargo.toml")];
 
 #[derive(Args)]
 pub struct BenchArgs {

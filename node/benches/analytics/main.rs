@@ -24,7 +24,7 @@ mod filled;
 mod mcp_client;
 #[path = "../history/server.rs"]
 mod server;
-#[path = "../../sql/tests/it/specification.rs"]
+#[path = "../../../storage/history/sql/tests/it/specification.rs"]
 mod specification;
 
 use std::path::{Path, PathBuf};

@@ -32,7 +32,7 @@ use cluster::{BINARY, Cluster, Encryption};
 use common::{Args, Table, cpu, temp_dir};
 use load::{Client, Target};
 
-const RECOMMENDED: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../api/client/recommended-rules.yaml");
+const RECOMMENDED: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../api/admin/client/recommended-rules.yaml");
 const CLIENTS: usize = 16;
 /// The rows take turns, so that all see the same background load. The median round counts.
 const ROUNDS: usize = 5;

@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 
 use crate::cluster::{Cluster, eventually};
 
-const RBAC: &str = include_str!("../../../api/files/tests/it/files/rbac-config.yaml");
+const RBAC: &str = include_str!("../../../proto/files/tests/it/files/rbac-config.yaml");
 
 /// What `ctl apply` did, as `create role/night`.
 fn changes(applied: &Value) -> Vec<String> {

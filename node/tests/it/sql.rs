@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 use crate::cluster::{Cluster, eventually};
 use crate::steps::{Steps, step};
 
-#[path = "../../sql/tests/it/specification.rs"]
+#[path = "../../../storage/history/sql/tests/it/specification.rs"]
 mod specification;
 
 const MAIL: &str = "ann.sample@example.com";

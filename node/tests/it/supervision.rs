@@ -5,7 +5,7 @@ use std::path::Path;
 
 /// Directories and files that a serving node does not run.
 const NOT_SERVING: &str = "
-    node/ctl node/demo node/plan node/sql node/src/accelerated node/src/cli.rs node/src/confine.rs node/src/dev
+    node/ctl node/dev/demo node/plan storage/history/sql node/src/accelerated node/src/cli.rs node/src/confine.rs node/src/dev
     node/src/doctor node/src/keys node/src/log_loss node/src/offline node/src/print.rs node/src/serve/check/mod.rs
     node/src/sql_engine.rs node/src/witness node/tls/src/pki/command.rs raft/consensus/src/openraft_suite.rs
 ";
@@ -19,36 +19,36 @@ const DIRECT_SPAWNS: &str = "
     api/admin/src/long_read.rs 1 one request or stream
     api/admin/src/principals/mail.rs 1 one request or stream
     api/admin/src/records/watch.rs 1 one request or stream
-    api/gateway/src/adoption/adopt.rs 1 one call or session
-    api/gateway/src/call/conclude.rs 1 one call or session
-    api/gateway/src/call/running.rs 1 one call or session
-    api/gateway/src/catalogue/review.rs 3 one review of tools
-    api/gateway/src/dispatch.rs 1 one call or session
-    api/gateway/src/lifecycle.rs 1 spawns supervised tasks
-    api/gateway/src/pool/connections.rs 2 one listing or connection
-    api/gateway/src/pool/listing.rs 1 one listing or connection
-    api/gateway/src/pool/shared_listing.rs 1 one listing or connection
-    api/gateway/src/pool/slot.rs 1 one listing or connection
-    api/gateway/src/pool/trial.rs 1 one listing or connection
-    api/gateway/src/pool/warm.rs 1 one listing or connection
-    api/gateway/src/probe.rs 1 one call or session
-    api/gateway/src/sessionless/listen.rs 1 one call or session
-    api/gateway/src/upstream/http.rs 1 one exchange or connection
-    api/gateway/src/upstream/keep_alive.rs 1 one exchange or connection
-    api/gateway/src/upstream/link.rs 3 one exchange or connection
-    api/gateway/src/upstream/modern/link.rs 1 one exchange or connection
-    api/gateway/src/upstream/modern/listen.rs 2 one exchange or connection
-    api/gateway/src/upstream/openapi.rs 1 one exchange or connection
-    api/gateway/src/upstream/sse_link.rs 1 one exchange or connection
-    api/gateway/src/upstream/stdio.rs 1 one exchange or connection
-    api/gateway/src/upstream/task.rs 1 one exchange or connection
-    api/gateway/src/upstream/wire.rs 1 one exchange or connection
-    api/gateway/src/waiting/task_run.rs 1 one call or session
+    api/mcp/gateway/src/adoption/adopt.rs 1 one call or session
+    api/mcp/gateway/src/call/conclude.rs 1 one call or session
+    api/mcp/gateway/src/call/running.rs 1 one call or session
+    api/mcp/gateway/src/catalogue/review.rs 3 one review of tools
+    api/mcp/gateway/src/dispatch.rs 1 one call or session
+    api/mcp/gateway/src/lifecycle.rs 1 spawns supervised tasks
+    api/mcp/gateway/src/pool/connections.rs 2 one listing or connection
+    api/mcp/gateway/src/pool/listing.rs 1 one listing or connection
+    api/mcp/gateway/src/pool/shared_listing.rs 1 one listing or connection
+    api/mcp/gateway/src/pool/slot.rs 1 one listing or connection
+    api/mcp/gateway/src/pool/trial.rs 1 one listing or connection
+    api/mcp/gateway/src/pool/warm.rs 1 one listing or connection
+    api/mcp/gateway/src/probe.rs 1 one call or session
+    api/mcp/gateway/src/sessionless/listen.rs 1 one call or session
+    api/mcp/gateway/src/upstream/http.rs 1 one exchange or connection
+    api/mcp/gateway/src/upstream/keep_alive.rs 1 one exchange or connection
+    api/mcp/gateway/src/upstream/link.rs 3 one exchange or connection
+    api/mcp/gateway/src/upstream/modern/link.rs 1 one exchange or connection
+    api/mcp/gateway/src/upstream/modern/listen.rs 2 one exchange or connection
+    api/mcp/gateway/src/upstream/openapi.rs 1 one exchange or connection
+    api/mcp/gateway/src/upstream/sse_link.rs 1 one exchange or connection
+    api/mcp/gateway/src/upstream/stdio.rs 1 one exchange or connection
+    api/mcp/gateway/src/upstream/task.rs 1 one exchange or connection
+    api/mcp/gateway/src/upstream/wire.rs 1 one exchange or connection
+    api/mcp/gateway/src/waiting/task_run.rs 1 one call or session
     api/identity/src/issuers.rs 1 one fetch
-    api/ldap/src/connection.rs 1 one connection
-    api/login/src/console/renewal.rs 1 one renewal
-    api/login/src/upstream/tokens.rs 1 one renewal
-    api/sinks/src/receiver/postgres.rs 1 one connection
+    api/identity/ldap/src/connection.rs 1 one connection
+    api/identity/login/src/console/renewal.rs 1 one renewal
+    api/identity/login/src/upstream/tokens.rs 1 one renewal
+    api/delivery/sinks/src/receiver/postgres.rs 1 one connection
     node/ports/src/front.rs 1 awaited by the caller
     node/ports/src/threads.rs 1 awaited by the caller
     node/src/serve/backup/job.rs 1 one backup, awaited by a supervised task
@@ -69,7 +69,9 @@ const DIRECT_SPAWNS: &str = "
 /// Counts the lines outside tests that `matches` accepts, by file.
 fn count_lines(matches: impl Fn(&str) -> bool) -> BTreeMap<String, usize> {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).parent().unwrap();
-    let mut left = Vec::from(["api", "node", "proto/src", "raft", "storage"].map(str::to_owned));
+    let mut left = Vec::from(
+        ["api", "node", "proto/files", "proto/src", "proto/text", "raft", "storage"].map(str::to_owned),
+    );
     let mut counts = BTreeMap::new();
     while let Some(path) = left.pop() {
         let is_test =

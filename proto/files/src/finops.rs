@@ -1,5 +1,5 @@
 //! Reads the entries for Apptio and CloudHealth as schedules that write FOCUS files to a bucket, from which both import.
-//! Source: specification, `enterprise-integrations.yaml`; `api/sinks/VENDORS.md`, "Cost data".
+//! Source: specification, `enterprise-integrations.yaml`; `api/delivery/sinks/VENDORS.md`, "Cost data".
 
 use crate::integrations::with_scheme;
 use crate::read::Reader;

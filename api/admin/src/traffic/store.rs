@@ -1,4 +1,4 @@
-//! Stores summaries beside the cost totals, under keys of the same shape (`raft/totals/src/key.rs`).
+//! Stores summaries beside the cost totals, under keys of the same shape (`storage/history/totals/src/key.rs`).
 //!
 //! A slice has one summary for each tenant with calls. Its manifest, which names those tenants, is written last. So a
 //! tenant without calls needs no file, and a lost file is noticed.

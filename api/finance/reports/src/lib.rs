@@ -1,7 +1,7 @@
 //! The calendars of schedules, and the files and summaries of their reports. `ctl cost export` writes the same formats.
 //!
 //! This crate opens no files or sockets, reads no clock and checks no permission: `api/admin` supplies the data, and
-//! `api/sinks` decides when a run is due and delivers it. Start at `calendar.rs` and `export.rs`.
+//! `api/delivery/sinks` decides when a run is due and delivers it. Start at `calendar.rs` and `export.rs`.
 
 mod calendar;
 mod cost_report;

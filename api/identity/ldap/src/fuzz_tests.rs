@@ -1,6 +1,6 @@
 //! Random names in distinguished names and in filters.
 
-#[path = "../../../raft/domain/tests/it/fuzz_kit.rs"]
+#[path = "../../../../raft/domain/tests/it/fuzz_kit.rs"]
 mod kit;
 
 use kit::{Rng, fuzz};

@@ -1,6 +1,6 @@
 //! Random forms, cookies and client credentials: each value is read as it was sent, whatever surrounds it.
 
-#[path = "../../../raft/domain/tests/it/fuzz_kit.rs"]
+#[path = "../../../../raft/domain/tests/it/fuzz_kit.rs"]
 mod kit;
 
 use axum::body::Body;

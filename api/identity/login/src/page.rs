@@ -1,4 +1,4 @@
-//! Builds the HTML pages, in the design of `api/design` with the tenant's color and logo. They are readable without
+//! Builds the HTML pages, in the design of `api/render/design` with the tenant's color and logo. They are readable without
 //! styles, and load nothing from another host. `maud` escapes all text. Only passkeys need a script.
 
 use std::fmt::Write as _;

@@ -14,7 +14,7 @@ mod crypto;
 mod delivery;
 mod dispatch;
 #[cfg(test)]
-#[path = "../../../raft/domain/tests/it/fuzz_kit.rs"]
+#[path = "../../../../raft/domain/tests/it/fuzz_kit.rs"]
 mod fuzz_kit;
 mod gateway;
 mod http;

@@ -1,6 +1,6 @@
 //! Random `X-Forwarded-For` and PROXY headers: nothing that a client sends changes the address that its proxy reports.
 
-#[path = "../../../raft/domain/tests/it/fuzz_kit.rs"]
+#[path = "../../../../raft/domain/tests/it/fuzz_kit.rs"]
 mod kit;
 
 use std::net::{IpAddr, Ipv6Addr, SocketAddr};

@@ -1,4 +1,4 @@
-//! Sessions across three nodes. The long timeouts and renewals are tested in `api/login`, on a clock that the test moves.
+//! Sessions across three nodes. The long timeouts and renewals are tested in `api/identity/login`, on a clock that the test moves.
 
 use hyper::Method;
 use serde_json::{Value, json};

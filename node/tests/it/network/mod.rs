@@ -3,7 +3,7 @@
 
 mod addresses;
 mod client;
-#[path = "../../../network/tests/it/country_database.rs"]
+#[path = "../../../../api/protection/network/tests/it/country_database.rs"]
 mod country_database;
 mod proxies;
 mod rules;

@@ -18,7 +18,7 @@ from pathlib import Path
 from urllib.parse import urlencode, urljoin, urlsplit
 
 BINARY, ROOT = sys.argv[1], Path(__file__).resolve().parents[4]
-SAMPLE = (ROOT / "api/client/tenant-provisioning.yaml").read_text()
+SAMPLE = (ROOT / "api/admin/client/tenant-provisioning.yaml").read_text()
 PATIENCE = 90
 
 
@@ -338,7 +338,7 @@ children = [beside("one", refuses_before_it_begins, physical), beside("two", fai
 children.append(beside("three", interrupted_runs_are_ended))
 assert [os.waitpid(child, 0)[1] for child in children] == [0, 0, 0]
 # This one moves the other tenants off its nodes, so it comes alone.
-command = [sys.executable, ROOT / "api/senders/tests/it/mailbox.py", "0", "--login", "operator:hush"]
+command = [sys.executable, ROOT / "api/delivery/senders/tests/it/mailbox.py", "0", "--login", "operator:hush"]
 with subprocess.Popen(command, stdout=subprocess.PIPE, bufsize=0) as server:
     try:
         hybrid_with_mail(server, int(server.stdout.readline().split()[1]))

@@ -40,7 +40,7 @@ async fn by_saml(office: &mut Office) -> (Script, Value) {
     let (saml_dir, back) = (office.cluster.path("saml"), format!("{entity}/login/sso"));
     std::fs::create_dir(&saml_dir).unwrap();
     let args = ["serve", &port, saml_dir.to_str().unwrap(), &entity, &back];
-    let provider = Script::start("identity-python", "api/saml/tests/it/provider.py", &args).await;
+    let provider = Script::start("identity-python", "api/identity/saml/tests/it/provider.py", &args).await;
     office.apply(json!({"principals": [{"id": "directory", "kind": "service"}, {"id": "carol", "email": "carol@acme.example"}]})).await;
     let mut record = json!({
         "type": "saml", "id": "sso", "metadata_url": format!("http://127.0.0.1:{}/callback", office.port),

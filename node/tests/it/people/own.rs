@@ -15,7 +15,7 @@ async fn people_log_in_by_passwords_and_passkeys() {
     let mut office = Office::start(109).await;
     let mail_port = (office.port + 1).to_string();
     let mut mailbox =
-        Script::start("identity-python", "api/senders/tests/it/mailbox.py", &[&mail_port]).await;
+        Script::start("identity-python", "api/delivery/senders/tests/it/mailbox.py", &[&mail_port]).await;
     office.add_provider(json!({"type": "password", "id": "own", "roles": {"*": "developer"}})).await.unwrap();
     let document = json!({"client_id": DOCUMENT, "client_name": "Described", "redirect_uris": ["http://127.0.0.1/callback"]});
     let records = json!({

@@ -3,7 +3,7 @@
 use super::office::has;
 use crate::cluster::Cluster;
 
-const FILE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../api/files/tests/it/files/oauth-providers.yaml");
+const FILE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../proto/files/tests/it/files/oauth-providers.yaml");
 const VARIABLES: [(&str, &str); 6] = [
     ("AZURE_CLIENT_ID", "id"),
     ("AZURE_CLIENT_SECRET", "hunter2"),

@@ -1,4 +1,4 @@
-//! The names of the built-in detectors of secrets and personal data. `api/detectors` implements them.
+//! The names of the built-in detectors of secrets and personal data. `api/protection/detectors` implements them.
 
 /// A built-in detector. `apply` validates rules against these names, so a new one needs a feature level.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]

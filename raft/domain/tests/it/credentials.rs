@@ -1,4 +1,4 @@
-//! How locks grow, and who may reset whom. The tests of `api/login` go through the rest as a person does.
+//! How locks grow, and who may reset whom. The tests of `api/identity/login` go through the rest as a person does.
 
 use only1mcp_domain::audit::{EventKind, EventOutcome};
 use only1mcp_domain::command::{Command, RecordCommand};

@@ -1,6 +1,6 @@
 //! Random requests of every method: JSON survives the conversion to protobuf and back.
 
-#[path = "../../../../raft/domain/tests/it/fuzz_kit.rs"]
+#[path = "../../../../../raft/domain/tests/it/fuzz_kit.rs"]
 mod kit;
 
 use kit::{JSON_WORDS, Rng, fuzz};

@@ -1,5 +1,5 @@
 //! Logging in and out, below `/console/-/`. `page.rs` renders the login page, and `steps.rs` serves it and its targets.
-//! Providers, passwords and second factors are the tenant's own login, in `api/login`.
+//! Providers, passwords and second factors are the tenant's own login, in `api/identity/login`.
 
 mod page;
 mod steps;

@@ -15,7 +15,7 @@ use super::{editor, list, problems, submit};
 use crate::names::Names;
 use crate::params::Params;
 
-const EVERY_KIND: &str = include_str!("../../../files/tests/it/files/every-kind.yaml");
+const EVERY_KIND: &str = include_str!("../../../../../proto/files/tests/it/files/every-kind.yaml");
 
 fn records(yaml: &str) -> Vec<(RecordKind, pb::Record)> {
     let with_kind = |record: pb::Record| {

@@ -1,4 +1,4 @@
-//! The request for a mail server's access token, and its responses. `api/sinks` tests the login with that token.
+//! The request for a mail server's access token, and its responses. `api/delivery/sinks` tests the login with that token.
 
 use only1mcp_senders::{MailClient, SendError};
 use serde_json::json;

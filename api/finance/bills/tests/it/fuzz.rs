@@ -1,6 +1,6 @@
 //! Random amounts in random notations, and damaged files.
 
-#[path = "../../../../raft/domain/tests/it/fuzz_kit.rs"]
+#[path = "../../../../../raft/domain/tests/it/fuzz_kit.rs"]
 mod kit;
 
 use kit::fuzz;

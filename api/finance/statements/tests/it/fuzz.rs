@@ -1,6 +1,6 @@
 //! Random templates: each is filled in or refused with its line, and no value becomes markup.
 
-#[path = "../../../../raft/domain/tests/it/fuzz_kit.rs"]
+#[path = "../../../../../raft/domain/tests/it/fuzz_kit.rs"]
 mod kit;
 
 use kit::{Rng, fuzz};

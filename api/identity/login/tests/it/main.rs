@@ -21,7 +21,7 @@ mod openid;
 mod openid_sessions;
 mod passwords;
 mod provider_test;
-#[path = "../../../../raft/domain/tests/it/apply_records.rs"]
+#[path = "../../../../../raft/domain/tests/it/apply_records.rs"]
 #[expect(dead_code, reason = "shared with the tests of the domain, which need more of it")]
 mod records;
 mod saml;

@@ -1,6 +1,6 @@
 //! Random changes to signed responses. Two libraries parse the XML, and our code must keep their readings together.
 
-#[path = "../../../../raft/domain/tests/it/fuzz_kit.rs"]
+#[path = "../../../../../raft/domain/tests/it/fuzz_kit.rs"]
 mod kit;
 
 use kit::fuzz;

@@ -32,7 +32,7 @@ impl Peer {
     pub fn start() -> Self {
         let package = PathBuf::from(env!("CARGO_MANIFEST_DIR"));
         let kit =
-            std::env::var_os("ONLY1MCP_PEERS").map_or_else(|| package.join("../../.peers"), PathBuf::from);
+            std::env::var_os("ONLY1MCP_PEERS").map_or_else(|| package.join("../../../.peers"), PathBuf::from);
         let directory = tempfile::tempdir().unwrap();
         let metadata = Service { key: crate::xmlsec::service().key, ..SERVICE }.metadata().unwrap();
         let mut child = Command::new(kit.join("bin/identity-python"))

@@ -68,7 +68,7 @@ impl Keys {
         {
             fs::write(directory.path().join(name), text).unwrap();
         }
-        let default = || PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("../../.peers");
+        let default = || PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("../../../.peers");
         Command::new(
             std::env::var_os("ONLY1MCP_PEERS").map_or_else(default, PathBuf::from).join("bin/xmlsec1"),
         )

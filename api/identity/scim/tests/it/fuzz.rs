@@ -1,6 +1,6 @@
 //! Random filters and patches.
 
-#[path = "../../../../raft/domain/tests/it/fuzz_kit.rs"]
+#[path = "../../../../../raft/domain/tests/it/fuzz_kit.rs"]
 mod kit;
 
 use kit::{JSON_WORDS, Rng, fuzz};

@@ -146,7 +146,7 @@ fn sent_arguments(upstream: &Scripted) -> serde_json::Value {
 #[tokio::test]
 async fn extended_presidio_masks_arguments_and_results() {
     let package = env!("CARGO_MANIFEST_DIR");
-    let kit = std::env::var("ONLY1MCP_PEERS").unwrap_or_else(|_| format!("{package}/../../.peers"));
+    let kit = std::env::var("ONLY1MCP_PEERS").unwrap_or_else(|_| format!("{package}/../../../.peers"));
     let mut presidio = Command::new(format!("{kit}/bin/presidio-python"))
         .args([format!("{package}/tests/it/presidio.py"), format!("{kit}/spacy/model")])
         .stdout(Stdio::piped())

@@ -15,7 +15,7 @@ use crate::world::{World, http, upstream};
 
 fn servers(way: &str) -> (String, Vec<String>) {
     let package = env!("CARGO_MANIFEST_DIR");
-    let kit = std::env::var("ONLY1MCP_PEERS").unwrap_or_else(|_| format!("{package}/../../.peers"));
+    let kit = std::env::var("ONLY1MCP_PEERS").unwrap_or_else(|_| format!("{package}/../../../.peers"));
     let node = format!("{kit}/bin/node");
     assert!(
         std::fs::exists(&node).unwrap(),

@@ -1,6 +1,6 @@
 //! Random documents, arguments and responses.
 
-#[path = "../../../../raft/domain/tests/it/fuzz_kit.rs"]
+#[path = "../../../../../raft/domain/tests/it/fuzz_kit.rs"]
 mod kit;
 
 use std::io::Read as _;

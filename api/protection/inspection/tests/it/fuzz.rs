@@ -1,6 +1,6 @@
 //! Random content for the JSON walker and the detectors, and random schemas.
 
-#[path = "../../../../raft/domain/tests/it/fuzz_kit.rs"]
+#[path = "../../../../../raft/domain/tests/it/fuzz_kit.rs"]
 mod kit;
 
 use kit::{JSON_WORDS, fuzz};

@@ -1,6 +1,6 @@
 //! Random queries for the two tokenizers that run without the SQL engine: this crate's, and that of audit events.
 
-#[path = "../../../../raft/domain/tests/it/fuzz_kit.rs"]
+#[path = "../../../../../raft/domain/tests/it/fuzz_kit.rs"]
 mod kit;
 
 use kit::{Rng, fuzz};

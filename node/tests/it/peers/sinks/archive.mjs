@@ -77,7 +77,7 @@ assert.deepEqual(rows.find((row) => row.metadata.sequence === index).resources, 
 assert.deepEqual(await real.validateOcsf(place, [...new Map(rows.map((row) => [row.type_uid, row])).values()]), []);
 
 // Only rehearsed, because it names other people's hosts.
-const given = readFileSync(new URL('../../../../../api/files/tests/it/files/enterprise-integrations.yaml', import.meta.url), 'utf8');
+const given = readFileSync(new URL('../../../../../proto/files/tests/it/files/enterprise-integrations.yaml', import.meta.url), 'utf8');
 for (const [more, providers] of [['', 0], ['  address: https://mcp.example.com\n', 1]]) {
   writeFileSync(`${folder}/integrations.yaml`, given.replaceAll(/\$\{\w+/g, '${SECRET') + more);
   const { changes, warnings } = await acme('apply --dry-run -f', `${folder}/integrations.yaml`);

@@ -6,7 +6,7 @@ import { fileURLToPath } from 'node:url';
 import { acme, apply, call, ctlText, eventually, folder, place, trusting } from './kit.mjs';
 import * as real from './real.mjs';
 
-const FILE = fileURLToPath(new URL('../../../../../api/files/tests/it/files/cost-reporting.yaml', import.meta.url));
+const FILE = fileURLToPath(new URL('../../../../../proto/files/tests/it/files/cost-reporting.yaml', import.meta.url));
 const smtp = await real.smtp(place);
 await acme('apply --wait -f', FILE);
 assert.deepEqual((await acme('apply --wait -f', FILE)).changes, []);

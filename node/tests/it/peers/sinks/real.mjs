@@ -80,7 +80,7 @@ export async function postgres({ peers, dir, tls }) {
 /** Demands STARTTLS and AUTH. */
 export async function smtp({ peers, dir, tls }) {
   const home = homeIn(dir, 'smtp'), [port] = await freePorts(1), [user, password] = ['audit', 'smtp-hush'];
-  const command = [bin(peers, 'identity-python'), beside('../../../../../api/senders/tests/it/mailbox.py'), port,
+  const command = [bin(peers, 'identity-python'), beside('../../../../../api/delivery/senders/tests/it/mailbox.py'), port,
     '--starttls', identity(home, tls), '--login', `${user}:${password}`];
   const server = await serve(command, () => accepts(port), { home });
   const mails = () => lines(server.log).filter((line) => line.startsWith('{')).map((line) => JSON.parse(line));

@@ -57,7 +57,7 @@ assert.deepEqual([days.length, days], [3, [...new Set(days)].sort()]);
 console.log(await ctlText('schedule list --tenant acme'));
 
 // The specification's entries, with a bucket and credentials added.
-const files = new URL('../../../../../api/files/tests/it/files/', import.meta.url);
+const files = new URL('../../../../../proto/files/tests/it/files/', import.meta.url);
 const finops = readFileSync(new URL('enterprise-integrations.yaml', files), 'utf8').replace(/\n {2}# Identity.*(?=\n {2}finops:)/s, '');
 const more = (fields) => Object.entries({ ...fields, user: store.user, secret: store.secret }).map((pair) => `\n        ${pair.join(': ')}`).join('');
 writeFileSync(`${folder}/finops.yaml`, finops

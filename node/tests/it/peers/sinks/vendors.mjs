@@ -1,4 +1,4 @@
-// Receivers that keep to api/sinks/VENDORS.md. Each takes `{ secret, user, querySecret, tls }` and returns:
+// Receivers that keep to api/delivery/sinks/VENDORS.md. Each takes `{ secret, user, querySecret, tls }` and returns:
 //   url, close()
 //   got       what was accepted, in order; searches answer from it
 //   refused   why something was refused or silently dropped

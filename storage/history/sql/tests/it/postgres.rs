@@ -123,7 +123,7 @@ fn run_postgres(statements: &[String]) -> String {
 }
 
 fn peer(name: &str) -> PathBuf {
-    let default = || Path::new(env!("CARGO_MANIFEST_DIR")).join("../../.peers");
+    let default = || Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../.peers");
     let path = std::env::var_os("ONLY1MCP_PEERS").map_or_else(default, PathBuf::from).join("bin").join(name);
     path.canonicalize().unwrap_or_else(|_| panic!("{} is missing: run `cargo xtask test`", path.display()))
 }
