@@ -14,7 +14,7 @@ use only1mcp_sandbox::Policy;
 use rustix::process::{Resource, Rlimit, getpid, setpriority_process, setrlimit};
 use rustix::thread::{CpuSet, sched_getaffinity, sched_setaffinity};
 
-use crate::test_settings::test_setting;
+use crate::config::test_setting;
 
 /// The shell's exit code for a command that exists but cannot be executed.
 const NOT_RUN: u8 = 126;

@@ -8,8 +8,8 @@ use std::sync::Arc;
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
 pub use only1mcp_cluster::{
-    AuditReadError, Committed, MembershipError, NotEncrypted, Opened, PersonalPort, ProposeError, ReadError,
-    Recalled, RetentionDue, Scrub,
+    AuditReadError, Committed, MembershipError, NodeRecall, NotEncrypted, Opened, PersonalPort, ProposeError,
+    ReadError, Recalled, RetentionDue, Scrub,
 };
 use only1mcp_domain::activity::{AuditRead, Caller};
 use only1mcp_domain::audit::ChainedEvent;
@@ -163,14 +163,6 @@ pub struct MemberObservation {
     pub certificate_days_left: Option<i64>,
     /// The member's own limits.
     pub capacity: Vec<CapacityUsage>,
-}
-
-/// One member's answer to a recall.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct NodeRecall {
-    pub node: NodeId,
-    /// `None` if the node was not reached, or did not answer in time.
-    pub recalled: Option<Recalled>,
 }
 
 /// The replicated state machine and the cluster around it.

@@ -3,10 +3,10 @@
 use std::path::{Path, PathBuf};
 
 use only1mcp_bucket::BucketUrl;
+use only1mcp_keys::KeysConfig;
 use serde::{Deserialize, Serialize};
 
 use super::NodeConfig;
-use crate::ctl::backup::Protection;
 
 /// Scheduled backups. Give all voters the same section: one of them takes the backups, and another takes over if it fails.
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -70,7 +70,9 @@ impl BackupConfig {
     /// Returns those paths, and the key file that `keys_file` names.
     pub(super) fn private_paths(&self) -> Vec<PathBuf> {
         let mut paths: Vec<PathBuf> = self.clone().paths().map(std::mem::take).collect();
-        if let Ok(Protection::Keys(keys)) = Protection::load(&self.keys_file) {
+        if let Ok(text) = only1mcp_text::read(&self.keys_file)
+            && let Ok(keys) = KeysConfig::from_document(&text, &self.keys_file)
+        {
             paths.extend(keys.file);
         }
         paths

@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use only1mcp_domain::limits;
 use serde::{Deserialize, Serialize};
 
-use super::{NodeConfig, TlsFiles, yes};
+use crate::node::{NodeConfig, TlsFiles, yes};
 
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]

@@ -1,6 +1,6 @@
 //! The `console` section of `node.yaml`.
 
-use axum::http::Uri;
+use http::Uri;
 use serde::{Deserialize, Serialize};
 
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]

@@ -5,25 +5,11 @@
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 
+use only1mcp_keys::{KeysConfig, Owner};
 use only1mcp_text::{TextError, from_yaml_or_json};
 use serde::{Deserialize, Serialize};
 
-use crate::keys::KeysConfig;
-
-mod archive;
-mod backup;
-mod cluster;
-mod console;
-mod proxies;
-mod recordings;
-mod sandbox;
-
-pub use archive::ArchiveConfig;
-pub use backup::{BackupConfig, KeyTableConfig};
-pub use cluster::ClusterConfig;
-pub use console::{ConsoleConfig, ConsolePortName};
-pub use proxies::ProxiesConfig;
-pub use recordings::RecordingsConfig;
+use crate::{ArchiveConfig, BackupConfig, ClusterConfig, ConsoleConfig, ProxiesConfig, RecordingsConfig};
 
 /// Why a configuration cannot be used.
 #[derive(Debug, thiserror::Error)]
@@ -116,7 +102,7 @@ pub struct NodeConfig {
     pub sandbox_dir: Option<PathBuf>,
     /// The file that this was read from.
     #[serde(skip)]
-    pub(crate) file: PathBuf,
+    pub file: PathBuf,
 }
 
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
@@ -339,7 +325,7 @@ impl FormConfig {
     }
 }
 
-fn yes() -> bool {
+pub(crate) fn yes() -> bool {
     true
 }
 fn default_shutdown_ms() -> u64 {
@@ -349,11 +335,11 @@ fn default_disk_low_bytes() -> u64 {
     only1mcp_domain::limits::DISK_LOW_BYTES
 }
 fn default_sessions_max() -> usize {
-    only1mcp_gateway::Config::default().sessions_max
+    only1mcp_cluster::DEFAULT_SESSIONS_MAX
 }
 
 fn default_sessions_per_principal_max() -> usize {
-    only1mcp_gateway::Config::default().sessions_per_principal_max
+    only1mcp_cluster::DEFAULT_SESSIONS_PER_PRINCIPAL_MAX
 }
 
 fn default_body_bytes_max() -> usize {
@@ -530,6 +516,11 @@ impl NodeConfig {
         found
     }
 
+    /// Returns the owner that the data directory's keys are bound to: the cluster and the node.
+    pub fn key_owner(&self) -> Owner {
+        Owner { cluster: self.keys.cluster.clone(), node: self.name.clone() }
+    }
+
     pub fn control_socket(&self) -> PathBuf {
         self.control_socket.clone().unwrap_or_else(|| self.data_dir.join("control.sock"))
     }
@@ -545,6 +536,13 @@ impl NodeConfig {
     pub fn http_address(&self) -> String {
         self.http.advertise.clone().unwrap_or_else(|| self.http.listen.to_string())
     }
+}
+
+/// Returns the file with the secret of the control socket at `socket`.
+pub fn control_secret_path(socket: &Path) -> PathBuf {
+    let mut path = socket.as_os_str().to_owned();
+    path.push(".secret");
+    path.into()
 }
 
 #[cfg(test)]

@@ -4,8 +4,7 @@ use std::path::PathBuf;
 
 use only1mcp_sandbox::Layout;
 
-use super::NodeConfig;
-use crate::serve::control;
+use super::{NodeConfig, control_secret_path};
 
 /// Variables that name a file with the node's AWS credentials.
 const CREDENTIAL_VARIABLES: [&str; 4] = [
@@ -18,7 +17,7 @@ const CREDENTIAL_VARIABLES: [&str; 4] = [
 const KUBERNETES_SECRETS: &str = "/var/run/secrets/kubernetes.io";
 
 impl NodeConfig {
-    pub(crate) fn sandbox_layout(&self) -> Layout {
+    pub fn sandbox_layout(&self) -> Layout {
         let user_home = std::env::home_dir().and_then(|home| home.canonicalize().ok());
         let mut protected = self.private_paths();
         protected.extend(CREDENTIAL_VARIABLES.iter().filter_map(std::env::var_os).map(PathBuf::from));
@@ -30,7 +29,7 @@ impl NodeConfig {
     /// Returns the paths in this configuration, except those of public certificates.
     fn private_paths(&self) -> Vec<PathBuf> {
         let socket = self.control_socket();
-        let mut paths = vec![self.file.clone(), self.data_dir.clone(), control::secret_path(&socket), socket];
+        let mut paths = vec![self.file.clone(), self.data_dir.clone(), control_secret_path(&socket), socket];
         let tls = [&self.peer.tls, &self.admin.tls].into_iter().chain(&self.http.tls);
         paths.extend(tls.map(|files| files.key.clone()));
         paths.extend(

@@ -9,7 +9,7 @@ use only1mcp_domain::limits;
 use only1mcp_domain::model::{JobId, SingletonJob};
 use tokio::time::{Duration, sleep, timeout};
 
-use crate::serve::members::own::propose_own;
+use crate::members::own::propose_own;
 
 /// How often this node checks whether retention is due.
 const CHECK_INTERVAL: Duration = Duration::from_secs(2);

@@ -11,6 +11,12 @@ use only1mcp_domain::outcome::{Outcome, Rejection};
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_enforcer::{Parts, Service, SystemZones};
 use only1mcp_keys::TenantKeys;
+use only1mcp_node_protocols::encryption::reencrypt::Reencryptor;
+use only1mcp_node_protocols::encryption::rotate::Rotation;
+use only1mcp_node_protocols::encryption::unseal::Unsealed;
+use only1mcp_node_protocols::encryption::unused_keys::Stored;
+use only1mcp_node_protocols::erasure::{self, GenerationService, GenerationStore, PersonalKeys};
+use only1mcp_node_protocols::proofs;
 use only1mcp_ports::{ConsensusPort, JournalFile};
 use only1mcp_storage::{DataDirectory, FileSegments, Journal, stores};
 use tokio::time::{Duration, Instant, sleep};
@@ -20,12 +26,7 @@ use crate::accelerated::clock::Clock;
 use crate::accelerated::network::Network;
 use crate::config::NodeConfig;
 use crate::host::HostEntropy;
-use crate::serve::encryption::reencrypt::Reencryptor;
-use crate::serve::encryption::rotate::Rotation;
-use crate::serve::encryption::unseal::Unsealed;
-use crate::serve::encryption::unused_keys::Stored;
-use crate::serve::erasure::{self, GenerationService, GenerationStore, PersonalKeys};
-use crate::serve::{self, proofs};
+use crate::serve;
 
 /// The first administrator.
 pub(super) const OPERATOR: &str = "root";

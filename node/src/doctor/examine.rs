@@ -6,6 +6,9 @@ use std::path::{Path, PathBuf};
 
 use anyhow::Context as _;
 use only1mcp_consensus::{InspectError, inspect};
+use only1mcp_node_protocols::erasure::plain_generations;
+use only1mcp_node_protocols::proofs;
+use only1mcp_storage::stores::{self, Keys};
 use only1mcp_storage::{
     DataDirectory, FileRaftLog, FileSegments, Journal, JournalPosition, SegmentCheck, Segments, StorageError,
     free_bytes,
@@ -13,9 +16,6 @@ use only1mcp_storage::{
 
 use super::log_damage;
 use super::report::{Part, Report};
-use crate::serve::erasure::plain_generations;
-use crate::serve::proofs;
-use only1mcp_storage::stores::{self, Keys};
 
 /// Number of log entries read at once.
 const STEP: u64 = 256;

@@ -10,6 +10,7 @@ use only1mcp_consensus::offline::{StoreSurvey, make_sole_voter};
 use only1mcp_domain::command::EpochCause;
 use only1mcp_domain::ids::NodeId;
 use only1mcp_domain::model::NodeRole;
+use only1mcp_node_protocols::proofs::stored_seed;
 use only1mcp_proofs::SigningKey;
 use only1mcp_storage::DataDirectory;
 use serde_json::json;
@@ -18,7 +19,6 @@ use super::output::Output;
 use super::{single_node, stores};
 use crate::config::NodeConfig;
 use crate::print;
-use crate::serve::proofs::stored_seed;
 use crate::serve::{Identity, check_certificate};
 
 const COMMAND: &str = "only1mcp cluster recover --unsafe";

@@ -7,12 +7,12 @@ use std::sync::Arc;
 use anyhow::{Context as _, ensure};
 use only1mcp_consensus::Stores;
 use only1mcp_keys::KeyRing;
+use only1mcp_node_protocols::erasure::keep_plain_generation;
+use only1mcp_storage::stores::{self as files, Keys};
 use only1mcp_storage::{DataDirectory, Encryptor, FileSegments, Key32};
 
 use crate::config::NodeConfig;
 use crate::host::HostClock;
-use crate::serve::erasure::keep_plain_generation;
-use only1mcp_storage::stores::{self as files, Keys};
 
 /// The file that marks unfinished work. While it exists, the directory is in no usable state.
 const MARK: &str = "unfinished";
@@ -62,7 +62,7 @@ pub async fn keys(config: &NodeConfig, directory: &DataDirectory) -> anyhow::Res
         ensure!(KeyRing::read(directory)?.is_none(), "{encrypted}: configure its keys");
         return Ok(None);
     };
-    let owner = crate::keys::owner(config);
+    let owner = config.key_owner();
     let opened = crate::keys::open(directory, &source, &owner, HostClock.now_ms()).await?;
     Ok(Some(opened.encryptor))
 }

@@ -12,6 +12,7 @@ use std::time::Duration;
 
 use anyhow::Context as _;
 use only1mcp_cluster::{Supervisor, Tasks, idle};
+use only1mcp_node_protocols::encryption::progress::ReencryptionStatus;
 use serde::{Deserialize, Serialize};
 use subtle::ConstantTimeEq as _;
 use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, AsyncWriteExt as _, BufReader};
@@ -20,8 +21,8 @@ use tokio::sync::{mpsc, oneshot};
 use tokio::time::timeout;
 use zeroize::Zeroizing;
 
+use crate::config::control_secret_path;
 use crate::host::HostEntropy;
-use crate::serve::encryption::progress::ReencryptionStatus;
 
 /// Requests are short; a longer line is refused.
 const LINE_BYTES_MAX: u64 = 64 << 10;
@@ -126,7 +127,7 @@ impl ControlSocket {
                 .with_context(|| format!("cannot remove the stale socket {}", path.display()))?;
         }
         // Written first, so that whoever has connected finds it.
-        let secret = Arc::new(write_secret(&secret_path(path))?);
+        let secret = Arc::new(write_secret(&control_secret_path(path))?);
         let listener = UnixListener::bind(path)
             .with_context(|| format!("cannot listen on {} (control_socket)", path.display()))?;
         std::fs::set_permissions(path, std::fs::Permissions::from_mode(0o600))?;
@@ -149,15 +150,8 @@ impl ControlSocket {
 impl Drop for ControlSocket {
     fn drop(&mut self) {
         let _ = std::fs::remove_file(&self.path);
-        let _ = std::fs::remove_file(secret_path(&self.path));
+        let _ = std::fs::remove_file(control_secret_path(&self.path));
     }
-}
-
-/// Returns the file with the secret of the socket at `socket`.
-pub fn secret_path(socket: &Path) -> PathBuf {
-    let mut path = socket.as_os_str().to_owned();
-    path.push(".secret");
-    path.into()
 }
 
 /// Makes a new secret, in a new file that only this user can read.
@@ -224,7 +218,7 @@ pub async fn request(path: &Path, request: &ControlRequest) -> anyhow::Result<Co
         format!("cannot reach a node on {}: is `only1mcp serve` running?", path.display())
     })?;
     let (read, mut write) = stream.into_split();
-    let secret = read_secret(&secret_path(path))?;
+    let secret = read_secret(&control_secret_path(path))?;
     let mut text = serde_json::to_vec(&Envelope { request: request.clone(), secret })?;
     text.push(b'\n');
     write.write_all(&text).await?;
@@ -251,7 +245,7 @@ mod tests {
             }
         });
         let socket = ControlSocket::open(&path, sender, &Supervisor::default()).unwrap();
-        let file = secret_path(&path);
+        let file = control_secret_path(&path);
         assert_eq!(file.metadata().unwrap().permissions().mode() & 0o777, 0o600);
         assert!(matches!(request(&path, &ControlRequest::Leave).await.unwrap(), ControlAnswer::Left));
         let is_refused = async || {

@@ -6,18 +6,18 @@ use anyhow::{Context as _, ensure};
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use hyper::Request;
 use only1mcp_gateway::Outbound;
+use only1mcp_node_protocols::erasure;
+use only1mcp_node_protocols::members::form::{self, ADMINISTRATOR};
+use only1mcp_node_protocols::phase::Phase;
 use serde_json::json;
 use tokio::time::{Duration, sleep, timeout};
 use zeroize::Zeroizing;
 
 use crate::config::{ClusterConfig, NodeConfig};
-use crate::serve::erasure;
-use crate::serve::http::readiness::{Phase, Readiness};
+use crate::serve::http::readiness::Readiness;
 use crate::serve::member::Joined;
-use crate::serve::members::form;
 use crate::{pki, tls};
 
-pub const ADMINISTRATOR: &str = "root";
 const SERVICE_ACCOUNT_DIR: &str = "/var/run/secrets/kubernetes.io/serviceaccount";
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 const RETRY_PAUSE: Duration = Duration::from_secs(2);

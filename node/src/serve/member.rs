@@ -17,54 +17,51 @@ use only1mcp_gateway::Gateway;
 use only1mcp_identity::{OwnTokens, Tokens};
 use only1mcp_keys::TenantKeys;
 use only1mcp_network::Guard;
+use only1mcp_node_protocols::encryption::unused_keys::Stored;
+use only1mcp_node_protocols::erasure::{self, GenerationService, GenerationStore, PersonalKeys};
+use only1mcp_node_protocols::members::feature_level::feature_level_max;
+use only1mcp_node_protocols::members::identity::Identity;
+use only1mcp_node_protocols::members::join::MembershipService;
+use only1mcp_node_protocols::members::leadership::hand_over;
+use only1mcp_node_protocols::members::recall::RecallService;
+use only1mcp_node_protocols::members::{leave, node_record, timing_change};
+use only1mcp_node_protocols::proofs::{self, Checkpoints};
 use only1mcp_ports::{
     ConsensusPort, DeferredRoutes, ForwardService, GatewayPort, JournalFile, LoginCluster, PeerHomes,
     Threads, run_on,
 };
 use only1mcp_proofs::SigningKey;
 use only1mcp_recordings::Recorder;
+use only1mcp_storage::stores;
 use only1mcp_storage::{DataDirectory, Engine, FileSegments, Journal, Key32, RaftLog, Segments, free_bytes};
 use rustls::pki_types::CertificateDer;
-use tokio::net::TcpListener;
 use tokio::time::{Duration, Instant};
 use tokio_util::sync::CancellationToken;
 
-use crate::config::{NodeConfig, TlsFiles, TrustConfig};
+use crate::config::{NodeConfig, TlsFiles, TrustConfig, test_setting};
 use crate::host::{HostClock, HostEntropy};
 use crate::serve::backup::BackupJob;
-use crate::serve::encryption::unused_keys::Stored;
-use crate::serve::erasure::{self, GenerationService, GenerationStore, PersonalKeys};
 use crate::serve::http::certificates::Certificates;
 use crate::serve::http::front::Front;
 use crate::serve::http::readiness::Readiness;
 use crate::serve::http::{admin_port, metrics, network};
-use crate::serve::members::feature_level::feature_level_max;
-use crate::serve::members::identity::Identity;
-use crate::serve::members::join::MembershipService;
-use crate::serve::members::leadership::hand_over;
-use crate::serve::members::leave;
-use crate::serve::members::log_damage;
-use crate::serve::members::node_record;
-use crate::serve::members::peer_port;
-use crate::serve::members::recall::RecallService;
-use crate::serve::members::timing_change;
+use crate::serve::peer_port;
 use crate::serve::ports::admin::{AdminCluster, AdminHost};
 use crate::serve::ports::backup::{LastBackup, NodeBackup};
 use crate::serve::ports::issuers::IssuerClient;
+use crate::serve::ports::log_damage;
+use crate::serve::ports::proofs::{Proofs, witness_client};
 use crate::serve::ports::recordings::{self, RecordingService};
 use crate::serve::ports::sinks::SinksNode;
 use crate::serve::ports::totals::TotalsBlobs;
 use crate::serve::ports::wall_clock::WallClock;
-use crate::serve::proofs::{self, Checkpoints};
 use crate::serve::watch::capacity::{CapacityMonitor, LatestCapacity};
 use crate::serve::watch::clock_watch;
 use crate::serve::watch::disk_watch;
 use crate::serve::watch::follow_directory::{DirectoryStatus, Follower};
 use crate::serve::watch::quorum_watch;
 use crate::serve::watch::singleton_jobs;
-use crate::test_settings::test_setting;
 use crate::tls::{self, CertificateStore, ExpectedPeer, NodeConnector};
-use only1mcp_storage::stores;
 
 /// A connection attempt to a peer fails after this, and is repeated later.
 const CONNECT_MS_MAX: u64 = 2_000;
@@ -374,7 +371,8 @@ impl Joined {
 
         let alarm = enforcer.clone();
         let alarm = Box::new(move |what| alarm.notice(only1mcp_domain::activity::NoticeKind::Alarm, what));
-        let witnesses = Arc::new(proofs::Witnesses::new(outside.clone(), &config.witnesses, alarm)?);
+        let witnesses =
+            Arc::new(proofs::Witnesses::new(witness_client(outside.clone()), &config.witnesses, alarm)?);
         self.tasks.restarting(
             "signing",
             (self.checkpoints.clone(), witnesses),
@@ -394,7 +392,7 @@ impl Joined {
             capacity: self.capacity.clone(),
             metrics: self.metrics.clone(),
         });
-        let proofs = Arc::new(proofs::Proofs(self.checkpoints.clone()));
+        let proofs = Arc::new(Proofs(self.checkpoints.clone()));
         let disk = enforcer.clone();
         let totals = Arc::new(TotalsBlobs::new(self.segments.clone(), move || disk.is_disk_low()));
         let node = SinksNode {
@@ -668,8 +666,4 @@ fn refuse_lost_log(identity: &Identity, log: &dyn RaftLog) -> anyhow::Result<()>
         identity.node
     );
     Ok(())
-}
-
-pub async fn listen(address: std::net::SocketAddr, port: &str) -> anyhow::Result<TcpListener> {
-    TcpListener::bind(address).await.with_context(|| format!("cannot listen on {address} ({port}.listen)"))
 }

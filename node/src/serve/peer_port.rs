@@ -4,9 +4,10 @@ use std::sync::Arc;
 
 use only1mcp_cluster::Tasks;
 use only1mcp_consensus::{Consensus, Handlers, PeerIdentity};
+use only1mcp_node_protocols::listed::admit::Admissions;
+use only1mcp_node_protocols::listener::{accept_peers, listen};
 use only1mcp_ports::Threads;
 use only1mcp_proto::peer::listed_server::ListedServer;
-use tokio::net::TcpListener;
 use tokio_util::sync::CancellationToken;
 use tonic::service::Routes;
 use tonic::service::interceptor::InterceptedService;
@@ -14,25 +15,10 @@ use tonic::{Request, Status};
 
 use crate::config::NodeConfig;
 use crate::pki::CertIdentity;
-use crate::serve::listed::admit::Admissions;
-use crate::serve::member::listen;
-use crate::tls::{
-    self, AcceptLimits, CertificateStore, ClientCertificate, ConnectionInfo, Incoming, ServerTls,
-};
+use crate::tls::{self, CertificateStore, ConnectionInfo};
 
 /// The concurrent requests of one peer, in addition to the streams of sessions that it forwards.
 const STREAMS_MAX: u32 = 1_024;
-
-pub fn accept(
-    listener: TcpListener,
-    cert_store: &Arc<CertificateStore>,
-    stop: &CancellationToken,
-) -> anyhow::Result<Incoming> {
-    let server_tls = ServerTls::new(cert_store.clone(), ClientCertificate::Required, &["h2"])?;
-    let admit =
-        Arc::new(|identity: Option<&CertIdentity>| matches!(identity, Some(CertIdentity::Node { .. })));
-    Ok(tls::accept(listener, Some(server_tls), admit, AcceptLimits::default(), stop.clone()))
-}
 
 pub async fn serve(
     config: &NodeConfig,
@@ -45,7 +31,7 @@ pub async fn serve(
 ) -> anyhow::Result<()> {
     let listener = listen(config.peer.listen, "peer").await?;
     let _with_consensus = threads.consensus.enter();
-    let incoming = accept(listener, cert_store, stop)?;
+    let incoming = accept_peers(listener, cert_store, stop)?;
     let mut routes = Routes::new(InterceptedService::new(consensus.peer_service(handlers), identify));
     if let Some(config) = config.cluster.clone() {
         let admissions = Admissions { handle: consensus.handle(), config, cert_store: cert_store.clone() };

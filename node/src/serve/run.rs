@@ -3,40 +3,37 @@
 use std::path::Path;
 use std::sync::Arc;
 
+use only1mcp_cluster::{Tasks, Watchdog};
+use only1mcp_node_protocols::encryption::reencrypt::Reencryptor;
+use only1mcp_node_protocols::encryption::rotate::Rotation;
+use only1mcp_node_protocols::encryption::unseal::{self, Unsealed};
+use only1mcp_node_protocols::erasure::GenerationStore;
+use only1mcp_node_protocols::listed::{certificate, seek};
+use only1mcp_node_protocols::listener::listen;
+use only1mcp_node_protocols::members::identity::Identity;
+use only1mcp_node_protocols::members::{first_entry, form, join, leave, timing_change};
+use only1mcp_node_protocols::phase::Phase;
+use only1mcp_ports::{DeferredRoutes, Threads};
+use only1mcp_storage::{DataDirectory, StorageError};
 use tokio::sync::mpsc;
 use tokio::time::{Duration, Instant};
 use tokio_util::sync::CancellationToken;
 
-use only1mcp_cluster::{Tasks, Watchdog};
-use only1mcp_ports::{DeferredRoutes, Threads};
-use only1mcp_storage::{DataDirectory, StorageError};
-
-use crate::config::NodeConfig;
+use crate::config::{NodeConfig, test_setting};
 use crate::offline;
 use crate::serve::control::{
     ControlAnswer, ControlRequest, ControlSocket, DataKeyInfo, PendingRequest, failed,
 };
-use crate::serve::encryption::reencrypt::Reencryptor;
-use crate::serve::encryption::rotate::Rotation;
-use crate::serve::encryption::unseal::{self, Unsealed};
-use crate::serve::erasure::GenerationStore;
+use crate::serve::first_key;
 use crate::serve::http::certificates::Certificates;
 use crate::serve::http::front::Front;
-use crate::serve::http::readiness::{Phase, Readiness};
-use crate::serve::listed::{certificate, first_key, seek};
-use crate::serve::member::{Authorities, Joined, Member, TlsConnector, cert_store, listen};
-use crate::serve::members::first_entry;
-use crate::serve::members::form;
-use crate::serve::members::identity::Identity;
-use crate::serve::members::join;
-use crate::serve::members::leave;
-use crate::serve::members::log_damage;
-use crate::serve::members::timing_change;
+use crate::serve::http::readiness::Readiness;
+use crate::serve::member::{Authorities, Joined, Member, TlsConnector, cert_store};
 use crate::serve::next_start;
+use crate::serve::ports::log_damage;
 use crate::serve::signals;
 use crate::serve::watch::{disk_reserve, disk_watch};
 use crate::telemetry;
-use crate::test_settings::test_setting;
 use crate::tls::{CertificateStore, NodeConnector};
 
 mod founding;
@@ -215,13 +212,13 @@ impl Node {
                 let mut identity = match self.config.join.clone() {
                     Some(join) => self.join(&join).await?,
                     None if let Some(cluster) = &self.config.cluster => {
-                        first_entry::check(&self.config, first_key::ADMINISTRATOR)?;
+                        first_entry::check(&self.config, form::ADMINISTRATOR)?;
                         self.readiness.starting("contacts the listed peers");
                         let seeking = Box::pin(seek::seek(
                             &self.config,
                             &cluster.peers,
                             &self.peer_keeper,
-                            &self.readiness,
+                            self.readiness.shared_phase(),
                         ));
                         tokio::select! {
                             found = seeking => found?,
@@ -288,7 +285,7 @@ impl Node {
     /// Opens the data directory; `None` if the control socket closed before.
     async fn unseal(&mut self) -> anyhow::Result<Option<Unsealed>> {
         tokio::select! {
-            unsealed = unseal::unseal(&self.config, &self.directory, &self.readiness) => Ok(Some(unsealed?)),
+            unsealed = unseal::unseal(&self.config, &self.directory, self.readiness.shared_phase()) => Ok(Some(unsealed?)),
             () = answer_while_waiting(&mut self.asked, "sealed", || self.readiness.why_not()) => Ok(None),
         }
     }
@@ -297,7 +294,7 @@ impl Node {
         self.readiness.set(Phase::Waiting { until: "a member of the cluster admits it".to_owned() });
         let connector = Arc::new(TlsConnector(NodeConnector::new(self.peer_keeper.clone(), CONNECT_MS_MAX)));
         tokio::select! {
-            joined = join::join(&self.config, configured, connector, &self.readiness) => joined,
+            joined = join::join(&self.config, configured, connector, self.readiness.shared_phase()) => joined,
             () = answer_while_waiting(&mut self.asked, "waiting", || self.readiness.why_not()) => anyhow::bail!("the control socket closed"),
         }
     }

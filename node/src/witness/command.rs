@@ -7,12 +7,11 @@ use std::sync::Arc;
 
 use anyhow::Context as _;
 use clap::Args;
+use only1mcp_node_protocols::witness::{Serving, Store, router};
 use only1mcp_proofs::{Pinned, Witness};
 use tokio::net::TcpListener;
 use tokio::sync::Mutex;
 
-use super::serve::{Serving, router};
-use super::store::Store;
 use crate::serve::signals;
 
 /// Run a witness: an independent process that stores the audit chain's last checkpoint and rejects forks and

@@ -2,9 +2,5 @@
 //! the cluster, so the cluster cannot retract what the witness has signed.
 
 mod command;
-mod serve;
-mod store;
 
 pub use command::{WitnessArgs, run};
-#[cfg(test)]
-pub use {serve::Serving, serve::router, store::Store};

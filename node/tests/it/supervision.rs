@@ -54,7 +54,7 @@ const DIRECT_SPAWNS: &str = "
     node/src/serve/backup/job.rs 1 one backup, awaited by a supervised task
     node/src/serve/control.rs 1 one request
     node/src/serve/http/front.rs 1 spawns a supervised task
-    node/src/serve/listed/seek.rs 1 awaited before the node is a member
+    node/protocols/src/listed/seek.rs 1 awaited before the node is a member
     node/src/serve/run.rs 2 one request
     node/src/telemetry/logging.rs 1 in ESSENTIAL_THREADS
     node/tls/src/tls/accept.rs 2 one handshake; the accept loop, whose end also ends its port's essential task

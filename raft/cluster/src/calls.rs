@@ -51,6 +51,14 @@ impl ReportedUsage {
     }
 }
 
+/// One member's answer to a recall.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct NodeRecall {
+    pub node: NodeId,
+    /// `None` if the node was not reached, or did not answer in time.
+    pub recalled: Option<Recalled>,
+}
+
 /// The allowances that a node returned on an operator's recall, once that is applied.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Recalled {

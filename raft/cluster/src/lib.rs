@@ -12,6 +12,7 @@ mod proposals;
 mod reads;
 mod recordings;
 mod reports;
+mod sessions;
 mod sinks;
 mod statements;
 mod supervisor;
@@ -20,13 +21,14 @@ mod upstream_tokens;
 mod watchdog;
 
 pub use background::Background;
-pub use calls::{Recalled, Receipt, Refused, ReportedUsage};
+pub use calls::{NodeRecall, Recalled, Receipt, Refused, ReportedUsage};
 pub use notes::{AppliedNote, BatchNote};
 pub use personal::{Encrypting, NoEncryption, NotEncrypted, Opened, PersonalPort, WrappedGenerationKey};
 pub use proposals::{Committed, MembershipError, OnSync, ProposeError};
 pub use reads::{AuditReadError, ReadError, RetentionDue, Scrub};
 pub use recordings::{RecordedText, RecordingSearch, RecordingsPort};
 pub use reports::{FileReceiver, Period, ReportAnswer, ReportFailure, ReportFile, ReportPort};
+pub use sessions::{DEFAULT_SESSIONS_MAX, DEFAULT_SESSIONS_PER_PRINCIPAL_MAX};
 pub use sinks::{Firing, Lag, Reconciled, Replayed, Resend, SinkAnswer, SinksPort};
 pub use statements::{
     ClosedStatements, StatementAnswer, StatementDocument, StatementFailure, StatementFormat, StatementsPort,

@@ -112,6 +112,22 @@ pub struct KmsFallback {
 }
 
 impl KeysConfig {
+    /// Parses the section `keys:` of `text`, which was read from `file`. Paths are relative to that file's directory.
+    pub fn from_document(text: &str, file: &Path) -> Result<Self, String> {
+        #[derive(Deserialize)]
+        struct ConfiguredKeys {
+            keys: KeysConfig,
+        }
+        let mut keys = only1mcp_text::from_yaml_or_json::<ConfiguredKeys>(text)?.keys;
+        let directory = file.parent().unwrap_or(Path::new(""));
+        keys.resolve(|path| *path = directory.join(&*path));
+        let given = [keys.file.is_some(), keys.aws_kms.is_some(), keys.plaintext];
+        if given.into_iter().filter(|given| *given).count() != 1 {
+            return Err("keys: give one of file, aws_kms, and plaintext: true".to_owned());
+        }
+        Ok(keys)
+    }
+
     /// Makes relative paths absolute by `absolute`.
     pub fn resolve(&mut self, absolute: impl Fn(&mut PathBuf)) {
         self.file.as_mut().map(&absolute);
@@ -161,6 +177,22 @@ impl KeysConfig {
 }
 
 impl KeysConfig {
+    /// Parses the section `keys:` of `text`, which was read from `file`. Paths are relative to that file's directory.
+    pub fn from_document(text: &str, file: &Path) -> Result<Self, String> {
+        #[derive(Deserialize)]
+        struct ConfiguredKeys {
+            keys: KeysConfig,
+        }
+        let mut keys = only1mcp_text::from_yaml_or_json::<ConfiguredKeys>(text)?.keys;
+        let directory = file.parent().unwrap_or(Path::new(""));
+        keys.resolve(|path| *path = directory.join(&*path));
+        let given = [keys.file.is_some(), keys.aws_kms.is_some(), keys.plaintext];
+        if given.into_iter().filter(|given| *given).count() != 1 {
+            return Err("keys: give one of file, aws_kms, and plaintext: true".to_owned());
+        }
+        Ok(keys)
+    }
+
     /// Whether the node creates KMS keys, which are tagged with the names of cluster and node.
     fn tags_keys(&self) -> bool {
         self.aws_kms.as_ref().is_some_and(|kms| kms.generation_keys == GenerationKeys::Own)

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use only1mcp_cluster::Supervisor;
+use only1mcp_cluster::{DEFAULT_SESSIONS_MAX, DEFAULT_SESSIONS_PER_PRINCIPAL_MAX, Supervisor};
 use only1mcp_domain::limits;
 use rustls::pki_types::CertificateDer;
 
@@ -114,8 +114,8 @@ impl Default for Config {
             session_idle_ms: 30 * 60_000,
             session_copies_bytes_max: 64 << 20,
             session_ms_max: limits::MCP_SESSION_MS_MAX,
-            sessions_max: 10_000,
-            sessions_per_principal_max: 256,
+            sessions_max: DEFAULT_SESSIONS_MAX,
+            sessions_per_principal_max: DEFAULT_SESSIONS_PER_PRINCIPAL_MAX,
             requests_per_session_max: 128,
             batch_messages_max: 64,
             list_page_items_max: limits::PAGE_ROWS_MAX,

@@ -8,7 +8,6 @@ use std::sync::Arc;
 use anyhow::{Context as _, bail, ensure};
 use only1mcp_keys::{KeyError, KeyRing, KeysConfig, Owner, RingError, source};
 use only1mcp_storage::Encryptor;
-use serde::Deserialize;
 use tokio::time::{Duration, sleep};
 
 use super::place::{self, Part, Place, WriteOutcome};
@@ -32,23 +31,12 @@ pub enum Protection {
     Unspecified,
 }
 
-#[derive(Deserialize)]
-struct ConfiguredKeys {
-    keys: KeysConfig,
-}
-
 impl Protection {
     /// Reads a file with a section `keys:`, such as a node's configuration.
     pub fn load(file: &Path) -> anyhow::Result<Self> {
         let text = only1mcp_text::read(file)?;
-        let configured: ConfiguredKeys = only1mcp_text::from_yaml_or_json(&text)
+        let keys = KeysConfig::from_document(&text, file)
             .map_err(|why| anyhow::anyhow!("{}: {why}", file.display()))?;
-        let mut keys = configured.keys;
-        let beside = file.parent().unwrap_or(Path::new(""));
-        keys.resolve(|path| *path = beside.join(&*path));
-        let given = [keys.file.is_some(), keys.aws_kms.is_some(), keys.plaintext];
-        let one = given.into_iter().filter(|given| *given).count() == 1;
-        ensure!(one, "{}: keys: give one of file, aws_kms, and plaintext: true", file.display());
         Ok(Self::from(keys))
     }
 }

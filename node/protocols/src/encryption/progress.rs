@@ -5,7 +5,7 @@ use std::sync::{Mutex, PoisonError};
 
 use serde::{Deserialize, Serialize};
 
-use crate::serve::encryption::unused_keys::KeyUsage;
+use crate::encryption::unused_keys::KeyUsage;
 
 /// The progress of re-encryption, counted since the node started.
 #[derive(Default)]

@@ -12,9 +12,9 @@ use only1mcp_storage::StorageError;
 use tokio::time::{Duration, Instant, sleep};
 use tokio_util::sync::CancellationToken;
 
-use crate::serve::encryption::rotate::Rotation;
-use crate::serve::encryption::unused_keys::{Stored, blocking};
-use crate::serve::proofs;
+use crate::encryption::rotate::Rotation;
+use crate::encryption::unused_keys::{Stored, blocking};
+use crate::proofs;
 
 /// Number of rows checked in one step, during which nothing else writes rows.
 const ROWS: usize = 128;

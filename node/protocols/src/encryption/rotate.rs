@@ -10,14 +10,13 @@ use std::sync::atomic::{AtomicBool, AtomicU32, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 
 use only1mcp_cluster::idle;
-use only1mcp_keys::{KeyFile, KeyRing, RingError};
+use only1mcp_keys::{KeyFile, KeyRing, KeysConfig, Opened, RingError, Source};
 use only1mcp_storage::{DataDirectory, Encryptor, Key32};
+use only1mcp_tls::host::HostClock;
 use tokio::time::{Duration, Instant, sleep};
 use tokio_util::sync::CancellationToken;
 
-use crate::host::HostClock;
-use crate::keys::{KeysConfig, Opened, Source};
-use crate::serve::encryption::progress::Progress;
+use crate::encryption::progress::Progress;
 
 /// How often this node checks whether a new key is due.
 const CHECK_INTERVAL: Duration = Duration::from_secs(60);
@@ -338,7 +337,6 @@ mod tests {
     use only1mcp_keys::Owner;
 
     use super::*;
-    use crate::keys;
 
     const NOW_MS: u64 = 1_800_000_000_000;
 
@@ -347,7 +345,7 @@ mod tests {
         let provider = Arc::new(KeyFile::create(&keys.join("keys.json")).unwrap());
         let source = Source { provider, recovery: None };
         let owner = Owner { cluster: String::new(), node: "node-1".to_owned() };
-        let opened = keys::open(&directory, &source, &owner, NOW_MS).await.unwrap();
+        let opened = only1mcp_keys::open(&directory, &source, &owner, NOW_MS).await.unwrap();
         let config = KeysConfig { rotate_days: 90, rotate_gib: 2, ..KeysConfig::default() };
         Rotation::new(directory, &opened, &source, &config)
     }
@@ -413,7 +411,7 @@ mod tests {
         let (directory, source) = (first.directory.clone(), first.source.clone());
         let again = async || {
             let owner = Owner { cluster: String::new(), node: "node-1".to_owned() };
-            let opened = keys::open(&directory, &source, &owner, NOW_MS).await.unwrap();
+            let opened = only1mcp_keys::open(&directory, &source, &owner, NOW_MS).await.unwrap();
             Rotation::new(directory.clone(), &opened, &source, &KeysConfig::default())
         };
         let second = again().await;

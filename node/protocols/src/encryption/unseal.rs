@@ -4,17 +4,15 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use anyhow::Context as _;
-use only1mcp_keys::{KeyError, KeyRing, RingError};
-use only1mcp_storage::{DataDirectory, Key32};
+use only1mcp_config::NodeConfig;
+use only1mcp_keys::{self as keys, KeyError, KeyRing, Opened, RingError, Source};
+use only1mcp_storage::{DataDirectory, Key32, stores};
+use only1mcp_tls::host::HostClock;
 use tokio::time::{Duration, sleep};
 
-use crate::config::NodeConfig;
-use crate::host::HostClock;
-use crate::keys::{self, Opened, Source};
-use crate::serve::encryption::rotate::Rotation;
-use crate::serve::erasure::plain_generations;
-use crate::serve::http::readiness::{Phase, Readiness};
-use only1mcp_storage::stores;
+use crate::encryption::rotate::Rotation;
+use crate::erasure::plain_generations;
+use crate::phase::{Phase, SharedPhase};
 
 const AGAIN_MIN: Duration = Duration::from_millis(500);
 const AGAIN_MAX: Duration = Duration::from_secs(30);
@@ -26,7 +24,7 @@ impl Unsealed {
     /// Opens the directory's keys in one attempt, without waiting for the key source.
     pub async fn open(config: &NodeConfig, directory: &DataDirectory) -> anyhow::Result<Self> {
         let Some(source) = keys::source(&config.keys).await? else { return Ok(Self(None)) };
-        let opened = keys::open(directory, &source, &keys::owner(config), HostClock.now_ms()).await?;
+        let opened = keys::open(directory, &source, &config.key_owner(), HostClock.now_ms()).await?;
         Ok(Self(Some((opened, source))))
     }
 
@@ -54,7 +52,7 @@ impl Unsealed {
 pub async fn unseal(
     config: &NodeConfig,
     directory: &DataDirectory,
-    readiness: &Readiness,
+    phase: &SharedPhase,
 ) -> anyhow::Result<Unsealed> {
     let mut pause = AGAIN_MIN;
     let source = loop {
@@ -62,7 +60,7 @@ pub async fn unseal(
             // The key ring shows that this key file existed before, so its disk may not be mounted yet. For a new
             // node the file is simply missing.
             Err(error) if is_file_missing(&error) && KeyRing::read(directory)?.is_some() => {
-                wait(readiness, "KEYS_UNAVAILABLE", &error, &mut pause).await;
+                wait(phase, "KEYS_UNAVAILABLE", &error, &mut pause).await;
             }
             found => break found.context("keys")?,
         }
@@ -75,7 +73,7 @@ pub async fn unseal(
         tracing::warn!(code = "PLAINTEXT", "everything is written to disk unencrypted, as configured");
         return Ok(Unsealed(None));
     };
-    let owner = keys::owner(config);
+    let owner = config.key_owner();
     loop {
         match keys::open(directory, &source, &owner, HostClock.now_ms()).await {
             Ok(opened) => {
@@ -90,7 +88,7 @@ pub async fn unseal(
                 return Ok(Unsealed(Some((opened, source))));
             }
             Err(error) if error.is_temporary() => {
-                wait(readiness, code(&error), &error, &mut pause).await;
+                wait(phase, code(&error), &error, &mut pause).await;
             }
             Err(error) => return Err(error.into()),
         }
@@ -102,14 +100,9 @@ fn is_file_missing(error: &KeyError) -> bool {
     matches!(error, KeyError::File { path, .. } if matches!(std::fs::exists(path), Ok(false)))
 }
 
-async fn wait(
-    readiness: &Readiness,
-    code: &'static str,
-    error: &impl std::fmt::Display,
-    pause: &mut Duration,
-) {
+async fn wait(phase: &SharedPhase, code: &'static str, error: &impl std::fmt::Display, pause: &mut Duration) {
     tracing::error!(code, %error, again_ms = pause.as_millis(), "the node is sealed");
-    readiness.set(Phase::Sealed(error.to_string()));
+    phase.set(Phase::Sealed(error.to_string()));
     sleep(*pause).await;
     *pause = pause.saturating_mul(2).min(AGAIN_MAX);
 }

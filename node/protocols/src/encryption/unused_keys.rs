@@ -125,15 +125,14 @@ mod tests {
     use bytes::Bytes;
     use only1mcp_domain::ids::Digest;
     use only1mcp_domain::row::Table;
-    use only1mcp_keys::{KeyFile, KeysConfig, Owner};
+    use only1mcp_keys::{KeyFile, KeysConfig, Owner, Source};
+    use only1mcp_storage::stores;
     use only1mcp_storage::{FileSegments, Flushed, JournalPosition, LogPosition, LogRecord};
 
     use super::*;
-    use crate::keys::{self, Source};
-    use crate::serve::encryption::reencrypt::Reencryptor;
-    use crate::serve::encryption::rotate::Rotation;
-    use crate::serve::proofs;
-    use only1mcp_storage::stores;
+    use crate::encryption::reencrypt::Reencryptor;
+    use crate::encryption::rotate::Rotation;
+    use crate::proofs;
 
     struct World {
         stored: Stored,
@@ -149,7 +148,7 @@ mod tests {
         let provider = provider.unwrap();
         let source = Source { provider: Arc::new(provider), recovery: None };
         let owner = Owner { cluster: String::new(), node: "node-1".to_owned() };
-        let opened = keys::open(&directory, &source, &owner, 1).await.unwrap();
+        let opened = only1mcp_keys::open(&directory, &source, &owner, 1).await.unwrap();
         let encryptor = Some(&opened.encryptor);
         proofs::signing_key(&directory, encryptor).unwrap();
         let log = stores::log(directory.log(), encryptor).unwrap();

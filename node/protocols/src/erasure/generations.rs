@@ -17,7 +17,7 @@ use tokio::time::{Duration, sleep, timeout};
 use super::keys::PersonalKeys;
 use super::peers;
 use super::residents::Residence;
-use crate::serve::members::own::propose_own;
+use crate::members::own::propose_own;
 
 /// How often this node checks whether there is something to do.
 const CHECK_INTERVAL: Duration = Duration::from_millis(500);

@@ -27,7 +27,7 @@ use super::reasons::encrypt_texts_of;
 use super::residents::Residents;
 use super::session_contexts::SessionContexts;
 use super::store::GenerationStore;
-use crate::serve::encryption::rotate::Rotation;
+use crate::encryption::rotate::Rotation;
 
 /// The maximum number of personal keys kept unwrapped. When there are more, all are dropped and unwrapped again on
 /// demand.

@@ -10,12 +10,11 @@ use only1mcp_domain::decide::Reason;
 use only1mcp_domain::erasable::Erasable;
 use only1mcp_domain::ids::{PrincipalId, TenantId};
 use only1mcp_domain::model::{EncryptedSlot, SlotPart, Tags, Upstream};
-use only1mcp_keys::{RecoveryPublic, open_slot};
+use only1mcp_keys::{RecoveryPublic, open_slot, table_context};
 
 use super::generations::is_first_generation_pending;
 use super::keys::{EncryptError, PersonalKeys, attributes_of};
 use super::residents::Residence;
-use crate::keys::table_context;
 
 fn not_sealed(error: EncryptError) -> NotEncrypted {
     match error {

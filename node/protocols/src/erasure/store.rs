@@ -8,7 +8,7 @@ use anyhow::Context as _;
 use only1mcp_domain::ids::Digest;
 use only1mcp_storage::{DataDirectory, Key32};
 
-use crate::serve::encryption::rotate::Rotation;
+use crate::encryption::rotate::Rotation;
 
 pub enum GenerationStore {
     Ring(Arc<Rotation>),

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use only1mcp_config::ClusterConfig;
 use only1mcp_consensus::{Handle, PeerIdentity};
 use only1mcp_domain::command::{Command, RegisterNode};
 use only1mcp_domain::ids::NodeId;
@@ -9,14 +10,13 @@ use only1mcp_domain::model::NodeRole;
 use only1mcp_domain::{Outcome, State, limits};
 use only1mcp_proto::peer::listed_server::Listed;
 use only1mcp_proto::peer::{AdmitRequest, JoinResponse, StatusRequest, SurveyRequest, SurveyResponse};
+use only1mcp_tls::tls::{CertificateStore, ExpectedPeer};
 use tokio::time::{Duration, Instant, timeout};
 use tonic::{Request, Response, Status};
 
 use super::survey;
-use crate::config::ClusterConfig;
-use crate::serve::members::join;
-use crate::serve::members::own::propose_own;
-use crate::tls::{CertificateStore, ExpectedPeer};
+use crate::members::join;
+use crate::members::own::propose_own;
 
 const QUORUM_TIMEOUT: Duration = Duration::from_secs(3);
 const CHANGE_TIMEOUT: Duration = Duration::from_secs(10);

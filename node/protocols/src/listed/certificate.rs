@@ -4,12 +4,11 @@ use std::collections::BTreeSet;
 use std::net::IpAddr;
 
 use anyhow::Context as _;
+use only1mcp_config::{ClusterConfig, NodeConfig};
 use only1mcp_domain::time::TimestampMs;
+use only1mcp_tls::host::HostClock;
+use only1mcp_tls::pki::{JoinSecret, NodeSubject};
 use tokio::time::{Duration, Instant, sleep};
-
-use crate::config::{ClusterConfig, NodeConfig};
-use crate::host::HostClock;
-use crate::pki::{JoinSecret, NodeSubject};
 
 const RENEW_EVERY: Duration = Duration::from_secs(30 * 86_400);
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);

@@ -4,6 +4,5 @@
 
 pub mod admit;
 pub mod certificate;
-pub mod first_key;
 pub mod seek;
 mod survey;

@@ -4,8 +4,11 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use futures_util::future::join_all;
+use only1mcp_config::NodeConfig;
 use only1mcp_proto::peer::listed_server::{Listed, ListedServer};
 use only1mcp_proto::peer::{AdmitRequest, JoinResponse, SurveyRequest, SurveyResponse};
+use only1mcp_tls::host::HostEntropy;
+use only1mcp_tls::tls::{self, CertificateStore, ExpectedPeer};
 use tokio::sync::watch;
 use tokio::time::{Duration, sleep, timeout};
 use tokio_util::sync::CancellationToken;
@@ -13,13 +16,10 @@ use tonic::service::Routes;
 use tonic::{Request, Response, Status};
 
 use super::survey::{self, SurveyVerdict};
-use crate::config::NodeConfig;
-use crate::host::HostEntropy;
-use crate::serve::http::readiness::{Phase, Readiness};
-use crate::serve::member::listen;
-use crate::serve::members::identity::Identity;
-use crate::serve::members::{form, join, peer_port};
-use crate::tls::{self, CertificateStore, ExpectedPeer};
+use crate::listener::{accept_peers, listen};
+use crate::members::identity::Identity;
+use crate::members::{form, join};
+use crate::phase::{Phase, SharedPhase};
 
 const ROUND_PAUSE: Duration = Duration::from_millis(250);
 const ADMIT_TIMEOUT: Duration = Duration::from_secs(20);
@@ -48,7 +48,7 @@ pub async fn seek(
     config: &NodeConfig,
     peers: &[String],
     cert_store: &Arc<CertificateStore>,
-    readiness: &Readiness,
+    phase: &SharedPhase,
 ) -> anyhow::Result<Identity> {
     let own = watch::Sender::new(SurveyResponse {
         is_member: false,
@@ -58,11 +58,11 @@ pub async fn seek(
     });
     let stop = CancellationToken::new();
     let stopping = stop.clone().drop_guard();
-    let incoming = peer_port::accept(listen(config.peer.listen, "peer").await?, cert_store, &stop)?;
+    let incoming = accept_peers(listen(config.peer.listen, "peer").await?, cert_store, &stop)?;
     let routes = Routes::new(ListedServer::new(Seeker(own.subscribe()))).into_axum_router();
     let limits = tls::HttpLimits { drain_ms_max: 1_000, ..tls::HttpLimits::default() };
     let serving = tokio::spawn(tls::serve_http(incoming, routes.into(), limits, stop));
-    let identity = ask_around(config, peers, cert_store, &own, readiness).await;
+    let identity = ask_around(config, peers, cert_store, &own, phase).await;
     own.send_modify(|own| own.is_empty = false);
     drop(stopping);
     serving.await?;
@@ -81,7 +81,7 @@ async fn ask_around(
     peers: &[String],
     cert_store: &Arc<CertificateStore>,
     own: &watch::Sender<SurveyResponse>,
-    readiness: &Readiness,
+    phase: &SharedPhase,
 ) -> Identity {
     let (address, mut before, mut round) = (config.peer_address(), Vec::new(), 0_usize);
     loop {
@@ -106,10 +106,10 @@ async fn ask_around(
                 }
             }
         };
-        let phase = Phase::Waiting { until: until.clone() };
-        if readiness.phase() != phase {
+        let waiting = Phase::Waiting { until: until.clone() };
+        if phase.get() != waiting {
             tracing::info!("not a member yet; waiting until {until}");
-            readiness.set(phase);
+            phase.set(waiting);
         }
         (before, round) = (answers, round.wrapping_add(1));
         sleep(ROUND_PAUSE).await;

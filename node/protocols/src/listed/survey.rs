@@ -5,10 +5,9 @@ use std::sync::Arc;
 use hyper_util::rt::TokioIo;
 use only1mcp_proto::peer::listed_client::ListedClient;
 use only1mcp_proto::peer::{SurveyRequest, SurveyResponse};
+use only1mcp_tls::tls::{CertificateStore, ExpectedPeer, NodeConnector};
 use tokio::time::{Duration, timeout};
 use tonic::transport::{Channel, Endpoint};
-
-use crate::tls::{CertificateStore, ExpectedPeer, NodeConnector};
 
 const CONNECT_MS_MAX: u64 = 2_000;
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(3);

@@ -1,6 +1,6 @@
 //! The newest feature level of this binary.
 
-use crate::test_settings::test_setting;
+use only1mcp_config::test_setting;
 
 /// Returns the newest feature level that this binary supports. A build for tests can simulate an older version.
 pub fn feature_level_max() -> u32 {

@@ -4,18 +4,17 @@
 use std::collections::BTreeMap;
 
 use anyhow::Context as _;
+use only1mcp_config::NodeConfig;
 use only1mcp_domain::State;
 use only1mcp_domain::command::{Command, FormCluster, Secret32};
 use only1mcp_domain::ids::{Digest, PrincipalId, TenantId};
 use only1mcp_domain::model::{Principal, PrincipalKind};
 use only1mcp_domain::outcome::Rejection;
 use only1mcp_domain::time::TimestampMs;
+use only1mcp_tls::host::HostClock;
+use only1mcp_tls::pki;
 
-use crate::config::NodeConfig;
-use crate::host::HostClock;
-use crate::pki;
-use crate::serve::listed::first_key::ADMINISTRATOR;
-use crate::serve::members::form::{new_key, registration, settings, socket_entry};
+use crate::members::form::{ADMINISTRATOR, new_key, registration, settings, socket_entry};
 
 /// Errors: no cluster can be formed with this configuration, or with this administrator's id.
 pub fn check(config: &NodeConfig, administrator: &str) -> anyhow::Result<()> {

@@ -1,17 +1,19 @@
 //! Forms a cluster, and replaces a lost administrator key. Both are allowed through the local socket only.
 
+use only1mcp_config::{FormConfig, NodeConfig};
 use only1mcp_consensus::{Handle, Timing};
 use only1mcp_domain::command::{Actor, Command, Entry, FormCluster, RegisterNode, Secret32, Via};
 use only1mcp_domain::ids::{CommandId, Digest, NodeId, PrincipalId, TenantId};
 use only1mcp_domain::model::{ApiKey, ClusterSettings, Principal, PrincipalKind};
 use only1mcp_domain::secret;
 use only1mcp_domain::time::TimestampMs;
+use only1mcp_tls::host::{HostClock, HostEntropy};
 use tokio::time::{Duration, Instant};
 
-use crate::config::{FormConfig, NodeConfig};
-use crate::host::{HostClock, HostEntropy};
-use crate::serve::members::identity::Identity;
+use crate::members::identity::Identity;
 
+/// The id of the first administrator of a cluster that forms without `only1mcp init`.
+pub const ADMINISTRATOR: &str = "root";
 const PROPOSE_TIMEOUT: Duration = Duration::from_secs(20);
 /// The id of the node that forms a cluster.
 const FIRST_NODE: NodeId = NodeId(1);
@@ -32,7 +34,7 @@ pub(super) fn settings(form: &FormConfig) -> ClusterSettings {
     settings.heartbeat_ms = form.heartbeat_ms;
     settings.election_ms_min = form.election_ms_min;
     settings.election_ms_max = form.election_ms_max;
-    settings.feature_level = crate::serve::members::feature_level::feature_level_max();
+    settings.feature_level = crate::members::feature_level::feature_level_max();
     settings
 }
 

@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use anyhow::Context as _;
 use futures_util::future::BoxFuture;
+use only1mcp_config::{JoinConfig, NodeConfig};
 use only1mcp_consensus::{Connector, Handle, MembershipHandler, PeerIdentity, Timing, ask_to_join};
 use only1mcp_domain::State;
 use only1mcp_domain::command::{Command, Entry, RegisterNode};
@@ -17,10 +18,9 @@ use only1mcp_proto::{log, peer};
 use tokio::time::{Duration, Instant, sleep};
 use tonic::Status;
 
-use crate::config::{JoinConfig, NodeConfig};
-use crate::serve::http::readiness::{Phase, Readiness};
-use crate::serve::members::identity::{Identity, KnownMember};
-use crate::serve::members::own::node_entry;
+use crate::members::identity::{Identity, KnownMember};
+use crate::members::own::node_entry;
+use crate::phase::{Phase, SharedPhase};
 
 const JOIN_TIMEOUT: Duration = Duration::from_secs(15);
 const RETRY_PAUSE: Duration = Duration::from_millis(500);
@@ -32,7 +32,7 @@ pub async fn join(
     config: &NodeConfig,
     join: &JoinConfig,
     connector: Arc<dyn Connector>,
-    readiness: &Readiness,
+    phase: &SharedPhase,
 ) -> anyhow::Result<Identity> {
     let token = read_token(&join.token_file)?;
     loop {
@@ -47,7 +47,7 @@ pub async fn join(
                 Err(status) => {
                     tracing::info!(%address, code = ?status.code(), why = status.message(), "not admitted yet");
                     let until = format!("a member of the cluster admits it: {address}: {}", status.message());
-                    readiness.set(Phase::Waiting { until });
+                    phase.set(Phase::Waiting { until });
                 }
             }
         }
@@ -67,7 +67,7 @@ pub fn request(config: &NodeConfig, token: String) -> peer::JoinRequest {
         region: config.region.clone(),
         zone: config.zone.clone(),
         version: env!("CARGO_PKG_VERSION").to_owned(),
-        feature_level_max: crate::serve::members::feature_level::feature_level_max(),
+        feature_level_max: crate::members::feature_level::feature_level_max(),
     }
 }
 

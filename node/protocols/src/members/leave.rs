@@ -8,8 +8,8 @@ use only1mcp_domain::time::TimestampMs;
 use only1mcp_enforcer::close_journal_entry;
 use tokio::time::{Duration, Instant, sleep, timeout, timeout_at};
 
-use crate::serve::erasure::PersonalKeys;
-use crate::serve::members::leadership::hand_over;
+use crate::erasure::PersonalKeys;
+use crate::members::leadership::hand_over;
 
 const RETRY_PAUSE: Duration = Duration::from_millis(200);
 const PROPOSE_TIMEOUT: Duration = Duration::from_secs(5);

@@ -1,4 +1,4 @@
-//! Membership operations: bootstrap, join, leave, leadership transfer, and request forwarding.
+//! Membership operations: bootstrap, join, leave, leadership transfer, timing changes, and recalls of allowances.
 
 pub mod feature_level;
 pub mod first_entry;
@@ -7,9 +7,7 @@ pub mod identity;
 pub mod join;
 pub mod leadership;
 pub mod leave;
-pub mod log_damage;
 pub mod node_record;
 pub mod own;
-pub mod peer_port;
 pub mod recall;
 pub mod timing_change;

@@ -1,13 +1,13 @@
 //! Brings the node's record in the cluster in line with its configuration.
 
 use only1mcp_cluster::idle;
+use only1mcp_config::NodeConfig;
 use only1mcp_consensus::Handle;
 use only1mcp_domain::command::Command;
 use only1mcp_domain::model::{NodeRecord, NodeRole};
 use tokio::time::{Duration, Instant, sleep};
 
-use crate::config::NodeConfig;
-use crate::serve::members::own::update_own_record;
+use crate::members::own::update_own_record;
 
 const PROMOTE_TIMEOUT: Duration = Duration::from_secs(5);
 const RETRY_PAUSE: Duration = Duration::from_millis(100);
@@ -79,14 +79,14 @@ mod tests {
 
     use futures_util::FutureExt as _;
     use only1mcp_consensus::offline::NoPeers;
-    use only1mcp_consensus::{Consensus, Options, Stores};
+    use only1mcp_consensus::{Clock, Consensus, Options, Stores};
     use only1mcp_domain::ids::NodeId;
     use only1mcp_storage::{MemDisk, MemOptions};
+    use only1mcp_tls::host::HostClock;
 
     use super::*;
-    use crate::serve::members::form::form;
-    use crate::serve::members::own::propose_own;
-    use crate::serve::ports::wall_clock::WallClock;
+    use crate::members::form::form;
+    use crate::members::own::propose_own;
 
     const CONFIG: &str = "
 name: node-1
@@ -98,6 +98,14 @@ http: { listen: '127.0.0.1:7301' }
 keys: { file: node.keys }
 ";
     const TIMEOUT: Duration = Duration::from_secs(60);
+
+    struct WallClock;
+
+    impl Clock for WallClock {
+        fn now_ms(&self) -> u64 {
+            HostClock.now_ms()
+        }
+    }
 
     async fn single_node_cluster() -> (NodeConfig, Consensus) {
         let config: NodeConfig = serde_norway::from_str(CONFIG).unwrap();

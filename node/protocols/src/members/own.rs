@@ -6,9 +6,8 @@ use only1mcp_consensus::{Committed, Handle};
 use only1mcp_domain::command::{Command, Entry};
 use only1mcp_domain::ids::NodeId;
 use only1mcp_domain::time::TimestampMs;
+use only1mcp_tls::host::HostClock;
 use tokio::time::{Duration, Instant};
-
-use crate::host::HostClock;
 
 const UPDATE_TIMEOUT: Duration = Duration::from_secs(5);
 

@@ -4,7 +4,7 @@
 use std::sync::{Arc, OnceLock};
 
 use futures_util::future::{BoxFuture, join_all};
-use only1mcp_admin::ports::{NodeRecall, Recalled};
+use only1mcp_cluster::{NodeRecall, Recalled};
 use only1mcp_consensus::{Handle, RecallHandler};
 use only1mcp_domain::ids::{NodeId, TenantId};
 use only1mcp_domain::ledger::LimitId;

@@ -8,6 +8,7 @@
 use std::pin::Pin;
 use std::sync::Arc;
 
+use only1mcp_config::{NodeConfig, TimingConfig};
 use only1mcp_consensus::{Handle, Timing};
 use only1mcp_domain::ids::NodeId;
 use only1mcp_domain::model::NodeRole;
@@ -15,8 +16,7 @@ use only1mcp_proto::peer;
 use only1mcp_storage::DataDirectory;
 use tokio::time::{Duration, Instant, sleep, timeout};
 
-use crate::config::{NodeConfig, TimingConfig};
-use crate::serve::encryption::unseal;
+use crate::encryption::unseal;
 
 const CHECK_INTERVAL: Duration = Duration::from_millis(250);
 const STATUS_TIMEOUT: Duration = Duration::from_secs(1);
@@ -142,6 +142,7 @@ pub async fn stop_watching<T>(
 #[cfg(unix)]
 pub fn restart(runtime: tokio::runtime::Runtime) -> anyhow::Result<()> {
     use std::os::unix::process::CommandExt as _;
+
     use tokio::signal::unix::{SignalKind, signal};
     let watch = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     let (mut terminate, mut interrupt) = {

@@ -8,13 +8,13 @@ use only1mcp_domain::State;
 use only1mcp_domain::command::Command;
 use only1mcp_domain::limits;
 use only1mcp_proofs::SigningKey;
+use only1mcp_storage::stores;
 use only1mcp_storage::{CiphertextHeader, DataDirectory, Encryptor, StorageError};
+use only1mcp_tls::host::HostEntropy;
 use tokio::time::{Duration, sleep};
 use zeroize::Zeroizing;
 
-use crate::host::HostEntropy;
-use crate::serve::members::own::update_own_record;
-use only1mcp_storage::stores;
+use crate::members::own::update_own_record;
 
 const PLACE: &str = "signing-key";
 const RETRY_PAUSE: Duration = Duration::from_millis(200);

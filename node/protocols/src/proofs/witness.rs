@@ -6,18 +6,20 @@ use std::sync::{Mutex, PoisonError};
 
 use anyhow::Context as _;
 use bytes::Bytes;
+use futures_util::future::BoxFuture;
 use http_body_util::{BodyExt as _, Full, Limited};
+use hyper::body::Incoming;
+use hyper::{Request, Response};
+use only1mcp_config::WitnessConfig;
 use only1mcp_consensus::Tree;
 use only1mcp_domain::ids::Digest;
 use only1mcp_domain::limits;
-use only1mcp_gateway::Outbound;
 use only1mcp_proofs::{NoteSignature, VerifierKey, base64};
 use tokio::time::Duration;
 
 use super::gather::{GatherTimeouts, gather};
 use super::record::Complete;
 use super::witness_answer::{WitnessAnswer, WitnessRequest};
-use crate::config::WitnessConfig;
 
 /// How long to wait for the witnesses, which are all asked at once. P3's bound is ten seconds: an event that just
 /// missed a checkpoint waits for the rest of that round and for the next one, which is 7.5 s if a node and every
@@ -36,8 +38,12 @@ struct ConfiguredWitness {
 /// Raises an alarm for the operators.
 pub type Alarm = Box<dyn Fn(String) + Send + Sync>;
 
+/// Sends one HTTP request, without following redirects.
+pub type WitnessClient =
+    Box<dyn Fn(Request<Full<Bytes>>) -> BoxFuture<'static, Result<Response<Incoming>, String>> + Send + Sync>;
+
 pub struct Witnesses {
-    outside: Outbound,
+    client: WitnessClient,
     known: Vec<ConfiguredWitness>,
     /// The size that each witness signed last, as far as this node knows, by its URL.
     sizes: Mutex<BTreeMap<String, u64>>,
@@ -45,7 +51,7 @@ pub struct Witnesses {
 }
 
 impl Witnesses {
-    pub fn new(outside: Outbound, configured: &[WitnessConfig], alarm: Alarm) -> anyhow::Result<Self> {
+    pub fn new(client: WitnessClient, configured: &[WitnessConfig], alarm: Alarm) -> anyhow::Result<Self> {
         let known = configured.iter().map(|witness| {
             let key = witness.key.parse::<VerifierKey>().map_err(anyhow::Error::msg);
             let url = witness.url.trim_end_matches('/').to_owned();
@@ -53,7 +59,7 @@ impl Witnesses {
             Ok(ConfiguredWitness { key, url, forked: AtomicBool::new(false) })
         });
         let known = known.collect::<anyhow::Result<_>>()?;
-        Ok(Self { outside, known, sizes: Mutex::default(), alarm })
+        Ok(Self { client, known, sizes: Mutex::default(), alarm })
     }
 
     /// Adds the witnesses' signatures to the note. A witness that does not sign is logged and delays nothing.
@@ -156,9 +162,9 @@ impl Witnesses {
     ) -> anyhow::Result<(u16, String)> {
         let path: String = path.iter().map(|hash| base64(&hash.0) + "\n").collect();
         let body = format!("old {old}\n{path}\n{}", complete.note);
-        let request = hyper::Request::post(format!("{}/add-checkpoint", witness.url))
-            .body(Full::new(Bytes::from(body)))?;
-        let answer = self.outside.send(request).await.map_err(anyhow::Error::msg)?;
+        let request =
+            Request::post(format!("{}/add-checkpoint", witness.url)).body(Full::new(Bytes::from(body)))?;
+        let answer = (self.client)(request).await.map_err(anyhow::Error::msg)?;
         let status = answer.status().as_u16();
         let body = Limited::new(answer.into_body(), limits::NOTE_BYTES_MAX).collect().await;
         let body = body.map_err(|error| anyhow::anyhow!("{error}"))?.to_bytes();
@@ -173,12 +179,20 @@ mod tests {
     use only1mcp_domain::audit::Signers;
     use only1mcp_domain::audit::merkle::{self, TreeHead};
     use only1mcp_domain::ids::{AuditIndex, NodeId, PublicKey};
+    use only1mcp_gateway::Outbound;
     use only1mcp_proofs::{Checkpoint, KeyType, Note, Origin, Pinned, SigningKey, Witness};
     use tokio::net::TcpListener;
     use tokio::sync::Barrier;
 
     use super::*;
     use crate::witness::{Serving, Store, router};
+
+    fn witness_client(outbound: Outbound) -> WitnessClient {
+        Box::new(move |request| {
+            let outbound = outbound.clone();
+            Box::pin(async move { outbound.send(request).await })
+        })
+    }
 
     /// The witnesses answer only after all were asked, so asking them one at a time would fail.
     #[tokio::test(start_paused = true)]
@@ -188,7 +202,7 @@ mod tests {
             WitnessConfig { url: format!("http://{name}"), key: key.to_string() }
         });
         let outside = Outbound::new(Duration::from_secs(1), &[]);
-        let witnesses = Witnesses::new(outside, &known, Box::new(drop)).unwrap();
+        let witnesses = Witnesses::new(witness_client(outside), &known, Box::new(drop)).unwrap();
         let all_asked = Barrier::new(known.len());
         let answer = async |name: &str| {
             all_asked.wait().await;
@@ -239,7 +253,7 @@ mod tests {
         let of = |configured: &[WitnessConfig]| {
             let (raised, outside) = (alarms.clone(), Outbound::new(Duration::from_secs(5), &[]));
             let alarm = Box::new(move |what| raised.lock().unwrap().push(what));
-            Witnesses::new(outside, configured, alarm).unwrap()
+            Witnesses::new(witness_client(outside), configured, alarm).unwrap()
         };
         let names = async |witnesses: &Witnesses, complete: &Complete| -> Vec<String> {
             let signed =

@@ -10,10 +10,10 @@ use axum::response::{IntoResponse as _, Response};
 use axum::routing::post;
 use only1mcp_domain::limits;
 use only1mcp_proofs::Witness;
+use only1mcp_tls::host::HostClock;
 use tokio::sync::Mutex;
 
 use super::store::Store;
-use crate::host::HostClock;
 
 pub struct Serving {
     pub witness: Witness,

@@ -10,9 +10,8 @@ use anyhow::Context as _;
 use only1mcp_domain::audit::merkle::TreeHead;
 use only1mcp_domain::ids::Digest;
 use only1mcp_proofs::{Origin, SigningKey};
+use only1mcp_tls::host::HostEntropy;
 use serde::{Deserialize, Serialize};
-
-use crate::host::HostEntropy;
 
 #[derive(Serialize, Deserialize)]
 struct Seen {

@@ -8,16 +8,15 @@ use only1mcp_domain::command::Command;
 use only1mcp_domain::ids::NodeId;
 use only1mcp_domain::model::{BackupReport, BackupStatus, JobId, NodeRole, SingletonJob};
 use only1mcp_domain::{State, limits};
+use only1mcp_node_protocols::erasure::PersonalKeys;
+use only1mcp_node_protocols::members::own::propose_own;
 use tokio::sync::{Notify, oneshot};
 use tokio::time::{Duration, Instant, sleep};
 
 use super::run::Runner;
 use super::turn;
-use crate::config::BackupConfig;
-use crate::serve::erasure::PersonalKeys;
-use crate::serve::members::own::propose_own;
+use crate::config::{BackupConfig, test_setting};
 use crate::serve::ports::backup::NodeBackup;
-use crate::test_settings::test_setting;
 
 const CHECK_INTERVAL: Duration = Duration::from_millis(500);
 const PROPOSE_TIMEOUT: Duration = Duration::from_secs(10);

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use anyhow::Context as _;
 use only1mcp_domain::ids::Digest;
 use only1mcp_domain::model::BackupStatus;
+use only1mcp_node_protocols::erasure::PersonalKeys;
 use tokio::sync::Notify;
 use tokio::time::{Duration, Instant, sleep};
 
@@ -12,7 +13,6 @@ use super::source::LocalSource;
 use crate::config::BackupConfig;
 use crate::ctl::backup::{Expiry, KeyTable, Manifest, Protection, Pruner, Scrub, Target, copy_scheduled};
 use crate::host::HostEntropy;
-use crate::serve::erasure::PersonalKeys;
 use crate::serve::ports::backup::NodeBackup;
 
 const HOUR_MS: u64 = 3_600_000;

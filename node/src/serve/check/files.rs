@@ -2,16 +2,15 @@
 
 use anyhow::{Context as _, bail, ensure};
 use only1mcp_keys::{KeyContext, KeyFile, KeyRing, Purpose, RingError};
+use only1mcp_node_protocols::members::form::ADMINISTRATOR;
+use only1mcp_node_protocols::members::{first_entry, join};
 use only1mcp_proofs::VerifierKey;
 use tokio::time::{Duration, timeout};
 
 use super::host::DirectoryState;
 use super::report::CheckReport;
 use crate::config::{NodeConfig, TlsFiles};
-use crate::serve::listed::first_key::ADMINISTRATOR;
 use crate::serve::member::Authorities;
-use crate::serve::members::first_entry;
-use crate::serve::members::join;
 use crate::tls::{self, CertificateStore};
 use crate::{keys, pki};
 
@@ -87,7 +86,7 @@ pub async fn keys(config: &NodeConfig, directory: &DirectoryState) -> anyhow::Re
         ring.is_some() || !directory.existing().is_some_and(|found| found.holds_data()),
         "the data directory is not encrypted, or has lost its file `key-ring`: set `plaintext: true`, or put the file back"
     );
-    let owner = keys::owner(config);
+    let owner = config.key_owner();
     let context =
         KeyContext { cluster: owner.cluster, node: owner.node, ring: [0; 16], id: 0, purpose: Purpose::Data };
     let asked = async {

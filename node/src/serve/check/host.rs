@@ -6,13 +6,13 @@ use std::path::Path;
 use std::time::UNIX_EPOCH;
 
 use anyhow::{Context as _, anyhow, ensure};
+use only1mcp_node_protocols::members::identity::Identity;
 use only1mcp_storage::{DataDirectory, StorageError, free_bytes, inodes};
 use rustix::fs::{Access, access};
 
 use super::report::CheckReport;
 use crate::config::NodeConfig;
 use crate::offline;
-use crate::serve::members::identity::Identity;
 use crate::serve::watch::{disk_reserve, disk_watch};
 
 /// 2026-01-01T00:00:00Z. This binary was built later, so an earlier clock is wrong.

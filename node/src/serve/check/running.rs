@@ -2,12 +2,12 @@
 
 use anyhow::ensure;
 use only1mcp_keys::KeyFile;
+use only1mcp_node_protocols::members::timing_change;
 use only1mcp_storage::DataDirectory;
 
 use super::host::{self, DirectoryState};
 use super::{CheckReport, check_files, files, stored};
 use crate::config::NodeConfig;
-use crate::serve::members::timing_change;
 
 /// Takes no lock, which could keep another process from starting.
 fn directory(next: &NodeConfig) -> DirectoryState {

@@ -3,12 +3,12 @@
 use std::path::Path;
 
 use anyhow::{Context as _, bail, ensure};
+use only1mcp_node_protocols::members::identity::Identity;
 use only1mcp_storage::DataDirectory;
 use rustix::fs::{Access, access};
 use rustix::io::Errno;
 
 use super::host::DirectoryState;
-use crate::serve::members::identity::Identity;
 
 /// The deepest files that a start opens are `state/rows-N/db` and `log/wal/FILE`.
 const DEPTH: u8 = 2;

@@ -9,12 +9,12 @@ use axum::response::Response;
 use only1mcp_admin::ports::{CertificateIssuedAt, ClientIdentity, SourceAddress};
 use only1mcp_cluster::Tasks;
 use only1mcp_network::{Guard, Port};
+use only1mcp_node_protocols::listener::listen;
 use tokio_util::sync::CancellationToken;
 use tonic::service::Routes;
 
 use crate::config::{NodeConfig, ProxiesConfig};
 use crate::pki::CertIdentity;
-use crate::serve::member::listen;
 use crate::tls::{self, AcceptLimits, CertificateStore, ClientCertificate, ConnectionInfo, ServerTls};
 
 pub async fn serve(

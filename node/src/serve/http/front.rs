@@ -5,6 +5,7 @@ use std::sync::Arc;
 use only1mcp_cluster::Tasks;
 use only1mcp_gateway::Gateway;
 use only1mcp_network::{Guard, Port};
+use only1mcp_node_protocols::listener::listen;
 use only1mcp_ports::{DeferredRoutes, Threads};
 use tokio::sync::Semaphore;
 use tokio_util::sync::CancellationToken;
@@ -13,7 +14,7 @@ use tokio_util::task::TaskTracker;
 use crate::config::{NodeConfig, ProxiesConfig};
 use crate::serve::http::readiness::Readiness;
 use crate::serve::http::{health, network};
-use crate::serve::member::{cert_store, listen};
+use crate::serve::member::cert_store;
 use crate::tls::{self, AcceptLimits, ClientCertificate, ServerTls};
 
 pub struct Front {

@@ -6,9 +6,10 @@ use axum::http::StatusCode;
 use axum::response::IntoResponse;
 use axum::routing::get;
 use axum::{Json, Router};
+use only1mcp_node_protocols::phase::Phase;
 use serde_json::json;
 
-use crate::serve::http::readiness::{Phase, Readiness};
+use crate::serve::http::readiness::Readiness;
 
 pub fn router(readiness: Readiness) -> Router {
     Router::new()

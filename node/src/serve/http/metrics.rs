@@ -33,6 +33,9 @@ use only1mcp_domain::model::{NodeRole, Permission};
 use only1mcp_domain::secret;
 use only1mcp_enforcer::{BucketsSnapshot, CallFacts, Enforcer};
 use only1mcp_gateway::{Gateway, LATENCY_BUCKETS_MS};
+use only1mcp_node_protocols::encryption::rotate::Rotation;
+use only1mcp_node_protocols::erasure::PersonalKeys;
+use only1mcp_node_protocols::proofs::Checkpoints;
 use prometheus_client::collector::Collector;
 use prometheus_client::encoding::{DescriptorEncoder, EncodeMetric as _, MetricEncoder};
 use prometheus_client::metrics::MetricType;
@@ -41,11 +44,8 @@ use prometheus_client::metrics::gauge::ConstGauge;
 use prometheus_client::registry::{Registry, Unit};
 
 use crate::host::HostClock;
-use crate::serve::encryption::rotate::Rotation;
-use crate::serve::erasure::PersonalKeys;
 use crate::serve::http::readiness::{Readiness, clock_offset_ms};
 use crate::serve::ports::backup::LastBackup;
-use crate::serve::proofs::Checkpoints;
 use crate::serve::watch::capacity::LatestCapacity;
 use crate::serve::watch::follow_directory::DirectoryStatus;
 

@@ -1,40 +1,12 @@
 //! Decides whether this node may take requests, and why not. The health endpoints and `status` use it.
 
-use std::sync::{Arc, Mutex, OnceLock, PoisonError, RwLock};
+use std::sync::{Arc, OnceLock, PoisonError, RwLock};
 
 use only1mcp_enforcer::Enforcer;
+use only1mcp_node_protocols::phase::{Phase, SharedPhase};
 
 use crate::serve::http::certificates::Certificates;
 use crate::serve::next_start::NextStart;
-
-/// The node's lifecycle phase.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Phase {
-    /// Not a member yet: the node waits for `init`, or for a member to admit it.
-    Waiting {
-        until: String,
-    },
-    /// The current step, such as "opens its rows".
-    Starting(String),
-    /// No key source gives the keys of the data directory, for the reason given.
-    Sealed(String),
-    Serving,
-    Draining,
-    Failed(String),
-}
-
-impl Phase {
-    pub fn name(&self) -> &'static str {
-        match self {
-            Self::Waiting { .. } => "waiting",
-            Self::Starting(_) => "starting",
-            Self::Sealed(_) => "sealed",
-            Self::Serving => "serving",
-            Self::Draining => "draining",
-            Self::Failed(_) => "failed",
-        }
-    }
-}
 
 /// Returns a text that continues "the node …", while it applies. It must be cheap, and must not touch the disk.
 type Reason = Box<dyn Fn() -> Option<String> + Send + Sync>;
@@ -55,7 +27,7 @@ impl Reasons {
 /// The shared readiness of the node.
 #[derive(Clone)]
 pub struct Readiness {
-    phase: Arc<Mutex<Phase>>,
+    phase: SharedPhase,
     enforcer: Arc<OnceLock<Arc<Enforcer>>>,
     checks: Reasons,
     causes: Reasons,
@@ -69,7 +41,7 @@ pub const CLOCK_OFFSET_MS_MAX: i64 = 1_000;
 impl Readiness {
     pub fn new(phase: Phase, certificates: Certificates) -> Self {
         Self {
-            phase: Arc::new(Mutex::new(phase)),
+            phase: SharedPhase::new(phase),
             enforcer: Arc::default(),
             checks: Reasons::default(),
             causes: Reasons::default(),
@@ -87,11 +59,15 @@ impl Readiness {
     }
 
     pub fn set(&self, phase: Phase) {
-        *self.phase.lock().unwrap_or_else(PoisonError::into_inner) = phase;
+        self.phase.set(phase);
     }
 
     pub fn phase(&self) -> Phase {
-        self.phase.lock().unwrap_or_else(PoisonError::into_inner).clone()
+        self.phase.get()
+    }
+
+    pub fn shared_phase(&self) -> &SharedPhase {
+        &self.phase
     }
 
     /// Includes freshness and clock offset in readiness from now on.

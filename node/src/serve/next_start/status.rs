@@ -3,9 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 
+use only1mcp_node_protocols::erasure::PersonalKeys;
 use only1mcp_storage::DataDirectory;
-
-use crate::serve::erasure::PersonalKeys;
 
 #[derive(Default)]
 pub struct Status {

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use only1mcp_node_protocols::phase::Phase;
 use only1mcp_storage::DataDirectory;
 use tokio::task::spawn_blocking;
 use tokio::time::{Duration, Instant, timeout};
@@ -10,7 +11,7 @@ use tokio::time::{Duration, Instant, timeout};
 use super::changes::Fingerprint;
 use crate::config::NodeConfig;
 use crate::serve::check::running;
-use crate::serve::http::readiness::{Phase, Readiness};
+use crate::serve::http::readiness::Readiness;
 use crate::serve::signals::Hangups;
 use crate::telemetry;
 

@@ -23,6 +23,7 @@ use only1mcp_enforcer::Enforcer;
 use only1mcp_gateway::{Gateway, ProbeFailure};
 use only1mcp_identity::{Diagnosis, Fetch, try_provider};
 use only1mcp_index::{Probe, Span, Step};
+use only1mcp_node_protocols::members::{recall, timing_change};
 use only1mcp_proto::admin::MemberMetrics;
 use only1mcp_proto::model::CapacityUsage;
 use only1mcp_proto::{codec, peer};
@@ -35,8 +36,6 @@ use crate::host::{HostClock, HostEntropy};
 use crate::serve::http::certificates::Certificates;
 use crate::serve::http::metrics::MetricsService;
 use crate::serve::http::readiness::{Readiness, clock_offset_ms};
-use crate::serve::members::recall;
-use crate::serve::members::timing_change;
 use crate::serve::watch::capacity::{LatestCapacity, to_wire};
 use crate::serve::watch::disk_watch::is_allowed_when_disk_low;
 

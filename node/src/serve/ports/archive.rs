@@ -7,8 +7,7 @@ use anyhow::Context as _;
 use only1mcp_bucket::{BucketUrl, S3Archive, find_access};
 use only1mcp_consensus::ArchiveOptions;
 
-use crate::config::ArchiveConfig;
-use crate::test_settings::test_setting;
+use crate::config::{ArchiveConfig, test_setting};
 
 const DAY_MS: u64 = 24 * 3_600_000;
 const INTERVAL_MS: u64 = 30_000;

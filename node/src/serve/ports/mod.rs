@@ -6,6 +6,8 @@ pub mod backup;
 pub mod console;
 pub mod gateway;
 pub mod issuers;
+pub mod log_damage;
+pub mod proofs;
 pub mod recordings;
 pub mod sinks;
 pub mod sql;

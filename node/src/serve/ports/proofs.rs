@@ -1,4 +1,4 @@
-//! Implements the proof port of administration.
+//! Connects checkpoints to the proof port of administration, and to the HTTP client that reaches witnesses.
 
 use std::sync::Arc;
 
@@ -6,9 +6,16 @@ use futures_util::future::BoxFuture;
 use only1mcp_admin::ports::{AuditReadError, ExportSignature, ProofPort};
 use only1mcp_domain::audit::merkle::Frontier;
 use only1mcp_domain::ids::{AuditIndex, Digest};
+use only1mcp_gateway::Outbound;
+use only1mcp_node_protocols::proofs::{Checkpoints, WitnessClient, origin};
 use tokio::time::{Instant, timeout_at};
 
-use super::sign::Checkpoints;
+pub fn witness_client(outbound: Outbound) -> WitnessClient {
+    Box::new(move |request| {
+        let outbound = outbound.clone();
+        Box::pin(async move { outbound.send(request).await })
+    })
+}
 
 pub struct Proofs(pub Arc<Checkpoints>);
 
@@ -16,7 +23,7 @@ impl ProofPort for Proofs {
     fn checkpoint(&self, size_min: u64, deadline: Instant) -> BoxFuture<'_, Option<(String, u64)>> {
         Box::pin(async move {
             let mut newest = self.0.record.newest();
-            let current = super::sign::origin(&self.0.handle.state());
+            let current = origin(&self.0.handle.state());
             let enough = newest.wait_for(|newest| {
                 newest.as_ref().is_some_and(|known| {
                     known.checkpoint.tree.size >= size_min && Some(known.checkpoint.origin) == current
@@ -29,7 +36,7 @@ impl ProofPort for Proofs {
 
     fn newest(&self) -> Option<(String, u64)> {
         let newest = self.0.record.newest();
-        let current = super::sign::origin(&self.0.handle.state());
+        let current = origin(&self.0.handle.state());
         let newest = newest.borrow();
         let known = newest.as_ref().filter(|known| Some(known.checkpoint.origin) == current)?;
         Some((known.note.to_string(), known.checkpoint.tree.size))

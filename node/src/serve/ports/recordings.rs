@@ -13,6 +13,7 @@ use only1mcp_domain::ids::{CallId, NodeId, PrincipalId, TenantId};
 use only1mcp_domain::model::{CallPart, EncryptedSlot};
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_enforcer::Enforcer;
+use only1mcp_node_protocols::erasure::PersonalKeys;
 use only1mcp_proto::peer;
 use only1mcp_recordings::{Host, Options, Peers, Recorder};
 use only1mcp_storage::{Segments, StorageError};
@@ -21,7 +22,6 @@ use tonic::Status;
 
 use crate::config::NodeConfig;
 use crate::host::HostEntropy;
-use crate::serve::erasure::PersonalKeys;
 
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(3);
 const FILE_TIMEOUT: Duration = Duration::from_secs(30);

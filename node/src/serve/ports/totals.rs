@@ -4,10 +4,9 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use futures_util::future::BoxFuture;
 use only1mcp_admin::ports::{TotalsKey, TotalsPort};
+use only1mcp_node_protocols::encryption::unused_keys::blocking;
 use only1mcp_storage::blob::{BlobKind, read_blob, write_blob};
 use only1mcp_storage::{SegmentCopy, Segments, StorageError};
-
-use crate::serve::encryption::unused_keys::blocking;
 
 pub struct TotalsBlobs {
     files: Arc<dyn Segments>,

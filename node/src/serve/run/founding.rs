@@ -2,19 +2,18 @@
 
 use only1mcp_consensus::Handle;
 use only1mcp_domain::State;
+use only1mcp_node_protocols::encryption::unseal::Unsealed;
+use only1mcp_node_protocols::erasure;
+use only1mcp_node_protocols::members::form::ADMINISTRATOR;
+use only1mcp_node_protocols::members::identity::Identity;
+use only1mcp_node_protocols::members::{first_entry, form};
+use only1mcp_node_protocols::phase::Phase;
+use only1mcp_storage::stores;
 use tokio::sync::oneshot;
 
 use super::{Node, key_answer, not_ready};
 use crate::serve::control::{ControlAnswer, ControlRequest, failed};
-use crate::serve::encryption::unseal::Unsealed;
-use crate::serve::erasure;
-use crate::serve::http::readiness::Phase;
-use crate::serve::listed::first_key::ADMINISTRATOR;
 use crate::serve::member::Joined;
-use crate::serve::members::first_entry;
-use crate::serve::members::form;
-use crate::serve::members::identity::Identity;
-use only1mcp_storage::stores;
 
 /// The maximum number of ids listed for a caller who named an unknown one.
 const OPERATORS_SHOWN_MAX: usize = 20;

@@ -6,10 +6,10 @@ use std::sync::Arc;
 use only1mcp_consensus::Handle;
 use only1mcp_domain::activity::NoticeKind;
 use only1mcp_enforcer::Enforcer;
+use only1mcp_node_protocols::members::leadership::hand_over;
 use tokio::time::{Duration, Instant, sleep};
 
 use crate::serve::http::readiness::{CLOCK_OFFSET_MS_MAX, clock_offset_ms};
-use crate::serve::members::leadership::hand_over;
 
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 const HAND_OVER_TIMEOUT: Duration = Duration::from_secs(2);

@@ -11,12 +11,12 @@ use only1mcp_domain::activity::NoticeKind;
 use only1mcp_domain::command::{Command, RecordCommand, RecordWrite};
 use only1mcp_domain::model::{AnyRecord, ReviewStep};
 use only1mcp_enforcer::Enforcer;
+use only1mcp_node_protocols::members::leadership::hand_over;
 use only1mcp_storage::{free_bytes, inodes};
 use tokio::sync::watch;
 use tokio::time::{Duration, Instant, sleep};
 
 use crate::config::NodeConfig;
-use crate::serve::members::leadership::hand_over;
 use crate::serve::watch::disk_reserve;
 
 const CHECK_INTERVAL: Duration = Duration::from_millis(500);

@@ -6,6 +6,5 @@ pub mod disk_reserve;
 pub mod disk_watch;
 pub mod follow_directory;
 pub mod quorum_watch;
-pub mod retention;
 pub mod sandbox_homes;
 pub mod singleton_jobs;

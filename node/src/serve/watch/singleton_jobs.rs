@@ -18,6 +18,9 @@ use only1mcp_domain::outcome::{Outcome, Rejection};
 use only1mcp_enforcer::Enforcer;
 use only1mcp_gateway::Outbound;
 use only1mcp_index::{Probe, Span, Step};
+use only1mcp_node_protocols::members::own::node_entry;
+use only1mcp_node_protocols::members::own::propose_own;
+use only1mcp_node_protocols::retention;
 use only1mcp_sinks::ports::{HttpPort, JobPort};
 use only1mcp_sinks::{Runner, plan, silence};
 use tokio::sync::broadcast::Receiver;
@@ -26,10 +29,7 @@ use tokio::sync::watch;
 use tokio::time::{Duration, Instant, sleep};
 
 use crate::host::{HostClock, HostEntropy};
-use crate::serve::members::own::node_entry;
-use crate::serve::members::own::propose_own;
 use crate::serve::ports::sinks::SinksNode;
-use crate::serve::watch::retention;
 
 /// How often the leader checks that each job is assigned to a live node.
 const CHECK_INTERVAL: Duration = Duration::from_millis(500);

@@ -11,13 +11,13 @@ use crate::pages::fields;
 use crate::pages::page::root;
 
 const SOURCES: [&str; 8] = [
-    "node/src/config.rs",
-    "node/src/config/archive.rs",
-    "node/src/config/backup.rs",
-    "node/src/config/cluster.rs",
-    "node/src/config/console.rs",
-    "node/src/config/proxies.rs",
-    "node/src/config/recordings.rs",
+    "node/config/src/node.rs",
+    "node/config/src/archive.rs",
+    "node/config/src/backup.rs",
+    "node/config/src/cluster.rs",
+    "node/config/src/console.rs",
+    "node/config/src/proxies.rs",
+    "node/config/src/recordings.rs",
     "storage/keys/src/config.rs",
 ];
 
