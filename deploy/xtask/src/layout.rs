@@ -1,12 +1,12 @@
 //! The layout rules, which no linter checks: the length of files, the directories and files at the top level,
-//! and test settings in benchmarks.
+//! test settings in benchmarks, and the layers of crates.
 
 use std::collections::BTreeSet;
 use std::path::Path;
 
 use anyhow::{Context, Result};
 
-use crate::workspace;
+use crate::{layers, workspace};
 
 /// The most lines that a file may have. A longer one has more than one subject and must be split.
 const FILE_LINES_MAX: usize = 700;
@@ -23,7 +23,7 @@ const ANY_LENGTH: [&str; 4] = ["Cargo.lock", "LICENSE", "package-lock.json", "ku
 /// Returns one sentence for each broken rule. Files that git ignores are not checked.
 pub fn broken_rules(root: &Path) -> Result<Vec<String>> {
     let files = workspace::files()?;
-    let mut broken = Vec::new();
+    let mut broken = layers::broken_rules(&workspace::metadata(root)?);
     let mut top_level = BTreeSet::new();
     for name in files.iter().map(String::as_str) {
         top_level.insert(name.split_once('/').map_or((name, false), |(top, _)| (top, true)));

@@ -10,6 +10,7 @@ mod docs;
 mod fault_soak;
 mod fault_tools;
 mod fuzz_targets;
+mod layers;
 mod layout;
 mod measurement;
 mod membership;

@@ -53,6 +53,13 @@ pub fn files() -> Result<Vec<String>> {
     Ok(listed.split('\0').filter(|name| root.join(name).is_file()).map(str::to_owned).collect())
 }
 
+/// Returns what `cargo metadata` reports about the packages of the workspace at `root`.
+pub fn metadata(root: &Path) -> Result<Value> {
+    let args = ["metadata", "--no-deps", "--format-version", "1", "--manifest-path"];
+    let text = run::Cmd::new(cargo()).args(args).args([root.join("Cargo.toml")]).read()?;
+    serde_json::from_str(&text).context("the output of cargo metadata is not valid JSON")
+}
+
 /// One buildable target of a package of this workspace.
 pub struct Target {
     pub package: String,
@@ -62,9 +69,7 @@ pub struct Target {
 
 /// Lists all targets of the workspace's packages, as `cargo metadata` reports them.
 pub fn targets() -> Result<Vec<Target>> {
-    let text = run::Cmd::new(cargo()).args(["metadata", "--no-deps", "--format-version", "1"]).read()?;
-    let metadata: Value =
-        serde_json::from_str(&text).context("cargo metadata printed something else than JSON")?;
+    let metadata = metadata(&root()?)?;
     let mut found = Vec::new();
     for package in list(&metadata, "packages") {
         for target in list(package, "targets") {
