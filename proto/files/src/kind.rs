@@ -3,6 +3,7 @@
 
 use std::sync::{LazyLock, OnceLock};
 
+use only1mcp_domain::model::KindInfo;
 use only1mcp_proto::DESCRIPTORS;
 use prost_reflect::{DescriptorPool, FieldDescriptor, Kind as Type, MessageDescriptor};
 
@@ -11,23 +12,6 @@ use crate::editor::Field;
 const RECORD: &str = "only1mcp.admin.v1.Record";
 /// The field of `Record` that holds the kinds of `PlainRecord`.
 const PLAIN: &str = "plain";
-/// Keys are made by the service, which shows their secrets once. The others are written by people, their providers, and nodes.
-const NOT_IN_FILES: [&str; 14] = [
-    "api_key",
-    "approval",
-    "baseline",
-    "check_result",
-    "closed_month",
-    "credential",
-    "exposure",
-    "scim_user",
-    "scim_group",
-    "tool_pin",
-    "upstream_login",
-    "matter",
-    "review_campaign",
-    "schedule_state",
-];
 
 static POOL: LazyLock<DescriptorPool> =
     LazyLock::new(|| DescriptorPool::decode(DESCRIPTORS).unwrap_or_default());
@@ -39,6 +23,7 @@ pub struct Kind {
     pub name: String,
     /// As `exchange_rates`.
     pub group: String,
+    pub info: &'static KindInfo,
     pub(crate) message: MessageDescriptor,
     /// The fields that lead from `Record` to the kind's message.
     pub(crate) path: Vec<FieldDescriptor>,
@@ -48,7 +33,7 @@ pub struct Kind {
 impl Kind {
     /// Whether administrators write such records. The others cannot be applied.
     pub fn is_in_files(&self) -> bool {
-        !NOT_IN_FILES.contains(&self.name.as_str())
+        self.info.read_only.is_empty()
     }
 }
 
@@ -70,7 +55,14 @@ fn kind(path: Vec<FieldDescriptor>) -> Option<Kind> {
         Some(stem) => format!("{stem}ies"),
         None => format!("{name}s"),
     };
-    Some(Kind { message: message_of(last)?, name, group, path, fields: OnceLock::new() })
+    Some(Kind {
+        message: message_of(last)?,
+        info: KindInfo::named(&name)?,
+        name,
+        group,
+        path,
+        fields: OnceLock::new(),
+    })
 }
 
 fn message_of(field: &FieldDescriptor) -> Option<MessageDescriptor> {
@@ -103,17 +95,35 @@ pub fn groups() -> Vec<&'static str> {
 /// Errors: the known kinds.
 pub fn kind_named(name: &str) -> Result<&'static Kind, String> {
     let wanted = name.to_lowercase().replace('-', "_");
-    let wanted = if wanted == "key" || wanted == "keys" { "api_key".to_owned() } else { wanted };
+    let wanted = match wanted.as_str() {
+        "key" | "keys" => "api_key".to_owned(),
+        "alert_instance" | "alert_instances" => "matter".to_owned(),
+        _ => wanted,
+    };
     KINDS.iter().find(|kind| kind.name == wanted || kind.group == wanted).ok_or_else(|| {
-        let known: Vec<&str> = KINDS.iter().map(|kind| kind.name.as_str()).collect();
+        let names = KINDS.iter().map(|kind| kind.name.as_str());
+        let known: Vec<&str> =
+            names.map(|name| if name == "matter" { "alert_instance" } else { name }).collect();
         let near = crate::nearest::did_you_mean(&wanted, known.iter().copied());
-        format!("{name:?} is no kind of record{near}; there are {}", known.join(", "))
+        format!("{name:?} is not a kind of record{near}; expected one of {}", known.join(", "))
     })
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn declared_kinds_and_messages_match() {
+        let record = record_message().unwrap();
+        let plain = message_of(&record.get_field_by_name(PLAIN).unwrap()).unwrap();
+        let fields = record.fields().chain(plain.fields()).filter(|field| field.name() != PLAIN);
+        let mut in_api: Vec<String> = fields.map(|field| field.name().to_owned()).collect();
+        let mut declared: Vec<&str> = KindInfo::all().iter().map(|info| info.name).collect();
+        in_api.sort_unstable();
+        declared.sort_unstable();
+        assert_eq!(in_api, declared);
+    }
 
     #[test]
     fn every_kind_has_a_group() {

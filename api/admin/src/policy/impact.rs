@@ -8,7 +8,8 @@ use std::sync::Arc;
 use only1mcp_domain::decide::split_item;
 use only1mcp_domain::ids::{PrincipalId, RoleId, TenantId};
 use only1mcp_domain::model::{
-    AnyRecord, CallConditions, Constraints, DenyRule, DenySubject, Glob, Grant, Role, Tenant, ToolRestriction,
+    AnyRecord, CallConditions, Constraints, DenyRule, DenySubject, Glob, Grant, ReplayImpact, Role, Tenant,
+    ToolRestriction,
 };
 use only1mcp_domain::state::State;
 
@@ -69,6 +70,14 @@ impl Impact {
     }
 
     fn note(&mut self, record: AnyRecord) {
+        match record.info().impact {
+            ReplayImpact::None => {}
+            ReplayImpact::Scoped => self.note_scope(record),
+            ReplayImpact::Everything => self.everything = true,
+        }
+    }
+
+    fn note_scope(&mut self, record: AnyRecord) {
         match record {
             AnyRecord::Principal(one) => drop(self.principals.insert((one.tenant, one.id))),
             AnyRecord::Grant(one) => {
@@ -90,46 +99,9 @@ impl Impact {
             }
             // Roles and tenants are compared for each call.
             AnyRecord::Role(_) | AnyRecord::Tenant(_) => {}
-            // None of these changes a decision unseen.
-            AnyRecord::Deny(_)
-            | AnyRecord::Restriction(_)
-            | AnyRecord::Mask(_)
-            | AnyRecord::AccessOffer(_)
-            | AnyRecord::AccessReview(_)
-            | AnyRecord::Agreement(_)
-            | AnyRecord::Alert(_)
-            | AnyRecord::Approval(_)
-            | AnyRecord::Attribution(_)
-            | AnyRecord::Budget(_)
-            | AnyRecord::Checker(_)
-            | AnyRecord::CheckResult(_)
-            | AnyRecord::EvidenceDocument(_)
-            | AnyRecord::Dashboard(_)
-            | AnyRecord::DataDeclaration(_)
-            | AnyRecord::Decoy(_)
-            | AnyRecord::Discount(_)
-            | AnyRecord::ExchangeRate(_)
-            | AnyRecord::Exposure(_)
-            | AnyRecord::Framework(_)
-            | AnyRecord::Incident(_)
-            | AnyRecord::InspectionRule(_)
-            | AnyRecord::Link(_)
-            | AnyRecord::Metering(_)
-            | AnyRecord::NetworkRule(_)
-            | AnyRecord::Note(_)
-            | AnyRecord::Price(_)
-            | AnyRecord::ProcessingActivity(_)
-            | AnyRecord::RecordingRule(_)
-            | AnyRecord::RetentionPolicy(_)
-            | AnyRecord::ReviewCampaign(_)
-            | AnyRecord::Schedule(_)
-            | AnyRecord::ScheduleState(_)
-            | AnyRecord::Sender(_)
-            | AnyRecord::Sink(_)
-            | AnyRecord::StatementPolicy(_)
-            | AnyRecord::ToolLabel(_)
-            | AnyRecord::VirtualServer(_)
-            | AnyRecord::Webhook(_) => {}
+            // The remaining rules of these kinds change no decision unseen.
+            AnyRecord::Deny(_) | AnyRecord::Restriction(_) | AnyRecord::Mask(_) | AnyRecord::ToolLabel(_) => {
+            }
             _ => self.everything = true,
         }
     }

@@ -78,11 +78,6 @@ impl Kind {
     pub fn key_fields(&self) -> &'static [&'static str] {
         if self.name == "exchange_rate" { &["currency", "valid_from"] } else { &["id"] }
     }
-
-    /// The comment of the kind's message.
-    pub fn comment(&self) -> String {
-        comment(&self.message)
-    }
 }
 
 impl Control {

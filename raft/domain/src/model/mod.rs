@@ -31,6 +31,7 @@ mod grant_activity;
 mod incident;
 mod inspection_rule;
 mod issuer;
+mod kind_info;
 mod link;
 mod login;
 mod login_policy;
@@ -112,6 +113,7 @@ pub use grant_activity::{GrantActivities, GrantActivity, GrantActivityRow, Grant
 pub use incident::{Incident, IncidentStep};
 pub use inspection_rule::{CustomDetector, InspectionAction, InspectionRule, Place};
 pub use issuer::{ConditionsMet, Issuer, KeyTerms};
+pub use kind_info::{KindGroup, KindInfo, ReplayImpact};
 pub use link::Link;
 pub use login::{Login, NewLogin, Renewal};
 pub use login_policy::LoginPolicy;

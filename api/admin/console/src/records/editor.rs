@@ -74,7 +74,7 @@ pub(super) async fn open(visit: &Visit) -> Outcome {
 /// Returns the draft of a new record. A parameter is the path of a field; one that names a list adds a row to it.
 pub(super) fn prefilled(kind: RecordKind, query: &Params) -> Draft {
     let mut draft = Draft::new(kind.spec);
-    let presets = kind.entry.presets.split(' ').filter_map(|preset| preset.split_once('='));
+    let presets = kind.info.presets.split(' ').filter_map(|preset| preset.split_once('='));
     for (path, text) in presets.chain(query.iter()) {
         match control_at(kind.spec.fields(), path) {
             // A URL is logged and shared, so it must not be a way to pass a secret.

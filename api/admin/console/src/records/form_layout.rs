@@ -27,7 +27,7 @@ impl FormLayout {
                 || problems.contains_key(&field.name)
         };
         let is_group = |field: &&'static Field| matches!(field.control, Control::Group(_));
-        let position = |field: &&'static Field| match kind.entry.main {
+        let position = |field: &&'static Field| match kind.info.main {
             "" => (!is_group(field)).then_some(0),
             main => main.split(' ').position(|name| name == field.name),
         };

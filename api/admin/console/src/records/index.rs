@@ -1,9 +1,11 @@
 //! The kinds of records that the caller may read, in groups.
 
+use std::collections::BTreeMap;
+
 use maud::{Markup, html};
 use only1mcp_design::{Card, format};
+use only1mcp_domain::model::KindGroup;
 
-use super::catalog::GROUPS;
 use super::kind::RecordKind;
 use crate::page::Page;
 use crate::reply::Outcome;
@@ -12,21 +14,17 @@ use crate::visit::Visit;
 
 pub(super) fn show(visit: &Visit) -> Outcome {
     let readable = visit.kinds.iter().filter(|kind| kind.may_read);
-    let readable: Vec<(RecordKind, u64)> =
+    let mut readable: Vec<(RecordKind, u64)> =
         readable.filter_map(|kind| Some((RecordKind::named(&kind.name)?, kind.count))).collect();
-    // The entry of a kind that the catalog lacks has an empty name.
-    let rows = |name: &str| -> Vec<Markup> {
-        let found = readable.iter().filter(|(kind, _)| kind.entry.kind == name);
-        found.map(|(kind, count)| row(visit, *kind, *count)).collect()
-    };
-    let groups = GROUPS
-        .iter()
-        .map(|(title, entries)| (*title, entries.iter().flat_map(|entry| rows(entry.kind)).collect()));
-    let groups: Vec<(&str, Vec<Markup>)> = groups.chain([("Other", rows(""))]).collect();
+    readable.sort_by_key(|(kind, _)| kind.info.position);
+    let mut groups: BTreeMap<KindGroup, Vec<Markup>> = BTreeMap::new();
+    for (kind, count) in readable {
+        groups.entry(kind.info.group).or_default().push(row(visit, kind, count));
+    }
     let cards = html! {
         div.record-groups {
-            @for (title, rows) in groups.iter().filter(|(_, rows)| !rows.is_empty()) {
-                (Card::new(title).flush(html! { ul.record-kinds { @for row in rows { (row) } } }))
+            @for (group, rows) in &groups {
+                (Card::new(group.title()).flush(html! { ul.record-kinds { @for row in rows { (row) } } }))
             }
         }
     };

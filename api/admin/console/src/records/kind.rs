@@ -1,9 +1,9 @@
 //! A kind of record, with its wording and with what the caller may do with it.
 
+use only1mcp_domain::model::KindInfo;
 use only1mcp_files::{Kind, kind_named};
 use only1mcp_proto::admin as pb;
 
-use super::catalog::{self, Entry};
 use super::words::label;
 use crate::error::ConsoleError;
 use crate::page::Page;
@@ -14,7 +14,7 @@ use crate::visit::Visit;
 #[derive(Clone, Copy)]
 pub(super) struct RecordKind {
     pub(super) spec: &'static Kind,
-    pub(super) entry: &'static Entry,
+    pub(super) info: &'static KindInfo,
 }
 
 /// Returns what people call the records of a kind, as `Deny rules`.
@@ -30,7 +30,7 @@ pub(super) fn allows(visit: &Visit, params: &Params, check: fn(RecordKind, &Visi
 impl RecordKind {
     pub(super) fn named(name: &str) -> Option<Self> {
         let spec = kind_named(name).ok()?;
-        Some(Self { spec, entry: catalog::entry(&spec.name) })
+        Some(Self { spec, info: spec.info })
     }
 
     pub(super) fn of(visit: &Visit) -> Result<Self, ConsoleError> {
@@ -43,7 +43,7 @@ impl RecordKind {
 
     /// For use within a sentence, as `deny rule`.
     pub(super) fn noun(self) -> String {
-        if self.entry.noun.is_empty() { self.name().replace('_', " ") } else { self.entry.noun.to_owned() }
+        self.info.noun.to_owned()
     }
 
     pub(super) fn plural_noun(self) -> String {
@@ -57,7 +57,7 @@ impl RecordKind {
     }
 
     pub(super) fn summary(self) -> String {
-        if self.entry.summary.is_empty() { self.spec.comment() } else { self.entry.summary.to_owned() }
+        self.info.summary.to_owned()
     }
 
     pub(super) fn list_path(self) -> String {

@@ -117,12 +117,12 @@ async fn fetch(visit: &Visit, kind: RecordKind) -> Result<pb::ListRecordsRespons
 
 pub(super) fn columns(kind: RecordKind) -> Vec<Field> {
     let mut all = [kind.spec.fields(), &kind.spec.stamp_fields()].concat();
-    if kind.entry.columns.is_empty() {
+    if kind.info.columns.is_empty() {
         all.retain(|field| field.name != "id");
         all.truncate(DEFAULT_COLUMNS);
         return all;
     }
-    kind.entry
+    kind.info
         .columns
         .split(' ')
         .filter_map(|name| all.iter().find(|field| field.name == name).cloned())
@@ -138,7 +138,7 @@ fn new_button(visit: &Visit, kind: RecordKind) -> Markup {
 }
 
 fn related_page(visit: &Visit, kind: RecordKind) -> Markup {
-    let path = kind.entry.page;
+    let path = kind.info.page;
     html! { @if !path.is_empty() { (visit.link_button(path, "", page_link(path))) } }
 }
 
@@ -146,7 +146,7 @@ fn related_page(visit: &Visit, kind: RecordKind) -> Markup {
 pub(super) fn how_it_changes(kind: RecordKind) -> Markup {
     html! {
         @if !kind.spec.is_in_files() {
-            (callout(Tone::Neutral, html! { "These records cannot be edited. " (kind.entry.changes) }))
+            (callout(Tone::Neutral, html! { "These records cannot be edited. " (kind.info.read_only) }))
         }
     }
 }

@@ -1,9 +1,8 @@
 //! The pages of records of every kind, generated from the API's descriptors.
 //!
 //! `index.rs`, `list.rs` and `show.rs` read. A change goes from `editor.rs` through `review.rs` to `save.rs`, and
-//! `submit.rs` chooses the step. `catalog.rs` only improves the presentation: a kind that it lacks still has every page.
+//! `submit.rs` chooses the step. A kind's wording comes from its declaration, `KindInfo`.
 
-mod catalog;
 mod draft_state;
 mod editor;
 mod form;

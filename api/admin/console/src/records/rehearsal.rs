@@ -32,7 +32,7 @@ fn is_permitted(visit: &Visit) -> bool {
 pub(super) fn card(target: &Target<'_>, record: &Value) -> Card {
     let (visit, kind) = (target.visit, target.kind);
     let card = Card::new("Effect on last week's calls");
-    let why_not = match kind.entry.not_replayed {
+    let why_not = match kind.info.not_replayed {
         "" if kind.name() == "tenant" && target.name.is_none() => "A new tenant has no calls yet.",
         "" if !is_permitted(visit) => {
             "Past calls were not replayed, because that needs the permissions AuditView and GlobalRead. This change may still affect calls."

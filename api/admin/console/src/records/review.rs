@@ -52,7 +52,7 @@ pub(super) async fn show(
             }
             @if difference.forbidden { (callout(Tone::Danger, "Your roles do not allow you to save this record as it is. Some settings, such as a local process or an unencrypted destination, are for operators only.")) }
             (target.source_warning(consequence))
-            @if edit.is_none() && !kind.entry.on_delete.is_empty() { (callout(Tone::Warning, kind.entry.on_delete)) }
+            @if edit.is_none() && !kind.info.on_delete.is_empty() { (callout(Tone::Warning, kind.info.on_delete)) }
             (warnings(&dry_run.warnings, &comparison))
             div.columns {
                 (Card::new("Diff").body(diff("Diff", &comparison.before, &comparison.after)))

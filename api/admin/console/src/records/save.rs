@@ -16,7 +16,7 @@ pub(super) const NAME_FIELD: &str = "_name";
 pub(super) async fn save(target: &Target<'_>, record: Option<&pb::Record>) -> Outcome {
     let (visit, kind) = (target.visit, target.kind);
     // Whoever changes access expects the next call to follow it, on any node. INVARIANT: P4
-    let wait = kind.entry.not_replayed.is_empty();
+    let wait = kind.info.not_replayed.is_empty();
     let request = target.request(record, Some(pb::WriteOptions { wait, ..visit.write_options() }));
     let applied = visit.admin.repeat(|| async { visit.admin.records().apply(request.clone()).await }).await?;
     let difference = applied.differences.first();

@@ -66,8 +66,8 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
         page = page.badge(badge(Tone::Info, &format!("Managed by {}", known.source)));
     }
     if WITH_OWN_PAGE.contains(&kind.name()) {
-        let path = format!("{}/{}", kind.entry.page, segment(name));
-        page = page.action(visit.link_button(&path, "", page_link(kind.entry.page)));
+        let path = format!("{}/{}", kind.info.page, segment(name));
+        page = page.action(visit.link_button(&path, "", page_link(kind.info.page)));
     }
     let path = kind.record_path(name);
     if may_delete {

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use only1mcp_domain::model::{AnyRecord, Protocol, SinkType};
+use only1mcp_domain::model::{KindInfo, Protocol, SinkType};
 use only1mcp_files::editor::{Comparison, Control, Draft, Input, Problems, RecordFile, Secrets};
 use only1mcp_files::{groups, read, to_value};
 use only1mcp_proto::admin as pb;
@@ -224,18 +224,14 @@ fn errors_of_the_api_find_their_field() {
 }
 
 #[test]
-fn the_catalog_and_the_comments_agree_with_the_api() {
-    for (_, entries) in &super::catalog::GROUPS {
-        for entry in *entries {
-            let kind = RecordKind::named(entry.kind).unwrap();
-            assert_eq!(list::columns(kind).len(), entry.columns.split(' ').count(), "{}", entry.kind);
-            for name in entry.main.split_whitespace() {
-                assert!(kind.spec.fields().iter().any(|field| field.name == name), "{}.{name}", entry.kind);
-            }
-            assert_eq!(kind.spec.is_in_files(), entry.changes.is_empty(), "{}", entry.kind);
+fn the_declarations_and_the_comments_agree_with_the_api() {
+    for info in KindInfo::all() {
+        let kind = RecordKind::named(info.name).unwrap();
+        assert_eq!(list::columns(kind).len(), info.columns.split(' ').count(), "{}", info.name);
+        for name in info.main.split_whitespace() {
+            assert!(kind.spec.fields().iter().any(|field| field.name == name), "{}.{name}", info.name);
         }
     }
-    assert!(AnyRecord::kinds().into_iter().all(|name| RecordKind::named(name).is_some()));
     let types = |kind: &str| {
         let field = RecordKind::named(kind).unwrap().spec.fields().iter().find(|field| field.name == "type");
         let Control::Scalar(scalar) = &field.unwrap().control else { panic!() };

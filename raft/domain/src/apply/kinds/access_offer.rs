@@ -11,12 +11,18 @@ use crate::apply::validate::{Check, description, ensure, list};
 use crate::audit::EventKind;
 use crate::ids::{RecordId, RoleId, TenantId};
 use crate::limits;
-use crate::model::{AccessOffer, Permission};
+use crate::model::{AccessOffer, KindGroup, KindInfo, Permission, ReplayImpact};
 use crate::outcome::Rejection;
 use crate::state::State;
 
 impl Kind for AccessOffer {
-    const NAME: &'static str = "access_offer";
+    const INFO: KindInfo = KindInfo::new("access_offer", "access offer")
+        .summary("Roles and tools that people may request, and who approves.")
+        .listed(KindGroup::Access, 130)
+        .columns("roles tools for_max break_glass")
+        .main("id for_max description roles tools askers approvers break_glass")
+        .impact(ReplayImpact::None)
+        .not_replayed(KindInfo::NOT_ACCESS);
     const PUT_EVENT: EventKind = EventKind::PermissionChanged;
     const DELETE_EVENT: EventKind = EventKind::PermissionChanged;
     const PERMISSION: Permission = Permission::RoleAssign;

@@ -11,7 +11,7 @@ use crate::audit::EventKind;
 use crate::ids::{PrincipalId, RecordId, RoleId, TenantId};
 use crate::limits;
 use crate::lookup::{Lookup, set_member};
-use crate::model::{AccessReview, Permission};
+use crate::model::{AccessReview, KindGroup, KindInfo, Permission, ReplayImpact};
 use crate::outcome::Rejection;
 use crate::state::State;
 use crate::time::TimestampMs;
@@ -37,7 +37,16 @@ impl AccessReview {
 }
 
 impl Kind for AccessReview {
-    const NAME: &'static str = "access_review";
+    const INFO: KindInfo = KindInfo::new("access_review", "access review")
+        .summary("Has reviewers keep or revoke grants, in recurring campaigns.")
+        .listed(KindGroup::Access, 140)
+        .columns("frequency roles reviewers revoke_unreviewed")
+        .main("id title frequency reviewers team_reviewers roles duration_days revoke_unreviewed")
+        .presets("frequency=quarterly")
+        .page("compliance/reviews")
+        .on_delete("Its closed campaigns and their reports are kept.")
+        .impact(ReplayImpact::None)
+        .not_replayed(KindInfo::NOT_ACCESS);
     const TITLE: &'static str = "access review";
     const PUT_EVENT: EventKind = EventKind::PermissionChanged;
     const DELETE_EVENT: EventKind = EventKind::PermissionChanged;

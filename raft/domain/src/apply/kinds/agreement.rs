@@ -10,7 +10,7 @@ use crate::apply::validate::{
 use crate::audit::{AuditEvent, EventKind, EventResource, Severity};
 use crate::ids::{RecordId, TenantId};
 use crate::limits;
-use crate::model::{Agreement, Checker, Permission, Transport, Upstream};
+use crate::model::{Agreement, Checker, KindGroup, KindInfo, Permission, ReplayImpact, Transport, Upstream};
 use crate::state::State;
 use crate::time::TimestampMs;
 
@@ -20,7 +20,17 @@ const DAY_MS: u64 = 24 * HOUR_MS;
 const REPEATS_MS: [u64; 3] = [7 * DAY_MS, DAY_MS, 0];
 
 impl Kind for Agreement {
-    const NAME: &'static str = "agreement";
+    const INFO: KindInfo = KindInfo::new("agreement", "agreement")
+        .summary("A business associate agreement, which allows services to receive health data.")
+        .listed(KindGroup::Access, 110)
+        .columns("party reference upstreams sinks expires_at")
+        .main("id party reference upstreams sinks checkers starts_at expires_at description")
+        .on_delete(
+            "Calls that would send health data to its upstreams and checkers are refused, unless another \
+             agreement covers them.",
+        )
+        .impact(ReplayImpact::None)
+        .not_replayed("Agreements are checked when a call is admitted, so this change cannot be replayed.");
     const PERMISSION: Permission = Permission::GlobalAdmin;
     const BOUND: CountBound = (|_| limits::AGREEMENTS_PER_TENANT_MAX, "agreements in one tenant");
     const SINCE_LEVEL: u32 = limits::FEATURE_LEVEL_COMPLIANCE;

@@ -15,7 +15,9 @@ use crate::audit::{FIELDS, FieldFilter, Severity, is_field};
 use crate::ids::{AuditIndex, RecordId, TenantId};
 use crate::limits;
 use crate::lookup::of_tenant;
-use crate::model::{Alert, AlertSource, Permission, Sink, TimeWindow, fill_template};
+use crate::model::{
+    Alert, AlertSource, KindGroup, KindInfo, Permission, ReplayImpact, Sink, TimeWindow, fill_template,
+};
 use crate::money::PicoUsd;
 use crate::outcome::Rejection;
 use crate::state::State;
@@ -138,7 +140,14 @@ impl Alert {
 }
 
 impl Kind for Alert {
-    const NAME: &'static str = "alert";
+    const INFO: KindInfo = KindInfo::new("alert", "alert")
+        .summary("Notifies sinks of events, budget levels, cost spikes or signs of intrusion.")
+        .listed(KindGroup::Alerts, 20)
+        .columns("watch sinks severity enabled")
+        .main("id watch threshold window severity enabled revoke_key sinks filter")
+        .page("alerts")
+        .impact(ReplayImpact::None)
+        .not_replayed(KindInfo::NOT_ACCESS);
     const PERMISSION: Permission = Permission::GlobalAdmin;
     const BOUND: CountBound = (|_| limits::ALERTS_PER_TENANT_MAX, "alerts in one tenant");
     const SINCE_LEVEL: u32 = limits::FEATURE_LEVEL_SINKS;

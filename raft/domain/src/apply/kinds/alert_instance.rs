@@ -12,7 +12,9 @@ use crate::audit::Severity;
 use crate::command::JobProgress;
 use crate::ids::{RecordId, TenantId};
 use crate::limits;
-use crate::model::{Alert, AlertEvaluation, AlertInstance, AlertStep, Permission};
+use crate::model::{
+    Alert, AlertEvaluation, AlertInstance, AlertStep, KindGroup, KindInfo, Permission, ReplayImpact,
+};
 use crate::outcome::Rejection;
 use crate::state::State;
 
@@ -83,7 +85,12 @@ pub(super) fn forget(change: &mut Change<'_>, alert: &Alert) {
 }
 
 impl Kind for AlertInstance {
-    const NAME: &'static str = "matter";
+    const INFO: KindInfo = KindInfo::new("matter", "firing alert")
+        .summary("The alert instances that have not resolved yet.")
+        .listed(KindGroup::Alerts, 30)
+        .columns("alert count opened_at last_at")
+        .read_only("An alert creates an instance when it fires, and removes it when it resolves.")
+        .impact(ReplayImpact::Everything);
     const PERMISSION: Permission = Permission::GlobalAdmin;
     const BOUND: CountBound = (
         |level| {

@@ -17,13 +17,19 @@ use crate::audit::{EventKind, Severity};
 use crate::ids::{ApiKeyId, PrincipalId, TenantId};
 use crate::limits;
 use crate::lookup::Lifetime;
-use crate::model::{ApiKey, AttributionTarget, Permission, Principal};
+use crate::model::{ApiKey, AttributionTarget, KindGroup, KindInfo, Permission, Principal, ReplayImpact};
 use crate::outcome::Rejection;
 use crate::state::State;
 use crate::time::TimestampMs;
 
 impl Kind for ApiKey {
-    const NAME: &'static str = "api_key";
+    const INFO: KindInfo = KindInfo::new("api_key", "API key")
+        .summary("The keys and login sessions with which principals authenticate.")
+        .listed(KindGroup::People, 20)
+        .columns("principal created_at expires_at revoked_at")
+        .read_only("A key is created for a person or service account, and can then be rotated or revoked.")
+        .page("keys")
+        .impact(ReplayImpact::Everything);
     const TITLE: &'static str = "api key";
     const PUT_EVENT: EventKind = EventKind::PermissionChanged;
     const DELETE_EVENT: EventKind = EventKind::PermissionChanged;

@@ -7,7 +7,7 @@ use crate::apply::validate::{Check, invalid};
 use crate::ids::{Digest, PrincipalId, RecordId, TenantId};
 use crate::limits;
 use crate::lookup::{Lookup, of_tenant};
-use crate::model::{Approval, ApprovalSubject, Approvers, Permission};
+use crate::model::{Approval, ApprovalSubject, Approvers, KindGroup, KindInfo, Permission, ReplayImpact};
 use crate::state::State;
 
 impl State {
@@ -70,7 +70,13 @@ impl Approval {
 }
 
 impl Kind for Approval {
-    const NAME: &'static str = "approval";
+    const INFO: KindInfo = KindInfo::new("approval", "approval")
+        .summary("Requests for a call or for access, pending or decided.")
+        .listed(KindGroup::Access, 170)
+        .columns("principal wanted status asked_at")
+        .read_only("People request approvals and approvers decide them. They expire by themselves.")
+        .page("approvals")
+        .impact(ReplayImpact::None);
     const PERMISSION: Permission = Permission::RoleAssign;
     const BOUND: CountBound = (limits::approvals_per_tenant_max, "approvals in one tenant");
     const SINCE_LEVEL: u32 = limits::FEATURE_LEVEL_POLICY;

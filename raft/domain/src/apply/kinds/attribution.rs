@@ -8,7 +8,7 @@ use crate::apply::records::{CountBound, Kind, texts};
 use crate::apply::validate::{Check, ensure, invalid, text};
 use crate::ids::{ApiKeyId, PrincipalId, ProjectId, RecordId, TenantId};
 use crate::limits;
-use crate::model::{ApiKey, Attribution, AttributionTarget, Permission};
+use crate::model::{ApiKey, Attribution, AttributionTarget, KindGroup, KindInfo, Permission, ReplayImpact};
 use crate::outcome::Rejection;
 use crate::state::State;
 
@@ -61,7 +61,13 @@ fn malformed_id() -> Rejection {
 }
 
 impl Kind for Attribution {
-    const NAME: &'static str = "attribution";
+    const INFO: KindInfo = KindInfo::new("attribution", "attribution")
+        .summary("The cost center and team of a principal, project or key.")
+        .listed(KindGroup::Costs, 60)
+        .columns("cost_center team")
+        .main("id cost_center team")
+        .impact(ReplayImpact::None)
+        .not_replayed(KindInfo::COSTS_ONLY);
     /// An attribution decides which budgets count a call.
     const PERMISSION: Permission = Permission::CostBudgetSet;
     const BOUND: CountBound = (|_| limits::ATTRIBUTIONS_PER_TENANT_MAX, "attributions in one tenant");

@@ -6,7 +6,7 @@ use crate::apply::records::{CountBound, Kind, sum, texts};
 use crate::apply::validate::{Check, ensure, invalid, list, list_of, text};
 use crate::ids::{RecordId, TenantId};
 use crate::limits;
-use crate::model::{Alert, AlertEvaluation, Baseline, Permission};
+use crate::model::{Alert, AlertEvaluation, Baseline, KindGroup, KindInfo, Permission, ReplayImpact};
 use crate::state::State;
 
 /// The longest encoding of a 64-bit number.
@@ -40,7 +40,12 @@ pub(super) fn forget(change: &mut Change<'_>, alert: &Alert) {
 }
 
 impl Kind for Baseline {
-    const NAME: &'static str = "baseline";
+    const INFO: KindInfo = KindInfo::new("baseline", "baseline")
+        .summary("What alerts have learned about keys and principals.")
+        .listed(KindGroup::Alerts, 60)
+        .columns("alert subject first_at last_at")
+        .read_only("An alert on new networks or result volume keeps one for each key or principal.")
+        .impact(ReplayImpact::Everything);
     const PERMISSION: Permission = Permission::GlobalAdmin;
     const BOUND: CountBound = (
         |_| limits::LEARNING_ALERTS_PER_TENANT_MAX * limits::BASELINES_PER_ALERT_MAX,

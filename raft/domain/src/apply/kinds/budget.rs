@@ -9,13 +9,21 @@ use crate::ids::{BudgetId, TenantId};
 use crate::ledger::{AccountKey, LimitId};
 use crate::limits;
 use crate::lookup::{Lookup, set_member};
-use crate::model::{Budget, Dimension, PeriodKind, Permission};
+use crate::model::{Budget, Dimension, KindGroup, KindInfo, PeriodKind, Permission, ReplayImpact};
 use crate::outcome::Rejection;
 use crate::state::State;
 use crate::time::TimestampMs;
 
 impl Kind for Budget {
-    const NAME: &'static str = "budget";
+    const INFO: KindInfo = KindInfo::new("budget", "budget")
+        .summary("Limits cost, tokens or calls in each period.")
+        .listed(KindGroup::Costs, 10)
+        .columns("amount measure period scope per soft")
+        .main("id description measure amount period per soft scope")
+        .presets("measure=cost period=month")
+        .page("budgets")
+        .impact(ReplayImpact::None)
+        .not_replayed(KindInfo::COSTS_ONLY);
     const PERMISSION: Permission = Permission::CostBudgetSet;
     const BOUND: CountBound = (limits::budgets_per_tenant_max, "budgets in one tenant");
 

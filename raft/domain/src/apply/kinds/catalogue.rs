@@ -9,7 +9,7 @@ use crate::apply::validate::{Check, distinct, domain, ensure, gateway_address, l
 use crate::ids::{RecordId, TenantId, UpstreamId};
 use crate::limits;
 use crate::lookup::of_tenant;
-use crate::model::{Catalogue, Permission};
+use crate::model::{Catalogue, KindGroup, KindInfo, Permission, ReplayImpact};
 use crate::outcome::Rejection;
 use crate::state::State;
 
@@ -19,7 +19,12 @@ pub(super) fn check_search(tools_max: u32, most_used: u32) -> Check {
 }
 
 impl Kind for Catalogue {
-    const NAME: &'static str = "catalogue";
+    const INFO: KindInfo = KindInfo::new("catalogue", "catalog")
+        .summary("How tools are listed to clients, and whether their definitions are pinned.")
+        .listed(KindGroup::Upstreams, 30)
+        .columns("address published tools_max pin_tools")
+        .main("address namespace tools_max most_used pin_tools published")
+        .impact(ReplayImpact::Everything);
     /// A catalog publishes to unauthenticated clients, and can turn pinning off.
     const PERMISSION: Permission = Permission::GlobalAdmin;
     const BOUND: CountBound = (|_| 1, "catalogues in one tenant");

@@ -13,7 +13,9 @@ use crate::apply::validate::{Check, distinct, ensure, invalid, text};
 use crate::audit::{AuditEvent, EventKind, EventResource, Severity};
 use crate::ids::{RecordId, TenantId};
 use crate::limits;
-use crate::model::{CheckReport, CheckResult, CheckStatus, JobId, Permission};
+use crate::model::{
+    CheckReport, CheckResult, CheckStatus, JobId, KindGroup, KindInfo, Permission, ReplayImpact,
+};
 use crate::outcome::Rejection;
 use crate::state::State;
 
@@ -134,7 +136,13 @@ fn event(change: &Change<'_>, action: &str, tenant: &TenantId, check: &str) -> A
 }
 
 impl Kind for CheckResult {
-    const NAME: &'static str = "check_result";
+    const INFO: KindInfo = KindInfo::new("check_result", "check result")
+        .summary("The last recorded result of each control check.")
+        .listed(KindGroup::Alerts, 120)
+        .columns("status since finding")
+        .read_only("The checks of a tenant with a framework run every minute, and record what has changed.")
+        .page("compliance")
+        .impact(ReplayImpact::None);
     const TITLE: &'static str = "check result";
     const PERMISSION: Permission = Permission::GlobalAdmin;
     const BOUND: CountBound = (|_| limits::CHECK_RESULTS_PER_TENANT_MAX, "check results in one tenant");

@@ -7,12 +7,21 @@ use crate::apply::validate::{
 };
 use crate::ids::{RecordId, TenantId};
 use crate::lookup::of_tenant;
-use crate::model::{Checker, CheckerType, Permission};
+use crate::model::{Checker, CheckerType, KindGroup, KindInfo, Permission, ReplayImpact};
 use crate::state::State;
 use crate::{limits, redact};
 
 impl Kind for Checker {
-    const NAME: &'static str = "checker";
+    const INFO: KindInfo = KindInfo::new("checker", "checker")
+        .summary("An external service that inspection rules ask about the content of calls.")
+        .listed(KindGroup::Access, 90)
+        .columns("type url timeout fail_open")
+        .main("id type url description secret timeout fail_open")
+        .presets("type=presidio")
+        .impact(ReplayImpact::None)
+        .not_replayed(
+            "The audit trail does not hold the content of calls, so this change cannot be replayed.",
+        );
     /// A checker receives the content of calls.
     const PERMISSION: Permission = Permission::GlobalAdmin;
     const BOUND: CountBound = (|_| limits::CHECKERS_PER_TENANT_MAX, "checkers in one tenant");

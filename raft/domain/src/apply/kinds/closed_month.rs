@@ -13,7 +13,8 @@ use crate::audit::{AuditEvent, EventKind, EventResource, RetentionClass};
 use crate::ids::{RecordId, TenantId};
 use crate::limits;
 use crate::model::{
-    CloseMonth, ClosedMonth, Permission, STATEMENT_ACTION, TEMPLATE_ACTION, statement_number,
+    CloseMonth, ClosedMonth, KindGroup, KindInfo, Permission, ReplayImpact, STATEMENT_ACTION,
+    TEMPLATE_ACTION, statement_number,
 };
 use crate::money::PicoUsd;
 use crate::outcome::Rejection;
@@ -152,7 +153,13 @@ fn sweep_expired(change: &mut Change<'_>, newest: &ClosedMonth) {
 }
 
 impl Kind for ClosedMonth {
-    const NAME: &'static str = "closed_month";
+    const INFO: KindInfo = KindInfo::new("closed_month", "closed month")
+        .summary("The months whose statements have been issued.")
+        .listed(KindGroup::Costs, 80)
+        .columns("total currency statements closed_at")
+        .read_only("Closing a month creates its record, which never changes.")
+        .page("statements")
+        .impact(ReplayImpact::Everything);
     const TITLE: &'static str = "closed month";
     const PERMISSION: Permission = Permission::CostBudgetSet;
     const BOUND: CountBound = (|_| limits::CLOSED_MONTHS_PER_TENANT_MAX, "closed months in one tenant");

@@ -6,11 +6,19 @@ use crate::apply::validate::{Check, invalid};
 use crate::ids::{RecordId, TenantId};
 use crate::limits;
 use crate::lookup::{Lookup, relist};
-use crate::model::{Credential, Permission};
+use crate::model::{Credential, KindGroup, KindInfo, Permission, ReplayImpact};
 use crate::state::State;
 
 impl Kind for Credential {
-    const NAME: &'static str = "credential";
+    const INFO: KindInfo = KindInfo::new("credential", "credential")
+        .summary("Which passwords and second factors people have set up.")
+        .listed(KindGroup::People, 60)
+        .columns("methods invited_at")
+        .read_only(
+            "People change their own credentials. Administrators can invite, unlock or reset a person.",
+        )
+        .page("people")
+        .impact(ReplayImpact::Everything);
     const PERMISSION: Permission = Permission::GlobalAdmin;
     const BOUND: CountBound = (limits::subjects_per_tenant_max, "credentials in one tenant");
     const SINCE_LEVEL: u32 = limits::FEATURE_LEVEL_PEOPLE;

@@ -13,7 +13,7 @@ use crate::free_text::{recorded_query, recorded_values};
 use crate::ids::{RecordId, TenantId};
 use crate::limits;
 use crate::lookup::of_tenant;
-use crate::model::{Dashboard, Permission, Schedule, Widget, WidgetType};
+use crate::model::{Dashboard, KindGroup, KindInfo, Permission, ReplayImpact, Schedule, Widget, WidgetType};
 use crate::state::State;
 
 /// Checks the size and the characters of a SQL statement.
@@ -54,7 +54,13 @@ impl Dashboard {
 }
 
 impl Kind for Dashboard {
-    const NAME: &'static str = "dashboard";
+    const INFO: KindInfo = KindInfo::new("dashboard", "dashboard")
+        .summary("A page of charts and tables, each from a SQL query.")
+        .listed(KindGroup::Alerts, 130)
+        .columns("params")
+        .page("dashboards")
+        .impact(ReplayImpact::None)
+        .not_replayed(KindInfo::NOT_ACCESS);
     const PERMISSION: Permission = Permission::CostBudgetSet;
     const BOUND: CountBound = (|_| limits::DASHBOARDS_PER_TENANT_MAX, "dashboards in one tenant");
     const SINCE_LEVEL: u32 = limits::FEATURE_LEVEL_ANALYTICS;

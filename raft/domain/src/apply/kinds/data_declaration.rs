@@ -7,11 +7,21 @@ use crate::apply::validate::{Check, description, distinct, ensure, filled, list,
 use crate::audit::EventKind;
 use crate::ids::{RecordId, TenantId};
 use crate::limits;
-use crate::model::{DataDeclaration, Glob, Permission};
+use crate::model::{DataDeclaration, Glob, KindGroup, KindInfo, Permission, ReplayImpact};
 use crate::state::State;
 
 impl Kind for DataDeclaration {
-    const NAME: &'static str = "data_declaration";
+    const INFO: KindInfo = KindInfo::new("data_declaration", "data declaration")
+        .summary("Which tools carry health data or customers' personal data, and whose.")
+        .listed(KindGroup::Access, 100)
+        .columns("data_class tools purposes require_purpose")
+        .main("id data_class tools subject_arguments subject_results purposes require_purpose description")
+        .presets("data_class=phi_data")
+        .on_delete("Later calls of its tools need no agreement, and do not appear in access reports.")
+        .impact(ReplayImpact::None)
+        .not_replayed(
+            "Earlier calls stated no purpose that was recorded, so this change cannot be replayed.",
+        );
     const TITLE: &'static str = "data declaration";
     const PUT_EVENT: EventKind = EventKind::PermissionChanged;
     const DELETE_EVENT: EventKind = EventKind::PermissionChanged;

@@ -9,7 +9,7 @@ use crate::decide::split_item;
 use crate::ids::{Digest, RecordId, TenantId, UpstreamId};
 use crate::limits;
 use crate::lookup::Lookup;
-use crate::model::{Decoy, Permission};
+use crate::model::{Decoy, KindGroup, KindInfo, Permission, ReplayImpact};
 use crate::state::State;
 
 impl Decoy {
@@ -53,7 +53,15 @@ impl Decoy {
 }
 
 impl Kind for Decoy {
-    const NAME: &'static str = "decoy";
+    const INFO: KindInfo = KindInfo::new("decoy", "decoy")
+        .summary("A tool or key that no legitimate caller uses. An alert reports each use.")
+        .listed(KindGroup::Alerts, 50)
+        .columns("tool description")
+        .main("id tool description arguments")
+        .impact(ReplayImpact::None)
+        .not_replayed(
+            "Nobody can have called a tool that does not exist yet, so there is nothing to replay.",
+        );
     /// An alert may revoke the key of whoever calls a decoy.
     const PERMISSION: Permission = Permission::GlobalAdmin;
     const BOUND: CountBound = (|_| limits::DECOYS_PER_TENANT_MAX, "decoys in one tenant");

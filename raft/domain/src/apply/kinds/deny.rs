@@ -9,11 +9,17 @@ use crate::audit::EventKind;
 use crate::ids::{RuleId, TenantId};
 use crate::limits;
 use crate::lookup::Lifetime;
-use crate::model::{CallConditions, DenyRule, DenySubject, Permission};
+use crate::model::{CallConditions, DenyRule, DenySubject, KindGroup, KindInfo, Permission, ReplayImpact};
 use crate::state::State;
 
 impl Kind for DenyRule {
-    const NAME: &'static str = "deny";
+    const INFO: KindInfo = KindInfo::new("deny", "deny rule")
+        .summary("Forbids tools, whatever the caller's roles allow.")
+        .listed(KindGroup::Access, 30)
+        .columns("tools subject observe expires_at")
+        .main("id tools description subject observe")
+        .presets("subject=everyone")
+        .impact(ReplayImpact::Scoped);
     const TITLE: &'static str = "explicit deny";
     const RESOURCE: &'static str = "rule";
     const PUT_EVENT: EventKind = EventKind::PermissionChanged;

@@ -9,13 +9,19 @@ use crate::apply::validate::Check;
 use crate::ids::{DiscountId, TenantId};
 use crate::limits::DISCOUNTS_PER_TENANT_MAX;
 use crate::lookup::{Lifetime, of_tenant};
-use crate::model::Permission;
+use crate::model::{KindGroup, KindInfo, Permission, ReplayImpact};
 use crate::outcome::Rejection;
 use crate::price::{Discount, DiscountKind, check_discounts};
 use crate::state::State;
 
 impl Kind for Arc<Discount> {
-    const NAME: &'static str = "discount";
+    const INFO: KindInfo = KindInfo::new("discount", "discount")
+        .summary("Reduces token costs by volume, caching or commitment.")
+        .listed(KindGroup::Costs, 40)
+        .columns("kind valid_from")
+        .presets("kind=commitment")
+        .impact(ReplayImpact::None)
+        .not_replayed(KindInfo::COSTS_ONLY);
     const PERMISSION: Permission = Permission::CostBudgetSet;
     /// The discounts of a tenant are checked together.
     const BOUND: CountBound = (|_| usize::MAX, "discounts in one tenant");

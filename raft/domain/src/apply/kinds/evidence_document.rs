@@ -5,7 +5,7 @@ use crate::apply::records::{CountBound, Kind, sum, texts};
 use crate::apply::validate::{Check, distinct, ensure, filled, list_of, text};
 use crate::ids::{Digest, RecordId, TenantId};
 use crate::limits;
-use crate::model::{EvidenceDocument, Permission};
+use crate::model::{EvidenceDocument, KindGroup, KindInfo, Permission, ReplayImpact};
 use crate::state::State;
 
 /// Checks a list of controls. Events join it with commas.
@@ -25,7 +25,14 @@ pub(super) fn check_controls(controls: &[String]) -> Check {
 }
 
 impl Kind for EvidenceDocument {
-    const NAME: &'static str = "evidence_document";
+    const INFO: KindInfo = KindInfo::new("evidence_document", "evidence document")
+        .summary("The reference and hash of evidence from outside the gateway.")
+        .listed(KindGroup::Alerts, 110)
+        .columns("title controls expires_at")
+        .main("id title controls reference sha256 issuer expires_at")
+        .page("compliance")
+        .impact(ReplayImpact::None)
+        .not_replayed(KindInfo::NOT_ACCESS);
     const TITLE: &'static str = "evidence document";
     const PERMISSION: Permission = Permission::GlobalAdmin;
     const BOUND: CountBound =

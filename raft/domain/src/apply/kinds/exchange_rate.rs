@@ -8,7 +8,7 @@ use crate::apply::validate::Check;
 use crate::ids::TenantId;
 use crate::limits;
 use crate::lookup::Lifetime;
-use crate::model::Permission;
+use crate::model::{KindGroup, KindInfo, Permission, ReplayImpact};
 use crate::outcome::Rejection;
 use crate::price::{Currency, ExchangeRate};
 use crate::row::RowKey;
@@ -45,7 +45,12 @@ impl Key for (Currency, TimestampMs) {
 }
 
 impl Kind for ExchangeRate {
-    const NAME: &'static str = "exchange_rate";
+    const INFO: KindInfo = KindInfo::new("exchange_rate", "exchange rate")
+        .summary("Converts other currencies to USD. Rates belong to the tenant system.")
+        .listed(KindGroup::Costs, 50)
+        .columns("usd_per_unit valid_from")
+        .impact(ReplayImpact::None)
+        .not_replayed(KindInfo::COSTS_ONLY);
     const TITLE: &'static str = "exchange rate";
     const PERMISSION: Permission = Permission::GlobalAdmin;
     const BOUND: CountBound = (limits::rates_max, "exchange rates");

@@ -9,7 +9,9 @@ use crate::audit::EventKind;
 use crate::ids::{ApiKeyId, RecordId, TenantId};
 use crate::limits;
 use crate::lookup::Lookup;
-use crate::model::{ApiKey, ExposingCall, Exposure, FlowLabels, Permission};
+use crate::model::{
+    ApiKey, ExposingCall, Exposure, FlowLabels, KindGroup, KindInfo, Permission, ReplayImpact,
+};
 use crate::state::State;
 
 /// Returns the labels to which the caller is exposed. Nothing is recorded for a caller without a key, so it has all.
@@ -115,7 +117,17 @@ pub(super) fn describe_calls(calls: &[ExposingCall]) -> impl Iterator<Item = Str
 }
 
 impl Kind for Exposure {
-    const NAME: &'static str = "exposure";
+    const INFO: KindInfo = KindInfo::new("exposure", "exposure")
+        .summary("The keys and logins that have read untrusted or private content.")
+        .listed(KindGroup::Access, 70)
+        .columns("id calls")
+        .read_only("Calls of labeled tools create it, and it expires by itself. Delete it to clear the key.")
+        .on_delete(
+            "Flow rules treat the key as if it had read nothing. Its agent should have started a new \
+             conversation.",
+        )
+        .impact(ReplayImpact::None)
+        .not_replayed("Clearing a key affects only its future calls, so there is nothing to replay.");
     const PUT_EVENT: EventKind = EventKind::PermissionChanged;
     const DELETE_EVENT: EventKind = EventKind::PermissionChanged;
     const PERMISSION: Permission = Permission::RoleAssign;

@@ -7,7 +7,7 @@ use crate::apply::validate::{Check, description, distinct, ensure, filled, inval
 use crate::ids::{RecordId, TenantId};
 use crate::limits;
 use crate::lookup::of_tenant;
-use crate::model::{Framework, FrameworkControl, Permission};
+use crate::model::{Framework, FrameworkControl, KindGroup, KindInfo, Permission, ReplayImpact};
 use crate::state::State;
 
 /// Refuses to take a report away from a framework. `reports` returns a framework's reports of the kind `kind`.
@@ -70,7 +70,14 @@ fn check_reports(framework: &Framework, state: &State) -> Check {
 }
 
 impl Kind for Framework {
-    const NAME: &'static str = "framework";
+    const INFO: KindInfo = KindInfo::new("framework", "framework")
+        .summary("The controls of a compliance standard, and the reports that support them.")
+        .listed(KindGroup::Tenant, 40)
+        .columns("standard auditor schedules queries")
+        .main("id standard auditor reporting_frequency schedules queries")
+        .page("compliance/reports")
+        .impact(ReplayImpact::None)
+        .not_replayed(KindInfo::NOT_ACCESS);
     const PERMISSION: Permission = Permission::GlobalAdmin;
     const BOUND: CountBound = (|_| limits::FRAMEWORKS_PER_TENANT_MAX, "frameworks in one tenant");
     const SINCE_LEVEL: u32 = limits::FEATURE_LEVEL_COMPLIANCE;

@@ -15,12 +15,19 @@ use crate::audit::{EventKind, Severity};
 use crate::ids::{GrantId, PrincipalId, TenantId};
 use crate::limits;
 use crate::lookup::{Lifetime, Lookup, count};
-use crate::model::{CallConditions, Grant, Permission, PrincipalKind, RecordName};
+use crate::model::{
+    CallConditions, Grant, KindGroup, KindInfo, Permission, PrincipalKind, RecordName, ReplayImpact,
+};
 use crate::outcome::Rejection;
 use crate::state::State;
 
 impl Kind for Grant {
-    const NAME: &'static str = "grant";
+    const INFO: KindInfo = KindInfo::new("grant", "grant")
+        .summary("Gives a role to a person or service account, permanently or for a time.")
+        .listed(KindGroup::Access, 20)
+        .columns("projects starts_at expires_at created_at created_by")
+        .main("principal role starts_at expires_at projects")
+        .impact(ReplayImpact::Scoped);
     const PUT_EVENT: EventKind = EventKind::RoleAssigned;
     const DELETE_EVENT: EventKind = EventKind::RoleRevoked;
     const DELETE_VERB: &'static str = "revoke";

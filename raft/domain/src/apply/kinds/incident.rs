@@ -13,14 +13,21 @@ use crate::audit::{EventKind, Severity};
 use crate::erasable::Erasable;
 use crate::ids::{ApiKeyId, PrincipalId, RecordId, TenantId, UpstreamId};
 use crate::lookup::Lifetime;
-use crate::model::{Incident, IncidentStep, Permission, Sink};
+use crate::model::{Incident, IncidentStep, KindGroup, KindInfo, Permission, ReplayImpact, Sink};
 use crate::outcome::Rejection;
 use crate::state::State;
 use crate::time::TimestampMs;
 use crate::{limits, secret};
 
 impl Kind for Incident {
-    const NAME: &'static str = "incident";
+    const INFO: KindInfo = KindInfo::new("incident", "incident")
+        .summary("A security incident, with its legal holds, tickets and notification deadline.")
+        .listed(KindGroup::Alerts, 40)
+        .columns("title aware_at notified_at closed_at")
+        .main("id title aware_at api_key principal upstream since until notified_at legal_holds sinks")
+        .page("compliance/incidents")
+        .impact(ReplayImpact::None)
+        .not_replayed(KindInfo::NOT_ACCESS);
     const PUT_EVENT: EventKind = EventKind::SecurityAlert;
     /// An incident places and lifts legal holds.
     const PERMISSION: Permission = Permission::GlobalAdmin;

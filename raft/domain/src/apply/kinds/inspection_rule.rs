@@ -10,12 +10,26 @@ use crate::audit::EventKind;
 use crate::ids::{RecordId, TenantId};
 use crate::limits;
 use crate::model::{
-    Approvers, CustomDetector, Detector, Glob, InspectionAction, InspectionRule, Permission, Place,
+    Approvers, CustomDetector, Detector, Glob, InspectionAction, InspectionRule, KindGroup, KindInfo,
+    Permission, Place, ReplayImpact,
 };
 use crate::state::State;
 
 impl Kind for InspectionRule {
-    const NAME: &'static str = "inspection_rule";
+    const INFO: KindInfo = KindInfo::new("inspection_rule", "inspection rule")
+        .summary(
+            "Looks for patterns, secrets, personal data or invalid arguments in calls, and acts on what it \
+             finds.",
+        )
+        .listed(KindGroup::Access, 80)
+        .columns("tools action places description")
+        .main("id tools action description detectors patterns input_schema places")
+        .presets("action=observe")
+        .impact(ReplayImpact::None)
+        .not_replayed(
+            "The audit trail does not hold the content of calls, so this change cannot be replayed. Use \
+             the action observe to see what it finds.",
+        );
     const TITLE: &'static str = "inspection rule";
     const PUT_EVENT: EventKind = EventKind::PermissionChanged;
     const DELETE_EVENT: EventKind = EventKind::PermissionChanged;

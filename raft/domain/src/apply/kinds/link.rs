@@ -10,12 +10,17 @@ use crate::apply::validate::Check;
 use crate::ids::{RecordId, TenantId};
 use crate::limits;
 use crate::lookup::Lookup;
-use crate::model::{Link, Permission};
+use crate::model::{KindGroup, KindInfo, Link, Permission, ReplayImpact};
 use crate::outcome::Rejection;
 use crate::state::State;
 
 impl Kind for Link {
-    const NAME: &'static str = "link";
+    const INFO: KindInfo = KindInfo::new("link", "account link")
+        .summary("Maps an account at an identity provider to a person.")
+        .listed(KindGroup::People, 50)
+        .columns("provider")
+        .impact(ReplayImpact::None)
+        .not_replayed(KindInfo::NOT_ACCESS);
     /// Reassigning a link allows impersonating its user.
     const PERMISSION: Permission = Permission::GlobalAdmin;
     const BOUND: CountBound = (limits::links_per_tenant_max, "links in one tenant");

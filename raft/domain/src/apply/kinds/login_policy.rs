@@ -6,11 +6,16 @@ use crate::apply::records::{CountBound, Kind, sum, texts};
 use crate::apply::validate::{Check, distinct, document, ensure, invalid, list, safe_url};
 use crate::ids::{RecordId, RoleId, TenantId};
 use crate::limits;
-use crate::model::{LoginPolicy, Method, Permission};
+use crate::model::{KindGroup, KindInfo, LoginPolicy, Method, Permission, ReplayImpact};
 use crate::state::State;
 
 impl Kind for LoginPolicy {
-    const NAME: &'static str = "login_policy";
+    const INFO: KindInfo = KindInfo::new("login_policy", "login policy")
+        .summary("How long logins last, and who needs a second factor.")
+        .listed(KindGroup::People, 40)
+        .columns("session idle mfa_roles mfa_methods")
+        .main("session idle administrator_idle colour mfa_roles mfa_methods")
+        .impact(ReplayImpact::Everything);
     const PERMISSION: Permission = Permission::GlobalAdmin;
     const BOUND: CountBound = (|_| 1, "login policies in one tenant");
     const SINCE_LEVEL: u32 = limits::FEATURE_LEVEL_PEOPLE;

@@ -7,11 +7,16 @@ use crate::apply::validate::{Check, description, ensure, list_of};
 use crate::audit::EventKind;
 use crate::ids::{RecordId, TenantId};
 use crate::limits;
-use crate::model::{Mask, Permission};
+use crate::model::{KindGroup, KindInfo, Mask, Permission, ReplayImpact};
 use crate::state::State;
 
 impl Kind for Mask {
-    const NAME: &'static str = "mask";
+    const INFO: KindInfo = KindInfo::new("mask", "mask")
+        .summary("Removes or masks parts of tool results for some callers.")
+        .listed(KindGroup::Access, 50)
+        .columns("tools roles except_roles description")
+        .main("id tools description remove mask roles except_roles")
+        .impact(ReplayImpact::Scoped);
     const PUT_EVENT: EventKind = EventKind::PermissionChanged;
     const DELETE_EVENT: EventKind = EventKind::PermissionChanged;
     const PERMISSION: Permission = Permission::RoleAssign;

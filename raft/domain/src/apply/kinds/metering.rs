@@ -10,13 +10,19 @@ use crate::apply::records::{CountBound, Kind, LINE_BYTES, sum, texts};
 use crate::apply::validate::Check;
 use crate::ids::{MeteringId, TenantId};
 use crate::limits;
-use crate::model::Permission;
+use crate::model::{KindGroup, KindInfo, Permission, ReplayImpact};
 use crate::outcome::Rejection;
 use crate::price::{Meter, Metering, UsageSource};
 use crate::state::State;
 
 impl Kind for Arc<Metering> {
-    const NAME: &'static str = "metering";
+    const INFO: KindInfo = KindInfo::new("metering", "metering")
+        .summary("Which usage of a tool is counted, and where its responses report it.")
+        .listed(KindGroup::Costs, 30)
+        .columns("tools provider model")
+        .main("id tools provider model usage bounds")
+        .impact(ReplayImpact::None)
+        .not_replayed(KindInfo::COSTS_ONLY);
     const PERMISSION: Permission = Permission::CostBudgetSet;
     const BOUND: CountBound = (limits::meterings_per_tenant_max, "meterings in one tenant");
 

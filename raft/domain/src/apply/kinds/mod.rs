@@ -1,4 +1,4 @@
-//! The rules of each record kind, one file each: validation, references, permission, limit and event description.
+//! The record kinds, one file each: name, wording, replay impact, validation, permission, limit and event description.
 //! The types are in `model`; the shared mechanism is in `apply/records/`.
 
 mod access_offer;
@@ -83,9 +83,9 @@ use crate::model::InspectionRule;
 use crate::model::ProcessingActivity;
 use crate::model::{
     AccessOffer, Alert, AlertInstance, AnyRecord, ApiKey, Approval, Attribution, Budget, Catalogue,
-    ClosedMonth, Credential, DenyRule, Grant, Link, LoginPolicy, Mask, Note, Principal, Project, Provider,
-    Role, ScimGroup, ScimUser, Sender, Sink, StatementPolicy, Tenant, ToolPin, ToolRestriction, Upstream,
-    UpstreamLogin, VirtualServer, Webhook, for_all_kinds,
+    ClosedMonth, Credential, DenyRule, Grant, KindInfo, Link, LoginPolicy, Mask, Note, Principal, Project,
+    Provider, Role, ScimGroup, ScimUser, Sender, Sink, StatementPolicy, Tenant, ToolPin, ToolRestriction,
+    Upstream, UpstreamLogin, VirtualServer, Webhook, for_all_kinds,
 };
 use crate::model::{AccessReview, ReviewCampaign};
 use crate::model::{Agreement, DataDeclaration};

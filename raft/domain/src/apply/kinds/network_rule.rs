@@ -6,7 +6,7 @@ use crate::apply::records::{CountBound, Kind, networks_bytes, sum, texts};
 use crate::apply::validate::{Check, description, distinct, ensure, list, list_of};
 use crate::ids::{RecordId, TenantId};
 use crate::limits;
-use crate::model::{NetworkRule, Permission, RequestRate};
+use crate::model::{KindGroup, KindInfo, NetworkRule, Permission, ReplayImpact, RequestRate};
 use crate::state::State;
 
 impl NetworkRule {
@@ -37,7 +37,16 @@ impl NetworkRule {
 }
 
 impl Kind for NetworkRule {
-    const NAME: &'static str = "network_rule";
+    const INFO: KindInfo = KindInfo::new("network_rule", "network rule")
+        .summary("Blocks or throttles clients by address or country. Rules belong to the tenant system.")
+        .listed(KindGroup::Tenant, 20)
+        .columns("block countries limits refuse_above observe")
+        .main("id description block networks countries exempt limits unauthenticated_only observe")
+        .impact(ReplayImpact::None)
+        .not_replayed(
+            "Network rules act before a call is decided, so there is nothing to replay. Set observe to try \
+             one.",
+        );
     const TITLE: &'static str = "network rule";
     const PERMISSION: Permission = Permission::GlobalAdmin;
     const BOUND: CountBound = (|_| limits::NETWORK_RULES_MAX, "network rules");

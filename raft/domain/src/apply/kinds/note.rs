@@ -5,11 +5,16 @@ use crate::apply::records::{CountBound, Kind, texts};
 use crate::apply::validate::{Check, description, filled, text};
 use crate::ids::{RecordId, TenantId};
 use crate::limits;
-use crate::model::{Note, Permission};
+use crate::model::{KindGroup, KindInfo, Note, Permission, ReplayImpact};
 use crate::state::State;
 
 impl Kind for Note {
-    const NAME: &'static str = "note";
+    const INFO: KindInfo = KindInfo::new("note", "note")
+        .summary("Free text for administrators, such as whom to contact.")
+        .listed(KindGroup::Tenant, 60)
+        .columns("description link")
+        .impact(ReplayImpact::None)
+        .not_replayed(KindInfo::NOT_ACCESS);
     const PERMISSION: Permission = Permission::UserModify;
     const BOUND: CountBound = (|_| limits::RECORDS_PER_TENANT_MAX, "notes in one tenant");
 

@@ -10,7 +10,7 @@ use crate::apply::validate::{Check, invalid};
 use crate::ids::{PriceId, TenantId};
 use crate::limits;
 use crate::lookup::Lifetime;
-use crate::model::{Glob, Permission};
+use crate::model::{Glob, KindGroup, KindInfo, Permission, ReplayImpact};
 use crate::outcome::Rejection;
 use crate::price::{Currency, FREE_CALLS, Meter, PriceEntry, PriceLine, PriceSubject, ValidationError};
 use crate::state::State;
@@ -41,7 +41,13 @@ pub(in crate::apply) fn free_calls(version: u64) -> Option<PriceEntry> {
 }
 
 impl Kind for Arc<PriceEntry> {
-    const NAME: &'static str = "price";
+    const INFO: KindInfo = KindInfo::new("price", "price")
+        .summary("What the calls of a model or a tool cost.")
+        .listed(KindGroup::Costs, 20)
+        .columns("subject lines currency valid_from")
+        .presets("subject=tools")
+        .impact(ReplayImpact::None)
+        .not_replayed(KindInfo::COSTS_ONLY);
     const PERMISSION: Permission = Permission::CostBudgetSet;
     const BOUND: CountBound = (limits::prices_per_tenant_max, "prices in one tenant");
 

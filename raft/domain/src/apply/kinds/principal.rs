@@ -17,14 +17,21 @@ use crate::ids::{ApiKeyId, GrantId, PrincipalId, RecordId, TenantId};
 use crate::limits;
 use crate::lookup::{Lookup, of_tenant};
 use crate::model::{
-    ApiKey, AttributionTarget, Credential, Grant, Link, Permission, Principal, PrincipalKind, Quota,
-    ResourceQuotas, ScimUser, SlotPart,
+    ApiKey, AttributionTarget, Credential, Grant, KindGroup, KindInfo, Link, Permission, Principal,
+    PrincipalKind, Quota, ReplayImpact, ResourceQuotas, ScimUser, SlotPart,
 };
 use crate::outcome::Rejection;
 use crate::state::{State, Versioned};
 
 impl Kind for Principal {
-    const NAME: &'static str = "principal";
+    const INFO: KindInfo = KindInfo::new("principal", "principal")
+        .summary("The people and service accounts that can call the gateway.")
+        .listed(KindGroup::People, 10)
+        .columns("kind email enabled projects")
+        .main("id kind display_name email enabled projects")
+        .on_delete("Its grants and keys are deleted with it. To keep them, disable it instead.")
+        .page("people")
+        .impact(ReplayImpact::Scoped);
     const PUT_EVENT: EventKind = EventKind::DataModification;
     const DELETE_EVENT: EventKind = EventKind::DataDeletion;
     const PERMISSION: Permission = Permission::UserModify;

@@ -5,7 +5,7 @@ use crate::apply::records::{CountBound, Kind, sum, texts};
 use crate::apply::validate::{Check, distinct, ensure, filled, list, text};
 use crate::ids::{RecordId, TenantId};
 use crate::limits;
-use crate::model::{Permission, ProcessingActivity};
+use crate::model::{KindGroup, KindInfo, Permission, ProcessingActivity, ReplayImpact};
 use crate::state::State;
 
 impl ProcessingActivity {
@@ -31,7 +31,17 @@ impl ProcessingActivity {
 }
 
 impl Kind for ProcessingActivity {
-    const NAME: &'static str = "processing_activity";
+    const INFO: KindInfo = KindInfo::new("processing_activity", "processing activity")
+        .summary("A purpose in the record of processing, and its upstreams.")
+        .listed(KindGroup::Tenant, 30)
+        .columns("purpose legal_basis upstreams gateway")
+        .main(
+            "id purpose legal_basis controller contact upstreams gateway data_subjects data_categories \
+             recipients transfers retention",
+        )
+        .page("compliance/privacy/processing")
+        .impact(ReplayImpact::None)
+        .not_replayed(KindInfo::NOT_ACCESS);
     const PERMISSION: Permission = Permission::GlobalAdmin;
     const BOUND: CountBound = (|_| limits::RECORDS_PER_TENANT_MAX, "processing activities in one tenant");
     const SINCE_LEVEL: u32 = limits::FEATURE_LEVEL_COMPLIANCE;

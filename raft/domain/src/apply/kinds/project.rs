@@ -6,11 +6,15 @@ use crate::apply::validate::{Check, description};
 use crate::audit::EventKind;
 use crate::ids::{RecordId, TenantId};
 use crate::limits;
-use crate::model::{Permission, Project};
+use crate::model::{KindGroup, KindInfo, Permission, Project, ReplayImpact};
 use crate::state::State;
 
 impl Kind for Project {
-    const NAME: &'static str = "project";
+    const INFO: KindInfo = KindInfo::new("project", "project")
+        .summary("Assigns a project to development, staging or production.")
+        .listed(KindGroup::Access, 160)
+        .columns("environment description")
+        .impact(ReplayImpact::Everything);
     const PUT_EVENT: EventKind = EventKind::PermissionChanged;
     const DELETE_EVENT: EventKind = EventKind::PermissionChanged;
     const PERMISSION: Permission = Permission::RoleAssign;

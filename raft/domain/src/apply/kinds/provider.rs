@@ -13,7 +13,7 @@ use crate::apply::validate::{
 };
 use crate::ids::{RecordId, RoleId, TenantId};
 use crate::limits;
-use crate::model::{Permission, Protocol, Provider};
+use crate::model::{KindGroup, KindInfo, Permission, Protocol, Provider, ReplayImpact};
 use crate::outcome::Rejection;
 use crate::state::State;
 
@@ -25,7 +25,18 @@ impl Provider {
 }
 
 impl Kind for Provider {
-    const NAME: &'static str = "provider";
+    const INFO: KindInfo = KindInfo::new("provider", "identity provider")
+        .summary("Where people log in: OpenID Connect, SAML, LDAP or passwords.")
+        .listed(KindGroup::People, 30)
+        .columns("type issuer enabled")
+        .main(
+            "id title type preset issuer client_id client_secret authorize_url token_url userinfo_url \
+             metadata_url metadata server bind_dn bind_password search_base search_filter audience address \
+             enabled roles",
+        )
+        .presets("type=oidc")
+        .on_delete("Its SCIM users and groups, and the grants that follow from them, are deleted with it.")
+        .impact(ReplayImpact::Everything);
     /// Whoever configures the provider can impersonate any user.
     const PERMISSION: Permission = Permission::GlobalAdmin;
     const BOUND: CountBound = (|_| limits::PROVIDERS_PER_TENANT_MAX, "identity providers in one tenant");

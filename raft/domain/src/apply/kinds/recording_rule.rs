@@ -10,12 +10,19 @@ use crate::apply::validate::{Check, description, ensure, list, one_of};
 use crate::ids::{PrincipalId, RecordId, RoleId, TenantId};
 use crate::limits;
 use crate::lookup::of_tenant;
-use crate::model::{CallPart, Permission, RecordingPlan, RecordingRule};
+use crate::model::{CallPart, KindGroup, KindInfo, Permission, RecordingPlan, RecordingRule, ReplayImpact};
 use crate::state::State;
 use crate::time::TimestampMs;
 
 impl Kind for RecordingRule {
-    const NAME: &'static str = "recording_rule";
+    const INFO: KindInfo = KindInfo::new("recording_rule", "recording rule")
+        .summary("Records the arguments and results of some tools' calls.")
+        .listed(KindGroup::Access, 120)
+        .columns("tools only retention description")
+        .main("id tools description only retention")
+        .on_delete("Existing recordings are kept until they expire.")
+        .impact(ReplayImpact::None)
+        .not_replayed(KindInfo::NOT_ACCESS);
     const PERMISSION: Permission = Permission::RoleAssign;
     const BOUND: CountBound = (|_| limits::RECORDS_PER_TENANT_MAX, "recording rules in one tenant");
     const SINCE_LEVEL: u32 = limits::FEATURE_LEVEL_PROTECTION;

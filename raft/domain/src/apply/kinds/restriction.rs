@@ -9,11 +9,18 @@ use crate::audit::EventKind;
 use crate::ids::{RuleId, TenantId};
 use crate::limits;
 use crate::lookup::Lookup;
-use crate::model::{Approvers, CallConditions, Permission, RatePeriod, ToolRestriction};
+use crate::model::{
+    Approvers, CallConditions, KindGroup, KindInfo, Permission, RatePeriod, ReplayImpact, ToolRestriction,
+};
 use crate::state::State;
 
 impl Kind for ToolRestriction {
-    const NAME: &'static str = "restriction";
+    const INFO: KindInfo = KindInfo::new("restriction", "restriction")
+        .summary("Reserves tools for certain roles, limits their rate, or requires approval.")
+        .listed(KindGroup::Access, 40)
+        .columns("tools allowed_roles require_approval rate_limit")
+        .main("id tools description allowed_roles everyone require_approval rate_limit observe")
+        .impact(ReplayImpact::Scoped);
     const TITLE: &'static str = "tool restriction";
     const RESOURCE: &'static str = "rule";
     const PUT_EVENT: EventKind = EventKind::PermissionChanged;

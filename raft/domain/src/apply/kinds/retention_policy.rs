@@ -7,12 +7,20 @@ use crate::apply::validate::{Check, ensure};
 use crate::apply::{describe, retention};
 use crate::ids::{RecordId, TenantId};
 use crate::limits;
-use crate::model::{Permission, RetentionPolicy};
+use crate::model::{KindGroup, KindInfo, Permission, ReplayImpact, RetentionPolicy};
 use crate::outcome::Rejection;
 use crate::state::State;
 
 impl Kind for RetentionPolicy {
-    const NAME: &'static str = "retention_policy";
+    const INFO: KindInfo = KindInfo::new("retention_policy", "retention policy")
+        .summary(
+            "How many days audit events are kept in all tenants. The policy belongs to the tenant system.",
+        )
+        .listed(KindGroup::Tenant, 50)
+        .columns("default_days authentication_days data_access_days configuration_days")
+        .on_delete("The retention stays as it is.")
+        .impact(ReplayImpact::None)
+        .not_replayed(KindInfo::NOT_ACCESS);
     const TITLE: &'static str = "retention policy";
     const PERMISSION: Permission = Permission::GlobalAdmin;
     const BOUND: CountBound = (|_| 1, "retention policies");

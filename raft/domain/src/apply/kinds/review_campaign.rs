@@ -7,12 +7,18 @@ use crate::apply::validate::{Check, invalid};
 use crate::ids::{RecordId, TenantId};
 use crate::limits;
 use crate::lookup::{Lifetime, Lookup, set_member};
-use crate::model::{Permission, ReviewCampaign};
+use crate::model::{KindGroup, KindInfo, Permission, ReplayImpact, ReviewCampaign};
 use crate::state::State;
 use crate::time::TimestampMs;
 
 impl Kind for ReviewCampaign {
-    const NAME: &'static str = "review_campaign";
+    const INFO: KindInfo = KindInfo::new("review_campaign", "review campaign")
+        .summary("The open and closed campaigns of access reviews.")
+        .listed(KindGroup::Access, 150)
+        .columns("review opened_at grants outcomes")
+        .read_only("An access review opens them. They expire with the retention of compliance events.")
+        .page("compliance/reviews")
+        .impact(ReplayImpact::None);
     const TITLE: &'static str = "review campaign";
     const PERMISSION: Permission = Permission::RoleAssign;
     const BOUND: CountBound = (|_| limits::REVIEW_CAMPAIGNS_PER_TENANT_MAX, "review campaigns in one tenant");

@@ -14,12 +14,18 @@ use crate::audit::EventKind;
 use crate::ids::{RoleId, TenantId};
 use crate::limits;
 use crate::lookup::Lookup;
-use crate::model::{CallConditions, Permission, Role};
+use crate::model::{CallConditions, KindGroup, KindInfo, Permission, ReplayImpact, Role};
 use crate::outcome::Rejection;
 use crate::state::State;
 
 impl Kind for Role {
-    const NAME: &'static str = "role";
+    const INFO: KindInfo = KindInfo::new("role", "role")
+        .summary("A named set of permissions, with the conditions under which they count.")
+        .listed(KindGroup::Access, 10)
+        .columns("description permissions inherits_from")
+        .main("id name description permissions inherits_from")
+        .page("roles")
+        .impact(ReplayImpact::Scoped);
     const PUT_EVENT: EventKind = EventKind::PermissionChanged;
     const DELETE_EVENT: EventKind = EventKind::PermissionChanged;
     const PERMISSION: Permission = Permission::RoleAssign;

@@ -14,7 +14,9 @@ use crate::apply::validate::{Check, distinct, ensure, filled, invalid, list_of, 
 use crate::free_text::{recorded_query, recorded_values};
 use crate::ids::{PrincipalId, RecordId, SYSTEM_TENANT, TenantId};
 use crate::limits;
-use crate::model::{Frequency, Permission, ReportKind, Schedule, ScheduleState, Sink};
+use crate::model::{
+    Frequency, KindGroup, KindInfo, Permission, ReplayImpact, ReportKind, Schedule, ScheduleState, Sink,
+};
 use crate::outcome::Rejection;
 use crate::state::State;
 
@@ -168,7 +170,14 @@ impl Schedule {
 }
 
 impl Kind for Schedule {
-    const NAME: &'static str = "schedule";
+    const INFO: KindInfo = KindInfo::new("schedule", "report schedule")
+        .summary("Delivers a report after each day, week, month, quarter or year.")
+        .listed(KindGroup::Alerts, 90)
+        .columns("report frequency sinks enabled")
+        .main("id title report format frequency day at zone sinks enabled")
+        .presets("report=cost_report frequency=monthly")
+        .impact(ReplayImpact::None)
+        .not_replayed(KindInfo::NOT_ACCESS);
     const PERMISSION: Permission = Permission::GlobalAdmin;
     const BOUND: CountBound = (|_| limits::SCHEDULES_PER_TENANT_MAX, "schedules in one tenant");
     const SINCE_LEVEL: u32 = limits::FEATURE_LEVEL_ANALYTICS;

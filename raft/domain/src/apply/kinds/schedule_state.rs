@@ -10,7 +10,10 @@ use crate::apply::validate::{Check, ensure, invalid, text};
 use crate::audit::Severity;
 use crate::ids::{RecordId, TenantId};
 use crate::limits;
-use crate::model::{Delivery, Frequency, JobId, Permission, RunRequest, RunResult, Schedule, ScheduleState};
+use crate::model::{
+    Delivery, Frequency, JobId, KindGroup, KindInfo, Permission, ReplayImpact, RunRequest, RunResult,
+    Schedule, ScheduleState,
+};
 use crate::outcome::Rejection;
 use crate::state::State;
 
@@ -144,7 +147,12 @@ fn with_period(report: Report, from_ms: u64, to_ms: u64) -> Report {
 }
 
 impl Kind for ScheduleState {
-    const NAME: &'static str = "schedule_state";
+    const INFO: KindInfo = KindInfo::new("schedule_state", "schedule state")
+        .summary("How far each schedule has delivered, and its last error.")
+        .listed(KindGroup::Alerts, 100)
+        .columns("requested_at")
+        .read_only("The runs of a schedule update its state.")
+        .impact(ReplayImpact::None);
     const PERMISSION: Permission = Permission::GlobalAdmin;
     /// There is one for each schedule.
     const BOUND: CountBound = (|_| usize::MAX, "schedule states in one tenant");

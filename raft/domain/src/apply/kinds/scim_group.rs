@@ -6,11 +6,17 @@ use crate::apply::validate::{Check, invalid};
 use crate::ids::{RecordId, TenantId};
 use crate::limits;
 use crate::lookup::{Lookup, set_member};
-use crate::model::{Permission, ScimGroup};
+use crate::model::{KindGroup, KindInfo, Permission, ReplayImpact, ScimGroup};
 use crate::state::State;
 
 impl Kind for ScimGroup {
-    const NAME: &'static str = "scim_group";
+    const INFO: KindInfo = KindInfo::new("scim_group", "SCIM group")
+        .summary("Groups that an identity provider provisions.")
+        .listed(KindGroup::People, 80)
+        .columns("provider external_id updated_at")
+        .read_only("The identity provider changes these records through SCIM.")
+        .page("groups")
+        .impact(ReplayImpact::Everything);
     const PERMISSION: Permission = Permission::GlobalAdmin;
     const BOUND: CountBound = (limits::scim_groups_per_tenant_max, "SCIM groups in one tenant");
     const SINCE_LEVEL: u32 = limits::FEATURE_LEVEL_PEOPLE;

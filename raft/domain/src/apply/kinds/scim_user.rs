@@ -6,11 +6,16 @@ use crate::apply::validate::{Check, invalid};
 use crate::ids::{RecordId, TenantId};
 use crate::limits;
 use crate::lookup::{Lookup, relist};
-use crate::model::{Permission, ScimUser};
+use crate::model::{KindGroup, KindInfo, Permission, ReplayImpact, ScimUser};
 use crate::state::State;
 
 impl Kind for ScimUser {
-    const NAME: &'static str = "scim_user";
+    const INFO: KindInfo = KindInfo::new("scim_user", "SCIM user")
+        .summary("People whom an identity provider provisions.")
+        .listed(KindGroup::People, 70)
+        .columns("provider active deleted")
+        .read_only("The identity provider changes these records through SCIM.")
+        .impact(ReplayImpact::Everything);
     const PERMISSION: Permission = Permission::GlobalAdmin;
     const BOUND: CountBound = (limits::subjects_per_tenant_max, "SCIM users in one tenant");
     const SINCE_LEVEL: u32 = limits::FEATURE_LEVEL_PEOPLE;

@@ -5,7 +5,7 @@ use crate::apply::records::{CountBound, Kind, texts};
 use crate::apply::validate::{Check, document, ensure, filled, invalid, safe_url, server, text};
 use crate::ids::{RecordId, TenantId};
 use crate::limits;
-use crate::model::{Permission, Sender};
+use crate::model::{KindGroup, KindInfo, Permission, ReplayImpact, Sender};
 use crate::state::State;
 
 impl Sender {
@@ -26,7 +26,14 @@ impl Sender {
 }
 
 impl Kind for Sender {
-    const NAME: &'static str = "sender";
+    const INFO: KindInfo = KindInfo::new("sender", "sender")
+        .summary("The mail server or SMS service through which messages reach people.")
+        .listed(KindGroup::Alerts, 80)
+        .columns("url user from")
+        .main("id url user password from")
+        .presets("id=mail")
+        .impact(ReplayImpact::None)
+        .not_replayed(KindInfo::NOT_ACCESS);
     const PERMISSION: Permission = Permission::GlobalAdmin;
     const BOUND: CountBound = (|_| 2, "senders in one tenant");
     const SINCE_LEVEL: u32 = limits::FEATURE_LEVEL_PEOPLE;

@@ -15,7 +15,7 @@ use crate::audit::event_digest;
 use crate::ids::{AuditIndex, RecordId, TenantId};
 use crate::limits;
 use crate::lookup::of_tenant;
-use crate::model::{Permission, Sink, SinkType};
+use crate::model::{KindGroup, KindInfo, Permission, ReplayImpact, Sink, SinkType};
 use crate::outcome::Rejection;
 use crate::redact;
 use crate::state::State;
@@ -34,7 +34,14 @@ impl Sink {
 }
 
 impl Kind for Sink {
-    const NAME: &'static str = "sink";
+    const INFO: KindInfo = KindInfo::new("sink", "sink")
+        .summary("Where audit events, alerts and reports are sent.")
+        .listed(KindGroup::Alerts, 10)
+        .columns("type url enabled")
+        .main("id type url user secret to project index table region endpoint node_identity enabled")
+        .page("sinks")
+        .impact(ReplayImpact::None)
+        .not_replayed(KindInfo::NOT_ACCESS);
     const PERMISSION: Permission = Permission::GlobalAdmin;
     const BOUND: CountBound = (|_| limits::SINKS_PER_TENANT_MAX, "sinks in one tenant");
     const SINCE_LEVEL: u32 = limits::FEATURE_LEVEL_SINKS;

@@ -7,7 +7,7 @@ use crate::apply::validate::{Check, ensure, invalid, text, zone};
 use crate::hash::Sha3;
 use crate::ids::{RecordId, TenantId};
 use crate::limits;
-use crate::model::{Permission, StatementPolicy};
+use crate::model::{KindGroup, KindInfo, Permission, ReplayImpact, StatementPolicy};
 use crate::money::Exact;
 use crate::price::Currency;
 use crate::state::State;
@@ -27,7 +27,13 @@ fn markup(percent: &str) -> Check {
 }
 
 impl Kind for StatementPolicy {
-    const NAME: &'static str = "statement_policy";
+    const INFO: KindInfo = KindInfo::new("statement_policy", "statement policy")
+        .summary("The currency, markup and layout of chargeback statements.")
+        .listed(KindGroup::Costs, 70)
+        .columns("zone currency markup_percent")
+        .main("title zone currency markup_percent issuer note")
+        .impact(ReplayImpact::None)
+        .not_replayed(KindInfo::NOT_ACCESS);
     const TITLE: &'static str = "statement policy";
     const PERMISSION: Permission = Permission::CostBudgetSet;
     const BOUND: CountBound = (|_| 1, "statement policies in one tenant");

@@ -17,14 +17,19 @@ use crate::ids::TenantId;
 use crate::limits;
 use crate::lookup::Lookup;
 use crate::model::{
-    CallConditions, CostTags, IsolationMode, Permission, Quota, ResourceQuotas, Tenant, TenantStatus,
-    TenantTier, is_tag_key,
+    CallConditions, CostTags, IsolationMode, KindGroup, KindInfo, Permission, Quota, ReplayImpact,
+    ResourceQuotas, Tenant, TenantStatus, TenantTier, is_tag_key,
 };
 use crate::outcome::Rejection;
 use crate::state::{State, Versioned};
 
 impl Kind for Tenant {
-    const NAME: &'static str = "tenant";
+    const INFO: KindInfo = KindInfo::new("tenant", "tenant")
+        .summary("The name, quotas, branding and network rules of a tenant.")
+        .listed(KindGroup::Tenant, 10)
+        .columns("tier status data_region")
+        .main("id name tier cost_center")
+        .impact(ReplayImpact::Scoped);
     const PERMISSION: Permission = Permission::GlobalAdmin;
     const BOUND: CountBound = (|_| limits::TENANTS_MAX, "tenants");
 

@@ -6,11 +6,17 @@ use crate::apply::validate::{Check, description, ensure, list};
 use crate::audit::EventKind;
 use crate::ids::{RecordId, TenantId};
 use crate::limits;
-use crate::model::{FlowLabels, Glob, Permission, ToolLabel};
+use crate::model::{FlowLabels, Glob, KindGroup, KindInfo, Permission, ReplayImpact, ToolLabel};
 use crate::state::State;
 
 impl Kind for ToolLabel {
-    const NAME: &'static str = "tool_label";
+    const INFO: KindInfo = KindInfo::new("tool_label", "tool label")
+        .summary("Which tools read untrusted content, read private data, or send outward.")
+        .listed(KindGroup::Access, 60)
+        .columns("labels tools except_tools exposure")
+        .main("id labels tools except_tools exposure description")
+        .on_delete("Keys that its tools have exposed stay exposed until that expires.")
+        .impact(ReplayImpact::Scoped);
     const TITLE: &'static str = "tool label";
     const PUT_EVENT: EventKind = EventKind::PermissionChanged;
     const DELETE_EVENT: EventKind = EventKind::PermissionChanged;

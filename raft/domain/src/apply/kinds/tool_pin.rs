@@ -9,7 +9,9 @@ use crate::apply::validate::{Check, at_most, ensure, filled};
 use crate::audit::{EventKind, Severity};
 use crate::ids::{RecordId, TenantId, UpstreamId};
 use crate::limits;
-use crate::model::{Look, ObservedTool, Permission, PinKind, ToolObservation, ToolPin};
+use crate::model::{
+    KindGroup, KindInfo, Look, ObservedTool, Permission, PinKind, ReplayImpact, ToolObservation, ToolPin,
+};
 use crate::outcome::Rejection;
 use crate::state::State;
 
@@ -88,7 +90,18 @@ pub(super) fn forget(change: &mut Change<'_>, tenant: &TenantId, upstream: &Upst
 }
 
 impl Kind for ToolPin {
-    const NAME: &'static str = "tool_pin";
+    const INFO: KindInfo = KindInfo::new("tool_pin", "tool pin")
+        .summary(
+            "The approved definition of each tool and prompt, a server's instructions, and any change that \
+             awaits approval.",
+        )
+        .listed(KindGroup::Upstreams, 40)
+        .columns("upstream marks")
+        .read_only(
+            "Nodes pin a tool when they first see it. Approve a changed definition on its upstream's page.",
+        )
+        .page("upstreams")
+        .impact(ReplayImpact::Everything);
     const PUT_EVENT: EventKind = EventKind::ServerModified;
     const DELETE_EVENT: EventKind = EventKind::ServerModified;
     const PERMISSION: Permission = Permission::ServerModify;

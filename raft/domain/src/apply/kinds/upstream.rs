@@ -16,13 +16,22 @@ use crate::decide::upstream_in;
 use crate::ids::{TenantId, UpstreamId};
 use crate::limits;
 use crate::model::{
-    Environment, Handling, Permission, Quota, ResourceQuotas, SessionMode, Transport, Upstream,
+    Environment, Handling, KindGroup, KindInfo, Permission, Quota, ReplayImpact, ResourceQuotas, SessionMode,
+    Transport, Upstream,
 };
 use crate::outcome::{Effect, Rejection};
 use crate::state::State;
 
 impl Kind for Upstream {
-    const NAME: &'static str = "upstream";
+    const INFO: KindInfo = KindInfo::new("upstream", "upstream")
+        .summary("The MCP servers and HTTP APIs behind the gateway.")
+        .listed(KindGroup::Upstreams, 10)
+        .columns("description transport enabled")
+        .main("id description transport headers enabled")
+        .presets("transport=http")
+        .on_delete("Its tool pins and the accounts that people have connected to it are deleted with it.")
+        .page("upstreams")
+        .impact(ReplayImpact::Scoped);
     const PUT_EVENT: EventKind = EventKind::ServerModified;
     const DELETE_EVENT: EventKind = EventKind::ServerRemoved;
     const PERMISSION: Permission = Permission::ServerModify;

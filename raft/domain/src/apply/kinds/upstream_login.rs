@@ -13,7 +13,7 @@ use crate::decide::upstream_in;
 use crate::ids::{PrincipalId, RecordId, TenantId};
 use crate::limits;
 use crate::lookup::{self, Lookup, set_member};
-use crate::model::{Permission, TokenChange, TokenStep, UpstreamLogin};
+use crate::model::{KindGroup, KindInfo, Permission, ReplayImpact, TokenChange, TokenStep, UpstreamLogin};
 use crate::outcome::Rejection;
 use crate::state::State;
 
@@ -71,7 +71,13 @@ pub(super) fn forget(change: &mut Change<'_>, goes: impl Fn(&State, &UpstreamLog
 }
 
 impl Kind for UpstreamLogin {
-    const NAME: &'static str = "upstream_login";
+    const INFO: KindInfo = KindInfo::new("upstream_login", "upstream login")
+        .summary("The accounts that people have connected to upstreams.")
+        .listed(KindGroup::Upstreams, 50)
+        .columns("upstream")
+        .read_only("People connect their own accounts. Deleting a record disconnects one.")
+        .impact(ReplayImpact::Everything)
+        .not_replayed(KindInfo::NOT_ACCESS);
     const DELETE_EVENT: EventKind = EventKind::PermissionChanged;
     const PERMISSION: Permission = Permission::UserModify;
     const BOUND: CountBound = (

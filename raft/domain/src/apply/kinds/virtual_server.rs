@@ -8,11 +8,20 @@ use crate::apply::validate::{Check, description, distinct, ensure, filled, inval
 use crate::decide::Matching;
 use crate::ids::{RecordId, TenantId, UpstreamId};
 use crate::limits;
-use crate::model::{Permission, VirtualServer};
+use crate::model::{KindGroup, KindInfo, Permission, ReplayImpact, VirtualServer};
 use crate::state::State;
 
 impl Kind for VirtualServer {
-    const NAME: &'static str = "virtual_server";
+    const INFO: KindInfo = KindInfo::new("virtual_server", "virtual server")
+        .summary("A selection of tools, served at its own URL.")
+        .listed(KindGroup::Upstreams, 20)
+        .columns("upstream items description")
+        .main("id title description upstream items")
+        .impact(ReplayImpact::None)
+        .not_replayed(
+            "The audit trail does not record which virtual server a call came through, so this change \
+             cannot be replayed.",
+        );
     const PERMISSION: Permission = Permission::ServerModify;
     const BOUND: CountBound = (limits::virtual_servers_per_tenant_max, "virtual servers in one tenant");
     const SINCE_LEVEL: u32 = limits::FEATURE_LEVEL_CATALOGUE;

@@ -13,7 +13,7 @@ use crate::apply::validate::{Check, at_most, description, distinct, ensure, revi
 use crate::audit::Severity;
 use crate::ids::{TenantId, WebhookId};
 use crate::limits;
-use crate::model::{Disabled, JobId, OldKey, Permission, Webhook};
+use crate::model::{Disabled, JobId, KindGroup, KindInfo, OldKey, Permission, ReplayImpact, Webhook};
 use crate::outcome::Rejection;
 use crate::redact;
 use crate::state::State;
@@ -37,7 +37,13 @@ impl Default for Secret {
 }
 
 impl Kind for Webhook {
-    const NAME: &'static str = "webhook";
+    const INFO: KindInfo = KindInfo::new("webhook", "budget webhook")
+        .summary("Posts budget levels and overruns to a URL.")
+        .listed(KindGroup::Alerts, 70)
+        .columns("url events disabled")
+        .on_delete("Events that were not delivered yet are not sent.")
+        .impact(ReplayImpact::None)
+        .not_replayed(KindInfo::NOT_ACCESS);
     const PERMISSION: Permission = Permission::CostBudgetSet;
     const BOUND: CountBound = (|_| limits::WEBHOOKS_PER_TENANT_MAX, "webhooks in one tenant");
 

@@ -15,7 +15,7 @@ use crate::audit::EventKind;
 use crate::ids::{ApiKeyId, TenantId};
 use crate::limits;
 use crate::lookup::{Lifetime, Lookup, records_of_tenant};
-use crate::model::{AnyRecord, CallConditions, Permission, Quota, ResourceQuotas};
+use crate::model::{AnyRecord, CallConditions, KindInfo, Permission, Quota, ResourceQuotas};
 use crate::outcome::Rejection;
 use crate::row::{RowKey, Table};
 use crate::state::{State, Versioned};
@@ -69,8 +69,10 @@ pub(in crate::apply) type CountBound = (fn(u32) -> usize, &'static str);
 pub(in crate::apply) trait Kind:
     Stored + Refers + Into<AnyRecord> + Clone + PartialEq + Debug
 {
-    /// The prefix of its event actions (`role.put`), and its name in requests.
-    const NAME: &'static str;
+    /// Its name, console wording and replay impact.
+    const INFO: KindInfo;
+    /// A shorthand, which no kind overrides.
+    const NAME: &'static str = Self::INFO.name;
     /// Names the kind in refusals.
     const TITLE: &'static str = Self::NAME;
     /// Names the kind of resource in events.

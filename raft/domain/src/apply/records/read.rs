@@ -11,7 +11,7 @@ use crate::apply::kinds::{each_kind, visit_kind};
 use crate::apply::records::{EachKind, Key as _, Kind, KindVisitor, RecordVisitor, apply_all};
 use crate::command::{Command, Entry};
 use crate::ids::TenantId;
-use crate::model::{AnyRecord, RecordName};
+use crate::model::{AnyRecord, KindInfo, RecordName};
 use crate::outcome::{Outcome, Rejection};
 use crate::state::{State, Versioned};
 
@@ -42,15 +42,7 @@ impl AnyRecord {
 
     /// The names of all kinds.
     pub fn kinds() -> Vec<&'static str> {
-        struct Names(Vec<&'static str>);
-        impl EachKind for Names {
-            fn visit<T: Kind>(&mut self) {
-                self.0.push(T::NAME);
-            }
-        }
-        let mut names = Names(Vec::new());
-        each_kind(&mut names);
-        names.0
+        KindInfo::all().iter().map(|info| info.name).collect()
     }
 }
 

@@ -15,7 +15,23 @@ macro_rules! kinds {
         $(kinds!(@kind ($kind: $key) in $map = $table);)*
         $(kinds!(@kind ($new_kind: (TenantId, RecordId)) in plain.$new_map = PlainRecords);)*
 
+        impl KindInfo {
+            /// The declarations of all kinds, in list order.
+            pub fn all() -> &'static [Self] {
+                static ALL: &[KindInfo] = &[$(<$kind>::INFO,)* $(<$new_kind>::INFO,)*];
+                ALL
+            }
+        }
+
         impl AnyRecord {
+            /// The declaration of the record's kind.
+            pub fn info(&self) -> &'static KindInfo {
+                match self {
+                    $(Self::$variant(_) => &<$kind>::INFO,)*
+                    $(Self::$new(_) => &<$new_kind>::INFO,)*
+                }
+            }
+
             /// Calls `visitor` with the record.
             pub(in crate::apply) fn visit<V: RecordVisitor>(&self, visitor: V) -> V::Output {
                 match self {
