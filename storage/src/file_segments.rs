@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 
 use only1mcp_domain::ids::Digest;
 
+use crate::atomic_file;
 use crate::error::StorageError;
 use crate::files::sync_directory;
 use crate::pending_writes::StoreKind;
@@ -113,9 +114,7 @@ impl Segments for FileSegments {
     fn finish(&self, address: &Digest) -> Result<(), StorageError> {
         let _pending = StoreKind::Segments.begin_write();
         let (part, whole) = (self.path(address, SegmentCopy::Part), self.path(address, SegmentCopy::Whole));
-        File::open(&part).and_then(|f| f.sync_all()).map_err(|e| StorageError::io("fsync", &part, e))?;
-        std::fs::rename(&part, &whole).map_err(|e| StorageError::io("rename", &part, e))?;
-        sync_directory(&self.directory)
+        atomic_file::publish(&part, &whole).map_err(|e| StorageError::io("sync and rename", &part, e))
     }
 
     fn remove(&self, address: &Digest, copy: SegmentCopy) -> Result<(), StorageError> {

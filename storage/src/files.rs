@@ -1,11 +1,11 @@
 //! Small files with a checked header that are replaced as a whole, and helpers that `std::fs` lacks: syncing
 //! directories, and free disk space.
 
-use std::fs::{File, OpenOptions, TryLockError};
-use std::io::{self, Read as _, Write as _};
-use std::os::unix::fs::OpenOptionsExt as _;
+use std::fs::{File, TryLockError};
+use std::io::{self, Read as _};
 use std::path::Path;
 
+use crate::atomic_file::{AtomicFile, Temporary};
 use crate::error::StorageError;
 
 /// Locks `directory` through its file `name`, until the returned file is closed.
@@ -58,17 +58,8 @@ pub(crate) fn read_if_exists(path: &Path) -> Result<Option<Vec<u8>>, StorageErro
 /// Replaces the file `path` by `content`, readable by its owner only. After a crash the file holds either the old
 /// content or the new one.
 pub(crate) fn write_atomic(path: &Path, content: &[u8]) -> Result<(), StorageError> {
-    let parent = path.parent().unwrap_or(Path::new("."));
-    let temporary = path.with_extension("new");
-    let write = || -> io::Result<()> {
-        let mut file =
-            OpenOptions::new().write(true).create(true).truncate(true).mode(0o600).open(&temporary)?;
-        file.write_all(content)?;
-        file.sync_all()?;
-        std::fs::rename(&temporary, path)
-    };
-    write().map_err(|e| StorageError::io("write", path, e))?;
-    sync_directory(parent)
+    let written = AtomicFile::private(path).replace(Temporary::Fixed(path.with_extension("new")), content);
+    written.map_err(|e| StorageError::io("write", path, e))
 }
 
 /// A small file with a header line, by which damage and other versions are noticed: `only1mcp <kind> <version> <crc32

@@ -9,6 +9,7 @@
 //! later call returns `StorageError::Closed`, and the node must stop.
 
 pub mod archive;
+pub mod atomic_file;
 pub mod blob;
 pub mod directory;
 pub mod encryption;

@@ -9,7 +9,7 @@ use only1mcp_domain::decide::upstream_in;
 use only1mcp_domain::ids::{ApiKeyId, PrincipalId, TenantId, UpstreamId};
 use only1mcp_domain::model::{ApiKey, Incident};
 use only1mcp_domain::{State, limits, secret};
-use only1mcp_incidents::{Investigation, Scope, time_text};
+use only1mcp_incidents::{Investigation, Scope, time_if_set};
 use only1mcp_index::Span;
 use only1mcp_proto::admin as pb;
 use tokio::time::Instant;
@@ -105,7 +105,7 @@ impl Reading {
         let mut report = Box::pin(self.read(scope, end_index, outlet)).await?;
         let dropped_until_ms = dropped_until_ms(&self.view.state).filter(|until_ms| *until_ms >= since_ms);
         if let Some(until_ms) = dropped_until_ms {
-            report.gaps.push(format!("Retention has dropped events up to {}.", time_text(until_ms)));
+            report.gaps.push(format!("Retention has dropped events up to {}.", time_if_set(until_ms)));
         }
         // A misspelled id must not look like an incident without consequences.
         if let Some((kind, id)) = self.known.missing.as_ref().filter(|_| report.first_index == 0) {

@@ -6,6 +6,7 @@ use std::io::{Seek as _, SeekFrom, Write as _};
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, ensure};
+use only1mcp_storage::atomic_file;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
@@ -87,7 +88,7 @@ impl PartialFile {
     /// Gives the file its name.
     pub(crate) fn finish(&self) -> anyhow::Result<()> {
         let renamed =
-            self.file.sync_all().and_then(|()| std::fs::rename(partial_path(&self.path), &self.path));
+            self.file.sync_all().and_then(|()| atomic_file::rename(&partial_path(&self.path), &self.path));
         renamed.with_context(|| format!("cannot write {}", self.path.display()))?;
         remove_state(&state_path(&self.path))
     }

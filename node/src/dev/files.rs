@@ -5,6 +5,7 @@ use std::path::Path;
 
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_keys::KeyFile;
+use only1mcp_storage::atomic_file;
 
 use crate::config::NodeConfig;
 use crate::dev::plan::{self, Plan};
@@ -50,7 +51,7 @@ pub fn set_aside(dir: &Path, name: &str) -> anyhow::Result<()> {
         (1..).map(|number| dir.join(format!("{name}-incomplete-{number}"))).find(|aside| !aside.exists());
     if let Some(aside) = aside {
         print::progress(format!("{} is incomplete: it is now {}", path.display(), aside.display()));
-        std::fs::rename(&path, aside)?;
+        atomic_file::rename(&path, &aside)?;
     }
     Ok(())
 }

@@ -8,6 +8,7 @@ use std::process::Stdio;
 
 use anyhow::{Context as _, ensure};
 use only1mcp_sample::{DAYS, PEOPLE, TENANT};
+use only1mcp_storage::atomic_file;
 use tokio::io::{AsyncBufReadExt as _, BufReader};
 
 use crate::dev::summary::SavedKeys;
@@ -56,7 +57,7 @@ pub async fn create(dir: &Path, demo_port: u16) -> anyhow::Result<SavedKeys> {
     if plan::data(dir, 1).exists() {
         files::set_aside(dir, "node-1")?;
     }
-    std::fs::rename(&partial, plan::data(dir, 1))?;
+    atomic_file::publish(&partial, &plan::data(dir, 1))?;
     Ok(keys)
 }
 

@@ -5,6 +5,7 @@ use std::io::ErrorKind;
 use std::path::Path;
 
 use anyhow::Context as _;
+use only1mcp_storage::atomic_file::{AtomicFile, Temporary};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
@@ -112,16 +113,18 @@ pub(super) fn remove(dir: &Path) -> anyhow::Result<()> {
 
 /// Writes the file atomically, readable only by this user because it holds keys.
 fn replace(path: &Path, content: &impl Serialize) -> anyhow::Result<()> {
-    use std::io::Write as _;
-    use std::os::unix::fs::OpenOptionsExt as _;
-    let new = path.with_extension("json.new");
-    let mut out =
-        std::fs::OpenOptions::new().write(true).create(true).truncate(true).mode(0o600).open(&new)?;
-    serde_json::to_writer_pretty(&mut out, content)?;
-    out.write_all(b"\n")?;
-    out.sync_all()?;
-    std::fs::rename(&new, path)?;
-    Ok(())
+    let text = serde_json::to_string_pretty(content)? + "\n";
+    let temporary = Temporary::Fixed(path.with_extension("json.new"));
+    Ok(AtomicFile::private(path).replace(temporary, text.as_bytes())?)
+}
+
+/// Returns this binary's directory, quoted for a shell, unless it is on `PATH`. After `cargo run` it is not.
+fn directory_missing_from_path() -> Option<String> {
+    let binary = std::env::current_exe().ok()?;
+    let path = std::env::var_os("PATH").unwrap_or_default();
+    let directory =
+        binary.parent().filter(|own| !std::env::split_paths(&path).any(|listed| listed == *own))?;
+    Some(shlex::try_quote(directory.to_str()?).ok()?.into_owned())
 }
 
 pub(super) fn print(cluster: &Cluster) {
@@ -150,6 +153,9 @@ pub(super) fn print(cluster: &Cluster) {
         println!("\nand as the operator:\n");
         println!("  export ONLY1MCP_ENDPOINT={} ONLY1MCP_CA={}", node.file.admin_url, cluster.ca.display());
         println!("  export ONLY1MCP_KEY={}", cluster.saved_keys.root_key);
+        if let Some(directory) = directory_missing_from_path() {
+            println!("  export PATH={directory}:\"$PATH\"");
+        }
         println!("  only1mcp ctl cluster status");
     }
     if cluster.saved_keys.has_sample_data {

@@ -35,8 +35,8 @@ async fn call(cluster: &Cluster, key: &str, count: usize) {
     cluster.client(1, key).await.call_until_sealed("demo__echo", json!({"text": "x"})).await;
     let shown = cluster.ctl(1, &["cluster", "clock", "show"]).await;
     let now: jiff::Timestamp = shown["log_time"].as_str().unwrap().parse().unwrap();
-    let [from, to] =
-        [-48, 48].map(|hours| (now + jiff::SignedDuration::from_hours(hours)).strftime("%F").to_string());
+    let [from, to] = [-48, 48]
+        .map(|hours| only1mcp_text::time::format(now + jiff::SignedDuration::from_hours(hours), "%F"));
     let period = format!("{from}..{to}");
     eventually("the calls are reported", async || {
         let report = cluster.ctl(2, &["cost", "report", "--tenant", "acme", "--period", &period]).await;

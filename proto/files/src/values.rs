@@ -4,6 +4,7 @@ use jiff::Timestamp;
 use jiff::civil::DateTime;
 use jiff::tz::TimeZone;
 use only1mcp_proto::model as m;
+pub use only1mcp_text::time::time_text;
 use only1mcp_text::whole_number;
 use rust_decimal::Decimal;
 
@@ -26,7 +27,7 @@ pub const TIMES: &str = "write 2026-12-31, 2026-12-31T10:00Z or 2026-12-31T10:00
 
 /// Parses a duration such as `30d`, `1w` or `2h30m`: each unit once, longer units first. Units: milliseconds.
 pub fn duration(text: &str) -> Result<u64, String> {
-    let wrong = || format!("{text:?} is no duration; {DURATIONS}");
+    let wrong = || format!("{text:?} is not a valid duration; {DURATIONS}");
     let (mut rest, mut total_ms, mut last) = (text.trim(), 0_u64, u64::MAX);
     if rest.is_empty() {
         return Err(wrong());
@@ -63,19 +64,13 @@ pub fn time_in_zone(text: &str, zone: &TimeZone) -> Result<u64, String> {
             text.parse::<DateTime>().ok().and_then(|at| Some(zone.to_zoned_datetime(at).ok()?.timestamp()))
         }
     };
-    let at = at.ok_or_else(|| format!("{text:?} is no time; {TIMES}"))?;
+    let at = at.ok_or_else(|| format!("{text:?} is not a valid time; {TIMES}"))?;
     u64::try_from(at.as_millisecond()).map_err(|_| format!("{text:?} is before 1970"))
 }
 
 /// Parses a time, in UTC unless it names another offset; a plain number is milliseconds since the Unix epoch.
 pub fn time_ms(text: &str) -> Result<u64, String> {
     whole_number(text).map_or_else(|| time_in_zone(text, &TimeZone::UTC), Ok)
-}
-
-/// Prints a time in UTC, as [`time_ms`] reads it, or its plain number if it is beyond the calendar.
-pub fn time_text(ms: u64) -> String {
-    let at = i64::try_from(ms).ok().and_then(|ms| Timestamp::from_millisecond(ms).ok());
-    at.map_or_else(|| ms.to_string(), |at| format!("{at:.3}"))
 }
 
 /// JSON serializers write small amounts as 3e-06.
@@ -100,7 +95,7 @@ pub fn usd(text: &str) -> Result<i128, String> {
     if let Some(Ok(pico @ 0..)) = text.strip_suffix("e-12").map(str::parse::<i128>) {
         return Ok(pico);
     }
-    let amount = decimal(text).map_err(|error| format!("{text:?} is no amount: {error}"))?;
+    let amount = decimal(text).map_err(|error| format!("{text:?} is not a valid amount: {error}"))?;
     let amount = amount.normalize();
     if amount.is_sign_negative() {
         return Err(format!("{text:?} is negative"));
@@ -137,7 +132,8 @@ pub fn exact_duration_text(mut ms: u64) -> String {
 
 /// Parses `ZONE DAYS FROM-TO`.
 pub fn window(text: &str) -> Result<m::TimeWindow, String> {
-    let shape = || format!("{text:?} is no time window; write \"Europe/Berlin Mon-Fri 09:00-17:00\"");
+    let shape =
+        || format!("{text:?} is not a valid time window; write \"Europe/Berlin Mon-Fri 09:00-17:00\"");
     let mut parts = text.split_whitespace();
     let (Some(zone), Some(days), Some(times), None) =
         (parts.next(), parts.next(), parts.next(), parts.next())
@@ -174,7 +170,7 @@ fn weekdays(text: &str) -> Result<u32, String> {
 }
 
 fn minute(text: &str) -> Result<u32, String> {
-    let wrong = || format!("{text:?} is no time of day; write 09:00");
+    let wrong = || format!("{text:?} is not a valid time of day; write 09:00");
     let (hour, minute) = text.split_once(':').ok_or_else(wrong)?;
     let hour: u32 = hour.parse().map_err(|_| wrong())?;
     let minute: u32 = minute.parse().map_err(|_| wrong())?;
@@ -190,7 +186,7 @@ pub fn window_text(window: &m::TimeWindow) -> String {
 }
 
 pub fn rate(text: &str) -> Result<m::RateLimit, String> {
-    let wrong = || format!("{text:?} is no rate; write 10/minute, 10/hour or 10/day");
+    let wrong = || format!("{text:?} is not a valid rate; write 10/minute, 10/hour or 10/day");
     let (count, per) = text.split_once('/').ok_or_else(wrong)?;
     let per = match per {
         "minute" => m::RatePeriod::Minute,

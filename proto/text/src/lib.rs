@@ -4,7 +4,7 @@
 //! is read here, and is either normalized or rejected with the cause and a remedy. Start at [`read`], and at
 //! [`from_yaml_or_json`] for structured content.
 //!
-//! For output, [`visible`] escapes untrusted text so that no character is hidden.
+//! For output, [`visible`] escapes untrusted text so that no character is hidden, and [`time`] formats times.
 
 mod aliases;
 mod csv;
@@ -15,6 +15,7 @@ mod fuzz_tests;
 mod json;
 mod number;
 mod structured;
+pub mod time;
 mod visible;
 mod yaml;
 

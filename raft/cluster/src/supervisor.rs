@@ -11,13 +11,13 @@ use std::pin::Pin;
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::task::Poll;
 
+use only1mcp_domain::backoff::Backoff;
 use tokio::sync::SetOnce;
 use tokio::time::{Duration, Instant, sleep};
 
 use crate::watchdog::{Watchdog, idle};
 
-const PAUSE_MIN: Duration = Duration::from_secs(1);
-const PAUSE_MAX: Duration = Duration::from_secs(60);
+const BACKOFF: Backoff = Backoff::new(Duration::from_secs(1), Duration::from_secs(60));
 /// A task that has not died for this long is healthy again.
 const HEALTHY_AFTER: Duration = Duration::from_secs(600);
 
@@ -148,7 +148,7 @@ impl Supervisor {
         lock(&self.0.tasks).entry(name).or_default();
         let supervisor = self.clone();
         Box::pin(async move {
-            let mut pause = PAUSE_MIN;
+            let mut pause = BACKOFF.first();
             loop {
                 let began = Instant::now();
                 let ended = match catch(&mut start) {
@@ -159,16 +159,16 @@ impl Supervisor {
                     Ok(()) if may_finish => return Ok(()),
                     Ok(()) => {
                         // Tasks also return when their node stops, which aborts them before this is reported.
-                        sleep(PAUSE_MIN).await;
+                        sleep(BACKOFF.first()).await;
                         supervisor.report(name, "it returned");
                     }
                     Err(why) => supervisor.report(name, &why),
                 }
                 if began.elapsed() >= HEALTHY_AFTER {
-                    pause = PAUSE_MIN;
+                    pause = BACKOFF.first();
                 }
                 sleep(pause).await;
-                pause = pause.saturating_mul(2).min(PAUSE_MAX);
+                pause = BACKOFF.after(pause);
             }
         })
     }

@@ -4,6 +4,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use only1mcp_domain::backoff::Backoff;
 use only1mcp_domain::ids::NodeId;
 use openraft::async_runtime::WatchReceiver as _;
 use tokio::time::{Instant, sleep};
@@ -15,8 +16,7 @@ const CHECK_PERIOD: Duration = Duration::from_millis(250);
 const TRANSFER_TIMEOUT: Duration = Duration::from_secs(5);
 /// The delay before the same member is retried. It doubles each time, because a member that gives the leadership
 /// back has a reason.
-const RETRY_PAUSE: Duration = Duration::from_secs(10);
-const PAUSE_DOUBLINGS_MAX: u32 = 5;
+const BACKOFF: Backoff = Backoff::new(Duration::from_secs(10), Duration::from_secs(320));
 
 /// The members that leadership was transferred to, with the time from which each may be tried again and the number of
 /// attempts.
@@ -30,8 +30,7 @@ impl TransferAttempts {
 
     fn record(&mut self, node: NodeId, now: Instant) {
         let times = self.0.get(&node).map_or(0, |(_, times)| *times);
-        let pause = RETRY_PAUSE.saturating_mul(1 << times.min(PAUSE_DOUBLINGS_MAX));
-        self.0.insert(node, (now + pause, times.saturating_add(1)));
+        self.0.insert(node, (now + BACKOFF.delay(times), times.saturating_add(1)));
     }
 }
 
@@ -93,12 +92,12 @@ mod tests {
         let (mut attempts, start) = (TransferAttempts::default(), Instant::now());
         assert!(attempts.may_try(NodeId(2), start));
         attempts.record(NodeId(2), start);
-        assert!(!attempts.may_try(NodeId(2), start + RETRY_PAUSE - Duration::from_millis(1)));
-        assert!(attempts.may_try(NodeId(2), start + RETRY_PAUSE) && attempts.may_try(NodeId(3), start));
+        assert!(!attempts.may_try(NodeId(2), start + BACKOFF.first() - Duration::from_millis(1)));
+        assert!(attempts.may_try(NodeId(2), start + BACKOFF.first()) && attempts.may_try(NodeId(3), start));
         for _ in 0..10 {
             attempts.record(NodeId(2), start);
         }
-        let longest = RETRY_PAUSE * (1 << PAUSE_DOUBLINGS_MAX);
+        let longest = Duration::from_secs(320);
         assert!(!attempts.may_try(NodeId(2), start + longest - Duration::from_millis(1)));
         assert!(attempts.may_try(NodeId(2), start + longest));
     }

@@ -10,6 +10,7 @@
 pub mod activity;
 pub mod apply;
 pub mod audit;
+pub mod backoff;
 pub mod command;
 pub mod copy_on_write;
 pub mod cost;

@@ -18,6 +18,7 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use futures_util::future::{BoxFuture, ready};
 use only1mcp_storage::Key32;
+use only1mcp_storage::atomic_file::{self, AtomicFile, Temporary};
 use serde::{Deserialize, Serialize};
 use zeroize::{Zeroize as _, Zeroizing};
 
@@ -92,10 +93,10 @@ impl KeyFile {
             }
             let mut file = OpenOptions::new().write(true).create_new(true).mode(0o600).open(path)?;
             file.write_all(&text)?;
-            file.sync_all()
+            file.sync_all()?;
+            atomic_file::sync_parent(path)
         };
         write().map_err(|error| failed(path, error))?;
-        sync_parent(path)?;
         Self::parse(path, &content)
     }
 
@@ -325,20 +326,8 @@ fn change(path: &Path, with: impl FnOnce(&mut Content) -> Result<(), KeyError>) 
     if long > FILE_BYTES_MAX {
         return Err(failed(path, "it holds too many keys: remove those that wrap nothing"));
     }
-    let temporary = path.with_extension("new");
-    let write = || -> std::io::Result<()> {
-        // A file left by an interrupted attempt may be readable by others.
-        match std::fs::remove_file(&temporary) {
-            Err(error) if error.kind() != std::io::ErrorKind::NotFound => return Err(error),
-            _ => {}
-        }
-        let mut file = OpenOptions::new().write(true).create_new(true).mode(0o600).open(&temporary)?;
-        file.write_all(&text)?;
-        file.sync_all()?;
-        std::fs::rename(&temporary, path)
-    };
-    write().map_err(|error| failed(path, error))?;
-    sync_parent(path)?;
+    let written = AtomicFile::private(path).replace(Temporary::Fixed(path.with_extension("new")), &text);
+    written.map_err(|error| failed(path, error))?;
     Ok(content)
 }
 
@@ -389,11 +378,6 @@ fn read(path: &Path) -> Result<Content, KeyError> {
 fn parent(path: &Path) -> PathBuf {
     let parent = path.parent().filter(|parent| !parent.as_os_str().is_empty());
     parent.map_or_else(|| PathBuf::from("."), Path::to_path_buf)
-}
-
-fn sync_parent(path: &Path) -> Result<(), KeyError> {
-    let parent = parent(path);
-    File::open(&parent).and_then(|directory| directory.sync_all()).map_err(|error| failed(&parent, error))
 }
 
 impl KeyProvider for KeyFile {

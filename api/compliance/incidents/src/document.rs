@@ -5,7 +5,7 @@ use only1mcp_proto::admin as pb;
 use only1mcp_proto::model as m;
 use pb::incident_report::Tally;
 
-use crate::summary::{summary, time_text};
+use crate::summary::{summary, time_if_set};
 
 const METHOD: &str = "Data subjects are counted by the keyed hashes of their ids, which calls of declared data leave in the \
     audit trail. A person who appears in two data classes counts in each. This report is evidence; whether the incident \
@@ -16,7 +16,7 @@ const PROOFS: &str = "This document is not signed. Each timeline entry names its
 pub fn document(incident: Option<&m::Incident>, report: &pb::IncidentReport) -> Document {
     let mut document = Document::new(if incident.is_some() { "Incident report" } else { "Investigation" });
     let tenant = report.scope.as_ref().map_or("", |scope| scope.tenant.as_str());
-    document.subtitle(format!("Tenant {tenant}, as of {}", time_text(report.as_of_ms)));
+    document.subtitle(format!("Tenant {tenant}, as of {}", time_if_set(report.as_of_ms)));
     document.facts(summary(incident, report));
     document.note(METHOD);
     if !report.gaps.is_empty() {
@@ -30,7 +30,7 @@ pub fn document(incident: Option<&m::Incident>, report: &pb::IncidentReport) -> 
     document.heading("Timeline");
     let mut timeline = Table::new(["Time", "Actor", "Action", "Item", "Outcome", "Count", "Event"]);
     for entry in &report.timeline {
-        let (first, last) = (time_text(entry.first_at_ms), time_text(entry.last_at_ms));
+        let (first, last) = (time_if_set(entry.first_at_ms), time_if_set(entry.last_at_ms));
         timeline.row([
             if first == last { first } else { format!("{first} to {last}") },
             entry.actor.clone(),

@@ -12,4 +12,4 @@ mod timeline;
 pub use document::document;
 pub use investigation::Investigation;
 pub use scope::Scope;
-pub use summary::{Deadline, period_text, summary, time_text};
+pub use summary::{Deadline, period_text, summary, time_if_set};

@@ -3,6 +3,7 @@
 use only1mcp_domain::model::Incident;
 use only1mcp_proto::admin as pb;
 use only1mcp_proto::model as m;
+use only1mcp_text::time;
 
 /// Where an incident stands against the deadline for notifying the supervisory authority. Units: milliseconds.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -39,25 +40,23 @@ impl Deadline {
 }
 
 /// Returns `2026-03-01 14:05:09 UTC`, or an empty text for 0.
-pub fn time_text(ms: u64) -> String {
-    let time =
-        i64::try_from(ms).ok().filter(|ms| *ms > 0).and_then(|ms| jiff::Timestamp::from_millisecond(ms).ok());
-    time.map(|time| time.strftime("%Y-%m-%d %H:%M:%S UTC").to_string()).unwrap_or_default()
+pub fn time_if_set(ms: u64) -> String {
+    if ms == 0 { String::new() } else { time::utc(ms, time::UTC_SECOND) }
 }
 
 /// Returns the period that the report covers.
 pub fn period_text(report: &pb::IncidentReport) -> String {
     let (since_ms, until_ms) = report.scope.as_ref().map_or((0, 0), |scope| (scope.since_ms, scope.until_ms));
-    let since = if since_ms == 0 { "the start of the audit trail".to_owned() } else { time_text(since_ms) };
+    let since = if since_ms == 0 { "the start of the audit trail".to_owned() } else { time_if_set(since_ms) };
     let until_ms = if until_ms == 0 { report.as_of_ms } else { until_ms.min(report.as_of_ms) };
-    format!("{since} to {}", time_text(until_ms))
+    format!("{since} to {}", time_if_set(until_ms))
 }
 
 /// Returns labels with their values. Those without a value are left out.
 pub fn summary(incident: Option<&m::Incident>, report: &pb::IncidentReport) -> Vec<(&'static str, String)> {
     let mut facts = Vec::new();
     if let Some(incident) = incident {
-        let deadline = time_text(Incident::deadline_ms(incident.aware_at_ms));
+        let deadline = time_if_set(Incident::deadline_ms(incident.aware_at_ms));
         let holds = match (incident.legal_holds.as_slice(), incident.closed_at_ms) {
             ([], _) => "none".to_owned(),
             ([only], 0) => only.clone(),
@@ -68,10 +67,10 @@ pub fn summary(incident: Option<&m::Incident>, report: &pb::IncidentReport) -> V
             ("Incident", incident.id.clone()),
             ("Title", incident.title.clone()),
             ("Description", incident.description.clone()),
-            ("Aware since", time_text(incident.aware_at_ms)),
+            ("Aware since", time_if_set(incident.aware_at_ms)),
             ("72-hour deadline", format!("{deadline}, {}", Deadline::of(incident, report.as_of_ms).text())),
-            ("Authority notified", time_text(incident.notified_at_ms)),
-            ("Closed", time_text(incident.closed_at_ms)),
+            ("Authority notified", time_if_set(incident.notified_at_ms)),
+            ("Closed", time_if_set(incident.closed_at_ms)),
             ("Resolution", incident.resolution.clone()),
             ("Legal hold", holds),
             ("Tickets", incident.sinks.join(", ")),

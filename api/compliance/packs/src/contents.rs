@@ -1,10 +1,10 @@
 //! What the report and the OSCAL documents of a pack are made of.
 
-use only1mcp_chargeback::utc_text;
 use only1mcp_controls::{Lapse, standard};
 use only1mcp_documents::RenderError;
 use only1mcp_domain::model::Framework;
 use only1mcp_proto::admin as pb;
+use only1mcp_text::time::utc_text;
 
 use crate::collect::Summary;
 use crate::manifest::{Manifest, PackFile};

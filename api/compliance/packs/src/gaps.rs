@@ -2,10 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use only1mcp_chargeback::utc_text;
 use only1mcp_controls::Timeline;
 use only1mcp_domain::audit::{AuditEvent, EventOutcome};
 use only1mcp_domain::state::State;
+use only1mcp_text::time::utc_text;
 
 use crate::collect::REPORT_ROWS_MAX;
 use crate::manifest::{Gap, Manifest};

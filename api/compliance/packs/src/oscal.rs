@@ -1,9 +1,9 @@
 //! The mapping as an OSCAL component definition, and the period as assessment results. The results have observations and
 //! hashed evidence but no findings, which only an auditor makes. Source: NIST OSCAL 1.2.1, JSON format reference.
 
-use only1mcp_chargeback::utc_text;
 use only1mcp_controls::NOTICE;
 use only1mcp_files::values::time_text;
+use only1mcp_text::time::utc_text;
 use serde_json::{Value, json};
 
 use crate::collect::REPORT_ROWS_MAX;

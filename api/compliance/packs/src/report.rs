@@ -1,10 +1,10 @@
 //! The report of a pack, for people. It presents evidence, and draws no conclusion about compliance.
 
-use only1mcp_chargeback::utc_text;
 use only1mcp_controls::NOTICE;
 use only1mcp_documents::{Document, Table};
 use only1mcp_domain::audit::AuditEvent;
 use only1mcp_text::grouped;
+use only1mcp_text::time::utc_text;
 
 use crate::collect::REPORT_ROWS_MAX;
 use crate::contents::{Contents, lapse_text, status_text};

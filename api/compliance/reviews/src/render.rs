@@ -5,11 +5,10 @@ use only1mcp_domain::model::ReviewOutcome;
 use only1mcp_proto::admin as pb;
 use only1mcp_proto::model as m;
 use only1mcp_text::csv_line;
+use only1mcp_text::time::{UTC_MINUTE, utc};
 
 use crate::tally::{Report, is_revoked};
-use crate::text::{last_use, outcome_label, remedy, unused_permissions, utc};
-
-const MINUTE: &str = "%F %H:%M UTC";
+use crate::text::{last_use, outcome_label, remedy, unused_permissions};
 
 pub fn document(report: &Report) -> Document {
     let summary = &report.summary;
@@ -58,20 +57,20 @@ fn terms(summary: &pb::CampaignReport, campaign: &m::ReviewCampaign) -> Vec<(&'s
     let closed = match campaign.closed_at_ms {
         0 => "Not yet: this is an interim report".to_owned(),
         at_ms if campaign.ends_at_ms < campaign.deadline_ms => {
-            format!("{}, early, by an administrator", utc(at_ms, MINUTE))
+            format!("{}, early, by an administrator", utc(at_ms, UTC_MINUTE))
         }
-        at_ms => utc(at_ms, MINUTE),
+        at_ms => utc(at_ms, UTC_MINUTE),
     };
     let silence = if campaign.revoke_unreviewed { "Revoked" } else { "Not revoked" };
     let last_index = if campaign.last_index == 0 { summary.checked_to_index } else { campaign.last_index };
     vec![
         ("Scope", format!("{roles}, for {holders}")),
-        ("Frozen", format!("{}, at revision {}", utc(campaign.opened_at_ms, MINUTE), campaign.revision)),
-        ("Deadline", utc(campaign.deadline_ms, MINUTE)),
+        ("Frozen", format!("{}, at revision {}", utc(campaign.opened_at_ms, UTC_MINUTE), campaign.revision)),
+        ("Deadline", utc(campaign.deadline_ms, UTC_MINUTE)),
         ("Closed", closed),
         ("Unreviewed at the deadline", silence.to_owned()),
         ("Audit events", format!("{} to {last_index}", campaign.first_index)),
-        ("Report by", format!("{}, {}", summary.author, utc(summary.created_at_ms, MINUTE))),
+        ("Report by", format!("{}, {}", summary.author, utc(summary.created_at_ms, UTC_MINUTE))),
     ]
 }
 
@@ -93,7 +92,7 @@ fn revoked_table(report: &Report) -> Table {
         table.row([
             holder(item),
             item.role.clone(),
-            lines(&[&utc(item.decided_at_ms, MINUTE), &item.reviewer_name]),
+            lines(&[&utc(item.decided_at_ms, UTC_MINUTE), &item.reviewer_name]),
             item.audit_index.to_string(),
             item.calls_after.to_string(),
             lines(&[if item.used_again { "Was restored and used." } else { "" }, again, &remedy(item)]),

@@ -1,14 +1,8 @@
 //! The wording for a grant's use and outcome.
 
-use jiff::Timestamp;
 use only1mcp_domain::model::ReviewOutcome;
 use only1mcp_proto::admin as pb;
-
-/// Formats a time in UTC by a `strftime` pattern.
-pub(crate) fn utc(ms: u64, pattern: &str) -> String {
-    let time = i64::try_from(ms).ok().and_then(|ms| Timestamp::from_millisecond(ms).ok());
-    time.map(|time| time.strftime(pattern).to_string()).unwrap_or_default()
-}
+use only1mcp_text::time::utc;
 
 /// Returns the date of the last use, or why there is none. `never` is said only if the grant's whole life is recorded.
 pub fn last_use(usage: &pb::GrantUsage) -> String {

@@ -2,16 +2,14 @@
 
 use std::time::Duration;
 
-const FIRST_MS: u64 = 1_000;
-const LONGEST_MS: u64 = 300_000;
+use only1mcp_domain::backoff::Backoff;
+
+const BACKOFF: Backoff = Backoff::new(Duration::from_secs(1), Duration::from_secs(300));
 
 /// Returns the delay after `failures` consecutive failures. `random` jitters it between half and all of the full delay,
 /// so that a recovering receiver is not hit by all its webhooks at once.
 pub(crate) fn pause(failures: u32, random: u64) -> Duration {
-    let doublings = failures.saturating_sub(1).min(16);
-    let full = FIRST_MS.saturating_mul(1 << doublings).min(LONGEST_MS);
-    let half = full / 2;
-    Duration::from_millis(half + random % (full - half + 1))
+    BACKOFF.jittered(failures.saturating_sub(1), random)
 }
 
 #[cfg(test)]

@@ -21,7 +21,7 @@ mod waiver;
 
 pub use closing::Closing;
 pub use error::ChargebackError;
-pub use month::{Month, utc_text};
+pub use month::Month;
 pub use previews::PreviewCache;
 pub use provider::{ModelUsage, usage_by_model};
 pub use statement::{Item, Line, LineKind, STATEMENT_FORMAT, Statement};

@@ -2,10 +2,10 @@
 
 use std::fmt;
 
-use jiff::Timestamp;
 use jiff::civil::Date;
 use jiff::tz::TimeZone;
 use only1mcp_domain::time::TimestampMs;
+use only1mcp_text::time;
 
 use crate::error::ChargebackError;
 
@@ -95,16 +95,6 @@ fn time_zone(zone: &str) -> Result<TimeZone, ChargebackError> {
     TimeZone::get(zone).map_err(|_| ChargebackError::UnknownZone { zone: zone.to_owned() })
 }
 
-fn timestamp(ms: u64) -> Timestamp {
-    i64::try_from(ms).ok().and_then(|ms| Timestamp::from_millisecond(ms).ok()).unwrap_or(Timestamp::MAX)
-}
-
 pub(crate) fn date(at: TimestampMs, zone: &str) -> Result<Date, ChargebackError> {
-    Ok(timestamp(at.0).to_zoned_datetime(time_zone(zone)?).date())
-}
-
-/// Returns a time as `2026-10-31 23:00 UTC`. It needs no time zone table, so it never changes.
-pub fn utc_text(ms: u64) -> String {
-    let time = timestamp(ms).to_zoned_datetime(TimeZone::UTC);
-    format!("{} {:02}:{:02} UTC", time.date(), time.hour(), time.minute())
+    Ok(time::clamped(at.0).to_zoned_datetime(time_zone(zone)?).date())
 }

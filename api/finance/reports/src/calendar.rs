@@ -3,9 +3,10 @@
 
 use jiff::civil::{Date, Time};
 use jiff::tz::TimeZone;
-use jiff::{Span, Timestamp, ToSpan as _, ZonedDateTime};
+use jiff::{Span, ToSpan as _, ZonedDateTime};
 use only1mcp_cluster::Period;
 use only1mcp_domain::model::{Frequency, Schedule};
+use only1mcp_text::time;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Run {
@@ -23,7 +24,7 @@ pub struct Calendar {
 }
 
 pub(crate) fn local(ms: u64, zone: &TimeZone) -> Option<ZonedDateTime> {
-    Some(Timestamp::from_millisecond(i64::try_from(ms).ok()?).ok()?.to_zoned_datetime(zone.clone()))
+    Some(time::timestamp(ms)?.to_zoned_datetime(zone.clone()))
 }
 
 pub(crate) fn start_ms(date: Date, zone: &TimeZone) -> Option<u64> {
@@ -90,9 +91,7 @@ impl Calendar {
     /// Names a period in subjects and file names: `2026-11-03`, `2026-11`, `2026-Q4`, `2026`, or its first and last day.
     pub fn label(&self, period: Period) -> String {
         self.calendar_label(period).unwrap_or_else(|| {
-            let time = |ms: u64| {
-                local(ms, &self.zone).map_or(ms.to_string(), |at| at.strftime("%FT%H%M").to_string())
-            };
+            let time = |ms: u64| time::in_zone(ms, &self.zone, "%FT%H%M").unwrap_or_else(|| ms.to_string());
             format!("{}_{}", time(period.from_ms), time(period.to_ms))
         })
     }

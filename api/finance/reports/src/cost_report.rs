@@ -10,10 +10,10 @@ use only1mcp_domain::model::is_tag_key;
 use only1mcp_domain::price::Meter;
 use only1mcp_files::values::time_text;
 use only1mcp_proto::admin as pb;
+use only1mcp_text::time;
 use only1mcp_text::{csv_field, visible};
 use pb::CostDimension;
 
-use crate::calendar::local;
 use crate::parts::media_type;
 
 /// The groups that a summary lists.
@@ -140,8 +140,7 @@ impl CostReport<'_> {
             "month" => "%Y-%m",
             _ => return key.to_owned(),
         };
-        let start = key.parse().ok().and_then(|ms| local(ms, self.zone));
-        start.map_or_else(|| key.to_owned(), |start| start.strftime(format).to_string())
+        key.parse().ok().and_then(|ms| time::in_zone(ms, self.zone, format)).unwrap_or_else(|| key.to_owned())
     }
 }
 

@@ -14,6 +14,7 @@ use only1mcp_domain::money::PicoUsd;
 use only1mcp_domain::price::Meter;
 use only1mcp_proto::admin as pb;
 use only1mcp_text::csv_field;
+use only1mcp_text::time;
 
 use crate::calendar::{local, start_ms};
 
@@ -179,7 +180,7 @@ impl FocusWriter {
             start(day)?.max(self.period.from_ms),
             end_ms.min(self.period.to_ms),
         ];
-        let [a, b, c, d] = bounds.map(|ms| Some(local(ms, &TimeZone::UTC)?.strftime("%FT%TZ").to_string()));
+        let [a, b, c, d] = bounds.map(|ms| time::in_zone(ms, &TimeZone::UTC, "%FT%TZ"));
         Some(Day { end_ms, month_start_ms, times: [a?, b?, c?, d?] })
     }
 

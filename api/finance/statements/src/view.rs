@@ -1,8 +1,9 @@
 //! A statement in the words and numbers that people read, the same in HTML and PDF.
 
-use only1mcp_chargeback::{Line, LineKind, Month, Statement, utc_text};
+use only1mcp_chargeback::{Line, LineKind, Month, Statement};
 use only1mcp_documents::plain;
 use only1mcp_text::grouped;
+use only1mcp_text::time::utc_text;
 
 const UNPRICED: &str = "unpriced";
 

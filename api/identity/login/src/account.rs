@@ -7,6 +7,7 @@ use only1mcp_design::Tone;
 use only1mcp_domain::limits;
 use only1mcp_domain::model::ApiKey;
 use only1mcp_identity::Person;
+use only1mcp_text::time::{UTC_MINUTE, utc};
 
 use crate::answer::{Answer, see_other};
 use crate::auth_request::AuthRequest;
@@ -17,7 +18,7 @@ use crate::continue_login::PendingLogin;
 use crate::cookies::COOKIE_BYTES_MAX;
 use crate::http_request::HttpRequest;
 use crate::own::StepError;
-use crate::page::{Page, time_text};
+use crate::page::Page;
 use crate::site::Site;
 
 const ID_TOKEN: &str = "only1mcp-id-token";
@@ -66,14 +67,14 @@ impl PendingLogin<'_> {
             .note("Add this URL to your MCP client.")
             .codes(&[format!("{}/mcp", site.issuer)])
             .heading("Logins")
-            .row("This page", &format!("Since {}", time_text(key.created_at)), None);
+            .row("This page", &format!("Since {}", utc(key.created_at.0, UTC_MINUTE)), None);
         for other in self.other_logins() {
             let other = other
                 .clone()
                 .with_revealed_client(|client| self.flow.port.reveal(&site.state, &key.tenant, client));
             let name = if other.label.is_empty() { "Unnamed application" } else { &other.label };
             let form = self.form("end", None).hidden("login", other.id.as_str()).row_button("End", name);
-            page = page.row(name, &format!("Since {}", time_text(other.created_at)), form);
+            page = page.row(name, &format!("Since {}", utc(other.created_at.0, UTC_MINUTE)), form);
         }
         page = self
             .with_factors(page.form(self.form("logout", None).plain_button("Log out everywhere")), &holder);
@@ -85,9 +86,9 @@ impl PendingLogin<'_> {
 
     fn with_impersonators<'s>(&self, page: Page<'s>) -> Page<'s> {
         self.keys().filter_map(|key| Some((key, key.run_as.as_ref()?))).fold(page, |page, (key, by)| {
-            let until = key.revoked_at.or(key.expires_at).map(time_text).unwrap_or_default();
+            let until = key.revoked_at.or(key.expires_at).map(|at| utc(at.0, UTC_MINUTE)).unwrap_or_default();
             let reason = self.flow.port.reveal(&self.site.state, &key.tenant, &by.reason);
-            let detail = format!("{} to {until}. Reason: {reason}", time_text(key.created_at));
+            let detail = format!("{} to {until}. Reason: {reason}", utc(key.created_at.0, UTC_MINUTE));
             page.row(by.principal.as_str(), &detail, None)
         })
     }

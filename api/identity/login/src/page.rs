@@ -12,8 +12,7 @@ use http::header::{
     X_FRAME_OPTIONS,
 };
 use maud::{DOCTYPE, Markup, PreEscaped, Render as _, html};
-use only1mcp_design::{Standalone, Tone, callout, divider, format};
-use only1mcp_domain::time::TimestampMs;
+use only1mcp_design::{Standalone, Tone, callout, divider};
 use only1mcp_factors::PASSKEY_SCRIPT;
 use sha2::{Digest as _, Sha256};
 
@@ -25,10 +24,6 @@ use crate::site::Site;
 /// There is no `form-action`, because it also applies to the redirects that lead on to providers and clients.
 const POLICY: &str =
     "default-src 'none'; style-src 'self'; img-src 'self' data:; frame-ancestors 'none'; base-uri 'none'";
-
-pub(crate) fn time_text(at: TimestampMs) -> String {
-    format::text(at.0, "%Y-%m-%d %H:%M UTC")
-}
 
 pub(crate) struct Page<'s> {
     site: &'s Site,

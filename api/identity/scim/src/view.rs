@@ -1,7 +1,7 @@
 //! Renders records as resources with only the requested attributes, because groups can be very large.
 //! Source: RFC 7644, 3.9.
 
-use jiff::Timestamp;
+use only1mcp_text::time::rfc3339_millis;
 use serde_json::{Value, json};
 
 use crate::answer::Problem;
@@ -40,7 +40,7 @@ impl<'v> View<'v> {
             match names.clone().count() {
                 0 => Ok(None),
                 1..=NAMES_MAX => Ok(Some(names.filter_map(|name| kind.resolve(name)).collect())),
-                _ => Err(Problem::value(format!("{parameter} holds at most {NAMES_MAX} names"))),
+                _ => Err(Problem::value(format!("{parameter} can contain at most {NAMES_MAX} names"))),
             }
         };
         Ok(Self { store, base, kind, only: paths("attributes")?, without: paths("excludedAttributes")? })
@@ -91,15 +91,11 @@ impl<'v> View<'v> {
     }
 
     fn resource(&self, id: &str, stamp: Stamp, document: Object) -> Value {
-        let time = |ms: u64| {
-            let at = i64::try_from(ms).ok().and_then(|ms| Timestamp::from_millisecond(ms).ok());
-            format!("{:.3}", at.unwrap_or(Timestamp::MAX))
-        };
         let schemas =
             [self.kind.urn()].into_iter().chain(document.contains_key(ENTERPRISE).then_some(ENTERPRISE));
         let meta = json!({
             "resourceType": self.kind.name(), "location": location(self.base, self.kind, id),
-            "created": time(stamp.created_ms), "lastModified": time(stamp.modified_ms),
+            "created": rfc3339_millis(stamp.created_ms), "lastModified": rfc3339_millis(stamp.modified_ms),
         });
         let common = [("schemas", schemas.collect()), ("id", id.into()), ("meta", meta)];
         common.into_iter().map(|(name, value)| (name.to_owned(), value)).chain(document).collect()

@@ -3,6 +3,7 @@
 use jiff::Timestamp;
 use jiff::civil::Date;
 use jiff::tz::TimeZone;
+use only1mcp_text::time;
 use rust_decimal::{Decimal, RoundingStrategy};
 
 use crate::view::{Column, Row};
@@ -148,7 +149,7 @@ impl Format {
         let formatted = match self {
             Self::Text => None,
             Self::Number(format) => decimal(value).map(|number| format.text(number)),
-            Self::Time(pattern) => timestamp(value).map(|at| at.strftime(pattern).to_string()),
+            Self::Time(pattern) => timestamp(value).map(|at| time::format(at, pattern)),
         };
         formatted.unwrap_or_else(|| value.to_owned())
     }

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use only1mcp_domain::model::{Dashboard, Widget, WidgetType};
+use only1mcp_text::time;
 
 use crate::format::heading;
 
@@ -82,8 +83,7 @@ impl DashboardView {
 
     /// Returns the tenant, the time and the parameters, which are shown below the title.
     pub(crate) fn context(&self) -> Vec<String> {
-        let at = i64::try_from(self.at_ms).ok().and_then(|ms| jiff::Timestamp::from_millisecond(ms).ok());
-        let at = at.map(|at| at.strftime("%F %H:%M UTC").to_string());
+        let at = time::timestamp(self.at_ms).map(|at| time::format(at, time::UTC_MINUTE));
         let params = self.params.iter().map(|(name, value)| format!("{name} = {value}"));
         std::iter::once(format!("Tenant {}", self.tenant)).chain(at).chain(params).collect()
     }

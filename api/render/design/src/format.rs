@@ -1,7 +1,7 @@
 //! Numbers, sizes, durations and times as people read them. All times are UTC.
 
-use jiff::Timestamp;
 use maud::{Markup, html};
+pub use only1mcp_text::time::utc as text;
 
 const SECOND: u64 = 1_000;
 const MINUTE: u64 = 60 * SECOND;
@@ -69,12 +69,6 @@ pub fn relative(ms: u64, now_ms: u64) -> Markup {
         distance if ms < now_ms => element(ms, &format!("{} ago", duration(distance))),
         distance => element(ms, &format!("in {}", duration(distance))),
     }
-}
-
-/// Formats a time by a `strftime` pattern.
-pub fn text(ms: u64, pattern: &str) -> String {
-    let time = i64::try_from(ms).ok().and_then(|ms| Timestamp::from_millisecond(ms).ok());
-    time.map(|time| time.strftime(pattern).to_string()).unwrap_or_default()
 }
 
 fn element(ms: u64, shown: &str) -> Markup {

@@ -1,10 +1,10 @@
 //! The progress of a long export or verification: shown on standard error, and saved in a file for a later run.
 
-use std::io::{ErrorKind, IsTerminal as _, Write as _};
+use std::io::{ErrorKind, IsTerminal as _};
 use std::path::Path;
 
 use anyhow::Context as _;
-use tempfile::NamedTempFile;
+use only1mcp_storage::atomic_file::{AtomicFile, Temporary};
 use tokio::time::{Duration, Instant};
 
 /// How much work an interruption can cost.
@@ -78,14 +78,9 @@ pub(crate) fn read_state(path: &Path) -> anyhow::Result<Option<String>> {
 
 /// Replaces a state file atomically. Only its owner can read and write it.
 pub(crate) fn write_state(path: &Path, state: &str) -> anyhow::Result<()> {
-    let write = || -> anyhow::Result<()> {
-        let mut file = NamedTempFile::new_in(std::path::absolute(path)?.parent().context("it is no file")?)?;
-        file.write_all(state.as_bytes())?;
-        file.as_file().sync_all()?;
-        file.persist(path)?;
-        Ok(())
-    };
-    write().with_context(|| format!("cannot write {}", path.display()))
+    AtomicFile::private(path)
+        .replace(Temporary::Unique, state.as_bytes())
+        .with_context(|| format!("cannot write {}", path.display()))
 }
 
 /// Removes a state file if it exists.

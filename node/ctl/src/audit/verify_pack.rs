@@ -6,10 +6,10 @@ use std::io::{self, BufRead, BufReader};
 use std::path::{Path, PathBuf};
 
 use anyhow::Context as _;
-use only1mcp_chargeback::utc_text;
 use only1mcp_packs::{Manifest, Pack, PackFiles, Recomputation, Recomputed};
 use only1mcp_proofs::Proven;
 use only1mcp_proofs::exported::Events;
+use only1mcp_text::time::utc_text;
 use serde_json::{Value, json};
 
 use super::progress::Progress;

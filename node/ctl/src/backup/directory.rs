@@ -2,14 +2,14 @@
 
 use std::collections::BTreeSet;
 use std::fs::{DirBuilder, File, OpenOptions, TryLockError};
-use std::io::{ErrorKind, Read as _, Write as _};
+use std::io::{ErrorKind, Read as _};
 use std::os::unix::fs::{DirBuilderExt as _, OpenOptionsExt as _};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use anyhow::{Context as _, bail, ensure};
+use only1mcp_storage::atomic_file::{self, AtomicFile, Temporary};
 use only1mcp_storage::{FileSegments, Segments, free_bytes};
-use tempfile::{NamedTempFile, PersistError};
 
 use super::place::{Part, Place, WriteOutcome};
 
@@ -89,32 +89,19 @@ impl Place for Directory {
 
     fn write(&self, name: &str, content: &[u8]) -> anyhow::Result<()> {
         let path = self.root.join(name);
-        let part = path.with_file_name("part");
-        let failed = || format!("cannot write {}", path.display());
-        let file = OpenOptions::new().create(true).truncate(true).write(true).mode(0o600).open(&part);
-        let mut file = file.with_context(failed)?;
-        file.write_all(content).and_then(|()| file.sync_all()).with_context(failed)?;
-        std::fs::rename(&part, &path).with_context(failed)?;
-        // Without this, the new name could be lost in a crash.
-        path.parent().map_or(Ok(()), |directory| File::open(directory)?.sync_all())?;
-        Ok(())
+        AtomicFile::private(&path)
+            .replace(Temporary::Fixed(path.with_file_name("part")), content)
+            .with_context(|| format!("cannot write {}", path.display()))
     }
 
     /// Does not rely on the lock, which may not reach other machines that have the directory mounted.
     fn write_new(&self, name: &str, content: &[u8]) -> anyhow::Result<WriteOutcome> {
         let path = self.root.join(name);
-        let failed = || format!("cannot write {}", path.display());
-        let mut file = NamedTempFile::new_in(&self.root).with_context(failed)?;
-        file.write_all(content).and_then(|()| file.as_file().sync_all()).with_context(failed)?;
-        match file.persist_noclobber(&path) {
-            Ok(_) => {}
-            Err(PersistError { error, .. }) if error.kind() == ErrorKind::AlreadyExists => {
-                return Ok(WriteOutcome::AlreadyExists);
-            }
-            Err(PersistError { error, .. }) => return Err(error).with_context(failed),
+        match AtomicFile::private(&path).create(content) {
+            Ok(()) => Ok(WriteOutcome::New),
+            Err(error) if error.kind() == ErrorKind::AlreadyExists => Ok(WriteOutcome::AlreadyExists),
+            Err(error) => Err(error).with_context(|| format!("cannot write {}", path.display())),
         }
-        File::open(&self.root)?.sync_all()?;
-        Ok(WriteOutcome::New)
     }
 
     fn remove(&self, name: &str) -> anyhow::Result<()> {
@@ -123,7 +110,7 @@ impl Place for Directory {
             Err(error) if error.kind() == ErrorKind::NotFound => return Ok(()),
             other => other.with_context(|| format!("cannot delete {}", path.display()))?,
         }
-        Ok(path.parent().map_or(Ok(()), |directory| File::open(directory)?.sync_all())?)
+        Ok(atomic_file::sync_parent(&path)?)
     }
 
     fn sweep(&self, names: &[String]) -> anyhow::Result<()> {

@@ -1,11 +1,10 @@
 //! Where a key table is stored: a file, or the object `s3://BUCKET/KEY`.
 
-use std::fs::{File, OpenOptions};
-use std::io::{ErrorKind, Write as _};
-use std::os::unix::fs::OpenOptionsExt as _;
+use std::io::ErrorKind;
 use std::path::Path;
 
 use anyhow::{Context as _, ensure};
+use only1mcp_storage::atomic_file::{AtomicFile, Temporary};
 
 use super::bucket::Bucket;
 use super::place::Place as _;
@@ -43,22 +42,9 @@ impl<'p> KeyTableFile<'p> {
     pub(super) fn write(&self, content: &[u8]) -> anyhow::Result<()> {
         match self {
             Self::Object(bucket, name) => bucket.write(name, content),
-            Self::Local(path) => {
-                replace(path, content).with_context(|| format!("cannot write {}", path.display()))
-            }
+            Self::Local(path) => AtomicFile::private(path)
+                .replace(Temporary::Locked(path.with_added_extension("partial")), content)
+                .with_context(|| format!("cannot write {}", path.display())),
         }
     }
-}
-
-/// The temporary name is fixed, so that the next write replaces a copy that a crash has left behind.
-fn replace(path: &Path, content: &[u8]) -> std::io::Result<()> {
-    let mut partial = path.as_os_str().to_owned();
-    partial.push(".partial");
-    let mut file = OpenOptions::new().write(true).create(true).truncate(false).mode(0o600).open(&partial)?;
-    file.try_lock()?;
-    file.set_len(0)?;
-    file.write_all(content)?;
-    file.sync_all()?;
-    std::fs::rename(&partial, path)?;
-    std::path::absolute(path)?.parent().map_or(Ok(()), |directory| File::open(directory)?.sync_all())
 }

@@ -5,8 +5,10 @@ use std::io::{BufRead as _, IsTerminal as _, Write as _};
 
 use anyhow::{Context as _, bail};
 use clap::Args;
+use jiff::tz::TimeZone;
 use only1mcp_domain::ledger::LimitId;
 use only1mcp_proto::admin as pb;
+use only1mcp_text::time;
 use rust_decimal::Decimal;
 use serde_json::{Value, json};
 use tonic::Request;
@@ -39,14 +41,14 @@ pub(crate) struct ForceCloseArgs {
     /// The lost node.
     #[arg(long)]
     node: u64,
-    /// Only the account of this limit, as budget/ID. It needs --period-start, and --of if the limit has an account for
-    /// each principal, tool and so on.
+    /// Only the account of this limit, such as budget/ID. It needs --period-start, and --of if the limit has an account
+    /// for each principal, tool and so on.
     #[arg(long, requires = "period_start")]
     limit: Option<String>,
     /// The principal, tool and so on whose account it is.
     #[arg(long, default_value = "", requires = "limit")]
     of: String,
-    /// When the account's period began, as 2026-01-31T12:00Z or milliseconds since the Unix epoch.
+    /// When the account's period began, such as 2026-01-31T12:00Z or milliseconds since the Unix epoch.
     #[arg(long, value_parser = parse::time_ms, requires = "limit")]
     period_start: Option<u64>,
     /// Tenant of the limit; without --limit, the accounts of every tenant are closed.
@@ -158,12 +160,8 @@ fn bar(percent: u64) -> String {
 
 /// Prints a time in the limit's own zone, or in UTC if this host does not know the zone.
 fn local_text(ms: u64, zone: &str) -> String {
-    let at = i64::try_from(ms).ok().and_then(|ms| jiff::Timestamp::from_millisecond(ms).ok());
-    let local = at.and_then(|at| at.in_tz(zone).ok());
-    local.map_or_else(
-        || parse::time_text(ms),
-        |local| format!("{} {zone}", local.strftime("%a %Y-%m-%d %H:%M")),
-    )
+    let local = TimeZone::get(zone).ok().and_then(|zone| time::in_zone(ms, &zone, "%a %Y-%m-%d %H:%M"));
+    local.map_or_else(|| parse::time_text(ms), |local| format!("{local} {zone}"))
 }
 
 pub(crate) async fn force_close(session: &Session, args: ForceCloseArgs) -> anyhow::Result<()> {
@@ -177,7 +175,7 @@ pub(crate) async fn force_close(session: &Session, args: ForceCloseArgs) -> anyh
     let node = args.node;
     if held.accounts == 0 && held.permits.is_zero() {
         let record = json!({"node": node, "accounts": 0, "amounts": {}});
-        return session.printer.done(&format!("nothing is lent to node {node}"), &record);
+        return session.printer.done(&format!("node {node} holds no allowances"), &record);
     }
     if !args.yes {
         confirm(&held.consequence(node))?;
@@ -200,7 +198,7 @@ pub(crate) async fn force_close(session: &Session, args: ForceCloseArgs) -> anyh
         answer.posted.iter().map(|posted| amount_text(&posted.measure, &posted.amount)).collect();
     let sentence = match (answer.told, posted.is_empty()) {
         (false, _) => "done; the audit trail (budget.force_close) has the amounts".to_owned(),
-        (true, true) => format!("nothing more was lent to node {node}"),
+        (true, true) => format!("node {node} held no further allowances"),
         (true, false) => format!("{} of node {node} count as spent", posted.join(" and ")),
     };
     let amounts: serde_json::Map<String, Value> =
@@ -227,13 +225,13 @@ impl NodeAllowances {
     fn add(&mut self, account: pb::Account, node: u64) -> anyhow::Result<()> {
         let Some(lent) = account.lent.iter().find(|lent| lent.node == node) else { return Ok(()) };
         let amount =
-            Decimal::from_str_exact(&lent.outstanding).context("the server's answer is no number")?;
+            Decimal::from_str_exact(&lent.outstanding).context("the server's answer is not a number")?;
         let limit = account.name.as_ref().and_then(|name| name.limit.parse::<LimitId>().ok());
         let standing = limit.is_some_and(|limit| limit.counts_permits());
         self.accounts += usize::from(!standing);
         self.only = account.name;
         let sum = if standing { &mut self.permits } else { self.sums.entry(account.measure).or_default() };
-        *sum = sum.checked_add(amount).context("the amounts are too large to be summed up")?;
+        *sum = sum.checked_add(amount).context("the amounts are too large to add up")?;
         Ok(())
     }
 
@@ -246,7 +244,7 @@ impl NodeAllowances {
         let permits = || {
             let permits = self.permits.normalize();
             format!(
-                "{permits} permits of node {node} for calls at once and open sessions go back to the others"
+                "{permits} permits of node {node} for concurrent calls and open sessions return to the other nodes"
             )
         };
         match (self.accounts, self.permits.is_zero()) {
@@ -314,7 +312,7 @@ fn confirm(what: &str) -> anyhow::Result<()> {
         bail!("{what}; confirm this with --yes");
     }
     let mut prompt = std::io::stderr();
-    write!(prompt, "{what}, whether it was used or not.\nType yes to go on: ")?;
+    write!(prompt, "{what}, whether it was used or not.\nType yes to continue: ")?;
     prompt.flush()?;
     let mut answer = String::new();
     std::io::stdin().lock().read_line(&mut answer)?;
@@ -378,10 +376,9 @@ mod tests {
         let permits = pb::Account { name: Some(name), ..account("calls", &[(3, "6")]) };
         held.add(permits.clone(), 3).unwrap();
         assert_eq!((held.accounts, held.text().as_str()), (4, "15 calls and 2 USD"));
-        assert!(
-            held.consequence(3)
-                .ends_with("; 6 permits of node 3 for calls at once and open sessions go back to the others")
-        );
+        assert!(held.consequence(3).ends_with(
+            "; 6 permits of node 3 for concurrent calls and open sessions return to the other nodes"
+        ));
         let mut alone = NodeAllowances::default();
         alone.add(permits, 3).unwrap();
         assert!(alone.consequence(3).starts_with("6 permits"));

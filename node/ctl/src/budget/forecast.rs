@@ -1,10 +1,10 @@
 //! `ctl budget forecast`: when budgets are expected to run out.
 
 use clap::Args;
-use jiff::Timestamp;
 use jiff::tz::TimeZone;
 use only1mcp_domain::money::PicoUsd;
 use only1mcp_proto::admin as pb;
+use only1mcp_text::time;
 use serde_json::{Value, json};
 
 use crate::audit;
@@ -24,7 +24,8 @@ current period, without a range. Budgets by the minute or hour are left out.";
 pub(crate) struct ForecastArgs {
     /// One budget; all by default.
     id: Option<String>,
-    /// The most rows to list, up to 1,000. A budget set with --each has a row for each principal, tool and so on.
+    /// The maximum number of rows to list, up to 1,000. A budget set with --each has a row for each principal, tool and
+    /// so on.
     #[arg(long, default_value_t = 100)]
     rows: u32,
     /// The tenant; your own by default.
@@ -91,10 +92,7 @@ fn table_row(one: &pb::BudgetForecast) -> Value {
         _ => format!("{} {}", grouped(exact), one.measure),
     };
     let zone = TimeZone::get(&one.zone).unwrap_or(TimeZone::UTC);
-    let date = |ms: Option<u64>| {
-        let at = Timestamp::from_millisecond(i64::try_from(ms?).ok()?).ok()?;
-        Some(at.to_zoned_datetime(zone.clone()).date().to_string())
-    };
+    let date = |ms: Option<u64>| time::in_zone(ms?, &zone, "%F");
     let runs_out = match date(one.runs_out_at_ms) {
         Some(date) => date,
         None if one.exhausted => "used up".to_owned(),

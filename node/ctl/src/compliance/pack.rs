@@ -7,8 +7,10 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, bail, ensure};
 use clap::Args;
+use jiff::civil::Date;
 use only1mcp_packs::{MANIFEST_FILE, Manifest, PROOF_FILE, is_file_name};
 use only1mcp_proto::admin as pb;
+use only1mcp_storage::atomic_file;
 use pb::export_evidence_pack_response::{Chunk, Part};
 use serde_json::json;
 use tonic::Streaming;
@@ -34,8 +36,14 @@ pub(crate) struct ExportArgs {
     #[arg(long)]
     framework: String,
     /// A year (2026), a quarter (2026-Q4), a month (2026-11), last-quarter and the like, or FIRST..LAST. In UTC.
-    #[arg(long)]
-    period: String,
+    #[arg(long, required_unless_present = "from", conflicts_with_all = ["from", "to"])]
+    period: Option<String>,
+    /// Instead of --period, the start: the first day of a month, such as 2026-04-01.
+    #[arg(long, visible_alias = "since", value_name = "TIME", value_parser = month_start, requires = "to")]
+    from: Option<Date>,
+    /// The end (exclusive): the first day of a later month.
+    #[arg(long, visible_alias = "until", value_name = "TIME", value_parser = month_start)]
+    to: Option<Date>,
     /// The directory to create. Default: TENANT-FRAMEWORK-PERIOD.
     #[arg(long, value_name = "DIR")]
     dir: Option<PathBuf>,
@@ -47,8 +55,18 @@ pub(crate) struct ExportArgs {
     tenant: String,
 }
 
+fn month_start(text: &str) -> Result<Date, &'static str> {
+    let day = text.parse::<Date>().ok().filter(|day| day.day() == 1 && day.to_string() == text);
+    day.ok_or("a pack covers whole months: use the first day of a month, such as 2026-04-01")
+}
+
 pub(super) async fn run(session: &Session, args: ExportArgs) -> anyhow::Result<()> {
-    let ExportArgs { framework, period, dir, without_calls, tenant } = args;
+    let ExportArgs { framework, period, from, to, dir, without_calls, tenant } = args;
+    let month = |day: Date| format!("{}-{:02}", day.year(), day.month());
+    let period = match from.zip(to) {
+        Some((from, to)) => format!("{}..{}", month(from), month(to.yesterday()?)),
+        None => period.unwrap_or_default(),
+    };
     let mut request =
         tonic::Request::new(pb::ExportEvidencePackRequest { tenant, framework, period, without_calls });
     without_deadline(&mut request);
@@ -72,7 +90,7 @@ pub(super) async fn run(session: &Session, args: ExportArgs) -> anyhow::Result<(
         .with_context(cannot_write)?;
     Box::pin(receive(&mut stream, partial.path())).await?;
     let manifest: Manifest = serde_json::from_slice(&std::fs::read(partial.path().join(MANIFEST_FILE))?)?;
-    std::fs::rename(partial.path(), &target).with_context(cannot_write)?;
+    atomic_file::publish(partial.path(), &target).with_context(cannot_write)?;
 
     let rows: u64 = manifest.tables.iter().map(|table| table.rows).sum();
     let Manifest { tenant, framework, period, tables, gaps, .. } = &manifest;

@@ -1,9 +1,9 @@
 //! The dimensions by which costs are grouped and selected.
 
 use clap::{Args, ValueEnum};
-use jiff::Timestamp;
 use jiff::tz::TimeZone;
 use only1mcp_proto::admin as pb;
+use only1mcp_text::time;
 use pb::CostDimension as Wire;
 use tonic::Status;
 use tonic_types::StatusExt as _;
@@ -91,11 +91,7 @@ impl GroupBy {
             Self::Month => "%Y-%m",
             _ => return key.to_owned(),
         };
-        let at = key.parse().ok().and_then(|ms| Timestamp::from_millisecond(ms).ok());
-        at.map_or_else(
-            || key.to_owned(),
-            |at| at.to_zoned_datetime(zone.clone()).strftime(format).to_string(),
-        )
+        key.parse().ok().and_then(|ms| time::in_zone(ms, zone, format)).unwrap_or_else(|| key.to_owned())
     }
 }
 
@@ -129,7 +125,8 @@ impl Dim {
 /// The cost records that a command is about.
 #[derive(Args, Debug)]
 pub(super) struct ScopeArgs {
-    /// Only costs with this value, as team=search; `team=` selects those without one. May be repeated: all must match.
+    /// Only costs with this value, such as team=search; `team=` selects those without one. May be repeated: all must
+    /// match.
     #[arg(long = "where", value_name = "DIM=VALUE", value_parser = condition)]
     pub(super) filter: Vec<pb::CostCondition>,
     /// Only your own calls. The permission CostViewOwn is enough for that.

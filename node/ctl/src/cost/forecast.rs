@@ -2,8 +2,8 @@
 
 use anyhow::{Context as _, anyhow};
 use clap::Args;
-use jiff::Timestamp;
 use only1mcp_proto::admin as pb;
+use only1mcp_text::time;
 use serde_json::json;
 
 use super::dimension::ScopeArgs;
@@ -27,7 +27,7 @@ and the highest of those days instead. `ctl budget forecast` shows when budgets 
 pub(crate) struct ForecastArgs {
     #[command(flatten)]
     scope: ScopeArgs,
-    /// Time zone of the month, as Europe/Berlin.
+    /// Time zone of the month, such as Europe/Berlin.
     #[arg(long, default_value = "UTC")]
     zone: String,
     /// Decimal places of amounts in a table.
@@ -52,8 +52,7 @@ pub(crate) async fn run(session: &Session, args: ForecastArgs) -> anyhow::Result
     let forecast = session.forecasts().forecast_costs(request).await;
     let forecast = forecast.map_err(|status| args.scope.explain(status))?.into_inner();
     let period = forecast.month.context("the server's answer is incomplete")?;
-    let start = Timestamp::from_millisecond(i64::try_from(period.from_ms)?)?;
-    let month = start.to_zoned_datetime(zone).strftime("%Y-%m").to_string();
+    let month = time::in_zone(period.from_ms, &zone, "%Y-%m").context("the month is out of range")?;
     let shown = |exact: &String| -> anyhow::Result<String> {
         Ok(if session.printer.is_table() {
             grouped(&amount(exact)?.rounded(args.places))

@@ -14,6 +14,7 @@ use http_body_util::{BodyExt as _, Full, Limited};
 use hyper_rustls::HttpsConnectorBuilder;
 use hyper_util::client::legacy::Client;
 use hyper_util::rt::TokioExecutor;
+use only1mcp_storage::atomic_file::{AtomicFile, Temporary};
 use only1mcp_tls::host::HostClock;
 use rustls::{ClientConfig, RootCertStore};
 use serde::{Deserialize, Serialize};
@@ -35,7 +36,8 @@ const RENEW_MS: u64 = 60_000;
 
 #[derive(Args, Debug)]
 pub struct LoginArgs {
-    /// The address at which people of your tenant connect their MCP clients, as https://mcp.example.com/t/acme/mcp.
+    /// The address at which people of your tenant connect their MCP clients, such as
+    /// https://mcp.example.com/t/acme/mcp.
     url: String,
     /// Only print the address to open.
     #[arg(long)]
@@ -71,16 +73,14 @@ impl SavedLogin {
     }
 
     fn write(&self) -> anyhow::Result<()> {
-        use std::io::Write as _;
-        use std::os::unix::fs::{DirBuilderExt as _, OpenOptionsExt as _};
-        let path = place().context("neither HOME nor XDG_CONFIG_HOME is set, so the login cannot be kept")?;
+        use std::os::unix::fs::DirBuilderExt as _;
+        let path =
+            place().context("neither HOME nor XDG_CONFIG_HOME is set, so the login cannot be saved")?;
         let directory = path.parent().unwrap_or(Path::new("."));
         std::fs::DirBuilder::new().recursive(true).mode(0o700).create(directory)?;
-        let new = path.with_extension("new");
-        let mut file =
-            std::fs::OpenOptions::new().write(true).create(true).truncate(true).mode(0o600).open(&new)?;
-        file.write_all(serde_json::to_string_pretty(self)?.as_bytes())?;
-        std::fs::rename(&new, &path).with_context(|| format!("cannot write {}", path.display()))
+        AtomicFile::private(&path)
+            .replace(Temporary::Unique, &serde_json::to_vec_pretty(self)?)
+            .with_context(|| format!("cannot write {}", path.display()))
     }
 
     /// Takes over the answer to a request for tokens.
@@ -132,7 +132,7 @@ impl Gateway {
         });
         let (status, body) = answer
             .await
-            .with_context(|| format!("{url} does not answer in time"))?
+            .with_context(|| format!("{url} did not answer in time"))?
             .with_context(|| format!("cannot reach {url}"))?;
         let response: Value = serde_json::from_slice(&body).unwrap_or_default();
         if status == StatusCode::OK || status == StatusCode::CREATED {
@@ -156,7 +156,7 @@ fn text_of<'t>(response: &'t Value, name: &str) -> Option<&'t str> {
 
 fn random() -> anyhow::Result<String> {
     let mut bytes = [0u8; 32];
-    aws_lc_rs::rand::fill(&mut bytes).ok().context("the system gives no random numbers")?;
+    aws_lc_rs::rand::fill(&mut bytes).ok().context("cannot get random bytes from the operating system")?;
     Ok(URL_SAFE_NO_PAD.encode(bytes))
 }
 
@@ -164,7 +164,7 @@ fn random() -> anyhow::Result<String> {
 fn issuer_of(url: &str) -> anyhow::Result<String> {
     let issuer = url.trim_end_matches('/');
     let issuer = issuer.strip_suffix("/mcp").unwrap_or(issuer);
-    let parsed = Url::parse(issuer).with_context(|| format!("{url} is no address"))?;
+    let parsed = Url::parse(issuer).with_context(|| format!("{url} is not a valid URL"))?;
     let names_tenant = parsed.path_segments().is_some_and(|mut parts| parts.next() == Some("t"));
     ensure!(names_tenant, "{url} names no tenant: give it as https://HOST/t/TENANT/mcp");
     Ok(issuer.to_owned())
@@ -174,11 +174,11 @@ pub(crate) async fn login(connection: &Connection, args: &LoginArgs) -> anyhow::
     let issuer = issuer_of(&args.url)?;
     let gateway = Gateway::new(connection)?;
     let listener =
-        TcpListener::bind("127.0.0.1:0").await.context("cannot listen for the browser's return")?;
+        TcpListener::bind("127.0.0.1:0").await.context("cannot listen for the browser's redirect")?;
     let back = format!("http://127.0.0.1:{}/", listener.local_addr()?.port());
     let wanted = json!({"client_name": "only1mcp ctl", "redirect_uris": [back]}).to_string();
     let client = gateway.ask(&format!("{issuer}/register"), "application/json", Some(wanted)).await?;
-    let client_id = text_of(&client, "client_id").context("the gateway gives no client_id")?.to_owned();
+    let client_id = text_of(&client, "client_id").context("the gateway returned no client_id")?.to_owned();
     let (state, verifier) = (random()?, random()?);
     let challenge = URL_SAFE_NO_PAD.encode(Sha256::digest(verifier.as_bytes()));
     let resource = format!("{issuer}/admin");
@@ -200,7 +200,7 @@ pub(crate) async fn login(connection: &Connection, args: &LoginArgs) -> anyhow::
         // Without one, the person opens the address by hand.
         let _ = std::process::Command::new(program).arg(address.as_str()).spawn();
     }
-    let code = timeout(PERSON, returned(&listener, &state)).await.context("nobody logged in in time")??;
+    let code = timeout(PERSON, returned(&listener, &state)).await.context("the login timed out")??;
     let form = [
         ("grant_type", "authorization_code"),
         ("code", &code),
@@ -254,10 +254,13 @@ async fn returned(listener: &TcpListener, state: &str) -> anyhow::Result<String>
 async fn read_address(stream: &mut TcpStream) -> anyhow::Result<Url> {
     let mut head = Vec::new();
     while !head.windows(4).any(|end| end == b"\r\n\r\n") {
-        ensure!(head.len() < ANSWER_BYTES_MAX && stream.read_buf(&mut head).await? > 0, "no request came");
+        ensure!(
+            head.len() < ANSWER_BYTES_MAX && stream.read_buf(&mut head).await? > 0,
+            "no request was received"
+        );
     }
     let head = String::from_utf8_lossy(&head).into_owned();
-    let path = head.split(' ').nth(1).context("no address is asked for")?;
+    let path = head.split(' ').nth(1).context("the request has no path")?;
     Ok(Url::parse("http://127.0.0.1/")?.join(path)?)
 }
 

@@ -1,10 +1,10 @@
 //! Prints the status of schedules. Tables show times in the schedule's zone, and structured output in UTC.
 
-use jiff::Timestamp;
 use only1mcp_domain::model::AnyRecord;
 use only1mcp_proto::admin as pb;
 use only1mcp_proto::model as m;
 use only1mcp_reports::{Calendar, Period};
+use only1mcp_text::time;
 use serde_json::{Value, json};
 
 use crate::client::session::Session;
@@ -23,9 +23,8 @@ pub(super) fn period_text(schedule: &m::Schedule, from_ms: u64, to_ms: u64) -> S
 }
 
 fn local_time(schedule: &m::Schedule, ms: u64) -> String {
-    let at = i64::try_from(ms).ok().and_then(|ms| Timestamp::from_millisecond(ms).ok());
-    let at = at.zip(zone(&schedule.zone).ok()).map(|(at, zone)| at.to_zoned_datetime(zone));
-    at.map_or_else(|| time_text(ms), |at| at.strftime("%F %H:%M %Z").to_string())
+    let local = zone(&schedule.zone).ok().and_then(|zone| time::in_zone(ms, &zone, "%F %H:%M %Z"));
+    local.unwrap_or_else(|| time_text(ms))
 }
 
 pub(super) fn next_run_text(status: &pb::ScheduleStatus) -> String {

@@ -7,6 +7,7 @@ use anyhow::{Context as _, ensure};
 use only1mcp_chargeback::Statement;
 use only1mcp_proto::{admin as pb, model as m};
 use only1mcp_statements::cost_center_text;
+use only1mcp_storage::atomic_file::{AtomicFile, Temporary};
 use pb::statements_response::Part;
 use serde_json::{Value, json};
 use tonic::{Response, Streaming};
@@ -70,10 +71,9 @@ fn write(directory: &Path, file: &pb::StatementFile) -> anyhow::Result<String> {
         && !file.name.starts_with('.');
     ensure!(is_plain, "the server names a file {:?}, which is not a plain name", file.name);
     let path = directory.join(&file.name);
-    let partial = path.with_added_extension("partial");
+    let partial = Temporary::Fixed(path.with_added_extension("partial"));
     std::fs::create_dir_all(directory)
-        .and_then(|()| std::fs::write(&partial, &file.content))
-        .and_then(|()| std::fs::rename(&partial, &path))
+        .and_then(|()| AtomicFile::with_mode(&path, 0o666).replace(partial, &file.content))
         .with_context(|| format!("cannot write {}", path.display()))?;
     Ok(path.display().to_string())
 }

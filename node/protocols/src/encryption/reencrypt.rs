@@ -8,6 +8,7 @@ use std::sync::atomic::Ordering;
 use std::sync::{Arc, PoisonError};
 
 use only1mcp_cluster::idle;
+use only1mcp_domain::backoff::Backoff;
 use only1mcp_storage::StorageError;
 use tokio::time::{Duration, Instant, sleep};
 use tokio_util::sync::CancellationToken;
@@ -21,9 +22,8 @@ const ROWS: usize = 128;
 /// The bytes charged to the rate limit for a row that needs no rewrite.
 const ROW_BYTES: usize = 64;
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
-/// The delay after a round until unused keys are looked for. It doubles each time, up to `UNUSED_LAST`.
-const UNUSED_FIRST: Duration = Duration::from_secs(10);
-const UNUSED_LAST: Duration = Duration::from_secs(3_600);
+/// The delays between the searches for unused keys after a round.
+const UNUSED_BACKOFF: Backoff = Backoff::new(Duration::from_secs(10), Duration::from_secs(3_600));
 /// The delay after a step that failed.
 const RETRY_PAUSE: Duration = Duration::from_secs(60);
 
@@ -49,7 +49,7 @@ impl Reencryptor {
         // With a single data key, nothing can be encrypted under another.
         let mut done =
             if self.rotation.data_keys().await > 1 { None } else { Some(self.rotation.sealing_key()) };
-        let mut again = (Instant::now(), UNUSED_FIRST);
+        let mut again = (Instant::now(), UNUSED_BACKOFF.first());
         loop {
             let current = self.rotation.sealing_key();
             let pause = if done == Some(current) {
@@ -63,7 +63,7 @@ impl Reencryptor {
                 match round {
                     Ok(()) => {
                         done = Some(current);
-                        again = (Instant::now(), UNUSED_FIRST);
+                        again = (Instant::now(), UNUSED_BACKOFF.first());
                         CHECK_INTERVAL
                     }
                     Err(error) => {
@@ -80,7 +80,7 @@ impl Reencryptor {
                 if let Err(error) = looked {
                     tracing::error!(code = "DATA_KEYS_KEPT", %error, "older data keys are kept, because it could not be determined whether they are still used");
                 }
-                again = (Instant::now() + again.1, again.1.saturating_mul(2).min(UNUSED_LAST));
+                again = (Instant::now() + again.1, UNUSED_BACKOFF.after(again.1));
             }
             tokio::select! {
                 () = stop.cancelled() => return,

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use anyhow::Context as _;
 use only1mcp_config::NodeConfig;
+use only1mcp_domain::backoff::Backoff;
 use only1mcp_keys::{self as keys, KeyError, KeyRing, Opened, RingError, Source};
 use only1mcp_storage::{DataDirectory, Key32, stores};
 use only1mcp_tls::host::HostClock;
@@ -14,8 +15,7 @@ use crate::encryption::rotate::Rotation;
 use crate::erasure::plain_generations;
 use crate::phase::{Phase, SharedPhase};
 
-const AGAIN_MIN: Duration = Duration::from_millis(500);
-const AGAIN_MAX: Duration = Duration::from_secs(30);
+const BACKOFF: Backoff = Backoff::new(Duration::from_millis(500), Duration::from_secs(30));
 
 /// The opened keys of a data directory; `None` if nothing is encrypted.
 pub struct Unsealed(Option<(Opened, Source)>);
@@ -54,7 +54,7 @@ pub async fn unseal(
     directory: &DataDirectory,
     phase: &SharedPhase,
 ) -> anyhow::Result<Unsealed> {
-    let mut pause = AGAIN_MIN;
+    let mut pause = BACKOFF.first();
     let source = loop {
         match keys::source(&config.keys).await {
             // The key ring shows that this key file existed before, so its disk may not be mounted yet. For a new
@@ -104,7 +104,7 @@ async fn wait(phase: &SharedPhase, code: &'static str, error: &impl std::fmt::Di
     tracing::error!(code, %error, again_ms = pause.as_millis(), "the node is sealed");
     phase.set(Phase::Sealed(error.to_string()));
     sleep(*pause).await;
-    *pause = pause.saturating_mul(2).min(AGAIN_MAX);
+    *pause = BACKOFF.after(*pause);
 }
 
 /// Checks that this node would get its keys if it were started now.

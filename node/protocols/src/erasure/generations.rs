@@ -7,6 +7,7 @@ use std::sync::Arc;
 use anyhow::Context as _;
 use only1mcp_consensus::{Handle, Role};
 use only1mcp_domain::State;
+use only1mcp_domain::backoff::Backoff;
 use only1mcp_domain::command::Command;
 use only1mcp_domain::ids::{NodeId, TenantId};
 use only1mcp_domain::limits;
@@ -21,8 +22,7 @@ use crate::members::own::propose_own;
 
 /// How often this node checks whether there is something to do.
 const CHECK_INTERVAL: Duration = Duration::from_millis(500);
-/// The longest pause while this fails.
-const CHECK_INTERVAL_LAST: Duration = Duration::from_secs(60);
+const BACKOFF: Backoff = Backoff::new(CHECK_INTERVAL, Duration::from_secs(60));
 const PROPOSE_TIMEOUT: Duration = Duration::from_secs(5);
 /// The longest that forming a cluster waits for the first generation, because the answer with the administrator's key
 /// has to arrive in time.
@@ -51,7 +51,7 @@ pub async fn run(handle: Handle, keys: Arc<PersonalKeys>) {
             Err(error) => {
                 log_waiting(&error);
                 // Back off from a provider that refuses.
-                pause.saturating_mul(2).min(CHECK_INTERVAL_LAST)
+                BACKOFF.after(pause)
             }
         };
         sleep(pause).await;
@@ -128,7 +128,7 @@ pub async fn next_step(handle: &Handle, keys: &PersonalKeys) -> anyhow::Result<b
         propose(handle, command).await?;
         return Ok(true);
     }
-    destroyed.context("a past generation is not destroyed")
+    destroyed.context("a past generation could not be destroyed")
 }
 
 async fn propose(handle: &Handle, command: Command) -> anyhow::Result<()> {

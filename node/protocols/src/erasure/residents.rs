@@ -10,6 +10,7 @@ use std::sync::{Arc, PoisonError, RwLock};
 
 use only1mcp_consensus::Handle;
 use only1mcp_domain::State;
+use only1mcp_domain::backoff::Backoff;
 use only1mcp_domain::ids::{SubjectKeyId, TenantId};
 use only1mcp_domain::limits::FEATURE_LEVEL_RESIDENCY;
 use only1mcp_domain::model::{HeaderSecret, SlotPart, Tenant, TenantKey, Transport, Upstream};
@@ -21,9 +22,8 @@ use super::keys::{EncryptError, PersonalKeys};
 
 /// How often to check for new tenants.
 const CHECK_INTERVAL: Duration = Duration::from_millis(500);
-/// The initial retry delay after a provider failure. It doubles up to `AGAIN_LAST`.
-const AGAIN: Duration = Duration::from_secs(1);
-const AGAIN_LAST: Duration = Duration::from_secs(60);
+/// The delays after provider failures.
+const BACKOFF: Backoff = Backoff::new(Duration::from_secs(1), Duration::from_secs(60));
 /// Field names in an upstream's encrypted secrets. The first field holds the upstream's id, the others one value each.
 const UPSTREAM: &str = "upstream";
 const HEADER: &str = "header";
@@ -233,8 +233,8 @@ pub async fn run(handle: Handle, keys: Arc<PersonalKeys>) {
                     tracing::info!(tenant = %tenant.id, "this node has the tenant's key");
                 }
                 Err(error) => {
-                    let pause = failed.get(&key.id).map_or(AGAIN, |failed| failed.pause.saturating_mul(2));
-                    let pause = pause.min(AGAIN_LAST);
+                    let pause =
+                        failed.get(&key.id).map_or(BACKOFF.first(), |failed| BACKOFF.after(failed.pause));
                     log_locked(tenant, &error);
                     failed.insert(key.id, Failed { pause, next: Instant::now() + pause });
                 }

@@ -2,14 +2,14 @@
 
 use std::collections::BTreeMap;
 use std::fs::{DirBuilder, File, OpenOptions};
-use std::io::Write as _;
-use std::os::unix::fs::{DirBuilderExt as _, OpenOptionsExt as _};
+use std::os::unix::fs::DirBuilderExt as _;
 use std::path::{Path, PathBuf};
 
 use anyhow::Context as _;
 use only1mcp_domain::audit::merkle::TreeHead;
 use only1mcp_domain::ids::Digest;
 use only1mcp_proofs::{Origin, SigningKey};
+use only1mcp_storage::atomic_file::{AtomicFile, Temporary};
 use only1mcp_tls::host::HostEntropy;
 use serde::{Deserialize, Serialize};
 
@@ -28,15 +28,9 @@ pub struct Store {
 
 /// Replaces a file atomically: after a crash it is the old file or the new one. Only its owner can read it.
 fn replace(path: &Path, content: &[u8]) -> anyhow::Result<()> {
-    let new = path.with_extension("new");
-    let write = || {
-        let mut file = OpenOptions::new().write(true).create(true).truncate(true).mode(0o600).open(&new)?;
-        file.write_all(content)?;
-        file.sync_all()?;
-        std::fs::rename(&new, path)?;
-        File::open(path.parent().unwrap_or(Path::new(".")))?.sync_all()
-    };
-    write().with_context(|| format!("cannot write {}", path.display()))
+    AtomicFile::private(path)
+        .replace(Temporary::Fixed(path.with_extension("new")), content)
+        .with_context(|| format!("cannot write {}", path.display()))
 }
 
 impl Store {

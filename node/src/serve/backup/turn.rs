@@ -1,14 +1,14 @@
 //! Decides when a node takes the backup job. The leader moves the job away from a node that is down, but does not know
 //! which nodes have a schedule or can reach its location. So after a failure the voters take turns.
 
+use only1mcp_domain::backoff::Backoff;
 use only1mcp_domain::ids::NodeId;
 use only1mcp_domain::model::SingletonJob;
 use tokio::time::Duration;
 
 /// The head start of each voter over the next.
 const STAGGER: Duration = Duration::from_secs(2);
-const FIRST_RETRY: Duration = Duration::from_secs(5);
-const RETRY_MAX: Duration = Duration::from_hours(1);
+const BACKOFF: Backoff = Backoff::new(Duration::from_secs(5), Duration::from_hours(1));
 
 /// Returns how long `job` must stay unchanged before `node` takes it; `None` if it is not to be taken.
 pub(super) fn delay(
@@ -20,13 +20,13 @@ pub(super) fn delay(
     let pause = match job {
         None => Duration::ZERO,
         Some(job) if job.backups.as_ref().is_some_and(|status| status.is_running) => return None,
-        Some(job) => FIRST_RETRY.saturating_mul(2_u32.saturating_pow(job.attempts.checked_sub(1)?)),
+        Some(job) => BACKOFF.delay(job.attempts.checked_sub(1)?),
     };
     let holder = job.and_then(|job| job.node);
     let mut order = voters.to_vec();
     order.sort_by_key(|voter| (Some(*voter) <= holder, *voter));
     let rank = u32::try_from(order.iter().position(|voter| *voter == node)?).ok()?;
-    Some(pause.min(interval).min(RETRY_MAX) + STAGGER * rank)
+    Some(pause.min(interval) + STAGGER * rank)
 }
 
 #[cfg(test)]

@@ -13,6 +13,7 @@ use only1mcp_admin::ports::{
 use only1mcp_consensus::Handle;
 use only1mcp_domain::activity::{AuditRead, ItemKind, Refusal};
 use only1mcp_domain::audit::ChainedEvent;
+use only1mcp_domain::backoff::Backoff;
 use only1mcp_domain::command::{Command, Entry};
 use only1mcp_domain::cost::CostRecord;
 use only1mcp_domain::ids::{ApiKeyId, AuditIndex, NodeId, TenantId, UpstreamId};
@@ -41,8 +42,8 @@ use crate::serve::watch::disk_watch::is_allowed_when_disk_low;
 
 /// Pause between two status requests to the same node.
 const STATUS_INTERVAL: Duration = Duration::from_millis(20);
-/// The first such pause after a write, which a healthy member applies within a few milliseconds. Each next one is doubled.
-const STATUS_INTERVAL_FIRST: Duration = Duration::from_millis(2);
+/// The pauses after a write, which a healthy member applies within a few milliseconds.
+const STATUS_BACKOFF: Backoff = Backoff::new(Duration::from_millis(2), STATUS_INTERVAL);
 /// An upper bound on the size that the node's signature adds to each change in the log.
 const SIGNATURE_BYTES: usize = 128;
 /// The timeout for one status answer.
@@ -198,7 +199,7 @@ impl ClusterPort for AdminCluster {
                 .map(|record| record.value.id)
                 .collect();
             let applied = members.into_iter().map(|node| async move {
-                let mut pause = STATUS_INTERVAL_FIRST;
+                let mut pause = STATUS_BACKOFF.first();
                 loop {
                     if self.ask(node, deadline).await.is_some_and(|status| status.decides_at >= log_index) {
                         return true;
@@ -208,7 +209,7 @@ impl ClusterPort for AdminCluster {
                         return now >= fenced_at;
                     }
                     sleep(pause).await;
-                    pause = STATUS_INTERVAL.min(pause * 2);
+                    pause = STATUS_BACKOFF.after(pause);
                 }
             });
             let here = timeout_at(deadline, self.enforcer.wait_view(log_index)).await.is_ok();
@@ -347,7 +348,7 @@ impl ClusterPort for AdminCluster {
         Box::pin(async move {
             let Command::RemoveNode { node, .. } = entry.command else {
                 return Err(WriteFailure::MembershipRefused {
-                    detail: "only a removal removes a node".to_owned(),
+                    detail: "expected a command that removes a node".to_owned(),
                 });
             };
             let committed = self.handle.propose(entry, deadline).await?;
@@ -362,7 +363,7 @@ impl ClusterPort for AdminCluster {
         Box::pin(async move {
             let Command::SetNodeRole { node, .. } = entry.command else {
                 return Err(WriteFailure::MembershipRefused {
-                    detail: "only a change of role promotes a node".to_owned(),
+                    detail: "expected a command that changes a node's role".to_owned(),
                 });
             };
             self.handle.promote(node, deadline).await?;

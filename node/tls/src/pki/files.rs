@@ -1,10 +1,11 @@
 //! Keys and certificates on disk. Only the owner can read keys, and existing files are not overwritten by accident.
 //! Each file is replaced as a whole, so that a node never reads half of one.
 
-use std::fs::{self, OpenOptions};
-use std::io::{self, Write as _};
+use std::fs;
+use std::io;
 use std::path::{Path, PathBuf};
 
+use only1mcp_storage::atomic_file::{self, AtomicFile, Temporary};
 use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject as _;
 use zeroize::Zeroizing;
@@ -179,38 +180,14 @@ pub fn write_public(path: &Path, text: &str) -> Result<(), PkiError> {
 
 /// Renames a file, which must exist.
 pub fn rename(from: &Path, to: &Path) -> Result<(), PkiError> {
-    fs::rename(from, to).map_err(|source| PkiError::Write { path: to.to_path_buf(), source })
+    atomic_file::rename(from, to).map_err(|source| PkiError::Write { path: to.to_path_buf(), source })
 }
 
 fn make_directory(dir: &Path) -> Result<(), PkiError> {
     fs::create_dir_all(dir).map_err(|source| PkiError::Write { path: dir.to_path_buf(), source })
 }
 
-/// Replaces a file atomically: writes a new file next to it, syncs it, and renames it. Readers see either the old file
-/// or the new one.
 fn replace(path: &Path, text: &str, mode: u32) -> io::Result<()> {
-    let mut beside = path.as_os_str().to_owned();
-    beside.push(".new");
-    let beside = PathBuf::from(beside);
-    // A file left by an interrupted run could have other permissions, so a new one is always created.
-    match fs::remove_file(&beside) {
-        Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
-        _ => {}
-    }
-    let mut options = OpenOptions::new();
-    options.write(true).create_new(true);
-    #[cfg(unix)]
-    std::os::unix::fs::OpenOptionsExt::mode(&mut options, mode);
-    #[cfg(not(unix))]
-    let _ = mode;
-    let mut file = options.open(&beside)?;
-    file.write_all(text.as_bytes())?;
-    file.sync_all()?;
-    drop(file);
-    fs::rename(&beside, path)?;
-    // The rename is durable only after the directory is synced.
-    match path.parent() {
-        Some(dir) if cfg!(unix) && !dir.as_os_str().is_empty() => fs::File::open(dir)?.sync_all(),
-        _ => Ok(()),
-    }
+    let temporary = Temporary::Fixed(path.with_added_extension("new"));
+    AtomicFile::with_mode(path, mode).replace(temporary, text.as_bytes())
 }

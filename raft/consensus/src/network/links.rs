@@ -10,6 +10,7 @@ use std::time::Duration;
 use futures_util::future::BoxFuture;
 use hyper_util::rt::TokioIo;
 use only1mcp_cluster::Background;
+use only1mcp_domain::backoff::Backoff;
 use only1mcp_domain::limits;
 use only1mcp_proto::peer::peer_client::PeerClient;
 use tokio::runtime::Handle;
@@ -20,8 +21,7 @@ use tonic::transport::{Channel, Endpoint, Uri};
 use super::connector::{Connector, PeerIo, PeerTarget};
 use crate::options::Timing;
 
-const BACKOFF_MIN: Duration = Duration::from_millis(20);
-const BACKOFF_MAX: Duration = Duration::from_millis(500);
+const BACKOFF: Backoff = Backoff::new(Duration::from_millis(20), Duration::from_millis(500));
 /// The number of consecutive calls that passed their deadline after which a connection counts as dead.
 const OVERDUE_MAX: u32 = 3;
 
@@ -122,7 +122,7 @@ impl Links {
         let _there = self.runtime(lane).enter();
         let connector = Arc::clone(&self.connector);
         let within = self.connect_ms_max;
-        let backoff = Arc::new(Mutex::new(Backoff::default()));
+        let backoff = Arc::new(Mutex::new(ConnectBackoff::default()));
         let connect = tower::service_fn(move |_: Uri| {
             let connector = Arc::clone(&connector);
             let backoff = Arc::clone(&backoff);
@@ -150,7 +150,7 @@ impl Links {
 async fn connect_once(
     connector: &dyn Connector,
     target: &PeerTarget,
-    backoff: &Mutex<Backoff>,
+    backoff: &Mutex<ConnectBackoff>,
     within: Duration,
 ) -> io::Result<Box<dyn PeerIo>> {
     let now = Instant::now();
@@ -165,12 +165,12 @@ async fn connect_once(
 
 /// The delay between attempts to connect. It doubles after each failure, up to a maximum.
 #[derive(Default)]
-struct Backoff {
+struct ConnectBackoff {
     length: Duration,
     until: Option<Instant>,
 }
 
-impl Backoff {
+impl ConnectBackoff {
     fn is_active(&self, now: Instant) -> bool {
         self.until.is_some_and(|until| until > now)
     }
@@ -179,7 +179,7 @@ impl Backoff {
         if connected {
             *self = Self::default();
         } else {
-            self.length = self.length.saturating_mul(2).clamp(BACKOFF_MIN, BACKOFF_MAX);
+            self.length = BACKOFF.after(self.length);
             self.until = Some(now + self.length);
         }
     }
@@ -192,14 +192,14 @@ mod tests {
     #[test]
     fn backoff_grows_to_a_maximum_and_resets_on_success() {
         let now = Instant::now();
-        let mut backoff = Backoff::default();
+        let mut backoff = ConnectBackoff::default();
         assert!(!backoff.is_active(now));
         backoff.record(false, now);
-        assert!(backoff.is_active(now) && !backoff.is_active(now + BACKOFF_MIN));
+        assert!(backoff.is_active(now) && !backoff.is_active(now + BACKOFF.first()));
         for _ in 0..20 {
             backoff.record(false, now);
         }
-        assert!(!backoff.is_active(now + BACKOFF_MAX));
+        assert!(!backoff.is_active(now + Duration::from_millis(500)));
         backoff.record(true, now);
         assert!(!backoff.is_active(now));
     }

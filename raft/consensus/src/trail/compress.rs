@@ -3,6 +3,7 @@
 //! Progress is not stored: each pass skips the files that are compressed already.
 
 use only1mcp_cluster::idle;
+use only1mcp_domain::backoff::Backoff;
 use only1mcp_domain::{State, limits};
 use only1mcp_storage::StorageError;
 use tokio::time::{Duration, sleep};
@@ -13,7 +14,7 @@ use crate::handle::{Handle, WeakHandle};
 /// The rate at which compressed files are written.
 const BYTES_PER_MS: u64 = 8 << 10;
 /// A later pass finds the files that were being written during the first, failed, or were restored by an operator.
-const PASS_INTERVAL: Duration = Duration::from_secs(3_600);
+const PASS_BACKOFF: Backoff = Backoff::new(Duration::from_secs(3_600), Duration::MAX);
 
 /// Enables compression if the feature level of `state` allows it. Returns whether it does.
 pub fn enable_compression(trail: &Trail, state: &State) -> bool {
@@ -36,12 +37,12 @@ pub async fn run(weak: WeakHandle) {
             return;
         }
     }
-    let mut interval = PASS_INTERVAL;
+    let mut interval = PASS_BACKOFF.first();
     loop {
         match pass(&weak).await {
             // Passes that find nothing become rare.
-            Ok(true) => interval = interval.saturating_mul(2),
-            Ok(false) => interval = PASS_INTERVAL,
+            Ok(true) => interval = PASS_BACKOFF.after(interval),
+            Ok(false) => interval = PASS_BACKOFF.first(),
             Err(StorageError::Closed) => return,
             Err(error) => warn(&error),
         }

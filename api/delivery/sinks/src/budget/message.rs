@@ -8,6 +8,7 @@ use only1mcp_domain::limits;
 use only1mcp_domain::model::{Measure, Webhook, WebhookEvent};
 use only1mcp_domain::money::PicoUsd;
 use only1mcp_index::{Probe, Selector};
+use only1mcp_text::time::rfc3339;
 use serde_json::{Value, json};
 
 use crate::attempt::Outgoing;
@@ -68,9 +69,9 @@ fn body(
     json!({
         "id": id,
         "type": event.action,
-        "at": time(event.log_time.0),
+        "at": rfc3339(event.log_time.0),
         // The same time under the name that the Standard Webhooks specification recommends.
-        "timestamp": time(event.log_time.0),
+        "timestamp": rfc3339(event.log_time.0),
         "tenant": event.tenant.as_str(),
         "kind": kind.text(),
         "level": level.map(Level::text),
@@ -81,8 +82,8 @@ fn body(
         "posted": amount("posted"),
         "amount": amount("limit"),
         "overrun": amount("beyond_the_hold"),
-        "period_start": number("period_start_ms").and_then(time),
-        "period_end": number("period_end_ms").and_then(time),
+        "period_start": number("period_start_ms").and_then(rfc3339),
+        "period_end": number("period_end_ms").and_then(rfc3339),
         "call": event.call.map(|call| call.to_string()),
         "audit_index": sealed.index.0,
         "event_hash": sealed.hash.to_string(),
@@ -95,12 +96,6 @@ fn amount(measure: Option<&str>, text: &str) -> String {
         Ok(pico) if measure == Some(Measure::Cost.text()) => PicoUsd(pico).to_string(),
         _ => text.to_owned(),
     }
-}
-
-/// Formats a time. `None` if it is beyond the calendar, as is the end of a period that never ends.
-fn time(ms: u64) -> Option<String> {
-    let ms = i64::try_from(ms).ok()?;
-    jiff::Timestamp::from_millisecond(ms).ok().map(|at| at.to_string())
 }
 
 #[cfg(test)]
@@ -116,7 +111,7 @@ mod tests {
 
     #[test]
     fn time_beyond_the_calendar_is_none() {
-        assert_eq!(time(1_800_000_000_000).as_deref(), Some("2027-01-15T08:00:00Z"));
-        assert_eq!(time(u64::MAX), None);
+        assert_eq!(rfc3339(1_800_000_000_000).as_deref(), Some("2027-01-15T08:00:00Z"));
+        assert_eq!(rfc3339(u64::MAX), None);
     }
 }

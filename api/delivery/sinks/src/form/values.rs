@@ -1,6 +1,7 @@
 //! JSON, string and time helpers shared by all formats.
 
 use only1mcp_proofs::hex;
+use only1mcp_text::time::{format, timestamp};
 use serde_json::Value;
 
 /// Paths are JSON pointers. Missing values read as empty.
@@ -77,7 +78,7 @@ pub(crate) fn cut(text: &str, bytes_max: usize) -> &str {
 
 /// Formats a time in UTC.
 pub(crate) fn dated(ms: u64, form: &str) -> String {
-    jiff::Timestamp::from_millisecond(ms.cast_signed()).unwrap_or_default().strftime(form).to_string()
+    format(timestamp(ms).unwrap_or_default(), form)
 }
 
 pub(crate) fn time(ms: u64) -> String {

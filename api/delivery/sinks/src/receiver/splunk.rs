@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use http::Method;
 use only1mcp_domain::audit::event_digest;
+use only1mcp_domain::backoff::Backoff;
 use serde_json::{Value, json};
 
 use super::Connector;
@@ -15,6 +16,7 @@ use crate::form::{Json as _, or, parsed, uuid};
 
 const REQUEST_BYTES_MAX: usize = 1_000_000;
 const BUSY_PAUSE: Duration = Duration::from_secs(1);
+const ACK_BACKOFF: Backoff = Backoff::new(Duration::from_millis(30), Duration::from_secs(4));
 /// After this time what was not acknowledged is sent again.
 const ACKNOWLEDGE_MS_MAX: u64 = 5 * 60_000;
 
@@ -68,8 +70,8 @@ pub(super) async fn send(link: &Connector, batch: &Batch) -> AttemptResult {
 }
 
 async fn acknowledged(link: &Connector, sent: Unacknowledged) -> AttemptResult {
-    for doublings in 0..8 {
-        tokio::time::sleep(Duration::from_millis(30 << doublings)).await;
+    for retry in 0..8 {
+        tokio::time::sleep(ACK_BACKOFF.delay(retry)).await;
         if post(link, "ack", json!({"acks": [sent.id]}).to_string()).await?.at(&format!("/acks/{}", sent.id))
             == true
         {
@@ -98,7 +100,7 @@ pub(super) async fn hashes(link: &Connector, batch: &Batch) -> AttemptResult<BTr
     let sink = &link.sink;
     if sink.query_url.is_empty() || sink.query_secret.is_empty() {
         return Err(
-            "can be asked only with query_url (port 8089) and query_secret, a token that may search".into()
+            "can be queried only with query_url (port 8089) and query_secret, a token that may search".into(),
         );
     }
     let (index, hash) = if sink.form() == "ocsf" {

@@ -4,13 +4,14 @@ use jiff::SignedDuration;
 use only1mcp_design::Tone;
 use only1mcp_domain::ids::PrincipalId;
 use only1mcp_domain::model::{Approval, ApprovalStatus, ApprovalSubject};
+use only1mcp_text::time::{UTC_MINUTE, utc};
 use only1mcp_text::{Layout, visible, visible_json};
 
 use super::case::ApprovalCase;
 use crate::answer::Answer;
 use crate::continue_login::PendingLogin;
 use crate::form::Form;
-use crate::page::{Page, time_text};
+use crate::page::Page;
 
 /// The hours that are offered for a standing approval, or in place of a longer time that was asked for.
 const HOURS: [u64; 4] = [1, 2, 8, 24];
@@ -86,8 +87,8 @@ impl ApprovalCase<'_> {
             ("Request", link_request(&self.revealed())),
             ("Reason", shown(&approval.reason)),
             ("Rule", approval.rule.to_string()),
-            ("Created", time_text(approval.asked_at)),
-            ("Expires", time_text(approval.ends_at)),
+            ("Created", utc(approval.asked_at.0, UTC_MINUTE)),
+            ("Expires", utc(approval.ends_at.0, UTC_MINUTE)),
             ("Decided by", self.decider()),
             ("Comment", shown(&approval.answer)),
         ])
@@ -106,7 +107,8 @@ impl ApprovalCase<'_> {
         calls.iter().fold(page, |page, call| {
             let times =
                 if call.count > 1 { format!(", the last of {} calls", call.count) } else { String::new() };
-            let detail = format!("Labeled {}. {}{times}", call.label.name(), time_text(call.called_at));
+            let detail =
+                format!("Labeled {}. {}{times}", call.label.name(), utc(call.called_at.0, UTC_MINUTE));
             page.row(&visible(&call.item), &detail, None::<Form>)
         })
     }

@@ -1,24 +1,24 @@
 //! The delay after failed handshakes. Each slot has its own, so that what one session met keeps no other away.
 
+use only1mcp_domain::backoff::Backoff;
 use tokio::time::{Duration, Instant};
 
 use crate::upstream::UpstreamError;
 
-const BACKOFF_MIN: Duration = Duration::from_millis(250);
-/// The longest delay, and so the longest time after an outage until the upstream is used again.
-const BACKOFF_MAX: Duration = Duration::from_secs(10);
+/// Its maximum is the longest time after an outage until the upstream is used again.
+const BACKOFF: Backoff = Backoff::new(Duration::from_millis(250), Duration::from_secs(10));
 /// The longest delay that an upstream may ask for.
 const RETRY_AFTER_MAX: Duration = Duration::from_secs(30);
 
 #[derive(Default)]
-pub(super) struct Backoff {
+pub(super) struct HandshakeBackoff {
     /// Since the last success.
     failures: u32,
     /// The time before which no handshake is tried, and the error of the last one.
     retry: Option<(Instant, String)>,
 }
 
-impl Backoff {
+impl HandshakeBackoff {
     /// Errors: `BackingOff` until the delay is over.
     pub(super) fn check(&self) -> Result<(), UpstreamError> {
         let now = Instant::now();
@@ -32,13 +32,12 @@ impl Backoff {
     pub(super) fn record(&mut self, error: Option<&UpstreamError>) {
         let before = std::mem::take(self).failures;
         let Some(error) = error else { return };
-        let doubled = 1u32.checked_shl(before.saturating_sub(1)).unwrap_or(u32::MAX);
-        let own = if before == 0 { Duration::ZERO } else { BACKOFF_MIN.saturating_mul(doubled) };
+        let own = before.checked_sub(1).map_or(Duration::ZERO, |retry| BACKOFF.delay(retry));
         let asked = match error {
             UpstreamError::Status { retry_after: Some(asked), .. } => *asked,
             _ => Duration::ZERO,
         };
-        let at = Instant::now() + own.min(BACKOFF_MAX).max(asked.min(RETRY_AFTER_MAX));
+        let at = Instant::now() + own.max(asked.min(RETRY_AFTER_MAX));
         *self = Self { failures: before.saturating_add(1), retry: Some((at, error.to_string())) };
     }
 }
@@ -49,14 +48,14 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn failed_handshakes_delay_the_next_within_bounds() {
-        let fail = |backoff: &mut Backoff, retry_after: Option<u64>| {
+        let fail = |backoff: &mut HandshakeBackoff, retry_after: Option<u64>| {
             backoff.record(Some(&UpstreamError::Status {
                 status: 503,
                 retry_after: retry_after.map(Duration::from_secs),
             }));
             if let Err(UpstreamError::BackingOff { retry_ms, .. }) = backoff.check() { retry_ms } else { 0 }
         };
-        let mut backoff = Backoff::default();
+        let mut backoff = HandshakeBackoff::default();
         let waits = [None; 40].map(|asked| fail(&mut backoff, asked));
         assert_eq!((&waits[..3], waits[39]), (&[0, 250, 500][..], 10_000));
         backoff.record(None);

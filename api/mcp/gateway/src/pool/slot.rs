@@ -7,6 +7,7 @@ use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError, Weak};
 
 use futures_util::FutureExt as _;
 use futures_util::future::{BoxFuture, Shared};
+use only1mcp_pipeline::CallHandle;
 use serde_json::value::RawValue;
 use tokio::sync::mpsc;
 use tokio_util::sync::CancellationToken;
@@ -15,9 +16,8 @@ use crate::call::IdleTimeout;
 use crate::inspection::EarlierRules;
 use crate::json::{Line, Message};
 use crate::mask::hides_data;
-use crate::pool::backoff::Backoff;
+use crate::pool::backoff::HandshakeBackoff;
 use crate::pool::listing::Listings;
-use crate::ports::AdmittedCall;
 use crate::session::{EventLog, Session};
 use crate::upstream::{
     Connection, Connector, InitializeParams, SUBSCRIPTIONS_MAX, UpstreamError, UpstreamState,
@@ -26,7 +26,7 @@ use crate::upstream::{
 /// A call that runs on the slot's connection. Messages that it causes are held back until its admission is sealed.
 #[derive(Clone)]
 pub(crate) struct ActiveCall {
-    pub(crate) admitted: Arc<dyn AdmittedCall>,
+    pub(crate) admitted: CallHandle,
     pub(crate) sink: Arc<EventLog>,
     /// The call's request id at the upstream, which is also its progress token there.
     pub(crate) request: u64,
@@ -57,7 +57,7 @@ pub(crate) struct Slot {
     pub(crate) is_listing: bool,
     has_connected: AtomicBool,
     connection_state: Mutex<ConnectionState>,
-    backoff: Mutex<Backoff>,
+    backoff: Mutex<HandshakeBackoff>,
     pub(crate) listings: Listings,
     active: Mutex<BTreeMap<u64, ActiveCall>>,
     /// The number of calls so far, over all connections of the slot.
@@ -233,7 +233,7 @@ impl Slot {
         ActiveCallGuard { slot: self.clone(), id }
     }
 
-    pub(crate) fn record_answer(&self, admitted: &dyn AdmittedCall) {
+    pub(crate) fn record_answer(&self, admitted: &CallHandle) {
         if hides_data(admitted.masks()) {
             self.masked_unanswered.fetch_sub(1, Ordering::SeqCst);
         }

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use http::StatusCode;
+use only1mcp_domain::backoff::Backoff;
 use tokio::sync::mpsc;
 use tokio_util::sync::CancellationToken;
 
@@ -65,7 +66,7 @@ pub(crate) async fn listen(wire: &Wire, unsolicited: mpsc::Sender<Message>, trie
             }
         }
         tokio::time::sleep(wait).await;
-        wait = wait.saturating_mul(2).min(retry.max(RETRY_AFTER_MAX));
+        wait = Backoff::new(retry, retry.max(RETRY_AFTER_MAX)).after(wait);
     }
 }
 

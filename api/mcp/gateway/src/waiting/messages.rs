@@ -2,7 +2,7 @@
 
 use only1mcp_domain::decide::Reason;
 use only1mcp_domain::ids::{RecordId, RuleId};
-use only1mcp_domain::time::TimestampMs;
+use only1mcp_text::time::rfc3339_seconds;
 use serde_json::{Value, json};
 
 use super::client::WaitMode;
@@ -10,31 +10,38 @@ use super::{ApprovalError, PendingApproval};
 use crate::json::{RpcError, code};
 use crate::ports::Refused;
 
-/// Source: RFC 3339, in whole seconds.
-pub(super) fn time_text(at: TimestampMs) -> String {
-    let at = i64::try_from(at.0 / 1_000).ok().and_then(|seconds| jiff::Timestamp::from_second(seconds).ok());
-    at.unwrap_or(jiff::Timestamp::MAX).to_string()
+pub(super) trait ApprovalMessages {
+    fn describe(&self, item: &str) -> String;
+
+    fn data(&self) -> Value;
+
+    /// Returns the parameters of `elicitation/create`.
+    fn question(&self, item: &str, way: WaitMode) -> Value;
+
+    /// Returns the error for a caller that does not wait.
+    fn required(&self, item: &str, refused: &Refused) -> RpcError;
+
+    fn refusal(&self, item: &str, refused: Option<&Refused>) -> RpcError;
 }
 
-impl PendingApproval {
-    pub(super) fn describe(&self, item: &str) -> String {
+impl ApprovalMessages for PendingApproval {
+    fn describe(&self, item: &str) -> String {
         let Self { id, rule, ends_at, .. } = self;
         let page = self.link.as_ref().map(|link| format!(", {link}")).unwrap_or_default();
         format!(
-            "{item} has not run: rule {rule} wants another person to approve it before {} (approval {id}{page})",
-            time_text(*ends_at)
+            "{item} has not run: rule {rule} requires another person to approve it before {} (approval {id}{page})",
+            rfc3339_seconds(ends_at.0)
         )
     }
 
-    pub(super) fn data(&self) -> Value {
+    fn data(&self) -> Value {
         let mut data =
             json!({"id": self.id.as_str(), "rule": self.rule.as_str(), "ends_at_ms": self.ends_at.0});
         extend(&mut data, json!({"link": self.link}));
         data
     }
 
-    /// Returns the parameters of `elicitation/create`.
-    pub(super) fn question(&self, item: &str, way: WaitMode) -> Value {
+    fn question(&self, item: &str, way: WaitMode) -> Value {
         let summary = self.describe(item);
         if way == WaitMode::Page {
             let message =
@@ -47,18 +54,17 @@ impl PendingApproval {
         })
     }
 
-    /// Returns the error for a caller that does not wait.
-    pub(super) fn required(&self, item: &str, refused: &Refused) -> RpcError {
+    fn required(&self, item: &str, refused: &Refused) -> RpcError {
         let ask = format!(
             "repeat the call with exactly the same arguments once it is approved; `only1mcp ctl approval wait {}` \
              waits for that",
             self.id
         );
-        let message = format!("{}. To go on (approval_required), {ask}", self.describe(item));
+        let message = format!("{}. To continue (approval_required), {ask}", self.describe(item));
         reworded(refused, message, json!({"ask": ask, "approval": self.data()}))
     }
 
-    pub(super) fn refusal(&self, item: &str, refused: Option<&Refused>) -> RpcError {
+    fn refusal(&self, item: &str, refused: Option<&Refused>) -> RpcError {
         let (code, ask) = (Reason::ApprovalRefused.code(), Reason::ApprovalRefused.ask());
         let (Self { id, rule, answer, .. }, mut approval) = (self, self.data());
         extend(&mut approval, json!({"reason": answer}));
@@ -77,8 +83,8 @@ impl PendingApproval {
 pub(super) fn ended(item: &str, id: &RecordId) -> RpcError {
     let ask = "`only1mcp ctl audit query` shows its outcome; a new call requests approval again";
     let message = format!(
-        "approval {id} of {item} has ended (approval_ended): it was withdrawn, its time or its rule is over, or an equal \
-         call has used it; {ask}"
+        "approval {id} of {item} has ended (approval_ended): it was withdrawn, it has expired, its rule \
+         has ended, or an identical call has used it; {ask}"
     );
     RpcError::new(code::REFUSED, message).with_data(
         json!({"code": "approval_ended", "ask": ask, "retry": false, "approval": {"id": id.as_str()}}),
@@ -89,7 +95,7 @@ pub(super) fn not_parked(item: &str, refused: &Refused, (rule, why): &(RuleId, A
     let (code, ask) = match why {
         ApprovalError::NotYet => (
             "approval_required",
-            "approvals begin with feature level 17: ask an operator to finish the upgrade of all nodes"
+            "approvals need feature level 17: ask an operator to finish the upgrade of all nodes"
                 .to_owned(),
         ),
         ApprovalError::Foreign => (
@@ -105,12 +111,12 @@ pub(super) fn not_parked(item: &str, refused: &Refused, (rule, why): &(RuleId, A
             format!("{bound}: wait for decisions, or end some with `only1mcp ctl approval withdraw`"),
         ),
         ApprovalError::Unavailable => {
-            ("approval_unavailable", "the cluster did not take the request in time: call again".to_owned())
+            ("approval_unavailable", "the cluster did not accept the request in time: call again".to_owned())
         }
         ApprovalError::Rejected(why) => ("approval_not_possible", why.clone()),
     };
     let message =
-        format!("{item} needs an approval by rule {rule}, and none could be asked for ({code}): {ask}");
+        format!("{item} needs an approval by rule {rule}, and none could be requested ({code}): {ask}");
     reworded(refused, message, json!({"code": code, "ask": ask, "retry": *why == ApprovalError::Unavailable}))
 }
 

@@ -6,13 +6,13 @@ use std::sync::Arc;
 use only1mcp_domain::decide::Reason;
 use only1mcp_domain::ids::RecordId;
 use only1mcp_domain::model::Tags;
-use only1mcp_domain::time::TimestampMs;
+use only1mcp_text::time::rfc3339_seconds;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use serde_json::value::RawValue;
 use tokio::time::sleep;
 
-use super::messages::{ended, time_text};
+use super::messages::{ApprovalMessages as _, ended};
 use super::results::{KEPT, Stage};
 use super::wait::{LOOK_EVERY, WAITING_MAX};
 use super::{PendingApproval, Verdict};
@@ -218,7 +218,7 @@ impl Dispatcher {
         let (sender, id) = (&about.request.sender, &about.approval);
         let (caller, is_modern) = (&*sender.caller, sender.is_sessionless);
         if let TaskStatus::Answered(..) | TaskStatus::Cancelled = self.status_of_task(about, false).await? {
-            let over = RpcError::new(code::INVALID_PARAMS, "the task has ended already");
+            let over = RpcError::new(code::INVALID_PARAMS, "the task has already ended");
             return if is_modern { Ok(RawObject::default()) } else { Err(over) };
         }
         if let Some(approvals) = self.policy.approvals() {
@@ -256,7 +256,7 @@ fn key_of(question: &Message) -> String {
 
 impl ParkedTask {
     fn describe(&self, shown: &str, item: &str, standing: &TaskStatus, is_modern: bool) -> RawObject {
-        let time = |ms| string(&time_text(TimestampMs(ms)));
+        let time = |ms| string(&rfc3339_seconds(ms));
         let (ttl, poll) = if is_modern { ("ttlMs", "pollIntervalMs") } else { ("ttl", "pollInterval") };
         let mut task = RawObject::default()
             .with("taskId", string(shown))
@@ -269,12 +269,12 @@ impl ParkedTask {
                 task.set_meta(APPROVAL, raw(&pending.data()));
                 ("working", pending.describe(item))
             }
-            TaskStatus::Running => ("working", format!("{item} is approved and runs")),
+            TaskStatus::Running => ("working", format!("{item} is approved and running")),
             TaskStatus::Asking(question) => {
                 if is_modern {
                     task.set("inputRequests", question.as_input_requests(&key_of(question)).to_raw());
                 }
-                ("input_required", format!("{item} has a question"))
+                ("input_required", format!("{item} needs input"))
             }
             TaskStatus::Cancelled => ("cancelled", format!("{item} was cancelled by its caller")),
             TaskStatus::Answered(at_ms, answer) => {
@@ -286,7 +286,7 @@ impl ParkedTask {
                 match result {
                     // Up to 2025-11-25 the error of a tool fails its task.
                     Some(result) if !is_modern && result.is_true("isError") => {
-                        ("failed", format!("{item} has answered with an error"))
+                        ("failed", format!("{item} returned an error"))
                     }
                     Some(_) => ("completed", format!("{item} has run")),
                     None => ("failed", error.and_then(|error| error.text("message")).unwrap_or_default()),

@@ -12,7 +12,7 @@ fn rows(query: &str, row: &str) -> Option<String> {
     let params = [("project".to_owned(), "alpha".to_owned())].into();
     let row: Row = row.split('|').map(|cell| (cell != "~").then(|| cell.to_owned())).collect();
     let rows = CostSource::of(query, &params, NOW_MS)?.rows(&row)?;
-    let time = |ms: u64| jiff::Timestamp::from_millisecond(ms as i64).unwrap().strftime("%F %R").to_string();
+    let time = |ms: u64| only1mcp_text::time::utc(ms, "%F %R");
     let filter: String = rows.filter.iter().map(|(name, value)| format!(" {name}={value}")).collect();
     Some(format!("{}..{}{filter}", time(rows.from_ms), rows.to_ms.map(time).unwrap_or_default()))
 }

@@ -1,13 +1,13 @@
 //! Which months of a tenant are closed, and which are open.
 
 use futures_util::future::try_join;
-use jiff::Timestamp;
 use only1mcp_chargeback::Month;
 use only1mcp_client::period::{TimeRange, range, zone};
 use only1mcp_dashboards::money_text;
 use only1mcp_proto::model::plain_record::Kind;
 use only1mcp_proto::{admin as pb, model as m};
 use only1mcp_text::grouped;
+use only1mcp_text::time;
 use tonic::Streaming;
 
 use crate::error::ConsoleError;
@@ -95,10 +95,7 @@ impl Ledger {
         let request = scope.request(visit, &pb::CostDimension::Month.into(), MONTHS_MAX);
         let report =
             report(visit, pb::ReportCostsRequest { zone: self.zone().to_owned(), ..request }).await?;
-        let month_at = |ms: u64| {
-            let at = Timestamp::from_millisecond(i64::try_from(ms).ok()?).ok()?;
-            Month::parse(&at.to_zoned_datetime(time_zone.clone()).strftime("%Y-%m").to_string()).ok()
-        };
+        let month_at = |ms: u64| Month::parse(&time::in_zone(ms, &time_zone, "%Y-%m")?).ok();
         let first = match last {
             Some(last) => Month::parse(&last.id).ok().map(Month::next),
             None => month_at(

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use only1mcp_domain::backoff::Backoff;
 use serde_json::{Value, json};
 use tokio::sync::oneshot;
 use tokio::time::{Duration, sleep};
@@ -13,8 +14,7 @@ use crate::protocol::modern::ACKNOWLEDGED;
 use crate::upstream::handshake::{Offers, result_of};
 use crate::upstream::{Inbound, SUBSCRIPTIONS_MAX, UpstreamError};
 
-const RETRY_AFTER: Duration = Duration::from_millis(500);
-const RETRY_AFTER_MAX: Duration = Duration::from_secs(30);
+const BACKOFF: Backoff = Backoff::new(Duration::from_millis(500), Duration::from_secs(30));
 
 type ListenAck = oneshot::Sender<Result<(), UpstreamError>>;
 
@@ -48,7 +48,7 @@ impl ModernLink {
     }
 
     async fn listen(self: Arc<Self>, filter: Value, mut begun: Option<ListenAck>) {
-        let (params, mut wait) = (RawObject::default().with("notifications", raw(&filter)), RETRY_AFTER);
+        let (params, mut wait) = (RawObject::default().with("notifications", raw(&filter)), BACKOFF.first());
         let mut notify_client = |result| drop(begun.take().map(|begun| begun.send(result)));
         loop {
             let mut sent = self.send("subscriptions/listen", params.clone()).await;
@@ -61,7 +61,7 @@ impl ModernLink {
                 let Kind::Notification { method } = &message.kind else { continue };
                 match method.as_str() {
                     ACKNOWLEDGED => {
-                        wait = RETRY_AFTER;
+                        wait = BACKOFF.first();
                         notify_client(Ok(()));
                     }
                     CANCELLED => break None,
@@ -71,7 +71,7 @@ impl ModernLink {
             drop(sent);
             notify_client(Err(end.unwrap_or(UpstreamError::Closed)));
             sleep(wait).await;
-            wait = (wait * 2).min(RETRY_AFTER_MAX);
+            wait = BACKOFF.after(wait);
         }
     }
 }

@@ -1,0 +1,54 @@
+//! Finds product code that reimplements atomic file writes or backoff. Clippy cannot ban these calls, because tests and
+//! tools use them freely.
+
+/// The files that may rename: the mechanism itself, and log rotation, which replaces no content.
+const MAY_RENAME: [&str; 2] = ["storage/src/atomic_file.rs", "api/delivery/sinks/src/receiver/file.rs"];
+const RENAMES: [&str; 3] = ["fs::rename(", ".persist(", ".persist_noclobber("];
+const DELAYS: [&str; 5] = ["backoff", "delay", "interval", "pause", "wait"];
+const DOUBLINGS: [&str; 4] = [".saturating_mul(2)", " * 2)", " * 2;", " *= 2;"];
+
+/// Returns one sentence for each offending line of the file `name`.
+pub fn broken_rules(name: &str, bytes: &[u8]) -> Vec<String> {
+    let is_tool = name.starts_with("chaos/") || name.starts_with("deploy/");
+    let is_test = name.contains("/tests/") || name.ends_with("tests.rs");
+    if is_tool || is_test || !name.contains("/src/") || !name.ends_with(".rs") {
+        return Vec::new();
+    }
+    let text = String::from_utf8_lossy(bytes);
+    let lines = text.lines().take_while(|line| *line != "mod tests {").zip(1_usize..);
+    lines.filter_map(|(line, number)| Some(format!("{name}:{number} {}", violation(name, line)?))).collect()
+}
+
+fn violation(name: &str, line: &str) -> Option<&'static str> {
+    if RENAMES.iter().any(|call| line.contains(call)) && !MAY_RENAME.contains(&name) {
+        return Some("renames a file; use only1mcp_storage::atomic_file, which also syncs it");
+    }
+    let mut doubled = DOUBLINGS.iter().filter_map(|doubling| line.split_once(doubling));
+    doubled
+        .any(|(operand, _)| DELAYS.iter().any(|delay| operand.ends_with(delay)))
+        .then_some("doubles a delay; use only1mcp_domain::backoff::Backoff")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn reimplementations_are_refused_in_product_code_only() {
+        for (line, remedy) in [
+            ("std::fs::rename(&new, path)?;", "atomic_file"),
+            ("file.persist(path)?;", "atomic_file"),
+            ("pause = pause.saturating_mul(2).min(MAX);", "Backoff"),
+            ("wait = (wait * 2).min(MAX);", "Backoff"),
+        ] {
+            let broken = broken_rules("node/src/a.rs", format!("\n{line}").as_bytes());
+            assert!(broken[0].starts_with("node/src/a.rs:2 ") && broken[0].contains(remedy), "{broken:?}");
+            assert!(broken_rules("node/src/a.rs", format!("mod tests {{\n{line}").as_bytes()).is_empty());
+            for name in ["node/tests/it/a.rs", "node/src/tests.rs", "deploy/xtask/src/a.rs"] {
+                assert!(broken_rules(name, line.as_bytes()).is_empty(), "{name}");
+            }
+        }
+        assert!(broken_rules("storage/src/atomic_file.rs", b"fs::rename(from, to)?;").is_empty());
+        assert!(broken_rules("node/src/a.rs", b"page = page.saturating_mul(2);").is_empty());
+    }
+}
