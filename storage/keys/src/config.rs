@@ -112,22 +112,6 @@ pub struct KmsFallback {
 }
 
 impl KeysConfig {
-    /// Parses the section `keys:` of `text`, which was read from `file`. Paths are relative to that file's directory.
-    pub fn from_document(text: &str, file: &Path) -> Result<Self, String> {
-        #[derive(Deserialize)]
-        struct ConfiguredKeys {
-            keys: KeysConfig,
-        }
-        let mut keys = only1mcp_text::from_yaml_or_json::<ConfiguredKeys>(text)?.keys;
-        let directory = file.parent().unwrap_or(Path::new(""));
-        keys.resolve(|path| *path = directory.join(&*path));
-        let given = [keys.file.is_some(), keys.aws_kms.is_some(), keys.plaintext];
-        if given.into_iter().filter(|given| *given).count() != 1 {
-            return Err("keys: give one of file, aws_kms, and plaintext: true".to_owned());
-        }
-        Ok(keys)
-    }
-
     /// Makes relative paths absolute by `absolute`.
     pub fn resolve(&mut self, absolute: impl Fn(&mut PathBuf)) {
         self.file.as_mut().map(&absolute);
@@ -158,7 +142,7 @@ impl KeysConfig {
             return Err(("keys.rotate_days", "it and keys.rotate_gib must be at least 1"));
         }
         if self.renew_days > RENEW_DAYS_MAX {
-            return Err(("keys.renew_days", "it may be 3650 at most; 0 is never"));
+            return Err(("keys.renew_days", "it must be at most 3650; 0 means never"));
         }
         if self.tags_keys() && !is_tag_value(&self.cluster) {
             return Err((
