@@ -18,7 +18,7 @@ const OTHER: &str = "scheduling";
 /// A sample belongs to the first stage that has a part of its thread's name, or of a function's on its stack.
 const SIGNS: [(&str, &[&str]); 9] = [
     ("apply", &["state_machine", "only1mcp_domain::apply", "core::sm::", "view::ViewCell::follow"]),
-    (STORE, &["consensus::trail", "sled", "rows-write", "serve::proofs", "compare_states", "scrub"]),
+    (STORE, &["consensus::trail", "sled", "rows-write", "protocols::proofs", "compare_states", "scrub"]),
     (
         "propose",
         &[
