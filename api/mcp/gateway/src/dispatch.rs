@@ -7,6 +7,7 @@ use futures_util::future::join_all;
 use http::StatusCode;
 use only1mcp_domain::ids::McpSessionId;
 use only1mcp_domain::model::{SessionMode, Upstream};
+use only1mcp_pipeline::Pipeline;
 use serde_json::value::RawValue;
 use tokio::time::timeout;
 
@@ -14,7 +15,6 @@ use crate::call::{Admitter, GatewayCall, Running, Target, run};
 use crate::catalogue::{CALL_TOOL, Catalogue, FIND_TOOLS, LOG_IN};
 use crate::config::{Config, ms};
 use crate::delivery::Deliveries;
-use crate::inspection::CheckerClient;
 use crate::json::{
     CANCELLED, Kind, Message, RawObject, RequestId, RpcError, code, notification, response, string_of,
     tool_text,
@@ -72,7 +72,7 @@ pub(crate) struct Dispatcher {
     pub(crate) questions: Questions,
     pub(crate) results: Results,
     pub(crate) deliveries: Deliveries,
-    pub(crate) checkers: Arc<CheckerClient>,
+    pub(crate) pipeline: Arc<Pipeline>,
     pub(crate) config: Arc<Config>,
     pub(crate) metrics: Arc<Metrics>,
     pub(crate) lifecycle: Arc<Lifecycle>,
@@ -104,7 +104,7 @@ impl Dispatcher {
             questions: Questions::default(),
             results: Results::default(),
             deliveries: Deliveries::new(shared),
-            checkers: Arc::new(CheckerClient::new(shared.config.clone(), shared.metrics.clone())),
+            pipeline: shared.pipeline.clone(),
             config: shared.config.clone(),
             metrics: shared.metrics.clone(),
             lifecycle: shared.lifecycle.clone(),
@@ -223,7 +223,7 @@ impl Dispatcher {
             _ if self.catalogue.is_own_tool(&sender.caller, method, &params, CALL_TOOL) => {
                 done(Ok(tool_text("give the name of a tool that find_tools has found", true)))
             }
-            "initialize" => fail(RpcError::new(code::INVALID_REQUEST, "the session is initialized already")),
+            "initialize" => fail(RpcError::new(code::INVALID_REQUEST, "the session is already initialized")),
             _ => match Method::of(method) {
                 None => fail(RpcError::no_such_method(method)),
                 Some(method) => match Target::read(method, params, sender.caller.server.as_deref()) {
@@ -329,7 +329,7 @@ impl Dispatcher {
         let Some(session) = &sender.session else { return Reply::Accepted };
         let bytes_max = self.config.notification_bytes_max;
         if object.to_raw().get().len() > bytes_max {
-            let why = format!("a notification is at most {bytes_max} bytes long");
+            let why = format!("a notification must be at most {bytes_max} bytes long");
             return Reply::Refused(StatusCode::PAYLOAD_TOO_LARGE, RpcError::new(code::INVALID_REQUEST, why));
         }
         let per_second_max = self.config.notifications_per_second_max;

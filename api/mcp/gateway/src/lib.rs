@@ -1,8 +1,8 @@
 //! MCP over HTTP: the gateway between clients and the MCP servers behind it.
 //!
 //! Owns protocol, sessions, streams and upstream connections. It makes no policy decisions: who may do what, and when
-//! an answer may leave, comes through [`ports`]. It keeps no typed models of the messages that pass through, so unknown
-//! fields reach the other side unchanged.
+//! an answer may leave, comes through [`only1mcp_pipeline`] and [`ports`]. It keeps no typed models of the messages that
+//! pass through, so unknown fields reach the other side unchanged.
 //! `gateway.rs` assembles the components, each of which owns its state.
 //! Start at `http/post.rs` for the path of a request, at `call/run.rs` for the path of a call.
 

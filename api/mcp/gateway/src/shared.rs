@@ -2,8 +2,11 @@
 
 use std::sync::Arc;
 
-use crate::call::Admitter;
+use only1mcp_pipeline::Pipeline;
+
+use crate::call::{Admitter, PipelineHost};
 use crate::config::{Config, ms};
+use crate::inspection::CheckerClient;
 use crate::lifecycle::Lifecycle;
 use crate::metrics::Metrics;
 use crate::ports::{
@@ -20,6 +23,7 @@ pub(crate) struct Shared {
     pub(crate) homes: Arc<dyn HomeNodes>,
     pub(crate) authentication: Arc<dyn Authentication>,
     pub(crate) admission: Arc<dyn Admitter>,
+    pub(crate) pipeline: Arc<Pipeline>,
     pub(crate) policy: Arc<dyn CallPolicy>,
     pub(crate) session_control: Arc<dyn SessionControl>,
     pub(crate) directory: Arc<dyn UpstreamDirectory>,
@@ -29,10 +33,14 @@ pub(crate) struct Shared {
 
 impl Shared {
     pub(crate) fn new(node: Arc<impl NodePorts>, homes: Arc<dyn HomeNodes>, config: Config) -> Self {
+        let (config, metrics) = (Arc::new(config), Arc::<Metrics>::default());
+        let host = Arc::new(PipelineHost { node: node.clone(), metrics: metrics.clone() });
+        let checkers = CheckerClient::new(config.clone());
         Self {
+            pipeline: Arc::new(Pipeline::new(node.clone(), host, checkers, ms(config.seal_ms_max))),
             client: HttpClient::new(ms(config.connect_ms_max), &config.upstream_authorities),
-            config: Arc::new(config),
-            metrics: Arc::default(),
+            config,
+            metrics,
             lifecycle: Arc::default(),
             homes,
             authentication: node.clone(),

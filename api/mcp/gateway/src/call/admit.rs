@@ -1,30 +1,19 @@
-//! Routes a call and has it admitted.
+//! Has a call admitted by the pipeline, and turns a refusal into its JSON-RPC answer.
 
 use std::sync::Arc;
 
 use futures_util::future::BoxFuture;
 use only1mcp_domain::decide::{Hints, Reason};
 use only1mcp_domain::model::Upstream;
-use tokio::time::Instant;
+use only1mcp_inspection::Schema;
+use only1mcp_pipeline::{Accepted, NotAdmitted, Protocol};
 
 use crate::call::{Attempt, GatewayCall};
-use crate::config::ms;
 use crate::dispatch::Dispatcher;
-use crate::inspection::{inspect_arguments, invalid_arguments};
-use crate::json::{Line, RpcError, code};
-use crate::ports::{Admission, AdmittedCall, CallRequest, Refused, Route};
-use crate::protocol::Method;
+use crate::inspection::{input_schema, inspected_uri, invalid_arguments};
+use crate::json::{RpcError, code};
+use crate::ports::Admission;
 use crate::session::EndReason;
-
-pub(crate) struct Admitted {
-    pub(super) admitted: Arc<dyn AdmittedCall>,
-    pub(super) upstream: Arc<Upstream>,
-    /// The session's policy version before the decision.
-    pub(super) policy_version: u64,
-    /// The call's deadline.
-    pub(super) until: Instant,
-    pub(super) hints: Option<Hints>,
-}
 
 /// The object-safe form of [`Admission`]. It spans routing and admission, so the compiled route keeps its type without
 /// making the gateway generic, at the cost of one boxed future per call.
@@ -34,7 +23,7 @@ pub(crate) trait Admitter: Send + Sync {
         &'a self,
         dispatcher: &'a Arc<Dispatcher>,
         call: &'a GatewayCall,
-    ) -> BoxFuture<'a, Result<Admitted, Attempt>>;
+    ) -> BoxFuture<'a, Result<Accepted<'a>, Attempt>>;
 }
 
 impl<A: Admission> Admitter for A {
@@ -42,128 +31,87 @@ impl<A: Admission> Admitter for A {
         &'a self,
         dispatcher: &'a Arc<Dispatcher>,
         call: &'a GatewayCall,
-    ) -> BoxFuture<'a, Result<Admitted, Attempt>> {
-        Box::pin(admit(self, dispatcher, call))
+    ) -> BoxFuture<'a, Result<Accepted<'a>, Attempt>> {
+        Box::pin(async move {
+            let (protocol, received) = (Mcp { dispatcher, call }, call.as_received());
+            let admitted = dispatcher.pipeline.admit(self, &protocol, &received).await;
+            admitted.map_err(|why| not_admitted(dispatcher, call, why))
+        })
     }
 }
 
-async fn admit<A: Admission>(
-    admission: &A,
-    dispatcher: &Arc<Dispatcher>,
-    call: &GatewayCall,
-) -> Result<Admitted, Attempt> {
-    let refuse = |refused: &Refused| {
-        dispatcher.metrics.not_admitted(call.caller.tenant.as_str(), refused.reason);
-        let answer = match refused.reason {
-            Reason::InvalidArguments => invalid_arguments(call, refused),
-            _ => RpcError::refused(refused).to_response(Some(&call.id.raw)).into(),
-        };
-        Attempt::Over((answer, Err(refused.reason)))
-    };
-    let target = &call.target;
-    // First, so that no other refusal hides it.
-    if target.method == Method::CallTool
-        && dispatcher.cluster.state().decoy_tool(&call.caller.tenant, &target.item).is_some()
-    {
-        return Err(refuse(
-            &dispatcher.policy.refuse(&call.caller, target.kind, &target.item, Reason::DecoyTool).await,
-        ));
+struct Mcp<'a> {
+    dispatcher: &'a Arc<Dispatcher>,
+    call: &'a GatewayCall,
+}
+
+impl Protocol for Mcp<'_> {
+    fn is_draining(&self) -> bool {
+        self.call.is_leaving || self.dispatcher.lifecycle.calls.is_closed()
     }
-    let route = target.upstream.as_ref().and_then(|id| admission.route(&call.caller, id, &target.item));
-    let own_reason =
-        if call.is_leaving || dispatcher.lifecycle.calls.is_closed() { Some(Reason::Draining) } else { None };
-    let (Some(Route { upstream, compiled }), None) = (route, own_reason) else {
-        let reason = own_reason.unwrap_or(Reason::UpstreamUnknown);
-        return Err(refuse(&dispatcher.policy.refuse(&call.caller, target.kind, &target.item, reason).await));
-    };
-    if let Some(list) = dispatcher.catalogue.pinned_list(target.method, &upstream)
-        && Box::pin(dispatcher.catalogue.awaits_pin_approval(call, &upstream, list)).await
-    {
-        return Err(refuse(
-            &dispatcher.policy.refuse(&call.caller, target.kind, &target.item, Reason::ToolChanged).await,
-        ));
+
+    async fn awaits_pin_approval(&self, upstream: &Arc<Upstream>) -> bool {
+        let catalogue = &self.dispatcher.catalogue;
+        let Some(list) = catalogue.pinned_list(self.call.target.method, upstream) else { return false };
+        Box::pin(catalogue.awaits_pin_approval(self.call, upstream, list)).await
     }
-    let hints = match target.method {
-        Method::CallTool if dispatcher.policy.asks_for_hints(&call.caller) => {
-            Box::pin(dispatcher.catalogue.hints_for_call(call, &upstream)).await
-        }
-        Method::CallTool => None,
-        _ => Some(Hints::READING),
-    };
-    let rules = admission.inspection_rules(&compiled, &call.caller);
-    let inspection = if rules.is_empty() {
-        None
-    } else {
+
+    async fn hints(&self, upstream: &Arc<Upstream>) -> Option<Hints> {
+        self.dispatcher.catalogue.hints_for_call(self.call, upstream).await
+    }
+
+    async fn input_schema(
+        &self,
+        upstream: &Arc<Upstream>,
+        may_fetch: bool,
+    ) -> Result<Option<Arc<Schema>>, &'static str> {
+        input_schema(self.dispatcher, self.call, upstream, may_fetch).await
+    }
+
+    fn inspected_uri(&self) -> Option<Box<str>> {
+        inspected_uri(&self.call.target)
+    }
+
+    fn policy_version(&self) -> u64 {
+        self.call.session.as_ref().map_or(0, |session| session.policy_version())
+    }
+
+    /// A client that disconnects before its answer began cannot resume it, so the call need not wait for admission. An
+    /// admitted call continues in any case.
+    async fn abandoned(&self) -> Reason {
         tokio::select! {
-            biased;
-            inspection = Box::pin(inspect_arguments(dispatcher, call, &upstream, rules)) => inspection,
-            ended = wait_until_abandoned(call) => {
-                return Err(Attempt::Over((refuse_abandoned(dispatcher, call, &ended).await, Err(Reason::Withdrawn))));
-            }
+            ended = self.call.flight.ended() => match ended {
+                EndReason::ByClient { .. } => Reason::Withdrawn,
+                EndReason::SessionClosed => Reason::SessionClosed,
+                EndReason::AuthorityLost => Reason::RevokedInFlight,
+                EndReason::Shutdown => Reason::Draining,
+            },
+            () = self.call.sink.abandoned() => Reason::Withdrawn,
         }
-    };
-    let (arguments, argument_digest) = target.arguments_after(inspection.as_deref());
-    // Read before the decision, so that this admission counts as outdated if the policy changes meanwhile.
-    let policy_version = call.session.as_ref().map_or(0, |session| session.policy_version());
-    let until = Instant::now() + ms(upstream.call_timeout_ms);
-    let request = CallRequest {
-        caller: call.caller.clone(),
-        kind: target.kind,
-        item: target.item.clone(),
-        own_name: target.own_name.clone(),
-        upstream: upstream.id.clone(),
-        argument_digest,
-        tags: target.tags.clone(),
-        purpose: call.purpose().to_owned(),
-        input_bytes: arguments.len() as u64,
-        arguments: arguments.clone(),
-        hints,
-        inspection: inspection.clone(),
-        deadline: until,
-    };
-    // A call that is given up leaves the queue in which it waits.
-    let admitted = tokio::select! {
-        ended = wait_until_abandoned(call) => {
-            return Err(Attempt::Over((refuse_abandoned(dispatcher, call, &ended).await, Err(Reason::Withdrawn))));
-        }
-        admitted = admission.admit(compiled, request) => admitted,
-    };
-    match admitted {
-        Ok(admitted) => Ok(Admitted { admitted, upstream, policy_version, until, hints }),
-        Err(refused) if matches!(refused.reason, Reason::ApprovalRequired | Reason::ApprovalRefused) => {
+    }
+}
+
+fn not_admitted(dispatcher: &Dispatcher, call: &GatewayCall, why: NotAdmitted) -> Attempt {
+    match why {
+        NotAdmitted::Refused(refused) => {
             dispatcher.metrics.not_admitted(call.caller.tenant.as_str(), refused.reason);
-            Err(Attempt::NeedsApproval(Box::new(refused), hints, inspection))
+            let answer = match refused.reason {
+                Reason::InvalidArguments => invalid_arguments(call, &refused),
+                _ => RpcError::refused(&refused).to_response(Some(&call.id.raw)).into(),
+            };
+            Attempt::Over((answer, Err(refused.reason)))
         }
-        Err(refused) => Err(refuse(&refused)),
-    }
-}
-
-/// Resolves when a call that is not admitted yet is no longer wanted, and returns the reason. A client that disconnects
-/// before its answer began cannot resume it, so the call need not wait for admission. An admitted call continues in any
-/// case.
-async fn wait_until_abandoned(call: &GatewayCall) -> EndReason {
-    tokio::select! {
-        ended = call.flight.ended() => ended,
-        () = call.sink.abandoned() => EndReason::ByClient { reason: None },
-    }
-}
-
-/// Records an abandoned call as a refusal, because it was requested and not admitted. INVARIANT: P3
-async fn refuse_abandoned(dispatcher: &Dispatcher, call: &GatewayCall, ended: &EndReason) -> Line {
-    let reason = match ended {
-        EndReason::ByClient { .. } => Reason::Withdrawn,
-        EndReason::SessionClosed => Reason::SessionClosed,
-        EndReason::AuthorityLost => Reason::RevokedInFlight,
-        EndReason::Shutdown => Reason::Draining,
-    };
-    let target = &call.target;
-    let refused = dispatcher.policy.refuse(&call.caller, target.kind, &target.item, reason).await;
-    dispatcher.metrics.refused();
-    let error = match ended {
-        EndReason::ByClient { .. } => RpcError::new(code::CANCELLED, "cancelled by the client"),
-        EndReason::SessionClosed | EndReason::AuthorityLost | EndReason::Shutdown => {
-            RpcError::refused(&refused)
+        NotAdmitted::Abandoned(reason, refused) => {
+            dispatcher.metrics.refused();
+            let error = match reason {
+                Reason::Withdrawn => RpcError::new(code::CANCELLED, "cancelled by the client"),
+                _ => RpcError::refused(&refused),
+            };
+            Attempt::Over((error.to_response(Some(&call.id.raw)).into(), Err(Reason::Withdrawn)))
         }
-    };
-    error.to_response(Some(&call.id.raw)).into()
+        NotAdmitted::NeedsApproval(needed) => {
+            dispatcher.metrics.not_admitted(call.caller.tenant.as_str(), needed.refused.reason);
+            Attempt::NeedsApproval(needed)
+        }
+    }
 }

@@ -4,28 +4,26 @@
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
-use bytestring::ByteString;
 use only1mcp_domain::activity::CallOutcome;
-use only1mcp_domain::decide::{Hints, Reason};
-use only1mcp_domain::model::{CallPart, Handling, SessionMode, Upstream};
+use only1mcp_domain::decide::Reason;
+use only1mcp_domain::model::{Handling, SessionMode, Upstream};
+use only1mcp_pipeline::held::{Final, Held};
+use only1mcp_pipeline::{Accepted, Admitted, Call, Dispatchable, NeedsApproval, Origin};
 use serde_json::value::RawValue;
-use tokio::time::{Instant, timeout, timeout_at};
+use tokio::time::{Instant, timeout_at};
 
 use crate::call::IdleTimeout;
-use crate::call::admit::Admitted;
+use crate::call::interim::forward_interim;
 use crate::call::target::Target;
 use crate::config::ms;
-use crate::delivery::Origin;
 use crate::dispatch::Dispatcher;
-use crate::inspection::{guards_answers, inspect_interim};
-use crate::json::{Kind, Line, Message, RawObject, RequestId, RpcError, code, request_line};
-use crate::mask::{hides_data, without_data};
+use crate::json::{Line, Message, RawObject, RequestId, RpcError, code, request_line};
 use crate::metrics::Names;
-use crate::pool::{ActiveCall, Outgoing, Slot, notification_out, reject_server_request, request_out};
-use crate::ports::{AdmittedCall, CallInspection, CallerInfo, Receipt, Refused};
+use crate::pool::{ActiveCall, Slot};
+use crate::ports::{CallInspection, CallerInfo, Refused};
 use crate::protocol::Method;
 use crate::session::{EndReason, EventLog, Flight, Session};
-use crate::upstream::{Connection, Inbound, UpstreamError};
+use crate::upstream::{Connection, Received, UpstreamError};
 use crate::waiting::{Client, with_approval};
 
 /// The largest arguments that are kept with a stream or result, to decide on a later read.
@@ -45,9 +43,20 @@ pub(crate) struct GatewayCall {
 }
 
 impl GatewayCall {
-    /// Returns the arguments as the upstream gets them, which is after inspection rules have masked them.
-    pub(crate) fn sent_arguments<'a>(&'a self, admitted: &'a dyn AdmittedCall) -> &'a ByteString {
-        self.target.arguments_after(admitted.inspection()).0
+    /// Describes the call to the pipeline.
+    pub(crate) fn as_received(&self) -> Call<'_> {
+        let target = &self.target;
+        Call {
+            caller: &self.caller,
+            kind: target.kind,
+            item: &target.item,
+            own_name: &target.own_name,
+            upstream: target.upstream.as_ref(),
+            arguments: &target.arguments,
+            argument_digest: target.argument_digest,
+            tags: &target.tags,
+            purpose: self.purpose(),
+        }
     }
 
     /// Returns the purpose that the call states, or else its request; empty if neither does.
@@ -62,8 +71,7 @@ pub(crate) type Answered = (Line, Result<CallOutcome, Reason>);
 /// How one attempt to have a call admitted and answered ended.
 pub(crate) enum Attempt {
     Over(Answered),
-    /// With the annotations and the inspection that were decided on.
-    NeedsApproval(Box<Refused>, Option<Hints>, Option<Arc<CallInspection>>),
+    NeedsApproval(Box<NeedsApproval>),
     /// Its approval was gone, or its key was exposed to more, when its admission was applied. So it was not sent.
     Overtaken,
 }
@@ -71,7 +79,7 @@ pub(crate) enum Attempt {
 /// How the work on an admitted call ended.
 pub(super) enum End {
     Answered {
-        message: Message,
+        message: Held<Message, Final>,
         connection: Arc<Connection>,
         /// The time since the request was sent.
         took: Duration,
@@ -130,16 +138,15 @@ pub(crate) async fn answer(dispatcher: &Arc<Dispatcher>, call: &mut GatewayCall)
 
 pub(crate) async fn attempt(dispatcher: &Arc<Dispatcher>, call: &GatewayCall) -> Attempt {
     let started = Instant::now();
-    let Admitted { admitted, upstream, policy_version, until, hints } =
+    let Accepted { admitted, upstream, policy_version, until, hints } =
         match dispatcher.admission.admit_call(dispatcher, call).await {
             Ok(admitted) => admitted,
             Err(attempt) => return attempt,
         };
-    let arguments = call.sent_arguments(&*admitted);
-    admitted.record_content(CallPart::Arguments, arguments, false);
     let target = &call.target;
-    let input = dispatcher.deliveries.input_of(call, arguments, hints, KEPT_ARGUMENTS_BYTES_MAX);
-    call.sink.add_origin(Origin::of_call(target, &*admitted, input));
+    let input =
+        dispatcher.pipeline.input_of(&call.as_received(), admitted.handle(), hints, KEPT_ARGUMENTS_BYTES_MAX);
+    call.sink.add_origin(Origin::of_call(&admitted, input));
     let sent = SentTo::default();
     let end = tokio::select! {
         // Checked first: a closed session closes its connections too, which is not the upstream's failure.
@@ -149,10 +156,8 @@ pub(crate) async fn attempt(dispatcher: &Arc<Dispatcher>, call: &GatewayCall) ->
             end.unwrap_or(End::TimedOut { limit: "call_timeout", ms: upstream.call_timeout_ms })
         }
     };
-    let is_overtaken = matches!(&end, End::Withheld(refused) if refused.reason == Reason::RevokedInFlight)
-        && (admitted.uses_approval() || admitted.depends_on_exposure())
-        && sent.lock().unwrap_or_else(PoisonError::into_inner).is_none();
-    let (answer, outcome) = call.conclude(dispatcher, &*admitted, end, &sent).await;
+    let is_overtaken = matches!(&end, End::Withheld(refused) if admitted.is_overtaken(refused));
+    let (answer, outcome) = call.conclude(dispatcher, admitted, end, &sent).await;
     let tool = (target.method == Method::CallTool).then_some(target.own_name.as_str());
     let names = Names { tenant: call.caller.tenant.as_str(), upstream: upstream.id.as_str(), tool };
     dispatcher.metrics.ended(names, outcome, started.elapsed());
@@ -166,13 +171,14 @@ async fn dispatch(
     dispatcher: &Arc<Dispatcher>,
     call: &GatewayCall,
     upstream: &Arc<Upstream>,
-    admitted: &Arc<dyn AdmittedCall>,
+    admitted: &Admitted<'_>,
     policy_version: u64,
     sent: &SentTo,
 ) -> End {
-    if let Err(refused) = admitted.may_dispatch().await {
-        return End::Withheld(refused);
-    }
+    let dispatchable = match admitted.dispatchable().await {
+        Ok(dispatchable) => dispatchable,
+        Err(refused) => return End::Withheld(refused),
+    };
     let shared = upstream.session_mode == SessionMode::SharedStateless;
     if shared && call.target.method.is_subscription() {
         return End::NotOffered { why: "a shared upstream does not support subscriptions" };
@@ -185,10 +191,10 @@ async fn dispatch(
     let Some(_permit) = slot.state.permit(ms(dispatcher.config.permit_wait_ms_max)).await else {
         return End::Overloaded;
     };
-    match exchange(dispatcher, call, session, &slot, admitted, sent).await {
+    match exchange(dispatcher, call, session, &slot, &dispatchable, sent).await {
         // The upstream lost the session before it read the request, so the request is sent again in a new one.
         End::Failed(UpstreamError::SessionLost { .. }) => {
-            match exchange(dispatcher, call, session, &slot, admitted, sent).await {
+            match exchange(dispatcher, call, session, &slot, &dispatchable, sent).await {
                 End::Failed(error) => End::Failed(slot.state.retry_error(error)),
                 end => end,
             }
@@ -202,9 +208,10 @@ async fn exchange(
     call: &GatewayCall,
     session: Option<&Arc<Session>>,
     slot: &Arc<Slot>,
-    admitted: &Arc<dyn AdmittedCall>,
+    dispatchable: &Dispatchable<'_>,
     sent: &SentTo,
 ) -> End {
+    let admitted = dispatchable.handle();
     let connection = match dispatcher.pool.connect(slot, session).await {
         Ok(connection) => connection,
         Err(error) => return End::Failed(error),
@@ -213,8 +220,7 @@ async fn exchange(
         return End::NotOffered { why: "this upstream does not support the method" };
     }
     // INVARIANT: P1 (usage stands in the result, so a metered call lasts until there is one)
-    let (is_metered, asks_for_task) =
-        (admitted.metering().is_some(), call.target.params.source("task").is_some());
+    let (is_metered, asks_for_task) = (admitted.is_metered(), call.target.params.source("task").is_some());
     if is_metered && asks_for_task && !call.is_sessionless && !connection.is_modern() {
         return End::NotOffered {
             why: "this tool's usage is metered, so it does not run as a task: call it without one",
@@ -226,7 +232,7 @@ async fn exchange(
             why: "this tool's answers are masked, so it does not run as a task: call it without one",
         };
     }
-    let is_guarded = guards_answers(&**admitted) || admitted.subject_finder().is_some();
+    let is_guarded = admitted.guards_answers() || admitted.records_subjects();
     if is_guarded && asks_for_task && !call.is_sessionless && !connection.is_modern() {
         return End::NotOffered {
             why: "this tool's answers are inspected, so it does not run as a task: call it without one",
@@ -265,8 +271,9 @@ async fn exchange(
         call.sink.push(question);
     }
     let mut params = call.target.params_for_upstream(id, silence_timeout_ms > 0);
-    if admitted.inspection().is_some_and(|inspection| inspection.changed.is_some()) {
-        let Ok(arguments) = RawValue::from_string(call.sent_arguments(&**admitted).to_string()) else {
+    if admitted.inspection().is_some_and(CallInspection::has_changed_arguments) {
+        let (arguments, _) = call.as_received().arguments_after(admitted.inspection());
+        let Ok(arguments) = RawValue::from_string(arguments.to_string()) else {
             return End::NotOffered { why: "the arguments are not JSON after they were masked" };
         };
         params.set(if call.target.method == Method::Complete { "argument" } else { "arguments" }, arguments);
@@ -279,10 +286,10 @@ async fn exchange(
         return End::Failed(error);
     }
     let message = request_line(id, call.target.method.name(), &params);
-    dispatcher.policy.pace(&call.caller.tenant, message.len() as u64).await;
+    let permit = dispatchable.permit(message.len() as u64).await;
     *sent.lock().unwrap_or_else(PoisonError::into_inner) = Some((connection.clone(), id));
     let sent_at = Instant::now();
-    let mut exchange = connection.exchange(id, message, headers).await;
+    let mut exchange = connection.call(permit, id, message, headers).await;
     if call.is_sessionless && asks_for_task {
         exchange = exchange.through_task(connection.clone(), dispatcher.lifecycle.tasks.clone());
     }
@@ -295,23 +302,23 @@ async fn exchange(
             }
         };
         match inbound {
-            Inbound::Interim(message) => {
+            Received::Interim(message) => {
                 if let Err(refused) =
                     Box::pin(forward_interim(dispatcher, call, session, &connection, admitted, message)).await
                 {
                     return End::Withheld(refused);
                 }
             }
-            Inbound::Answer(message) => {
+            Received::Answer { message, has_result } => {
                 connection.state.succeeded();
-                slot.record_answer(&**admitted);
-                record_subscription(call, slot, &message);
+                slot.record_answer(admitted);
+                record_subscription(call, slot, has_result);
                 if let Some(session) = session.filter(|_| call.target.method.is_subscription()) {
                     dispatcher.store.session_changed(session).await;
                 }
                 return End::Answered { message, connection, took: sent_at.elapsed() };
             }
-            Inbound::Failed(error) => {
+            Received::Failed(error) => {
                 connection.state.request_failed(&error);
                 return End::Failed(error);
             }
@@ -319,49 +326,8 @@ async fn exchange(
     }
 }
 
-/// Forwards a message that the upstream sends before its answer.
-/// INVARIANT: P2 (nothing of it leaves before the admission is sealed).
-async fn forward_interim(
-    dispatcher: &Arc<Dispatcher>,
-    call: &GatewayCall,
-    session: Option<&Arc<Session>>,
-    connection: &Arc<Connection>,
-    admitted: &Arc<dyn AdmittedCall>,
-    message: Message,
-) -> Result<(), Refused> {
-    admitted.sealed().await?;
-    let Ok(origins) = dispatcher.deliveries.release_of_task(session, connection, &message).await else {
-        return Ok(());
-    };
-    let Some(message) = without_data(hides_data(admitted.masks()), connection, message).await else {
-        return Ok(());
-    };
-    let Some(message) = inspect_interim(admitted.inspection(), connection, message).await else {
-        return Ok(());
-    };
-    let progress = call.target.progress.as_deref();
-    let outgoing = match &message.kind {
-        Kind::Request { .. } => request_out(session, connection, message, Some(call.sink.stream)).await,
-        Kind::Notification { .. } => {
-            notification_out(&dispatcher.pool, session, connection, message, progress)
-                .map(|message| Outgoing { message, server_request: None })
-        }
-        Kind::Response { .. } => None,
-    };
-    let Some(outgoing) = outgoing else { return Ok(()) };
-    dispatcher.policy.pace(&call.caller.tenant, outgoing.message.len() as u64).await;
-    if !call.sink.push_from(outgoing.message, &origins) {
-        // The client's stream has ended. The call continues.
-        if let (Some(number), Some(session)) = (outgoing.server_request, session) {
-            reject_server_request(session, number).await;
-        }
-    }
-    Ok(())
-}
-
 /// Records a subscription or its end, so that subscriptions survive a broken connection.
-fn record_subscription(call: &GatewayCall, slot: &Slot, answer: &Message) {
-    let accepted = answer.object.source("result").is_some();
+fn record_subscription(call: &GatewayCall, slot: &Slot, accepted: bool) {
     match call.target.method {
         Method::Subscribe if accepted => {
             slot.add_subscription(&call.target.own_name);
@@ -373,25 +339,6 @@ fn record_subscription(call: &GatewayCall, slot: &Slot, answer: &Message) {
         | Method::ReadResource
         | Method::Complete => {}
     }
-}
-
-/// Waits until the answer may leave the node.
-/// Errors: it may not leave, or its admission was not committed in time.
-pub(super) async fn wait_until_sealed(
-    dispatcher: &Dispatcher,
-    call: &GatewayCall,
-    admitted: &dyn AdmittedCall,
-) -> Result<Receipt, Refused> {
-    match timeout(ms(dispatcher.config.seal_ms_max), admitted.sealed()).await {
-        Ok(sealed) => sealed,
-        Err(_) => Err(refuse_unrecorded(dispatcher, call).await),
-    }
-}
-
-/// Refuses the answer because the call could not be recorded (P5).
-pub(super) async fn refuse_unrecorded(dispatcher: &Dispatcher, call: &GatewayCall) -> Refused {
-    let target = &call.target;
-    dispatcher.policy.refuse(&call.caller, target.kind, &target.item, Reason::AuditUnavailable).await
 }
 
 pub(crate) fn upstream_failure(error: &UpstreamError, upstream: &str, session: Option<&Session>) -> RpcError {

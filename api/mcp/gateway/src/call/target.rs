@@ -10,7 +10,6 @@ use serde_json::value::RawValue;
 
 use crate::crypto::digest_of;
 use crate::json::{RawObject, RpcError, code, number, string};
-use crate::ports::CallInspection;
 use crate::protocol::{Method, expose_name, forwarded, split_name, split_uri};
 
 /// The member of `_meta` that holds tags for the cost record, as an object of strings.
@@ -135,17 +134,6 @@ impl Target {
             params,
             is_wrapped,
         })
-    }
-
-    /// Returns the arguments that are decided on and sent, and their digest.
-    pub(crate) fn arguments_after<'a>(
-        &'a self,
-        inspection: Option<&'a CallInspection>,
-    ) -> (&'a ByteString, Digest) {
-        match inspection.and_then(|inspection| inspection.changed.as_ref()) {
-            Some((arguments, digest)) => (arguments, *digest),
-            None => (&self.arguments, self.argument_digest),
-        }
     }
 
     /// Returns the parameters for the upstream, with its own name for the item and the gateway's progress token.

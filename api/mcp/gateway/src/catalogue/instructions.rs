@@ -21,7 +21,7 @@ impl Catalogue {
         caller: &CallerInfo,
         session: Option<&Arc<Session>>,
     ) -> String {
-        let upstreams = caller.upstreams(&*self.directory);
+        let upstreams = self.directory.offered_to(caller);
         let parts =
             join_all(upstreams.iter().map(|upstream| self.instructions_of(upstream, caller, session))).await;
         let mut merged = String::new();
@@ -49,10 +49,7 @@ impl Catalogue {
                 timeout_at(until, self.pool.items(upstream, session, ListKind::Tools)).await.ok()?.ok()?
             }
         };
-        tools
-            .items
-            .iter()
-            .find(|tool| self.policy.may_view(caller, &tool.item, Some(tool.hints())).is_allow())?;
+        tools.items.iter().find(|tool| self.pipeline.may_list(caller, &tool.item, tool.hints()).is_some())?;
         let own = || Some(self.pool.slot(upstream, session)?.open_connection()?.known.clone());
         let known = if upstream.is_personal() { own()? } else { known };
         let text = self.pinned_instructions(upstream, &known.instructions()?)?;

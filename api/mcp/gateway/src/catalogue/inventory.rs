@@ -32,7 +32,7 @@ impl Catalogue {
         let caller = &session.caller;
         let mut upstreams = match include_hidden {
             true => self.directory.upstreams(&caller.tenant),
-            false => caller.upstreams(&*self.directory),
+            false => self.directory.offered_to(caller),
         };
         upstreams.retain(|upstream| only.is_none_or(|id| upstream.id.as_str() == id));
         let gathered = self.gather_from(&caller.tenant, upstreams, Some(session), ListKind::Tools).await;

@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use futures_util::future::join_all;
 use only1mcp_domain::State;
-use only1mcp_domain::decide::{Decision, Hints};
+use only1mcp_domain::decide::Hints;
 use only1mcp_domain::ids::{TenantId, UpstreamId};
 use only1mcp_domain::model::{PinKind, Upstream};
 use serde_json::json;
@@ -116,7 +116,7 @@ impl Catalogue {
         kind: ListKind,
         from: Option<&UpstreamId>,
     ) -> Gathered {
-        let mut upstreams = caller.upstreams(&*self.directory);
+        let mut upstreams = self.directory.offered_to(caller);
         upstreams.retain(|upstream| from.is_none_or(|from| upstream.id >= *from));
         self.gather_from(&caller.tenant, upstreams, session, kind).await
     }
@@ -174,9 +174,7 @@ impl Catalogue {
             let items = list.iter().flat_map(|list| &list.items).chain(decoys);
             let listed = (0u32..).zip(items).filter_map(move |(ordinal, item)| {
                 let hints = if kind == ListKind::Tools { item.hints() } else { Hints::READING };
-                let Decision::Allow(evidence) = self.policy.may_view(caller, &item.item, Some(hints)) else {
-                    return None;
-                };
+                let evidence = self.pipeline.may_list(caller, &item.item, hints)?;
                 let mut raw = match pin_kind.filter(|_| !item.is_decoy) {
                     Some(pin_kind) => as_pinned(&gathered.state, upstream, pin_kind, item)?,
                     None => Cow::Borrowed(&*item.raw),

@@ -2,6 +2,8 @@
 
 use std::sync::Arc;
 
+use only1mcp_pipeline::Pipeline;
+
 use crate::catalogue::search::ToolUsage;
 use crate::config::Config;
 use crate::lifecycle::Lifecycle;
@@ -14,6 +16,7 @@ pub(crate) struct Catalogue {
     pub(crate) uses: ToolUsage,
     pub(crate) config: Arc<Config>,
     pub(crate) lifecycle: Arc<Lifecycle>,
+    pub(crate) pipeline: Arc<Pipeline>,
     pub(crate) policy: Arc<dyn CallPolicy>,
     pub(crate) directory: Arc<dyn UpstreamDirectory>,
     pub(crate) cluster: Arc<dyn ClusterView>,
@@ -26,6 +29,7 @@ impl Catalogue {
             uses: ToolUsage::default(),
             config: shared.config.clone(),
             lifecycle: shared.lifecycle.clone(),
+            pipeline: shared.pipeline.clone(),
             policy: shared.policy.clone(),
             directory: shared.directory.clone(),
             cluster: shared.cluster.clone(),

@@ -70,7 +70,7 @@ impl Catalogue {
         if named.is_none() && !by_app && !may_be_alias(name) {
             return;
         }
-        let mut upstreams = caller.upstreams(&*self.directory);
+        let mut upstreams = self.directory.offered_to(caller);
         upstreams.retain(|upstream| named.as_ref().is_none_or(|id| *id == upstream.id));
         let lists = upstreams.iter().map(|upstream| self.last_tools(upstream, session));
         let lists: Vec<Arc<Listed>> = join_all(lists).await.into_iter().flatten().collect();

@@ -47,7 +47,7 @@ impl Catalogue {
         sender: &Sender,
         target: &Target,
     ) -> Result<Box<RawValue>, RpcError> {
-        let mut upstreams = sender.caller.upstreams(&*self.directory).into_iter();
+        let mut upstreams = self.directory.offered_to(&sender.caller).into_iter();
         let Some(upstream) =
             upstreams.find(|one| one.is_personal() && Some(&one.id) == target.upstream.as_ref())
         else {

@@ -1,64 +1,29 @@
-//! Releases content of an earlier call: its reader must still have the right, the content must have passed the checks
-//! that apply to the reader now, and the reader's key is exposed first. INVARIANT: P4, P9
+//! Releases messages of tasks and events of resumed streams through the pipeline. INVARIANT: P4, P9
 
 use std::sync::Arc;
 
-use only1mcp_domain::data_access::DeclaredData;
-use only1mcp_domain::decide::{CallInput, ConditionResults, Evidence, Hints, KeptArguments, Reason};
-use only1mcp_domain::model::CallPart;
+use only1mcp_pipeline::{NotReleased, Origins, Pipeline};
 use serde_json::json;
 
-use super::{Checks, Origin, Origins};
-use crate::call::GatewayCall;
 use crate::json::{Message, RpcError, code};
-use crate::ports::{CallPolicy, CallerInfo, ClusterView};
+use crate::ports::CallerInfo;
 use crate::session::{Event, EventReader, Session};
 use crate::shared::Shared;
 use crate::tasks::SessionTasks;
 use crate::upstream::Connection;
 
 pub(crate) struct Deliveries {
-    policy: Arc<dyn CallPolicy>,
-    cluster: Arc<dyn ClusterView>,
+    pub(crate) pipeline: Arc<Pipeline>,
 }
 
 impl Deliveries {
     pub(crate) fn new(shared: &Shared) -> Self {
-        Self { policy: shared.policy.clone(), cluster: shared.cluster.clone() }
-    }
-
-    /// Returns what a later read needs of the call's input. Of arguments beyond `bytes_max`, that is only the results of
-    /// the conditions on them.
-    pub(crate) fn input_of(
-        &self,
-        call: &GatewayCall,
-        arguments: &str,
-        hints: Option<Hints>,
-        bytes_max: usize,
-    ) -> CallInput {
-        let kept = if arguments.len() <= bytes_max {
-            KeptArguments::Text(arguments.to_owned())
-        } else {
-            KeptArguments::Results(ConditionResults::record(arguments, |arguments| {
-                self.policy.may_read(&call.caller, &call.target.item, Some(arguments), hints);
-            }))
-        };
-        CallInput { arguments: Some(kept), hints }
+        Self { pipeline: shared.pipeline.clone() }
     }
 
     /// Errors: the content is withheld.
-    pub(crate) async fn release(&self, caller: &CallerInfo, origin: &Origin) -> Result<(), RpcError> {
-        self.check(caller, origin).await?;
-        self.policy.expose(caller, origin.kind, &origin.item).await.map_err(|why| RpcError::refused(&why))?;
-        // Only now is the state known to be fresh. The first check keeps withheld content from exposing the key.
-        self.check(caller, origin).await
-    }
-
     pub(crate) async fn release_all(&self, caller: &CallerInfo, origins: &Origins) -> Result<(), RpcError> {
-        for origin in origins.iter() {
-            self.release(caller, origin).await?;
-        }
-        Ok(())
+        self.pipeline.release_all(caller, origins).await.map_err(RpcError::from)
     }
 
     /// Releases an upstream's message if it belongs to a task of the session. A withheld request is declined.
@@ -99,42 +64,13 @@ impl Deliveries {
             }
         }
     }
+}
 
-    /// Errors: the call would not be allowed to the caller now, at this address. The refusal is recorded.
-    pub(crate) async fn check_right(
-        &self,
-        caller: &CallerInfo,
-        Origin { kind, item, passed }: &Origin,
-    ) -> Result<Evidence, RpcError> {
-        let CallInput { arguments, hints } = &passed.input;
-        if caller.server.as_ref().is_none_or(|server| server.offers(item))
-            && let Some(evidence) = self.policy.may_read(
-                caller,
-                item,
-                arguments.as_ref().map(KeptArguments::to_arguments),
-                *hints,
-            )
-        {
-            return Ok(evidence);
-        }
-        Err(RpcError::refused(&self.policy.refuse(caller, *kind, item, Reason::NoPermission).await))
-    }
-
-    async fn check(&self, caller: &CallerInfo, origin: &Origin) -> Result<(), RpcError> {
-        let evidence = self.check_right(caller, origin).await?;
-        let state = self.cluster.state();
-        let declared = DeclaredData::of(&state, &caller.tenant, &origin.item);
-        if let Some(Err(objection)) =
-            declared.as_ref().map(|data| data.check_later_read(&origin.item, &caller.purpose))
-        {
-            let refused = self.policy.refuse(caller, origin.kind, &origin.item, objection.reason).await;
-            return Err(RpcError::refused(&refused));
-        }
-        let finder = declared.and_then(|data| data.finder(CallPart::Result));
-        if origin.passed.include(&Checks::required(&evidence, finder.is_some())) {
-            Ok(())
-        } else {
-            Err(not_checked())
+impl From<NotReleased> for RpcError {
+    fn from(why: NotReleased) -> Self {
+        match why {
+            NotReleased::Refused(refused) => Self::refused(&refused),
+            NotReleased::NotChecked => not_checked(),
         }
     }
 }

@@ -42,7 +42,8 @@ impl Frontend {
         (is_named_in(incoming) || is_stated())
             && self.cluster.supports_sessionless()
             // Clients that can should not share what a stateful upstream holds.
-&& !(message.method() == "server/discover" && caller.upstreams(&*self.directory).iter().any(|upstream| upstream.handling.stateful))
+            && !(message.method() == "server/discover"
+                && self.directory.offered_to(caller).iter().any(|upstream| upstream.handling.stateful))
             && !self
                 .cluster
                 .state()

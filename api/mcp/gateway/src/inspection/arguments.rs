@@ -1,17 +1,13 @@
-//! Inspects a call's arguments before it is admitted. The step refuses nothing itself: its report goes into the decision.
+//! Supplies the URI and the input schema for the inspection of arguments, and answers invalid ones.
 
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 
-use only1mcp_domain::decide::{ActiveRule, decoded_uri};
-use only1mcp_domain::inspection::ArgumentReport;
-use only1mcp_domain::model::{InspectionRule, Place, Upstream};
-use only1mcp_inspection::{Scanner, Schema};
+use only1mcp_domain::decide::decoded_uri;
+use only1mcp_domain::model::Upstream;
+use only1mcp_inspection::Schema;
 use serde_json::value::RawValue;
 
-use super::checkers::CallCheckers;
-use super::examine::{CallInspection, on_other_thread};
-use crate::call::GatewayCall;
-use crate::crypto::digest_of;
+use crate::call::{GatewayCall, Target};
 use crate::dispatch::Dispatcher;
 use crate::json::{Line, RawObject, RpcError, raw, response, string, tool_text};
 use crate::ports::Refused;
@@ -19,64 +15,10 @@ use crate::protocol::{ListKind, Method};
 
 const REFUSAL: &str = "only1mcp/refusal";
 
-/// `None` if the call is not inspected. The decision refuses such a call if an enforcing rule applies to it.
-pub(crate) async fn inspect_arguments(
-    dispatcher: &Arc<Dispatcher>,
-    call: &GatewayCall,
-    upstream: &Arc<Upstream>,
-    rules: Vec<Arc<ActiveRule>>,
-) -> Option<Arc<CallInspection>> {
-    let (caller, target) = (&call.caller, &call.target);
-    // Whoever may not call the tool causes no request to its upstream or to a checker.
-    let reaches_out =
-        |rule: &InspectionRule| !rule.checker.is_empty() || (rule.input_schema && rule.enforces());
-    if rules.iter().any(|rule| reaches_out(&rule.record)) && !dispatcher.policy.may_call(caller, &target.item)
-    {
-        return None;
-    }
-    let scanners = compiled(dispatcher, call, &rules).await?;
-    let validating = || scanners.iter().map(|scanner| &scanner.rule).filter(|rule| rule.input_schema);
-    let schema = if target.method == Method::CallTool && validating().next().is_some() {
-        let may_fetch = validating().any(InspectionRule::enforces);
-        input_schema(dispatcher, call, upstream, may_fetch).await
-    } else {
-        Ok(None)
-    };
-    let mut inspection = CallInspection {
-        tenant: caller.tenant.clone(),
-        scanners: scanners.clone(),
-        schema: schema.clone().unwrap_or_default(),
-        checkers: CallCheckers::new(dispatcher, call, &scanners),
-        report: Arc::default(),
-        changed: None,
-        answer_findings: Mutex::default(),
-        metrics: dispatcher.metrics.clone(),
-    };
-    // The client's URI begins with the upstream's id, which would defeat anchored patterns.
+/// The client's URI begins with the upstream's id, which would defeat anchored patterns. So rules see the upstream's own.
+pub(crate) fn inspected_uri(target: &Target) -> Option<Box<str>> {
     let names_resource = !matches!(target.method, Method::CallTool | Method::GetPrompt | Method::Complete);
-    let own_uri = names_resource.then(|| spellings(&target.own_name));
-    let json = own_uri.as_deref().map_or(&*target.arguments, RawValue::get);
-    let mut examination = inspection.examine(Place::Arguments, json).await;
-    if let Err(why) = schema {
-        validating()
-            .filter(|rule| rule.enforces())
-            .for_each(|rule| examination.fail_at(rule, Place::Arguments, why));
-    }
-    // The upstream gets the URI of a resource from its name, so changing it here would have no effect.
-    if names_resource && examination.changed.take().is_some() {
-        let masking = inspection.rules().filter(|rule| rule.enforces() && rule.inspects(Place::Arguments));
-        let masking: Vec<_> =
-            masking.filter(|rule| examination.findings.iter().any(|found| found.rule == rule.id)).collect();
-        masking.into_iter().for_each(|rule| examination.fail(rule, "the URI of a resource cannot be masked"));
-    }
-    let objections = examination.objections(&scanners);
-    let rules = rules.iter().map(|rule| (rule.record.id.clone(), rule.revision)).collect();
-    inspection.report = Arc::new(ArgumentReport { rules, findings: examination.findings, objections });
-    inspection.changed = examination.changed.map(|json| {
-        let digest = digest_of(json.as_bytes());
-        (json.into(), digest)
-    });
-    Some(Arc::new(inspection))
+    names_resource.then(|| spellings(&target.own_name).into())
 }
 
 /// Returns the URI as JSON. One with escapes is followed by its decoded form, so that no escape defeats a pattern.
@@ -85,30 +27,10 @@ fn spellings(uri: &str) -> Box<RawValue> {
     if decoded == uri { string(uri) } else { raw(&serde_json::json!([uri, decoded])) }
 }
 
-/// The first call under a rule compiles it, on another thread.
-async fn compiled(
-    dispatcher: &Dispatcher,
-    call: &GatewayCall,
-    rules: &[Arc<ActiveRule>],
-) -> Option<Arc<[Arc<Scanner>]>> {
-    if rules.iter().all(|rule| rule.is_prepared() || !rule.record.scans_values()) {
-        return prepare(rules, &[]);
-    }
-    let (rules, upstreams) = (rules.to_vec(), dispatcher.directory.upstreams(&call.caller.tenant));
-    Box::pin(on_other_thread(move || prepare(&rules, &upstreams))).await.flatten()
-}
-
-fn prepare(rules: &[Arc<ActiveRule>], upstreams: &[Arc<Upstream>]) -> Option<Arc<[Arc<Scanner>]>> {
-    rules
-        .iter()
-        .map(|rule| rule.prepared(|record| Arc::new(Scanner::new(record, upstreams))).cloned())
-        .collect()
-}
-
 /// Returns the called tool's input schema; `None` if it declares none. A pinned tool is called only while its listed
 /// schema is the approved one. `may_fetch`: the upstream may be asked for its list.
 /// Errors: why the schema is not known.
-async fn input_schema(
+pub(crate) async fn input_schema(
     dispatcher: &Arc<Dispatcher>,
     GatewayCall { caller, session, target, .. }: &GatewayCall,
     upstream: &Arc<Upstream>,
@@ -132,7 +54,7 @@ async fn input_schema(
         None if list.is_some() => {
             Err("the upstream does not list this tool, so its input schema is not known")
         }
-        None => Err("the upstream gives no list of tools, so the input schema is not known"),
+        None => Err("the upstream did not list its tools, so the input schema is not known"),
     }
 }
 

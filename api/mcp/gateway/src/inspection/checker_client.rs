@@ -10,36 +10,33 @@ use only1mcp_checkers::CheckError;
 use only1mcp_domain::ids::TenantId;
 use only1mcp_domain::limits;
 use only1mcp_domain::model::Checker;
+use only1mcp_pipeline::ports::CheckerTransport;
 use tokio::sync::Semaphore;
 use tokio::time::timeout;
 
 use crate::config::{Config, ms};
-use crate::metrics::Metrics;
 use crate::outbound::Outbound;
 
 pub(crate) struct CheckerClient {
     config: Arc<Config>,
-    pub(super) metrics: Arc<Metrics>,
     /// Created on first use, because that reads the system's certificates.
     outbound: OnceLock<Outbound>,
     /// The permits of the tenants that have requests open.
     permits: Mutex<BTreeMap<TenantId, Weak<Semaphore>>>,
 }
 
-impl CheckerClient {
-    pub(crate) fn new(config: Arc<Config>, metrics: Arc<Metrics>) -> Self {
-        Self { config, metrics, outbound: OnceLock::new(), permits: Mutex::default() }
-    }
-
+impl CheckerTransport for CheckerClient {
     /// Returns the body of a response with status 200. Redirects are not followed, and nothing is retried.
-    pub(super) async fn send(
-        &self,
-        checker: &Checker,
-        request: Request<String>,
-    ) -> Result<Bytes, CheckError> {
+    async fn send(&self, checker: &Checker, request: Request<String>) -> Result<Bytes, CheckError> {
         let timeout_ms = checker.effective_timeout_ms();
         let exchange = timeout(ms(timeout_ms), self.exchange(&checker.tenant, request));
         exchange.await.unwrap_or(Err(CheckError::TimedOut { timeout_ms }))
+    }
+}
+
+impl CheckerClient {
+    pub(crate) fn new(config: Arc<Config>) -> Self {
+        Self { config, outbound: OnceLock::new(), permits: Mutex::default() }
     }
 
     async fn exchange(&self, tenant: &TenantId, request: Request<String>) -> Result<Bytes, CheckError> {

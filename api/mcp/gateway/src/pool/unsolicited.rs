@@ -188,9 +188,8 @@ fn call_with_progress_token(slot: &Slot, message: &Message) -> Option<ActiveCall
 
 async fn all_sealed(pool: &UpstreamPool, active: &[ActiveCall]) -> bool {
     for call in active {
-        match timeout(ms(pool.config.seal_ms_max), call.admitted.sealed()).await {
-            Ok(Ok(_)) => {}
-            Ok(Err(_)) | Err(_) => return false,
+        if !pool.deliveries.pipeline.wait_for_seal(&call.admitted).await {
+            return false;
         }
     }
     true

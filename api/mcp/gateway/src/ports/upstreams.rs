@@ -42,6 +42,15 @@ pub trait UpstreamDirectory: Send + Sync + 'static {
     fn record_tools(&self, sighting: ToolObservation) -> BoxFuture<'_, bool>;
 }
 
+impl dyn UpstreamDirectory {
+    /// Returns the upstreams of which the caller may see some item at this address.
+    pub(crate) fn offered_to(&self, caller: &CallerInfo) -> Vec<Arc<Upstream>> {
+        let mut visible = self.visible_upstreams(caller);
+        visible.retain(|upstream| caller.server.as_ref().is_none_or(|server| server.draws_on(&upstream.id)));
+        visible
+    }
+}
+
 /// Supplies the credentials and resource limits for connections to upstreams.
 pub trait UpstreamAccess: Send + Sync + 'static {
     /// Returns the token for an upstream with OAuth; `None` if the request is to go without one.

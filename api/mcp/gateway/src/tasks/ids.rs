@@ -6,13 +6,14 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use only1mcp_domain::decide::CallInput;
 use only1mcp_domain::ids::{RecordId, UpstreamId};
 use only1mcp_domain::model::Upstream;
+use only1mcp_pipeline::CallHandle;
 use serde::{Deserialize, Serialize};
 
 use crate::call::GatewayCall;
 use crate::delivery::{Checks, Origin};
 use crate::dispatch::Dispatcher;
 use crate::json::{Message, RawObject, string};
-use crate::ports::{AdmittedCall, CallerInfo};
+use crate::ports::CallerInfo;
 use crate::protocol::forwarded::RELATED;
 use crate::protocol::{Method, split_name};
 use crate::session::Session;
@@ -179,7 +180,7 @@ impl Dispatcher {
     pub(crate) fn hand_out_task(
         &self,
         call: &GatewayCall,
-        admitted: &dyn AdmittedCall,
+        admitted: &CallHandle,
         connection: &Connection,
         id: String,
         result: &mut RawObject,
@@ -197,8 +198,7 @@ impl Dispatcher {
         let hints = call.sink.origins().passed_by(&task.item).input.hints;
         // A long id of the upstream leaves no space for arguments.
         let shown = [ARGUMENTS_BYTES_MAX, 0].into_iter().find_map(|bytes_max| {
-            task.input =
-                Some(self.deliveries.input_of(call, call.sent_arguments(admitted), hints, bytes_max));
+            task.input = Some(self.pipeline.input_of(&call.as_received(), admitted, hints, bytes_max));
             self.show_task(call, &task)
         });
         let shown = shown.ok_or(UpstreamError::Protocol { why: "the id of its task is too long" })?;

@@ -7,6 +7,8 @@ use only1mcp_domain::decide::Reason;
 use only1mcp_domain::ids::UpstreamId;
 use only1mcp_domain::limits;
 use only1mcp_domain::model::{SessionMode, Upstream};
+use only1mcp_pipeline::held::{Held, Later};
+use only1mcp_pipeline::{Clearance, FollowUpPermit};
 use tokio::time::timeout;
 
 use super::ids::Task;
@@ -19,7 +21,7 @@ use crate::pool::{expose_questions, notification_out, request_out};
 use crate::protocol::forwarded;
 use crate::protocol::links::{expose_content, expose_meta};
 use crate::session::{EventLog, Flight};
-use crate::upstream::{Connection, Inbound, InitializeParams, UpstreamError};
+use crate::upstream::{Connection, InitializeParams, Received, UpstreamError};
 
 pub(crate) struct TaskRequest {
     pub(crate) sender: Sender,
@@ -30,7 +32,7 @@ pub(crate) struct TaskRequest {
 }
 
 fn unknown() -> RpcError {
-    RpcError::unknown("task_unknown", "you have no such task, or its upstream has forgotten it")
+    RpcError::unknown("task_unknown", "you have no such task, or its upstream no longer has it")
 }
 
 impl Dispatcher {
@@ -87,26 +89,31 @@ impl Dispatcher {
         let upstream = task.upstream().and_then(|id| self.directory.upstream(&caller.tenant, &id));
         let upstream = upstream.filter(|found| task.is_of(found)).ok_or_else(unknown)?;
         let check_right = || async {
-            self.deliveries.check_right(caller, &task.origin()).await?;
-            crate::mask::check_task(self, caller, &task.item, task.parked.as_ref())
+            let permit = self.pipeline.check_right(caller, &task.origin()).await?;
+            crate::mask::check_task(self, caller, &task.item, task.parked.as_ref()).map(|()| permit)
         };
-        check_right().await?;
+        let permit = check_right().await?;
         session.iter().filter(|_| !is_sessionless).for_each(|session| session.tasks.add(&shown, &task));
         if let Some(parked) = &task.parked {
             let answer = self.answer_about_parked(request, (method, &shown), (&task, parked)).await?;
-            return check_right().await.map(|()| answer);
+            return check_right().await.map(|_| answer);
         }
         // The result is waited for as long as the task takes.
         let within =
             ms(if method == "tasks/result" { limits::CALL_TIMEOUT_MS_MAX } else { upstream.call_timeout_ms });
         let params = forwarded::params(params)?.with("taskId", string(&task.id));
-        let answer = timeout(within, self.exchange_about(request, (&upstream, &task), method, &params)).await;
+        let answer =
+            timeout(within, self.exchange_about(permit, request, (&upstream, &task), method, &params)).await;
         // An error can have the upstream's text too.
-        self.release_for(request, task.origin()).await?;
-        let mut answer = answer.unwrap_or(Err(UpstreamError::TimedOut)).map_err(|error| match error {
+        let clearance = self.release_for(request, task.origin()).await?;
+        let answer = answer.unwrap_or(Err(UpstreamError::TimedOut)).map_err(|error| match error {
             UpstreamError::SessionLost { .. } | UpstreamError::StateLost => unknown(),
             error => upstream_failure(&error, upstream.id.as_str(), session.as_deref()),
         })?;
+        let mut answer = match answer {
+            Ok(held) => clearance.open(held).object,
+            Err(withheld) => withheld.to_object(request.id.raw.clone()),
+        };
         if let Some(mut result) = answer.object("result") {
             if result.source("taskId").is_some() {
                 result.set("taskId", string(&shown));
@@ -121,19 +128,25 @@ impl Dispatcher {
     }
 
     /// Lets content of a task into the request's stream.
-    pub(crate) async fn release_for(&self, request: &TaskRequest, origin: Origin) -> Result<(), RpcError> {
-        self.deliveries.release(&request.sender.caller, &origin).await?;
+    pub(crate) async fn release_for(
+        &self,
+        request: &TaskRequest,
+        origin: Origin,
+    ) -> Result<Clearance, RpcError> {
+        let clearance = self.pipeline.release(&request.sender.caller, &origin).await?;
         request.sink.add_origin(origin);
-        Ok(())
+        Ok(clearance)
     }
 
+    /// Returns the answer, or the error with which a message before it was withheld.
     async fn exchange_about(
         self: &Arc<Self>,
+        permit: FollowUpPermit,
         request: &TaskRequest,
         (upstream, task): (&Arc<Upstream>, &Task),
         method: &str,
         params: &RawObject,
-    ) -> Result<RawObject, UpstreamError> {
+    ) -> Result<Result<Held<Message, Later>, RpcError>, UpstreamError> {
         let session =
             request.sender.session.as_ref().filter(|_| upstream.session_mode == SessionMode::PerSession);
         let slot = self.pool.slot(upstream, session).ok_or(UpstreamError::NoSession)?;
@@ -159,23 +172,22 @@ impl Dispatcher {
             return Err(UpstreamError::StateLost);
         }
         let _permit = slot.state.permit(ms(upstream.call_timeout_ms)).await.ok_or(UpstreamError::TimedOut)?;
-        let mut exchange = connection.request(method, params).await;
+        let mut exchange = connection.follow_up(permit, method, params).await;
         loop {
-            let inbound = exchange.next().await;
-            if matches!(inbound, Inbound::Interim(_))
-                && let Err(error) = self.release_for(request, task.origin()).await
-            {
-                return Ok(error.to_object(request.id.raw.clone()));
-            }
-            let outgoing = match inbound {
-                Inbound::Answer(answer) => return Ok(answer.object),
-                Inbound::Failed(error) => return Err(error),
-                Inbound::Interim(message @ Message { kind: Kind::Request { .. }, .. }) => {
-                    request_out(session, &connection, message, Some(request.sink.stream))
-                        .await
-                        .map(|asked| asked.message)
-                }
-                Inbound::Interim(message) => {
+            let held = match exchange.next().await {
+                Received::Answer { message, .. } => return Ok(Ok(message)),
+                Received::Failed(error) => return Err(error),
+                Received::Interim(held) => held,
+            };
+            let message = match self.release_for(request, task.origin()).await {
+                Ok(clearance) => clearance.open(held),
+                Err(error) => return Ok(Err(error)),
+            };
+            let outgoing = match &message.kind {
+                Kind::Request { .. } => request_out(session, &connection, message, Some(request.sink.stream))
+                    .await
+                    .map(|asked| asked.message),
+                Kind::Notification { .. } | Kind::Response { .. } => {
                     notification_out(&self.pool, session, &connection, message, None)
                 }
             };

@@ -110,7 +110,7 @@ impl Connection {
     }
 
     /// Sends a request whose id is `id`.
-    pub(crate) async fn exchange(&self, id: u64, line: Line, headers: HeaderMap) -> Exchange {
+    pub(super) async fn exchange(&self, id: u64, line: Line, headers: HeaderMap) -> Exchange {
         self.is_used.store(true, Ordering::Relaxed);
         self.link.exchange(id, line, headers).await
     }
@@ -139,7 +139,7 @@ impl Connection {
     }
 
     /// Sends a request under a new id.
-    pub(crate) async fn request(&self, method: &str, params: &RawObject) -> Exchange {
+    pub(super) async fn request(&self, method: &str, params: &RawObject) -> Exchange {
         let id = self.next_id();
         self.exchange(id, request(number(id), method, params.to_raw()).to_line(), HeaderMap::new()).await
     }

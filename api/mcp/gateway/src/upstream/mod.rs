@@ -1,6 +1,6 @@
 //! MCP servers behind the gateway: connections that carry raw messages.
 //!
-//! This module knows nothing about calls or client sessions. `pool` decides who uses which connection.
+//! This module knows nothing about policy or client sessions. `pool` decides who uses which connection.
 
 mod bearer;
 mod client;
@@ -11,6 +11,7 @@ mod exchange;
 #[cfg(test)]
 mod fuzz_tests;
 mod handshake;
+mod held;
 mod http;
 mod id_scanner;
 mod ids;
@@ -40,8 +41,9 @@ mod wire;
 pub(crate) use client::{HttpClient, tls};
 pub(crate) use connection::{Connection, Connector, SUBSCRIPTIONS_MAX};
 pub(crate) use error::UpstreamError;
-pub(crate) use exchange::{Exchange, Inbound};
+use exchange::{Exchange, Inbound};
 pub(crate) use handshake::{InitializeParams, UpstreamSession, implementation};
+pub(crate) use held::Received;
 pub(crate) use ids::{is_same_id, number_of};
 pub(crate) use metadata_cache::Audience;
 pub(crate) use state::UpstreamState;

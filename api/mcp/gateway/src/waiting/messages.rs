@@ -95,8 +95,7 @@ pub(super) fn not_parked(item: &str, refused: &Refused, (rule, why): &(RuleId, A
     let (code, ask) = match why {
         ApprovalError::NotYet => (
             "approval_required",
-            "approvals need feature level 17: ask an operator to finish the upgrade of all nodes"
-                .to_owned(),
+            "approvals need feature level 17: ask an operator to finish the upgrade of all nodes".to_owned(),
         ),
         ApprovalError::Foreign => (
             "approval_not_possible",

@@ -4,7 +4,6 @@
 mod client;
 mod messages;
 mod park;
-mod port;
 mod question;
 mod results;
 mod rounds;
@@ -13,8 +12,8 @@ mod task_run;
 mod wait;
 
 pub(crate) use client::Client;
+use only1mcp_pipeline::ports::{ApprovalError, PendingApproval, Verdict};
 pub(crate) use park::with_approval;
-pub use port::{ApprovalError, ApprovalRequest, Approvals, PendingApproval, Verdict};
 pub(crate) use question::{Questions, own_question};
 pub(crate) use results::{RESULTS, Results};
 pub(crate) use rounds::Round;

@@ -3,16 +3,17 @@
 
 use std::sync::Arc;
 
-use only1mcp_domain::decide::{Hints, Reason};
+use only1mcp_domain::decide::Reason;
+use only1mcp_pipeline::NeedsApproval;
 
 use super::client::WaitMode;
+use super::messages::ApprovalMessages as _;
 use super::rounds::first_round;
 use super::wait::WaitOutcome;
-use super::{ApprovalRequest, Client, PendingApproval, Verdict, messages};
+use super::{Client, PendingApproval, Verdict, messages};
 use crate::call::{Answered, Attempt, GatewayCall, attempt};
 use crate::dispatch::Dispatcher;
 use crate::json::{RpcError, response};
-use crate::ports::{CallInspection, Refused};
 use crate::protocol::Method;
 
 /// Each rule that asks takes one attempt, and so does each decision that this node had not heard of.
@@ -43,29 +44,30 @@ pub(crate) async fn with_approval(
             Some(first) => first,
             None => attempt(dispatcher, call).await,
         };
-        let (refused, hints, inspection) = match last {
+        let needed = match last {
             Attempt::Over(answered) => return answered,
-            Attempt::NeedsApproval(refused, hints, inspection) => (refused, hints, inspection),
+            Attempt::NeedsApproval(needed) => needed,
             Attempt::Overtaken if dispatcher.cluster.catch_up().await => continue,
             Attempt::Overtaken => return failed(RpcError::reason(Reason::Stale)),
         };
+        let refused = &needed.refused;
         // A task must not request another approval.
         if let Client::Task(id) = &call.client
             && dispatcher.pending_task(&call.caller, id).is_none()
         {
             return failed(messages::ended(item, id));
         }
-        let pending = match dispatcher.park_call(call, &refused, hints, inspection.as_deref()).await {
+        let pending = match dispatcher.park_call(call, &needed).await {
             Ok(Some(pending)) if pending.verdict == Verdict::Waiting => pending,
             Ok(Some(pending))
                 if (pending.verdict, refused.reason) == (Verdict::Refused, Reason::ApprovalRefused) =>
             {
-                return (failed(pending.refusal(item, Some(&refused))).0, Err(refused.reason));
+                return (failed(pending.refusal(item, Some(refused))).0, Err(refused.reason));
             }
             Ok(_) => continue,
             Err(error) => return failed(error),
         };
-        let required = || failed(pending.required(item, &refused));
+        let required = || failed(pending.required(item, refused));
         let way = match call.wait_mode(pending.link.is_some()) {
             WaitMode::Task => return dispatcher.hand_out_parked(call, &pending).map_or_else(required, asked),
             WaitMode::Error => return required(),
@@ -88,18 +90,14 @@ pub(crate) async fn with_approval(
 impl Dispatcher {
     async fn park_call(
         &self,
-        GatewayCall { caller, target, .. }: &GatewayCall,
-        refused: &Refused,
-        hints: Option<Hints>,
-        inspection: Option<&CallInspection>,
+        call: &GatewayCall,
+        needed: &NeedsApproval,
     ) -> Result<Option<PendingApproval>, RpcError> {
+        let (target, refused) = (&call.target, &needed.refused);
         // Completions come with each keystroke, and would ask for an approval each.
         let approvals = self.policy.approvals().filter(|_| target.method != Method::Complete);
         let approvals = approvals.ok_or_else(|| RpcError::refused(refused))?;
-        let (item, (arguments, argument_digest)) = (&*target.item, target.arguments_after(inspection));
-        let parked = approvals
-            .park(ApprovalRequest { caller, item, arguments, argument_digest, hints, inspection })
-            .await;
-        parked.map_err(|why| messages::not_parked(item, refused, &why))
+        let parked = needed.park(approvals, &call.as_received()).await;
+        parked.map_err(|why| messages::not_parked(&target.item, refused, &why))
     }
 }

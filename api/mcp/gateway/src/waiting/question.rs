@@ -10,6 +10,7 @@ use tokio::sync::oneshot;
 
 use super::PendingApproval;
 use super::client::WaitMode;
+use super::messages::ApprovalMessages as _;
 use super::wait::WaitOutcome;
 use crate::call::GatewayCall;
 use crate::crypto::random;

@@ -8,6 +8,7 @@ use tokio::time::{Duration, timeout};
 
 use super::PendingApproval;
 use super::client::WaitMode;
+use super::messages::ApprovalMessages as _;
 use super::wait::WaitOutcome;
 use crate::call::GatewayCall;
 use crate::dispatch::Dispatcher;

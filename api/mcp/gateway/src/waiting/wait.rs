@@ -8,6 +8,7 @@ use only1mcp_domain::ids::{RecordId, TenantId};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::time::{Duration, Instant, sleep};
 
+use super::messages::ApprovalMessages as _;
 use super::{PendingApproval, Verdict};
 use crate::call::GatewayCall;
 use crate::dispatch::Dispatcher;

@@ -10,17 +10,11 @@ use serde::de::{DeserializeSeed, Deserializer, Error, IgnoredAny, MapAccess, Seq
 
 use crate::ports::ReportedUsage;
 
-/// The usage of a call that certainly never reached its upstream.
-pub(super) fn zero() -> ReportedUsage {
-    let amounts = Meter::ALL.into_iter().fold(Amounts::default(), |all, meter| all.with(meter, 0));
-    ReportedUsage { amounts, model: None }
-}
-
 /// Reads the usage from an answer. `result` is absent if the upstream answered with an error. A value that the metering
 /// expects in the answer and that is missing stays unknown. The gateway's own count does not replace it, so that an
 /// upstream cannot lower the charge below its bound by leaving the value out.
 /// INVARIANT: P1
-pub(super) fn from_answer(
+pub(crate) fn from_answer(
     metering: Option<&Metering>,
     result: Option<&str>,
     took: Duration,
@@ -291,6 +285,9 @@ mod tests {
         for bad in ["", "a\nb", &format!("{longest}m")] {
             assert_eq!(model(bad), None);
         }
-        assert_eq!(zero().amounts.iter().filter(|(_, units)| *units == 0).count(), Meter::ALL.len());
+        assert_eq!(
+            ReportedUsage::nothing().amounts.iter().filter(|(_, units)| *units == 0).count(),
+            Meter::ALL.len()
+        );
     }
 }

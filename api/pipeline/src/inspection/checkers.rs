@@ -2,20 +2,45 @@
 
 use std::sync::Arc;
 
+use futures_util::future::BoxFuture;
 use only1mcp_checkers::{Check, CheckError, Checked, Subject, record_failure};
 use only1mcp_domain::decide::Reason;
 use only1mcp_domain::ids::PrincipalId;
 use only1mcp_domain::model::{Checker, Place};
 use only1mcp_inspection::{Examination, Scanner};
 
-use super::checker_client::CheckerClient;
 use super::examine::CallInspection;
-use crate::call::GatewayCall;
-use crate::dispatch::Dispatcher;
+use crate::ports::CheckerTransport;
+use crate::{Call, Pipeline};
+
+/// The object-safe form of [`CheckerTransport`]. It spans all checkers of a value, so they share one boxed future.
+pub(crate) trait CheckerRunner: Send + Sync {
+    fn run<'a>(
+        &'a self,
+        checkers: &'a CallCheckers,
+        inspection: &'a CallInspection,
+        place: Place,
+        json: &'a str,
+        examination: Examination,
+    ) -> BoxFuture<'a, Examination>;
+}
+
+impl<T: CheckerTransport> CheckerRunner for T {
+    fn run<'a>(
+        &'a self,
+        checkers: &'a CallCheckers,
+        inspection: &'a CallInspection,
+        place: Place,
+        json: &'a str,
+        examination: Examination,
+    ) -> BoxFuture<'a, Examination> {
+        Box::pin(checkers.examine(self, inspection, place, json, examination))
+    }
+}
 
 /// The checkers of one call, as they were when it began.
-pub(super) struct CallCheckers {
-    client: Arc<CheckerClient>,
+pub(crate) struct CallCheckers {
+    pub(super) runner: Arc<dyn CheckerRunner>,
     principal: PrincipalId,
     item: String,
     /// The rules that name a checker, in the order in which they run.
@@ -24,21 +49,17 @@ pub(super) struct CallCheckers {
 
 impl CallCheckers {
     /// Returns `None` if no rule names a checker.
-    pub(super) fn new(
-        dispatcher: &Dispatcher,
-        call: &GatewayCall,
-        scanners: &[Arc<Scanner>],
-    ) -> Option<Self> {
+    pub(super) fn new(pipeline: &Pipeline, call: &Call<'_>, scanners: &[Arc<Scanner>]) -> Option<Self> {
         let mut asking = scanners.iter().filter(|scanner| !scanner.rule.checker.is_empty()).peekable();
         asking.peek()?;
-        let state = dispatcher.cluster.state();
+        let state = pipeline.host.state();
         let with_checker = |scanner: &Arc<Scanner>| {
             (scanner.clone(), state.checker(&scanner.rule.tenant, &scanner.rule.checker).cloned())
         };
         Some(Self {
-            client: dispatcher.checkers.clone(),
+            runner: pipeline.checkers.clone(),
             principal: call.caller.identity.principal.clone(),
-            item: call.target.item.clone(),
+            item: call.item.to_owned(),
             rules: asking.map(with_checker).collect(),
         })
     }
@@ -46,7 +67,7 @@ impl CallCheckers {
     /// Returns the same for one of the rules.
     pub(super) fn with_only(&self, scanner: &Arc<Scanner>) -> Self {
         Self {
-            client: self.client.clone(),
+            runner: self.runner.clone(),
             principal: self.principal.clone(),
             item: self.item.clone(),
             rules: self.rules.iter().filter(|(one, _)| Arc::ptr_eq(one, scanner)).cloned().collect(),
@@ -54,8 +75,9 @@ impl CallCheckers {
     }
 
     /// Continues `examination` of `original` with each checker in turn.
-    pub(super) async fn examine(
+    async fn examine(
         &self,
+        transport: &impl CheckerTransport,
         inspection: &CallInspection,
         place: Place,
         original: &str,
@@ -70,8 +92,8 @@ impl CallCheckers {
             let changed = examination.changed.take();
             let json = changed.as_deref().unwrap_or(original);
             let subject = Subject { rule, principal: &self.principal, item: &self.item, place, json };
-            let checked = self.ask(checker.as_ref(), subject, &mut examination).await;
-            self.client.metrics.checked(rule.tenant.as_str(), outcome_name(&checked));
+            let checked = Self::ask(transport, checker.as_ref(), subject, &mut examination).await;
+            inspection.host.count_check(&rule.tenant, outcome_name(&checked));
             match checked {
                 Ok(Checked::Unchanged) => examination.changed = changed,
                 Ok(Checked::Masked(json)) => examination.changed = Some(json),
@@ -88,14 +110,14 @@ impl CallCheckers {
     }
 
     async fn ask(
-        &self,
+        transport: &impl CheckerTransport,
         checker: Option<&Checker>,
         subject: Subject<'_>,
         examination: &mut Examination,
     ) -> Result<Checked, CheckError> {
         let checker = checker.ok_or(CheckError::Unknown)?;
         let Some((check, request)) = Check::start(checker, subject)? else { return Ok(Checked::Unchanged) };
-        let body = self.client.send(checker, request).await?;
+        let body = transport.send(checker, request).await?;
         check.finish(&body, examination)
     }
 }

@@ -12,7 +12,7 @@ use only1mcp_inspection::{Examination, Scanner, Schema};
 use tokio::sync::Semaphore;
 
 use super::checkers::CallCheckers;
-use crate::metrics::Metrics;
+use crate::ports::Host;
 
 /// Up to these sizes, a search or a schema check takes less time than handing it to another thread.
 const SCAN_IN_PLACE_BYTES_MAX: usize = 32 << 10;
@@ -35,7 +35,7 @@ pub struct CallInspection {
     /// The arguments and their digest, if a rule has changed them.
     pub(crate) changed: Option<(ByteString, Digest)>,
     pub(super) answer_findings: Mutex<Vec<Finding>>,
-    pub(super) metrics: Arc<Metrics>,
+    pub(super) host: Arc<dyn Host>,
 }
 
 /// Leaves out the arguments.
@@ -56,11 +56,17 @@ impl CallInspection {
         self.answer_findings.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
 
-    pub(super) fn rules(&self) -> impl Iterator<Item = &InspectionRule> {
+    /// Whether a rule has changed the arguments.
+    pub fn has_changed_arguments(&self) -> bool {
+        self.changed.is_some()
+    }
+
+    pub(crate) fn rules(&self) -> impl Iterator<Item = &InspectionRule> {
         self.scanners.iter().map(|scanner| &scanner.rule)
     }
 
-    pub(super) fn inspects(&self, place: Place) -> bool {
+    /// Whether a rule applies to this part of the call.
+    pub fn inspects(&self, place: Place) -> bool {
         self.rules().any(|rule| rule.inspects(place))
     }
 
@@ -68,9 +74,9 @@ impl CallInspection {
     pub(super) async fn examine(&self, place: Place, json: &str) -> Examination {
         let mut examination = self.examine_locally(place, json).await;
         if let Some(checkers) = &self.checkers {
-            examination = Box::pin(checkers.examine(self, place, json, examination)).await;
+            examination = checkers.runner.run(checkers, self, place, json, examination).await;
         }
-        self.metrics.found(self.tenant.as_str(), &examination.findings);
+        self.host.count_findings(&self.tenant, &examination.findings);
         examination
     }
 

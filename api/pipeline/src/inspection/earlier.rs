@@ -12,10 +12,10 @@ use super::examine::CallInspection;
 
 /// The enforcing rules on progress, each as the latest call under it had it.
 #[derive(Default)]
-pub(crate) struct EarlierRules(Mutex<BTreeMap<RecordId, Arc<CallInspection>>>);
+pub struct EarlierRules(Mutex<BTreeMap<RecordId, Arc<CallInspection>>>);
 
 impl EarlierRules {
-    pub(crate) fn keep(&self, inspection: &CallInspection) {
+    pub fn keep(&self, inspection: &CallInspection) {
         let guards =
             |scanner: &&Arc<Scanner>| scanner.rule.enforces() && scanner.rule.inspects(Place::Progress);
         for scanner in inspection.scanners.iter().filter(guards) {
@@ -28,7 +28,7 @@ impl EarlierRules {
     }
 
     /// Returns the rules that none of the `running` inspections has.
-    pub(crate) fn besides(&self, running: &[&CallInspection]) -> Vec<Arc<CallInspection>> {
+    pub fn besides(&self, running: &[&CallInspection]) -> Vec<Arc<CallInspection>> {
         let is_running = |id: &RecordId| running.iter().any(|one| one.rules().any(|rule| rule.id == *id));
         let all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         all.iter().filter(|(id, _)| !is_running(id)).map(|(_, inspection)| inspection.clone()).collect()
@@ -46,7 +46,7 @@ impl CallInspection {
             report: Arc::default(),
             changed: None,
             answer_findings: Mutex::default(),
-            metrics: self.metrics.clone(),
+            host: self.host.clone(),
         }
     }
 }

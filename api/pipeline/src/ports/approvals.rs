@@ -6,7 +6,8 @@ use only1mcp_domain::decide::Hints;
 use only1mcp_domain::ids::{Digest, RecordId, RuleId};
 use only1mcp_domain::time::TimestampMs;
 
-use crate::ports::{CallInspection, CallerInfo};
+use super::CallerInfo;
+use crate::CallInspection;
 
 /// A call that was refused for want of an approval.
 #[derive(Clone, Copy)]

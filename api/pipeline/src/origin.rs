@@ -9,19 +9,18 @@ use only1mcp_domain::ids::RecordId;
 use only1mcp_domain::model::Mask;
 use serde::{Deserialize, Serialize};
 
-use crate::call::Target;
-use crate::ports::AdmittedCall;
+use crate::Admitted;
 
 /// The checks on a call's answers, and the input on which it was decided. Nodes of different versions read it.
 #[derive(Clone, Default, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
-pub(crate) struct Checks {
+pub struct Checks {
     /// What each mask does, as JSON.
     masks: BTreeSet<String>,
     /// Inspection rules, with their revisions.
     rules: BTreeSet<(String, u64)>,
     records_subjects: bool,
     #[serde(default)]
-    pub(crate) input: CallInput,
+    pub input: CallInput,
 }
 
 impl Checks {
@@ -40,17 +39,17 @@ impl Checks {
     }
 
     /// For content that has passed no check on answers.
-    pub(crate) fn of_input(input: CallInput) -> Self {
+    pub fn of_input(input: CallInput) -> Self {
         Self { input, ..Self::default() }
     }
 
     /// Returns those that a caller with this evidence must not get around.
-    pub(super) fn required(evidence: &Evidence, records_subjects: bool) -> Self {
+    pub(crate) fn required(evidence: &Evidence, records_subjects: bool) -> Self {
         let rules = evidence.inspection_rules.iter().filter(|rule| rule.record.guards_answers());
         Self::new(&evidence.masks, rules.map(|rule| (&rule.record.id, rule.revision)), records_subjects)
     }
 
-    pub(super) fn include(&self, other: &Self) -> bool {
+    pub(crate) fn include(&self, other: &Self) -> bool {
         self.masks.is_superset(&other.masks)
             && self.rules.is_superset(&other.rules)
             && (self.records_subjects || !other.records_subjects)
@@ -58,35 +57,36 @@ impl Checks {
 }
 
 #[derive(Clone, Debug)]
-pub(crate) struct Origin {
-    pub(super) kind: ItemKind,
-    pub(super) item: String,
-    pub(super) passed: Checks,
+pub struct Origin {
+    pub(crate) kind: ItemKind,
+    pub(crate) item: String,
+    pub(crate) passed: Checks,
 }
 
 impl Origin {
-    pub(crate) fn of_call(target: &Target, admitted: &dyn AdmittedCall, input: CallInput) -> Self {
+    pub fn of_call(call: &Admitted<'_>, input: CallInput) -> Self {
+        let admitted = call.handle();
         let rules = admitted.inspection().into_iter().flat_map(|inspection| &inspection.report().rules);
         let rules = rules.map(|(id, revision)| (id, *revision));
-        let passed = Checks::new(admitted.masks(), rules, admitted.subject_finder().is_some());
-        Self { kind: target.kind, item: target.item.clone(), passed: Checks { input, ..passed } }
+        let passed = Checks::new(admitted.masks(), rules, admitted.records_subjects());
+        Self { kind: call.kind, item: call.item.to_owned(), passed: Checks { input, ..passed } }
     }
 
-    pub(crate) fn of_tool(item: &str, passed: Checks) -> Self {
+    pub fn of_tool(item: &str, passed: Checks) -> Self {
         Self { kind: ItemKind::Tool, item: item.to_owned(), passed }
     }
 }
 
 /// The origins of one message: none for the gateway's own, and several for a list of tasks. Cheap to clone.
 #[derive(Clone, Default, Debug)]
-pub(crate) struct Origins(Option<Arc<[Origin]>>);
+pub struct Origins(Option<Arc<[Origin]>>);
 
 impl Origins {
-    pub(crate) fn iter(&self) -> impl Iterator<Item = &Origin> {
+    pub fn iter(&self) -> impl Iterator<Item = &Origin> {
         self.0.as_deref().unwrap_or_default().iter()
     }
 
-    pub(crate) fn add(&mut self, new: Origin) {
+    pub fn add(&mut self, new: Origin) {
         if self.0.is_none() {
             self.0 = Some(Arc::new([new]));
         } else if !self.iter().any(|known| known.item == new.item && known.passed == new.passed) {
@@ -95,7 +95,7 @@ impl Origins {
     }
 
     /// Returns the checks of the latest admitted call of `item`.
-    pub(crate) fn passed_by(&self, item: &str) -> Checks {
+    pub fn passed_by(&self, item: &str) -> Checks {
         self.iter()
             .filter(|origin| origin.item == item)
             .last()

@@ -5,10 +5,9 @@ use std::sync::Arc;
 
 use only1mcp_domain::data_access::{DataAccess, SubjectFinder};
 use only1mcp_domain::decide::Reason;
-use serde_json::json;
 
 use super::examine::on_other_thread;
-use crate::json::{RpcError, code};
+use crate::Withheld;
 
 /// Up to this size, the search takes less time than handing it to another thread.
 const IN_PLACE_BYTES_MAX: usize = 8 << 10;
@@ -18,9 +17,9 @@ const IN_PLACE_BYTES_MAX: usize = 8 << 10;
 pub(crate) async fn find_subjects(
     finder: &Arc<SubjectFinder>,
     result: &str,
-    is_task: bool,
-) -> Result<DataAccess, RpcError> {
-    if is_task {
+    is_deferred: bool,
+) -> Result<DataAccess, Withheld> {
+    if is_deferred {
         return Err(withheld(
             Reason::InspectionFailed,
             "the data subjects in the result of a task cannot be recorded",
@@ -33,16 +32,11 @@ pub(crate) async fn find_subjects(
         on_other_thread(move || finder.find(DataAccess::default(), &result)).await
     };
     match found {
-        Some(found) => found.map_err(|error| withheld(Reason::TooManySubjects, &error.to_string())),
+        Some(found) => found.map_err(|error| withheld(Reason::TooManySubjects, error.to_string())),
         None => Err(withheld(Reason::InspectionFailed, "the search for its data subjects was interrupted")),
     }
 }
 
-fn withheld(reason: Reason, why: &str) -> RpcError {
-    let (name, ask) = (reason.code(), reason.ask());
-    RpcError::new(
-        code::REFUSED,
-        format!("the call has run, but its answer is withheld ({name}): {why}; {ask}"),
-    )
-    .with_data(json!({"code": name, "ask": ask, "retry": false}))
+fn withheld(reason: Reason, why: impl Into<String>) -> Withheld {
+    Withheld::Subjects { reason, why: why.into() }
 }

@@ -1,0 +1,95 @@
+//! A JSON-RPC response as the pipeline reads and masks it.
+
+use std::sync::Arc;
+
+use only1mcp_domain::activity::CallOutcome;
+use only1mcp_domain::model::{Mask, Upstream};
+use only1mcp_pipeline::{Answer, AnswerFormat, Masked};
+
+use crate::call::{GatewayCall, upstream_failure};
+use crate::dispatch::Dispatcher;
+use crate::inspection::with_member;
+use crate::json::{Message, RawObject, RpcError};
+use crate::mask::{self, mask_answer};
+use crate::protocol::Method;
+use crate::upstream::UpstreamError;
+
+/// A response with either a result that is an object, or an error.
+pub(super) struct McpAnswer {
+    pub(super) object: RawObject,
+    /// The members of its result.
+    pub(super) result: Option<RawObject>,
+    pub(super) outcome: CallOutcome,
+    /// The upstream's id of the task that the call created.
+    pub(super) task: Option<String>,
+}
+
+impl McpAnswer {
+    fn member(&self) -> &'static str {
+        if self.outcome == CallOutcome::UpstreamError { "error" } else { "result" }
+    }
+
+    fn replaced_by(&self, mut object: RawObject) -> Self {
+        let result = object.take_object("result");
+        Self { object, result, outcome: self.outcome, task: self.task.clone() }
+    }
+}
+
+impl Answer for McpAnswer {
+    fn outcome(&self) -> CallOutcome {
+        self.outcome
+    }
+
+    fn is_deferred(&self) -> bool {
+        self.task.is_some()
+    }
+
+    fn body(&self) -> &str {
+        self.object.source(self.member()).unwrap_or_default()
+    }
+
+    fn with_body(&self, json: String) -> Option<Self> {
+        with_member(&self.object, self.member(), json).map(|object| self.replaced_by(object))
+    }
+}
+
+pub(super) struct McpFormat<'a> {
+    pub(super) dispatcher: &'a Arc<Dispatcher>,
+    pub(super) call: &'a GatewayCall,
+    pub(super) upstream: &'a Arc<Upstream>,
+}
+
+impl AnswerFormat for McpFormat<'_> {
+    type Message = Message;
+    type Answer = McpAnswer;
+    type Error = RpcError;
+
+    fn read(&self, message: Message) -> Result<McpAnswer, RpcError> {
+        let (call, mut object) = (self.call, message.object);
+        let result = object.take_object("result");
+        let outcome = match (object.source("result"), &result, object.source("error")) {
+            (Some(_), Some(result), None) => {
+                let is_error = call.target.method == Method::CallTool && result.is_true("isError");
+                if is_error { CallOutcome::ToolError } else { CallOutcome::Success }
+            }
+            (None, None, Some(_)) => CallOutcome::UpstreamError,
+            _ => {
+                let error = UpstreamError::Protocol { why: "its answer is neither a result nor an error" };
+                return Err(upstream_failure(&error, call.upstream(), call.session.as_deref()));
+            }
+        };
+        let task = result.as_ref().and_then(|result| call.created_task(result));
+        Ok(McpAnswer { object, result, outcome, task })
+    }
+
+    async fn mask(&self, masks: &[Arc<Mask>], answer: &McpAnswer) -> Masked<McpAnswer, RpcError> {
+        let masked = if answer.is_deferred() {
+            mask::Masked::of_task()
+        } else {
+            let (whole, is_success) = (answer.object.clone(), answer.outcome == CallOutcome::Success);
+            Box::pin(mask_answer(self.dispatcher, self.call, self.upstream, masks, whole, is_success)).await
+        };
+        let answer = masked.answer.map(|changed| changed.map(|object| answer.replaced_by(object)));
+        Masked { answer, taken_out: masked.taken_out }
+    }
+}

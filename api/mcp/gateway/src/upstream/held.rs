@@ -1,0 +1,68 @@
+//! Exchanges on behalf of a client. They start with a permit from the pipeline, and only the pipeline can unwrap their
+//! messages. INVARIANT: P2
+
+use std::marker::PhantomData;
+use std::sync::Arc;
+
+use futures_util::FutureExt as _;
+use http::HeaderMap;
+use only1mcp_pipeline::held::{Final, Held, Interim, Later};
+use only1mcp_pipeline::{FollowUpPermit, SendPermit};
+use tokio_util::task::TaskTracker;
+
+use crate::json::{Line, Message, RawObject};
+use crate::upstream::{Connection, Exchange, Inbound, UpstreamError};
+
+/// `I` and `A` are the kinds of [`Held`] for its interim messages and its answer.
+pub(crate) struct HeldExchange<I, A>(Exchange, PhantomData<(I, A)>);
+
+pub(crate) enum Received<I, A> {
+    Interim(Held<Message, I>),
+    Answer { message: Held<Message, A>, has_result: bool },
+    Failed(UpstreamError),
+}
+
+impl Connection {
+    /// Sends a call whose id is `id`.
+    pub(crate) fn call(
+        &self,
+        _: SendPermit<'_>,
+        id: u64,
+        line: Line,
+        headers: HeaderMap,
+    ) -> impl Future<Output = HeldExchange<Interim, Final>> {
+        self.exchange(id, line, headers).map(HeldExchange::new)
+    }
+
+    /// Sends a request about an earlier call.
+    pub(crate) async fn follow_up(
+        &self,
+        _: FollowUpPermit,
+        method: &str,
+        params: &RawObject,
+    ) -> HeldExchange<Later, Later> {
+        HeldExchange::new(self.request(method, params).await)
+    }
+}
+
+impl<I, A> HeldExchange<I, A> {
+    fn new(exchange: Exchange) -> Self {
+        Self(exchange, PhantomData)
+    }
+
+    /// If the answer is a task, waits for its result.
+    pub(crate) fn through_task(self, connection: Arc<Connection>, tasks: TaskTracker) -> Self {
+        Self::new(self.0.through_task(connection, tasks))
+    }
+
+    pub(crate) async fn next(&mut self) -> Received<I, A> {
+        match self.0.next().await {
+            Inbound::Interim(message) => Received::Interim(Held::new(message)),
+            Inbound::Answer(message) => {
+                let has_result = message.object.source("result").is_some();
+                Received::Answer { message: Held::new(message), has_result }
+            }
+            Inbound::Failed(error) => Received::Failed(error),
+        }
+    }
+}

@@ -1,0 +1,107 @@
+//! The steps before a call is sent: route, inspect, decide and hold.
+
+use std::sync::Arc;
+
+use only1mcp_domain::activity::ItemKind;
+use only1mcp_domain::decide::{Hints, Reason};
+use only1mcp_domain::model::{CallPart, Upstream};
+use tokio::time::{Duration, Instant};
+
+use crate::inspection::inspect_arguments;
+use crate::ports::{Admission, CallRequest, Refused, Route};
+use crate::{Admitted, Call, CallHandle, NeedsApproval, Pipeline, Protocol};
+
+/// An admitted call, and what it was decided on.
+pub struct Accepted<'a> {
+    pub admitted: Admitted<'a>,
+    pub upstream: Arc<Upstream>,
+    /// [`Protocol::policy_version`] just before the decision.
+    pub policy_version: u64,
+    /// The call's deadline.
+    pub until: Instant,
+    pub hints: Option<Hints>,
+}
+
+/// Why a call was not admitted. The refusal is recorded, and nothing is held.
+#[derive(Debug)]
+pub enum NotAdmitted {
+    Refused(Refused),
+    /// With the reason from [`Protocol::abandoned`].
+    Abandoned(Reason, Refused),
+    NeedsApproval(Box<NeedsApproval>),
+}
+
+impl Pipeline {
+    /// Inspects the call and has it decided. If it is allowed, its cost is held and its admission is journaled.
+    pub async fn admit<'a>(
+        &'a self,
+        admission: &impl Admission,
+        protocol: &impl Protocol,
+        call: &Call<'a>,
+    ) -> Result<Accepted<'a>, NotAdmitted> {
+        let refuse = |reason| self.policy.refuse(call.caller, call.kind, call.item, reason);
+        let is_tool = call.kind == ItemKind::Tool;
+        // First, so that no other refusal hides it.
+        if is_tool && self.host.state().decoy_tool(&call.caller.tenant, call.item).is_some() {
+            return Err(NotAdmitted::Refused(refuse(Reason::DecoyTool).await));
+        }
+        let route = call.upstream.and_then(|id| admission.route(call.caller, id, call.item));
+        let own_reason = protocol.is_draining().then_some(Reason::Draining);
+        let (Some(Route { upstream, compiled }), None) = (route, own_reason) else {
+            return Err(NotAdmitted::Refused(refuse(own_reason.unwrap_or(Reason::UpstreamUnknown)).await));
+        };
+        if protocol.awaits_pin_approval(&upstream).await {
+            return Err(NotAdmitted::Refused(refuse(Reason::ToolChanged).await));
+        }
+        let hints = match is_tool {
+            true if self.policy.asks_for_hints(call.caller) => Box::pin(protocol.hints(&upstream)).await,
+            true => None,
+            false => Some(Hints::READING),
+        };
+        let rules = admission.inspection_rules(&compiled, call.caller);
+        let inspection = if rules.is_empty() {
+            None
+        } else {
+            tokio::select! {
+                biased;
+                inspection = Box::pin(inspect_arguments(self, protocol, call, &upstream, rules)) => inspection,
+                reason = protocol.abandoned() => return Err(NotAdmitted::Abandoned(reason, refuse(reason).await)),
+            }
+        };
+        let (arguments, argument_digest) = call.arguments_after(inspection.as_deref());
+        // Read before the decision, so that this admission counts as outdated if the policy changes meanwhile.
+        let policy_version = protocol.policy_version();
+        let until = Instant::now() + Duration::from_millis(upstream.call_timeout_ms);
+        let request = CallRequest {
+            caller: call.caller.clone(),
+            kind: call.kind,
+            item: call.item.to_owned(),
+            own_name: call.own_name.to_owned(),
+            upstream: upstream.id.clone(),
+            argument_digest,
+            tags: call.tags.clone(),
+            purpose: call.purpose.to_owned(),
+            input_bytes: arguments.len() as u64,
+            arguments: arguments.clone(),
+            hints,
+            inspection: inspection.clone(),
+            deadline: until,
+        };
+        // An abandoned call leaves the queue in which it waits, and is recorded as a refusal. INVARIANT: P3
+        let admitted = tokio::select! {
+            reason = protocol.abandoned() => return Err(NotAdmitted::Abandoned(reason, refuse(reason).await)),
+            admitted = admission.admit(compiled, request) => admitted,
+        };
+        match admitted {
+            Ok(port) => {
+                port.record_content(CallPart::Arguments, arguments, false);
+                let admitted = Admitted::new(self, call, CallHandle { port });
+                Ok(Accepted { admitted, upstream, policy_version, until, hints })
+            }
+            Err(refused) if matches!(refused.reason, Reason::ApprovalRequired | Reason::ApprovalRefused) => {
+                Err(NotAdmitted::NeedsApproval(Box::new(NeedsApproval { refused, hints, inspection })))
+            }
+            Err(refused) => Err(NotAdmitted::Refused(refused)),
+        }
+    }
+}

@@ -1,0 +1,204 @@
+//! The steps that end a call: meter, check the answer, wait for the seal, settle and record.
+
+use std::time::Duration;
+
+use only1mcp_domain::activity::CallOutcome;
+use only1mcp_domain::decide::Reason;
+use only1mcp_domain::hash::Sha3;
+use only1mcp_domain::ids::Digest;
+use only1mcp_domain::inspection::Objection;
+use only1mcp_domain::model::CallPart;
+use tokio::time::timeout;
+
+use crate::held::{Final, Held};
+use crate::inspection::{find_subjects, inspect_answer};
+use crate::ports::{CallCompletion, Receipt, Refused, ReportedUsage};
+use crate::{Admitted, Answer, AnswerFormat, CallHandle, Masked, usage};
+
+/// During a call of this length, the exposure from its admission may have expired or been cleared.
+const LONG_CALL: Duration = Duration::from_millis(250);
+
+/// An answer that has passed every step, and may leave the node.
+#[non_exhaustive]
+pub struct Released<A> {
+    pub answer: A,
+    pub receipt: Receipt,
+    pub handle: CallHandle,
+}
+
+/// What the client gets instead of an answer. The call is settled.
+#[derive(Debug)]
+pub enum Failure<E> {
+    /// The protocol's error, and the recorded outcome.
+    Error(E, CallOutcome),
+    /// Not even an error that the upstream caused may leave.
+    Refused(Refused),
+}
+
+/// Why a check withholds an answer. It contains nothing of the answer.
+#[derive(Debug)]
+pub enum Withheld {
+    ByRule(Objection),
+    /// Its data subjects cannot be recorded.
+    Subjects {
+        reason: Reason,
+        why: String,
+    },
+}
+
+impl Admitted<'_> {
+    /// Ends a call with its upstream's answer. `took`: the time since the request was sent.
+    /// INVARIANT: P2
+    pub async fn release<F: AnswerFormat>(
+        self,
+        format: &F,
+        held: Held<F::Message, Final>,
+        took: Duration,
+    ) -> Result<Released<F::Answer>, Failure<F::Error>> {
+        let mut answer = match format.read(held.message) {
+            Ok(answer) => answer,
+            Err(error) => {
+                let ending = without_result(CallOutcome::UpstreamFailed, ReportedUsage::default());
+                return Err(self.conclude_failure(ending, error).await);
+            }
+        };
+        let mut ending = self.meter(&answer, took);
+        let checked = self.check(format, &mut answer, &mut ending).await;
+        let is_masked = match checked {
+            Ok(is_masked) => is_masked,
+            Err(error) => {
+                ending.outcome = CallOutcome::Withheld;
+                return Err(self.conclude_failure(ending, error).await);
+            }
+        };
+        let receipt = match self.wait_until_sealed().await {
+            Ok(receipt) => receipt,
+            Err(refused) => return Err(self.conclude_withheld(ending, refused).await),
+        };
+        // INVARIANT: P9
+        if took >= LONG_CALL
+            && self.handle.port.exposes()
+            && let Err(refused) = self.pipeline.policy.expose(self.caller, self.kind, self.item).await
+        {
+            return Err(self.conclude_withheld(ending, refused).await);
+        }
+        self.handle.port.record_content(CallPart::Result, answer.body(), is_masked);
+        self.complete(ending).await.map_err(Failure::Refused)?;
+        Ok(Released { answer, receipt, handle: self.handle })
+    }
+
+    /// Ends a call with an error. It leaves only when the admission is sealed, because the upstream caused the failure.
+    pub async fn fail<E>(self, outcome: CallOutcome, error: E) -> Failure<E> {
+        self.conclude_failure(self.unanswered(outcome), error).await
+    }
+
+    /// Ends a call that is cancelled or withheld. The client gets nothing of the upstream, even if this record fails.
+    pub async fn stop(self, outcome: CallOutcome) {
+        let _ = self.complete(self.unanswered(outcome)).await;
+    }
+
+    /// A request that was never sent cost nothing. The cost of one that was sent and not answered is unknown.
+    fn unanswered(&self, outcome: CallOutcome) -> CallCompletion {
+        without_result(
+            outcome,
+            if self.is_sent() { ReportedUsage::default() } else { ReportedUsage::nothing() },
+        )
+    }
+
+    /// Measures the answer as the upstream sent it.
+    fn meter(&self, answer: &impl Answer, took: Duration) -> CallCompletion {
+        let body = answer.body();
+        let (result_digest, result_bytes) = (Sha3::digest(body), body.len() as u64);
+        // INVARIANT: P1 (what a deferred result will use is not known, so it costs what was held)
+        let used = if answer.is_deferred() {
+            ReportedUsage::default()
+        } else {
+            usage::from_answer(
+                self.handle.port.metering(),
+                has_result(answer).then_some(body),
+                took,
+                result_bytes,
+            )
+        };
+        CallCompletion { outcome: answer.outcome(), result_digest, result_bytes, used, masked: Vec::new() }
+    }
+
+    /// Finds the data subjects, then applies masks and inspection rules. Returns whether they changed the answer.
+    /// Errors: the answer is withheld.
+    async fn check<F: AnswerFormat>(
+        &self,
+        format: &F,
+        answer: &mut F::Answer,
+        ending: &mut CallCompletion,
+    ) -> Result<bool, F::Error> {
+        let port = &self.handle.port;
+        if let Some(finder) = port.subject_finder()
+            && has_result(&*answer)
+        {
+            let found = Box::pin(find_subjects(finder, answer.body(), answer.is_deferred())).await?;
+            port.record_subjects(found);
+        }
+        let mut is_masked = false;
+        if !port.masks().is_empty() {
+            let Masked { answer: masked, taken_out } = format.mask(port.masks(), answer).await;
+            ending.masked = taken_out;
+            if let Some(masked) = masked? {
+                (*answer, is_masked) = (masked, true);
+            }
+        }
+        if let Some(inspection) = port.inspection() {
+            let passed = Box::pin(inspect_answer(inspection, &*answer)).await;
+            if let Some(masked) = passed.map_err(Withheld::ByRule)? {
+                (*answer, is_masked) = (masked, true);
+            }
+        }
+        Ok(is_masked)
+    }
+
+    async fn conclude_failure<E>(&self, ending: CallCompletion, error: E) -> Failure<E> {
+        if let Err(refused) = self.wait_until_sealed().await {
+            return self.conclude_withheld(ending, refused).await;
+        }
+        let outcome = ending.outcome;
+        match self.complete(ending).await {
+            Ok(()) => Failure::Error(error, outcome),
+            Err(refused) => Failure::Refused(refused),
+        }
+    }
+
+    async fn conclude_withheld<E>(&self, ending: CallCompletion, refused: Refused) -> Failure<E> {
+        // The answer is a refusal even if this record fails.
+        let _ = self.complete(CallCompletion { outcome: CallOutcome::Withheld, ..ending }).await;
+        Failure::Refused(refused)
+    }
+
+    /// Waits until the answer may leave the node.
+    /// Errors: it may not leave, or its admission was not committed in time.
+    async fn wait_until_sealed(&self) -> Result<Receipt, Refused> {
+        match timeout(self.pipeline.seal_timeout, self.handle.port.sealed()).await {
+            Ok(sealed) => sealed,
+            Err(_) => Err(self.refuse_unrecorded().await),
+        }
+    }
+
+    /// Settles the hold and records the outcome. Waits until that is committed if the seal mode requires it.
+    async fn complete(&self, ending: CallCompletion) -> Result<(), Refused> {
+        match timeout(self.pipeline.seal_timeout, self.handle.port.complete(ending)).await {
+            Ok(recorded) => recorded,
+            Err(_) => Err(self.refuse_unrecorded().await),
+        }
+    }
+
+    /// Refuses the answer because the call could not be recorded (P5).
+    async fn refuse_unrecorded(&self) -> Refused {
+        self.pipeline.policy.refuse(self.caller, self.kind, self.item, Reason::AuditUnavailable).await
+    }
+}
+
+fn has_result(answer: &impl Answer) -> bool {
+    answer.outcome() != CallOutcome::UpstreamError
+}
+
+fn without_result(outcome: CallOutcome, used: ReportedUsage) -> CallCompletion {
+    CallCompletion { outcome, result_digest: Digest::default(), result_bytes: 0, used, masked: Vec::new() }
+}

@@ -1,0 +1,92 @@
+//! Inspects a call's arguments before it is admitted. The step refuses nothing itself: its report goes into the decision.
+
+use std::sync::{Arc, Mutex};
+
+use only1mcp_domain::activity::ItemKind;
+use only1mcp_domain::decide::ActiveRule;
+use only1mcp_domain::hash::Sha3;
+use only1mcp_domain::inspection::ArgumentReport;
+use only1mcp_domain::model::{InspectionRule, Place, Upstream};
+use only1mcp_inspection::Scanner;
+
+use super::checkers::CallCheckers;
+use super::examine::{CallInspection, on_other_thread};
+use crate::{Call, Pipeline, Protocol};
+
+/// `None` if the call is not inspected. The decision refuses such a call if an enforcing rule applies to it.
+pub(crate) async fn inspect_arguments(
+    pipeline: &Pipeline,
+    protocol: &impl Protocol,
+    call: &Call<'_>,
+    upstream: &Arc<Upstream>,
+    rules: Vec<Arc<ActiveRule>>,
+) -> Option<Arc<CallInspection>> {
+    let caller = call.caller;
+    // Whoever may not call the tool causes no request to its upstream or to a checker.
+    let reaches_out =
+        |rule: &InspectionRule| !rule.checker.is_empty() || (rule.input_schema && rule.enforces());
+    if rules.iter().any(|rule| reaches_out(&rule.record)) && !pipeline.policy.may_call(caller, call.item) {
+        return None;
+    }
+    let scanners = compiled(pipeline, call, &rules).await?;
+    let validating = || scanners.iter().map(|scanner| &scanner.rule).filter(|rule| rule.input_schema);
+    let schema = if call.kind == ItemKind::Tool && validating().next().is_some() {
+        let may_fetch = validating().any(InspectionRule::enforces);
+        protocol.input_schema(upstream, may_fetch).await
+    } else {
+        Ok(None)
+    };
+    let mut inspection = CallInspection {
+        tenant: caller.tenant.clone(),
+        scanners: scanners.clone(),
+        schema: schema.clone().unwrap_or_default(),
+        checkers: CallCheckers::new(pipeline, call, &scanners),
+        report: Arc::default(),
+        changed: None,
+        answer_findings: Mutex::default(),
+        host: pipeline.host.clone(),
+    };
+    let own_uri = protocol.inspected_uri();
+    let json: &str = own_uri.as_deref().unwrap_or(call.arguments);
+    let mut examination = inspection.examine(Place::Arguments, json).await;
+    if let Err(why) = schema {
+        validating()
+            .filter(|rule| rule.enforces())
+            .for_each(|rule| examination.fail_at(rule, Place::Arguments, why));
+    }
+    // The upstream gets the URI of a resource from its name, so changing it here would have no effect.
+    if own_uri.is_some() && examination.changed.take().is_some() {
+        let masking = inspection.rules().filter(|rule| rule.enforces() && rule.inspects(Place::Arguments));
+        let masking: Vec<_> =
+            masking.filter(|rule| examination.findings.iter().any(|found| found.rule == rule.id)).collect();
+        masking.into_iter().for_each(|rule| examination.fail(rule, "the URI of a resource cannot be masked"));
+    }
+    let objections = examination.objections(&scanners);
+    let rules = rules.iter().map(|rule| (rule.record.id.clone(), rule.revision)).collect();
+    inspection.report = Arc::new(ArgumentReport { rules, findings: examination.findings, objections });
+    inspection.changed = examination.changed.map(|json| {
+        let digest = Sha3::digest(&json);
+        (json.into(), digest)
+    });
+    Some(Arc::new(inspection))
+}
+
+/// The first call under a rule compiles it, on another thread.
+async fn compiled(
+    pipeline: &Pipeline,
+    call: &Call<'_>,
+    rules: &[Arc<ActiveRule>],
+) -> Option<Arc<[Arc<Scanner>]>> {
+    if rules.iter().all(|rule| rule.is_prepared() || !rule.record.scans_values()) {
+        return prepare(rules, &[]);
+    }
+    let (rules, upstreams) = (rules.to_vec(), pipeline.host.upstreams(&call.caller.tenant));
+    Box::pin(on_other_thread(move || prepare(&rules, &upstreams))).await.flatten()
+}
+
+fn prepare(rules: &[Arc<ActiveRule>], upstreams: &[Arc<Upstream>]) -> Option<Arc<[Arc<Scanner>]>> {
+    rules
+        .iter()
+        .map(|rule| rule.prepared(|record| Arc::new(Scanner::new(record, upstreams))).cloned())
+        .collect()
+}

@@ -1,0 +1,41 @@
+//! The caller of a request.
+
+use std::net::IpAddr;
+use std::sync::Arc;
+
+use only1mcp_domain::ids::{ApiKeyId, McpSessionId, PrincipalId, ProjectId, TenantId};
+use only1mcp_domain::model::VirtualServer;
+
+/// The caller of a request, authenticated by an API key: by its secret, or by a token that proves it.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Identity {
+    pub tenant: TenantId,
+    pub principal: PrincipalId,
+    pub key: ApiKeyId,
+}
+
+/// The caller's identity and the circumstances of one request.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct CallerInfo {
+    pub identity: Identity,
+    /// The tenant whose tools are used: the identity's own, unless an operator names another.
+    pub tenant: TenantId,
+    pub session: Option<McpSessionId>,
+    pub project: Option<ProjectId>,
+    /// The purpose that its header states; empty if there is none.
+    pub purpose: String,
+    /// The virtual server that the request came through.
+    pub server: Option<Arc<VirtualServer>>,
+    pub ip: Option<IpAddr>,
+    pub user_agent: String,
+    pub request_id: String,
+    /// The request's headers that an upstream may be given.
+    pub headers: Vec<(http::HeaderName, http::HeaderValue)>,
+}
+
+impl CallerInfo {
+    /// Whether names and URIs carry their upstream's id. They do not where it is the only one.
+    pub fn sees_prefixes(&self) -> bool {
+        self.server.as_ref().is_none_or(|server| server.upstream.is_empty())
+    }
+}
