@@ -104,7 +104,7 @@ fn key_in(output: &str) -> String {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn init_succeeds_while_the_generation_waits_for_kms() {
+async fn extended_init_succeeds_while_the_generation_waits_for_kms() {
     let moto = Moto::start().await;
     let kms = Proxy::start(&moto).await;
     let (arn, client) = (moto.key(REGION).await, moto.client(REGION));

@@ -95,7 +95,7 @@ async fn extended_members_read_consistently_and_leader_follows_its_preference() 
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn restart_updates_the_zone_unless_it_is_too_long() {
+async fn extended_restart_updates_the_zone_unless_it_is_too_long() {
     let mut cluster = Cluster::start(126).await;
     let zone =
         async |cluster: &Cluster| cluster.ctl(1, &["cluster", "status"]).await["members"][2]["zone"].clone();
@@ -177,7 +177,7 @@ async fn extended_election_times_change_while_the_cluster_runs() {
     cluster.spawn(3);
     assert_eq!(cluster.exit_code(3).await, Some(1));
     let log = cluster.log("node-3.log");
-    assert!(log.contains("timed differently break each other's leases"), "{log}");
+    assert!(log.contains("with different timing break each other's leases"), "{log}");
     std::fs::write(&config, text).unwrap();
     cluster.restart(3).await;
 }

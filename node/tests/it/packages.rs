@@ -187,7 +187,7 @@ async fn the_image_answers_a_call(dir: &Path) {
 }
 
 #[test]
-fn a_known_vulnerability_stops_the_release() {
+fn extended_a_known_vulnerability_stops_the_release() {
     let directory = tempfile::tempdir().unwrap();
     let dir = directory.path();
     fs::create_dir_all(dir.join("advisories/crates")).unwrap();
@@ -209,7 +209,7 @@ fn an_unusable_signing_key_stops_the_release_before_the_build() {
     let directory = tempfile::tempdir().unwrap();
     fs::write(directory.path().join("release-key"), "no key\n").unwrap();
     let (done, said) = dist(directory.path(), "022", &["--sign-key", "release-key"]);
-    assert!(!done && said.contains("is no SSH key"), "{said}");
+    assert!(!done && said.contains("is not an SSH key"), "{said}");
     assert!(!directory.path().join("dist").exists());
 }
 

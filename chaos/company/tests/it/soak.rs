@@ -17,7 +17,7 @@ fn report(output: &Output) -> Value {
 }
 
 #[test]
-fn three_years_of_a_small_company() {
+fn extended_three_years_of_a_small_company() {
     let output = soak(
         "--years 3 --people 10 --upstreams 8 --calls 1 --every-days 20 --segment-events 128 --output json",
     );

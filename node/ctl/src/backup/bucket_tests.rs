@@ -295,7 +295,7 @@ async fn refused_first_write_is_repeated() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn failed_upload_leaves_no_parts() {
+async fn extended_failed_upload_leaves_no_parts() {
     let moto = Moto::start().await;
     for behavior in [Behavior::Aws, Behavior::RefusesParts, Behavior::RefusesToComplete] {
         let (port, requests) = start_proxy(moto.port, behavior).await;
