@@ -11,8 +11,7 @@ use std::process::{Command, ExitCode};
 
 use only1mcp_gateway::ports::Confinement;
 use only1mcp_sandbox::Policy;
-use rustix::process::{Resource, Rlimit, getpid, setpriority_process, setrlimit};
-use rustix::thread::{CpuSet, sched_getaffinity, sched_setaffinity};
+use rustix::process::setpriority_process;
 
 use crate::config::test_setting;
 
@@ -46,6 +45,17 @@ pub(crate) struct ConfineArgs {
 pub(crate) fn base_args() -> Vec<String> {
     let keeps_priority = test_setting("ONLY1MCP_TEST_KEEP_PRIORITY") == Some(true);
     ["confine"].into_iter().chain(keeps_priority.then_some("--keep-priority")).map(str::to_owned).collect()
+}
+
+/// Describes each restriction that this system cannot enforce.
+pub(crate) fn warnings() -> impl Iterator<Item = &'static str> {
+    let sandbox = (!only1mcp_sandbox::kernel_abi().is_available()).then_some(
+        "this system has no sandbox, which needs Linux with Landlock; to run a stdio upstream without one, use \
+         `only1mcp ctl upstream sandbox ID --sandbox best-effort`",
+    );
+    let limits = (!only1mcp_platform::current().enforces_limits())
+        .then_some("this system may not enforce memory and CPU limits on stdio upstreams and SQL queries");
+    sandbox.into_iter().chain(limits)
 }
 
 fn parse_policy(text: &str) -> Result<Box<Policy>, serde_json::Error> {
@@ -89,26 +99,15 @@ fn restrict(args: &ConfineArgs) -> Result<(), String> {
     Ok(())
 }
 
-fn set_limits(args: &ConfineArgs) -> rustix::io::Result<()> {
+fn set_limits(args: &ConfineArgs) -> std::io::Result<()> {
     if !args.keep_priority {
         setpriority_process(None, NICE)?;
     }
     if let Some(mib) = args.memory_mib {
-        let bytes = mib.saturating_mul(1 << 20);
-        setrlimit(Resource::Data, Rlimit { current: Some(bytes), maximum: Some(bytes) })?;
+        only1mcp_platform::current().limit_memory(mib.saturating_mul(1 << 20))?;
     }
     if let Some(count) = args.cpus {
-        let allowed = sched_getaffinity(None)?;
-        let cpus: Vec<usize> = (0..CpuSet::MAX_CPU).filter(|cpu| allowed.is_set(*cpu)).collect();
-        let mut chosen = CpuSet::new();
-        // The first CPU depends on the process id, so that tenants' processes spread over all of them.
-        let first = usize::try_from(getpid().as_raw_nonzero().get()).unwrap_or(0) % cpus.len().max(1);
-        cpus.iter()
-            .cycle()
-            .skip(first)
-            .take(count.clamp(1, cpus.len().max(1)))
-            .for_each(|cpu| chosen.set(*cpu));
-        sched_setaffinity(None, &chosen)?;
+        only1mcp_platform::current().limit_cpus(count)?;
     }
     Ok(())
 }

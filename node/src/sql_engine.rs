@@ -8,7 +8,7 @@ use std::os::fd::AsFd as _;
 use std::process::ExitCode;
 
 use only1mcp_domain::limits::{SQL_MEMORY_BYTES_MAX, SQL_ROW_BYTES_MAX};
-use rustix::process::{DumpableBehavior, Resource, Rlimit, set_dumpable_behavior, setrlimit};
+use rustix::process::{Resource, Rlimit, setrlimit};
 
 const STACK_BYTES: usize = 32 << 20;
 
@@ -40,13 +40,11 @@ fn serve(args: &EngineArgs) -> io::Result<()> {
 }
 
 fn restrict(cpu_seconds: u64) -> io::Result<()> {
-    // If the host runs out of memory, this process goes before the node. Some sandboxes have no such file.
-    let _ = std::fs::write("/proc/self/oom_score_adj", "1000");
+    let platform = only1mcp_platform::current();
+    platform.raise_oom_score();
     // A core dump would put rows on the disk unencrypted.
-    set_dumpable_behavior(DumpableBehavior::NotDumpable)?;
-    for (resource, max) in
-        [(Resource::Core, 0), (Resource::Fsize, 0), (Resource::Nofile, 0), (Resource::Cpu, cpu_seconds)]
-    {
+    platform.forbid_core_dumps()?;
+    for (resource, max) in [(Resource::Fsize, 0), (Resource::Nofile, 0), (Resource::Cpu, cpu_seconds)] {
         setrlimit(resource, Rlimit { current: Some(max), maximum: Some(max) })?;
     }
     Ok(())

@@ -178,10 +178,7 @@ pub(crate) fn create(
 /// Reserves disk space, so that most writes change no metadata. This takes a third off each sync, as measured on ext4.
 /// A file system that cannot reserve space is used without.
 pub(crate) fn reserve(file: &File, path: &Path, bytes: u64) -> Result<(), StorageError> {
-    match rustix::fs::fallocate(file, rustix::fs::FallocateFlags::empty(), 0, bytes) {
-        Ok(()) | Err(rustix::io::Errno::OPNOTSUPP | rustix::io::Errno::NOSYS) => Ok(()),
-        Err(e) => Err(StorageError::io("reserve", path, e.into())),
-    }
+    only1mcp_platform::current().reserve_space(file, bytes).map_err(|e| StorageError::io("reserve", path, e))
 }
 
 fn write_header(file: &File, path: &Path, first: u64) -> Result<usize, StorageError> {

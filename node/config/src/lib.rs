@@ -10,7 +10,6 @@ mod node;
 mod proxies;
 mod recordings;
 mod sandbox;
-mod test_settings;
 
 pub use archive::ArchiveConfig;
 pub use backup::{BackupConfig, KeyTableConfig};
@@ -21,6 +20,6 @@ pub use node::{
     NodeConfig, PeerConfig, TimingConfig, TlsFiles, TracesConfig, TrustConfig, WitnessConfig,
     control_secret_path,
 };
+pub use only1mcp_platform::test_setting;
 pub use proxies::ProxiesConfig;
 pub use recordings::RecordingsConfig;
-pub use test_settings::test_setting;

@@ -47,7 +47,7 @@ pub struct BundleArgs {
     #[arg(long, value_name = "FILE")]
     log: Vec<PathBuf>,
     /// The output format.
-    #[arg(long, value_enum, default_value_t)]
+    #[arg(short, long, value_enum, default_value_t)]
     output: Output,
     #[command(flatten)]
     connection: Box<Connection>,
@@ -99,9 +99,9 @@ async fn node(path: &Path) -> Value {
     let config = NodeConfig::read(path).ok();
     let mut settings = serde_json::to_value(&config).unwrap_or_default();
     remove_text(&mut settings);
-    let kernel = std::fs::read_to_string("/proc/sys/kernel/osrelease").unwrap_or_default();
+    let kernel = only1mcp_platform::current().kernel_release().unwrap_or_default();
     json!({
-        "os": std::env::consts::OS, "arch": std::env::consts::ARCH, "kernel": kernel.trim(),
+        "os": std::env::consts::OS, "arch": std::env::consts::ARCH, "kernel": kernel,
         "cpus": std::thread::available_parallelism().ok(), "checks": Vec::from_iter(checks),
         "configuration": settings, "data_dir": config.map(|config| data_dir(&config.data_dir)),
     })

@@ -55,6 +55,7 @@ pub enum Next {
 /// Runs one node until it is asked to stop, has to restart, or fails.
 pub async fn run(config: NodeConfig, until_stdin_closes: bool) -> anyhow::Result<Next> {
     let _flush = telemetry::start(&config.log)?;
+    crate::confine::warnings().for_each(|warning| tracing::warn!("{warning}"));
     let (directory, disk_low_bytes) = (config.data_dir.clone(), config.disk_low_bytes);
     let (threads, runtimes) = Threads::start()?;
     telemetry::log_panics(threads.supervisor.clone());
@@ -415,8 +416,8 @@ impl Node {
             }
             ControlRequest::AcceptLogLoss => log_damage::accept_loss(&member.handle).await,
             ControlRequest::Init { .. } => {
-                let message = "this node is a member of a cluster already; where the administrator's key is lost, \
-                               `only1mcp recover-admin` makes a new one";
+                let message = "this node is already a member of a cluster; if the administrator's key is lost, \
+                               `only1mcp recover-admin` creates a new one";
                 failed("CLUSTER_ALREADY_FORMED", message.to_owned())
             }
             ControlRequest::Leave | ControlRequest::RotateKeys | ControlRequest::RewrapKeys => {

@@ -90,6 +90,7 @@ mod people;
 mod permits;
 mod plan;
 mod policy;
+mod portable;
 mod privacy;
 mod proofs;
 mod provisioning;

@@ -7,7 +7,6 @@ use futures_util::future::BoxFuture;
 use object_store::aws::{AmazonS3Builder, AmazonS3ConfigKey, AwsCredential};
 use object_store::{CredentialProvider, Error};
 use only1mcp_keys::AwsAccess;
-use only1mcp_tls::host::HostClock;
 use tokio::sync::Mutex;
 
 /// Variables with keys, which take precedence over everything else.
@@ -78,7 +77,7 @@ impl CachedCredential {
 impl CachedCredentials {
     async fn get(&self) -> object_store::Result<Arc<AwsCredential>> {
         let mut kept = self.kept.lock().await;
-        if let Some(kept) = kept.as_ref().filter(|kept| kept.is_valid(HostClock.now_ms())) {
+        if let Some(kept) = kept.as_ref().filter(|kept| kept.is_valid(only1mcp_platform::now_ms())) {
             return Ok(kept.credential.clone());
         }
         let found = self.access.credentials().await;

@@ -11,7 +11,6 @@ use tokio::time::Instant;
 
 use crate::activity::Action;
 use crate::countries::{Countries, Country};
-use crate::kernel;
 use crate::rule::Client;
 use crate::rule_set::RuleSet;
 
@@ -83,7 +82,11 @@ impl Guard {
             addresses: set.rules.iter().map(|rule| rule.addresses()).sum(),
             invalid_proxy_headers: self.invalid_proxy_headers.load(Ordering::Relaxed),
             lacks_countries: self.countries.is_none() && set.needs_countries(),
-            syn_cookies: set.rules.iter().any(|rule| rule.record.syn_cookies).then(kernel::has_syn_cookies),
+            syn_cookies: set
+                .rules
+                .iter()
+                .any(|rule| rule.record.syn_cookies)
+                .then(|| only1mcp_platform::current().has_syn_cookies()),
         }
     }
 

@@ -9,7 +9,6 @@ mod credentials;
 #[cfg(test)]
 mod fuzz_tests;
 mod guard;
-mod kernel;
 mod open_connections;
 mod port;
 mod proxies;

@@ -47,7 +47,7 @@ impl Layout {
     /// Returns the sandbox of a query's process, which is `binary`. It is not required: that process also gives up
     /// opening files and sockets, on any kernel.
     pub fn query_policy(&self, binary: &Path) -> Policy {
-        let write = vec![PathBuf::from("/proc/self/oom_score_adj")];
+        let write = Vec::from_iter(only1mcp_platform::current().oom_score_file().map(Path::to_owned));
         Policy { read: vec![binary.to_owned()], write, ..self.base_policy() }
     }
 

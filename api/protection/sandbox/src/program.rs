@@ -6,6 +6,8 @@ use std::fs::{self, File};
 use std::io::Read as _;
 use std::path::{Path, PathBuf};
 
+use only1mcp_platform::SHARED_DIRECTORIES;
+
 /// The kernel reads no more of a `#!` line.
 const SHEBANG_BYTES_MAX: u64 = 256;
 /// A command, its interpreter, and the interpreters of that.
@@ -13,7 +15,6 @@ const INTERPRETERS_MAX: usize = 4;
 const SCRIPT_EXTENSIONS: [&str; 7] = ["cjs", "js", "mjs", "py", "rb", "sh", "ts"];
 /// The files that mark the root of a script's project.
 const MANIFESTS: [&str; 2] = ["package.json", "pyproject.toml"];
-const SHARED_DIRECTORIES: [&str; 7] = ["/dev", "/etc", "/proc", "/root", "/run", "/tmp", "/var/tmp"];
 
 /// The environment in which a command is looked up.
 pub(crate) struct Lookup<'a> {

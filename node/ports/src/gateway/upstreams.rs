@@ -1,5 +1,6 @@
 //! Implements the gateway's port for upstream definitions and credentials.
 
+use std::path::PathBuf;
 use std::sync::Arc;
 
 use futures_util::future::BoxFuture;
@@ -104,7 +105,10 @@ impl UpstreamAccess for GatewayPort {
             return Ok(None);
         }
         let args = [self.confine_args.clone(), flags].concat();
-        // The running binary, even if its file was replaced.
-        Ok(Some(Confinement { program: "/proc/self/exe".into(), args, variables }))
+        let program = only1mcp_platform::current().own_binary();
+        let program = program.map_err(|error| format!("the node's own binary cannot be found: {error}"))?;
+        variables
+            .extend(only1mcp_platform::child_variable().map(|(name, value)| (name, PathBuf::from(value))));
+        Ok(Some(Confinement { program, args, variables }))
     }
 }

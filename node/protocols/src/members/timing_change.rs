@@ -52,8 +52,8 @@ pub fn refuse_different_timing(config: &NodeConfig, cluster: Timing) -> anyhow::
     let Some(configured) = configured(config) else { return Ok(()) };
     anyhow::ensure!(
         configured == cluster,
-        "timing: {configured:?} is not the cluster's {cluster:?}, and voters timed differently break each other's \
-         leases: take it out of the configuration, or change the cluster's with `ctl cluster settings set`"
+        "timing: {configured:?} is not the cluster's {cluster:?}, and voters with different timing break each other's \
+         leases: remove it from the configuration, or change the cluster's with `ctl cluster settings set`"
     );
     Ok(())
 }
@@ -162,8 +162,8 @@ pub fn restart(runtime: tokio::runtime::Runtime) -> anyhow::Result<()> {
         return Ok(());
     }
     // After a package upgrade has replaced the file, the running binary exists only under the second path on Linux.
-    let binary =
-        Some(std::env::current_exe()?).filter(|file| file.exists()).unwrap_or("/proc/self/exe".into());
+    let file = std::env::current_exe()?;
+    let binary = if file.exists() { file } else { only1mcp_platform::current().own_binary()? };
     let mut arguments = std::env::args_os();
     let name = arguments.next().unwrap_or_else(|| binary.clone().into());
     let error = std::process::Command::new(binary).arg0(name).args(arguments).exec();

@@ -3,41 +3,40 @@
 
 use std::io;
 use std::os::unix::process::ExitStatusExt as _;
-use std::path::Path;
 use std::process::Stdio;
 use std::sync::Arc;
 use std::time::Duration;
 
 use only1mcp_admin::ports::{EngineExit, EngineProcess, SqlPort};
 use only1mcp_domain::limits::SQL_MEMORY_BYTES_MAX;
-use only1mcp_sandbox::{Layout, Policy};
+use only1mcp_sandbox::Layout;
 use rustix::process::Signal;
 use tokio::io::AsyncReadExt as _;
 use tokio::process::{Child, Command};
 
-/// The running binary, even if its file was replaced. So node and engine always have the same version.
-const OWN_BINARY: &str = "/proc/self/exe";
 const STDERR_BYTES_MAX: u64 = 4 << 10;
 
 /// Returns the engine, if this binary has one.
 pub fn engine(layout: &Layout) -> Option<Arc<dyn SqlPort>> {
-    let sandbox = layout.query_policy(Path::new(OWN_BINARY));
-    cfg!(feature = "sql").then(|| Arc::new(ChildProcesses { sandbox }) as Arc<dyn SqlPort>)
+    cfg!(feature = "sql").then(|| Arc::new(ChildProcesses { layout: layout.clone() }) as Arc<dyn SqlPort>)
 }
 
 struct ChildProcesses {
-    sandbox: Policy,
+    layout: Layout,
 }
 
 impl SqlPort for ChildProcesses {
     fn start(&self, time_limit: Duration) -> io::Result<EngineProcess> {
         let (memory_mib, cpu_seconds) = (SQL_MEMORY_BYTES_MAX >> 20, time_limit.as_secs() + 2);
-        let sandbox = serde_json::to_string(&self.sandbox)?;
-        let mut child = Command::new(OWN_BINARY)
+        let binary = only1mcp_platform::current().own_binary()?;
+        let sandbox = serde_json::to_string(&self.layout.query_policy(&binary))?;
+        let mut child = Command::new(&binary)
             .args(crate::confine::base_args())
-            .args(["--memory-mib", &memory_mib.to_string(), "--sandbox", &sandbox, "--", OWN_BINARY])
+            .args(["--memory-mib", &memory_mib.to_string(), "--sandbox", &sandbox, "--"])
+            .arg(&binary)
             .args(["sql-engine", "--cpu-seconds", &cpu_seconds.to_string()])
             .env_clear()
+            .envs(only1mcp_platform::child_variable())
             // By default the allocator maps more at once than the process may have.
             .env("MIMALLOC_ARENA_RESERVE", "32MiB")
             .stdin(Stdio::piped())

@@ -8,7 +8,6 @@ use std::os::unix::fs::{DirBuilderExt as _, MetadataExt as _, OpenOptionsExt as 
 use std::path::Path;
 
 use only1mcp_storage::{free_bytes, inodes};
-use rustix::fs::{FallocateFlags, fallocate};
 
 const DIRECTORY: &str = "disk-reserve";
 /// Enough for a new file of the journal, of the log and of the rows, twice over.
@@ -35,7 +34,7 @@ fn allocate(directory: &Path) -> io::Result<()> {
         open(&format!("inode-{number}"))?;
     }
     // The file stays empty, so that a copy of the data directory does not grow.
-    Ok(fallocate(open("space")?, FallocateFlags::KEEP_SIZE, 0, BYTES)?)
+    only1mcp_platform::current().hold_space(&open("space")?, BYTES)
 }
 
 /// Returns the bytes and the inodes that the reserve holds.

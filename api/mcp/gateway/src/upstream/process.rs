@@ -19,7 +19,7 @@ const NAME_CHARS_MAX: usize = 128;
 /// Errors: there is no such executable, or it cannot be started.
 pub(super) fn start(upstream: &Upstream, confined: Option<&Confinement>) -> Result<Child, UpstreamError> {
     let Transport::Stdio { command: program, args, env } = &upstream.transport else {
-        return Err(UpstreamError::Connect { why: "it is no process" });
+        return Err(UpstreamError::Connect { why: "it is not a stdio upstream" });
     };
     let path = env.get("PATH").map(OsString::from).or_else(|| std::env::var_os("PATH"));
     if !program_exists(program, path.as_deref()) {
@@ -37,8 +37,9 @@ pub(super) fn start(upstream: &Upstream, confined: Option<&Confinement>) -> Resu
     child.envs(ENVIRONMENT.iter().filter_map(|name| Some((name, std::env::var_os(name)?))));
     child.envs(confined.into_iter().flat_map(|confined| confined.variables.clone()));
     for (name, value) in env {
-        let prefix =
-            if confined.is_some() && name.starts_with("LD_") { Confinement::DEFERRED_PREFIX } else { "" };
+        // Neither the loader's variables nor test settings may affect the process that sets up the sandbox.
+        let is_deferred = name.starts_with("LD_") || name.starts_with("ONLY1MCP_TEST_");
+        let prefix = if confined.is_some() && is_deferred { Confinement::DEFERRED_PREFIX } else { "" };
         child.env(format!("{prefix}{name}"), value);
     }
     child.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).kill_on_drop(true);
