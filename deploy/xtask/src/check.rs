@@ -6,7 +6,7 @@ use anyhow::{Result, bail};
 use clap::Args;
 
 use crate::run::{Cmd, say};
-use crate::{layout, scripts, workspace};
+use crate::{dist, layout, portability, scripts, shared_build, workspace};
 
 #[derive(Args)]
 pub struct CheckArgs {
@@ -37,7 +37,14 @@ pub fn check(args: &CheckArgs) -> Result<ExitCode> {
             failed.push(name);
         }
     }
-    let broken = layout::broken_rules(&workspace::root()?)?;
+    names.push("third-party notices");
+    if let Err(error) = dist::check_notices() {
+        say(&format!("{error:#}"));
+        failed.push("third-party notices");
+    }
+    let mut broken = layout::broken_rules(&workspace::root()?)?;
+    broken.extend(portability::broken_rules()?);
+    broken.extend(shared_build::broken_rules()?);
     for line in &broken {
         say(&format!("layout rule: {line}"));
     }

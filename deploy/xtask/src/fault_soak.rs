@@ -12,7 +12,7 @@ use anyhow::{Context as _, Result, bail};
 use crate::measurement::{commit, today};
 use crate::run::{Cmd, say};
 use crate::suite::require_root_on_linux;
-use crate::{fault_tools, workspace};
+use crate::{system_packages, workspace};
 
 /// Prefix of the names of fault tests.
 const PREFIX: &str = "faults_";
@@ -73,7 +73,7 @@ impl FaultSoak<'_> {
     /// Errors: no root rights, missing tools, or a failed build.
     pub fn run(&self) -> Result<ExitCode> {
         require_root_on_linux()?;
-        fault_tools::ensure()?;
+        system_packages::ensure_for_faults()?;
         crate::peers::ensure()?;
         let results = results_directory()?;
         fs::create_dir_all(&results)?;

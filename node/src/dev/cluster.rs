@@ -20,6 +20,8 @@ use crate::{pki, print};
 
 /// How long a node may take to come up.
 const READY: Duration = Duration::from_secs(30);
+/// The same with sample data, which a debug build on a busy machine copies slowly.
+const READY_WITH_SAMPLE_DATA: Duration = Duration::from_secs(300);
 const PATIENCE: Duration = Duration::from_secs(12);
 const POLL: Duration = Duration::from_millis(20);
 
@@ -184,8 +186,13 @@ impl Cluster {
         }
     }
 
+    /// Returns when to stop waiting for a node that starts or joins now.
+    pub(super) fn ready_deadline(&self) -> Instant {
+        Instant::now() + if self.saved_keys.has_sample_data { READY_WITH_SAMPLE_DATA } else { READY }
+    }
+
     async fn wait_ready(&mut self, index: usize) -> anyhow::Result<()> {
-        let until = Instant::now() + READY;
+        let until = self.ready_deadline();
         let url = self.node(index)?.file.http_url.clone();
         let mut last = String::new();
         while Instant::now() < until {
@@ -276,7 +283,7 @@ impl Cluster {
     pub(super) async fn leader(&self) -> anyhow::Result<usize> {
         let until = Instant::now() + READY;
         loop {
-            let index = self.running_node().context("no node runs")?;
+            let index = self.running_node().context("no node is running")?;
             if let Ok(Some(leader)) = seed::leader(self, index).await {
                 let leader = usize::try_from(leader.saturating_sub(1))?;
                 if self.nodes.get(leader).is_some_and(|node| node.process.is_some()) {
@@ -296,6 +303,7 @@ impl Cluster {
             .arg("ctl")
             .args(args)
             .env("ONLY1MCP_ENDPOINT", &self.node(index)?.file.admin_url)
+            .env_remove("ONLY1MCP_TENANT")
             .env("ONLY1MCP_CA", &self.ca)
             .env("ONLY1MCP_KEY", &self.saved_keys.root_key)
             .output()

@@ -57,6 +57,10 @@ pub async fn run(args: DevArgs) -> anyhow::Result<ExitCode> {
         () = serve::signals::ended() => return Ok(ExitCode::FAILURE),
     };
     summary::print(&cluster);
+    if cfg!(debug_assertions) {
+        print::progress("note: this is a debug build; for production or benchmarks, use `cargo xtask dist`");
+    }
+    crate::confine::warnings().for_each(|warning| print::progress(format!("warning: {warning}")));
     let result = if args.tour {
         tokio::select! {
             played = tour::play(&mut cluster) => played.map(|()| ExitCode::SUCCESS),

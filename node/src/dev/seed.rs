@@ -85,7 +85,7 @@ pub async fn leader(cluster: &Cluster, index: usize) -> anyhow::Result<Option<u6
 
 /// Returns once the node of that name is registered.
 pub async fn wait_for_member(cluster: &Cluster, name: &str) -> anyhow::Result<()> {
-    let until = Instant::now() + WAIT_MAX;
+    let until = cluster.ready_deadline();
     let mut client = ClusterClient::new(api(cluster, 0).await?);
     loop {
         let status = client.status(pb::StatusRequest {}).await?.into_inner();
@@ -99,7 +99,7 @@ pub async fn wait_for_member(cluster: &Cluster, name: &str) -> anyhow::Result<()
 
 /// Returns once every node is a voter, so that any one may be killed.
 pub async fn wait_for_voters(cluster: &Cluster) -> anyhow::Result<()> {
-    let until = Instant::now() + WAIT_MAX;
+    let until = cluster.ready_deadline();
     let mut client = ClusterClient::new(api(cluster, 0).await?);
     loop {
         let status = client.status(pb::StatusRequest {}).await?.into_inner();

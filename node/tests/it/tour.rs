@@ -8,6 +8,7 @@ async fn every_step_of_the_tour_succeeds() {
     let dir = directory.path().to_str().unwrap();
     let (succeeded, output) = run(&["dev", "--tour", "--base-port", "20100", "--dir", dir]).await;
     assert!(succeeded, "{output}");
+    assert!(output.contains("export PATH=") && !output.contains("has no sandbox"), "{output}");
     assert!(output.contains("No further mail was sent."), "{output}");
     assert!(output.contains("Every step came out as expected."), "{output}");
 }

@@ -6,16 +6,12 @@ use serde_json::Value;
 
 use super::compile::{PROFILE, WORKSPACE_CFLAGS};
 use super::crates::PRODUCT;
-use crate::run::Cmd;
-use crate::workspace::{self, list, text_of};
+use crate::shared_build::unit_graph;
+use crate::workspace::{list, text_of};
 
 /// The settings of the binary, and the names of the unoptimized crates that are linked into it.
 fn resolve(profile: &str) -> (Value, Vec<String>) {
-    // The unit graph is unstable, and the only output that shows how overrides are combined. Nothing is built.
-    let args =
-        ["build", "--locked", "-Zunstable-options", "--unit-graph", "-p", PRODUCT, "--bins", "--profile"];
-    let graph = Cmd::new(workspace::cargo()).env("RUSTC_BOOTSTRAP", "1").args(args).args([profile]).read();
-    let graph: Value = serde_json::from_str(&graph.unwrap()).unwrap();
+    let graph = unit_graph(&["build", "-p", PRODUCT, "--bins", "--profile", profile]).unwrap();
     let index = |value: &Value| usize::try_from(value.as_u64().unwrap()).unwrap();
     let root = index(&graph["roots"][0]);
     let (mut linked, mut pending) = (BTreeMap::new(), vec![root]);

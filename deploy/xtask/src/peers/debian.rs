@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Result, bail};
 
 use super::kit::Kit;
-use crate::run::{self, Cmd, say};
+use crate::run::{self, Cmd};
 
 /// An executable and the package that holds it.
 pub struct Program {
@@ -88,7 +88,6 @@ fn fill(dir: &Path, name: &str, wanted: &str, packages: impl Fn() -> Result<Vec<
     if run::which("apt-get").is_none() || run::which("dpkg").is_none() {
         bail!("{name} is not on PATH: install it (Debian: {wanted}) and put it on PATH");
     }
-    say(&format!("unpacking {name} from Debian: {wanted}"));
     let fetch = || Cmd::new("apt-get").dir(dir).args(["download"]).args(packages()?).quiet();
     if fetch().is_err() {
         // What did arrive may be of an older version than the rest will be.

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Result};
 
 use super::Peer;
-use crate::run::Cmd;
+use crate::run::{Cmd, say};
 
 /// The directory of peers, open for installing.
 pub struct Kit {
@@ -37,6 +37,7 @@ impl Kit {
         if fs::read_to_string(&stamp).is_ok_and(|text| text == recipe) {
             return Ok(dir);
         }
+        say(&format!("installing into .peers/{name}: {recipe}"));
         if dir.exists() {
             fs::remove_dir_all(&dir)
                 .with_context(|| format!("cannot remove the outdated {}", dir.display()))?;
@@ -92,8 +93,8 @@ impl Kit {
         }
     }
 
-    /// Writes `peers.json`, the list of all peers with version and origin.
-    pub fn record(&self, found: &[Peer]) -> Result<()> {
+    /// Writes the file `name`, a list of peers with version and origin.
+    pub fn record(&self, name: &str, found: &[Peer]) -> Result<()> {
         let peers: serde_json::Map<String, serde_json::Value> = found
             .iter()
             .map(|peer| {
@@ -103,7 +104,7 @@ impl Kit {
             .collect();
         let text =
             serde_json::to_string_pretty(&peers).context("the record of peers cannot be written as JSON")?;
-        let file = self.path("peers.json");
+        let file = self.path(name);
         fs::write(&file, text + "\n").with_context(|| format!("cannot write {}", file.display()))
     }
 }

@@ -17,6 +17,7 @@ mod linters;
 mod llvm;
 mod monitoring;
 mod node;
+mod notice;
 mod packaging;
 mod planning;
 mod presidio;
@@ -32,6 +33,8 @@ use std::process::ExitCode;
 use anyhow::{Context, Result, anyhow};
 
 pub use self::linters::{JavaScriptLinters, PythonLinters};
+pub use self::notice::notice;
+pub use self::python::has_python;
 use crate::run::say;
 use crate::workspace;
 
@@ -82,21 +85,23 @@ pub fn ensure() -> Result<Vec<Peer>> {
     })?;
     let mut found = found.concat();
     found.push(receivers::ensure_rotel(&kit).context("rotel")?);
-    kit.record(&found)?;
+    kit.record(notice::RECORD, &found)?;
     Ok(found)
 }
 
 /// Finds or installs the peers that only extended tests use.
 pub fn ensure_extended() -> Result<Vec<Peer>> {
     let kit = kit::Kit::open(directory()?)?;
-    Ok(vec![
+    let found = vec![
         focus::ensure(&kit).context("the FOCUS validator")?,
         lake::ensure(&kit).context("DuckDB and ClickHouse")?,
         grpc::ensure_python(&kit).context("gRPC and OpenAPI tools in Python")?,
         grpc::ensure_grpcurl(&kit).context("grpcurl")?,
         presidio::ensure(&kit).context("Presidio")?,
         trestle::ensure(&kit).context("compliance-trestle")?,
-    ])
+    ];
+    kit.record(notice::EXTENDED_RECORD, &found)?;
+    Ok(found)
 }
 
 /// Finds or installs the executable that the named benchmark compares with, if there is one.

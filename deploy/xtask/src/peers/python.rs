@@ -64,10 +64,7 @@ pub fn version(python: &std::path::Path, package: &str) -> Result<String> {
 pub fn environment(kit: &Kit, name: &str, spec: &str) -> Result<PathBuf> {
     kit.install(name, spec, |dir| {
         let (python, own) = (interpreter()?, dir.join("bin").join("python"));
-        let has_pip = Cmd::new(python)
-            .args(["-m", "pip", "--help"])
-            .read()
-            .is_ok_and(|help| help.contains("--python "));
+        let has_pip = has_usable_pip(python);
         Cmd::new(python)
             .args(["-m", "venv"])
             .args(has_pip.then_some("--without-pip"))
@@ -84,6 +81,18 @@ pub fn environment(kit: &Kit, name: &str, spec: &str) -> Result<PathBuf> {
             .quiet()
             .context("pip could not install the package: is PyPI reachable?")
     })
+}
+
+/// Whether a Python is installed that can create environments and install packages into them.
+pub fn has_python() -> bool {
+    interpreter().is_ok_and(|python| {
+        has_usable_pip(python) || Cmd::new(python).args(["-c", "import ensurepip"]).read().is_ok()
+    })
+}
+
+/// Whether the interpreter's own pip can install into another environment.
+fn has_usable_pip(python: &str) -> bool {
+    Cmd::new(python).args(["-m", "pip", "--help"]).read().is_ok_and(|help| help.contains("--python "))
 }
 
 fn interpreter() -> Result<&'static str> {

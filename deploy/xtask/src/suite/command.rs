@@ -11,8 +11,10 @@ use super::tier::Tier;
 use super::timings;
 use crate::fuzz_targets::{self, Selection};
 use crate::run::{self, Cmd, say};
-use crate::{check, fault_tools, peers, workspace};
+use crate::{check, peers, system_packages, workspace};
 
+/// Builds the same targets as the test runner, so that nothing is built twice.
+pub const BUILD_ARGS: [&str; 4] = ["build", "--workspace", "--bins", "--tests"];
 /// Duration of each fuzz target in `--all`.
 const FUZZ_SECONDS: u64 = 20;
 
@@ -52,8 +54,12 @@ pub fn test(args: &TestArgs) -> Result<ExitCode> {
     let tiers = args.tiers();
     if tiers.contains(&Tier::Faults) {
         require_root_on_linux()?;
-        fault_tools::ensure()?;
+        system_packages::ensure_for_faults()?;
     }
+    if let Some(notice) = peers::notice(&peers::directory()?, tiers.contains(&Tier::Extended)) {
+        say(&notice);
+    }
+    system_packages::ensure_for_tests()?;
     build_and_install_peers()?;
     if tiers.contains(&Tier::Extended) {
         say(&format!("peers of extended tests: {}", peers::summary(&peers::ensure_extended()?)));
@@ -80,8 +86,7 @@ pub fn test(args: &TestArgs) -> Result<ExitCode> {
 fn build_and_install_peers() -> Result<()> {
     // Installing peers mostly waits for the network, so it runs beside the build.
     let peers = thread::spawn(peers::ensure);
-    // These are the targets that the test runner builds, so nothing is built twice.
-    let built = Cmd::new(workspace::cargo()).args(["build", "--workspace", "--bins", "--tests"]).must();
+    let built = Cmd::new(workspace::cargo()).args(BUILD_ARGS).must();
     let found = peers.join().map_err(|_| anyhow!("installing the peers ended unexpectedly"))?;
     built?;
     say(&format!("peers: {}", peers::summary(&found?)));

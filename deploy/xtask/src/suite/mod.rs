@@ -5,4 +5,4 @@ mod runner;
 mod tier;
 mod timings;
 
-pub use command::{TestArgs, require_root_on_linux, test};
+pub use command::{BUILD_ARGS, TestArgs, require_root_on_linux, test};
