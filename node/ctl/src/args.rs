@@ -9,6 +9,7 @@ use crate::access::{deny, grant, restriction, role};
 use crate::approval::ask;
 use crate::client::session::{Connection, Session};
 use crate::client::wrong_port;
+use crate::conventions::{Invocation, Lazy};
 use crate::identity::{key, login, principal, provider, subject, whoami};
 use crate::integrations::{alert, decoy, sink, webhook};
 use crate::output::Output;
@@ -24,128 +25,134 @@ pub struct CtlArgs {
     #[command(flatten)]
     connection: Connection,
     /// Output format.
-    #[arg(long, global = true, value_enum, default_value_t, help_heading = "Connection")]
+    #[arg(short, long, global = true, value_enum, default_value_t, help_heading = "Connection")]
     output: Output,
     #[command(subcommand)]
-    command: Command,
+    invocation: Invocation,
 }
 
 #[derive(Subcommand, Debug)]
-enum Command {
+pub(crate) enum Command {
     #[command(flatten)]
     Records(records::Command),
-    /// Turn the MCP servers of another product into a file of records. Needs no cluster.
+    /// Convert another product's configuration into a file of records.
+    ///
+    /// Needs no cluster.
     Import(import::ImportArgs),
-    /// Members, join tokens, settings.
+    /// Members, join tokens, upgrades and settings.
     #[command(subcommand)]
-    Cluster(cluster::Command),
-    /// Tenants: the boundaries of isolation.
+    Cluster(Lazy<cluster::Command>),
+    /// Tenants, their quotas and their isolation.
     #[command(subcommand)]
-    Tenant(Box<tenant::Command>),
+    Tenant(Lazy<Box<tenant::Command>>),
     /// Users and service accounts.
     #[command(subcommand)]
-    Principal(principal::Command),
+    Principal(Lazy<principal::Command>),
     /// Identity providers, where people log in.
     #[command(subcommand)]
-    Provider(provider::Command),
+    Provider(Lazy<provider::Command>),
     /// Personal data: show, export, hold and erase it.
     #[command(subcommand)]
-    Subject(subject::Command),
+    Subject(Lazy<subject::Command>),
     /// Generations of the keys that encrypt personal data.
     #[command(subcommand)]
-    Erasure(subject::ErasureCommand),
+    Erasure(Lazy<subject::ErasureCommand>),
     /// API keys.
     #[command(subcommand)]
-    Key(key::Command),
+    Key(Lazy<key::Command>),
     /// Roles: named sets of permissions.
     #[command(subcommand)]
-    Role(role::Command),
+    Role(Lazy<role::Command>),
     /// Grants: who has which role.
     #[command(subcommand)]
-    Grant(grant::Command),
+    Grant(Lazy<grant::Command>),
     /// Tool restrictions: tools for members of certain roles only.
     #[command(subcommand)]
-    Restriction(restriction::Command),
-    /// Explicit denies, which win over everything.
+    Restriction(Lazy<restriction::Command>),
+    /// Deny rules, which override every permission.
     #[command(subcommand)]
-    Deny(deny::Command),
-    /// Inspection rules: find patterns, secrets and invalid arguments in calls. Try rules, and list their findings.
+    Deny(Lazy<deny::Command>),
+    /// Inspection rules for secrets, patterns and invalid arguments.
     #[command(subcommand, after_help = crate::inspection::EXAMPLE)]
-    Inspection(crate::inspection::Command),
-    /// Flow rules: label tools, and see which keys have read untrusted or private content.
+    Inspection(Lazy<crate::inspection::Command>),
+    /// Tool labels, and keys that read untrusted or private content.
     #[command(subcommand, after_help = crate::flow::EXAMPLE)]
-    Flow(crate::flow::Command),
-    /// Approvals: decide pending requests, or request a role or a tool.
+    Flow(Lazy<crate::flow::Command>),
+    /// Approve or reject requests, or request a role or a tool.
     #[command(subcommand)]
-    Approval(approval::Command),
-    /// In an emergency, take a temporary role immediately. It is recorded as a critical event.
+    Approval(Lazy<approval::Command>),
+    /// Assume a temporary role in an emergency.
+    ///
+    /// The role takes effect immediately, and its use is recorded as a critical event.
     BreakGlass(ask::BreakGlassArgs),
     /// Budgets, and the usage of every limit.
     #[command(subcommand)]
-    Budget(budget::Command),
-    /// Webhooks: addresses that receive events about budgets.
+    Budget(Lazy<budget::Command>),
+    /// Webhooks for budget events.
     #[command(subcommand)]
-    Webhook(webhook::Command),
+    Webhook(Lazy<webhook::Command>),
     /// Prices, metering, discounts and exchange rates.
     #[command(subcommand)]
-    Price(price::Command),
+    Price(Lazy<price::Command>),
     /// Cost reports, forecasts, attribution, records and corrections.
     #[command(subcommand)]
-    Cost(Box<cost::Command>),
+    Cost(Lazy<Box<cost::Command>>),
     /// Query costs, the audit trail, principals and grants with SQL.
     Sql(Box<crate::sql::SqlArgs>),
-    /// Chargeback: close months, and get a statement for each cost center.
+    /// Monthly chargeback statements for cost centers.
     #[command(subcommand)]
-    Statement(statement::Command),
+    Statement(Lazy<statement::Command>),
     /// Dashboards: charts and tables of SQL queries.
     #[command(subcommand)]
-    Dashboard(dashboard::Command),
-    /// Schedules: reports that are delivered by mail, chat or to a bucket.
+    Dashboard(Lazy<dashboard::Command>),
+    /// Scheduled reports, delivered by email, chat or to a bucket.
     #[command(subcommand)]
-    Schedule(schedule::Command),
+    Schedule(Lazy<schedule::Command>),
     /// MCP servers behind the gateway.
     #[command(subcommand)]
-    Upstream(upstream::Command),
+    Upstream(Lazy<upstream::Command>),
     /// List the tools that the gateway offers you.
     Tools(upstream::call::ToolsArgs),
-    /// Call a tool as yourself. It is authorized, charged and audited like a call of an MCP client.
+    /// Call a tool as yourself.
+    ///
+    /// The call is authorized, charged and audited like one from an MCP client.
     Call(upstream::call::CallArgs),
-    /// Calls, refusals, errors and latency of up to 30 days, on all nodes.
+    /// Show calls, refusals, errors and latency for up to 30 days.
     Traffic(crate::traffic::TrafficArgs),
-    /// Prints the configuration with which an MCP client reaches the gateway.
+    /// Print the configuration for an MCP client.
     Connect(connect::ConnectArgs),
     /// Ask whether a request would be allowed, and why.
     #[command(subcommand)]
-    Decide(decide::Command),
+    Decide(Lazy<decide::Command>),
     /// Test, rehearse and check a policy before it is applied.
     #[command(subcommand)]
-    Policy(Box<crate::policy::Command>),
-    /// The audit trail.
+    Policy(Lazy<Box<crate::policy::Command>>),
+    /// Query, export and verify the audit trail.
     #[command(subcommand)]
-    Audit(audit::Command),
+    Audit(Lazy<audit::Command>),
     /// The recorded arguments and results of calls.
     #[command(subcommand)]
-    Recording(crate::recording::Command),
-    /// Evidence for auditors: controls, reports, evidence packs, access reviews, personal data and incidents.
+    Recording(Lazy<crate::recording::Command>),
+    /// Controls, evidence packs, access reviews and incidents.
     #[command(subcommand)]
-    Compliance(Box<crate::compliance::Command>),
-    /// Sinks: destinations of the audit trail and of alert notifications.
+    Compliance(Lazy<Box<crate::compliance::Command>>),
+    /// Destinations for audit events, alerts and reports.
     #[command(subcommand)]
-    Sink(sink::Command),
-    /// Alerts: their firing instances, and replays over the audit trail.
+    Sink(Lazy<sink::Command>),
+    /// Alerts and their firing instances.
     #[command(subcommand)]
-    Alert(alert::Command),
+    Alert(Lazy<alert::Command>),
     /// Decoys: tools and keys whose use is a sign of intrusion.
     #[command(subcommand)]
-    Decoy(decoy::Command),
-    /// Backups of the whole cluster, in a directory.
+    Decoy(Lazy<decoy::Command>),
+    /// Cluster backups, in a directory or a bucket.
     #[command(subcommand)]
-    Backup(backup::Command),
-    /// Log in at your company's provider, to administer without a key.
+    Backup(Lazy<backup::Command>),
+    /// Log in through your identity provider, without an API key.
     Login(login::LoginArgs),
     /// Log out.
     Logout,
-    /// Shows the principal that these credentials belong to.
+    /// Show the principal that you are authenticated as.
     Whoami,
 }
 
@@ -168,13 +175,16 @@ pub fn run(args: CtlArgs) -> Pin<Box<dyn Future<Output = ExitCode>>> {
 }
 
 async fn dispatch(args: CtlArgs) -> anyhow::Result<()> {
-    let command = match args.command {
+    if let Some(tenant) = &args.invocation.default_tenant {
+        tenant.check()?;
+    }
+    let command = match args.invocation.command {
         // Some backup commands need no server, and some connect to another node.
-        Command::Backup(command) => {
+        Command::Backup(Lazy(command)) => {
             return Box::pin(backup::run(&args.connection, args.output, command)).await;
         }
         Command::Records(records::Command::Schema) => return records::print_schema(),
-        Command::Statement(statement::Command::Template) => return statement::print_template(),
+        Command::Statement(Lazy(statement::Command::Template)) => return statement::print_template(),
         Command::Import(file) => return import::run(args.output, &file),
         Command::Login(args_of_login) => {
             return Box::pin(login::login(&args.connection, &args_of_login)).await;
@@ -183,7 +193,7 @@ async fn dispatch(args: CtlArgs) -> anyhow::Result<()> {
         Command::Connect(client) => {
             return Box::pin(connect::run(&args.connection, args.output, client)).await;
         }
-        Command::Inspection(command) => {
+        Command::Inspection(Lazy(command)) => {
             return Box::pin(crate::inspection::run(&args.connection, args.output, command)).await;
         }
         command => command,
@@ -197,40 +207,44 @@ async fn dispatch(args: CtlArgs) -> anyhow::Result<()> {
         | Command::Login(_)
         | Command::Logout => Ok(()),
         Command::Records(command) => Box::pin(records::run(&session, command)).await,
-        Command::Cluster(command) => cluster::run(&session, command).await,
-        Command::Tenant(command) => Box::pin(tenant::run(&session, *command)).await,
-        Command::Principal(command) => principal::run(&session, command).await,
-        Command::Provider(command) => provider::run(&session, command).await,
-        Command::Subject(command) => Box::pin(subject::run(&session, command)).await,
-        Command::Erasure(command) => subject::run_erasure(&session, command).await,
-        Command::Key(command) => key::run(&session, command).await,
-        Command::Role(command) => role::run(&session, command).await,
-        Command::Grant(command) => grant::run(&session, command).await,
-        Command::Restriction(command) => restriction::run(&session, command).await,
-        Command::Deny(command) => deny::run(&session, command).await,
-        Command::Flow(command) => Box::pin(crate::flow::run(&session, command)).await,
-        Command::Approval(command) => Box::pin(approval::run(&session, command)).await,
+        Command::Cluster(Lazy(command)) => cluster::run(&session, command).await,
+        Command::Tenant(Lazy(command)) => Box::pin(tenant::run(&session, *command)).await,
+        Command::Principal(Lazy(command)) => principal::run(&session, command).await,
+        Command::Provider(Lazy(command)) => provider::run(&session, command).await,
+        Command::Subject(Lazy(command)) => Box::pin(subject::run(&session, command)).await,
+        Command::Erasure(Lazy(command)) => subject::run_erasure(&session, command).await,
+        Command::Key(Lazy(command)) => key::run(&session, command).await,
+        Command::Role(Lazy(command)) => role::run(&session, command).await,
+        Command::Grant(Lazy(command)) => grant::run(&session, command).await,
+        Command::Restriction(Lazy(command)) => restriction::run(&session, command).await,
+        Command::Deny(Lazy(command)) => deny::run(&session, command).await,
+        Command::Flow(Lazy(command)) => Box::pin(crate::flow::run(&session, command)).await,
+        Command::Approval(Lazy(command)) => Box::pin(approval::run(&session, command)).await,
         Command::BreakGlass(args) => Box::pin(ask::break_glass(&session, args)).await,
-        Command::Budget(command) => Box::pin(budget::run(&session, command)).await,
-        Command::Webhook(command) => Box::pin(webhook::run(&session, command)).await,
-        Command::Price(command) => Box::pin(price::run(&session, command)).await,
-        Command::Cost(command) => Box::pin(cost::run(&session, *command)).await,
+        Command::Budget(Lazy(command)) => Box::pin(budget::run(&session, command)).await,
+        Command::Webhook(Lazy(command)) => Box::pin(webhook::run(&session, command)).await,
+        Command::Price(Lazy(command)) => Box::pin(price::run(&session, command)).await,
+        Command::Cost(Lazy(command)) => Box::pin(cost::run(&session, *command)).await,
         Command::Sql(query) => Box::pin(crate::sql::run(&session, *query)).await,
-        Command::Statement(command) => Box::pin(statement::run(&session, command)).await,
-        Command::Dashboard(command) => Box::pin(dashboard::run(&session, command)).await,
-        Command::Schedule(command) => Box::pin(schedule::run(&session, command)).await,
-        Command::Upstream(command) => Box::pin(upstream::run(&args.connection, &session, command)).await,
+        Command::Statement(Lazy(command)) => Box::pin(statement::run(&session, command)).await,
+        Command::Dashboard(Lazy(command)) => Box::pin(dashboard::run(&session, command)).await,
+        Command::Schedule(Lazy(command)) => Box::pin(schedule::run(&session, command)).await,
+        Command::Upstream(Lazy(command)) => {
+            Box::pin(upstream::run(&args.connection, &session, command)).await
+        }
         Command::Tools(args) => Box::pin(upstream::call::list(&session, args)).await,
         Command::Call(args) => Box::pin(upstream::call::call(&session, args)).await,
         Command::Traffic(args) => Box::pin(crate::traffic::run(&session, args)).await,
-        Command::Decide(command) => decide::run(&session, command).await,
-        Command::Policy(command) => Box::pin(crate::policy::run(&args.connection, &session, *command)).await,
-        Command::Audit(command) => audit::run(&session, command).await,
-        Command::Recording(command) => Box::pin(crate::recording::run(&session, command)).await,
-        Command::Compliance(command) => Box::pin(crate::compliance::run(&session, *command)).await,
-        Command::Sink(command) => Box::pin(sink::run(&session, command)).await,
-        Command::Alert(command) => Box::pin(alert::run(&session, command)).await,
-        Command::Decoy(command) => Box::pin(decoy::run(&session, command)).await,
+        Command::Decide(Lazy(command)) => decide::run(&session, command).await,
+        Command::Policy(Lazy(command)) => {
+            Box::pin(crate::policy::run(&args.connection, &session, *command)).await
+        }
+        Command::Audit(Lazy(command)) => audit::run(&session, command).await,
+        Command::Recording(Lazy(command)) => Box::pin(crate::recording::run(&session, command)).await,
+        Command::Compliance(Lazy(command)) => Box::pin(crate::compliance::run(&session, *command)).await,
+        Command::Sink(Lazy(command)) => Box::pin(sink::run(&session, command)).await,
+        Command::Alert(Lazy(command)) => Box::pin(alert::run(&session, command)).await,
+        Command::Decoy(Lazy(command)) => Box::pin(decoy::run(&session, command)).await,
         Command::Whoami => whoami::run(&session).await,
     }
 }

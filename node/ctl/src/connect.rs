@@ -43,7 +43,7 @@ pub(super) struct ConnectArgs {
     /// address of the tenant's catalogue, of its login provider, its custom domain, or a node.
     #[arg(long, value_name = "URL", value_parser = origin)]
     address: Option<String>,
-    /// The tenant; your own by default. The client's key must be one of this tenant.
+    /// The tenant; your own by default. The client's key must belong to this tenant.
     #[arg(long, value_parser = |id: &str| TenantId::new(id).map(|_| id.to_owned()).map_err(|why| why.to_string()))]
     tenant: Option<String>,
     /// A virtual server, instead of all tools of the tenant.
@@ -68,7 +68,9 @@ pub(super) async fn run(
         if args.address.is_none() {
             let known = known_address(connection, &session, &args).await?;
             args.address = Some(
-                origin(&known).ok().with_context(|| format!("{known:?} is no address: give --address"))?,
+                origin(&known)
+                    .ok()
+                    .with_context(|| format!("{known:?} is not a valid address: give --address"))?,
             );
         }
     }
@@ -131,7 +133,7 @@ async fn known_address(
     let of_provider = providers.iter().flatten().filter(in_browser).find_map(|one| text(one, "address"));
     ensure!(
         !args.login || providers.is_none() || of_provider.is_some(),
-        "{tenant} has no login provider: leave --login out, or give --tenant or --address"
+        "{tenant} has no login provider: omit --login, or give --tenant or --address"
     );
     let of_catalogue = catalogues.iter().flatten().find_map(|one| text(one, "address"));
     // A login works at its provider's address only.
@@ -165,7 +167,7 @@ async fn node_address(connection: &Connection, session: &Session) -> anyhow::Res
     let member =
         members.find(|one| one.role != "removed" && !is_any(&one.http_address, &["0.0.0.0:", "[::]:"]));
     let address = member
-        .context("the cluster shows you no address for clients: give --address https://HOST")?
+        .context("no public URL is configured, or you may not read it: pass --address https://HOST")?
         .http_address;
     eprintln!("warning: {address} is one node; --address names a load balancer");
     // Members do not record their scheme. Plain HTTP is never suggested beyond loopback.

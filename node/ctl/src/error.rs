@@ -27,7 +27,10 @@ fn describe(status: &Status) -> String {
         }
     }
     let searched = info.is_some_and(|info| code == "NOT_FOUND" && info.metadata.contains_key("tenant"));
-    if let Some(hint) = hint(&code).or(searched.then_some("`--tenant` searches another tenant")) {
+    let exists =
+        info.and_then(|info| info.metadata.get("expected_revision")).is_some_and(|revision| revision == "0");
+    let taken = exists.then_some("the record already exists: choose another id, or change it with `edit`");
+    if let Some(hint) = taken.or(hint(&code)).or(searched.then_some("`--tenant` searches another tenant")) {
         text.push_str(&format!("\n  hint: {hint}"));
     }
     text
@@ -42,17 +45,17 @@ fn hint(code: &str) -> Option<&'static str> {
         }
         "UNAVAILABLE" => "nothing was changed; `ctl cluster status` shows which nodes are reachable",
         "STALE" => "ask another node, allow more with --staleness-max, or use --consistency linearizable",
-        "REVISION_MISMATCH" => "show the record again, then repeat with its present revision",
+        "REVISION_MISMATCH" => "show the record again, then repeat with its current revision",
         "NO_PERMISSION" => "`ctl decide explain --permission NAME` says what would have to be granted",
         "NOT_APPROVER" => "`ctl approval show ID` names the approvers",
         "NOT_OFFERED" => "`ctl approval offers` lists what you may ask for",
         "COMMAND_ID_CONFLICT" => "use a new --command-id for another request",
         "LAST_ADMINISTRATOR" => {
-            "make another administrator with a key first; `ctl key rotate` replaces a key at once"
+            "create another administrator with a key first; `ctl key rotate` replaces a key at once"
         }
-        "SECRET_NOT_RECOVERABLE" => "`ctl key rotate` makes a new secret",
+        "SECRET_NOT_RECOVERABLE" => "`ctl key rotate` creates a new secret",
         "RECORD_OUTSIDE" => {
-            "the message names the event: `--to-index` with it, or without, which is up to the newest"
+            "set `--to-index` to the event in the message, or omit it to include the newest event"
         }
         "SEGMENT_REPLACED" => "run `ctl backup create` again, without --command-id",
         "NOT_READ" => "run the command again with its output in a file, and read that",

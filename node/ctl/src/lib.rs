@@ -1,7 +1,7 @@
 //! `only1mcp ctl`: the command-line client of the admin API.
 //!
 //! `args.rs` defines the commands and dispatches them to one directory per command group. `client/` talks to the
-//! server, and `output.rs` prints results.
+//! server, and `output.rs` prints results. `conventions/` keeps verbs and flags uniform.
 
 mod access;
 mod approval;
@@ -13,6 +13,7 @@ mod client;
 mod cluster;
 mod compliance;
 mod connect;
+mod conventions;
 mod cost;
 mod decide;
 mod error;

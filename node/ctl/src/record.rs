@@ -20,6 +20,7 @@ pub(super) struct TenantArgs {
 
 #[derive(Args, Debug)]
 pub(super) struct RecordArgs {
+    /// The id of the record.
     pub(super) id: String,
     /// The tenant; your own by default.
     #[arg(long, default_value = "")]

@@ -5,7 +5,9 @@ use only1mcp_proto::admin as pb;
 use serde_json::{Value, json};
 
 use crate::client::session::Session;
-use crate::parse::time_text;
+use crate::parse::{duration, time_text};
+
+const DAY_MS: u64 = 86_400_000;
 
 #[derive(ValueEnum, Clone, Copy, Debug)]
 enum By {
@@ -22,15 +24,20 @@ pub(crate) struct TrafficArgs {
     /// The tenant; your own by default.
     #[arg(long, default_value = "")]
     tenant: String,
-    /// 1 is the last 24 hours. More are UTC days, including today.
-    #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u32).range(1..=30))]
+    /// The number of days up to now, such as 7 or 7d. 1 is the last 24 hours; more are UTC days, including today.
+    #[arg(long, visible_aliases = ["from", "since", "period"], default_value_t = 1, value_parser = whole_days)]
     days: u32,
     /// Break the period down, instead of comparing it with the one before.
     #[arg(long, value_enum)]
     by: Option<By>,
-    /// The most tools or principals to show.
+    /// The maximum number of tools or principals to show.
     #[arg(long, default_value_t = 20, value_parser = clap::value_parser!(u32).range(1..=1_000))]
     top: u32,
+}
+
+fn whole_days(text: &str) -> Result<u32, &'static str> {
+    let ms = duration(text).or_else(|_| duration(&format!("{text}d")));
+    (1..=30).find(|days| ms == Ok(u64::from(*days) * DAY_MS)).ok_or("expected 1 to 30 whole days, such as 7d")
 }
 
 fn figures(figures: &pb::CallFigures) -> Value {

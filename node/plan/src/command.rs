@@ -50,7 +50,7 @@ pub struct PlanArgs {
     #[arg(long = "trusted-proxy", value_name = "CIDR", value_parser = proxy_network)]
     pub(crate) trusted_proxies: Vec<String>,
     /// Output format.
-    #[arg(long, value_enum, default_value = "table")]
+    #[arg(short, long, value_enum, default_value = "table")]
     output: Output,
 }
 
@@ -119,12 +119,13 @@ fn cluster_name(text: &str) -> Result<String, &'static str> {
 
 fn domain(text: &str) -> Result<String, &'static str> {
     let fits = text.len() <= 72 && text.split('.').all(is_label);
-    fits.then(|| text.to_owned()).ok_or("use up to 72 characters in lowercase letters, as nodes.example.com")
+    fits.then(|| text.to_owned())
+        .ok_or("use up to 72 characters in lowercase letters, such as nodes.example.com")
 }
 
 fn proxy_network(text: &str) -> Result<String, &'static str> {
     let network = text.parse::<ipnet::IpNet>().ok().filter(|network| network.prefix_len() > 0);
     network
         .map(|network| network.to_string())
-        .ok_or("give the proxies' own network, as 10.0.9.0/28 or 10.0.9.4/32")
+        .ok_or("give the proxies' own network, such as 10.0.9.0/28 or 10.0.9.4/32")
 }

@@ -56,7 +56,8 @@ pub struct DoctorArgs {
     /// The key file that wraps the directory's keys, as an alternative to --config.
     #[arg(long, value_name = "FILE", conflicts_with = "config", requires = "directory")]
     keys: Option<PathBuf>,
-    #[arg(long, value_enum, default_value_t)]
+    /// Output format.
+    #[arg(short, long, value_enum, default_value_t)]
     output: Output,
     #[command(flatten)]
     connection: Box<Connection>,

@@ -40,6 +40,7 @@ enum KeysCommand {
     /// Create a key file, for `keys: { file: … }`. Keep a copy separate from the data, which cannot be decrypted
     /// without it.
     Init {
+        /// The key file.
         #[arg(long, value_name = "FILE")]
         file: PathBuf,
         /// Do nothing if the file exists, so that the command can run before every start.
@@ -48,15 +49,17 @@ enum KeysCommand {
     },
     /// Add a key to a key file. It wraps from the next `keys rewrap` on; older keys still unwrap.
     Add {
+        /// The key file.
         #[arg(long, value_name = "FILE")]
         file: PathBuf,
     },
     /// Permanently remove an unused key from a key file.
     #[command(after_help = REMOVE_HELP)]
     Remove {
+        /// The key file.
         #[arg(long, value_name = "FILE")]
         file: PathBuf,
-        /// As `keys show` names it.
+        /// The id of the key, from `keys show`.
         #[arg(long, value_name = "ID")]
         key: String,
         /// The configuration of each node whose keys the file wraps.
@@ -82,8 +85,10 @@ enum KeysCommand {
     Rotate(NodeArgs),
     /// Create a recovery key: a private key to keep offline, and a public key for `keys: { recovery: … }`.
     RecoveryInit {
+        /// The file to create for the private key.
         #[arg(long, value_name = "FILE")]
         private: PathBuf,
+        /// The file to create for the public key.
         #[arg(long, value_name = "FILE")]
         public: PathBuf,
     },
@@ -154,7 +159,7 @@ pub async fn run(args: KeysArgs) -> anyhow::Result<ExitCode> {
 pub(super) fn directory_of(node: &NodeArgs) -> anyhow::Result<(NodeConfig, DataDirectory, KeyRing)> {
     let config = NodeConfig::load(&node.config)?;
     let directory = match DataDirectory::existing(&config.data_dir) {
-        Err(StorageError::Locked { path }) => anyhow::bail!("a node runs on {path}: stop it first"),
+        Err(StorageError::Locked { path }) => anyhow::bail!("a node is running on {path}: stop it first"),
         other => other?,
     };
     let ring = KeyRing::read(&directory)?

@@ -24,7 +24,7 @@ pub(super) struct RestoreArgs {
     #[arg(long, value_name = "FILE")]
     private: PathBuf,
     /// The output format.
-    #[arg(long, value_enum, default_value_t)]
+    #[arg(short, long, value_enum, default_value_t)]
     output: Output,
 }
 
@@ -36,7 +36,7 @@ pub(super) struct DiscardArgs {
     #[arg(long, required = true)]
     lose_personal_data: bool,
     /// The output format.
-    #[arg(long, value_enum, default_value_t)]
+    #[arg(short, long, value_enum, default_value_t)]
     output: Output,
 }
 

@@ -31,7 +31,7 @@ pub struct AcceptArgs {
     #[arg(long = "unsafe")]
     is_unsafe: bool,
     /// Output format.
-    #[arg(long, value_enum, default_value_t)]
+    #[arg(short, long, value_enum, default_value_t)]
     output: Output,
 }
 

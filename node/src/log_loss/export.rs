@@ -42,7 +42,7 @@ pub struct LostEventsArgs {
     #[arg(long, value_name = "INDEX", value_parser = clap::value_parser!(u64).range(1..))]
     from_event: Option<u64>,
     /// Output format.
-    #[arg(long, value_enum, default_value_t)]
+    #[arg(short, long, value_enum, default_value_t)]
     output: Output,
 }
 
@@ -57,7 +57,7 @@ struct Summary {
 pub async fn lost_events(args: &LostEventsArgs) -> anyhow::Result<()> {
     let config = NodeConfig::load(&args.config)?;
     let directory = DataDirectory::existing(&config.data_dir).with_context(|| {
-        format!("{}: a node runs on it, or it is not a data directory", config.data_dir.display())
+        format!("{}: a node is running on it, or it is not a data directory", config.data_dir.display())
     })?;
     let keys = stores::keys(&config, &directory).await?;
     let stores = stores::open(&directory, keys.as_ref())?;

@@ -36,7 +36,8 @@ pub struct ImportArgs {
     /// Also read every archived file, and upload those that are missing or damaged in the bucket.
     #[arg(long)]
     archive: bool,
-    #[arg(long, value_enum, default_value_t)]
+    /// Output format.
+    #[arg(short, long, value_enum, default_value_t)]
     output: Output,
 }
 
@@ -99,7 +100,7 @@ fn stopped_node(config: &NodeConfig) -> anyhow::Result<DataDirectory> {
     let path = config.data_dir.display();
     let directory = match DataDirectory::existing(&config.data_dir) {
         Err(StorageError::Locked { .. }) => {
-            bail!("a node runs on {path}: stop it first (DATA_DIRECTORY_IN_USE)")
+            bail!("a node is running on {path}: stop it first (DATA_DIRECTORY_IN_USE)")
         }
         opened => opened.with_context(|| format!("{path} is not a data directory"))?,
     };

@@ -47,7 +47,8 @@ pub struct RecoverArgs {
     /// Skip the prompt for the cluster's name.
     #[arg(long)]
     yes_i_lost_the_majority: bool,
-    #[arg(long, value_enum, default_value_t)]
+    /// Output format.
+    #[arg(short, long, value_enum, default_value_t)]
     output: Output,
 }
 
@@ -59,7 +60,7 @@ pub async fn recover(args: &RecoverArgs) -> anyhow::Result<()> {
         check_certificate(&config)?;
     }
     let directory = DataDirectory::existing(&config.data_dir).with_context(|| {
-        format!("{}: a node runs on it, or it is not a data directory", config.data_dir.display())
+        format!("{}: a node is running on it, or it is not a data directory", config.data_dir.display())
     })?;
     let begun = stores::unfinished(&directory)?;
     ensure!(

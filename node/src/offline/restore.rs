@@ -59,7 +59,8 @@ pub struct RestoreArgs {
     /// Where a drill keeps its copy, which is as large as a data directory. Default: the temporary directory.
     #[arg(long, value_name = "DIR", requires = "drill")]
     scratch: Option<PathBuf>,
-    #[arg(long, value_enum, default_value_t)]
+    /// Output format.
+    #[arg(short, long, value_enum, default_value_t)]
     output: Output,
 }
 

@@ -1,5 +1,8 @@
 //! `ctl` as people type it: outputs that the next command can read, helpful errors, and several endpoints.
 
+mod conventions;
+mod tree;
+
 use std::process::Output;
 
 use crate::cluster::{BINARY, Cluster};
@@ -29,12 +32,12 @@ async fn command_output_can_be_used_as_input() {
     // A secret or a new id is the only line on standard output. Explanations go to standard error.
     let acme = ["--tenant", "acme"];
     for (args, words) in [
-        (&["key", "create", "--principal", "admin", "--ttl", "2099-12-31"][..], "shown this once"),
+        (&["key", "create", "--principal", "admin", "--ttl", "2099-12-31"][..], "shown only once"),
         (
             &["grant", "create", "--principal", "viewer", "--role", "developer", "--expires", "30d"],
             "by grant g",
         ),
-        (&["webhook", "set", "hook", "--url", "http://127.0.0.1:9/x"], "shown this once"),
+        (&["webhook", "set", "hook", "--url", "http://127.0.0.1:9/x"], "shown only once"),
     ] {
         let output = typed(&cluster, &[args, &acme].concat(), &at).await;
         let (out, err) = (text(&output.stdout), text(&output.stderr));
@@ -90,7 +93,11 @@ async fn command_output_can_be_used_as_input() {
     cluster.kill(1);
     let both = format!("{},{endpoint}", admin(&cluster, 1));
     let answer = typed(&cluster, &["whoami"], &[("ONLY1MCP_ENDPOINT", &both)]).await;
-    assert!(answer.status.success() && text(&answer.stderr).contains("is asked"), "{}", text(&answer.stderr));
+    assert!(
+        answer.status.success() && text(&answer.stderr).contains("; trying "),
+        "{}",
+        text(&answer.stderr)
+    );
     let (dead, args) = (admin(&cluster, 1), ["tenant", "create", "later", "--name", "Later"]);
     let made =
         typed(&cluster, &[&["--endpoint", &dead, "--endpoint", &endpoint][..], &args].concat(), &[]).await;

@@ -21,11 +21,11 @@ pub(crate) struct CallArgs {
     /// Only calls in this environment: that of the upstream, and of the project. May be repeated.
     #[arg(long, value_name = "ENVIRONMENT", value_parser = ["development", "staging", "production"])]
     if_environment: Vec<String>,
-    /// Only tools with this annotation: readOnlyHint, destructiveHint or openWorldHint, as readOnlyHint=true.
+    /// Only tools with this annotation: readOnlyHint, destructiveHint or openWorldHint, such as readOnlyHint=true.
     #[arg(long, value_name = "HINT=BOOL", value_parser = annotation)]
     if_annotation: Vec<(&'static str, bool)>,
-    /// Only with such an argument, as "[TOOLS] POINTER [every|any] [if-absent=match|no_match] [not] TEST VALUE". A call
-    /// that lacks the field is refused, unless if-absent is given. May be repeated; all must hold.
+    /// Only calls with a matching argument, as "[TOOLS] POINTER [every|any] [if-absent=match|no_match] [not] TEST
+    /// VALUE". A call that lacks the field is refused, unless if-absent is given. May be repeated; all must hold.
     ///
     /// Examples: "/env equals staging", "/env in dev,test", "files__* /paths/* within /srv", "/amount range 0..500",
     /// "/url host example.com,*.example.com", "/force if-absent=no_match equals true", "/id prefix eu-", "/ids length ..10",
@@ -103,11 +103,11 @@ fn argument(text: &str) -> Result<m::ArgumentCondition, String> {
         ..Default::default()
     };
     let ends = || {
-        let (from, to) = value.split_once("..").ok_or("write FROM..TO; one end may be left out")?;
+        let (from, to) = value.split_once("..").ok_or("write FROM..TO; one end may be omitted")?;
         Ok::<_, String>([from, to].map(|end| Some(end.trim().to_owned()).filter(|end| !end.is_empty())))
     };
     let length = |end: Option<String>| {
-        end.map(|end| end.parse().map_err(|_| format!("{end:?} is no length"))).transpose()
+        end.map(|end| end.parse().map_err(|_| format!("{end:?} is not a valid length"))).transpose()
     };
     match test {
         "equals" => condition.equals = Some(value.to_owned()),

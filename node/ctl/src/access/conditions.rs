@@ -11,10 +11,10 @@ use crate::parse;
 #[derive(Args, Debug, Clone)]
 #[command(next_help_heading = "Conditions")]
 pub(crate) struct ConditionArgs {
-    /// Only at these times, as "Europe/Berlin Mon-Fri 09:00-17:00".
+    /// Only at these times, such as "Europe/Berlin Mon-Fri 09:00-17:00".
     #[arg(long, value_parser = window)]
     time_window: Option<m::TimeWindow>,
-    /// Only from this network, as 10.0.0.0/8. May be repeated.
+    /// Only from this network, such as 10.0.0.0/8. May be repeated.
     #[arg(long, value_name = "CIDR")]
     ip_allow: Vec<String>,
     /// Only with a second factor.
@@ -30,8 +30,7 @@ pub(crate) struct ConditionArgs {
     #[arg(long, value_name = "N")]
     max_requests_per_hour: Option<u32>,
     /// The maximum cost per day, at the prices of `ctl price`: for each principal of a role or grant, or for a tenant
-    /// in
-    /// total. A call without a known price or bound is refused.
+    /// in total. A call without a known price or bound is refused.
     #[arg(long, value_name = "USD", value_parser = parse::usd)]
     cost_limit_daily_usd: Option<i128>,
     #[command(flatten)]

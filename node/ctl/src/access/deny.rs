@@ -8,38 +8,17 @@ use serde_json::{Value, json};
 use super::call_conditions::{self, CallArgs};
 use crate::client::session::Session;
 use crate::client::write::{ConditionalArgs, WriteArgs};
+use crate::conventions::verbs::create_only;
 use crate::parse::{future_time, time_text};
 use only1mcp_client::PAGE_SIZE;
 
 #[derive(Subcommand, Debug)]
 pub(crate) enum Command {
-    /// Creates or replaces a rule that forbids tools, whatever roles allow.
-    Put {
-        id: String,
-        /// Tool pattern, as github__* or demo__echo.
-        #[arg(long)]
-        tools: String,
-        #[command(flatten)]
-        whom: SubjectArgs,
-        /// When it begins: a time, as 2026-12-31T10:00Z, or a duration from now, as 2h.
-        #[arg(long, value_parser = future_time)]
-        starts: Option<u64>,
-        /// When it expires, in the same format.
-        #[arg(long, value_parser = future_time)]
-        expires: Option<u64>,
-        /// Dry-run mode: allow calls, and record those that would be denied: see `ctl policy observed`.
-        #[arg(long)]
-        observe: bool,
-        #[arg(long, default_value = "")]
-        description: String,
-        /// The tenant; your own by default.
-        #[arg(long, default_value = "")]
-        tenant: String,
-        #[command(flatten)]
-        write: ConditionalArgs,
-        #[command(flatten)]
-        when: Box<CallArgs>,
-    },
+    /// Creates a rule that forbids tools. Never overwrites an existing one.
+    #[command(mut_arg("if_revision", create_only))]
+    Create(Box<SetArgs>),
+    /// Creates or replaces a rule that forbids tools, regardless of roles.
+    Set(Box<SetArgs>),
     /// Lists the tenant's denies.
     List {
         /// The tenant; your own by default.
@@ -48,6 +27,7 @@ pub(crate) enum Command {
     },
     /// Deletes a deny.
     Delete {
+        /// The id of the deny rule.
         id: String,
         /// The tenant; your own by default.
         #[arg(long, default_value = "")]
@@ -58,10 +38,42 @@ pub(crate) enum Command {
 }
 
 #[derive(Args, Debug)]
+pub(crate) struct SetArgs {
+    /// The id of the deny rule.
+    id: String,
+    /// Tool pattern, such as github__* or demo__echo.
+    #[arg(long)]
+    tools: String,
+    #[command(flatten)]
+    whom: SubjectArgs,
+    /// When it begins: a time, such as 2026-12-31T10:00Z, or a duration from now, such as 2h.
+    #[arg(long, value_parser = future_time)]
+    starts: Option<u64>,
+    /// When it expires, in the same format.
+    #[arg(long, value_parser = future_time)]
+    expires: Option<u64>,
+    /// Dry-run mode: allow calls, and record those that would be denied: see `ctl policy observed`.
+    #[arg(long)]
+    observe: bool,
+    /// A free-text description.
+    #[arg(long, default_value = "")]
+    description: String,
+    /// The tenant; your own by default.
+    #[arg(long, default_value = "")]
+    tenant: String,
+    #[command(flatten)]
+    write: ConditionalArgs,
+    #[command(flatten)]
+    when: Box<CallArgs>,
+}
+
+#[derive(Args, Debug)]
 #[command(group = ArgGroup::new("whom").required(true))]
 pub(crate) struct SubjectArgs {
+    /// Every principal of the tenant.
     #[arg(long, group = "whom")]
     everyone: bool,
+    /// The principal, by id or email address.
     #[arg(long, group = "whom")]
     principal: Option<String>,
     /// Members of this role.
@@ -83,7 +95,9 @@ impl SubjectArgs {
 
 pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<()> {
     match command {
-        Command::Put { id, tools, whom, starts, expires, observe, description, tenant, write, when } => {
+        Command::Create(args) | Command::Set(args) => {
+            let SetArgs { id, tools, whom, starts, expires, observe, description, tenant, write, when } =
+                *args;
             let rule = m::DenyRule {
                 tenant,
                 id: id.clone(),

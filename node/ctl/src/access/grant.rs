@@ -14,7 +14,7 @@ use only1mcp_client::PAGE_SIZE;
 
 #[derive(Subcommand, Debug)]
 pub(crate) enum Command {
-    /// Gives a role to a principal.
+    /// Grants a role to a principal.
     Create(Box<CreateArgs>),
     /// Lists grants, with their last use and the permissions that were never used.
     List {
@@ -29,7 +29,9 @@ pub(crate) enum Command {
         role: String,
     },
     /// Revokes a grant.
+    #[command(visible_aliases = ["delete", "remove"])]
     Revoke {
+        /// The id of the grant.
         id: String,
         /// The tenant; your own by default.
         #[arg(long, default_value = "")]
@@ -41,8 +43,10 @@ pub(crate) enum Command {
 
 #[derive(Args, Debug)]
 pub(crate) struct CreateArgs {
+    /// The principal, by id or email address.
     #[arg(long)]
     principal: String,
+    /// The id of the role.
     #[arg(long)]
     role: String,
     /// The tenant; your own by default.
@@ -57,7 +61,7 @@ pub(crate) struct CreateArgs {
     /// Waives the second factor that the role requires. For service accounts only, and noted in the audit trail.
     #[arg(long)]
     waive_mfa: bool,
-    /// When the grant expires: a time, as 2026-12-31 or 2026-12-31T10:00Z, or a duration from now, as 30d.
+    /// When the grant expires: a time, such as 2026-12-31 or 2026-12-31T10:00Z, or a duration from now, such as 30d.
     #[arg(long, value_parser = future_time)]
     expires: Option<u64>,
     /// When the grant begins, in the same format; immediately by default.

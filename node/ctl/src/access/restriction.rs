@@ -9,40 +9,16 @@ use serde_json::{Value, json};
 use super::call_conditions::{self, CallArgs};
 use crate::client::session::Session;
 use crate::client::write::{ConditionalArgs, WriteArgs};
+use crate::conventions::verbs::create_only;
 use only1mcp_client::PAGE_SIZE;
 
 #[derive(Subcommand, Debug)]
 pub(crate) enum Command {
+    /// Creates a restriction. Never overwrites an existing one.
+    #[command(mut_arg("if_revision", create_only))]
+    Create(Box<SetArgs>),
     /// Creates or replaces a rule that limits tools to members of certain roles, or to approved calls.
-    Put {
-        id: String,
-        /// Tool pattern, as github__* or demo__echo.
-        #[arg(long)]
-        tools: String,
-        /// Role that may use the tools; nobody may if none is given. May be repeated.
-        #[arg(long)]
-        role: Vec<String>,
-        /// The rate limit for all callers together, as 10/hour.
-        #[arg(long, value_parser = rate)]
-        rate: Option<m::RateLimit>,
-        /// Require no role; apply only the approval or the rate limit.
-        #[arg(long, conflicts_with = "role")]
-        everyone: bool,
-        /// Dry-run mode: allow calls, and record those that would be denied: see `ctl policy observed`.
-        #[arg(long)]
-        observe: bool,
-        #[arg(long, default_value = "")]
-        description: String,
-        /// The tenant; your own by default.
-        #[arg(long, default_value = "")]
-        tenant: String,
-        #[command(flatten)]
-        write: ConditionalArgs,
-        #[command(flatten)]
-        when: Box<CallArgs>,
-        #[command(flatten)]
-        approval: Box<ApprovalArgs>,
-    },
+    Set(Box<SetArgs>),
     /// Lists the tenant's restrictions.
     List {
         /// The tenant; your own by default.
@@ -51,6 +27,7 @@ pub(crate) enum Command {
     },
     /// Deletes a restriction.
     Delete {
+        /// The id of the restriction.
         id: String,
         /// The tenant; your own by default.
         #[arg(long, default_value = "")]
@@ -58,6 +35,39 @@ pub(crate) enum Command {
         #[command(flatten)]
         write: WriteArgs,
     },
+}
+
+#[derive(Args, Debug)]
+pub(crate) struct SetArgs {
+    /// The id of the restriction.
+    id: String,
+    /// Tool pattern, such as github__* or demo__echo.
+    #[arg(long)]
+    tools: String,
+    /// Role that may use the tools; nobody may if none is given. May be repeated.
+    #[arg(long)]
+    role: Vec<String>,
+    /// The rate limit for all callers together, such as 10/hour.
+    #[arg(long, value_parser = rate)]
+    rate: Option<m::RateLimit>,
+    /// Require no role; apply only the approval or the rate limit.
+    #[arg(long, conflicts_with = "role")]
+    everyone: bool,
+    /// Dry-run mode: allow calls, and record those that would be denied: see `ctl policy observed`.
+    #[arg(long)]
+    observe: bool,
+    /// A free-text description.
+    #[arg(long, default_value = "")]
+    description: String,
+    /// The tenant; your own by default.
+    #[arg(long, default_value = "")]
+    tenant: String,
+    #[command(flatten)]
+    write: ConditionalArgs,
+    #[command(flatten)]
+    when: Box<CallArgs>,
+    #[command(flatten)]
+    approval: Box<ApprovalArgs>,
 }
 
 #[derive(Args, Debug)]
@@ -75,26 +85,27 @@ pub(crate) struct ApprovalArgs {
     /// This service account may relay an approver's decision from a ticket system. May be repeated.
     #[arg(long, value_name = "PRINCIPAL", requires = "require_approval")]
     relay: Vec<String>,
-    /// How long an approval lasts from the first call, as 2h; a day by default.
+    /// How long an approval lasts from the first call, such as 2h; a day by default.
     #[arg(long, value_name = "DURATION", value_parser = duration, requires = "require_approval")]
     approval_lasts: Option<u64>,
 }
 
 pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<()> {
     match command {
-        Command::Put {
-            id,
-            tools,
-            role,
-            rate,
-            everyone,
-            observe,
-            description,
-            tenant,
-            write,
-            when,
-            approval,
-        } => {
+        Command::Create(args) | Command::Set(args) => {
+            let SetArgs {
+                id,
+                tools,
+                role,
+                rate,
+                everyone,
+                observe,
+                description,
+                tenant,
+                write,
+                when,
+                approval,
+            } = *args;
             let ApprovalArgs { require_approval, approver_role, approver, relay, approval_lasts } = *approval;
             let approvers = m::Approvers { roles: approver_role, principals: approver, relays: relay };
             let rule = m::ToolRestriction {

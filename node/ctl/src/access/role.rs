@@ -9,13 +9,17 @@ use serde_json::{Value, json};
 use super::conditions::{self, ConditionArgs};
 use crate::client::session::Session;
 use crate::client::write::ConditionalArgs;
+use crate::conventions::verbs::create_only;
 use crate::parse::time_text;
 use only1mcp_client::PAGE_SIZE;
 
 #[derive(Subcommand, Debug)]
 pub(crate) enum Command {
+    /// Creates a role. Never overwrites an existing one.
+    #[command(mut_arg("if_revision", create_only))]
+    Create(Box<SetArgs>),
     /// Creates a role, or replaces it.
-    Put(Box<PutArgs>),
+    Set(Box<SetArgs>),
     /// Lists the tenant's roles and the built-in ones.
     List {
         /// The tenant; your own by default.
@@ -24,6 +28,7 @@ pub(crate) enum Command {
     },
     /// Shows one role.
     Show {
+        /// The id of the role.
         id: String,
         /// The tenant; your own by default.
         #[arg(long, default_value = "")]
@@ -31,6 +36,7 @@ pub(crate) enum Command {
     },
     /// Deletes a role.
     Delete {
+        /// The id of the role.
         id: String,
         /// The tenant; your own by default.
         #[arg(long, default_value = "")]
@@ -41,7 +47,8 @@ pub(crate) enum Command {
 }
 
 #[derive(Args, Debug)]
-pub(crate) struct PutArgs {
+pub(crate) struct SetArgs {
+    /// The id of the role.
     id: String,
     /// The tenant; your own by default.
     #[arg(long, default_value = "")]
@@ -49,12 +56,13 @@ pub(crate) struct PutArgs {
     /// Display name; the id by default.
     #[arg(long)]
     name: Option<String>,
+    /// A free-text description.
     #[arg(long, default_value = "")]
     description: String,
-    /// Permission, as ServerView, ToolAll, or ToolExecute(github__*). May be repeated.
+    /// Permission, such as ServerView, ToolAll, or ToolExecute(github__*). May be repeated.
     #[arg(long)]
     permission: Vec<String>,
-    /// Role whose permissions and conditions the new role has as well. May be repeated.
+    /// A role whose permissions and conditions are inherited. May be repeated.
     #[arg(long, value_name = "ROLE")]
     inherits: Vec<String>,
     #[command(flatten)]
@@ -65,7 +73,7 @@ pub(crate) struct PutArgs {
 
 pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<()> {
     match command {
-        Command::Put(args) => put(session, *args).await,
+        Command::Create(args) | Command::Set(args) => set(session, *args).await,
         Command::List { tenant } => list(session, tenant).await,
         Command::Show { id, tenant } => {
             let request = pb::GetRoleRequest { consistency: session.consistency(), tenant, role: id };
@@ -84,7 +92,7 @@ pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<(
     }
 }
 
-async fn put(session: &Session, args: PutArgs) -> anyhow::Result<()> {
+async fn set(session: &Session, args: SetArgs) -> anyhow::Result<()> {
     let id = args.id;
     let role = m::Role {
         tenant: args.tenant,

@@ -12,7 +12,7 @@ use crate::client::write::WriteArgs;
 use crate::parse::{duration_text, time_text};
 
 const BREAK_GLASS: &str =
-    "It takes an access offer with `break_glass: true`: `ctl approval offers` lists yours. The role \
+    "This requires an access offer with `break_glass: true`: `ctl approval offers` lists yours. The role \
                            ends by itself, or by `ctl approval withdraw ID`.
 
 Example:
@@ -24,7 +24,7 @@ pub(crate) struct AskArgs {
     /// The role that you want.
     #[arg(long, group = "wanted")]
     role: Option<String>,
-    /// The tool that you want, as github__merge.
+    /// The tool that you want, such as github__merge.
     #[arg(long, group = "wanted")]
     tool: Option<String>,
     #[command(flatten)]
@@ -34,7 +34,7 @@ pub(crate) struct AskArgs {
 #[derive(Args, Debug)]
 #[command(after_help = BREAK_GLASS)]
 pub(crate) struct BreakGlassArgs {
-    /// The role that you take.
+    /// The role to assume.
     #[arg(long)]
     role: String,
     #[command(flatten)]
@@ -43,7 +43,7 @@ pub(crate) struct BreakGlassArgs {
 
 #[derive(Args, Debug)]
 struct RequestTerms {
-    /// For how long, as 30m or 2h; by default an hour, or less if the offer allows no more.
+    /// For how long, such as 30m or 2h; by default an hour, or the offer's maximum if that is shorter.
     #[arg(long = "for", value_name = "DURATION", value_parser = span)]
     for_ms: Option<u64>,
     /// Why you need it. Others read it, and it stays in the audit trail.
@@ -97,10 +97,10 @@ pub(crate) async fn ask(session: &Session, args: AskArgs) -> anyhow::Result<()> 
     let pb::AskForAccessResponse { result, id, approval } = session.send(send).await?;
     let sentence = match &approval {
         Some(asked) if asked.status == "waiting" => {
-            format!("approval {id} waits for a decision until {}", time_text(asked.ends_at_ms))
+            format!("approval {id} is pending until {}", time_text(asked.ends_at_ms))
         }
         Some(asked) => format!("approval {id} is {} already", asked.status),
-        None => format!("approval {id} is over already"),
+        None => format!("approval {id} has already ended"),
     };
     let record = ApprovalFormatter::of(session).after_write(&id, approval.as_ref());
     session.report_write(&format!("{sentence}\n{id}"), result, record)
@@ -119,7 +119,7 @@ pub(crate) async fn break_glass(session: &Session, args: BreakGlassArgs) -> anyh
     let pb::BreakGlassResponse { result, id, approval } = session.send(send).await?;
     let sentence = match &approval {
         Some(taken) => format!("{}; this is recorded as a critical event", allows(taken)),
-        None => format!("break-glass {id} is over already"),
+        None => format!("break-glass {id} has already ended"),
     };
     let record = ApprovalFormatter::of(session).after_write(&id, approval.as_ref());
     session.report_write(&format!("{sentence}\n{id}"), result, record)

@@ -26,7 +26,7 @@ To ask:
 #[derive(Subcommand, Debug)]
 #[command(after_help = EXAMPLES)]
 pub(crate) enum Command {
-    /// Lists your requests and those that you may approve, oldest first. With GlobalRead: all of the tenant.
+    /// Lists your requests and those that you may approve, oldest first. With GlobalRead: all requests in the tenant.
     List(show::ListArgs),
     /// Shows one approval. The arguments of its call are visible to the requester and the approvers.
     Show {
@@ -36,15 +36,15 @@ pub(crate) enum Command {
         #[arg(long)]
         ascii: bool,
     },
-    /// Approves a call, which may then be made once, or gives the role or tool that was asked for.
+    /// Approves a call, which may then be made once, or grants the requested role or tool.
     Approve {
         #[command(flatten)]
         decision: Decision,
         /// The reason. The requester sees it, and it is recorded in the audit trail.
         #[arg(long)]
         reason: Option<String>,
-        /// Of a call: approve all calls of this tool by this caller for so long, as 2h. Of a role or a tool: give it for
-        /// less time than was asked.
+        /// For a call: approve all calls of this tool by this caller for this duration, such as 2h. For a role or a
+        /// tool: grant it for less time than was requested.
         #[arg(long, visible_alias = "for", value_name = "DURATION", value_parser = span)]
         standing: Option<u64>,
     },
@@ -68,7 +68,7 @@ pub(crate) enum Command {
     Wait {
         #[command(flatten)]
         named: ApprovalRef,
-        /// The timeout, as 10m; by default, waits until the approval expires.
+        /// The timeout, such as 10m; by default, waits until the approval expires.
         #[arg(long, value_name = "DURATION", value_parser = span)]
         at_most: Option<u64>,
     },
@@ -104,7 +104,7 @@ pub(crate) struct Decision {
 /// Parses a duration that is not zero, which the API would take for none.
 pub(crate) fn span(text: &str) -> Result<u64, String> {
     match parse::duration(text)? {
-        0 => Err(format!("{text:?} is no time at all")),
+        0 => Err(format!("{text:?} must be longer than zero")),
         ms => Ok(ms),
     }
 }
@@ -114,7 +114,7 @@ pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<(
     carry_out(session, command).await.map_err(|error| match error.downcast_ref::<Status>() {
         // The server does not say which, so that unauthorized callers learn nothing.
         Some(status) if names_one && status.code() == Code::NotFound => {
-            let why = "it was used or has ended, or you are no approver of it from here, now and with this login or key";
+            let why = "it was used or has ended, or you are not an approver of it from this address, at this time and with this login or key";
             let message = format!("{}: {why}", status.message());
             Status::with_details(Code::NotFound, message, status.details().to_vec().into()).into()
         }
@@ -167,8 +167,8 @@ async fn decide(
     let send = || async { session.approvals().decide_approval(request.clone()).await };
     let answer = session.send(send).await?;
     let sentence = match (verdict, &answer.approval) {
-        (Verdict::Approve, Some(approval)) => format!("approval {id} is given: {}", allows(approval)),
-        (Verdict::Approve, None) => format!("approval {id} is given"),
+        (Verdict::Approve, Some(approval)) => format!("approval {id} is granted: {}", allows(approval)),
+        (Verdict::Approve, None) => format!("approval {id} is granted"),
         (Verdict::Refuse | Verdict::Unspecified, _) => format!("approval {id} is refused"),
     };
     session.report_write(

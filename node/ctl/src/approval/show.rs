@@ -20,13 +20,13 @@ pub(crate) struct ListArgs {
     /// The tenant; your own by default.
     #[arg(long, default_value = "")]
     tenant: String,
-    /// Only those that wait for a decision which you may make.
+    /// Only pending requests that you may decide.
     #[arg(long)]
     to_decide: bool,
     /// Only those with this status.
     #[arg(long, value_parser = ["waiting", "approved", "refused", "granted"])]
     status: Option<String>,
-    /// Only those that this principal asked for.
+    /// Only requests by this principal.
     #[arg(long)]
     principal: Option<String>,
 }
@@ -151,7 +151,7 @@ pub(crate) async fn show(session: &Session, named: &ApprovalRef, ascii: bool) ->
 fn why_closed(status: &str) -> String {
     match (status, status.strip_prefix("sealed:")) {
         (_, Some(region)) => format!("they stay in region {region}: ask a node there"),
-        ("withheld", _) => "shown only to who asked and to who may approve".to_owned(),
+        ("withheld", _) => "shown only to the requester and to approvers".to_owned(),
         ("none", _) => "deleted".to_owned(),
         ("erased", _) => "erased with the data of their caller".to_owned(),
         _ => "this node lacks their key: ask another one".to_owned(),

@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 
 use super::{check, export, prove, retention, story, verify_chain};
 use crate::client::session::Session;
-use crate::parse::past_time;
+use crate::conventions::time::TimeArgs;
 use only1mcp_client::audit::{AuditError, digest};
 use only1mcp_proofs::hex;
 
@@ -33,6 +33,7 @@ pub(crate) enum Command {
     Verify(verify_chain::VerifyArgs),
     /// Writes a file that `only1mcp audit verify` can check without any server.
     Export {
+        /// The file to write.
         #[arg(long)]
         file: PathBuf,
         #[command(flatten)]
@@ -66,11 +67,13 @@ pub(crate) enum Command {
     /// Writes the public keys that sign checkpoints. Every later check relies on this file, so keep it where nobody
     /// with access to the cluster can change it.
     Keys {
+        /// The file to write.
         #[arg(long)]
         file: Option<PathBuf>,
     },
     /// Writes the newest checkpoint, signed by a majority of the voters.
     Checkpoint {
+        /// The file to write.
         #[arg(long)]
         file: Option<PathBuf>,
         /// An older checkpoint. The file then holds both, and the proof that the new one continues the old one.
@@ -87,6 +90,7 @@ pub(crate) enum Command {
         /// Index of the event, in place of a receipt.
         #[arg(long, conflicts_with = "receipt")]
         index: Option<u64>,
+        /// The file to write.
         #[arg(long)]
         file: Option<PathBuf>,
     },
@@ -115,18 +119,18 @@ pub(crate) struct AuditTarget {
     /// The principal that acted, by id or email address. With --outcome or --kind, the results of its calls match, too.
     #[arg(long, default_value = "")]
     principal: String,
-    /// Kind of event, as AccessDenied or ConfigurationChange.
+    /// Kind of event, such as AccessDenied or ConfigurationChange.
     #[arg(long, default_value = "")]
     kind: String,
     /// Outcome: success, failure, denied or unknown.
     #[arg(long, default_value = "")]
     outcome: String,
-    /// The item that was acted on, as demo__echo or demo__*. With --outcome or --kind, the results of such calls match,
-    /// too.
+    /// The item that was acted on, such as demo__echo or demo__*. With --outcome or --kind, the results of such calls
+    /// match, too.
     #[arg(long, default_value = "")]
     item: String,
-    /// Any field, as reason=budget_*, severity='warning|critical', actor='!ci-*' or details.upstream=github. May be
-    /// repeated for other fields.
+    /// Any field, such as reason=budget_*, severity='warning|critical', actor='!ci-*' or details.upstream=github. May
+    /// be repeated for other fields.
     #[arg(long = "where", value_name = "FIELD=PATTERN", value_parser = condition)]
     fields: Vec<(String, String)>,
     /// Words that must all occur in action, item, reason, details or the record's states.
@@ -154,7 +158,7 @@ impl AuditTarget {
         };
         anyhow::ensure!(
             filter.fields.len() == fields.len(),
-            "--where names a field twice: part alternatives by |"
+            "--where names a field twice: separate alternatives with |"
         );
         Ok(filter)
     }
@@ -166,16 +170,15 @@ pub(crate) struct QueryArgs {
     trail: Trail,
     #[command(flatten)]
     about: AuditTarget,
-    /// Earliest time, as 2026-12-31 or 2026-12-31T09:00Z, or as a duration before now, as 2h.
-    #[arg(long, value_parser = past_time, default_value = "0")]
-    from: u64,
-    /// Latest time (exclusive), in the same formats.
-    #[arg(long, value_parser = past_time, default_value = "0")]
-    to: u64,
+    #[command(flatten)]
+    time: TimeArgs,
+    /// First event; 0: from the beginning.
     #[arg(long, default_value_t = 0)]
     from_index: u64,
+    /// Last event; 0: up to the newest.
     #[arg(long, default_value_t = 0)]
     to_index: u64,
+    /// List the oldest events first.
     #[arg(long)]
     oldest_first: bool,
     /// The maximum number of events to list; 0: all.
@@ -259,8 +262,8 @@ pub(crate) fn failure(error: AuditError) -> anyhow::Error {
 async fn query(session: &Session, args: QueryArgs) -> anyhow::Result<()> {
     let mut filter = pb::AuditFilter {
         tenant: args.trail.name(),
-        from_ms: args.from,
-        to_ms: args.to,
+        from_ms: args.time.start_ms().unwrap_or_default(),
+        to_ms: args.time.end_ms().unwrap_or_default(),
         from_index: args.from_index,
         to_index: args.to_index,
         ..args.about.filter()?

@@ -23,8 +23,8 @@ const ABOUT: &str = "Each event of the audit trail is of one class, by its kind:
   compliance      that the audit trail was read or exported
   default         admissions, refusals, roles, grants, keys, start and end of the system, backups
 
-Once all events of a closed segment are older than the days of their class, every node drops their payloads. What stays for ever:
-each event's index, digest and hash, so that receipts, proofs and checkpoints hold as before; what says who signs; and the records of
+Once all events of a closed segment are older than the days of their class, every node drops their payloads. Kept forever:
+each event's index, digest and hash, so that receipts, proofs and checkpoints remain valid; the signer records; and the records of
 what was dropped, signed by the node that proposed it. Payloads about a person under a legal hold (`ctl subject hold`) stay, too.
 Events that no segment holds yet (the newest 16,384 or fewer) are not touched.
 
@@ -42,10 +42,10 @@ Examples:
 
 #[derive(Subcommand, Debug)]
 pub(crate) enum Command {
-    /// Shows the days of each class, and what was dropped so far.
+    /// Shows the retention period of each class, and what was dropped so far.
     #[command(after_help = ABOUT)]
     Show,
-    /// Sets the days of the given classes; the others stay.
+    /// Sets the retention period of the given classes, and keeps the others.
     #[command(after_help = ABOUT)]
     Set(SetArgs),
     /// Drops expired payloads now instead of in the next daily run. Needs AuditDelete.
@@ -55,7 +55,7 @@ pub(crate) enum Command {
 
 #[derive(Args, Debug)]
 pub(crate) struct SetArgs {
-    /// Days for a class, as authentication=365, or for cost records, as costs=2555 or costs=forever.
+    /// Days for a class, such as authentication=365, or for cost records, such as costs=2555 or costs=forever.
     #[arg(required = true, value_name = "CLASS=DAYS", value_parser = class_days)]
     days: Vec<(&'static str, u32)>,
     #[command(flatten)]
@@ -95,7 +95,8 @@ fn class_days(text: &str) -> Result<(&'static str, u32), String> {
     };
     let max = limits::RETENTION_DAYS_MAX;
     let days = days.parse().ok().or_else(|| whole_days(days)).filter(|days| (min..=max).contains(days));
-    let problem = || format!("days are a number from {min} to {max}, as 400, 400d or 52w{or_forever}");
+    let problem =
+        || format!("days must be a number from {min} to {max}, such as 400, 400d or 52w{or_forever}");
     Ok((name, days.ok_or_else(problem)?))
 }
 

@@ -9,7 +9,7 @@ use serde_json::Value;
 
 use super::command::{Trail, failure, require_actor, to_json};
 use crate::client::session::Session;
-use crate::parse::past_time;
+use crate::conventions::time::TimeArgs;
 
 const HOUR_MS: u64 = 3_600_000;
 /// Of each query.
@@ -17,6 +17,7 @@ const EVENTS_MAX: usize = 5_000;
 
 #[derive(Args, Debug)]
 #[command(group = ArgGroup::new("about").required(true))]
+#[command(mut_group("time_range", |time| time.requires("principal")))]
 pub(crate) struct StoryArgs {
     #[command(flatten)]
     trail: Trail,
@@ -29,20 +30,22 @@ pub(crate) struct StoryArgs {
     /// The id of an approval or a break-glass.
     #[arg(long, group = "about")]
     approval: Option<String>,
-    /// A person or service.
+    /// A person or service account. Shows one hour of activity, the last by default, unless both ends are given.
     #[arg(long, group = "about")]
     principal: Option<String>,
-    /// When the principal's hour begins, as 2026-12-31T09:00Z or 3h; by default an hour ago.
-    #[arg(long, value_parser = past_time, requires = "principal")]
-    from: Option<u64>,
+    #[command(flatten)]
+    time: TimeArgs,
 }
 
 pub(crate) async fn run(session: &Session, args: StoryArgs) -> anyhow::Result<()> {
     let mut story = Story::new(session, args.trail.name(), EVENTS_MAX);
     if let Some(principal) = &args.principal {
         let principal = session.id_of(&story.tenant, principal).await?;
-        let from_ms = args.from.unwrap_or_else(|| HostClock.now_ms().saturating_sub(HOUR_MS));
-        story.of_person(&principal, from_ms, from_ms + HOUR_MS).await.map_err(failure)?;
+        let (start_ms, end_ms) = (args.time.start_ms(), args.time.end_ms());
+        let from_ms =
+            start_ms.unwrap_or_else(|| end_ms.unwrap_or_else(|| HostClock.now_ms()).saturating_sub(HOUR_MS));
+        let to_ms = end_ms.unwrap_or(from_ms.saturating_add(HOUR_MS));
+        story.of_person(&principal, from_ms, to_ms).await.map_err(failure)?;
         if story.events.is_empty() {
             let filter = AuditFilter { tenant: story.tenant.clone(), principal, ..Default::default() };
             require_actor(session, &filter).await?;

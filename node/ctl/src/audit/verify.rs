@@ -55,7 +55,7 @@ struct VerifyArgs {
     /// Two checkpoints, as `only1mcp ctl audit checkpoint --since` writes them.
     #[arg(long, value_name = "FILE", conflicts_with = "file", requires = "keys")]
     consistency: Option<PathBuf>,
-    /// The keys whose signatures count, as `only1mcp ctl audit keys` wrote them.
+    /// The trusted signing keys, as `only1mcp ctl audit keys` wrote them.
     #[arg(long, value_name = "FILE")]
     keys: Option<PathBuf>,
     /// An exported file of all tenants that links --keys to the present signers. Needed after a restore or a recovery,
@@ -83,7 +83,10 @@ struct VerifyArgs {
     /// where nobody else can change it.
     #[arg(long, value_name = "FILE", requires = "file")]
     state: Option<PathBuf>,
-    /// Print the report as JSON.
+    /// Output format.
+    #[arg(short, long, value_parser = ["table", "json"], default_value = "table", conflicts_with = "json")]
+    output: String,
+    /// The same as `--output json`.
     #[arg(long)]
     json: bool,
 }
@@ -118,7 +121,7 @@ impl From<ExportError> for Failure {
 /// Runs the check, and returns success only if verification passed.
 pub fn run(args: AuditArgs) -> ExitCode {
     let AuditCommand::Verify(args) = args.command;
-    let json = args.json;
+    let json = args.json || args.output == "json";
     match check(*args) {
         Ok((record, words)) => {
             println!("{}", if json { record.to_string() } else { words });
@@ -171,7 +174,7 @@ fn check(args: VerifyArgs) -> Result<(Value, String), Failure> {
         let (old, new) = Consistency::parse(&text(path)?)?.verify(followed, &args.witness)?;
         let (before, after) = (old.checkpoint.tree.size, new.checkpoint.tree.size);
         let record = json!({"valid": true, "old_size": before, "size": after, "signers": signers(&new)});
-        return Ok((record, format!("valid: {before} events are the beginning of {after}\n{}", by(&new))));
+        return Ok((record, format!("valid: {before} events are a prefix of {after}\n{}", by(&new))));
     }
     let checkpoints = args.checkpoint.iter().map(|path| text(path)).collect::<anyhow::Result<_>>()?;
     let mut asked = VerifyOptions {
@@ -252,7 +255,7 @@ fn describe_proof(proven: &Proven) -> (Value, String) {
         "valid": true, "index": index, "digest": digest.to_string(), "size": size, "signers": signers(signed),
         "witnessed_at": witnessed, "event": event.as_ref().map(readable),
     });
-    let mut words = format!("valid: event {index} stands in the chain of {size} events\n{}", by(signed));
+    let mut words = format!("valid: event {index} is included in the chain of {size} events\n{}", by(signed));
     if let Some(event) = event {
         let actor = &event.actor;
         words.push_str(&format!(
@@ -289,11 +292,14 @@ fn in_words(report: &Report, keyed: bool) -> String {
     let whole = report.events - report.places;
     let mut text = format!("valid: {} events, {whole} whole", report.events);
     if report.expired > 0 {
-        text.push_str(&format!(", {} whose payload was dropped, as is recorded among them", report.expired));
+        text.push_str(&format!(
+            ", {} whose payload was dropped (the trail records the drop)",
+            report.expired
+        ));
     }
     let others = report.places.saturating_sub(report.expired);
     if others > 0 {
-        text.push_str(&format!(", {others} as places in the chain only (other tenants')"));
+        text.push_str(&format!(", {others} as hashes only (other tenants')"));
     }
     if report.start.index > 0 {
         text.push_str(&format!("\nstarts after {}", report.start));
@@ -307,7 +313,7 @@ fn in_words(report: &Report, keyed: bool) -> String {
     }
     for (index, origin) in epochs(report) {
         text.push_str(&format!(
-            "\nepoch {} began with event {index}, on its own word: hold it against what the operators know of",
+            "\nepoch {} began with event {index}, according to that event alone: confirm this with the operators",
             origin.epoch
         ));
     }
@@ -327,8 +333,8 @@ fn in_words(report: &Report, keyed: bool) -> String {
         }
     }
     match report.checkpoints.as_slice() {
-        [] if keyed => text.push_str("\nno checkpoint is in it, and none was given"),
-        [] => text.push_str("\nno --keys were given: signatures were not looked at"),
+        [] if keyed => text.push_str("\nthe file contains no checkpoint, and none was given"),
+        [] => text.push_str("\nno --keys were given: signatures were not checked"),
         sizes => {
             let sizes: Vec<String> = sizes.iter().map(ToString::to_string).collect();
             text.push_str(&format!("\nholds the signed checkpoint of {} events", sizes.join(", ")));
@@ -339,7 +345,7 @@ fn in_words(report: &Report, keyed: bool) -> String {
             text.push_str("\nno --head was given: events missing after the end would not be noticed");
         }
         0 => {}
-        heads => text.push_str(&format!("\nholds all {heads} promised places")),
+        heads => text.push_str(&format!("\ncontains all {heads} expected chain heads")),
     }
     text
 }

@@ -71,8 +71,7 @@ pub(crate) enum Command {
         /// A file, or s3://BUCKET/KEY. The table of another cluster is not replaced.
         #[arg(long, value_name = "FILE")]
         to: PathBuf,
-        /// The public part of a recovery key, as `only1mcp keys recovery-init` makes it. A restore needs the private
-        /// part.
+        /// The public part of a recovery key, from `only1mcp keys recovery-init`. A restore needs the private part.
         #[arg(long, value_name = "FILE")]
         recovery: PathBuf,
         #[command(flatten)]
@@ -80,6 +79,7 @@ pub(crate) enum Command {
     },
     /// Lists the backups at a destination. Needs no server, and keys only to check that the manifests were not changed.
     List {
+        /// The location of the backups: a directory, or s3://BUCKET/PREFIX.
         #[arg(long, value_name = "PLACE")]
         from: String,
         #[command(flatten)]
@@ -87,6 +87,7 @@ pub(crate) enum Command {
     },
     /// Reads backups back completely and reports whether they can be restored. Needs no server.
     Verify {
+        /// The location of the backups: a directory, or s3://BUCKET/PREFIX.
         #[arg(long, value_name = "PLACE")]
         from: String,
         #[command(flatten)]
@@ -228,7 +229,7 @@ fn delete(printer: &Printer, target: &Target, names: &[String], abandon_cluster:
     });
     let has_another = others.any(|other| {
         if std::io::stderr().is_terminal() {
-            eprintln!("verifying backup {}, which stays …", other.name());
+            eprintln!("verifying backup {}, which is kept …", other.name());
         }
         check_unless_intact(target, other, &mut intact).is_ok()
     });
@@ -357,7 +358,7 @@ fn verify(printer: &Printer, target: &Target, at: Option<&str>) -> anyhow::Resul
     }));
     printer.list(&COLUMNS, records)?;
     ensure!(faults == 0, "{faults} backups are damaged");
-    ensure!(leftovers.is_empty(), "incomplete: {} files of a transfer that was cut off", leftovers.len());
+    ensure!(leftovers.is_empty(), "incomplete: {} files of an interrupted transfer", leftovers.len());
     if whole == 0 {
         bail!("incomplete: {} holds no complete backup", target.location());
     }

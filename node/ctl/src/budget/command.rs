@@ -10,6 +10,7 @@ use super::forecast::{self, ForecastArgs};
 use super::recall::{self, RecallArgs};
 use crate::client::session::Session;
 use crate::client::write::ConditionalArgs;
+use crate::conventions::verbs::create_only;
 use crate::parse;
 use crate::record::{DeleteArgs, RecordArgs, TenantArgs};
 use only1mcp_client::PAGE_SIZE;
@@ -39,6 +40,9 @@ const FORCE_CLOSE_EXAMPLE: &str = "Examples:
 
 #[derive(Subcommand, Debug)]
 pub(crate) enum Command {
+    /// Creates a budget. Never overwrites an existing one.
+    #[command(mut_arg("if_revision", create_only), after_help = SET_EXAMPLE)]
+    Create(Box<SetArgs>),
     /// Creates a budget, or changes its amount, zone, description, and whether it is soft.
     #[command(after_help = SET_EXAMPLE)]
     Set(Box<SetArgs>),
@@ -54,8 +58,8 @@ pub(crate) enum Command {
     /// Deletes a budget. Its past usage can still be shown.
     #[command(after_help = DELETE_EXAMPLE)]
     Delete(DeleteArgs),
-    /// Has nodes return the allowances that no call needs, so that other nodes can have them. Nodes do so by themselves
-    /// when a call waits for an allowance.
+    /// Reclaims unused allowances from nodes, so that other nodes can use them. This happens automatically when a call
+    /// waits for an allowance.
     #[command(after_help = recall::EXAMPLE)]
     Recall(RecallArgs),
     /// Counts every allowance of a lost node as spent. Shows the amounts and asks first.
@@ -94,14 +98,15 @@ struct Amount {
 
 #[derive(Args, Debug)]
 pub(crate) struct SetArgs {
+    /// The id of the budget.
     id: String,
-    /// The limit, as 100USD, 50000tokens or 1000calls.
+    /// The limit, such as 100USD, 50000tokens or 1000calls.
     #[arg(long, value_parser = amount)]
     amount: Amount,
     /// The period after which the budget resets. Minutes and hours follow UTC; `total` never resets.
     #[arg(long, value_enum)]
     per_period: Period,
-    /// Time zone of periods of a day and longer, as Europe/Berlin; UTC by default.
+    /// Time zone of periods of a day and longer, such as Europe/Berlin; UTC by default.
     #[arg(long, default_value = "")]
     zone: String,
     /// Only calls for this project.
@@ -110,7 +115,7 @@ pub(crate) struct SetArgs {
     /// Only calls of this principal.
     #[arg(long)]
     principal: Option<String>,
-    /// Only these tools, as github__*.
+    /// Only these tools, such as github__*.
     #[arg(long, value_name = "GLOB")]
     tools: Option<String>,
     /// Only calls of this upstream.
@@ -128,6 +133,7 @@ pub(crate) struct SetArgs {
     /// Only count and report usage: never refuse a call.
     #[arg(long)]
     soft: bool,
+    /// A free-text description.
     #[arg(long, default_value = "")]
     description: String,
     /// The tenant; your own by default.
@@ -139,7 +145,7 @@ pub(crate) struct SetArgs {
 
 pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<()> {
     match command {
-        Command::Set(args) => set(session, *args).await,
+        Command::Create(args) | Command::Set(args) => set(session, *args).await,
         Command::List(TenantArgs { tenant }) => list(session, tenant).await,
         Command::Show(args) => accounts::show(session, args).await,
         Command::Delete(DeleteArgs { record: RecordArgs { id, tenant }, write }) => {
@@ -268,7 +274,7 @@ pub(crate) fn amount_text(measure: &str, amount: &str) -> String {
 }
 
 fn amount(text: &str) -> Result<Amount, String> {
-    let wrong = || format!("{text:?} is no amount; write 100USD, 50000tokens or 1000calls");
+    let wrong = || format!("{text:?} is not a valid amount; write 100USD, 50000tokens or 1000calls");
     let split = text.find(|c: char| c.is_ascii_alphabetic()).ok_or_else(wrong)?;
     let (number, unit) = text.split_at(split);
     let number = number.trim_end();

@@ -58,13 +58,14 @@ pub struct Connection {
     /// The client certificate's private key.
     #[arg(long, global = true, value_name = "FILE", env = variable("ONLY1MCP_CERT_KEY"))]
     pub cert_key: Option<PathBuf>,
-    /// How long one request may take, as 500ms, 10s or 2m. Default: 10s, and 110s for long operations such as apply.
+    /// How long one request may take, such as 500ms, 10s or 2m. Default: 10s, and 110s for long operations such as
+    /// apply.
     #[arg(long, global = true, value_parser = parse::duration_or_seconds)]
     pub timeout: Option<u64>,
     /// The consistency level of reads.
     #[arg(long, global = true, value_enum, default_value_t)]
     pub consistency: Level,
-    /// With `--consistency local`: the maximum staleness of the state, as 500ms or 10s.
+    /// With `--consistency local`: the maximum staleness of the state, such as 500ms or 10s.
     #[arg(long, global = true, value_parser = parse::duration_or_seconds)]
     pub staleness_max: Option<u64>,
     /// With `--consistency local`: the log index the state must have reached.
@@ -178,9 +179,8 @@ impl Connection {
                 Err(error) => return Err(error),
             },
         };
-        let mut value: MetadataValue<Ascii> = format!("Bearer {}", key.trim())
-            .parse()
-            .context("the API key holds characters that no key has")?;
+        let mut value: MetadataValue<Ascii> =
+            format!("Bearer {}", key.trim()).parse().context("the API key contains invalid characters")?;
         value.set_sensitive(true);
         Ok(Some(value))
     }
@@ -188,7 +188,7 @@ impl Connection {
     fn read_consistency(&self) -> anyhow::Result<pb::Consistency> {
         use pb::consistency::Level as Wire;
         if self.consistency != Level::Local && (self.staleness_max.is_some() || self.revision_min.is_some()) {
-            bail!("--staleness-max and --revision-min go with --consistency local");
+            bail!("--staleness-max and --revision-min require --consistency local");
         }
         let level = match self.consistency {
             Level::Linearizable => Wire::Linearizable,
@@ -204,7 +204,7 @@ impl Connection {
 
     /// Opens a gRPC channel to the first endpoint.
     pub(crate) async fn channel(&self) -> anyhow::Result<Channel> {
-        let named = self.endpoints().into_iter().next().context("no endpoint is named")?;
+        let named = self.endpoints().into_iter().next().context("no endpoint was given")?;
         let (host, port) = Self::host_and_port(&named)?;
         let uri: Uri = named.parse()?;
         let tls = match uri.scheme_str() {
@@ -213,7 +213,7 @@ impl Connection {
             Some("http") => {
                 bail!("http:// is for loopback addresses only: the API key would be sent in the clear")
             }
-            _ => bail!("{named} begins neither with https:// nor with http://"),
+            _ => bail!("{named} must begin with https:// or http://"),
         };
         let endpoint = Endpoint::from(uri).connect_timeout(CONNECT);
         let connector = tower::service_fn(move |_: Uri| {
@@ -225,7 +225,7 @@ impl Connection {
     }
 
     pub(crate) fn host_and_port(endpoint: &str) -> anyhow::Result<(String, u16)> {
-        let uri: Uri = endpoint.parse().with_context(|| format!("{endpoint} is no address"))?;
+        let uri: Uri = endpoint.parse().with_context(|| format!("{endpoint} is not a valid address"))?;
         let host = uri.host().with_context(|| format!("{endpoint} names no host"))?;
         let host = host.trim_start_matches('[').trim_end_matches(']').to_owned();
         let usual = if uri.scheme_str() == Some("http") { 80 } else { 443 };
@@ -240,12 +240,11 @@ impl Connection {
     }
 
     fn tls(&self, host: &str, protocols: &[&str]) -> anyhow::Result<(TlsConnector, ServerName<'static>)> {
-        let ca: &Path =
-            self.ca.as_deref().context("--ca (or ONLY1MCP_CA) is needed to know the server by")?;
+        let ca: &Path = self.ca.as_deref().context("--ca (or ONLY1MCP_CA) is needed to verify the server")?;
         let identity = self.cert.as_deref().zip(self.cert_key.as_deref());
         let config = only1mcp_tls::tls::client_config(ca, identity, protocols)?;
-        let name =
-            ServerName::try_from(host.to_owned()).with_context(|| format!("{host} is no host name"))?;
+        let name = ServerName::try_from(host.to_owned())
+            .with_context(|| format!("{host} is not a valid host name"))?;
         Ok((TlsConnector::from(Arc::new(config)), name))
     }
 }
@@ -280,7 +279,7 @@ fn read_key(file: &Path) -> anyhow::Result<String> {
     let mut lines = text.lines().map(str::trim).filter(|line| !line.is_empty());
     let key = lines.next().with_context(|| format!("{} is empty", file.display()))?;
     if lines.next().is_some() {
-        bail!("{} holds more than an API key, which is one line", file.display());
+        bail!("{} must contain only the API key, on one line", file.display());
     }
     Ok(key.to_owned())
 }

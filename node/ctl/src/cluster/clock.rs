@@ -14,17 +14,18 @@ use crate::parse::{self, time_text};
 pub(crate) enum Command {
     /// Shows the node's clock, log time, and the horizon that retention and other irreversible actions follow.
     Show,
-    /// Confirms that the hosts' clocks are right. Whatever is past its retention by that time is then deleted for good.
+    /// Confirms that the hosts' clocks are right. Data that is past its retention by that time is then deleted
+    /// permanently.
     Confirm(AdjustArgs),
-    /// Sets log time back to the hosts' clocks, after wrong clocks have moved it ahead. Keys that are revoked or expired
-    /// stay so, and nothing that was deleted returns.
+    /// Sets log time back to the hosts' clocks, after wrong clocks have moved it ahead. Revoked or expired keys remain
+    /// invalid, and deleted data is not restored.
     Repair(AdjustArgs),
 }
 
 #[derive(Args, Debug)]
 pub(crate) struct AdjustArgs {
-    /// The true time, as 2027-03-01T09:30:00Z. The node's clock must be within five minutes of it. Default: this machine's
-    /// clock, which proves nothing on a host of the cluster.
+    /// The true time, such as 2027-03-01T09:30:00Z. The node's clock must be within five minutes of it. Default: this
+    /// machine's clock, which proves nothing on a host of the cluster.
     #[arg(long, value_parser = parse::time_ms)]
     time: Option<u64>,
     #[command(flatten)]

@@ -21,7 +21,7 @@ pub(crate) enum Command {
     Status,
     /// Creates a token with which one node can join. It is shown only once.
     JoinToken {
-        /// How long the token is valid, as 1h, or the time at which it expires.
+        /// How long the token is valid, such as 1h, or the time at which it expires.
         #[arg(long, value_parser = lifetime_ms, default_value = "1h")]
         ttl: u64,
         #[command(flatten)]
@@ -29,18 +29,23 @@ pub(crate) enum Command {
     },
     /// Permanently removes a node and rejects its certificate.
     Remove {
+        /// The node's id, as `ctl cluster status` shows it.
         node: u64,
-        /// Remove the node even if the cluster lacks the end of its journal. What only its disk holds is lost, and the
-        /// audit trail says so.
+        /// Remove the node even if the cluster lacks the end of its journal. Events that exist only on its disk are
+        /// lost, and the audit trail records the loss.
         #[arg(long)]
         lose_journal: bool,
         #[command(flatten)]
         write: WriteArgs,
     },
     /// Transfers leadership to a voter.
-    Transfer { node: u64 },
+    Transfer {
+        /// The node's id, as `ctl cluster status` shows it.
+        node: u64,
+    },
     /// Promotes a learner to voter.
     Promote {
+        /// The node's id, as `ctl cluster status` shows it.
         node: u64,
         #[command(flatten)]
         write: WriteArgs,
@@ -106,21 +111,25 @@ impl Preset {
 
 #[derive(Args, Debug)]
 pub(crate) struct SetArgs {
-    /// Sets all times at once; a time that is given as well takes precedence.
+    /// Sets all timing options at once; an explicit option takes precedence.
     #[arg(long, value_enum)]
     preset: Option<Preset>,
     /// How often the leader sends heartbeats. A plain number is milliseconds, here and below; 100ms or 2s work, too.
     #[arg(long, value_parser = duration_or_ms)]
     heartbeat_ms: Option<u64>,
+    /// The minimum election timeout.
     #[arg(long, value_parser = duration_or_ms)]
     election_ms_min: Option<u64>,
+    /// The maximum election timeout.
     #[arg(long, value_parser = duration_or_ms)]
     election_ms_max: Option<u64>,
     /// The maximum staleness of the state on which a node admits calls.
     #[arg(long, value_parser = duration_or_ms)]
     staleness_ms_max: Option<u64>,
+    /// How long a call waits for a stale node to catch up before it is refused.
     #[arg(long, value_parser = duration_or_ms)]
     stale_wait_ms_max: Option<u64>,
+    /// The feature level. Prefer `ctl cluster upgrade finish`.
     #[arg(long)]
     feature_level: Option<u32>,
     /// How long a member must have kept up before it becomes a voter, or the leader by preference.
@@ -129,8 +138,10 @@ pub(crate) struct SetArgs {
     /// Preferred region of the leader; empty for none.
     #[arg(long)]
     leader_region: Option<String>,
+    /// Preferred zone of the leader; empty for none.
     #[arg(long)]
     leader_zone: Option<String>,
+    /// The cluster's name.
     #[arg(long)]
     cluster_name: Option<String>,
     #[command(flatten)]
@@ -289,7 +300,7 @@ async fn join_token(session: &Session, ttl_ms: u64, write: WriteArgs) -> anyhow:
     let until = time_text(answer.expires_at_ms);
     let record = json!({"token_id": answer.token_id, "token": answer.token, "expires_at": until});
     session.report_write(
-        &format!("a join token good until {until} is made and shown this once\n{}", answer.token),
+        &format!("a join token valid until {until} is created and shown only once\n{}", answer.token),
         answer.result,
         record,
     )
@@ -369,7 +380,7 @@ async fn watch(session: &Session, from_revision: u64, tenant: String) -> anyhow:
             "revision": change.revision, "deleted": change.deleted,
         });
         let text = || match change.kind() {
-            Kind::Reset => "everything there is:".to_owned(),
+            Kind::Reset => "current state:".to_owned(),
             Kind::Synced => format!("up to date at log index {}", change.log_index),
             _ if change.deleted => format!("{kind} {}/{} is deleted", change.tenant, change.id),
             _ => format!("{kind} {}/{} at revision {}", change.tenant, change.id, change.revision),

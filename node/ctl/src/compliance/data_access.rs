@@ -12,7 +12,8 @@ use only1mcp_proto::admin as pb;
 use serde_json::{Value, json};
 
 use crate::client::session::Session;
-use crate::parse::{past_time, time_text};
+use crate::conventions::time::TimeArgs;
+use crate::parse::time_text;
 
 /// The longest line of standard input that is read as an id.
 const ID_BYTES_MAX: u64 = 64 << 10;
@@ -40,12 +41,8 @@ pub(crate) struct AccessArgs {
     /// The customer's id, or `-`.
     #[arg(long, value_name = "ID")]
     customer: Option<String>,
-    /// Earliest time, as 2026-12-31 or 2026-12-31T09:00Z, or as a duration before now. By default the whole trail is searched.
-    #[arg(long, value_parser = past_time)]
-    from: Option<u64>,
-    /// Latest time (exclusive), in the same formats.
-    #[arg(long, value_parser = past_time)]
-    to: Option<u64>,
+    #[command(flatten)]
+    time: TimeArgs,
     /// The tenant; your own by default.
     #[arg(long, default_value = "")]
     tenant: String,
@@ -53,13 +50,13 @@ pub(crate) struct AccessArgs {
 
 #[derive(Args, Debug)]
 #[command(after_help = UNDECLARED_HELP)]
+#[command(mut_arg("from", |from| from.default_value("30d")))]
 pub(crate) struct UndeclaredArgs {
-    /// Only findings in calls of this tool, as crm__find or crm__*.
+    /// Only findings in calls of this tool, such as crm__find or crm__*.
     #[arg(long, default_value = "")]
     tool: String,
-    /// Earliest time, as 2026-12-31 or 2026-12-31T09:00Z, or as a duration before now.
-    #[arg(long, value_parser = past_time, default_value = "30d")]
-    from: u64,
+    #[command(flatten)]
+    time: TimeArgs,
     /// The tenant; your own by default.
     #[arg(long, default_value = "")]
     tenant: String,
@@ -75,8 +72,8 @@ pub(super) async fn access(session: &Session, args: AccessArgs) -> anyhow::Resul
         tenant: args.tenant.clone(),
         data_class: class.name().to_owned(),
         subject_id: if id == "-" { read_id()? } else { id },
-        from_ms: args.from.unwrap_or(0),
-        to_ms: args.to.unwrap_or(0),
+        from_ms: args.time.start_ms().unwrap_or_default(),
+        to_ms: args.time.end_ms().unwrap_or_default(),
         page_size: PAGE_SIZE,
         page_token: String::new(),
     };
@@ -136,8 +133,13 @@ fn progress(found: usize) {
 }
 
 pub(super) async fn undeclared(session: &Session, args: UndeclaredArgs) -> anyhow::Result<()> {
-    let filter =
-        pb::AuditFilter { tenant: args.tenant, item: args.tool, from_ms: args.from, ..Default::default() };
+    let filter = pb::AuditFilter {
+        tenant: args.tenant,
+        item: args.tool,
+        from_ms: args.time.start_ms().unwrap_or_default(),
+        to_ms: args.time.end_ms().unwrap_or_default(),
+        ..Default::default()
+    };
     let places = Box::pin(find_undeclared(session, filter, progress)).await.map_err(|error| match error {
         AuditError::Api(status) => anyhow::Error::from(status),
         other => other.into(),

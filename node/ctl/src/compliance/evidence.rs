@@ -15,7 +15,8 @@ use sha2::{Digest as _, Sha256};
 
 use super::status::{fetch, is_failing};
 use crate::client::session::Session;
-use crate::client::write::WriteArgs;
+use crate::client::write::ConditionalArgs;
+use crate::conventions::verbs::create_only;
 use crate::parse::{future_time, time_text};
 use crate::record::{DeleteArgs, RecordArgs};
 
@@ -23,25 +24,30 @@ const KIND: &str = "evidence_document";
 
 #[derive(Subcommand, Debug)]
 pub(crate) enum Command {
+    /// Creates a reference to a document. Never overwrites an existing one.
+    #[command(mut_arg("if_revision", create_only))]
+    Create(Box<SetArgs>),
     /// Attaches a document to controls by its reference and hash, or replaces one. The document is not uploaded.
-    Add(Box<AddArgs>),
+    #[command(visible_alias = "add")]
+    Set(Box<SetArgs>),
     /// Lists the documents, and whether each has expired.
     List {
         /// The tenant; your own by default.
         #[arg(long, default_value = "")]
         tenant: String,
     },
-    /// Removes a document. The audit trail keeps its reference and hash.
-    Remove(DeleteArgs),
+    /// Deletes a document. The audit trail keeps its reference and hash.
+    Delete(DeleteArgs),
 }
 
 #[derive(Args, Debug)]
-pub(crate) struct AddArgs {
+pub(crate) struct SetArgs {
+    /// The id of the document.
     id: String,
     /// What the document is. By default, the id.
     #[arg(long)]
     title: Option<String>,
-    /// A control that it supports, in the standard's own numbering, as soc2:CC4.1. May be repeated.
+    /// A control that it supports, in the standard's own numbering, such as soc2:CC4.1. May be repeated.
     #[arg(long = "control", required = true, value_name = "STANDARD:ID")]
     controls: Vec<String>,
     /// Where an auditor finds the document: a URL, a path or a ticket.
@@ -56,21 +62,21 @@ pub(crate) struct AddArgs {
     /// Who wrote or signed the document.
     #[arg(long, default_value = "")]
     issuer: String,
-    /// When its controls become not met: a date, or a duration such as 365d.
+    /// When the document stops satisfying its controls: a date, or a duration such as 365d.
     #[arg(long, value_name = "TIME", value_parser = future_time)]
     expires: u64,
     /// The tenant; your own by default.
     #[arg(long, default_value = "")]
     tenant: String,
     #[command(flatten)]
-    write: WriteArgs,
+    write: ConditionalArgs,
 }
 
 pub(super) async fn run(session: &Session, command: Command) -> anyhow::Result<()> {
     match command {
-        Command::Add(args) => Box::pin(add(session, *args)).await,
+        Command::Create(args) | Command::Set(args) => Box::pin(set(session, *args)).await,
         Command::List { tenant } => Box::pin(list(session, &tenant)).await,
-        Command::Remove(DeleteArgs { record: RecordArgs { id, tenant }, write }) => {
+        Command::Delete(DeleteArgs { record: RecordArgs { id, tenant }, write }) => {
             let name = Some(pb::RecordName { kind: KIND.to_owned(), tenant, name: id.clone() });
             let request = pb::DeleteRecordRequest { options: write.options(), name };
             let send = || async { session.records().delete_record(request.clone()).await };
@@ -80,8 +86,8 @@ pub(super) async fn run(session: &Session, command: Command) -> anyhow::Result<(
     }
 }
 
-async fn add(session: &Session, args: AddArgs) -> anyhow::Result<()> {
-    let AddArgs { id, title, controls, reference, file, sha256, issuer, expires, tenant, write } = args;
+async fn set(session: &Session, args: SetArgs) -> anyhow::Result<()> {
+    let SetArgs { id, title, controls, reference, file, sha256, issuer, expires, tenant, write } = args;
     let sha256 = match file {
         Some(path) => hash_file(&path).with_context(|| format!("cannot read {}", path.display()))?,
         None => sha256.unwrap_or_default().to_ascii_lowercase(),
@@ -119,7 +125,7 @@ async fn add(session: &Session, args: AddArgs) -> anyhow::Result<()> {
 async fn check_control(session: &Session, tenant: &str, control: &str) -> anyhow::Result<()> {
     let parts = control.split_once(':').filter(|(standard, _)| !standard.is_empty());
     let (standard, id) =
-        parts.with_context(|| format!("--control {control} is not STANDARD:ID, as soc2:CC4.1"))?;
+        parts.with_context(|| format!("--control {control} is not STANDARD:ID, such as soc2:CC4.1"))?;
     let known = fetch(session, tenant, standard).await?.controls;
     let names: Vec<String> = known.iter().map(|one| format!("{}:{}", one.framework, one.id)).collect();
     anyhow::ensure!(

@@ -6,7 +6,8 @@ use only1mcp_proto::model as m;
 use serde_json::json;
 
 use crate::client::session::Session;
-use crate::client::write::WriteArgs;
+use crate::client::write::ConditionalArgs;
+use crate::conventions::verbs::create_only;
 use crate::record::{DeleteArgs, RecordArgs, TenantArgs};
 
 const KIND: &str = "attribution";
@@ -19,12 +20,15 @@ const SET_EXAMPLE: &str = "Examples:
   Everybody else, from attributes that SCIM or the identity provider sets:
     only1mcp ctl cost attribution set tenant --cost-center-attribute cost_center --team-attribute team
 
-For cost center and team separately, a call gets the first that is set of: its key, its project, its principal, the
+For cost center and team separately, a call uses the first value found in: its key, its project, its principal, the
 principal's attribute, the tenant's cost center. Earlier cost records do not change.";
 
 #[derive(Subcommand, Debug)]
 pub(crate) enum Command {
-    /// Sets the cost center or team of a principal, project or key. What you leave out stays; '' removes it.
+    /// Creates an attribution. Never overwrites an existing one.
+    #[command(mut_arg("if_revision", create_only), after_help = SET_EXAMPLE)]
+    Create(SetArgs),
+    /// Sets the cost center or team of a principal, project or key. Omitted fields are unchanged; '' clears a field.
     #[command(after_help = SET_EXAMPLE)]
     Set(SetArgs),
     /// Lists the tenant's attributions.
@@ -42,7 +46,7 @@ pub(crate) struct SetArgs {
     /// The cost center that pays for its calls.
     #[arg(long, value_name = "NAME")]
     cost_center: Option<String>,
-    /// The team that its calls count for.
+    /// The team to which its calls are attributed.
     #[arg(long, value_name = "NAME")]
     team: Option<String>,
     /// With `tenant`: the attribute of principals that holds their cost center.
@@ -55,12 +59,12 @@ pub(crate) struct SetArgs {
     #[arg(long, default_value = "")]
     tenant: String,
     #[command(flatten)]
-    write: WriteArgs,
+    write: ConditionalArgs,
 }
 
 pub(super) async fn run(session: &Session, command: Command) -> anyhow::Result<()> {
     match command {
-        Command::Set(args) => set(session, args).await,
+        Command::Create(args) | Command::Set(args) => set(session, args).await,
         Command::List(TenantArgs { tenant }) => list(session, &tenant).await,
         Command::Delete(DeleteArgs { record: RecordArgs { id, tenant }, write }) => {
             let request = pb::DeleteRecordRequest { options: write.options(), name: name(&tenant, &id) };

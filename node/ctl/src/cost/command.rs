@@ -20,7 +20,7 @@ const CORRECT_EXAMPLE: &str = "Examples:
   A part of it:
     only1mcp ctl cost correct 1796047413083-97 --refund 0.02 --reason 'cached input'
 
-The record stays as it is; the correction stands beside it, and every account that was charged gets its part back. A
+The record stays as it is; the correction is a separate record, and every account that was charged is refunded its share. A
 record is corrected once.";
 
 #[derive(Subcommand, Debug)]
@@ -50,7 +50,7 @@ pub(crate) enum Command {
 pub(crate) struct CorrectArgs {
     /// The record's id.
     record: String,
-    /// The amount to refund in USD, as 0.02.
+    /// The amount to refund in USD, such as 0.02.
     #[arg(long, value_name = "USD", value_parser = decimal)]
     refund: Option<String>,
     /// Refund everything that is left of the charge.

@@ -14,11 +14,12 @@ use serde_json::json;
 
 use super::dimension::ScopeArgs;
 use super::export_file::{ExportFile, Position};
-use super::period::{TimeRange, range, zone};
+use super::period::{TimeRange, zone};
 use super::report::warn_of_expired;
 use crate::audit;
 use crate::client::long_operation::showing_progress;
 use crate::client::session::Session;
+use crate::conventions::time::ZonedTimeArgs;
 use crate::parse::{duration, time_text};
 use crate::price::text::count;
 
@@ -40,7 +41,9 @@ pub(crate) struct ExportArgs {
     /// this-month, last-month, today, yesterday, this-year, 2026, 2026-11, 2026-11-03, or FROM..TO.
     #[arg(long, default_value = "this-month")]
     period: String,
-    /// Time zone of the period, as Europe/Berlin.
+    #[command(flatten)]
+    time: ZonedTimeArgs,
+    /// Time zone of the period, such as Europe/Berlin.
     #[arg(long, default_value = "UTC")]
     zone: String,
     #[command(flatten)]
@@ -63,7 +66,7 @@ pub(crate) async fn run(session: &Session, args: ExportArgs) -> anyhow::Result<(
     let zone = zone(&args.zone).map_err(|problem| anyhow!(problem))?;
     let now_ms = only1mcp_tls::host::HostClock.now_ms();
     let TimeRange { from_ms, to_ms } =
-        range(&args.period, &zone, now_ms).map_err(|problem| anyhow!(problem))?;
+        args.time.range_or(&args.period, &zone, now_ms).map_err(|problem| anyhow!(problem))?;
     let start = Position { from_ms, to_ms, records: 0, cost: 0 };
     let plain = if session.printer.is_csv() { ExportFormat::Csv } else { ExportFormat::JsonLines };
     let format = args.focus.map_or(plain, ExportFormat::Focus);
@@ -73,13 +76,14 @@ pub(crate) async fn run(session: &Session, args: ExportArgs) -> anyhow::Result<(
     // What the options leave open, such as the tenant or the days of `this-month`, must be the same too.
     let caller = session.principals().who_am_i(pb::WhoAmIRequest::default()).await?.into_inner();
     // A period such as `7d` moves with the clock, and continues as it began.
-    let begins_ms = if duration(&args.period).is_ok() { 0 } else { from_ms };
+    let flags = args.time.text();
+    let begins_ms = if flags.is_some() || duration(&args.period).is_ok() { 0 } else { from_ms };
     let name = path.file_name().unwrap_or_default().display().to_string();
     let arguments = vec![
         name,
         format!("{}/{}", caller.tenant, caller.principal),
         args.tenant.clone(),
-        format!("{} {} {begins_ms}", args.period, args.zone),
+        format!("{} {} {begins_ms}", flags.as_ref().unwrap_or(&args.period), args.zone),
         format!("{:?} {format:?}", args.scope),
     ];
     let resumed = if args.resume { ExportFile::resume(path, &arguments)? } else { None };
@@ -214,7 +218,7 @@ impl Export<'_> {
                 }
             }
         }
-        bail!("the export broke off after {} records", end.records)
+        bail!("the export was interrupted after {} records", end.records)
     }
 }
 

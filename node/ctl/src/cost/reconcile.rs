@@ -12,10 +12,11 @@ use only1mcp_proto::admin as pb;
 use pb::sum_provider_usage_response::Part;
 use serde_json::{Value, json};
 
-use super::period::{TimeRange, range, zone};
+use super::period::{TimeRange, zone};
 use crate::audit;
 use crate::client::long_operation::showing_progress;
 use crate::client::session::Session;
+use crate::conventions::time::ZonedTimeArgs;
 use crate::output::line;
 use crate::price::text::{count, grouped};
 
@@ -52,6 +53,8 @@ pub(crate) struct ReconcileArgs {
     /// The period of the bill: last-month, 2026-11, or FROM..TO. Rows with another date are left out.
     #[arg(long, default_value = "last-month")]
     period: String,
+    #[command(flatten)]
+    time: ZonedTimeArgs,
     /// Time zone of the period.
     #[arg(long, default_value = "UTC")]
     zone: String,
@@ -73,13 +76,13 @@ pub(crate) struct ReconcileArgs {
     /// The heading of the column with the date, if it is not recognized; '' to count all rows.
     #[arg(long, value_name = "HEADING")]
     date_column: Option<String>,
-    /// The decimal separator, if the amounts leave it open.
+    /// The decimal separator, if the amounts are ambiguous.
     #[arg(long, value_enum)]
     decimal: Option<Decimal>,
-    /// How to read 01/02/2026, if the dates leave it open.
+    /// How to read 01/02/2026, if the dates are ambiguous.
     #[arg(long, value_enum)]
     date_order: Option<Order>,
-    /// The exchange rate of a bill that is not in USD, as 1.08.
+    /// The exchange rate of a bill that is not in USD, such as 1.08.
     #[arg(long, value_name = "RATE", value_parser = exact)]
     usd_per_unit: Option<Exact>,
 }
@@ -96,7 +99,7 @@ fn mapping(text: &str) -> Result<(String, String), String> {
 pub(crate) async fn run(session: &Session, args: ReconcileArgs) -> anyhow::Result<()> {
     let zone = zone(&args.zone).map_err(|problem| anyhow!(problem))?;
     let now_ms = only1mcp_tls::host::HostClock.now_ms();
-    let period = range(&args.period, &zone, now_ms).map_err(|problem| anyhow!(problem))?;
+    let period = args.time.range_or(&args.period, &zone, now_ms).map_err(|problem| anyhow!(problem))?;
     let date = |ms: u64| {
         anyhow::Ok(jiff::Timestamp::from_millisecond(ms.try_into()?)?.to_zoned_datetime(zone.clone()).date())
     };

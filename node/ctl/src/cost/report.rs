@@ -14,6 +14,7 @@ use super::dimension::{Dim, ScopeArgs, dimension};
 use super::money::{amount, bar, column, share_text, shares};
 use super::period::{TimeRange, range, zone};
 use crate::client::session::Session;
+use crate::conventions::time::ZonedTimeArgs;
 use crate::output::line;
 use crate::price::text::{count, grouped};
 use crate::{audit, parse};
@@ -46,20 +47,22 @@ pub(crate) struct ReportArgs {
     by: Vec<Dim>,
     #[command(flatten)]
     scope: ScopeArgs,
-    /// Compare with the previous period, or with this one. The previous period is cut to the part that has passed of
+    /// Compare with the previous period, or with this one. The previous period is truncated to the elapsed length of
     /// the current one.
     #[arg(long, value_name = "PERIOD", num_args = 0..=1, default_missing_value = "previous")]
     compare: Option<String>,
     /// this-month, last-month, today, yesterday, this-year, 2026, 2026-11, 2026-11-03, or FROM..TO.
     #[arg(long, default_value = "this-month")]
     period: String,
-    /// Time zone of the period, of days and of months, as Europe/Berlin.
+    #[command(flatten)]
+    time: ZonedTimeArgs,
+    /// Time zone of the period, of days and of months, such as Europe/Berlin.
     #[arg(long, default_value = "UTC")]
     zone: String,
-    /// Only costs that were posted on the accounts of this limit, as budget/ID.
+    /// Only costs that were posted on the accounts of this limit, such as budget/ID.
     #[arg(long, value_name = "LIMIT", default_value = "")]
     charged_to: String,
-    /// The most groups to list; all others are summed up in one row.
+    /// The maximum number of groups to list; all others are summed up in one row.
     #[arg(long, default_value_t = 100)]
     groups: u32,
     /// Decimal places of amounts in a table.
@@ -136,7 +139,7 @@ pub(crate) async fn run(session: &Session, args: ReportArgs) -> anyhow::Result<(
 
 fn request(session: &Session, args: &ReportArgs, zone: &TimeZone) -> anyhow::Result<pb::ReportCostsRequest> {
     let now_ms = only1mcp_tls::host::HostClock.now_ms();
-    let period = range(&args.period, zone, now_ms).map_err(|problem| anyhow!(problem))?;
+    let period = args.time.range_or(&args.period, zone, now_ms).map_err(|problem| anyhow!(problem))?;
     let compared = args.compare.as_deref().map(|text| match text {
         "previous" => comparison::previous(period, zone, now_ms),
         text => range(text, zone, now_ms),
@@ -251,7 +254,7 @@ fn footer(
         line(&format!("previous: {}", period(compared.from_ms, compared.to_ms)))?;
     }
     if report.too_many_groups {
-        line("there are more groups than a report keeps apart: a costly one may be among the others")?;
+        line("there are more groups than a report can track: a costly one may be among the others")?;
     }
     Ok(())
 }

@@ -19,17 +19,19 @@ pub(crate) enum Command {
     /// Checks whether a request would be allowed, or each of many in a file.
     Check(Box<CheckArgs>),
     /// Explains why a request would be allowed or refused: the role path, the clause that failed, and the smallest
-    /// grant
-    /// that would allow it.
+    /// grant that would allow it.
     Explain(Box<ExplainArgs>),
-    /// Lists who can call a tool: always, only under conditions, or with an approval. Also for a past moment or span.
+    /// Lists who can call a tool: always, only under conditions, or with an approval. Also works for a past time or
+    /// period.
     #[command(after_help = "Who could call it in March:\n  \
         only1mcp ctl decide who-can --tool db__drop_table --from 2026-03-01 --to 2026-04-01\n\n\
-        What no option says is left open, and shows as a condition: address, second factor, project, virtual server, \
+        Anything that no option specifies is shown as a condition: address, second factor, project, virtual server, \
         arguments, day and hour.")]
     WhoCan(Box<survey::WhoArgs>),
     /// Lists the known tools that a principal can call, and the permissions that it holds.
-    #[command(after_help = "Known are the pinned tools, and those that a permission names without `*`.")]
+    #[command(
+        after_help = "Known tools are those that are pinned, and those that a permission names without `*`."
+    )]
     WhatCan(Box<survey::WhatArgs>),
 }
 
@@ -114,7 +116,7 @@ async fn explain(session: &Session, question: pb::Question) -> anyhow::Result<()
     match answer.smallest_grant {
         Some(grant) => {
             let then = if grant.needs_approval { " (each call would still need an approval)" } else { "" };
-            line(&format!("\nthe smallest grant that would do{then}:"))?;
+            line(&format!("\nthe smallest grant that would allow it{then}:"))?;
             grant.commands.iter().try_for_each(|command| line(&format!("  {}", printable(command))))
         }
         None if is_present && !verdict.allowed && verdict.depends_on.is_empty() => {

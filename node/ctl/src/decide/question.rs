@@ -21,19 +21,19 @@ pub(super) struct PrincipalArgs {
 
 #[derive(Args, Debug)]
 pub(super) struct ActionArgs {
-    /// Ask about a call of this tool, by its name in the gateway, as github__create_issue.
+    /// Ask about a call of this tool, by its name in the gateway, such as github__create_issue.
     #[arg(long, group = "action", value_name = "TOOL")]
     tool: Option<String>,
     /// Ask whether this tool appears in lists.
     #[arg(long, group = "action", value_name = "TOOL")]
     view: Option<String>,
-    /// Ask about an administrative permission, as UserCreate.
+    /// Ask about an administrative permission, such as UserCreate.
     #[arg(long, group = "action")]
     permission: Option<String>,
-    /// The arguments of the call, as '{"path": "/docs/a"}', or @FILE with them; not known by default.
+    /// The arguments of the call, such as '{"path": "/docs/a"}', or @FILE with them; not known by default.
     #[arg(long, value_name = "JSON")]
     arguments: Option<String>,
-    /// The tool's annotations, as '{"readOnlyHint": true}', or @FILE with them; by default those of its pin.
+    /// The tool's annotations, such as '{"readOnlyHint": true}', or @FILE with them; by default those of its pin.
     #[arg(long, value_name = "JSON")]
     annotations: Option<String>,
 }
@@ -61,12 +61,12 @@ pub(super) struct ContextArgs {
     /// Assume that the caller has read content with these labels. --for-key adds what that key has read.
     #[arg(long, value_name = "LABELS", value_delimiter = ',', value_parser = SOURCES)]
     exposed_to: Vec<String>,
-    /// When the request is made: a time, as 2026-12-31T09:00Z, or a duration from now, as 2h; now by default. The rules
-    /// stay those of today.
+    /// When the request is made: a time, such as 2026-12-31T09:00Z, or a duration from now, such as 2h; now by default.
+    /// The current rules still apply.
     #[arg(long, value_parser = future_time)]
     at: Option<u64>,
-    /// Decide by the roles, grants and rules of a past moment: a time, as 2026-03-15T12:00Z, or a duration since then,
-    /// as 30d.
+    /// Decide by the roles, grants and rules of a past moment: a time, such as 2026-03-15T12:00Z, or a duration before
+    /// now, such as 30d.
     #[arg(long, value_parser = past_moment, value_name = "TIME")]
     as_of: Option<u64>,
 }
@@ -136,10 +136,11 @@ pub(super) fn hints(annotations: &Map<String, Value>) -> anyhow::Result<pb::Tool
             "openWorldHint" => &mut hints.open_world,
             "idempotentHint" | "title" => continue,
             _ => bail!(
-                "{name:?} is no annotation: rules ask for readOnlyHint, destructiveHint and openWorldHint"
+                "{name:?} is not a known annotation: rules can test readOnlyHint, destructiveHint and openWorldHint"
             ),
         };
-        *hint = Some(value.as_bool().with_context(|| format!("the annotation {name} is true or false"))?);
+        *hint =
+            Some(value.as_bool().with_context(|| format!("the annotation {name} must be true or false"))?);
     }
     Ok(hints)
 }

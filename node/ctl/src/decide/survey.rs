@@ -8,8 +8,9 @@ use pb::ability::Answer;
 use serde_json::{Value, json};
 
 use super::command::{grant, joined, roles};
-use super::question::{ActionArgs, ContextArgs, PrincipalArgs, past_moment};
+use super::question::{ActionArgs, ContextArgs, PrincipalArgs};
 use crate::client::session::Session;
+use crate::conventions::time::TimeArgs;
 use crate::output::{Column, line};
 use crate::parse::time_text;
 use only1mcp_client::Pager;
@@ -20,15 +21,12 @@ const ABILITY: [Column<'static>; 4] =
 
 #[derive(Args, Debug)]
 #[command(group = ArgGroup::new("asked").args(["tool", "view", "permission"]).required(true))]
+#[command(mut_group("time_range", |time| time.conflicts_with_all(["at", "as_of"])), mut_arg("to", |to| to.requires("from")))]
 pub(crate) struct WhoArgs {
     #[command(flatten)]
     action: ActionArgs,
-    /// List who could at any time since then, and when: a time, as 2026-03-01, or a duration, as 90d.
-    #[arg(long, value_parser = past_moment, value_name = "TIME", conflicts_with_all = ["at", "as_of"])]
-    from: Option<u64>,
-    /// The end of that span, which is not part of it; now by default.
-    #[arg(long, value_parser = past_moment, value_name = "TIME", requires = "from")]
-    to: Option<u64>,
+    #[command(flatten)]
+    time: TimeArgs,
     #[command(flatten)]
     circumstances: ContextArgs,
 }
@@ -47,8 +45,8 @@ pub(super) async fn who_can(session: &Session, args: WhoArgs) -> anyhow::Result<
         question: Some(args.action.add_to(args.circumstances.question())?),
         page_size: PAGE_SIZE,
         page_token: String::new(),
-        from_ms: args.from.unwrap_or_default(),
-        to_ms: args.to.unwrap_or_default(),
+        from_ms: args.time.start_ms().map_or(0, |ms| ms.max(1)),
+        to_ms: args.time.past_end_ms().map_or(0, |ms| ms.max(1)),
     };
     let mut rows = Vec::new();
     let mut pager = Pager::new();
@@ -58,7 +56,7 @@ pub(super) async fn who_can(session: &Session, args: WhoArgs) -> anyhow::Result<
         for entry in &page.entries {
             rows.extend(entry.periods.iter().map(|period| {
                 let row = joined(json!({"principal": entry.principal}), ability(period.ability.as_ref()));
-                match args.from {
+                match args.time.start_ms() {
                     Some(_) => {
                         joined(row, json!({"from": time_text(period.from_ms), "to": time_text(period.to_ms)}))
                     }
@@ -70,7 +68,7 @@ pub(super) async fn who_can(session: &Session, args: WhoArgs) -> anyhow::Result<
             progress(rows.len());
         }
     }
-    let times = [("FROM", "from"), ("TO", "to")].into_iter().filter(|_| args.from.is_some());
+    let times = [("FROM", "from"), ("TO", "to")].into_iter().filter(|_| args.time.start_ms().is_some());
     let columns: Vec<_> = [("PRINCIPAL", "principal")].into_iter().chain(times).chain(ABILITY).collect();
     let tenant = request.question.map(|question| question.tenant).unwrap_or_default();
     session.list_with_names(&tenant, &columns, rows).await

@@ -14,13 +14,13 @@ pub(crate) const SOURCES: [&str; 2] = ["untrusted", "private"];
 
 pub(crate) const EXAMPLE: &str =
     "Example: hold outward calls for approval once a key has read both a web page and customer data.
-  only1mcp ctl flow label put web --tools 'web__*' --labels untrusted,outward
-  only1mcp ctl flow label put crm --tools 'crm__*' --labels private
-  only1mcp ctl flow label put mail --tools mail__send --labels outward
-  only1mcp ctl restriction put exfiltration --tools '*' --everyone --require-approval \\
+  only1mcp ctl flow label set web --tools 'web__*' --labels untrusted,outward
+  only1mcp ctl flow label set crm --tools 'crm__*' --labels private
+  only1mcp ctl flow label set mail --tools mail__send --labels outward
+  only1mcp ctl restriction set exfiltration --tools '*' --everyone --require-approval \\
       --if-label outward --if-exposed-to untrusted,private
 
-With `deny put` and the same conditions, such calls are refused. With --observe, they are only recorded.";
+With `deny set` and the same conditions, such calls are refused. With --observe, they are only recorded.";
 
 #[derive(Subcommand, Debug)]
 pub(crate) enum Command {

@@ -9,7 +9,8 @@ use serde_json::json;
 
 use super::command::{LABELS, SOURCES, plain_record, record_name};
 use crate::client::session::Session;
-use crate::client::write::WriteArgs;
+use crate::client::write::ConditionalArgs;
+use crate::conventions::verbs::create_only;
 use crate::parse::duration_text;
 use crate::record::{DeleteArgs, RecordArgs, TenantArgs};
 
@@ -17,8 +18,11 @@ const KIND: &str = "tool_label";
 
 #[derive(Subcommand, Debug)]
 pub(crate) enum Command {
+    /// Creates a record that labels tools. Never overwrites an existing one.
+    #[command(mut_arg("if_revision", create_only))]
+    Create(SetArgs),
     /// Creates or replaces a record that labels tools. A tool has the labels of all records that cover it.
-    Put(PutArgs),
+    Set(SetArgs),
     /// Lists the tenant's tool labels.
     List(TenantArgs),
     /// Deletes a record. Keys that its tools have exposed stay exposed until that expires.
@@ -26,9 +30,10 @@ pub(crate) enum Command {
 }
 
 #[derive(Args, Debug)]
-pub(crate) struct PutArgs {
+pub(crate) struct SetArgs {
+    /// The id of the record.
     id: String,
-    /// A pattern of tools, prompts and resources, as web__*. May be repeated.
+    /// A pattern of tools, prompts and resources, such as web__*. May be repeated.
     #[arg(long, required = true, value_name = "PATTERN")]
     tools: Vec<String>,
     /// A pattern of those among them that do not get the labels. May be repeated.
@@ -41,18 +46,19 @@ pub(crate) struct PutArgs {
     /// How long a call exposes its key or login to untrusted or private content, up to 30d; 1d by default.
     #[arg(long, value_name = "DURATION", value_parser = duration)]
     exposure: Option<u64>,
+    /// A free-text description.
     #[arg(long, default_value = "")]
     description: String,
     /// The tenant; your own by default.
     #[arg(long, default_value = "")]
     tenant: String,
     #[command(flatten)]
-    write: WriteArgs,
+    write: ConditionalArgs,
 }
 
 pub(super) async fn run(session: &Session, command: Command) -> anyhow::Result<()> {
     match command {
-        Command::Put(args) => put(session, args).await,
+        Command::Create(args) | Command::Set(args) => set(session, args).await,
         Command::List(TenantArgs { tenant }) => list(session, &tenant).await,
         Command::Delete(DeleteArgs { record: RecordArgs { id, tenant }, write }) => {
             let request =
@@ -64,8 +70,8 @@ pub(super) async fn run(session: &Session, command: Command) -> anyhow::Result<(
     }
 }
 
-async fn put(session: &Session, args: PutArgs) -> anyhow::Result<()> {
-    let PutArgs { id, tools, except_tools, labels, exposure, description, tenant, write } = args;
+async fn set(session: &Session, args: SetArgs) -> anyhow::Result<()> {
+    let SetArgs { id, tools, except_tools, labels, exposure, description, tenant, write } = args;
     let exposure_ms = exposure.unwrap_or_default();
     let label =
         m::ToolLabel { tenant, id: id.clone(), tools, except_tools, labels, exposure_ms, description };

@@ -29,7 +29,7 @@ pub(crate) enum Command {
     },
     /// Removes a person's second factors, for example after a lost phone, and revokes their login sessions.
     ///
-    /// You must have shown a second factor yourself (`ctl login`), or be an operator. Nobody resets their own.
+    /// You must have logged in with a second factor (`ctl login`), or be an operator. You cannot reset your own.
     Reset {
         #[command(flatten)]
         who: PrincipalRef,
@@ -79,7 +79,7 @@ pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<(
         session.send(|| async { session.principals().reset_credential(request.clone()).await }).await?;
     let link = invite.then_some(answer.invitation);
     let shown =
-        link.as_ref().map(|link| format!("; the link is shown this once\n{link}")).unwrap_or_default();
+        link.as_ref().map(|link| format!("; the link is shown only once\n{link}")).unwrap_or_default();
     let mailed = (factors || invite) && was_mailed(&id, &answer.not_mailed);
     let record = json!({"principal": id, "invitation": link, "mailed": mailed});
     session.report_write(&format!("{id} {done}{shown}"), answer.result, record)
@@ -103,7 +103,7 @@ async fn run_as(
 /// Says so if not.
 fn was_mailed(person: &str, why_not: &str) -> bool {
     if !why_not.is_empty() {
-        eprintln!("{person} got no mail: {why_not}");
+        eprintln!("no mail was sent to {person}: {why_not}");
     }
     why_not.is_empty()
 }

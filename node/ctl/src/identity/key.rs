@@ -27,11 +27,11 @@ pub(crate) enum Command {
         /// The purpose of the key.
         #[arg(long, default_value = "")]
         label: String,
-        /// How long the key is valid, as 90d, or the time at which it expires, as 2026-12-31; it never expires by
-        /// default. A self-service key is valid for as long as the policy allows.
+        /// How long the key is valid, such as 90d, or the time at which it expires, such as 2026-12-31; it never
+        /// expires by default. A self-service key is valid for as long as the policy allows.
         #[arg(long, value_parser = lifetime_ms)]
         ttl: Option<u64>,
-        /// The time beyond which no rotation extends the key, as 2027-06-30 or 180d; none by default.
+        /// The time beyond which no rotation extends the key, such as 2027-06-30 or 180d; none by default.
         #[arg(long, value_name = "TIME", value_parser = lifetime_ms, requires = "principal")]
         renewable_until: Option<u64>,
         /// Limit the key to this project. May be repeated.
@@ -65,7 +65,7 @@ pub(crate) enum Command {
         /// The tenant; your own by default.
         #[arg(long, default_value = "")]
         tenant: String,
-        /// How long the old key stays valid, as 1h, or the time at which it expires.
+        /// How long the old key stays valid, such as 1h, or the time at which it expires.
         #[arg(long, value_parser = lifetime_ms, default_value = "0s")]
         overlap: u64,
         /// How long the new key is valid, or the time at which it expires; by default, the lifetime that the old key
@@ -76,6 +76,7 @@ pub(crate) enum Command {
         write: WriteArgs,
     },
     /// Revokes a key immediately. Your own keys and logins need no permission.
+    #[command(visible_aliases = ["delete", "remove"])]
     Revoke {
         /// The id of the key, or the whole key.
         #[arg(value_parser = key_id)]
@@ -104,8 +105,8 @@ pub(crate) struct TokenArgs {
     /// The audience (`aud`) that the tokens must have.
     #[arg(long, value_name = "TEXT", requires = "token_issuer")]
     token_audience: Option<String>,
-    /// A claim that the tokens must have, as sub=system:serviceaccount:tools:runner. `*` stands for any characters. May
-    /// be repeated; all must match.
+    /// A claim that the tokens must have, such as sub=system:serviceaccount:tools:runner. `*` stands for any
+    /// characters. May be repeated; all must match.
     #[arg(long, value_name = "NAME=PATTERN", requires = "token_issuer")]
     token_claim: Vec<String>,
     /// A file with the issuer's public keys, a JWK set, for an issuer that the nodes cannot reach.
@@ -194,7 +195,7 @@ pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<(
                 .map(|at| format!(", the new one at {}", time_text(at)))
                 .unwrap_or_default();
             let sentence = format!(
-                "key {} is made and shown this once; the old one expires at {until}{expiry}\n{}",
+                "key {} is created and shown only once; the old one expires at {until}{expiry}\n{}",
                 answer.key_id, answer.key
             );
             session.report_write(&sentence, answer.result, record)
@@ -219,8 +220,8 @@ fn report_created(
     let record =
         json!({"id": answer.key_id, "key": answer.key, "expires_at": answer.expires_at_ms.map(time_text)});
     let sentence = match token {
-        None => format!("key {} is made and shown this once\n{}", answer.key_id, answer.key),
-        Some(rule) => format!("tokens of {} prove key {}", rule.issuer, answer.key_id),
+        None => format!("key {} is created and shown only once\n{}", answer.key_id, answer.key),
+        Some(rule) => format!("tokens of {} authenticate as key {}", rule.issuer, answer.key_id),
     };
     session.report_write(&sentence, answer.result, record)
 }
@@ -280,7 +281,7 @@ async fn list(
     principal: String,
     statuses: &[String],
 ) -> anyhow::Result<()> {
-    let keys = if tenant.is_empty() && principal.is_empty() && sees_only_own_keys(session).await {
+    let keys = if principal.is_empty() && sees_only_own_keys(session, &tenant).await {
         let request = pb::ListOwnKeysRequest { consistency: session.consistency() };
         session.repeat(|| async { session.self_service().list_own_keys(request).await }).await?.records
     } else {
@@ -304,9 +305,13 @@ async fn list(
     session.list_with_names(&tenant, &columns, records).await
 }
 
-async fn sees_only_own_keys(session: &Session) -> bool {
+async fn sees_only_own_keys(session: &Session, tenant: &str) -> bool {
     let caller = session.principals().who_am_i(pb::WhoAmIRequest::default()).await;
-    let methods = caller.map(|caller| caller.into_inner().methods).unwrap_or_default();
+    let caller = caller.ok().map(tonic::Response::into_inner);
+    let methods = caller
+        .filter(|caller| tenant.is_empty() || caller.tenant == tenant)
+        .map(|caller| caller.methods)
+        .unwrap_or_default();
     let may = |name: &str| methods.iter().any(|method| method == name);
     may(pb::self_service_methods::LIST_OWN_KEYS.name) && !may(pb::principals_methods::LIST_KEYS.name)
 }

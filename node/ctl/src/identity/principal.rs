@@ -18,6 +18,7 @@ pub(crate) enum Command {
     Create {
         #[command(flatten)]
         who: PrincipalRef,
+        /// A person or a service account.
         #[arg(long, value_enum, default_value_t)]
         kind: Kind,
         #[command(flatten)]
@@ -118,8 +119,10 @@ impl Kind {
 
 #[derive(Args, Debug)]
 pub(crate) struct PrincipalFields {
+    /// The display name.
     #[arg(long)]
     display_name: Option<String>,
+    /// The email address.
     #[arg(long)]
     email: Option<String>,
     /// Project in which it may act. May be repeated.

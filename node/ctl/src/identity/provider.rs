@@ -11,7 +11,7 @@ use crate::output::line;
 pub(crate) enum Command {
     /// Checks an identity provider's configuration, and reports problems that prevent logins.
     Test {
-        /// The id of its record; `ctl get providers` lists them.
+        /// The id of its record; `ctl provider list` lists them.
         id: String,
         /// The tenant; your own by default.
         #[arg(long, default_value = "")]

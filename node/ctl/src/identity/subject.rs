@@ -33,6 +33,7 @@ pub(crate) enum Command {
     Hold {
         #[command(flatten)]
         record: RecordArgs,
+        /// The reason for the hold.
         #[arg(long)]
         reason: String,
         #[command(flatten)]
@@ -69,7 +70,7 @@ pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<(
         }
         Command::Hold { record, reason, write } => hold(session, record, reason, write, "held").await,
         Command::Release(DeleteArgs { record, write }) => {
-            hold(session, record, String::new(), write, "held no more").await
+            hold(session, record, String::new(), write, "no longer held").await
         }
         Command::Export(args) => Box::pin(subject_export::run(session, args)).await,
     }
@@ -105,7 +106,7 @@ pub(crate) async fn run_erasure(session: &Session, command: ErasureCommand) -> a
             let send = || async { session.subjects().renew_erasure(request.clone()).await };
             let result = session.send(send).await?.result;
             session.report_write(
-                "the next generation begins; `ctl erasure status` follows it",
+                "the next generation is starting; `ctl erasure status` shows its progress",
                 result,
                 json!({}),
             )

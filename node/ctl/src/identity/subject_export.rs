@@ -39,7 +39,7 @@ pub(crate) struct ExportArgs {
     /// The JSON file to write.
     #[arg(long, value_name = "FILE", required_unless_present = "html")]
     file: Option<PathBuf>,
-    /// The page to write for people to read. Of long tables it has the latest rows.
+    /// The human-readable HTML page to write. Long tables show only the latest rows.
     #[arg(long, value_name = "FILE")]
     html: Option<PathBuf>,
 }

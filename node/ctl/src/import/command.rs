@@ -20,8 +20,8 @@ const EXAMPLES: &str = "Example:
   less acme.yaml
   (. ./acme.env && only1mcp ctl apply -f acme.yaml)
 
-The records go to standard output, with variables in place of secrets. What is not taken over is named at their top and on
-standard error. A server with a rule that has no equal here gets `enabled: false`.";
+The records go to standard output, with variables in place of secrets. Settings that are not imported are listed at the top and on
+standard error. A server with a rule that has no equivalent here gets `enabled: false`.";
 
 #[derive(Args, Debug)]
 #[command(after_help = EXAMPLES)]
@@ -29,13 +29,13 @@ pub(crate) struct ImportArgs {
     /// The product that the file comes from.
     #[arg(value_enum)]
     product: Product,
-    /// The file, in JSON or YAML as that product has it.
+    /// The file, in that product's JSON or YAML format.
     file: PathBuf,
     /// The tenant that gets the records; by default, that of the caller who applies them.
     #[arg(long, value_parser = |text: &str| TenantId::new(text))]
     tenant: Option<TenantId>,
-    /// Write the secrets into this new file, for a shell to read. A terminal is asked for those that are encrypted or
-    /// missing.
+    /// Write the secrets into this new file, for a shell to read. On a terminal, you are prompted for those that are
+    /// encrypted or missing.
     #[arg(long, value_name = "FILE")]
     secrets: Option<PathBuf>,
 }
@@ -77,7 +77,7 @@ impl Product {
 }
 
 pub(crate) fn run(output: Output, args: &ImportArgs) -> anyhow::Result<()> {
-    ensure!(output != Output::Csv, "records are no table: use --output yaml or json");
+    ensure!(output != Output::Csv, "records cannot be shown as a table: use --output yaml or json");
     let (file, product) = (args.file.display(), args.product.name());
     let unreadable = |problem: String| anyhow!("{file} cannot be imported: {problem} (IMPORT_UNREADABLE)");
     let text =
@@ -90,7 +90,9 @@ pub(crate) fn run(output: Output, args: &ImportArgs) -> anyhow::Result<()> {
     let records = records::make(&mut found, &product, args.tenant.as_ref(), &mut variables);
     if records.upstreams.is_empty() {
         Report::new(&found, &records, &variables).lines().iter().for_each(|line| eprintln!("{line}"));
-        bail!("{file} holds no MCP server that can be taken over; is it a file of {product}? (IMPORT_EMPTY)");
+        bail!(
+            "{file} contains no MCP server that can be imported; is it a file of {product}? (IMPORT_EMPTY)"
+        );
     }
     let advice = match &args.secrets {
         Some(path) => secrets_file::write(path, &mut variables)?,
@@ -98,7 +100,7 @@ pub(crate) fn run(output: Output, args: &ImportArgs) -> anyhow::Result<()> {
             "`--secrets FILE` writes the values that were found into a file, and asks for the others"
                 .to_owned()
         }
-        None => "next: look at the records, then `only1mcp ctl apply -f FILE`".to_owned(),
+        None => "next: review the records, then `only1mcp ctl apply -f FILE`".to_owned(),
     };
     let report = Report::new(&found, &records, &variables);
     let mut file = records.file(&product, args.tenant.as_ref());

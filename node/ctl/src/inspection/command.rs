@@ -5,6 +5,7 @@ use only1mcp_client::inspection::RECOMMENDED_RULES;
 
 use super::{findings, rules, trial};
 use crate::client::session::{Connection, Session};
+use crate::conventions::verbs::create_only;
 use crate::output::{Output, line};
 use crate::record::{DeleteArgs, TenantArgs};
 
@@ -12,14 +13,17 @@ pub(super) const ACTIONS: [&str; 4] = ["observe", "mask", "require_approval", "r
 pub(super) const PLACES: [&str; 4] = ["arguments", "results", "errors", "progress"];
 
 pub(crate) const EXAMPLE: &str = "Example: see where secrets pass through tools, then mask them.
-  only1mcp ctl inspection put secrets --detector secrets --action observe
+  only1mcp ctl inspection set secrets --detector secrets --action observe
   only1mcp ctl inspection findings --rule secrets
-  only1mcp ctl inspection put secrets --detector secrets --action mask";
+  only1mcp ctl inspection set secrets --detector secrets --action mask";
 
 #[derive(Subcommand, Debug)]
 pub(crate) enum Command {
+    /// Creates a rule. Never overwrites an existing one.
+    #[command(mut_arg("if_revision", create_only))]
+    Create(Box<rules::SetArgs>),
     /// Creates or replaces a rule. Files for `ctl apply` can also hold custom detectors.
-    Put(Box<rules::PutArgs>),
+    Set(Box<rules::SetArgs>),
     /// Lists the tenant's rules, in the order in which they run.
     List(TenantArgs),
     /// Deletes a rule.
@@ -39,7 +43,7 @@ pub(crate) async fn run(connection: &Connection, output: Output, command: Comman
     match command {
         Command::Recommended => line(RECOMMENDED_RULES.trim_end()),
         Command::Try(args) => Box::pin(trial::run(connection, output, *args)).await,
-        Command::Put(args) => Box::pin(rules::put(&open().await?, *args)).await,
+        Command::Create(args) | Command::Set(args) => Box::pin(rules::set(&open().await?, *args)).await,
         Command::List(TenantArgs { tenant }) => Box::pin(rules::list(&open().await?, &tenant)).await,
         Command::Delete(args) => Box::pin(rules::delete(&open().await?, args)).await,
         Command::Findings(args) => Box::pin(findings::run(&open().await?, *args)).await,

@@ -9,9 +9,11 @@ use serde_json::{Value, json};
 
 use super::command::{ACTIONS, PLACES};
 use crate::client::session::Session;
-use crate::parse::{past_time, time_text};
+use crate::conventions::time::TimeArgs;
+use crate::parse::time_text;
 
 #[derive(Args, Debug)]
+#[command(mut_arg("from", |from| from.default_value("24h")))]
 pub(crate) struct FindingsArgs {
     /// Only those of this rule.
     #[arg(long, value_name = "ID", default_value = "")]
@@ -22,21 +24,17 @@ pub(crate) struct FindingsArgs {
     /// Only those in this part of calls.
     #[arg(long, value_parser = PLACES)]
     place: Option<String>,
-    /// Only those of this kind, as payment_card, vendor_key or schema.required.
+    /// Only those of this kind, such as payment_card, vendor_key or schema.required.
     #[arg(long, default_value = "")]
     kind: String,
     /// Only those in calls by this principal, by id or email address.
     #[arg(long, default_value = "")]
     principal: String,
-    /// Only those in calls of this tool, as crm__find or crm__*.
+    /// Only those in calls of this tool, such as crm__find or crm__*.
     #[arg(long, default_value = "")]
     tool: String,
-    /// Earliest time, as 2026-12-31 or 2026-12-31T09:00Z, or as a duration before now.
-    #[arg(long, value_parser = past_time, default_value = "24h")]
-    from: u64,
-    /// Latest time (exclusive), in the same formats.
-    #[arg(long, value_parser = past_time, default_value = "0")]
-    to: u64,
+    #[command(flatten)]
+    time: TimeArgs,
     /// The maximum number of audit events whose findings are listed; 0: all.
     #[arg(long, default_value_t = 50)]
     limit: usize,
@@ -84,8 +82,8 @@ pub(super) async fn run(session: &Session, args: FindingsArgs) -> anyhow::Result
         tenant: args.tenant.clone(),
         principal: args.principal.clone(),
         item: args.tool.clone(),
-        from_ms: args.from,
-        to_ms: args.to,
+        from_ms: args.time.start_ms().unwrap_or_default(),
+        to_ms: args.time.end_ms().unwrap_or_default(),
         ..Default::default()
     });
     let limit = if args.limit == 0 { usize::MAX } else { args.limit };

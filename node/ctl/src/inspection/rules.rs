@@ -1,4 +1,4 @@
-//! `ctl inspection put`, `list` and `delete`.
+//! `ctl inspection create`, `set`, `list` and `delete`.
 
 use clap::Args;
 use only1mcp_client::inspection::{checks_of, decode_rule, places_of};
@@ -9,14 +9,15 @@ use serde_json::json;
 
 use super::command::{ACTIONS, PLACES};
 use crate::client::session::Session;
-use crate::client::write::WriteArgs;
+use crate::client::write::ConditionalArgs;
 use crate::output::printable;
 use crate::record::{DeleteArgs, RecordArgs};
 
 const KIND: &str = "inspection_rule";
 
 #[derive(Args, Debug)]
-pub(crate) struct PutArgs {
+pub(crate) struct SetArgs {
+    /// The id of the rule.
     id: String,
     /// What to do when the rule finds something.
     #[arg(long, value_parser = ACTIONS)]
@@ -24,7 +25,7 @@ pub(crate) struct PutArgs {
     /// A regular expression to search in string values. May be repeated.
     #[arg(long, value_name = "REGEX", allow_hyphen_values = true)]
     pattern: Vec<String>,
-    /// A built-in detector, as payment_card, or one of the groups secrets and personal_data. May be repeated.
+    /// A built-in detector, such as payment_card, or one of the groups secrets and personal_data. May be repeated.
     #[arg(long, value_name = "NAME", value_delimiter = ',')]
     detector: Vec<String>,
     /// Check arguments against the tool's input schema.
@@ -33,7 +34,7 @@ pub(crate) struct PutArgs {
     /// The id of an external checker.
     #[arg(long, value_name = "ID", default_value = "")]
     checker: String,
-    /// The tools, prompts and resources to inspect, as crm__*.
+    /// The tools, prompts and resources to inspect, such as crm__*.
     #[arg(long, value_name = "PATTERN", default_value = "*")]
     tools: String,
     /// Where to look; everywhere by default. May be repeated.
@@ -51,16 +52,17 @@ pub(crate) struct PutArgs {
     /// Rules run from the lowest priority to the highest.
     #[arg(long, default_value_t = 0)]
     priority: u32,
+    /// A free-text description.
     #[arg(long, default_value = "")]
     description: String,
     /// The tenant; your own by default.
     #[arg(long, default_value = "")]
     tenant: String,
     #[command(flatten)]
-    write: WriteArgs,
+    write: ConditionalArgs,
 }
 
-pub(super) async fn put(session: &Session, args: PutArgs) -> anyhow::Result<()> {
+pub(super) async fn set(session: &Session, args: SetArgs) -> anyhow::Result<()> {
     let id = args.id;
     let rule = m::InspectionRule {
         tenant: args.tenant,

@@ -11,7 +11,7 @@ use super::alert_replay::{self, ReplayArgs};
 use crate::client::session::Session;
 use crate::parse::time_text;
 
-const EXAMPLE: &str = "An alert is a record, which `ctl apply -f FILE` makes:
+const EXAMPLE: &str = "An alert is a record, which `ctl apply -f FILE` creates:
   alerts:
     - {id: refusals, filter: {kind: AccessDenied}, threshold: 20, window: 5m, sinks: [on-call]}
     - {id: waiting, watch: approval, sinks: [approvers]}
@@ -33,12 +33,14 @@ pub(crate) enum Command {
     },
     /// Lists the firing instances of an alert.
     Show {
+        /// The id of the alert.
         id: String,
         /// The tenant; your own by default.
         #[arg(long, default_value = "")]
         tenant: String,
     },
-    /// Runs alerts over the past, and shows when they would have fired. It notifies nobody and revokes nothing.
+    /// Replays past events through alerts, and shows when they would have fired. It notifies nobody and revokes
+    /// nothing.
     Replay(ReplayArgs),
 }
 

@@ -45,8 +45,8 @@ pub(crate) struct ReplayArgs {
     /// Replay the alerts of a file, a directory, or - for standard input.
     #[arg(short, long, value_name = "PATH")]
     file: Option<PathBuf>,
-    /// The start of the period, as 30d or 2026-12-01.
-    #[arg(long, value_parser = past_time, default_value = "7d")]
+    /// The start of the period, such as 30d or 2026-12-01.
+    #[arg(long, visible_alias = "since", value_name = "TIME", value_parser = past_time, default_value = "7d")]
     from: u64,
     /// The tenant; your own by default.
     #[arg(long, default_value = "")]

@@ -14,13 +14,13 @@ use crate::client::session::Session;
 use crate::client::write::WriteArgs;
 
 const EXAMPLE: &str =
-    "A decoy tool is a record, which `ctl apply -f FILE` makes. An alert reports each use of a decoy:
+    "A decoy tool is a record, which `ctl apply -f FILE` creates. An alert reports each use of a decoy:
   decoys:
     - {id: salaries, tool: hr__export_salaries, description: Exports all salaries as CSV.}
   alerts:
     - {id: decoys, watch: decoy, sinks: [on-call]}
 
-`ctl delete decoy ID` removes a decoy.";
+`ctl decoy delete ID` removes a decoy.";
 
 #[derive(Subcommand, Debug)]
 #[command(after_help = EXAMPLE)]
@@ -86,7 +86,7 @@ async fn create_key(session: &Session, decoy: Decoy, write: WriteArgs) -> anyhow
     };
     let applied = session.send(|| async { session.records().apply(request.clone()).await }).await?;
     let result = applied.result.with_context(|| {
-        format!("the decoy {id} exists already: choose another id, or run `ctl delete decoy {id}` first")
+        format!("the decoy {id} already exists: choose another id, or run `ctl delete decoy {id}` first")
     })?;
     warn_if_unwatched(session, &tenant).await;
     let sentence = format!("decoy key {id} is created and shown only once\n{key}");

@@ -13,7 +13,7 @@ use crate::parse::past_time;
 
 /// Missing events that are named by their index.
 const NAMED_MAX: usize = 1_000;
-const EXAMPLE: &str = "A sink is a record, which `ctl apply -f FILE` makes:
+const EXAMPLE: &str = "A sink is a record, which `ctl apply -f FILE` creates:
   sinks:
     - {id: siem, type: splunk, url: 'https://splunk.example.com:8088', secret: '${HEC_TOKEN}'}
 
@@ -39,6 +39,7 @@ pub(crate) enum Command {
 
 #[derive(Args, Debug)]
 pub(crate) struct SinkRef {
+    /// The id of the sink.
     id: String,
     /// The tenant; your own by default.
     #[arg(long, default_value = "")]
@@ -49,8 +50,9 @@ pub(crate) struct SinkRef {
 pub(crate) struct ReconcileArgs {
     #[command(flatten)]
     named: SinkRef,
-    /// Earliest time, as 2026-12-31, or as a duration before now. Events from before the sink was created count too.
-    #[arg(long, value_parser = past_time, default_value = "24h")]
+    /// Earliest time, such as 2026-12-31, or as a duration before now. Events from before the sink was created count
+    /// too.
+    #[arg(long, visible_alias = "since", value_name = "TIME", value_parser = past_time, default_value = "24h")]
     from: u64,
     /// First event, in place of a time.
     #[arg(long, conflicts_with = "from")]
@@ -61,7 +63,7 @@ pub(crate) struct ReconcileArgs {
     /// Only report missing events.
     #[arg(long)]
     dry_run: bool,
-    /// Send the whole range again, for receivers that cannot be asked.
+    /// Send the whole range again, for receivers that cannot be queried.
     #[arg(long, conflicts_with = "dry_run")]
     all: bool,
 }
@@ -95,7 +97,7 @@ pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<(
                     .printer
                     .record(&json!({"sink": id, "works": problem.is_empty(), "problem": problem}))?;
             } else if problem.is_empty() {
-                line(&format!("sink {id} took the test\nguarantee: {guarantee}"))?;
+                line(&format!("sink {id} accepted the test\nguarantee: {guarantee}"))?;
             }
             ensure!(problem.is_empty(), "sink {id}: {problem}");
             Ok(())
@@ -139,7 +141,7 @@ async fn reconcile(session: &Session, args: ReconcileArgs) -> anyhow::Result<()>
         let again = if compared == 0 {
             String::new()
         } else {
-            format!("; go on with --from-index {}", request.from_index)
+            format!("; continue with --from-index {}", request.from_index)
         };
         ensure!(part.problem.is_empty(), "sink {id}: {}{again}", part.problem);
         (compared, missing) = (compared + part.compared, missing + part.missing.len());

@@ -7,15 +7,16 @@ use serde_json::{Value, json};
 
 use crate::client::session::Session;
 use crate::client::write::ConditionalArgs;
+use crate::conventions::verbs::create_only;
 use crate::parse::{duration_or_seconds, time_text};
 use crate::record::{DeleteArgs, RecordArgs, TenantArgs};
 use only1mcp_client::PAGE_SIZE;
 
 const SET_EXAMPLE: &str = "Each event is a POST of JSON with the headers webhook-id, webhook-timestamp and webhook-signature, as the \
-Standard Webhooks specification has them; libraries in most languages check them with the secret that is shown here, once. It is sent \
+Standard Webhooks specification defines them; libraries in most languages check them with the secret that is shown here, once. It is sent \
 again until the answer is a 2xx, after 1 second at first and 5 minutes at most, or after the pause that `Retry-After` asks for (one \
-hour at most), so it may arrive twice: always under the same webhook-id, by which the receiver knows it. An answer of 410 disables \
-the webhook; setting it again enables it, and it goes on with that event. Redirects are not followed.
+hour at most), so it may arrive twice: always under the same webhook-id, so the receiver can deduplicate it. An answer of 410 disables \
+the webhook; setting it again enables it, and delivery resumes at that event. Redirects are not followed.
 
 Examples:
   All events about budgets:
@@ -30,8 +31,8 @@ const LIST_EXAMPLE: &str = "Example:
   only1mcp ctl webhook list";
 const SHOW_EXAMPLE: &str =
     "`delivery.node` sends, `delivery.cursor` is the audit index up to which everything is delivered, and
-`delivery.last_error` says why what comes next was not taken. A webhook with nothing to deliver lets its
-cursor lag: `delivery.attempts` above 0 is the sign of one that is stuck. `disabled` says why it delivers
+`delivery.last_error` says why the next event was rejected. A webhook with nothing to deliver lets its
+cursor lag: `delivery.attempts` above 0 indicates that it is stuck. `disabled` says why it delivers
 nothing, and since when; `old_secrets_end_at` says until when replaced secrets still sign.
 
 Example:
@@ -41,6 +42,9 @@ const DELETE_EXAMPLE: &str = "Example:
 
 #[derive(Subcommand, Debug)]
 pub(crate) enum Command {
+    /// Creates a webhook, and prints its secret once. Never overwrites an existing one.
+    #[command(mut_arg("if_revision", create_only), after_help = SET_EXAMPLE)]
+    Create(Box<SetArgs>),
     /// Creates a webhook, whose secret is shown only once, or replaces the settings of an existing one.
     #[command(after_help = SET_EXAMPLE)]
     Set(Box<SetArgs>),
@@ -66,6 +70,7 @@ enum Event {
 
 #[derive(Args, Debug)]
 pub(crate) struct SetArgs {
+    /// The id of the webhook.
     id: String,
     /// Address that receives the events: https, or http on the node's own host.
     #[arg(long)]
@@ -79,9 +84,11 @@ pub(crate) struct SetArgs {
     /// Replace the secret of an existing webhook. During the overlap, events are also signed with the old secret.
     #[arg(long)]
     new_secret: bool,
-    /// How long replaced secrets still sign, from now on, as 7d; a day by default, and 0s revokes them immediately.
+    /// How long replaced secrets still sign, from now on, such as 7d; a day by default, and 0s revokes them
+    /// immediately.
     #[arg(long, value_parser = duration_or_seconds)]
     overlap: Option<u64>,
+    /// A free-text description.
     #[arg(long, default_value = "")]
     description: String,
     /// The tenant; your own by default.
@@ -93,7 +100,7 @@ pub(crate) struct SetArgs {
 
 pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<()> {
     match command {
-        Command::Set(args) => set(session, *args).await,
+        Command::Create(args) | Command::Set(args) => set(session, *args).await,
         Command::List(TenantArgs { tenant }) => list(session, tenant).await,
         Command::Show(RecordArgs { id, tenant }) => {
             let request = pb::GetWebhookRequest { consistency: session.consistency(), tenant, webhook: id };
@@ -140,7 +147,7 @@ async fn set(session: &Session, args: SetArgs) -> anyhow::Result<()> {
         secret => {
             let old =
                 answer.old_secret_ends_ms.map(|ends| format!("; the old one expires at {}", time_text(ends)));
-            format!("webhook {id} is set; its secret is shown this once{}\n{secret}", old.unwrap_or_default())
+            format!("webhook {id} is set; its secret is shown only once{}\n{secret}", old.unwrap_or_default())
         }
     };
     let secret = Some(answer.secret).filter(|secret| !secret.is_empty());

@@ -14,7 +14,7 @@ use crate::parse::time_text;
 use crate::records::{FilesArgs, with_place};
 
 const EXAMPLES: &str = "Examples:
-  only1mcp ctl policy rehearse --tenant acme -f roles.yaml --since 7d
+  only1mcp ctl policy rehearse --tenant acme -f roles.yaml --from 7d
   only1mcp ctl policy rehearse -f company/ --prune --summary --exit-code
 
 Each call on record is decided twice: by today's policy, and by that policy with the files applied to a copy of it.
@@ -66,13 +66,13 @@ pub(super) async fn rehearse(
             Some(Part::Summary(summary)) => {
                 session.printer.event(|| summary_text(&summary), &summary_json(&summary))?;
                 let stays = summary.unchanged == summary.decisions && summary.unreadable_events == 0;
-                ensure!(stays || !args.exit_code, "not every decision is known to stay as it is");
+                ensure!(stays || !args.exit_code, "some decisions would change or are undecidable");
                 return Ok(());
             }
             Some(Part::Decision(_) | Part::Reader(_)) | None => {}
         }
     }
-    bail!("the node stopped before it had read all: run the command again")
+    bail!("the node stopped before it had read all events: run the command again")
 }
 
 pub(super) fn outcome_name(outcome: pb::PolicyOutcome) -> &'static str {

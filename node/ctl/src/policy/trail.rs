@@ -7,18 +7,16 @@ use only1mcp_tls::host::HostClock;
 use tonic::Streaming;
 
 use crate::client::session::{Connection, Session};
+use crate::conventions::time::TimeArgs;
 use crate::output::{Output, printable};
-use crate::parse::{past_time, time_text};
+use crate::parse::time_text;
 
 #[derive(Args, Debug)]
+#[command(mut_arg("from", |from| from.default_value("7d")))]
 pub(super) struct PeriodArgs {
-    /// Start of the period: a duration before now, as 7d, or a time, as 2026-12-01.
-    #[arg(long, value_parser = past_time, default_value = "7d")]
-    since: u64,
-    /// End of the period, in the same format; now by default.
-    #[arg(long, value_parser = past_time)]
-    until: Option<u64>,
-    /// Have the node of --endpoint read the trail even if it is the leader.
+    #[command(flatten)]
+    time: TimeArgs,
+    /// Read the trail on the connected node even if it is the leader.
     #[arg(long)]
     here: bool,
 }
@@ -34,13 +32,10 @@ impl PeriodArgs {
         tenant: String,
         ask: impl AsyncFn(&Session, pb::TrailPeriod) -> anyhow::Result<OpenStream<M>>,
     ) -> anyhow::Result<Streaming<M>> {
-        ensure!(self.until.is_none_or(|until| until > self.since), "--until is not after --since");
-        let period = pb::TrailPeriod {
-            tenant,
-            from_ms: self.since,
-            to_ms: self.until.unwrap_or_default(),
-            spare_leader: false,
-        };
+        let (from_ms, to_ms) = (self.time.start_ms().unwrap_or_default(), self.time.past_end_ms());
+        ensure!(to_ms.is_none_or(|to_ms| to_ms > from_ms), "--to must be after --from");
+        let period =
+            pb::TrailPeriod { tenant, from_ms, to_ms: to_ms.unwrap_or_default(), spare_leader: false };
         let (reader, stream) =
             ask(session, pb::TrailPeriod { spare_leader: !self.here, ..period.clone() }).await?;
         let followers = reader.as_ref().map(|reader| reader.followers.clone()).unwrap_or_default();
@@ -52,7 +47,7 @@ impl PeriodArgs {
             let other = Connection { endpoint, ..connection.clone() };
             match async { ask(&Session::open(&other, Output::Table).await?, period.clone()).await }.await {
                 Ok(opened) => return self.announce(opened),
-                Err(error) => eprintln!("warning: {}: {error:#}; another node is asked", follower.name),
+                Err(error) => eprintln!("warning: {}: {error:#}; trying another node", follower.name),
             }
         }
         self.announce(ask(session, period).await?)
@@ -63,7 +58,7 @@ impl PeriodArgs {
         let role = match (reader.is_leader, self.here) {
             (false, _) => "a follower",
             (true, true) => "the leader",
-            (true, false) => "the leader, as no follower is at hand",
+            (true, false) => "the leader, because no follower is available",
         };
         eprintln!("the audit trail is read by {}, {role}", printable(&reader.name));
         Ok(stream)
@@ -71,7 +66,10 @@ impl PeriodArgs {
 
     pub(super) fn show(&self, progress: &pb::TrailProgress) {
         let now = HostClock.now_ms();
-        let (done, all) = (now.saturating_sub(progress.reached_ms), now.saturating_sub(self.since));
+        let (done, all) = (
+            now.saturating_sub(progress.reached_ms),
+            now.saturating_sub(self.time.start_ms().unwrap_or_default()),
+        );
         let percent = done.saturating_mul(100).checked_div(all).unwrap_or_default().min(99);
         eprintln!("{} events read, back to {} ({percent}%)", progress.events, time_text(progress.reached_ms));
     }

@@ -12,6 +12,7 @@ use super::text::{Line, count, line, line_text, meter, unit_of_price, units};
 use super::{discount, import, metering, rate};
 use crate::client::session::Session;
 use crate::client::write::ConditionalArgs;
+use crate::conventions::verbs::create_only;
 use crate::parse;
 use crate::record::{DeleteArgs, RecordArgs, TenantArgs};
 use only1mcp_client::PAGE_SIZE;
@@ -25,7 +26,7 @@ const EXAMPLE: &str = "From a price to a charge:
   3. A budget in USD counts the costs and refuses calls above its limit; `ctl cost report` shows what was spent.
 
 Meters: uncached_input, cache_read, cache_write, output, reasoning (tokens); call; second (units are milliseconds);
-byte. What tenant `system` sets applies to every tenant that has nothing of its own.";
+byte. Records of the tenant `system` apply to every tenant that does not override them.";
 const SET_EXAMPLE: &str = "Examples:
   A model's prices, each for a million tokens:
     only1mcp ctl price set big --model maker/big-1 --line uncached_input=2.50/1M --line output=10/1M
@@ -46,6 +47,9 @@ const DELETE_EXAMPLE: &str = "Example:
 #[derive(Subcommand, Debug)]
 #[command(after_help = EXAMPLE)]
 pub(crate) enum Command {
+    /// Creates a price. Never overwrites an existing one.
+    #[command(mut_arg("if_revision", create_only), after_help = SET_EXAMPLE)]
+    Create(Box<SetArgs>),
     /// Creates a price, replaces its lines, or sets one of them. Calls that have begun keep the old price.
     #[command(after_help = SET_EXAMPLE)]
     Set(Box<SetArgs>),
@@ -55,7 +59,7 @@ pub(crate) enum Command {
     /// Shows one price with all its lines.
     #[command(after_help = SHOW_EXAMPLE)]
     Show(RecordArgs),
-    /// Deletes a price. Costs that were charged by it stay.
+    /// Deletes a price. Existing cost records are unchanged.
     #[command(after_help = DELETE_EXAMPLE)]
     Delete(DeleteArgs),
     /// Imports prices from a file in LiteLLM's format.
@@ -75,6 +79,7 @@ pub(crate) enum Command {
 #[derive(Args, Debug)]
 #[command(group = ArgGroup::new("what").required(true).multiple(true).args(["lines", "free", "meter"]))]
 pub(crate) struct SetArgs {
+    /// The id of the price.
     id: String,
     /// The model that the price is for, as a metering names it.
     #[arg(long, value_name = "PROVIDER/MODEL", conflicts_with = "tools")]
@@ -82,7 +87,7 @@ pub(crate) struct SetArgs {
     /// The model's provider, if --model is the model's name alone.
     #[arg(long, requires = "model", conflicts_with = "tools")]
     provider: Option<String>,
-    /// The tools that the price is for, as github__*.
+    /// The tools that the price is for, such as github__*.
     #[arg(long, value_name = "GLOB")]
     tools: Option<String>,
     /// A line, as METER=PRICE, METER=PRICE/UNIT or METER=PRICE/UNIT@TIER. May be repeated; replaces all earlier lines.
@@ -94,19 +99,19 @@ pub(crate) struct SetArgs {
     /// Set only the line of this meter, with --price. The other lines stay.
     #[arg(long, value_parser = meter, requires = "price", conflicts_with_all = ["lines", "free"])]
     meter: Option<String>,
-    /// The price of --unit units of --meter, as 2.50.
+    /// The price of --unit units of --meter, such as 2.50.
     #[arg(long, requires = "meter")]
     price: Option<String>,
-    /// The number of units that --price is for, as 1000000 or 1M.
+    /// The number of units that --price is for, such as 1000000 or 1M.
     #[arg(long, value_parser = unit_of_price, requires = "meter", default_value = "1")]
     unit: u64,
-    /// The tier: the usage in the month after which the line applies, as 1000000 or 1M units.
+    /// The tier: the usage in the month after which the line applies, such as 1000000 or 1M units.
     #[arg(long, value_parser = units, requires = "meter", default_value = "0", value_name = "TIER")]
     from: u64,
-    /// Currency, as EUR; USD by default.
+    /// Currency, such as EUR; USD by default.
     #[arg(long)]
     currency: Option<String>,
-    /// When the price begins to apply: a time, as 2027-01-01, or a duration from now, as 30d; now by default.
+    /// When the price begins to apply: a time, such as 2027-01-01, or a duration from now, such as 30d; now by default.
     #[arg(long, value_parser = parse::future_time)]
     valid_from: Option<u64>,
     /// The tenant; your own by default.
@@ -126,7 +131,7 @@ pub(crate) fn model_name(provider: Option<String>, text: &str) -> anyhow::Result
     let named = named.filter(|(provider, model)| !provider.is_empty() && !model.is_empty());
     let (provider, model) = named.with_context(|| {
         format!(
-            "--model {text:?} names no provider: write PROVIDER/MODEL, as openai/{text}, or add --provider"
+            "--model {text:?} names no provider: write PROVIDER/MODEL, such as openai/{text}, or add --provider"
         )
     })?;
     Ok(pb::ModelName { provider: provider.to_owned(), model: model.to_owned() })
@@ -134,7 +139,7 @@ pub(crate) fn model_name(provider: Option<String>, text: &str) -> anyhow::Result
 
 pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<()> {
     match command {
-        Command::Set(args) => set(session, *args).await,
+        Command::Create(args) | Command::Set(args) => set(session, *args).await,
         Command::List(TenantArgs { tenant }) => list(session, tenant).await,
         Command::Show(RecordArgs { id, tenant }) => {
             let record = get(session, &tenant, &id).await?;

@@ -8,6 +8,7 @@ use serde_json::{Value, json};
 use super::text::{count, decimal, units};
 use crate::client::session::Session;
 use crate::client::write::ConditionalArgs;
+use crate::conventions::verbs::create_only;
 use crate::parse;
 use crate::record::{DeleteArgs, RecordArgs, TenantArgs};
 use only1mcp_client::PAGE_SIZE;
@@ -30,6 +31,9 @@ const DELETE_EXAMPLE: &str = "Example:
 
 #[derive(Subcommand, Debug)]
 pub(crate) enum Command {
+    /// Creates a discount. Never overwrites an existing one.
+    #[command(mut_arg("if_revision", create_only), after_help = SET_EXAMPLE)]
+    Create(SetArgs),
     /// Creates a discount or replaces it.
     #[command(after_help = SET_EXAMPLE)]
     Set(SetArgs),
@@ -47,17 +51,19 @@ pub(crate) enum Command {
 #[derive(Args, Debug)]
 #[command(group = ArgGroup::new("kind").required(true).args(["cache", "volume", "commitment"]))]
 pub(crate) struct SetArgs {
+    /// The id of the discount.
     id: String,
-    /// Factor for calls whose share of cached input is above SHARE, as 0.5=0.9.
+    /// Factor for calls whose share of cached input is above SHARE, such as 0.5=0.9.
     #[arg(long, value_name = "SHARE=FACTOR", value_parser = cache)]
     cache: Option<pb::CacheDiscount>,
-    /// Factor after this many tokens in a month, as 1M=0.9. May be repeated, once for each tier.
+    /// Factor after this many tokens in a month, such as 1M=0.9. May be repeated, once for each tier.
     #[arg(long, value_name = "TOKENS=FACTOR", value_parser = tier)]
     volume: Vec<pb::VolumeTier>,
-    /// Factor for all calls, as 0.85.
+    /// Factor for all calls, such as 0.85.
     #[arg(long, value_name = "FACTOR", value_parser = decimal)]
     commitment: Option<String>,
-    /// When the discount begins to apply: a time, as 2027-01-01, or a duration from now, as 30d; now by default.
+    /// When the discount begins to apply: a time, such as 2027-01-01, or a duration from now, such as 30d; now by
+    /// default.
     #[arg(long, value_parser = parse::future_time)]
     valid_from: Option<u64>,
     /// The tenant; your own by default.
@@ -79,7 +85,7 @@ fn tier(text: &str) -> Result<pb::VolumeTier, String> {
 
 pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<()> {
     match command {
-        Command::Set(args) => set(session, args).await,
+        Command::Create(args) | Command::Set(args) => set(session, args).await,
         Command::List(TenantArgs { tenant }) => list(session, tenant).await,
         Command::Show(RecordArgs { id, tenant }) => {
             let consistency = session.consistency();

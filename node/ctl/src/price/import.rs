@@ -43,10 +43,10 @@ const LISTED_MAX: usize = 20;
 pub(crate) struct ImportArgs {
     /// File with a JSON object of models.
     file: PathBuf,
-    /// Only models whose name in the file matches, as azure/* or gpt-*. The provider may stand in front.
+    /// Only models whose name in the file matches, such as azure/* or gpt-*. The provider is an optional prefix.
     #[arg(long, value_name = "GLOB", value_parser = glob)]
     only: Option<Glob>,
-    /// When the prices begin to apply: a time, as 2027-01-01, or a duration from now, as 30d; now by default.
+    /// When the prices begin to apply: a time, such as 2027-01-01, or a duration from now, such as 30d; now by default.
     #[arg(long, value_parser = parse::future_time)]
     valid_from: Option<u64>,
     /// Only show what would change.
@@ -103,7 +103,7 @@ fn read(args: &ImportArgs) -> anyhow::Result<PriceMap> {
     let text = only1mcp_text::read_large_file(&args.file)?;
     // Tenant and start are placeholders: the requests set both.
     let mut map = map::parse(&text, &TenantId::system(), TimestampMs(0))
-        .with_context(|| format!("{} is no price map", args.file.display()))?;
+        .with_context(|| format!("{} is not a price map", args.file.display()))?;
     if let Some(only) = &args.only {
         let named = |name: &FileName| only.matches(&name.model) || only.matches(&name.full());
         map.entries.retain(|one| named(&one.name));
@@ -208,7 +208,8 @@ async fn send(session: &Session, puts: Vec<pb::PutPriceRequest>) -> anyhow::Resu
             }
             Err(status) => {
                 eprintln!(
-                    "stopped at {id}, price {done} of {total}; stored prices stay: run the command again to go on"
+                    "stopped at {id}, price {done} of {total}; stored prices are kept: run the command again to \
+                     continue"
                 );
                 return Err(status.into());
             }
@@ -256,9 +257,9 @@ fn report(
     });
     let would = if args.dry_run { " would be" } else { "" };
     let mut text =
-        format!("{}{would} new, {changed}{would} changed, {unchanged} as before", prices_text(*new));
+        format!("{}{would} new, {changed}{would} changed, {unchanged} unchanged", prices_text(*new));
     if !skipped.is_empty() {
-        text.push_str(&format!("\n{} not taken:", skipped.len()));
+        text.push_str(&format!("\n{} skipped:", skipped.len()));
         let shown = if args.skipped { skipped.len() } else { LISTED_MAX };
         for skipped in most_important_first(map).into_iter().take(shown) {
             text.push_str(&format!("\n  {skipped}"));

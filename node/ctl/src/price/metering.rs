@@ -9,6 +9,7 @@ use super::command::model_name;
 use super::text::{count, meter, units_of};
 use crate::client::session::Session;
 use crate::client::write::ConditionalArgs;
+use crate::conventions::verbs::create_only;
 use crate::parse::pair;
 use crate::record::{DeleteArgs, RecordArgs, TenantArgs};
 use only1mcp_client::PAGE_SIZE;
@@ -34,6 +35,9 @@ const DELETE_EXAMPLE: &str = "Example:
 
 #[derive(Subcommand, Debug)]
 pub(crate) enum Command {
+    /// Creates a metering. Never overwrites an existing one.
+    #[command(mut_arg("if_revision", create_only), after_help = SET_EXAMPLE)]
+    Create(Box<SetArgs>),
     /// Creates or replaces a metering, which says how the usage of tools is measured.
     #[command(after_help = SET_EXAMPLE)]
     Set(Box<SetArgs>),
@@ -50,28 +54,29 @@ pub(crate) enum Command {
 
 #[derive(Args, Debug)]
 pub(crate) struct SetArgs {
+    /// The id of the metering.
     id: String,
-    /// The tools to measure, as maker__*.
+    /// The tools to measure, such as maker__*.
     #[arg(long, value_name = "GLOB")]
     tools: String,
-    /// The model whose prices apply, as a price map names it, or with its provider in front.
+    /// The model whose prices apply, as a price map names it, optionally prefixed with its provider.
     #[arg(long, value_name = "PROVIDER/MODEL")]
     model: String,
     /// The model's provider, if --model is the model's name alone.
     #[arg(long)]
     provider: Option<String>,
-    /// Where the result of an answer holds a number of units, as METER=POINTER with a JSON pointer, or
-    /// METER=POINTER-POINTER for the difference of two numbers. METER alone is for what the gateway counts itself:
-    /// call, second, byte. May be repeated.
+    /// The location of a usage count in the result, as METER=POINTER with a JSON pointer, or METER=POINTER-POINTER for
+    /// the difference of two numbers. METER alone is for what the gateway counts itself: call, second, byte. May be
+    /// repeated.
     #[arg(long, value_parser = usage, required = true)]
     usage: Vec<pb::MeterSource>,
-    /// The most units that one call can use, as output=4000 or second=30s. May be repeated.
+    /// The maximum number of units that one call can use, such as output=4000 or second=30s. May be repeated.
     #[arg(long, value_name = "METER=UNITS", value_parser = bound)]
     bound: Vec<pb::MeterUnits>,
-    /// Where the answer holds the total number of tokens, to which all token meters must add up.
+    /// A JSON pointer to the total number of tokens, to which all token meters must add up.
     #[arg(long, value_name = "POINTER")]
     total: Option<String>,
-    /// Where the answer names the model that gave it.
+    /// A JSON pointer to the name of the model that responded.
     #[arg(long, value_name = "POINTER")]
     model_pointer: Option<String>,
     /// Tag KEY=VALUE for the cost records of these calls. May be repeated.
@@ -93,7 +98,7 @@ fn usage(text: &str) -> Result<pb::MeterSource, String> {
     let of = pointers.next().unwrap_or_default().to_owned();
     let minus: Vec<String> = pointers.map(|rest| format!("/{rest}")).collect();
     if !of.starts_with('/') {
-        return Err(format!("{of:?} is no JSON pointer such as /structuredContent/usage/output"));
+        return Err(format!("{of:?} is not a JSON pointer such as /structuredContent/usage/output"));
     }
     let source = if minus.is_empty() {
         Source::Pointer(of)
@@ -111,7 +116,7 @@ fn bound(text: &str) -> Result<pb::MeterUnits, String> {
 
 pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<()> {
     match command {
-        Command::Set(args) => set(session, *args).await,
+        Command::Create(args) | Command::Set(args) => set(session, *args).await,
         Command::List(TenantArgs { tenant }) => list(session, tenant).await,
         Command::Show(RecordArgs { id, tenant }) => {
             let consistency = session.consistency();

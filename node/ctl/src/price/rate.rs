@@ -28,12 +28,13 @@ pub(crate) enum Command {
     /// Sets the value of one unit of a currency in USD, for all tenants.
     #[command(after_help = SET_EXAMPLE)]
     Set {
-        /// Currency, as EUR.
+        /// Currency, such as EUR.
         currency: String,
-        /// Value in USD, as 1.0837.
+        /// Value in USD, such as 1.0837.
         #[arg(value_parser = decimal)]
         usd: String,
-        /// When the rate begins to apply: a time, as 2027-01-01, or a duration from now, as 30d; now by default.
+        /// When the rate begins to apply: a time, such as 2027-01-01, or a duration from now, such as 30d; now by
+        /// default.
         #[arg(long, value_parser = parse::future_time)]
         valid_from: Option<u64>,
         #[command(flatten)]
@@ -44,10 +45,14 @@ pub(crate) enum Command {
     List,
     /// Shows the rates of one currency.
     #[command(after_help = SHOW_EXAMPLE)]
-    Show { currency: String },
+    Show {
+        /// The currency, such as EUR.
+        currency: String,
+    },
     /// Deletes one rate.
     #[command(after_help = DELETE_EXAMPLE)]
     Delete {
+        /// The currency, such as EUR.
         currency: String,
         /// The time from which the rate applies, as `rate list` shows it.
         #[arg(long, value_parser = parse::time_ms)]

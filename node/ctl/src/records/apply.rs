@@ -50,15 +50,15 @@ pub(crate) struct ApplyArgs {
     /// Confirm that the files may shorten the retention of audit events. --yes does not confirm that.
     #[arg(long)]
     allow_shorter_retention: bool,
-    /// Make more changes than fit into one entry of the log, one part after the other. If one fails, the parts before it
-    /// stay, and running the command again resumes there.
+    /// Split changes that exceed one log entry into batches. If one fails, earlier batches remain applied, and running
+    /// the command again resumes there.
     #[arg(long)]
     in_parts: bool,
-    /// Run the cases under `tests:` by the policy that would result. Nothing is changed if one fails, or if there are
-    /// none. `ctl policy test --help` shows how they look.
+    /// Run the cases under `tests:` against the resulting policy. Nothing is changed if one fails, or if there are
+    /// none. `ctl policy test --help` shows their format.
     #[arg(long)]
     require_tests: bool,
-    /// A file or directory with further cases. May be repeated.
+    /// A file or directory with additional test cases. May be repeated.
     #[arg(long, value_name = "PATH", requires = "require_tests")]
     tests: Vec<PathBuf>,
     #[command(flatten)]
@@ -149,7 +149,7 @@ pub(super) async fn make(
                 if left == 0 {
                     return Ok(all);
                 }
-                eprintln!("{} changes are made, {left} are left", all.differences.len());
+                eprintln!("{} changes applied, {left} remaining", all.differences.len());
                 attempts = 1;
             }
             Err(status) if code(&status) == "REVISION_MISMATCH" && attempts < ATTEMPTS => {
@@ -176,7 +176,7 @@ pub(super) fn confirm(planned: &pb::ApplyResponse) -> anyhow::Result<()> {
     if planned.shortens_retention {
         eprintln!("This shortens retention: the next daily run permanently drops the older audit events.");
     }
-    eprint!("{}. Go on? [y/N] ", summary(planned, false));
+    eprint!("{}. Continue? [y/N] ", summary(planned, false));
     std::io::stderr().flush()?;
     let mut answer = String::new();
     std::io::stdin().read_line(&mut answer)?;
@@ -214,7 +214,7 @@ fn show(session: &Session, document: &Document, planned: &pb::ApplyResponse) -> 
 }
 
 /// Reports the changes, and the secrets that were generated for them.
-fn report(
+pub(super) fn report(
     session: &Session,
     document: &Document,
     planned: &pb::ApplyResponse,

@@ -23,9 +23,9 @@ const EDITOR: &str = "vi";
 #[derive(Args, Debug)]
 pub(crate) struct EditArgs {
     #[command(flatten)]
-    record: RecordArgs,
+    pub(super) record: RecordArgs,
     #[command(flatten)]
-    write: WriteArgs,
+    pub(super) write: WriteArgs,
 }
 
 pub(super) async fn edit(session: &Session, args: EditArgs) -> anyhow::Result<()> {
@@ -43,7 +43,7 @@ pub(super) async fn edit(session: &Session, args: EditArgs) -> anyhow::Result<()
         Err(failure) => {
             // The user's edits are kept.
             let (_, kept) = file.keep()?;
-            eprintln!("your text stays in {}", kept.display());
+            eprintln!("your text is saved in {}", kept.display());
             Err(failure)
         }
     }
@@ -76,7 +76,7 @@ fn open_editor(file: &Path) -> anyhow::Result<()> {
     let mut words = named.split_whitespace();
     let program = words.next().unwrap_or(EDITOR);
     let status = Command::new(program).args(words).arg(file).status();
-    let status = status.with_context(|| format!("cannot start {program}; EDITOR names another editor"))?;
+    let status = status.with_context(|| format!("cannot start {program}; set EDITOR to another editor"))?;
     if !status.success() {
         bail!("{program} exited with {status}, so nothing was changed");
     }

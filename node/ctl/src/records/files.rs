@@ -28,7 +28,7 @@ pub(crate) struct FilesArgs {
     /// Also change records of other sources, and take ownership of them.
     #[arg(long)]
     take_over: bool,
-    /// The tenant of the records and cases that name none; your own by default.
+    /// The tenant of the records and cases that do not specify one; your own by default.
     #[arg(long, default_value = "")]
     tenant: String,
 }
@@ -77,7 +77,7 @@ impl FilesArgs {
     pub(crate) fn load_if_any(&self) -> anyhow::Result<(Document, Option<pb::ApplyRequest>)> {
         if self.file.is_empty() {
             if self.prune || self.take_over || self.source.is_some() {
-                bail!("--prune, --source and --take-over go with -f PATH");
+                bail!("--prune, --source and --take-over require -f PATH");
             }
             return Ok((Document::default(), None));
         }
@@ -111,7 +111,7 @@ impl FilesArgs {
         let mut named: BTreeSet<String> = document.records.iter().filter_map(tenant_named).collect();
         let first = named.pop_first().unwrap_or_default();
         if !named.is_empty() {
-            bail!("the records are of several tenants: name the one to look at with --tenant");
+            bail!("the records belong to several tenants: choose one with --tenant");
         }
         Ok(first)
     }

@@ -3,40 +3,47 @@
 //! Start at `apply.rs`. How a record looks in a file is the work of the package `only1mcp-files`.
 
 mod apply;
+mod create;
 mod differences;
 mod edit;
 mod export;
 mod files;
 mod single;
+mod verb;
 
 use clap::Subcommand;
 
 pub(crate) use self::apply::with_place;
 pub(crate) use self::files::{FilesArgs, load};
 pub(crate) use self::single::list;
+pub(crate) use self::verb::Verb;
 use crate::client::session::Session;
 
 #[derive(Subcommand, Debug)]
 pub(super) enum Command {
-    /// Applies the records in files to the cluster, atomically.
+    /// Apply the records in files to the cluster, atomically.
     Apply(Box<apply::ApplyArgs>),
-    /// Shows what `apply` would change.
+    /// Show what `apply` would change.
     Diff(Box<apply::DiffArgs>),
-    /// Shows the records of a kind, or one of them as a file holds it.
+    /// List the records of a kind, or show one as YAML.
+    #[command(visible_aliases = ["list", "show"])]
     Get(single::GetArgs),
-    /// Deletes one record.
+    /// Delete one record.
     Delete(single::DeleteArgs),
-    /// Writes the tenant's records as a file, with variables in place of secrets.
+    /// Print the tenant's records, with variables in place of secrets.
     Export(export::ExportArgs),
-    /// Opens a record in an editor, and applies what was changed.
+    /// Open a record in an editor, and apply the changes.
     Edit(edit::EditArgs),
-    /// Prints the JSON Schema of files with records, for editors. Needs no server.
+    /// Print the JSON Schema of record files. Needs no server.
     Schema,
+    #[command(skip)]
+    Create(create::CreateArgs),
 }
 
 pub(super) async fn run(session: &Session, command: Command) -> anyhow::Result<()> {
     match command {
         Command::Apply(args) => apply::apply(session, *args).await,
+        Command::Create(args) => create::create(session, args).await,
         Command::Diff(args) => apply::diff(session, *args).await,
         Command::Get(args) => single::get(session, args).await,
         Command::Delete(args) => single::delete(session, args).await,

@@ -21,9 +21,10 @@ pub(super) fn kind(typed: &str) -> Result<String, String> {
 
 #[derive(Args, Debug)]
 pub(crate) struct RecordArgs {
-    /// Such as role, budget or note.
+    /// The kind of record, such as role, budget or alert-instance.
     #[arg(value_parser = kind)]
     pub(super) kind: String,
+    /// The id of the record.
     pub(super) id: String,
     /// The tenant; your own by default.
     #[arg(long, default_value = "")]
@@ -38,22 +39,22 @@ impl RecordArgs {
 
 #[derive(Args, Debug)]
 pub(crate) struct GetArgs {
-    /// Such as role, budget or note.
+    /// The kind of record, such as role, budget or alert-instance.
     #[arg(value_parser = kind)]
-    kind: String,
+    pub(super) kind: String,
     /// One record; all of the kind by default.
-    id: Option<String>,
+    pub(super) id: Option<String>,
     /// The tenant; your own by default.
     #[arg(long, default_value = "")]
-    tenant: String,
+    pub(super) tenant: String,
 }
 
 #[derive(Args, Debug)]
 pub(crate) struct DeleteArgs {
     #[command(flatten)]
-    record: RecordArgs,
+    pub(super) record: RecordArgs,
     #[command(flatten)]
-    write: ConditionalArgs,
+    pub(super) write: ConditionalArgs,
 }
 
 pub(super) async fn get(session: &Session, args: GetArgs) -> anyhow::Result<()> {

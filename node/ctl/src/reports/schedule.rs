@@ -11,15 +11,16 @@ use super::schedule_status::{self, period_text};
 use crate::client::long_operation::showing_progress;
 use crate::client::session::Session;
 use crate::client::write::WriteArgs;
-use crate::cost::period::{TimeRange, range, zone};
+use crate::conventions::time::ZonedTimeArgs;
+use crate::cost::period::{TimeRange, zone};
 use crate::output::{line, printable};
 use crate::record::{RecordArgs, TenantArgs};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
 
 const HELP: &str =
-    "A schedule is a record: change it with `ctl edit schedule ID` or `ctl apply`, and delete it with
-`ctl delete schedule ID`. Its sinks are of type mail, slack, teams, or s3 with `form: reports`.";
+    "A schedule is a record: change it with `ctl schedule edit ID` or `ctl apply`, and delete it with
+`ctl schedule delete ID`. Its sinks are of type mail, slack, teams, or s3 with `form: reports`.";
 
 const RUN_EXAMPLE: &str = "Examples:
   Send the latest report again:
@@ -27,7 +28,7 @@ const RUN_EXAMPLE: &str = "Examples:
   Send the report of another month:
     only1mcp ctl schedule run monthly-costs --period 2026-09
 
-A manual run is attempted once, also if the schedule is disabled, and does not replace a scheduled run. It goes on if
+A manual run is attempted once, even if the schedule is disabled, and does not replace a scheduled run. It continues if
 this command is interrupted.";
 
 #[derive(Subcommand, Debug)]
@@ -52,6 +53,8 @@ pub(crate) struct RunArgs {
     /// The period, as in `cost report`, in the schedule's time zone; the last one that has ended by default.
     #[arg(long)]
     period: Option<String>,
+    #[command(flatten)]
+    time: ZonedTimeArgs,
     #[command(flatten)]
     write: WriteArgs,
 }
@@ -90,7 +93,9 @@ async fn run_now(session: &Session, args: RunArgs) -> anyhow::Result<()> {
     let RecordArgs { id, tenant } = args.record;
     let schedule = status(session, &tenant, &id).await?.schedule.unwrap_or_default();
     let now_ms = only1mcp_tls::host::HostClock.now_ms();
-    let period = args.period.map(|period| range(&period, &zone(&schedule.zone)?, now_ms)).transpose();
+    let is_given = args.period.is_some() || args.time.text().is_some();
+    let period = args.period.unwrap_or_default();
+    let period = is_given.then(|| args.time.range_or(&period, &zone(&schedule.zone)?, now_ms)).transpose();
     let TimeRange { from_ms, to_ms } =
         period.map_err(|problem| anyhow!(problem))?.unwrap_or(TimeRange { from_ms: 0, to_ms: 0 });
     let request = pb::RunScheduleRequest {

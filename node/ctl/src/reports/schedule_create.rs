@@ -43,13 +43,13 @@ pub(crate) struct CreateArgs {
     /// The time of the run; 06:00 by default.
     #[arg(long, value_name = "HH:MM")]
     at: Option<String>,
-    /// Time zone of the runs and their periods, as Europe/Berlin; UTC by default.
+    /// Time zone of the runs and their periods, such as Europe/Berlin; UTC by default.
     #[arg(long)]
     zone: Option<String>,
     /// What a run covers: previous (the default), or month-to-date for a daily schedule.
     #[arg(long, value_parser = choice)]
     period: Option<String>,
-    /// Begin with the first run after this time, as 2026-10-01. Runs in the past are delivered at once.
+    /// Begin with the first run after this time, such as 2026-10-01. Runs in the past are delivered at once.
     #[arg(long, value_name = "TIME")]
     start_at: Option<String>,
     /// The principal whose permissions each run needs; you by default. Prefer a service account.

@@ -34,7 +34,7 @@ Each statement comes with a proof, against which `only1mcp audit verify --statem
 pub(crate) enum Command {
     /// Shows the statements that closing a month would issue now, and writes drafts of them.
     Preview(PreviewArgs),
-    /// Closes a month for good, and issues a numbered statement for each cost center.
+    /// Closes a month permanently, and issues a numbered statement for each cost center.
     #[command(after_help = CLOSE_EXAMPLE)]
     Close(CloseArgs),
     /// Lists the closed months, or the statements of one.
@@ -45,7 +45,7 @@ pub(crate) enum Command {
     /// Shows or sets the time zone, currency, markup, wording and template of future statements.
     #[command(after_help = configure::EXAMPLE)]
     Configure(Box<ConfigureArgs>),
-    /// Prints the built-in HTML template, as a start for your own. Needs no server.
+    /// Prints the built-in HTML template, as a starting point for your own. Needs no server.
     Template,
 }
 
@@ -58,7 +58,7 @@ enum Format {
 
 #[derive(Args, Debug)]
 pub(crate) struct CloseArgs {
-    /// As 2026-11, or last-month.
+    /// The month, such as 2026-11 or last-month.
     month: String,
     /// The tenant; your own by default.
     #[arg(long, default_value = "")]
@@ -67,7 +67,7 @@ pub(crate) struct CloseArgs {
 
 #[derive(Args, Debug)]
 pub(crate) struct ListArgs {
-    /// As 2026-11, or last-month. Without it, the months are listed.
+    /// The month, such as 2026-11 or last-month. Without it, the months are listed.
     month: Option<String>,
     /// The tenant; your own by default.
     #[arg(long, default_value = "")]
@@ -76,7 +76,7 @@ pub(crate) struct ListArgs {
 
 #[derive(Args, Debug)]
 pub(crate) struct PreviewArgs {
-    /// As 2026-11, last-month or this-month.
+    /// The month, such as 2026-11, last-month or this-month.
     month: String,
     /// Write drafts in these formats.
     #[arg(long, value_enum, value_delimiter = ',')]
@@ -87,7 +87,7 @@ pub(crate) struct PreviewArgs {
 
 #[derive(Args, Debug)]
 pub(crate) struct GetArgs {
-    /// A month, as 2026-11 or last-month, or the number of one statement, as 2026-11-0003.
+    /// A month, such as 2026-11 or last-month, or the number of one statement, such as 2026-11-0003.
     #[arg(value_name = "MONTH|NUMBER")]
     name: String,
     /// The formats to write.
@@ -178,7 +178,9 @@ fn month_and_position(name: &str) -> anyhow::Result<(&str, u32)> {
     // Two digits would be the day of a date.
     match position.parse() {
         Ok(number @ 1..) if position.len() >= 4 => Ok((month, number)),
-        _ => bail!("{name:?} is neither a month, as 2026-11, nor the number of a statement, as 2026-11-0003"),
+        _ => bail!(
+            "{name:?} is neither a month, such as 2026-11, nor a statement number, such as 2026-11-0003"
+        ),
     }
 }
 

@@ -24,19 +24,19 @@ Settings that you leave out stay as they are, and '' restores a default. Closed 
 
 #[derive(Args, Debug)]
 pub(crate) struct ConfigureArgs {
-    /// The time zone in which months begin, as Europe/Berlin; UTC at first.
+    /// The time zone in which months begin, such as Europe/Berlin; UTC by default.
     #[arg(long)]
     zone: Option<String>,
-    /// As EUR; USD at first. It needs an exchange rate: see `ctl price rate set`.
+    /// The currency, such as EUR; USD by default. It needs an exchange rate: see `ctl price rate set`.
     #[arg(long, value_name = "CODE")]
     currency: Option<String>,
-    /// The percentage that is added to the cost, as 7.5.
+    /// The percentage that is added to the cost, such as 7.5.
     #[arg(long, value_name = "PERCENT", value_parser = percent)]
     markup: Option<String>,
-    /// The heading; "Chargeback statement" at first.
+    /// The heading; "Chargeback statement" by default.
     #[arg(long)]
     title: Option<String>,
-    /// Who issues the statements; the tenant's name at first. Repeat it for more lines.
+    /// Who issues the statements; the tenant's name by default. Repeat it for more lines.
     #[arg(long, value_name = "LINE")]
     issuer: Vec<String>,
     /// A note below the total, such as whom to ask. Repeat it for more lines.

@@ -19,6 +19,7 @@ use only1mcp_client::provisioning::quotas;
 pub(crate) enum Command {
     /// Creates a tenant, with the quotas of its tier unless others are given.
     Create {
+        /// The id of the tenant.
         id: String,
         #[command(flatten)]
         fields: TenantFields,
@@ -31,11 +32,13 @@ pub(crate) enum Command {
     List,
     /// Shows one tenant with all its fields; your own by default.
     Show {
+        /// The id of the tenant.
         #[arg(default_value = "")]
         id: String,
     },
     /// Changes the fields that are given, and keeps the others.
     Update {
+        /// The id of the tenant.
         id: String,
         #[command(flatten)]
         fields: TenantFields,
@@ -59,6 +62,7 @@ pub(crate) enum Command {
 
 #[derive(Args, Debug)]
 pub(crate) struct StatusArgs {
+    /// The id of the tenant.
     id: String,
     #[command(flatten)]
     write: ConditionalArgs,
@@ -94,6 +98,7 @@ pub(crate) struct TenantFields {
     /// Display name; the id by default.
     #[arg(long)]
     name: Option<String>,
+    /// The tier, which determines the initial quotas.
     #[arg(long, value_enum)]
     tier: Option<Tier>,
     #[command(flatten)]
@@ -101,7 +106,7 @@ pub(crate) struct TenantFields {
     /// NAME=NUMBER or NAME=unlimited. May be repeated.
     #[arg(long, value_parser = pair)]
     quota: Vec<(String, String)>,
-    /// Region in which the tenant's data stays. Nodes of other regions take none of its calls, and cannot read its
+    /// Region in which the tenant's data stays. Nodes of other regions do not serve its calls, and cannot read its
     /// personal data, attributes and secrets of upstreams. It can be set once, on a node of that region, before the
     /// tenant has principals or upstreams.
     #[arg(long, value_name = "REGION")]
@@ -110,6 +115,7 @@ pub(crate) struct TenantFields {
     /// tenants (`keys.tenants` in the nodes' configurations). After a change, the new key wraps the same data key.
     #[arg(long, value_name = "ID")]
     encryption_key: Option<String>,
+    /// The default cost center.
     #[arg(long)]
     cost_center: Option<String>,
     /// Tag KEY=VALUE for the cost records of every call; an empty value removes it. May be repeated.
@@ -121,14 +127,16 @@ pub(crate) struct TenantFields {
     /// Tag that a call may set itself, in `_meta["only1mcp/tags"]`; empty for none. May be repeated.
     #[arg(long, value_name = "KEY")]
     tag_from_call: Vec<String>,
+    /// The tenant's id in your billing system.
     #[arg(long)]
     billing_id: Option<String>,
+    /// The contact for billing questions.
     #[arg(long)]
     billing_contact: Option<String>,
-    /// Host name under which the gateway takes requests for this tenant; empty for none.
+    /// Host name at which the gateway accepts requests for this tenant; empty for none.
     #[arg(long)]
     custom_domain: Option<String>,
-    /// When answers may leave a node.
+    /// How durably a call must be recorded before its response is sent.
     #[arg(long, value_enum)]
     seal_mode: Option<Seal>,
     /// Network from which calls must come, whatever the caller's role; empty for any. May be

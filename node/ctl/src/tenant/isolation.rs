@@ -10,7 +10,7 @@ use only1mcp_proto::model::isolation_mode::Mode;
 enum IsolationFlag {
     /// On nodes that tenants share.
     Logical,
-    /// On its own nodes alone.
+    /// On dedicated nodes only.
     Hybrid,
     /// In a dedicated cluster, to which this one forwards requests.
     Physical,
@@ -47,7 +47,7 @@ impl IsolationArgs {
         let Some(wanted) = self.isolation.map(Isolation::from).or(implied) else { return Ok(()) };
         ensure!(
             implied.is_none_or(|implied| implied == wanted),
-            "--dedicated-node goes with --isolation hybrid, --dedicated-cluster with --isolation physical"
+            "--dedicated-node requires --isolation hybrid, and --dedicated-cluster requires --isolation physical"
         );
         let mut mode = match (wanted, mode(tenant)) {
             (Isolation::Logical, Some(same @ Mode::Logical(_)))

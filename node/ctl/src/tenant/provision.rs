@@ -27,8 +27,7 @@ use crate::parse;
 use crate::variable::variable;
 
 const EXAMPLES: &str = "\
-Hooks run first, and are undone if anything fails before the tenant is made. The same command again finishes a run that was
-cut off, and changes nothing after one that was finished.
+Hooks run first, and are undone if anything fails before the tenant is created. Repeating the command finishes an interrupted run, and changes nothing after one that was finished.
 
 Examples:
   only1mcp ctl tenant provision acme --template professional --dry-run
@@ -41,7 +40,7 @@ Examples:
 pub(crate) struct ProvisionArgs {
     #[command(flatten)]
     options: Options,
-    #[command(flatten, next_help_heading = "Instead of what the template says")]
+    #[command(flatten, next_help_heading = "Template overrides")]
     fields: TenantFields,
 }
 
@@ -59,16 +58,16 @@ pub(super) struct Options {
     /// A directory of executables, each named after the action that it performs.
     #[arg(long, value_name = "DIR", env = variable("ONLY1MCP_HOOKS"))]
     pub(super) hooks: Option<PathBuf>,
-    /// How long a hook may take whose action has no `timeout`.
+    /// The timeout of hooks whose action does not set one.
     #[arg(long, value_name = "DURATION", default_value = "1m", value_parser = timeout_ms)]
     hook_timeout: u64,
-    /// An action to go without. May be repeated or separated by commas.
+    /// An action to skip. May be repeated or separated by commas.
     #[arg(long, value_name = "ACTION", value_delimiter = ',')]
     pub(super) skip: Vec<String>,
-    /// Only show who would do what, and check what can be checked.
+    /// Only show and validate the planned actions.
     #[arg(long)]
     dry_run: bool,
-    /// Undo the hooks of a run that was cut off, instead of finishing it.
+    /// Undo the hooks of an interrupted run, instead of finishing it.
     #[arg(long, conflicts_with = "dry_run")]
     undo: bool,
     /// Do not wait for a run that was killed: you know that it and its hook have ended.
@@ -80,13 +79,14 @@ pub(super) struct Options {
     /// The first administrator's email address.
     #[arg(long, value_name = "ADDRESS", value_parser = mail_address)]
     pub(super) admin_email: Option<String>,
-    /// Also print an API key of the administrator that lasts so long, as 7d. No hook and no mail gets it.
+    /// Also print an API key of the administrator with this lifetime, such as 7d. It is not passed to hooks or sent by
+    /// email.
     #[arg(long, value_name = "DURATION", value_parser = key_lifetime)]
     pub(super) admin_key: Option<u64>,
     /// Where people reach the gateway, as https://HOST. By default the custom domain, or else a node.
     #[arg(long, value_name = "URL", value_parser = origin, env = variable("ONLY1MCP_ADDRESS"))]
     pub(super) address: Option<String>,
-    /// The admin address of a physical tenant's cluster, where its administrator is made.
+    /// The admin address of a physical tenant's cluster, where its administrator is created.
     #[arg(long, value_name = "URL")]
     pub(super) dedicated_endpoint: Option<String>,
     /// The authority that signed that cluster's certificates.
@@ -109,7 +109,7 @@ impl Options {
 /// No time at all would mean a key that never expires.
 fn key_lifetime(text: &str) -> Result<u64, String> {
     parse::duration(text)
-        .and_then(|ms| if ms > 0 { Ok(ms) } else { Err("expected more than no time".to_owned()) })
+        .and_then(|ms| if ms > 0 { Ok(ms) } else { Err("must be longer than zero".to_owned()) })
 }
 
 pub(super) async fn run(
@@ -154,7 +154,7 @@ pub(super) async fn run(
     name.clone_into(&mut journal.progress.template);
     let mut run = Run { session, options: &options, plan: &plan, order, journal, is_made };
     let checked = Box::pin(run.check()).await;
-    checked.map_err(|failure| anyhow!("nothing was begun: {} (PROVISIONING_REFUSED)", why(&failure)))?;
+    checked.map_err(|failure| anyhow!("nothing was started: {} (PROVISIONING_REFUSED)", why(&failure)))?;
     if options.dry_run { Ok(()) } else { Box::pin(run.carry_out(&recipe)).await }
 }
 

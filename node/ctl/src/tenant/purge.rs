@@ -17,6 +17,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(250);
     after_help = "The cluster purges in the background. With --wait, the command returns when that is done."
 )]
 pub(crate) struct PurgeArgs {
+    /// The id of the tenant.
     id: String,
     /// Confirms that the data is deleted permanently, whatever its retention.
     #[arg(long)]

@@ -16,7 +16,7 @@ const CONNECT: Duration = Duration::from_secs(10);
 #[derive(Args, Debug)]
 #[command(next_help_heading = "Welcome mail")]
 pub(super) struct MailArgs {
-    /// smtps://HOST, or smtp://HOST with STARTTLS, which is plain on loopback alone.
+    /// smtps://HOST, or smtp://HOST with STARTTLS, which is unencrypted only on loopback.
     #[arg(long, value_name = "URL", env = variable("ONLY1MCP_MAIL_SERVER"), hide_env_values = true)]
     mail_server: Option<String>,
     /// The sender's address.
@@ -42,11 +42,11 @@ impl MailArgs {
             |url: &Url| url.username().is_empty() && url.password().is_none() && url.path().len() <= 1;
         let url =
             url.filter(|url| ["smtp", "smtps"].contains(&url.scheme()) && is_bare(url) && url.has_host());
-        let url =
-            url.context("write --mail-server as smtps://HOST[:PORT] or smtp://HOST[:PORT], and no more")?;
+        let url = url
+            .context("write --mail-server as smtps://HOST[:PORT] or smtp://HOST[:PORT], with nothing else")?;
         ensure!(
             self.mail_from.as_ref().is_some_and(|from| from.contains('@')),
-            "--mail-from is no mail address"
+            "--mail-from is not a valid mail address"
         );
         self.password()?;
         self.authority()?;

@@ -20,14 +20,14 @@ use only1mcp_client::PAGE_SIZE;
 #[derive(Subcommand, Debug)]
 pub(crate) enum Command {
     /// Registers an MCP server and tests it. Its tools appear as ID__tool.
-    Add(Box<AddArgs>),
+    Create(Box<AddArgs>),
     /// Lists the tenant's own upstreams and the shared ones that it may use.
     List {
         /// The tenant; your own by default.
         #[arg(long, default_value = "")]
         tenant: String,
     },
-    /// Shows the health of each upstream on every node. A node knows it from its last connection.
+    /// Shows the health of each upstream on every node. Each node reports the result of its last connection.
     Health {
         /// The tenant; your own by default.
         #[arg(long, default_value = "")]
@@ -44,8 +44,8 @@ pub(crate) enum Command {
     /// Pinned tools: see what an upstream has changed, and approve it.
     #[command(subcommand)]
     Tools(tools::Command),
-    /// Removes an upstream.
-    Remove {
+    /// Deletes an upstream.
+    Delete {
         #[command(flatten)]
         which: UpstreamRef,
         #[command(flatten)]
@@ -87,6 +87,7 @@ pub(crate) enum Command {
 
 #[derive(Args, Debug)]
 pub(crate) struct UpstreamRef {
+    /// The id of the upstream.
     pub(crate) id: String,
     /// The tenant; your own by default, `system` for shared upstreams.
     #[arg(long, default_value = "")]
@@ -98,17 +99,17 @@ pub(crate) struct UpstreamRef {
 pub(crate) struct AddArgs {
     #[command(flatten)]
     which: UpstreamRef,
-    /// Its MCP address; with --openapi, the address that the paths of the API follow.
+    /// Its MCP address; with --openapi, the base URL of the API.
     #[arg(long, group = "transport")]
     url: Option<String>,
-    /// It is an HTTP API, and the operations of this OpenAPI or Swagger 2 document become tools. For operators only.
+    /// Register an HTTP API: the operations of this OpenAPI or Swagger 2 document become tools. For operators only.
     #[arg(long, value_name = "FILE|URL", requires = "url", conflicts_with = "stateful")]
     openapi: Option<String>,
     /// Command to start on the node that serves a session. For operators only.
     #[arg(long, group = "transport")]
     command: Option<String>,
-    /// A server.json, or a registry's entry for one server. Its remote address is taken, else its npm, pypi or oci
-    /// package, which the nodes run with npx, uvx or docker. Give what it needs with --header-env or --env-from.
+    /// A server.json, or a registry's entry for one server. Uses its remote address, or else its npm, pypi or oci
+    /// package, which the nodes run with npx, uvx or docker. Supply required values with --header-env or --env-from.
     #[arg(long, value_name = "FILE|URL", group = "transport", conflicts_with = "openapi")]
     from: Option<String>,
     /// Argument of the command; with --from, in place of the document's. May be repeated.
@@ -126,12 +127,13 @@ pub(crate) struct AddArgs {
     /// Header with its value from an environment variable of this command. May be repeated.
     #[arg(long, value_name = "NAME=VARIABLE", value_parser = pair)]
     header_env: Vec<(String, String)>,
-    /// A request header of the caller that is passed on with its calls, as X-Correlation-Id. May be repeated.
+    /// A request header of the caller that is passed on with its calls, such as X-Correlation-Id. May be repeated.
     #[arg(long, value_name = "NAME")]
     forward_header: Vec<String>,
     /// Send the caller's identity with each call, as a signed JWT in this header.
     #[arg(long, value_name = "NAME", num_args = 0..=1, default_missing_value = "X-Only1MCP-Identity")]
     identity_header: Option<String>,
+    /// A free-text description.
     #[arg(long, default_value = "")]
     description: String,
     /// Use one upstream session per node for all callers. Only for servers that keep no state about their callers.
@@ -146,13 +148,13 @@ pub(crate) struct AddArgs {
     /// Its environment, which conditions can match; production by default.
     #[arg(long, value_parser = ["development", "staging", "production"])]
     environment: Option<String>,
-    /// The most calls at once from each node.
+    /// The maximum number of concurrent calls from each node.
     #[arg(long, default_value_t = 0, hide_default_value = true)]
     concurrency: u32,
     /// Time limit of a whole call, up to 24h. Default: 60s, or 1h with --silence-timeout.
     #[arg(long, value_parser = duration_or_seconds)]
     call_timeout: Option<u64>,
-    /// End a call after this time without progress or an open question to the client, as 60s.
+    /// End a call after this time without progress or an open question to the client, such as 60s.
     #[arg(long, value_parser = duration_or_seconds)]
     silence_timeout: Option<u64>,
     /// Register the upstream without offering its tools yet.
@@ -174,7 +176,7 @@ pub(crate) struct AddArgs {
 
 pub(crate) async fn run(connection: &Connection, session: &Session, command: Command) -> anyhow::Result<()> {
     match command {
-        Command::Add(args) => add(session, args.completed(connection).await?).await,
+        Command::Create(args) => add(session, args.completed(connection).await?).await,
         Command::Sandbox(args) => sandbox::set(session, *args).await,
         Command::Tools(command) => tools::run(session, command).await,
         Command::List { tenant } => list(session, tenant).await,
@@ -185,7 +187,7 @@ pub(crate) async fn run(connection: &Connection, session: &Session, command: Com
             let answer = session.upstreams().get_upstream(request).await?.into_inner();
             session.printer.record(&to_json(&answer.record.context("the server's answer is incomplete")?))
         }
-        Command::Remove { which, write } => {
+        Command::Delete { which, write } => {
             let UpstreamRef { id, tenant } = which;
             let request =
                 pb::DeleteUpstreamRequest { options: write.options(), tenant, upstream: id.clone() };
@@ -330,7 +332,7 @@ async fn add(session: &Session, args: AddArgs) -> anyhow::Result<()> {
     let UpstreamRef { id, tenant } = args.which;
     let result = match session.send(send).await {
         Err(status) if must_be_new && error::code(&status) == "REVISION_MISMATCH" => {
-            bail!("there is an upstream {id} already; --replace replaces it")
+            bail!("upstream {id} already exists; --replace replaces it")
         }
         sent => sent?.result,
     };

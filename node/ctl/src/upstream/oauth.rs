@@ -23,7 +23,7 @@ pub(crate) struct OAuthArgs {
     /// How the gateway gets tokens for the upstream.
     #[arg(long, value_name = "FLOW")]
     oauth: Option<FlowArg>,
-    /// Where browsers and the authorization server reach the gateway, as `https://mcp.example.com`.
+    /// Where browsers and the authorization server reach the gateway, such as `https://mcp.example.com`.
     #[arg(long, value_name = "URL", requires = "oauth", required_if_eq_any = [("oauth", "login"), ("oauth", "token-exchange")])]
     gateway_address: Option<String>,
     /// The gateway's id at the authorization server. Without one, it registers itself for logins.
@@ -38,13 +38,13 @@ pub(crate) struct OAuthArgs {
     /// Its token endpoint, if it has no metadata.
     #[arg(long, value_name = "URL", requires = "client_id")]
     token_url: Option<String>,
-    /// Where people log in, likewise.
+    /// Its authorization endpoint, if it has no metadata.
     #[arg(long, value_name = "URL", requires = "token_url")]
     authorize_url: Option<String>,
-    /// A scope to ask for. May be repeated.
+    /// A scope to request. May be repeated.
     #[arg(long, requires = "oauth")]
     scope: Vec<String>,
-    /// The audience to ask for, where the server wants one.
+    /// The audience to request, if the server requires one.
     #[arg(long, requires = "oauth")]
     audience: Option<String>,
 }

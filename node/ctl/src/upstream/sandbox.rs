@@ -1,4 +1,4 @@
-//! `ctl upstream sandbox`, and the same options of `ctl upstream add`.
+//! `ctl upstream sandbox`, and the same options of `ctl upstream create`.
 
 use anyhow::{Context as _, ensure};
 use clap::{Args, ValueEnum};

@@ -22,11 +22,11 @@ use crate::records;
 pub(crate) enum Command {
     /// Asks the upstream for its tools, prompts and instructions, and shows those that are new, changed, or marked as suspicious.
     Diff(UpstreamRef),
-    /// Takes over new and changed tools, prompts and instructions as they were last seen.
+    /// Approves new and changed tools, prompts and instructions as they were last seen.
     Approve {
         #[command(flatten)]
         which: UpstreamRef,
-        /// Only these tools, by their names at the upstream. By default everything that waits is approved.
+        /// Only these tools, by their names at the upstream. By default all pending changes are approved.
         tools: Vec<String>,
         /// Only this prompt, by its name at the upstream. May be repeated.
         #[arg(long, value_name = "NAME")]
@@ -34,7 +34,7 @@ pub(crate) enum Command {
         /// Only the server's instructions.
         #[arg(long)]
         instructions: bool,
-        /// Only if what waits is still what `diff` showed with this fingerprint.
+        /// Approve only if the pending changes still match this fingerprint from `diff`.
         #[arg(long, value_name = "FINGERPRINT")]
         seen: Option<String>,
         #[command(flatten)]
@@ -64,7 +64,7 @@ pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<(
     for one in &chosen {
         ensure!(
             pins.iter().any(|pin| key(pin) == *one),
-            "{} does not wait for approval: see `ctl upstream tools diff {}`",
+            "{} is not waiting for approval: see `ctl upstream tools diff {}`",
             one.1,
             which.id
         );
@@ -81,7 +81,7 @@ pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<(
     });
     if pins.is_empty() {
         return if session.printer.is_table() {
-            line("no tool waits for approval")
+            line("no tool is waiting for approval")
         } else {
             session.printer.record(&record)
         };
@@ -124,7 +124,7 @@ async fn pins(
         records::list(session, "tool_pin", &owner).await?.into_iter().filter_map(pin).collect();
     ensure!(
         !pins.is_empty(),
-        "{id} has no pinned tools: it was never listed, or the catalogue of {owner} does not say pin_tools"
+        "{id} has no pinned tools: it was never listed, or the catalogue of {owner} does not set pin_tools"
     );
     pins.sort_by(|a, b| (&a.kind, &a.tool).cmp(&(&b.kind, &b.tool)));
     Ok((owner, pins))
@@ -134,7 +134,7 @@ async fn diff(session: &Session, which: &UpstreamRef) -> anyhow::Result<()> {
     if let Some(why) =
         try_upstream(session, &which.tenant, &which.id).await.record().get("error").and_then(Value::as_str)
     {
-        eprintln!("this is what was last seen, because {} could not be asked: {}", which.id, visible(why));
+        eprintln!("this is what was last seen, because {} could not be queried: {}", which.id, visible(why));
     }
     let (owner, pins) = pins(session, which).await?;
     let (mut text, mut tools, mut prompts, mut instructions) = (Vec::new(), Vec::new(), Vec::new(), None);
@@ -165,10 +165,10 @@ async fn diff(session: &Session, which: &UpstreamRef) -> anyhow::Result<()> {
             .record(&json!({"upstream": which.id, "fingerprint": fingerprint(&pins), "tools": tools, "prompts": prompts, "instructions": instructions}));
     }
     text.push(if pins.iter().all(|pin| pin.seen.is_empty()) {
-        "no tool waits for approval".to_owned()
+        "no tool is waiting for approval".to_owned()
     } else {
         format!(
-            "to take these over: only1mcp ctl upstream tools approve {} --tenant {owner} --seen {}",
+            "to approve these: only1mcp ctl upstream tools approve {} --tenant {owner} --seen {}",
             which.id,
             fingerprint(&pins)
         )

@@ -16,7 +16,9 @@ fn program() -> clap::Command {
         };
         command.mut_args(any).mut_subcommands(any_value)
     }
-    any_value(only1mcp_node::cli::command())
+    let mut root = only1mcp_node::cli::command();
+    root.build();
+    any_value(root)
 }
 
 /// The commands of a block, each with its line number. A trailing backslash continues the command.
@@ -77,13 +79,13 @@ pub fn calls(line: &str) -> Vec<Vec<String>> {
 
 #[test]
 fn every_documented_command_is_valid() {
-    let program = program();
+    let mut program = program();
     let mut wrong = Vec::new();
     for page in Page::all() {
         for block in page.blocks.iter().filter(|block| block.kind == "console") {
             for (line, command) in commands(block) {
                 for call in calls(&command) {
-                    let Err(error) = program.clone().try_get_matches_from(&call) else { continue };
+                    let Err(error) = program.try_get_matches_from_mut(&call) else { continue };
                     if !matches!(error.kind(), ErrorKind::DisplayHelp | ErrorKind::DisplayVersion) {
                         wrong.push(format!("{}:{line}: {}\n{error}", page.name, call.join(" ")));
                     }

@@ -15,11 +15,12 @@ use super::{evidence, report};
 use crate::audit::progress::Progress;
 use crate::client::session::Session;
 use crate::client::write::{ConditionalArgs, WriteArgs};
+use crate::conventions::time::TimeArgs;
 use crate::parse::past_time;
 
 const EXAMPLE: &str = "A key has leaked:
   only1mcp ctl key revoke KEY_ID --wait
-  only1mcp ctl compliance incident open leaked-key --api-key KEY_ID --since 3d --ticket jira --evidence leaked-key
+  only1mcp ctl compliance incident open leaked-key --api-key KEY_ID --from 3d --ticket jira --evidence leaked-key
   only1mcp ctl compliance incident update leaked-key --notified-at 0s
   only1mcp ctl compliance incident close leaked-key --resolution 'Key revoked, customers informed'";
 
@@ -27,6 +28,7 @@ const EXAMPLE: &str = "A key has leaked:
 #[command(after_help = EXAMPLE)]
 pub(crate) enum Command {
     /// Reports what happened, starts the 72-hour deadline, and places a legal hold on the principals involved.
+    #[command(visible_alias = "create")]
     Open(Box<OpenArgs>),
     /// Reports what happened, and changes nothing.
     Investigate {
@@ -37,6 +39,7 @@ pub(crate) enum Command {
     },
     /// Shows an incident with its current report.
     Show {
+        /// The id of the incident.
         id: String,
         #[command(flatten)]
         output: ReportArgs,
@@ -47,15 +50,16 @@ pub(crate) enum Command {
         #[arg(long, default_value = "")]
         tenant: String,
     },
-    /// Records the notification of the authority, or adds holds and tickets. `ctl edit incident ID` changes the rest.
+    /// Records the notification of the authority, or adds holds and tickets. `ctl compliance incident edit ID` changes
+    /// the rest.
     Update {
         /// When you notified the supervisory authority: a time, or a duration before now. 0s is now.
         #[arg(long, value_name = "TIME", value_parser = past_time)]
         notified_at: Option<u64>,
-        /// A further principal to place under the legal hold. May be repeated.
+        /// An additional principal to place under the legal hold. May be repeated.
         #[arg(long, value_name = "PRINCIPAL")]
         hold: Vec<String>,
-        /// A further sink to notify. May be repeated.
+        /// An additional sink to notify. May be repeated.
         #[arg(long, value_name = "SINK")]
         ticket: Vec<String>,
         #[command(flatten)]
@@ -73,7 +77,8 @@ pub(crate) enum Command {
 
 /// An event must match all that are given.
 #[derive(Args, Debug)]
-#[group(required = true, multiple = true)]
+#[command(group = clap::ArgGroup::new("scope").required(true).multiple(true)
+    .args(["api_key", "principal", "upstream", "from", "to", "period"]))]
 pub(crate) struct ScopeArgs {
     /// The id of a key or login, or the whole key, of which only the id is sent.
     #[arg(long, value_name = "ID")]
@@ -84,12 +89,8 @@ pub(crate) struct ScopeArgs {
     /// The id of an upstream.
     #[arg(long)]
     upstream: Option<String>,
-    /// The start of the period: a duration before now, as 3d, or a time, as 2026-12-01T08:00. By default the whole trail.
-    #[arg(long, value_name = "TIME", value_parser = past_time)]
-    since: Option<u64>,
-    /// The end of the period, in the same format. By default it has none.
-    #[arg(long, value_name = "TIME", value_parser = past_time)]
-    until: Option<u64>,
+    #[command(flatten)]
+    time: TimeArgs,
 }
 
 #[derive(Args, Debug)]
@@ -111,7 +112,7 @@ pub(crate) struct OpenArgs {
     /// One line about the incident; its id by default. It stays in the audit trail, so name no data subjects.
     #[arg(long)]
     title: Option<String>,
-    /// When you became aware of it, in the format of --since; now by default. The deadline is 72 hours later.
+    /// When you became aware of it, in the format of --from; now by default. The deadline is 72 hours later.
     #[arg(long, value_name = "TIME", value_parser = past_time)]
     aware_at: Option<u64>,
     /// A sink to notify. Jira, ServiceNow and PagerDuty get one ticket, which closes with the incident. May be repeated.
@@ -123,6 +124,7 @@ pub(crate) struct OpenArgs {
 
 #[derive(Args, Debug)]
 pub(crate) struct TargetArgs {
+    /// The id of the incident.
     id: String,
     /// The tenant; your own by default.
     #[arg(long, default_value = "")]
@@ -138,8 +140,8 @@ impl ScopeArgs {
             api_key: secret::without_secret(self.api_key.as_deref().unwrap_or_default()).to_owned(),
             principal: self.principal.unwrap_or_default(),
             upstream: self.upstream.unwrap_or_default(),
-            since_ms: self.since.unwrap_or_default(),
-            until_ms: self.until.unwrap_or_default(),
+            since_ms: self.time.start_ms().unwrap_or_default(),
+            until_ms: self.time.end_ms().unwrap_or_default(),
         }
     }
 }
@@ -172,7 +174,7 @@ pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<(
         }
         Command::Close { target, resolution } => {
             let edit = |incident: &mut Incident| {
-                ensure!(incident.closed_at_ms == 0, "the incident is closed already");
+                ensure!(incident.closed_at_ms == 0, "the incident is already closed");
                 incident.closed_at_ms = HostClock.now_ms().max(incident.aware_at_ms);
                 incident.resolution = resolution;
                 Ok(())
@@ -231,7 +233,7 @@ async fn open(session: &Session, args: OpenArgs) -> anyhow::Result<()> {
     let applied = session.send(|| async { session.records().apply(request.clone()).await }).await?;
     ensure!(
         applied.result.is_some(),
-        "the incident {id} exists already: see it with `show`, or choose another id"
+        "the incident {id} already exists: see it with `show`, or choose another id"
     );
     if incident.legal_holds.len() > limits::RETENTION_HOLDS_MAX {
         eprintln!(

@@ -16,7 +16,7 @@ use crate::record::{RecordArgs, TenantArgs};
 
 #[derive(Subcommand, Debug)]
 pub(crate) enum Command {
-    /// Creates a recurring access review. Change it with `ctl edit access-review ID`.
+    /// Creates a recurring access review. Change it with `ctl compliance review edit ID`.
     Create(Box<CreateArgs>),
     /// Opens a campaign of a review now, and prints its id.
     Start {
@@ -60,7 +60,7 @@ pub(crate) struct CreateArgs {
     /// The name that reviewers and reports show; the id by default.
     #[arg(long, default_value = "")]
     title: String,
-    /// A campaign opens when such a period begins, in UTC.
+    /// How often a campaign opens. It opens at the start of each period, in UTC.
     #[arg(long, default_value = "quarterly", value_parser = ["monthly", "quarterly", "yearly", "on-demand"])]
     frequency: String,
     /// Review only the grants of this role; of every role by default. May be repeated.

@@ -1,0 +1,96 @@
+//! Gives every kind of record the same verbs.
+
+use clap::{Arg, Command, Subcommand as _};
+
+use crate::records::Verb;
+
+/// The verbs in the order of the help, with their aliases. An alias never sounds more harmless than its verb.
+const VERBS: [(&str, Option<&str>); 6] = [
+    ("create", Some("add")),
+    ("set", Some("put")),
+    ("list", None),
+    ("show", Some("get")),
+    ("edit", None),
+    ("delete", Some("remove")),
+];
+
+/// Each group that manages a kind of record: its path, the kind, and the verbs that it takes from [`Verb`].
+const GROUPS: [(&str, &str, &[&str]); 26] = [
+    ("alert", "alert", &["create", "edit", "delete"]),
+    ("budget", "budget", &["edit"]),
+    ("compliance evidence", "evidence_document", &["show", "edit"]),
+    ("compliance incident", "incident", &["edit"]),
+    ("compliance review", "access_review", &["show", "edit", "delete"]),
+    ("cost attribution", "attribution", &["show", "edit"]),
+    ("dashboard", "dashboard", &["create", "edit", "delete"]),
+    ("decoy", "decoy", &["create", "show", "edit", "delete"]),
+    ("deny", "deny", &["show", "edit"]),
+    ("flow label", "tool_label", &["show", "edit"]),
+    ("grant", "grant", &["show", "edit"]),
+    ("inspection", "inspection_rule", &["show", "edit"]),
+    ("key", "api_key", &["show"]),
+    ("price", "price", &["edit"]),
+    ("price discount", "discount", &["edit"]),
+    ("price metering", "metering", &["edit"]),
+    ("price rate", "exchange_rate", &[]),
+    ("principal", "principal", &["edit"]),
+    ("provider", "provider", &["create", "list", "show", "edit", "delete"]),
+    ("restriction", "restriction", &["show", "edit"]),
+    ("role", "role", &["edit"]),
+    ("schedule", "schedule", &["edit", "delete"]),
+    ("sink", "sink", &["create", "edit", "delete"]),
+    ("tenant", "tenant", &["edit"]),
+    ("upstream", "upstream", &["edit"]),
+    ("webhook", "webhook", &["edit"]),
+];
+
+/// Adds the generic verbs and the aliases, if the command at `path` manages a kind of record.
+pub(super) fn complete(path: &str, mut group: Command) -> Command {
+    let Some((_, kind, generic)) = GROUPS.iter().find(|(known, ..)| *known == path) else { return group };
+    let noun = kind.replace("api_", "API ").replace('_', " ");
+    let all = Verb::augment_subcommands(Command::new("verbs"));
+    for verb in all.get_subcommands().filter(|verb| generic.contains(&verb.get_name())) {
+        let about = verb.get_about().map(ToString::to_string).unwrap_or_default();
+        group = group.subcommand(verb.clone().about(about.replace("record", &noun)));
+    }
+    let aliases =
+        VERBS.map(|(verb, alias)| (verb, alias.filter(|alias| group.find_subcommand(alias).is_none())));
+    let mut last = VERBS.len();
+    group.mut_subcommands(|command| {
+        match aliases.into_iter().enumerate().find(|(_, (verb, _))| *verb == command.get_name()) {
+            Some((position, (_, alias))) => command.display_order(position).visible_aliases(alias),
+            None => {
+                last += 1;
+                command.display_order(last)
+            }
+        }
+    })
+}
+
+/// Returns the kind of record, if the command at `path` is a generic verb.
+pub(super) fn generic_kind(path: &str) -> Option<&'static str> {
+    let (group, verb) = path.rsplit_once(' ')?;
+    GROUPS
+        .iter()
+        .find(|(known, _, generic)| *known == group && generic.contains(&verb))
+        .map(|(_, kind, _)| *kind)
+}
+
+/// Turns `set` into `create` by fixing `--if-revision` at 0, so that the server refuses to overwrite a record.
+pub(crate) fn create_only(if_revision: Arg) -> Arg {
+    if_revision.default_value("0").value_parser(clap::value_parser!(u64).range(0..=0)).hide(true)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn generic_verbs_suit_their_kinds() {
+        for (group, kind, generic) in GROUPS {
+            let kind = only1mcp_files::kind_named(kind).unwrap();
+            assert!(kind.is_in_files() || generic == ["show"], "{group}");
+            assert!(generic.iter().all(|verb| Verb::has_subcommand(verb)), "{group}");
+        }
+    }
+}
