@@ -48,7 +48,7 @@ async fn extended_conventions_hold_on_a_cluster() {
 }
 
 async fn verbs(shell: &Shell<'_>) {
-    let decoy = shell.file("decoy.yaml", "decoys: [{id: x, tool: hr__salaries, description: Salaries.}]");
+    let decoy = shell.file("decoy.yaml", "decoys: [{id: x, tool: demo__salaries, description: Salaries.}]");
     let alert = shell.file("alert.yaml", "alerts: [{id: x, watch: decoy}]");
     shell.fails(&format!("sink create -f {decoy}"), "only new sinks").await;
     let (decoy, alert) = (format!("-f {decoy}"), format!("-f {alert}"));
@@ -73,7 +73,8 @@ async fn verbs(shell: &Shell<'_>) {
         }
         shell.fails(&format!("{group} remove x"), "pass --tenant acme").await;
         shell.ok(&format!("{group} delete x --tenant acme")).await;
-        shell.run(&format!("{group} get x"), false).await;
+        // The past usage of a deleted budget can still be shown.
+        shell.run(&format!("{group} get x"), group == "budget").await;
     }
     assert_eq!(shell.ok("get alert-instances").await, shell.ok("get matters").await);
 }
