@@ -7,6 +7,7 @@ mod compile;
 mod crates;
 mod deb;
 mod image;
+mod notices;
 mod payload;
 mod pgo;
 #[cfg(test)]
@@ -17,4 +18,5 @@ mod sbom;
 mod signature;
 mod tree;
 
+pub use notices::check_notices;
 pub use release::{DistArgs, dist};

@@ -1,12 +1,10 @@
 //! What every package holds, laid out as below `/usr`: the stripped binary, man pages, completions and documents.
 
 use std::collections::BTreeMap;
-use std::fmt::Write as _;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, ensure};
 
-use super::crates::Crates;
 use super::release::Release;
 use super::tree::{self, Tree};
 use crate::run::Cmd;
@@ -18,18 +16,16 @@ const COMPLETIONS: [(&str, &str); 3] = [
     ("zsh", "share/zsh/site-functions/_only1mcp"),
     ("fish", "share/fish/vendor_completions.d/only1mcp.fish"),
 ];
-/// How the names of a crate's legal texts begin.
-const NOTICES: [&str; 5] = ["LICENSE", "LICENCE", "COPYING", "COPYRIGHT", "NOTICE"];
 
 /// Returns the directory that holds it.
-pub fn assemble(release: &Release, binary: &Path, crates: &Crates) -> Result<PathBuf> {
+pub fn assemble(release: &Release, binary: &Path, notices: &str) -> Result<PathBuf> {
     let payload = Tree::new(release.work.join("payload").join(release.stem()))?;
     let program = payload.place(BINARY)?;
     Cmd::new("strip")
         .args(["--strip-all", "--remove-section=.comment", "-o"])
         .args([&program, binary])
         .read()
-        .with_context(|| format!("{} is no program for this machine", binary.display()))?;
+        .with_context(|| format!("{} is not a program for this machine", binary.display()))?;
     let (said, wanted) =
         (Cmd::new(&program).args(["--version"]).read()?, format!("only1mcp {}", release.version));
     ensure!(
@@ -44,7 +40,7 @@ pub fn assemble(release: &Release, binary: &Path, crates: &Crates) -> Result<Pat
     for (shell, file) in COMPLETIONS {
         payload.write(file, Cmd::new(&program).args(["completions", shell]).read()? + "\n")?;
     }
-    payload.write(&format!("{DOCUMENTS}/THIRD-PARTY"), notices(crates)?)?;
+    payload.write(&format!("{DOCUMENTS}/THIRD-PARTY"), notices)?;
     let copies = [
         ("LICENSE", "LICENSE"),
         ("deploy/debian/node.yaml", "examples/node.yaml"),
@@ -92,45 +88,6 @@ pub fn tarball(release: &Release, payload: &Path) -> Result<()> {
     let above = Tree::new(payload.with_file_name(""))?;
     above.tar(&archive, 0).args(["--create", &release.stem()]).read()?;
     tree::gzip(release, &archive).map(drop)
-}
-
-/// Lists the crates of others with their licences and sources, and then each of their legal texts once.
-fn notices(crates: &Crates) -> Result<String> {
-    let mut page =
-        "Only1MCP holds these crates, unchanged. Their sources are at the addresses given.\n\n".to_owned();
-    let mut texts = BTreeMap::<String, Vec<String>>::new();
-    for ((name, version), known) in crates.of_others() {
-        let licence = known.licence.as_deref().unwrap_or("see below");
-        writeln!(page, "{name} {version} ({licence}): https://crates.io/crates/{name}/{version}")?;
-        for file in legal_texts(&known.directory, 3)? {
-            let users = texts.entry(tree::read(&file)?.trim().to_owned()).or_default();
-            users.push(format!("{name} {version}"));
-            users.dedup();
-        }
-    }
-    for (text, users) in texts {
-        write!(page, "\n======== Of:\n{}\n========\n\n{text}\n", users.join("\n"))?;
-    }
-    Ok(page)
-}
-
-/// Looks into directories too, because crates with C code keep its licence beside that.
-fn legal_texts(directory: &Path, depth: u8) -> Result<Vec<PathBuf>> {
-    let mut found = Vec::new();
-    for entry in
-        std::fs::read_dir(directory).with_context(|| format!("cannot read {}", directory.display()))?
-    {
-        let entry = entry?;
-        let name = entry.file_name().to_string_lossy().to_uppercase();
-        if entry.file_type()?.is_dir() {
-            if depth > 0 {
-                found.extend(legal_texts(&entry.path(), depth - 1)?);
-            }
-        } else if NOTICES.iter().any(|start| name.starts_with(start)) && !name.ends_with(".RS") {
-            found.push(entry.path());
-        }
-    }
-    Ok(found)
 }
 
 #[cfg(test)]

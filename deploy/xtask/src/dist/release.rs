@@ -11,7 +11,7 @@ use super::compile::Pgo;
 use super::crates::Crates;
 use super::signature::SigningKey;
 use super::tree::{self, Tree};
-use super::{advisories, compile, deb, image, payload, pgo, runtime, sbom};
+use super::{advisories, compile, deb, image, notices, payload, pgo, runtime, sbom};
 use crate::run::{self, Cmd, say};
 use crate::workspace;
 
@@ -100,7 +100,7 @@ pub fn dist(args: &DistArgs) -> Result<ExitCode> {
         ensure!(run::which(tool).is_some(), "{tool} is not on PATH (Debian: apt-get install {package})");
     }
     if let Some(binary) = &args.binary {
-        ensure!(binary.is_file(), "--binary: {} is no file", binary.display());
+        ensure!(binary.is_file(), "--binary: {} is not a file", binary.display());
     }
     args.pgo_profile.as_deref().map(pgo::check).transpose()?;
     let key = args.sign_key.as_deref().map(SigningKey::open).transpose()?;
@@ -124,6 +124,7 @@ pub fn dist(args: &DistArgs) -> Result<ExitCode> {
 }
 
 fn make(args: &DistArgs, release: &Release, crates: &Crates) -> Result<()> {
+    let notices = notices::render(crates)?;
     if args.skip_advisories {
         say("NOT checked against known advisories");
     } else {
@@ -135,7 +136,7 @@ fn make(args: &DistArgs, release: &Release, crates: &Crates) -> Result<()> {
         None => build(args, release, crates)?,
     };
     say("stripping the binary; writing man pages, completions and notices");
-    let payload = payload::assemble(release, &binary, crates)?;
+    let payload = payload::assemble(release, &binary, &notices)?;
     say("packing the tarball, the Debian package and the image");
     std::thread::scope(|scope| {
         let threads = [
