@@ -12,6 +12,7 @@ mod links;
 mod literals;
 pub mod page;
 mod reference;
+mod tutorial;
 
 use std::collections::BTreeSet;
 
