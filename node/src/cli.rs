@@ -270,7 +270,7 @@ async fn control(args: &ControlArgs, request: ControlRequest) -> anyhow::Result<
     match serve::control::request(&config.control_socket(), &request).await? {
         ControlAnswer::AdministratorKey { key, cluster_id, node } => {
             print::progress(format!(
-                "cluster {cluster_id}, node {node}. The administrator key is shown this once:"
+                "cluster {cluster_id}, node {node}. The administrator key is shown only once:"
             ));
             println!("{key}");
             if matches!(request, ControlRequest::Init { .. }) {

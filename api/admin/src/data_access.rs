@@ -31,7 +31,7 @@ pub(crate) async fn list(
     let tenant = call.tenant(&message.tenant)?;
     let view = core.read(call, message.consistency, &tenant).await?;
     let class = DataClass::parse(&message.data_class)
-        .ok_or_else(|| AdminError::invalid("data_class", "is none of phi_data, personal_data"))?;
+        .ok_or_else(|| AdminError::invalid("data_class", "is not one of phi_data, personal_data"))?;
     if message.subject_id.trim().is_empty() {
         return Err(AdminError::invalid("subject_id", "is empty: give the id as it appears in calls"));
     }

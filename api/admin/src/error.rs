@@ -57,7 +57,7 @@ pub enum AdminError {
     #[error("no quorum is reachable: nothing was changed")]
     Unavailable,
     #[error(
-        "this node is low on disk space and takes no such write: ask another node, or give this one more space"
+        "this node is low on disk space and cannot accept this write: ask another node, or give this one more space"
     )]
     DiskLow,
     #[error("the tenant's data stays in region {region}: ask a node there")]
@@ -68,13 +68,13 @@ pub enum AdminError {
     Stale,
     #[error("the outcome is unknown: retry with the same command_id {command_id}")]
     OutcomeUnknown { command_id: CommandId },
-    #[error("consensus refuses: {detail}")]
+    #[error("consensus refused the request: {detail}")]
     MembershipRefused { detail: String },
     #[error("the leader did not change in time")]
     TransferUnknown,
     #[error("the page token does not belong to this list: start the list again")]
     PageTokenInvalid,
-    #[error("the state this page token stands for is no longer kept on this node: start the list again")]
+    #[error("the state that this page token refers to is no longer kept on this node: start the list again")]
     PageTokenStale,
     #[error("too many requests of this kind at once")]
     Overloaded,
@@ -85,8 +85,8 @@ pub enum AdminError {
     #[error("{detail}; try again, or ask another node")]
     AuditFetching { code: &'static str, detail: String },
     #[error(
-        "payloads were dropped from the segment that begins with event {first}, and its file is another now: make the \
-         backup from a new image; what was sent already is not sent again"
+        "payloads were dropped from the segment that begins with event {first}, and its file has been \
+         replaced: make the backup from a new image; what was sent already is not sent again"
     )]
     SegmentReplaced { first: AuditIndex },
     #[error(

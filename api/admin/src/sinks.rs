@@ -97,10 +97,10 @@ pub(crate) async fn reconcile_sink(
     let (sink, cursor) = find(core, call, &message.tenant, &message.sink).await?;
     let resend = match (message.dry_run, message.all) {
         _ if !sink.kind().takes_trail() => {
-            return Err(AdminError::invalid("sink", "gets notices, not the trail"));
+            return Err(AdminError::invalid("sink", "receives notifications, not the audit trail"));
         }
         _ if sink.takes_reports() => {
-            return Err(AdminError::invalid("sink", "gets reports: send one again with `ctl schedule run`"));
+            return Err(AdminError::invalid("sink", "receives reports: resend one with `ctl schedule run`"));
         }
         (true, _) => Resend::Nothing,
         (false, false) => Resend::Missing,

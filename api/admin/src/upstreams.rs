@@ -192,14 +192,14 @@ pub(crate) async fn try_upstream(
     let place = view.state.places().remove(&key.0).filter(|_| !key.0.is_system());
     if let Some(place) = place.filter(|place| !place.includes(core.ports.cluster.node())) {
         return Ok(pb::TryUpstreamResponse {
-            error: "cannot be tried here: the tenant's calls run elsewhere".to_owned(),
+            error: "cannot be tested here: the tenant's calls run elsewhere".to_owned(),
             advice: format!("ask {place}"),
             ..Default::default()
         });
     }
     let Some(upstream) = core.ports.personal.upstream(&view.state, &record.value) else {
         return Ok(pb::TryUpstreamResponse {
-            error: "cannot be tried here: its secrets do not open on this node".to_owned(),
+            error: "cannot be tested here: its secrets cannot be decrypted on this node".to_owned(),
             advice: "ask a node in the tenant's region".to_owned(),
             ..Default::default()
         });

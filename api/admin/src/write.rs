@@ -195,7 +195,7 @@ impl Core {
     ) -> Result<Draft, AdminError> {
         let options = message.options().cloned().unwrap_or_default();
         if options.if_revision.is_some() && !message.is_conditional() {
-            return Err(AdminError::invalid("options.if_revision", "means nothing for this write"));
+            return Err(AdminError::invalid("options.if_revision", "does not apply to this write"));
         }
         let command_id = match <[u8; 16]>::try_from(options.command_id.as_ref()) {
             Ok(bytes) => CommandId(bytes),

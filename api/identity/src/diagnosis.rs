@@ -86,9 +86,9 @@ async fn try_client(
     if let RedirectProvider::OpenId(openid) = voucher {
         let listed = &openid.metadata.scopes;
         let unlisted = provider.scopes.iter().filter(|scope| !listed.is_empty() && !listed.contains(scope));
-        problems.extend(unlisted.map(|scope| format!("it does not know the scope {scope:?}")));
+        problems.extend(unlisted.map(|scope| format!("it does not support the scope {scope:?}")));
         warnings.extend(openid.optional_scopes().iter().map(|scope| {
-            format!("it does not list the preset's scope {scope:?}; if it rejects that, logins go on without it and may lack its claims")
+            format!("it does not list the preset's scope {scope:?}; if it rejects that, logins continue without it and may lack its claims")
         }));
         problems.extend(openid.verifier().problem().map(str::to_owned));
     }
@@ -104,7 +104,7 @@ async fn try_client(
     }
     // A provider that knows the client rejects the code; otherwise it rejects the client.
     if let Err(ProviderError::Unusable(why)) = voucher.person("none", &ties, now).await {
-        problems.push(format!("it does not take this client_id and client_secret: {why}"));
+        problems.push(format!("it rejects this client_id and client_secret: {why}"));
     }
     (problems, warnings)
 }

@@ -59,5 +59,5 @@ pub(crate) async fn discover(issuer: &str, fetch: &dyn Fetch) -> Result<Metadata
 pub(crate) async fn keys(fetch: &dyn Fetch, url: &Url) -> Result<CoreJsonWebKeySet, ProviderError> {
     let failed = |why: String| ProviderError::Unusable(format!("its keys at {url}: {why}"));
     let text = document(fetch, url.as_str()).await.map_err(failed)?;
-    serde_json::from_slice(&text).map_err(|_| failed("they are no JWK set".to_owned()))
+    serde_json::from_slice(&text).map_err(|_| failed("they are not a JWK set".to_owned()))
 }

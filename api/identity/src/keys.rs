@@ -25,7 +25,7 @@ impl KeySet {
     /// Reads the keys that can verify tokens and leaves out all others.
     /// Errors: the text is no key set, or has no such key.
     pub(crate) fn parse(text: &[u8]) -> Result<Self, String> {
-        let listed: Listed = serde_json::from_slice(text).map_err(|_| "they are no JWK set".to_owned())?;
+        let listed: Listed = serde_json::from_slice(text).map_err(|_| "they are not a JWK set".to_owned())?;
         if listed.keys.len() > KEYS_MAX {
             return Err(format!("they are more than {KEYS_MAX}"));
         }

@@ -54,7 +54,7 @@ pub use self::token::{LoggedOut, Token, TokenError};
 /// Errors: the problem, as text for the caller.
 pub fn check_given_keys(jwks: &str) -> Result<(), String> {
     if keys::holds_private_key(jwks) {
-        return Err("they hold a private key: give the public ones alone".to_owned());
+        return Err("they contain a private key: provide only public keys".to_owned());
     }
     KeySet::parse(jwks.as_bytes()).map(drop)
 }

@@ -29,9 +29,9 @@ pub(crate) struct Keys {
 /// Errors: what is wrong with it, as text for the caller.
 pub fn check_jwt_secret(text: &str) -> Result<(), &'static str> {
     let is_good = !text.contains("-----BEGIN") || rsa_key(text).is_some();
-    is_good
-        .then_some(())
-        .ok_or("is no unencrypted private RSA key of 2048 bits or more: `openssl genrsa 3072` makes one")
+    is_good.then_some(()).ok_or(
+        "is not an unencrypted private RSA key of 2048 bits or more: `openssl genrsa 3072` creates one",
+    )
 }
 
 fn rsa_key(pem: &str) -> Option<RsaKeyPair> {

@@ -259,10 +259,10 @@ fn given_keys_are_checked_before_they_are_stored() {
     let mut private = own.public();
     private["d"] = json!("c2VjcmV0");
     for (wrong, why) in [
-        (json!({"keys": [private]}), "they hold a private key"),
-        (json!({"keys": [{"kty": "oct", "k": "c2VjcmV0"}]}), "they hold a private key"),
+        (json!({"keys": [private]}), "they contain a private key"),
+        (json!({"keys": [{"kty": "oct", "k": "c2VjcmV0"}]}), "they contain a private key"),
         (json!({"keys": []}), "none of them can verify a token"),
-        (own.public(), "they are no JWK set"),
+        (own.public(), "they are not a JWK set"),
     ] {
         let refused = check_given_keys(&wrong.to_string()).unwrap_err();
         assert!(refused.starts_with(why), "{refused}");

@@ -65,7 +65,7 @@ impl ClusterConfig {
         let is_name = |name: &String| {
             !name.is_empty() && name.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-.".contains(&byte))
         };
-        refuse(node.join.is_some(), "cluster", "takes the place of `join`: leave one of them out");
+        refuse(node.join.is_some(), "cluster", "cannot be combined with `join`: remove one of them");
         refuse(!self.peers.iter().all(has_port), "cluster.peers", "give each as HOST:PORT");
         refuse(self.peers.len() > limits::NODES_MAX, "cluster.peers", "a cluster has at most 16 nodes");
         refuse(
@@ -81,12 +81,12 @@ impl ClusterConfig {
         refuse(
             is_first && !self.voter,
             "cluster.voter",
-            "the first of the peers forms the cluster, and has to vote",
+            "the first peer forms the cluster, so it must be a voter",
         );
         refuse(
             is_first && self.administrator_key_file.is_none() && self.administrator_key_secret.is_none(),
             "cluster.administrator_key_file",
-            "the first of the peers needs it, or administrator_key_secret, for the first administrator's key",
+            "the first peer needs this or administrator_key_secret to store the first administrator's key",
         );
         refuse(
             !self.administrator_key_secret.iter().all(is_name),
@@ -96,7 +96,7 @@ impl ClusterConfig {
         refuse(
             self.secret_file.is_some() != self.certificate_dir.is_some(),
             "cluster.certificate_dir",
-            "give it and secret_file, or neither",
+            "must be set together with secret_file",
         );
     }
 }

@@ -447,7 +447,7 @@ impl NodeConfig {
         refuse(
             self.peer.tls.ca.is_none(),
             "peer.tls.ca",
-            "peers always authenticate each other: name the file with their CA",
+            "peers always authenticate each other: specify their CA file",
         );
         refuse(
             self.http.tls.is_none()
@@ -464,7 +464,7 @@ impl NodeConfig {
         refuse(
             self.http.domains_dir.is_some() && self.http.tls.is_none(),
             "http.domains_dir",
-            "needs http.tls, for all other names",
+            "needs http.tls, which serves all other host names",
         );
         if let Some(cluster) = &self.cluster {
             cluster.check(self, &mut refuse);

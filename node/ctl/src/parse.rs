@@ -22,7 +22,7 @@ pub(super) fn lifetime_ms(text: &str) -> Result<u64, String> {
 fn lifetime(text: &str, now_ms: u64) -> Result<u64, String> {
     duration_or_seconds(text).or_else(|wrong| match time_in_zone(text, &TimeZone::UTC) {
         Ok(end) if end > now_ms => Ok(end - now_ms),
-        Ok(_) => Err(format!("{text:?} is over")),
+        Ok(_) => Err(format!("{text:?} is in the past")),
         Err(_) if wrong.ends_with("too long") => Err(wrong),
         Err(_) => Err(format!("{text:?} is neither a duration nor a time; {DURATIONS}, or {TIMES}")),
     })
@@ -185,6 +185,6 @@ mod tests {
         assert_eq!(lifetime("1970-01-02", 1_000), Ok(86_399_000));
         assert_eq!((lifetime("90d", 1_000), lifetime("10", 1_000)), (Ok(7_776_000_000), Ok(10_000)));
         assert_eq!(lifetime("20261231", 1_000), Ok(20_261_231_000), "a plain number is no date");
-        assert!(lifetime("1970-01-02", 86_400_000).unwrap_err().contains("is over"));
+        assert!(lifetime("1970-01-02", 86_400_000).unwrap_err().contains("is in the past"));
     }
 }

@@ -189,7 +189,7 @@ impl HealthCheck {
         let reports_readiness = ["/health", "/health/ready"].contains(&self.path.as_str());
         need(
             reports_readiness,
-            "path: write /health or /health/ready; no other says whether a node takes calls",
+            "path: write /health or /health/ready; no other path reports whether a node accepts calls",
         )?;
         need((5..=300).contains(&self.interval.0), "interval: write 5s to 300s")?;
         let fits = (2..=120).contains(&self.timeout.0) && self.timeout.0 < self.interval.0;

@@ -99,7 +99,7 @@ fn zones<'a>(regions: &[&'a Region]) -> Result<Vec<Zone<'a>>, String> {
     need(primaries == 1 || regions.len() == 1, "give exactly one of them `primary: true`")?;
     let all = regions.iter().flat_map(|region| region.availability_zones.iter().flatten());
     let count: usize = all.map(|(_, zone)| usize::from(zone.nodes)).sum();
-    need(count <= NODES_MAX, &format!("{count} nodes, but a cluster has at most {NODES_MAX}: take fewer"))?;
+    need(count <= NODES_MAX, &format!("{count} nodes, but a cluster has at most {NODES_MAX}: use fewer"))?;
     let mut zones: Vec<Zone<'a>> = Vec::new();
     for Region { name: region, availability_zones, .. } in regions {
         need(zones.iter().all(|zone| zone.region != region), &format!("{region:?} is named twice"))?;
@@ -112,7 +112,7 @@ fn zones<'a>(regions: &[&'a Region]) -> Result<Vec<Zone<'a>>, String> {
                 begins_well && is_label(region) && is_label(name) && group.len() <= GROUP_BYTES_MAX,
                 &format!(
                     "{group:?} becomes part of host names: use up to {GROUP_BYTES_MAX} lowercase letters, digits and \
-                     hyphens, a letter first"
+                     hyphens, starting with a letter"
                 ),
             )?;
             need(zone.nodes > 0, &format!("zone {group} has no nodes: give it one, or leave it out"))?;

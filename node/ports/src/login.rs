@@ -66,7 +66,7 @@ impl LoginPort for LoginCluster {
                     self.wait(log_index).await;
                     Ok(log_index)
                 }
-                _ => Err(not_now("the cluster gave another answer than expected".to_owned())),
+                _ => Err(not_now("the cluster returned an unexpected response".to_owned())),
             }
         })
     }

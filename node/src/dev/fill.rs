@@ -55,7 +55,7 @@ pub async fn run(args: FillArgs) -> Result<ExitCode> {
 /// Returns the operator's key.
 async fn fill(args: FillArgs) -> Result<String> {
     let mut config = NodeConfig::load(&args.config)?;
-    ensure!(!args.data_dir.exists(), "{} exists already", args.data_dir.display());
+    ensure!(!args.data_dir.exists(), "{} already exists", args.data_dir.display());
     config.data_dir = args.data_dir;
     let now = TimestampMs(HostClock.now_ms());
     let month = SystemZones.period("UTC", PeriodKind::Month, now).context("the clock is out of range")?;

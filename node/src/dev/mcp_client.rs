@@ -69,8 +69,8 @@ impl McpClient {
     }
 
     async fn exchange(&mut self, request: Value) -> anyhow::Result<Exchange> {
-        let authority = self.url.strip_prefix("http://").context("the tour speaks plain HTTP")?;
-        let (host, path) = authority.split_once('/').context("an MCP URL has a path")?;
+        let authority = self.url.strip_prefix("http://").context("the tour supports only plain HTTP")?;
+        let (host, path) = authority.split_once('/').context("an MCP URL must have a path")?;
         let stream = TcpStream::connect(host).await.with_context(|| format!("cannot reach {host}"))?;
         let (mut sender, connection) = hyper::client::conn::http1::handshake(TokioIo::new(stream)).await?;
         let driver = tokio::spawn(connection);
@@ -114,7 +114,7 @@ pub async fn get(url: &str) -> anyhow::Result<(u16, String)> {
 /// Sends a request with the method and headers of `request`.
 pub async fn send(url: &str, request: Builder, body: String) -> anyhow::Result<Response<String>> {
     let authority = url.strip_prefix("http://").context("plain HTTP only")?;
-    let (host, path) = authority.split_once('/').context("a URL has a path")?;
+    let (host, path) = authority.split_once('/').context("a URL must have a path")?;
     let fetch = async {
         let stream = TcpStream::connect(host).await?;
         let (mut sender, connection) = hyper::client::conn::http1::handshake(TokioIo::new(stream)).await?;

@@ -50,7 +50,7 @@ impl Plan {
             .listen
             .port()
             .checked_sub(10)
-            .context("node-1.yaml has another port than dev gave it")?;
+            .context("node-1.yaml has a different port than dev assigned")?;
         let shown = dir.display();
         ensure!(
             args.nodes.is_none_or(|asked| asked == nodes),

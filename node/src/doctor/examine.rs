@@ -43,7 +43,7 @@ pub fn examine(root: &Path, scratch: &Path, keys: Keys<'_>) -> anyhow::Result<Re
     let view = match DataDirectory::existing(root) {
         Ok(view) => view,
         Err(StorageError::Locked { .. }) => {
-            anyhow::bail!("a node runs on {}: stop it first", root.display());
+            anyhow::bail!("a node is running on {}: stop it first", root.display());
         }
         Err(error @ (StorageError::Corrupt { .. } | StorageError::Version { .. })) => {
             report.damaged(Part::Directory, error.to_string(), "use the version that wrote it, or a backup");

@@ -208,7 +208,7 @@ async fn a_data_directory_of_another_node_is_refused() {
     host.with_config(&["init"]).await.unwrap();
     host.is_ready().await;
     let running = host.check().await.unwrap();
-    assert!(running.contains("on which a node runs"), "{running}");
+    assert!(running.contains("on which a node is running"), "{running}");
     host.kill();
     host.pki(&["node", "node-2"], "pki").await;
     host.configure("node-2", "");

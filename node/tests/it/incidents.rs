@@ -50,7 +50,7 @@ async fn leaked_key_is_investigated_held_proven_and_closed() {
     assert!(report["incident"]["notification"].as_str().unwrap().starts_with("overdue"), "{report}");
     assert!(!report.to_string().contains(&key));
     assert_eq!(hold(&cluster).await, "incident leak");
-    assert!(incident(&cluster, &open[..4]).await.unwrap_err().contains("exists already"));
+    assert!(incident(&cluster, &open[..4]).await.unwrap_err().contains("already exists"));
 
     let timeline = report["timeline"].as_array().unwrap();
     let revocation = timeline.iter().find(|entry| entry["action"] == "api_key.revoke").unwrap();

@@ -55,7 +55,7 @@ async fn decoys_and_revoked_keys_are_reported_and_replayed() {
     let created = as_admin(&cluster, &["decoy", "create-key", "wiki", "--description", "on the wiki"]).await;
     let decoy_key = created["key"].as_str().unwrap();
     let again = cluster.try_ctl(1, &cluster.key("admin"), &["decoy", "create-key", "wiki"]).await;
-    assert!(again.unwrap_err().contains("exists already"));
+    assert!(again.unwrap_err().contains("already exists"));
     let refusal = cluster.try_ctl(1, decoy_key, &["whoami"]).await.unwrap_err();
     assert!(!refusal.contains("decoy"), "{refusal}");
     fires(&cluster, "decoys", "The decoy key wiki was presented from 127.0.0.1 (on the wiki).").await;

@@ -262,7 +262,10 @@ impl Company<'_> {
         std::fs::write(&file, text).unwrap();
         self.cluster.ctl(1, &["apply", "-f", &file, "--tenant", "acme", "--wait"]).await;
         let output = test("wrong").await.unwrap_err();
-        assert!(output.contains("does not know the scope") && output.contains("client_secret"), "{output}");
+        assert!(
+            output.contains("does not support the scope") && output.contains("client_secret"),
+            "{output}"
+        );
         self.cluster.ctl(1, &["delete", "provider", "wrong", "--tenant", "acme", "--wait"]).await;
     }
 

@@ -51,7 +51,10 @@ pub async fn specification_file_is_applied_and_enforced(cluster: &Cluster) {
 
     fs::write(file, "roles:\n  - id: r\n    permision: [ServerView]\n").unwrap();
     let wrong = cluster.try_ctl(1, &cluster.root_key(), &apply).await.unwrap_err();
-    assert!(wrong.contains("rbac-config.yaml:3:5: \"permision\" is no field here (did you mean"), "{wrong}");
+    assert!(
+        wrong.contains("rbac-config.yaml:3:5: \"permision\" is not a known field (did you mean"),
+        "{wrong}"
+    );
     fs::write(file, "grants:\n  - {principal: nobody, role: viewer}\n").unwrap();
     let wrong = cluster.try_ctl(1, &cluster.root_key(), &apply).await.unwrap_err();
     assert!(wrong.contains("rbac-config.yaml:2:5: grant \"nobody/viewer\""), "{wrong}");

@@ -141,7 +141,7 @@ async fn person_logs_in_with_the_official_client(cluster: &Cluster, provider: &P
     let token = output["access"].as_str().unwrap();
     // Whoever else logs in there gets a token, and no access.
     let refused = run("mcp-python", &[LOGIN, &url, "bob"]).await.unwrap_err();
-    assert!(refused.contains("the token proves no key"), "{refused}");
+    assert!(refused.contains("the token is not valid"), "{refused}");
 
     let mut client = Client::new(&format!("{}/t/globex/mcp", cluster.http_url(2)), token);
     assert_eq!(client.initialize().await.status, 200);

@@ -17,7 +17,7 @@ pub(crate) fn read(reader: &mut Reader<'_>, node: &Node, tenant: &str) {
     }
     let Some(secondary) = secondary else {
         return archive.iter().for_each(|archive| {
-            reader.report(archive.at, "is the life cycle of a bucket: name that in `secondary`")
+            reader.report(archive.at, "describes a bucket's lifecycle: specify the bucket in `secondary`")
         });
     };
     let mut draft = Draft::of(reader, &secondary);

@@ -11,8 +11,7 @@ const REQUEST_BYTES_PER_RECORD: usize = 8;
 /// More than one `Apply` takes.
 const REQUEST_RECORDS_MAX: usize = 250_000;
 const REQUEST_INDICATORS_MAX: usize = 1_000_000;
-const REQUEST_TOO_LARGE: &str =
-    "it expands to more than a request may: split the file, or apply it with `ctl apply` (YAML_TOO_LARGE)";
+const REQUEST_TOO_LARGE: &str = "it expands beyond the size limit of a request: split the file, or apply it with `ctl apply` (YAML_TOO_LARGE)";
 
 #[derive(Clone, Copy)]
 pub(crate) struct Bounds {

@@ -93,7 +93,7 @@ fn one(reader: &mut Reader<'_>, file: &Arc<str>, node: &Node, tenant: &str) -> O
     }
     let mut actions = actions.into_iter().flatten();
     let (Some(action), None) = (actions.next(), actions.next()) else {
-        reader.report(node.at, "a case has exactly one of `tool`, `view` and `permission`");
+        reader.report(node.at, "a case must have exactly one of `tool`, `view` and `permission`");
         return None;
     };
     let name = name.unwrap_or_else(|| match &action {
@@ -122,7 +122,7 @@ fn parsed<T>(
 fn address(text: &str) -> Result<String, String> {
     text.parse::<std::net::IpAddr>()
         .map(|_| text.to_owned())
-        .map_err(|_| format!("{text:?} is no IP address"))
+        .map_err(|_| format!("{text:?} is not a valid IP address"))
 }
 
 fn truth(text: &str) -> Result<bool, String> {
@@ -149,7 +149,7 @@ fn annotations(reader: &mut Reader<'_>, node: &Node) -> Option<Annotations> {
 
 fn arguments(reader: &mut Reader<'_>, node: &Node) -> String {
     if !matches!(node.value, Value::Map(_)) {
-        reader.report(node.at, format!("is {}; arguments are a mapping", node.what()));
+        reader.report(node.at, format!("is {}; arguments must be a mapping", node.what()));
     }
     to_json(node)
 }

@@ -58,7 +58,7 @@ fn provider(reader: &mut Reader<'_>, name: &str, mut draft: Draft, address: Opti
         .as_str()
     {
         "" => draft.keep(reader, "provider", name, tenant),
-        lacks => reader.remark(draft.at, format!("provider {name} is not made until it has {lacks}")),
+        lacks => reader.remark(draft.at, format!("provider {name} is not created until it has {lacks}")),
     }
 }
 
@@ -79,7 +79,7 @@ fn sink(reader: &mut Reader<'_>, name: &str, mut draft: Draft, tenant: &str) {
         if is_plain {
             reader.remark(
                 draft.at,
-                "port 514 is syslog without TLS, which can lose events in silence: prefer port 6514",
+                "port 514 is syslog without TLS, which can silently lose events: prefer port 6514",
             );
         }
         draft.set(

@@ -94,7 +94,7 @@ impl<'t> Tokens<'t> {
         while let Some(name) = self.next().filter(|(token, _)| *token != "}") {
             let key = Key { at: name.1, text: self.string(name)? };
             if let Some(first) = seen.insert(key.text.clone(), key.at) {
-                return Err(self.fault(key.at, format!("{:?} stands here twice, first at {first}", key.text)));
+                return Err(self.fault(key.at, format!("{:?} appears twice, first at {first}", key.text)));
             }
             let Some(first) = self.next() else { break };
             members.push((key, self.node(first, depth + 1)?));

@@ -38,7 +38,10 @@ pub(crate) fn read(reader: &mut Reader<'_>, node: &Node, tenant: &str) {
                 let near = did_you_mean(other, SECTIONS);
                 reader.report(
                     key.at,
-                    format!("{other:?} is no section{near}; there are {}", SECTIONS.join(", ")),
+                    format!(
+                        "{other:?} is not a known section{near}; expected one of {}",
+                        SECTIONS.join(", ")
+                    ),
                 );
             }
         }

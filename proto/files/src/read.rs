@@ -222,7 +222,7 @@ impl<'r> Reader<'r> {
 
     fn cases(&mut self, document: &Node, tenant: &str) {
         let Value::Map(entries) = &document.value else {
-            return self.report(document.at, format!("is {}; cases stand under `tests:`", document.what()));
+            return self.report(document.at, format!("is {}; cases belong under `tests:`", document.what()));
         };
         let own = document.get("tenant").and_then(|node| self.plain_text(node));
         for (key, node) in entries {
@@ -248,7 +248,7 @@ impl<'r> Reader<'r> {
         let near = did_you_mean(group, known.iter().copied());
         self.report(
             key.at,
-            format!("{group:?} is no group of records{near}; there are {}", known.join(", ")),
+            format!("{group:?} is not a group of records{near}; expected one of {}", known.join(", ")),
         );
     }
 
@@ -259,7 +259,7 @@ impl<'r> Reader<'r> {
         let items = match &node.value {
             Value::Null => return,
             Value::List(items) => items,
-            _ => return self.report(node.at, format!("is {}; {group} are a list", node.what())),
+            _ => return self.report(node.at, format!("is {}; {group} must be a list", node.what())),
         };
         items.iter().for_each(|item| self.record(kind, item, tenant, false));
     }
@@ -351,7 +351,7 @@ impl<'r> Reader<'r> {
             self.fault(
                 at,
                 format!(
-                    "{name:?} is no field here{near}; there are {}",
+                    "{name:?} is not a known field{near}; expected one of {}",
                     names().collect::<Vec<_>>().join(", ")
                 ),
             )
@@ -451,7 +451,8 @@ impl<'r> Reader<'r> {
         }
         let text = self.text(node, may_be_file(field))?;
         let number = |text: &str| {
-            only1mcp_text::whole_number(text).ok_or_else(|| invalid(format!("{text:?} is no whole number")))
+            only1mcp_text::whole_number(text)
+                .ok_or_else(|| invalid(format!("{text:?} is not a whole number")))
         };
         Ok(match form {
             Form::Text if is_decimal(field) => Wire::String(values::plain_decimal(text)),
@@ -484,7 +485,7 @@ impl<'r> Reader<'r> {
             },
             Form::Window => self.typed(node, &values::window(&text).map_err(invalid)?, field)?,
             Form::Rate => self.typed::<m::RateLimit>(node, &values::rate(&text).map_err(invalid)?, field)?,
-            Form::Message(_) => return Err(invalid("is no text".to_owned())),
+            Form::Message(_) => return Err(invalid("is not text".to_owned())),
         })
     }
 
@@ -518,7 +519,7 @@ impl<'r> Reader<'r> {
     /// Returns the text of a value, with what it names: `${NAME}`, and `file:PATH` for a secret or document.
     fn text(&self, node: &Node, may_be_file: bool) -> Result<String, FileError> {
         let Value::Text(text) = &node.value else {
-            return Err(self.fault(node.at, format!("is {}, not a text", node.what())));
+            return Err(self.fault(node.at, format!("is {}, not a string", node.what())));
         };
         if let Some(path) = text.strip_prefix("file:").filter(|_| may_be_file) {
             let content = self.sources.file(&self.beside_file(path));

@@ -32,8 +32,10 @@ pub(crate) fn take<const N: usize>(
     };
     if let Some((key, _)) = entries.iter().find(|(key, _)| !known.contains(&key.text.as_str())) {
         let near = did_you_mean(&key.text, known);
-        reader
-            .report(key.at, format!("{:?} is no field here{near}; there are {}", key.text, known.join(", ")));
+        reader.report(
+            key.at,
+            format!("{:?} is not a known field{near}; expected one of {}", key.text, known.join(", ")),
+        );
         return None;
     }
     Some(known.map(|name| item.get(name).cloned()))

@@ -11,7 +11,7 @@ use crate::json_tree;
 
 /// The most values of one file, with those that aliases repeat.
 pub(crate) const VALUES_MAX: usize = 1_000_000;
-const NO_YAML: &str = "is no YAML";
+const NO_YAML: &str = "is not valid YAML";
 /// The deepest nesting.
 pub(crate) const DEPTH_MAX: usize = 32;
 
@@ -251,7 +251,7 @@ impl<'t> Builder<'t> {
             let text = match event {
                 Event::MappingEnd => return Ok(entries),
                 Event::Scalar(text, ..) => text.into_owned(),
-                _ => return Err(self.fault(at, "is no name of a field")),
+                _ => return Err(self.fault(at, "is not a valid field name")),
             };
             self.bytes += text.len();
             let (event, span) = self.next()?;
@@ -270,7 +270,7 @@ impl<'t> Builder<'t> {
                 continue;
             }
             if let Some(first) = seen.insert(text.clone(), at) {
-                return Err(self.fault(at, format!("{text:?} stands here twice, first at {first}")));
+                return Err(self.fault(at, format!("{text:?} appears twice, first at {first}")));
             }
             entries.push((Key { at, text }, node));
         }
@@ -310,10 +310,10 @@ mod tests {
     #[test]
     fn what_is_no_yaml_is_refused_with_its_place() {
         for (text, line, part) in [
-            ("a: [1\nb: 2\n", 2, "no YAML"),
+            ("a: [1\nb: 2\n", 2, "not valid YAML"),
             ("a: 1\na: 2\n", 2, "twice"),
             ("a: *none\n", 1, ""),
-            ("? [x]\n: 1\n", 1, "no name"),
+            ("? [x]\n: 1\n", 1, "not a valid field name"),
         ] {
             let fault = parse("f", text).unwrap_err();
             assert!(fault.at.line == line && fault.problem.contains(part), "{text}: {fault}");

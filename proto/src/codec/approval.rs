@@ -28,7 +28,12 @@ impl TryFrom<model::Wanted> for ApprovalSubject {
             "role" => Self::Role(text("Wanted.name", &wire.name)?),
             "tool" => Self::Tool(wire.name),
             "break_glass" => Self::BreakGlass(text("Wanted.name", &wire.name)?),
-            _ => return Err(DecodeError::invalid("Wanted.kind", "is none of call, role, tool, break_glass")),
+            _ => {
+                return Err(DecodeError::invalid(
+                    "Wanted.kind",
+                    "is not one of call, role, tool, break_glass",
+                ));
+            }
         })
     }
 }

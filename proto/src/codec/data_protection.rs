@@ -13,7 +13,7 @@ use crate::model;
 
 impl Text for DataClass {
     fn read(name: &str) -> Result<Self, String> {
-        Self::parse(name).ok_or_else(|| "is none of phi_data, personal_data".to_owned())
+        Self::parse(name).ok_or_else(|| "is not one of phi_data, personal_data".to_owned())
     }
 
     fn to_wire(&self) -> String {

@@ -19,7 +19,7 @@ pub enum Problem {
     Length { expected: usize, found: usize },
     #[error("is too large: {found}; at most {max} are allowed")]
     TooLarge { found: u64, max: u64 },
-    #[error("stands in another table's row")]
+    #[error("is stored in another table's row")]
     OtherTable,
     #[error("{detail}")]
     Invalid { detail: String },

@@ -56,9 +56,9 @@ impl TryFrom<model::ExposingCall> for ExposingCall {
     fn try_from(wire: model::ExposingCall) -> Decoded<Self> {
         Ok(Self {
             label: FlowLabel::parse(&wire.label)
-                .ok_or_else(|| DecodeError::invalid("ExposingCall.label", "is no label"))?,
+                .ok_or_else(|| DecodeError::invalid("ExposingCall.label", "is not a valid label"))?,
             call: CallId::parse_hex(&wire.call)
-                .ok_or_else(|| DecodeError::invalid("ExposingCall.call", "is no id of a call"))?,
+                .ok_or_else(|| DecodeError::invalid("ExposingCall.call", "is not a valid call id"))?,
             item: wire.item,
             called_at: TimestampMs(wire.called_at_ms),
             count: wire.count,

@@ -97,7 +97,7 @@ pub(super) fn read_account(wire: log::AccountRow) -> Decoded<RowValue> {
             "does not name each node once, in ascending order",
         ));
     }
-    let level = |_| DecodeError::invalid("AccountRow.level", "is no percentage");
+    let level = |_| DecodeError::invalid("AccountRow.level", "is not a valid percentage");
     let account = Account {
         end: TimestampMs(wire.end_ms),
         posted: money("AccountRow.posted", &wire.posted)?,

@@ -14,7 +14,7 @@ const UTF32_MARKS: [&[u8]; 2] = [&[0xff, 0xfe, 0, 0], &[0, 0, 0xfe, 0xff]];
 pub enum TextDefect {
     #[error("line {line} is not UTF-8: save the file as UTF-8")]
     NotUtf8 { line: usize },
-    #[error("it is UTF-16 without a byte order mark, or no text: save it as UTF-8")]
+    #[error("it is UTF-16 without a byte order mark, or not text: save it as UTF-8")]
     ZeroBytes,
     #[error("it is UTF-16, cut off or damaged: save it as UTF-8")]
     BrokenUtf16,

@@ -89,7 +89,7 @@ mod tests {
             read_large_file(file.path()).unwrap_err().to_string()
         };
         // The file contains only zeros, so it is read and refused as not being text.
-        assert!(fault(LONG_TEXT_BYTES_MAX).contains("no text"));
+        assert!(fault(LONG_TEXT_BYTES_MAX).contains("not text"));
         assert!(fault(LONG_TEXT_BYTES_MAX + 1).contains("longer than 67108864 bytes"));
     }
 

@@ -107,6 +107,6 @@ fn check_open_events(engine: &dyn Engine, closed: ChainHead, head: ChainHead) ->
     if end == head {
         Ok(())
     } else {
-        Err(format!("it goes on to event {}, past its head {}", end.index, head.index))
+        Err(format!("it continues to event {}, past its head {}", end.index, head.index))
     }
 }

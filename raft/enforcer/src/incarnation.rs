@@ -79,7 +79,7 @@ async fn current_state(parts: &Parts) -> Result<Arc<State>, String> {
 
 fn describe_failure(answer: Result<Outcome, Rejection>) -> String {
     match answer {
-        Ok(outcome) => format!("opening an incarnation gave {outcome:?}"),
+        Ok(outcome) => format!("opening an incarnation returned {outcome:?}"),
         Err(rejection) => format!("the cluster refuses this node: {rejection}"),
     }
 }

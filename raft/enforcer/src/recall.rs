@@ -15,7 +15,7 @@ use crate::local_allowances::returns;
 
 /// The returned amounts were sent, but it is unknown whether they were applied by the deadline.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
-#[error("what was given back is not known to be applied")]
+#[error("it is unknown whether the returned allowances were applied")]
 pub struct RecallUnknown;
 
 impl Enforcer {

@@ -25,7 +25,7 @@ pub fn count_signers(note: &Note, origin: Origin, signers: &Signers) -> Result<B
         let key = VerifierKey { name: origin.to_string(), of: KeyType::Ed25519, key };
         for signature in note.signatures.iter().filter(|signature| signature.claims(&key)) {
             if signature.verified(&key, &note.text).is_none() {
-                let detail = format!("the signature of node {node} is not over this checkpoint");
+                let detail = format!("the signature of node {node} does not match this checkpoint");
                 return Err(ProofError::new("SIGNATURE_INVALID", detail));
             }
             by.insert(node);
@@ -73,7 +73,7 @@ pub fn witnessed_at(note: &str, witnesses: &[VerifierKey]) -> Result<Vec<u64>, P
         let claims = note.signatures.iter().filter(|signature| signature.claims(key));
         let mut times = Vec::new();
         for signature in claims {
-            let detail = format!("the signature of witness {} is not over this checkpoint", key.name);
+            let detail = format!("the signature of witness {} does not match this checkpoint", key.name);
             let at = signature.verified(key, &note.text);
             times.push(at.ok_or_else(|| ProofError::new("SIGNATURE_INVALID", detail))?);
         }

@@ -45,7 +45,7 @@ pub fn origin(text: &str) -> Result<String, String> {
         Some(url.origin().ascii_serialization()).filter(|bare| url.as_str() == format!("{bare}/"))
     });
     bare.filter(|bare| bare.chars().all(|one| one.is_ascii_alphanumeric() || ":/._-[]".contains(one)))
-        .ok_or_else(|| "expected an address without a path, as https://mcp.example.com".to_owned())
+        .ok_or_else(|| "expected an address without a path, such as https://mcp.example.com".to_owned())
 }
 
 impl McpClient {

@@ -15,14 +15,13 @@ pub struct TimeRange {
 
 pub fn zone(name: &str) -> Result<TimeZone, String> {
     let name = if name.is_empty() { "UTC" } else { name };
-    TimeZone::get(name).map_err(|_| format!("{name:?} is no time zone that this host knows"))
+    TimeZone::get(name).map_err(|_| format!("{name:?} is not a known time zone on this host"))
 }
 
 /// Parses a period. Errors: the text is not a period, or the period is empty.
 pub fn range(text: &str, zone: &TimeZone, now_ms: u64) -> Result<TimeRange, String> {
     let today = i64::try_from(now_ms).ok().and_then(|ms| Timestamp::from_millisecond(ms).ok());
-    let today =
-        today.ok_or("this host's clock is beyond all calendars")?.to_zoned_datetime(zone.clone()).date();
+    let today = today.ok_or("this host's clock is out of range")?.to_zoned_datetime(zone.clone()).date();
     let month = today.first_of_month();
     let (from, to) = match text {
         "today" => days(today, 1.day(), zone)?,
@@ -55,8 +54,8 @@ fn typed(text: &str, zone: &TimeZone, now_ms: u64) -> Result<TimeRange, String> 
 fn named(text: &str, zone: &TimeZone) -> Result<(ZonedDateTime, ZonedDateTime), String> {
     let unknown = || {
         format!(
-            "{text:?} is no period; write this-month, last-month, today, yesterday, this-year, 2026, 2026-11, \
-             2026-11-03, FROM..TO, or 30d for the last thirty days"
+            "{text:?} is not a valid period; write this-month, last-month, today, yesterday, this-year, 2026, \
+             2026-11, 2026-11-03, FROM..TO, or 30d for the last thirty days"
         )
     };
     let (full, length) = match text.len() {

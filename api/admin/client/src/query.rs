@@ -40,7 +40,7 @@ impl QueryRows {
                 self.own_costs_only = footer.own_costs_only;
                 Ok(None)
             }
-            _ => Err(Status::data_loss(format!("the result broke off after {} rows", self.received))),
+            _ => Err(Status::data_loss(format!("the result was interrupted after {} rows", self.received))),
         }
     }
 

@@ -122,7 +122,7 @@ impl AccessRequest<'_> {
             if !visibility.is_member {
                 return Err(AdminError::invalid(
                     "tenant",
-                    "is not yours: people ask in their own tenant, for themselves",
+                    "must be your own: you can request access only for yourself, in your own tenant",
                 ));
             }
             wire::check_level("approval", limits::FEATURE_LEVEL_POLICY, view)?;
@@ -156,7 +156,8 @@ impl AccessRequest<'_> {
         } else {
             "ask for"
         };
-        let detail = format!("no offer lets you {how} {:?}, from here and now", self.wanted.name());
+        let detail =
+            format!("no offer lets you {how} {:?} from this address at this time", self.wanted.name());
         let decision = visibility.record_refusal(Reason::NoPermission);
         AdminError::NotEntitled { code: "NOT_OFFERED", detail, decision }
     }

@@ -25,7 +25,7 @@ pub(crate) async fn decide(
     let approves = match message.verdict() {
         Verdict::Approve => true,
         Verdict::Refuse if message.standing_ms == 0 => false,
-        Verdict::Refuse => return Err(AdminError::invalid("standing_ms", "means nothing for a refusal")),
+        Verdict::Refuse => return Err(AdminError::invalid("standing_ms", "does not apply to a refusal")),
         Verdict::Unspecified => return Err(AdminError::invalid("verdict", "is neither APPROVE nor REFUSE")),
     };
     let write = core.write(call, &message, tenant.clone(), |_, view| {
@@ -35,13 +35,13 @@ pub(crate) async fn decide(
             return Err(refused(
                 &visibility,
                 Reason::NoPermission,
-                "nobody decides what they have asked for themselves".to_owned(),
+                "you cannot decide your own request".to_owned(),
             ));
         }
         if on_behalf_of.is_none() {
             check_approver(&visibility, approval)?;
         } else if !visibility.is_relay(approval) {
-            let detail = format!("only a relay of {} decides on behalf of others", approval.rule);
+            let detail = format!("only a relay of {} can decide on behalf of others", approval.rule);
             return Err(refused(&visibility, Reason::NoPermission, detail));
         }
         let (reason, standing_ms) = (message.reason.trim().to_owned(), message.standing_ms);
@@ -90,14 +90,14 @@ fn check_approver(visibility: &Visibility<'_>, approval: &Approval) -> Result<()
     let Err(reason) = visibility.may_approve(approval) else { return Ok(()) };
     let named = visibility.view.state.approvers_of(approval).filter(|named| !named.names_nobody());
     let who = named.map_or_else(
-        || "whoever has RoleAssign".to_owned(),
+        || "anyone with RoleAssign".to_owned(),
         |named| {
             let roles = named.roles.iter().map(|role| format!("role {role}"));
             roles.chain(texts(&named.principals)).collect::<Vec<_>>().join(", ")
         },
     );
     let detail = format!(
-        "you are no approver of {}, or not from here, now or without a second factor; they are: {who}",
+        "you are not an approver of {}, or your role requires another network, another time or a second factor; the approvers are: {who}",
         approval.rule
     );
     Err(refused(visibility, reason, detail))

@@ -26,8 +26,9 @@ pub(crate) async fn check(
     let digests: Option<Vec<Digest>> =
         message.digests.iter().map(|bytes| bytes.as_ref().try_into().ok().map(Digest)).collect();
     let digests = digests.filter(|digests| digests.len() <= DIGESTS_MAX);
-    let digests = digests
-        .ok_or_else(|| AdminError::invalid("digests", format!("are not up to {DIGESTS_MAX} of 32 bytes")))?;
+    let digests = digests.ok_or_else(|| {
+        AdminError::invalid("digests", format!("must be at most {DIGESTS_MAX} digests of 32 bytes each"))
+    })?;
     let read = async |field: &str, index: u64, detail: &str| {
         let events = if (1..=state.chain.index.0).contains(&index) {
             scan(core, index, index, false).await?
@@ -39,7 +40,7 @@ pub(crate) async fn check(
         let recorded = event.as_ref().and_then(|event| event.detail(detail)).map(str::to_owned);
         let found: Option<(AuditEvent, String)> = event.zip(recorded);
         found.ok_or_else(|| {
-            AdminError::invalid(field, format!("is no event of this tenant with the detail {detail}"))
+            AdminError::invalid(field, format!("is not an event of this tenant with the detail {detail}"))
         })
     };
     let (admission, mut recorded) =

@@ -131,7 +131,7 @@ async fn resume(
     });
     let position = position.ok_or_else(|| invalid("is not signed by a current member"))?;
     if position.statement.tenant != tenant_name(trail) {
-        return Err(invalid("is that of another tenant's export"));
+        return Err(invalid("belongs to another tenant's export"));
     }
     let is_same_chain = position.statement.origin == origin(state)
         && position.statement.end <= state.chain.index

@@ -32,7 +32,7 @@ pub(crate) async fn watch(
     if (requested.from_index, requested.to_index) != (0, 0) {
         return Err(AdminError::invalid(
             "filter",
-            "holds indexes: a stream begins at from_index and has no end",
+            "must not contain indexes: a stream begins at from_index and has no end",
         ));
     }
     requested.tenant = message.tenant;

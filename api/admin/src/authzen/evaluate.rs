@@ -166,7 +166,8 @@ impl<'a> Evaluator<'a> {
         }
         let record = self.view.state.principals.get(&(home.clone(), principal.clone()));
         if record.is_some_and(|record| !kind.includes(record.value.kind)) {
-            let clause = Some("this id is of another subject.type; `principal` fits all".to_owned());
+            let clause =
+                Some("this id has a different subject.type; `principal` matches all types".to_owned());
             return Ok(Err(ExternalDenial { clause, ..Reason::PrincipalUnknown.into() }));
         }
         let hints = match resource.kind {

@@ -124,7 +124,7 @@ async fn answer(
     }
     let body = timeout_at(call.deadline, to_bytes(body, BODY_BYTES_MAX)).await.ok().and_then(Result::ok);
     let body = body.ok_or_else(|| {
-        AdminError::invalid("body", format!("did not arrive whole, or is longer than {BODY_BYTES_MAX} bytes"))
+        AdminError::invalid("body", format!("is incomplete, or longer than {BODY_BYTES_MAX} bytes"))
     })?;
     let answering = external.answer(call, endpoint.length, move |core, call, view| {
         let body = std::str::from_utf8(&body).map_err(|_| AdminError::invalid("body", "is not UTF-8"))?;

@@ -56,7 +56,7 @@ impl<'a> ParsedEvaluation<'a> {
 /// Parses a JSON object. serde alone would also take an array for a structure.
 pub(super) fn object<'a, T: Deserialize<'a>>(field: &str, text: &'a str) -> Result<T, AdminError> {
     if !text.trim_start().starts_with('{') {
-        return Err(AdminError::invalid(field, "is no JSON object"));
+        return Err(AdminError::invalid(field, "is not a JSON object"));
     }
     let cut = |error: serde_json::Error| {
         error.to_string().chars().take(limits::EVENT_TEXT_BYTES_MAX).collect::<String>()
@@ -124,7 +124,7 @@ impl<'a> RequestedAction<'a> {
         let RawEvaluation { name, properties } = object("action", text)?;
         let arguments_text = properties.and_then(|properties| properties.arguments).map(RawValue::get);
         if arguments_text.is_some_and(|text| !text.starts_with('{')) {
-            return Err(AdminError::invalid("action.properties.arguments", "is no JSON object"));
+            return Err(AdminError::invalid("action.properties.arguments", "is not a JSON object"));
         }
         Ok(Self { name, arguments: arguments_text.map(Arguments::new), arguments_text })
     }

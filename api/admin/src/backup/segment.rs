@@ -95,6 +95,6 @@ async fn read_chunk(core: &Core, read: ChunkRead) -> Result<pb::ReadSegmentRespo
     };
     found.ok_or_else(|| match is_replaced() {
         true => AdminError::SegmentReplaced { first },
-        false => AdminError::invalid("address", "is no segment that begins there"),
+        false => AdminError::invalid("address", "does not name a segment that begins at that index"),
     })
 }

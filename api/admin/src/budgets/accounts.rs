@@ -90,7 +90,8 @@ fn limit_id(field: &str, text: &str) -> Result<LimitId, AdminError> {
 pub(super) fn parse_name(name: &pb::AccountName) -> Result<AccountKey, AdminError> {
     let subject = &name.subject;
     if subject.len() > limits::SUBJECT_BYTES_MAX || subject.chars().any(char::is_control) {
-        let problem = format!("has no control characters and at most {} bytes", limits::SUBJECT_BYTES_MAX);
+        let problem =
+            format!("must have no control characters and at most {} bytes", limits::SUBJECT_BYTES_MAX);
         return Err(AdminError::invalid("account.subject", problem));
     }
     Ok(AccountKey {

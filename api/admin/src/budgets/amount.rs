@@ -14,7 +14,7 @@ pub(super) fn parse(measure: Measure, text: &str) -> Result<i128, &'static str> 
         return Err("is negative");
     }
     let (whole, fraction) = match (measure, text.split_once('.')) {
-        (Measure::Cost, Some((_, ""))) => return Err("ends in a point"),
+        (Measure::Cost, Some((_, ""))) => return Err("ends with a decimal point"),
         (Measure::Cost, Some((_, fraction))) if fraction.len() > PICO_DIGITS => {
             return Err("is finer than 1e-12 USD");
         }
@@ -24,7 +24,7 @@ pub(super) fn parse(measure: Measure, text: &str) -> Result<i128, &'static str> 
     };
     let digits = |text: &str| text.bytes().all(|byte| byte.is_ascii_digit());
     if whole.is_empty() || !digits(whole) || !digits(fraction) {
-        return Err("is no decimal number");
+        return Err("is not a decimal number");
     }
     if whole.len() > TEXT_BYTES_MAX {
         return Err("is too large");

@@ -24,7 +24,7 @@ pub(crate) async fn correct(
     // A caller who may not correct costs must learn nothing about the record.
     let view = core.read(call, None, &tenant).await?;
     let place = id::parse(&message.record);
-    let place = place.ok_or_else(|| AdminError::invalid("record", "is no id of a cost record"))?;
+    let place = place.ok_or_else(|| AdminError::invalid("record", "is not a valid cost record id"))?;
     view.state.ensure_cost_record_kept(&tenant, place)?;
     let source = PortSource { ports: &core.ports, deadline: None };
     let found = CostHistory::new(&source, &view.state, &tenant).find(place).await?;
@@ -47,7 +47,7 @@ fn refund_by_account(
     refund: Option<&Refund>,
 ) -> Result<Vec<(AccountKey, i128)>, AdminError> {
     if record.kind == CostKind::Correction {
-        return Err(AdminError::invalid("record", "is a correction itself"));
+        return Err(AdminError::invalid("record", "is itself a correction"));
     }
     let full = |charge: &CostCharge| (charge.account.clone(), charge.amount);
     let charges: Vec<_> = match refund {
@@ -60,7 +60,7 @@ fn refund_by_account(
             let PicoUsd(requested) =
                 PicoUsd::parse(text).map_err(|error| AdminError::invalid("amount", error))?;
             if requested <= 0 {
-                return Err(invalid("is not more than zero"));
+                return Err(invalid("must be greater than zero"));
             }
             let highest = record.usd_charges().map(|charge| charge.amount).max().unwrap_or_default();
             if requested > highest && highest > 0 {
@@ -71,7 +71,7 @@ fn refund_by_account(
         }
     };
     if charges.is_empty() {
-        return Err(AdminError::invalid("record", "charged no account: there is nothing to give back"));
+        return Err(AdminError::invalid("record", "charged no account: there is nothing to refund"));
     }
     Ok(charges)
 }

@@ -69,7 +69,7 @@ impl AccessQuery {
             text => Some(text.parse().map_err(|error| AdminError::invalid("question.ip", error))?),
         };
         if question.as_of_ms != 0 && !question.key_id.is_empty() {
-            return Err(AdminError::invalid("question.key_id", "keys have no past: ask without one"));
+            return Err(AdminError::invalid("question.key_id", "keys have no history: omit the key"));
         }
         let time = |ms| (ms != 0).then_some(TimestampMs(ms));
         Ok(Self {
@@ -202,7 +202,7 @@ impl AccessQuery {
 /// Refuses a moment that is still to come.
 pub(super) fn check_past(field: &str, moment: TimestampMs, present: &View) -> Result<(), AdminError> {
     if moment > present.now.plus_ms(CLOCKS_DIFFER_MS_MAX) {
-        return Err(AdminError::invalid(field, "is still to come: --at asks about a time to come"));
+        return Err(AdminError::invalid(field, "is in the future: use --at for a future time"));
     }
     Ok(())
 }
@@ -256,7 +256,7 @@ fn arguments(json: String) -> Result<Option<String>, AdminError> {
     // The error is not passed on, because it may quote the arguments.
     match serde_json::from_str::<serde_json::Map<_, _>>(&json) {
         Ok(_) => Ok(Some(json)),
-        Err(_) => Err(AdminError::invalid(FIELD, "is no JSON object")),
+        Err(_) => Err(AdminError::invalid(FIELD, "is not a JSON object")),
     }
 }
 

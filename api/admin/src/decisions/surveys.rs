@@ -37,7 +37,10 @@ pub(crate) async fn who_can(
     let tenant = call.tenant(&question.tenant)?;
     let present = core.read(call, consistency, &tenant).await?;
     if !question.principal.is_empty() || !question.key_id.is_empty() {
-        return Err(AdminError::invalid("question", "names a principal or a key, but all are asked about"));
+        return Err(AdminError::invalid(
+            "question",
+            "must not name a principal or a key, because this query covers all principals",
+        ));
     }
     if question.principal_tenant.is_empty() {
         question.principal_tenant = tenant.to_string();
@@ -88,7 +91,7 @@ fn span(
         return if to_ms == 0 { Ok(None) } else { Err(AdminError::invalid("from_ms", "is missing")) };
     }
     if question.at_ms != 0 || question.as_of_ms != 0 {
-        return Err(AdminError::invalid("from_ms", "a span goes with neither at_ms nor as_of_ms"));
+        return Err(AdminError::invalid("from_ms", "a time range cannot be combined with at_ms or as_of_ms"));
     }
     if to_ms != 0 && to_ms <= from_ms {
         return Err(AdminError::invalid("to_ms", "is not after from_ms"));
@@ -127,7 +130,8 @@ pub(crate) async fn what_can(
     let pb::WhatCanRequest { consistency, question, page_size, page_token } = message;
     let question = question.unwrap_or_default();
     if question.action.is_some() || !question.arguments_json.is_empty() || question.annotations.is_some() {
-        let problem = "names an action, arguments or annotations, but all tools are asked about";
+        let problem =
+            "must not name an action, arguments or annotations, because this query covers all tools";
         return Err(AdminError::invalid("question", problem));
     }
     let filter = [hex::encode(&question.encode_to_vec())];

@@ -27,7 +27,7 @@ pub(super) fn check_all(
         if !is_wanted() {
             return Err(AdminError::invalid(
                 "questions",
-                "name too many moments for the deadline: ask fewer",
+                "name too many different times to evaluate before the deadline: send fewer",
             ));
         }
         let Some((first, _)) = alike.first() else { continue };

@@ -57,7 +57,7 @@ pub(super) fn misconfigured(why: &str) -> CheckResponse {
         500,
         None,
         INTERNAL_ERROR,
-        &format!("Envoy's route is faulty: {why}"),
+        &format!("Envoy's route is misconfigured: {why}"),
         &json!({"code": "route_faulty"}),
     )
 }

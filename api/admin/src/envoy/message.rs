@@ -65,7 +65,7 @@ pub(super) fn read(request: &HttpRequest) -> Result<Message<'_>, &'static str> {
     match request.method.as_str() {
         "GET" | "DELETE" if body.is_empty() => return Ok(Message::default()),
         "POST" => {}
-        _ => return Err("MCP is a POST, or a GET or DELETE without a body"),
+        _ => return Err("an MCP request must be a POST, or a GET or DELETE without a body"),
     }
     if body.is_empty() {
         return Err("the body is missing: Envoy sends it only with `with_request_body`");
@@ -73,7 +73,7 @@ pub(super) fn read(request: &HttpRequest) -> Result<Message<'_>, &'static str> {
     if partial.as_deref() != Some("false")
         || usize::try_from(request.size).is_ok_and(|size| size > body.len())
     {
-        return Err("only a part of the body was shown: it is longer than Envoy's `max_request_bytes`");
+        return Err("the body is truncated: it is longer than Envoy's `max_request_bytes`");
     }
     let content_type = header(request, "content-type").unwrap_or_default().to_ascii_lowercase();
     let content_type = content_type.replace([' ', '"'], "");
@@ -85,13 +85,13 @@ pub(super) fn read(request: &HttpRequest) -> Result<Message<'_>, &'static str> {
 
 fn parse(text: &str) -> Result<Message<'_>, &'static str> {
     if text.trim_start().starts_with('[') {
-        return Err("a batch is not taken: send each message by itself");
+        return Err("batches are not supported: send each message separately");
     }
     serde_json::from_str::<Unambiguous>(text)
-        .map_err(|_| "the body is no JSON, names a member twice, or is nested too deep")?;
-    let envelope: Members<'_> = serde_json::from_str(text).map_err(|_| "the body is no JSON object")?;
+        .map_err(|_| "the body is not JSON, has a duplicate member, or is nested too deeply")?;
+    let envelope: Members<'_> = serde_json::from_str(text).map_err(|_| "the body is not a JSON object")?;
     if envelope.keys().any(|name| !ENVELOPE.contains(&name.as_str())) {
-        return Err("the message has a member that JSON-RPC does not know");
+        return Err("the message has a member that JSON-RPC does not define");
     }
     if !envelope.contains_key("method") {
         let is_answer = envelope.contains_key("result") || envelope.contains_key("error");
@@ -126,7 +126,7 @@ fn used<'a>(method: &str, params: &Members<'a>) -> Result<Option<RequestedItem<'
         }
     };
     let name = string(holder, member).filter(|name| name.len() <= bytes_max);
-    let name = name.ok_or("the name or URI is missing, no string, or too long")?;
+    let name = name.ok_or("the name or URI is missing, not a string, or too long")?;
     let has_arguments = matches!(method, "tools/call" | "prompts/get");
     let arguments =
         params.get("arguments").filter(|_| has_arguments).map_or("{}", |arguments| arguments.get());
@@ -147,7 +147,7 @@ fn members<'a>(object: &Members<'a>, name: &str) -> Result<Members<'a>, &'static
     let folded = |name: &str| folded_name(name).collect::<String>();
     let deciding = DECIDING.map(folded);
     if members.keys().any(|name| !DECIDING.contains(&name.as_str()) && deciding.contains(&folded(name))) {
-        return Err("a parameter differs from a known one in case alone");
+        return Err("a parameter differs from a known one only in case");
     }
     Ok(members)
 }

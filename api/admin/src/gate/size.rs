@@ -61,7 +61,7 @@ impl Core {
         head: &Request<()>,
     ) -> Result<Permit, AdminError> {
         let method = authority::method_at(request.path)
-            .ok_or(AdminError::Internal { detail: "a method without a gate" })?;
+            .ok_or(AdminError::Internal { detail: "a method has no authorization gate" })?;
         let call = self.enter(method, head).await?;
         if self.lacks_for_large(&call, &self.ports.cluster.view())?.is_some() {
             // Another node may have granted it a moment ago. INVARIANT: P8

@@ -21,7 +21,7 @@ pub(crate) async fn get_names(
     let (tenant, view) = (call.tenant(&message.tenant)?, core.ports.cluster.view());
     core.authorize(call, &view, &tenant)?;
     if message.principals.len() > PRINCIPALS_MAX {
-        return Err(AdminError::invalid("principals", format!("are more than {PRINCIPALS_MAX}")));
+        return Err(AdminError::invalid("principals", format!("has more than {PRINCIPALS_MAX} entries")));
     }
     // The audit trail shows names too.
     let permitted = [Permission::GlobalRead, Permission::AuditView]

@@ -37,7 +37,10 @@ pub(crate) async fn test(
     let view = core.view(&call, None).await?;
     let default = call.tenant(&tenant)?;
     if cases.len() > CASES_MAX {
-        return Err(AdminError::invalid("cases", format!("are more than {CASES_MAX} in one request")));
+        return Err(AdminError::invalid(
+            "cases",
+            format!("has more than {CASES_MAX} entries in one request"),
+        ));
     }
     let tenant_of = |case: &pb::PolicyCase| match case.tenant.as_str() {
         "" => Ok(default.clone()),
@@ -114,7 +117,7 @@ fn decide(
 
 fn plain_permission(name: &str) -> Result<Permission, AdminError> {
     Permission::PLAIN.into_iter().find(|permission| permission.name() == name).ok_or_else(|| {
-        let problem = format!("is no permission to administer{}", permission_names::nearest(name));
+        let problem = format!("is not an administrative permission{}", permission_names::nearest(name));
         AdminError::invalid("permission", problem)
     })
 }
@@ -125,7 +128,7 @@ fn arguments(text: &str) -> Result<&str, AdminError> {
     }
     let is_json = serde_json::from_str::<&serde_json::value::RawValue>(text).is_ok();
     let is_object = is_json && text.trim_start().starts_with('{');
-    if is_object { Ok(text) } else { Err(AdminError::invalid("arguments", "are no JSON object")) }
+    if is_object { Ok(text) } else { Err(AdminError::invalid("arguments", "must be a JSON object")) }
 }
 
 /// Reads them as those of a tool's definition, so that the same defaults apply.
@@ -147,7 +150,7 @@ fn expected(case: &pb::PolicyCase) -> Result<Outcome, AdminError> {
     if !case.reason.is_empty() && !Reason::ALL.iter().any(|reason| reason.code() == case.reason) {
         return Err(AdminError::invalid(
             "reason",
-            "is no code of a refusal, as no_permission or explicit_deny",
+            "is not a refusal code, such as no_permission or explicit_deny",
         ));
     }
     Ok(outcome)

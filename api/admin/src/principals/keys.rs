@@ -42,7 +42,7 @@ pub(crate) fn generate_key(
     let id = secret::key_id(derive_secret_id(draft.command_id));
     let text = secret::format_key(&id, bytes);
     let (_, secret_text) =
-        secret::parse_key(&text).ok_or(AdminError::Internal { detail: "a key that is none" })?;
+        secret::parse_key(&text).ok_or(AdminError::Internal { detail: "a generated key is invalid" })?;
     let mac = secret::mac(&cluster.key_hash_key, secret_text);
     Ok((id, text, mac))
 }

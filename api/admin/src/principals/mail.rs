@@ -23,7 +23,7 @@ pub(super) async fn notify(
     };
     let to = state.principals.get(&person).map(|record| open_principal(core, &state, &record.value).email);
     let Some(to) = to.filter(|to| !to.is_empty()) else {
-        return "this node knows no mail address of the person".to_owned();
+        return "this node has no email address for the person".to_owned();
     };
     let subject = format!("{subject} (MCP gateway, {})", person.0);
     let host = core.ports.host.clone();

@@ -29,7 +29,7 @@ pub(crate) async fn reset(
         wire::check_level("credential", limits::FEATURE_LEVEL_PEOPLE, view)?;
         if factors && !may_take_factors(call, view, &tenant) {
             let problem =
-                "can be reset only by a caller who has shown a second factor: run `ctl login`, or ask an operator";
+                "can be reset only by a caller who logged in with a second factor: run `ctl login`, or ask an operator";
             return Err(AdminError::invalid("factors", problem));
         }
         // The holder of the link enrolls the second factor, and must not gain privileges that their own key lacks.
@@ -61,7 +61,7 @@ pub(crate) async fn reset(
     let result = write.await?;
     let by = &call.identity.principal;
     let taken = format!(
-        "{by} has taken your second factors away. If you did not ask for that, contact your security team.\n"
+        "{by} has removed your second factors. If you did not ask for that, contact your security team.\n"
     );
     let invited = format!(
         "{by} invites you to choose a password. This link works once, within three days:\n\n{link}\n"

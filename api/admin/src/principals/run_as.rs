@@ -51,11 +51,11 @@ pub(crate) async fn run_as(
     });
     answer.result = write.await?;
     let text = format!(
-        "{} can act in your name for the next {} minutes.\n\nReason: {reason}\n\nThe audit trail names you both for all that is done that way.\n",
+        "{} can act in your name for the next {} minutes.\n\nReason: {reason}\n\nThe audit trail records both of you for each such action.\n",
         by.principal,
         message.ttl_ms.div_ceil(60_000),
     );
     answer.not_mailed =
-        mail::notify(core, call, (tenant, principal), "Somebody acts in your name", text).await;
+        mail::notify(core, call, (tenant, principal), "Somebody can act in your name", text).await;
     Ok(answer)
 }

@@ -146,7 +146,7 @@ fn check_size(message: &pb::ApplyRequest) -> Result<(), AdminError> {
     let max = limits::APPLIED_RECORDS_MAX;
     let count = message.records.len() + message.optional_records.len() + message.delete.len();
     if count > max {
-        return Err(AdminError::invalid("records", format!("are more than {max} in one request")));
+        return Err(AdminError::invalid("records", format!("has more than {max} entries in one request")));
     }
     let is_conditional = message.options.as_ref().is_some_and(|options| options.if_revision.is_some());
     if is_conditional && (count != 1 || message.prune) {
@@ -308,7 +308,7 @@ impl Applier {
         }
         let Some(source) = self.source.as_ref().filter(|_| self.message.prune) else {
             if self.message.prune {
-                let problem = "needs a source: only what it made before is deleted";
+                let problem = "needs a source: only records that the source created are deleted";
                 return Err(AdminError::invalid("prune", problem));
             }
             return Ok(());
@@ -317,8 +317,9 @@ impl Applier {
         for (name, _) in left_out {
             if name.kind == "tenant" {
                 let tenant = &name.name;
-                plan.warnings
-                    .push(format!("tenant {tenant} stays: use `ctl tenant close {tenant}` to close it"));
+                plan.warnings.push(format!(
+                    "tenant {tenant} is not deleted: use `ctl tenant close {tenant}` to close it"
+                ));
                 continue;
             }
             self.add_deletion(plan, name.clone(), None)?;

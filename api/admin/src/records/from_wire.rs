@@ -32,7 +32,7 @@ pub(super) fn attribution_id(text: &str) -> String {
 impl RecordContext<'_> {
     pub(super) fn build(&self, record: pb::Record, authorize: Authorize<'_>) -> Result<Built, AdminError> {
         let (call, state) = (self.call, &self.view.state);
-        let kind = record.kind.ok_or_else(|| AdminError::invalid("record", "is of no kind"))?;
+        let kind = record.kind.ok_or_else(|| AdminError::invalid("record", "has no kind"))?;
         let record: AnyRecord = match kind {
             Kind::Tenant(tenant) => {
                 let tenant: Tenant = wire::record("tenant", Some(tenants::with_defaults(tenant)))?;
@@ -42,7 +42,7 @@ impl RecordContext<'_> {
                 self.complete(principals::definitions::from_wire(call, Some(principal))?)?.into()
             }
             Kind::ApiKey(_) => {
-                let problem = "is made with `ctl key create`, which shows its secret once";
+                let problem = "is created with `ctl key create`, which shows its secret once";
                 return Err(AdminError::invalid("api_key", problem));
             }
             Kind::Role(role) => self.complete(roles::definitions::from_wire(call, Some(role))?)?.into(),
@@ -102,7 +102,7 @@ impl RecordContext<'_> {
         if let AnyRecord::InspectionRule(rule) = &record
             && let Some(name) = rule.detectors.iter().find(|name| Detector::select(name).is_empty())
         {
-            let why = format!("{name:?} is not a detector; there are {}", Detector::names());
+            let why = format!("{name:?} is not a detector; use one of {}", Detector::names());
             return Err(AdminError::invalid("inspection_rule", why));
         }
         if let AnyRecord::StatementPolicy(policy) = &record {

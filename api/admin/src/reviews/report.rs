@@ -42,7 +42,7 @@ pub(crate) async fn report(
     let campaign = view.state.review_campaign(&tenant, &id).cloned();
     let campaign = campaign.ok_or_else(|| AdminError::not_found_in("review campaign", (&tenant, &id)))?;
     if !["", "pdf", "html", "csv"].contains(&message.format.as_str()) {
-        return Err(AdminError::invalid("format", "is none of pdf, html, csv"));
+        return Err(AdminError::invalid("format", "is not one of pdf, html, csv"));
     }
     let read = core.long_reads.begin()?;
     record_read(

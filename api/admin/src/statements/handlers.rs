@@ -94,7 +94,9 @@ async fn open(
             Ok(pb::StatementFormat::Html) => StatementFormat::Html,
             Ok(pb::StatementFormat::Pdf) => StatementFormat::Pdf,
             Ok(pb::StatementFormat::Csv) => StatementFormat::Csv,
-            _ => return Err(AdminError::invalid("formats", "has one that is not HTML, PDF or CSV")),
+            _ => {
+                return Err(AdminError::invalid("formats", "contains a format that is not HTML, PDF or CSV"));
+            }
         };
         if !formats.contains(&format) {
             formats.push(format);

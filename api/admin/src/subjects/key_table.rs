@@ -65,7 +65,7 @@ fn read_page(
             let (tenant, principal, key) = (tenant.clone(), principal.clone(), key.clone());
             if key.generation != copy.generation {
                 let problem =
-                    "keys are being wrapped anew: try again when `ctl erasure status` shows none behind";
+                    "keys are being rewrapped: try again when `ctl erasure status` shows none behind";
                 return Err(AdminError::invalid("key table", problem));
             }
             keys.push((&SubjectKey { tenant, principal, key }).into());

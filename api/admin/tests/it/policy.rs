@@ -94,7 +94,7 @@ async fn case_that_does_not_pass_says_why() {
         ("principal: anne, tool: files__write, expect: deny", "refused as principal_unknown"),
         ("principal: ann, tool: file__write, expect: deny", "refused as upstream_unknown"),
         ("principal: ann, tool: write, expect: deny", "UPSTREAM__NAME"),
-        ("principal: ann, tool: files__write, expect: deny, reason: no", "no code of a refusal"),
+        ("principal: ann, tool: files__write, expect: deny, reason: no", "not a refusal code"),
         ("principal: ann, permission: RoleAsign, expect: deny", "the nearest is RoleAssign"),
         ("principal: developer, tool: files__read, expect: allow", "give `annotations`"),
         ("principal: developer, tool: files__read, expect: deny", "give `annotations`"),
@@ -459,7 +459,7 @@ async fn rules_without_effect_and_unknown_names_are_warned_of() {
         (denies("when: {read_only: true}", ""), &["unreachable a: it changes nothing: deny b "]),
         (denies("when: {read_only: true}", "observe: true"), &[]),
         (denies("when: {read_only: true}", "expires_at: 2999-01-01"), &[]),
-        (format!("denies: [{}]", deny("a", "expires_at: 2001-01-01")), &["unreachable a: it has ended"]),
+        (format!("denies: [{}]", deny("a", "expires_at: 2001-01-01")), &["unreachable a: it has expired"]),
         (
             format!("denies: [{}]", deny("a", "when: {upstreams: [filez], servers: [docs]}")),
             &["contradiction a: its `when`", "unmatched a: there is no upstream filez", "unmatched a: there is no virtual"],
@@ -474,7 +474,7 @@ async fn rules_without_effect_and_unknown_names_are_warned_of() {
         (restriction("require_approval: true"), &["unreachable r: nobody is ever asked"]),
         (restriction("everyone: true, require_approval: true, approvers: {roles: [new]}"), &["unreachable r: nobody can ap"]),
         (restriction("everyone: true, require_approval: true, approvers: {roles: [writer]}"), &[]),
-        ("grants: [{id: g, principal: ann, role: viewer, projects: [app]}]".into(), &["contradiction g: it counts only"]),
+        ("grants: [{id: g, principal: ann, role: viewer, projects: [app]}]".into(), &["contradiction g: it applies only"]),
         ("grants: [{id: g, principal: ann, role: viewer, projects: [web]}]".into(), &[]),
         (
             "grants: [{id: g, principal: ann, role: writer, conditions: {calls: {arguments: [{pointer: /size, min: 101}]}}}]".into(),
@@ -499,7 +499,7 @@ async fn apply_warns_of_what_its_change_spoils_and_only_those_who_may_know() {
     let warnings = apply(&world, "denies: [{id: hidden, tools: files__read, subject: everyone}]").await;
     assert_eq!(
         warnings,
-        ["role reader: ToolExecute(files__read) allows nothing: deny hidden takes all of it"]
+        ["role reader: ToolExecute(files__read) allows nothing: deny hidden covers all of it"]
     );
     let giver =
         "roles: [{id: giver, permissions: [RoleAssign, ToolAll]}]\ngrants: [{principal: bob, role: giver}]";
@@ -525,14 +525,17 @@ fn faulty_cases_are_refused_with_their_places() {
         ),
         (
             "{principal: a, tol: t, expect: allow}",
-            "f.yaml:2:20: \"tol\" is no field here (did you mean \"tool\"?)",
+            "f.yaml:2:20: \"tol\" is not a known field (did you mean \"tool\"?)",
         ),
         ("{principal: a, tool: t}", "f.yaml:2:5: the case lacks `expect`"),
-        ("{principal: a, tool: t, view: t, expect: deny}", "f.yaml:2:5: a case has exactly one of"),
-        ("{principal: a, tool: t, ip: 10.1, expect: deny}", "f.yaml:2:33: \"10.1\" is no IP address"),
+        ("{principal: a, tool: t, view: t, expect: deny}", "f.yaml:2:5: a case must have exactly one of"),
+        (
+            "{principal: a, tool: t, ip: 10.1, expect: deny}",
+            "f.yaml:2:33: \"10.1\" is not a valid IP address",
+        ),
         (
             "{principal: a, tool: t, arguments: [1], expect: deny}",
-            "f.yaml:2:40: is a list; arguments are a mapping",
+            "f.yaml:2:40: is a list; arguments must be a mapping",
         ),
     ] {
         let faults = read("f.yaml", &format!("tests:\n  - {case}"), "", &Nothing).unwrap_err();

@@ -304,7 +304,7 @@ async fn differences_show_only_what_the_caller_may_read() {
 #[tokio::test]
 async fn applied_records_max() {
     let world = world().await;
-    for (count, problem) in [(APPLIED_RECORDS_MAX, "is of no kind"), (APPLIED_RECORDS_MAX + 1, "more than")] {
+    for (count, problem) in [(APPLIED_RECORDS_MAX, "has no kind"), (APPLIED_RECORDS_MAX + 1, "more than")] {
         let request = pb::ApplyRequest { records: vec![Default::default(); count], ..Default::default() };
         let refused = apply(&world, "acme/admin", request).await.unwrap_err();
         assert!(refused.message().contains(problem), "{refused}");

@@ -172,7 +172,7 @@ async fn envoy_check_with_too_many_headers_is_denied_at_once() {
 async fn method_without_a_permission_takes_few_values() {
     let world = world().await;
     let (http, key) = (JsonApi::new(&world), world.key("acme/viewer"));
-    for (values, expected) in [(50_000, "are more than 1000"), (50_001, "50000 values")] {
+    for (values, expected) in [(50_000, "has more than 1000"), (50_001, "50000 values")] {
         // The list is a value too.
         let request = json!({"principals": vec!["anna"; values - 1]});
         let error = error_of(&http, key, "Principals/GetNames", request).await;

@@ -118,7 +118,7 @@ async fn token_keys_have_no_secret_and_wait_for_level_10() {
     let useless = m::TokenRule { jwks: "no keys".into(), ..rule.clone() };
     let useless = pb::CreateKeyRequest { token: Some(useless), ..request(3) };
     let refused = world.principals(&key).create_key(useless).await.unwrap_err();
-    assert!(refused.message().contains("they are no JWK set"), "{refused}");
+    assert!(refused.message().contains("they are not a JWK set"), "{refused}");
     let made = world.principals(&key).create_key(request(2)).await.unwrap().into_inner();
     assert_eq!(made.key, "");
     let list = pb::ListKeysRequest { tenant: "acme".into(), page_size: 500, ..Default::default() };

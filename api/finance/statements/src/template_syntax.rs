@@ -54,7 +54,7 @@ impl<'a> Parser<'a> {
             self.rest = later;
             if !ends_in_text(literal) {
                 return Err(self
-                    .error("a placeholder may stand only in text, not in a tag, comment, style or script"));
+                    .error("a placeholder may appear only in text, not in a tag, comment, style or script"));
             }
             let (tag, later) =
                 later.split_once("}}").ok_or_else(|| self.error("`{{` is not closed by `}}`"))?;
@@ -77,7 +77,7 @@ impl<'a> Parser<'a> {
                     return Err(self.error(format!("sections are nested more than {DEPTH_MAX} deep")));
                 }
                 Some('#') if is_list && in_list => {
-                    return Err(self.error("a list cannot stand inside a list"));
+                    return Err(self.error("lists cannot be nested"));
                 }
                 Some('#') if is_list => Node::Each(name.to_owned(), self.nodes(Some(name), depth + 1, true)?),
                 Some(sigil) => {
@@ -96,7 +96,7 @@ impl<'a> Parser<'a> {
         let known: Vec<&'a str> = [if in_list { Row::NAMES } else { &[] }, Head::NAMES, View::LISTS].concat();
         match known.contains(&name) {
             true => Ok(()),
-            false => Err(self.error(format!("{name:?} is not known here; there are {}", known.join(", ")))),
+            false => Err(self.error(format!("{name:?} is not known here; use one of {}", known.join(", ")))),
         }
     }
 }

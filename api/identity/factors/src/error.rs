@@ -3,7 +3,7 @@
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum FactorError {
     /// Verification failed. The cause is withheld to avoid helping an attacker.
-    #[error("That was not right. Try again.")]
+    #[error("That is incorrect. Try again.")]
     Wrong,
     /// The value cannot be used as a factor; the message says what to do.
     #[error("{0}")]

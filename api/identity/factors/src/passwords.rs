@@ -93,7 +93,7 @@ fn usable(stored: &str) -> Option<PasswordHash> {
 
 fn fit(password: &str) -> Result<(), String> {
     if password.len() > BYTES_MAX {
-        return Err(format!("Choose a shorter password: at most {BYTES_MAX} bytes are taken."));
+        return Err(format!("Choose a shorter password: at most {BYTES_MAX} bytes are allowed."));
     }
     if password.chars().count() < CHARACTERS_MIN {
         return Err(format!("Choose a password of at least {CHARACTERS_MIN} characters."));
@@ -105,7 +105,7 @@ fn fit(password: &str) -> Result<(), String> {
             && signs.iter().zip(signs.iter().skip(length)).all(|(one, next)| one == next)
     };
     if BTreeSet::from_iter(&signs).len() < DIFFERENT_MIN || (1..CHARACTERS_MIN).any(repeats) {
-        return Err("Choose a password that repeats itself less, such as a few unrelated words.".to_owned());
+        return Err("Choose a less repetitive password, such as a few unrelated words.".to_owned());
     }
     Ok(())
 }

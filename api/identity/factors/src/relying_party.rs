@@ -84,7 +84,7 @@ impl RelyingParty {
         let made = made.map_err(|_| FactorError::Wrong)?;
         Passkey::keep(&made.into(), &json!(answer.response.transports)).ok_or_else(|| {
             FactorError::Invalid(
-                "This passkey cannot be kept here. Use another device or security key.".to_owned(),
+                "This passkey cannot be stored here. Use another device or security key.".to_owned(),
             )
         })
     }

@@ -162,9 +162,12 @@ impl Directory<'_> {
                 self.bind_dn.is_empty() == self.bind_password.is_empty(),
                 "the bind account needs both a name and a password",
             ),
-            (is_filter(people), "search_filter is no LDAP filter, or too long"),
+            (is_filter(people), "search_filter is not an LDAP filter, or too long"),
             (people.contains(USERNAME), "search_filter has no {username}"),
-            (groups.is_empty() || is_filter(groups), "group_search_filter is no LDAP filter, or too long"),
+            (
+                groups.is_empty() || is_filter(groups),
+                "group_search_filter is not an LDAP filter, or too long",
+            ),
             (
                 groups.is_empty() || groups.contains(DN) || groups.contains(USERNAME),
                 "group_search_filter has neither {dn} nor {username}",

@@ -48,7 +48,7 @@ impl Directory<'_> {
         let anybody = filter::for_anybody(self.search_filter);
         let person = sample(connection, self.search_base, &anybody, &account::ATTRIBUTES)
             .await?
-            .ok_or_else(|| unusable("the bind account finds nobody with search_filter below search_base"))?;
+            .ok_or_else(|| unusable("the bind account finds no user with search_filter below search_base"))?;
         let warnings = [
             (
                 account::lasting_id(&person).is_none(),
@@ -57,7 +57,7 @@ impl Directory<'_> {
             ),
             (
                 is_active_directory(root) && person.text(account::CONTROL).is_none(),
-                "the bind account cannot read userAccountControl, so it does not see who is disabled",
+                "the bind account cannot read userAccountControl, so it cannot detect disabled accounts",
             ),
         ];
         Ok(warnings.into_iter().filter(|(applies, _)| *applies).map(|(_, text)| text.to_owned()).collect())
@@ -69,13 +69,13 @@ impl Directory<'_> {
                 base,
                 filter::for_anybody(&template),
                 "cn",
-                "the bind account reads no group that has members and fits the settings",
+                "the bind account cannot read any group that has members and matches the settings",
             ),
             Way::MemberOf { .. } => (
                 self.search_base,
                 format!("({MEMBER_OF}=*)"),
                 MEMBER_OF,
-                "the bind account reads nobody's memberOf, and there is no group_search_filter",
+                "the bind account cannot read any user's memberOf, and there is no group_search_filter",
             ),
         };
         let found = sample(connection, base, &any, &[attribute]).await?;

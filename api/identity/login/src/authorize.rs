@@ -62,7 +62,7 @@ pub(crate) async fn ask(
         return Ok(refused("unsupported_response_type", "only the response type code is supported"));
     }
     if visit.get("code_challenge_method") != "S256" || asked.challenge.is_empty() {
-        return Ok(refused("invalid_request", "a code_challenge by S256 is needed"));
+        return Ok(refused("invalid_request", "a code_challenge with the method S256 is required"));
     }
     if asked.resource.is_empty() {
         return Ok(refused("invalid_target", "the resource does not belong to this server"));
@@ -121,8 +121,10 @@ pub(crate) async fn submit_consent(
     let site = flow.store.site(&tenant, &visit)?;
     let asked = site.asked(&visit, visit.get("request"))?;
     let Some(provider) = site.provider(visit.get("provider")) else {
-        return Ok(asked
-            .back(&site, &[("error", "access_denied"), ("error_description", "the person did not agree")]));
+        return Ok(asked.back(
+            &site,
+            &[("error", "access_denied"), ("error_description", "the user denied the request")],
+        ));
     };
     flow.authenticate_at(&site, &asked, provider, &visit).await
 }

@@ -49,14 +49,14 @@ impl ClientDocuments {
             return Err("its address is not https with a host name and a path".to_owned());
         }
         let _turn =
-            self.fetches.try_acquire().map_err(|_| "too many are fetched at the moment, try again")?;
+            self.fetches.try_acquire().map_err(|_| "too many documents are being fetched; try again")?;
         let request = Request::get(id).header(ACCEPT, "application/json").header(USER_AGENT, "only1mcp");
         let answer = self.fetch.send(request.body(Vec::new()).map_err(|error| error.to_string())?).await;
         match answer {
             Ok(answer) if answer.status() == StatusCode::OK => read(id, answer.body()),
-            _ => Err(format!(
-                "the gateway cannot fetch {id}; an administrator can put it among the client_documents"
-            )),
+            _ => {
+                Err(format!("the gateway cannot fetch {id}; an administrator can add it to client_documents"))
+            }
         }
     }
 }

@@ -41,7 +41,10 @@ pub(crate) async fn register(
 ) -> Result<Answer, Answer> {
     let site = store.site(&tenant, &visit)?;
     let client = Client::read(&visit.body).map_err(|(error, why)| refuse(error, &why))?;
-    let id = site.cipher.seal(Purpose::Client, &client).ok_or_else(|| later("there is no randomness"))?;
+    let id = site
+        .cipher
+        .seal(Purpose::Client, &client)
+        .ok_or_else(|| later("the random number generator failed"))?;
     let response = json!({
         "client_id": id,
         "client_id_issued_at": site.now.0 / 1_000,

@@ -42,7 +42,7 @@ impl LoginStore {
     /// Errors: the tenant has no browser login.
     pub(crate) fn site(&self, tenant: &str, visit: &HttpRequest) -> Result<Site, Answer> {
         let none = || {
-            let why = json!({"error": "people do not log in here: use an API key"});
+            let why = json!({"error": "login is not available here: use an API key"});
             ok(StatusCode::NOT_FOUND, &why)
         };
         let id = TenantId::new(tenant).map_err(|_| none())?;

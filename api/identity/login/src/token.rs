@@ -211,7 +211,7 @@ impl TokenIssuer {
             return self.tokens.find_key(&site.state, &site.tenant.id, &assertion, site.now).await.map_err(
                 |why| {
                     self.port.failed(None, visit.source, "");
-                    format!("the client_assertion proves no key: {why}")
+                    format!("the client_assertion is not valid: {why}")
                 },
             );
         }
@@ -261,7 +261,7 @@ impl TokenIssuer {
     fn issue_tokens(&self, site: &Site, key: &ApiKey, next: Refresh) -> Result<Answer, Answer> {
         let (access, seconds) = self.sign(site, key, next.resource.clone(), next.index)?;
         let refresh = site.cipher.seal(Purpose::Refresh, &next);
-        let refresh = refresh.ok_or_else(|| later("there is no randomness"))?;
+        let refresh = refresh.ok_or_else(|| later("the random number generator failed"))?;
         let response = json!({
             "access_token": access,
             "token_type": "Bearer",
@@ -285,7 +285,7 @@ impl TokenIssuer {
         let groups = match self.providers.refresh_person(provider, &mut token, site.now).await {
             Ok(person) => {
                 if people::linked(&site.state, provider, &person.subject) != Some(&key.principal) {
-                    tracing::warn!(code = "PROVIDER_UNUSABLE", provider = %provider.id, "it answered for another person: the login ends");
+                    tracing::warn!(code = "PROVIDER_UNUSABLE", provider = %provider.id, "the provider returned a different user; ending the login");
                     return Some(Err(()));
                 }
                 token = person.refresh_token.unwrap_or(token);
@@ -336,5 +336,5 @@ pub(crate) async fn keys(
 ) -> Result<Answer, Answer> {
     let site = token_issuer.store.site(&tenant, &visit)?;
     let keys = token_issuer.own.listed(&site.state, &site.tenant.id, site.now);
-    keys.map(|keys| json_text(StatusCode::OK, keys)).ok_or_else(|| later("there is no key"))
+    keys.map(|keys| json_text(StatusCode::OK, keys)).ok_or_else(|| later("no signing key is available"))
 }

@@ -125,7 +125,7 @@ fn sign_on(role: &Node) -> Result<(&'static str, &str, Url), SamlError> {
     endpoints
         .into_iter()
         .find_map(|(binding, location)| Some((binding, location, web_address(location)?)))
-        .ok_or_else(|| unusable("its sign-on address is no web address"))
+        .ok_or_else(|| unusable("its sign-on address is not a web address"))
 }
 
 /// The certificates whose keys may sign assertions. A key without `use` is for everything.

@@ -49,7 +49,7 @@ impl Service<'_> {
         }
         web_address(self.consumer_url)
             .map(drop)
-            .ok_or_else(|| unusable("the consumer's address is no web address"))
+            .ok_or_else(|| unusable("the consumer's address is not a web address"))
     }
 }
 

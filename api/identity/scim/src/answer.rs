@@ -68,11 +68,11 @@ impl Problem {
     }
 
     pub fn too_large(max: usize, of: &str) -> Self {
-        Self::new(StatusCode::PAYLOAD_TOO_LARGE, format!("a request holds at most {max} {of}"))
+        Self::new(StatusCode::PAYLOAD_TOO_LARGE, format!("a request can contain at most {max} {of}"))
     }
 
     pub fn method() -> Self {
-        Self::new(StatusCode::METHOD_NOT_ALLOWED, "this method is not served at this path")
+        Self::new(StatusCode::METHOD_NOT_ALLOWED, "this method is not allowed at this path")
     }
 
     pub fn body(&self) -> Value {

@@ -36,7 +36,7 @@ fn to_list(
     rest: &[&Attribute],
     change: &Change,
 ) -> Result<Vec<Value>, Problem> {
-    let too_many = || Problem::value(format!("{} holds at most {ITEMS_MAX} items", of.name));
+    let too_many = || Problem::value(format!("{} can contain at most {ITEMS_MAX} items", of.name));
     let given = items(&change.value);
     if given.len() > ITEMS_MAX {
         return Err(too_many());
@@ -76,7 +76,7 @@ fn to_chosen(before: &[Value], rest: &[&Attribute], change: &Change) -> Result<V
         // This is how Entra ID gives a user a first address.
         let item = change.filter.as_ref().map_or(Some(Object::new()), Filter::described).map(Value::Object);
         list.push(
-            item.filter(is_chosen).ok_or_else(|| Problem::bad("noTarget", "no item passes the filter"))?,
+            item.filter(is_chosen).ok_or_else(|| Problem::bad("noTarget", "no item matches the filter"))?,
         );
     }
     for item in list.iter_mut().filter(|item| is_chosen(item)).filter_map(Value::as_object_mut) {
@@ -111,13 +111,13 @@ fn to_members(group: &mut Group, change: &Change) -> Result<(), Problem> {
         (Some(filter), verb) => {
             let named = filter.pinned(&["value"]).filter(|_| !filter.reads("$ref"));
             let before = group.members.len();
-            for id in named.ok_or_else(|| Problem::filter("members are chosen by `value eq`"))? {
+            for id in named.ok_or_else(|| Problem::filter("members must be selected with `value eq`"))? {
                 if filter.matches(&json!({"value": id, "type": "User"})) {
                     group.members.remove(id);
                 }
             }
             if verb == Verb::Replace && group.members.len() == before {
-                return Err(Problem::bad("noTarget", "no member passes the filter"));
+                return Err(Problem::bad("noTarget", "no member matches the filter"));
             }
         }
     }

@@ -72,7 +72,7 @@ fn verb_of(operation: &Value) -> Result<Verb, Problem> {
         "add" => Ok(Verb::Add),
         "replace" => Ok(Verb::Replace),
         "remove" => Ok(Verb::Remove),
-        _ => Err(Problem::syntax("op is one of add, replace and remove")),
+        _ => Err(Problem::syntax("op must be one of add, replace and remove")),
     }
 }
 
@@ -151,7 +151,7 @@ impl Reader {
         let Some(mut path) = self.kind.resolve(name.trim_end()).filter(is_writable) else { return Ok(None) };
         let Some(rest) = rest else { return Ok(Some((path, None))) };
         let invalid =
-            || Problem::bad("invalidPath", "a path with a filter is list[filter] or list[filter].part");
+            || Problem::bad("invalidPath", "a path with a filter must be list[filter] or list[filter].part");
         let list = *path.last().filter(|last| last.is_list).ok_or_else(invalid)?;
         let (filter, part) = rest.rsplit_once(']').ok_or_else(invalid)?;
         if !part.is_empty() {

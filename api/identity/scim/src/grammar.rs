@@ -22,7 +22,7 @@ type Scope<'s> = &'s dyn Fn(&str) -> Option<Path>;
 /// Returns the filter and a name in it that the scope does not know, if there is one.
 pub(crate) fn parse<'t>(text: &'t str, scope: Scope<'_>) -> Result<(Filter, Option<&'t str>), Problem> {
     if text.len() > BYTES_MAX {
-        return Err(Problem::filter(format!("a filter has at most {BYTES_MAX} bytes")));
+        return Err(Problem::filter(format!("a filter can have at most {BYTES_MAX} bytes")));
     }
     let mut parser = Parser { rest: text, depth: 0, unknown: None };
     let filter = parser.any(scope)?;
@@ -79,7 +79,7 @@ impl<'t> Parser<'t> {
 
     fn until(&mut self, closing: &str, scope: Scope<'_>) -> Result<Filter, Problem> {
         if self.depth == DEPTH_MAX {
-            return Err(Problem::filter(format!("a filter is at most {DEPTH_MAX} brackets deep")));
+            return Err(Problem::filter(format!("a filter can be nested at most {DEPTH_MAX} levels deep")));
         }
         self.depth += 1;
         let inner = self.any(scope)?;

@@ -42,7 +42,7 @@ async fn route(store: &dyn Store, request: Request<'_>) -> Result<Answer, Proble
         return Err(Problem::too_large(BODY_BYTES_MAX, "bytes"));
     }
     if path.len() + query.len() > ADDRESS_BYTES_MAX {
-        let detail = format!("path and query have at most {ADDRESS_BYTES_MAX} bytes");
+        let detail = format!("path and query can have at most {ADDRESS_BYTES_MAX} bytes");
         return Err(Problem::new(StatusCode::URI_TOO_LONG, detail));
     }
     let asked: Value = url::form_urlencoded::parse(query.as_bytes()).collect();
@@ -59,7 +59,7 @@ async fn route(store: &dyn Store, request: Request<'_>) -> Result<Answer, Proble
             ("POST", ".search", "") => search(store, base, &Kind::ALL, &object(body)?).await?,
             ("POST", "bulk", "") => bulk(store, base, &object(body)?).await?,
             (_, "" | ".search" | "bulk", "") => return Err(Problem::method()),
-            (_, "me", "") => return Err(Problem::new(StatusCode::NOT_IMPLEMENTED, "/Me is not served")),
+            (_, "me", "") => return Err(Problem::new(StatusCode::NOT_IMPLEMENTED, "/Me is not supported")),
             _ => match describe(base, endpoint, id).ok_or(StoreError::NotFound)? {
                 description if method == "GET" => description,
                 _ => return Err(Problem::method()),

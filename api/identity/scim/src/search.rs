@@ -55,9 +55,9 @@ pub(crate) async fn search(
 /// duplicates.
 fn filter_text<'a>(kinds: &[Kind], asked: &'a Value) -> Result<Option<&'a str>, Problem> {
     let Some(text) = get(asked, "filter").filter(|text| !text.is_null()) else { return Ok(None) };
-    let text = text.as_str().ok_or_else(|| Problem::filter("a filter is a text"))?;
+    let text = text.as_str().ok_or_else(|| Problem::filter("a filter must be a string"))?;
     match grammar::parse(text, &|name| kinds.iter().find_map(|kind| kind.resolve(name)))? {
-        (_, Some(unknown)) => Err(Problem::filter(format!("the attribute {unknown} is not kept here"))),
+        (_, Some(unknown)) => Err(Problem::filter(format!("the attribute {unknown} is not supported"))),
         (_, None) => Ok(Some(text)),
     }
 }

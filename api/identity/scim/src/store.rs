@@ -34,7 +34,7 @@ pub enum StoreError {
     #[error("{0}")]
     Taken(String),
     /// The revision changed: the record is read and modified again.
-    #[error("others are changing this at the same time: try again")]
+    #[error("the resource is being modified concurrently: try again")]
     Changed,
     #[error("there is no such resource")]
     NotFound,

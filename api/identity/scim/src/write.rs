@@ -92,7 +92,8 @@ impl Edit<'_> {
             // A PUT without `active` must not reactivate a deprovisioned user.
             user.document = Object::from_iter([("active".to_owned(), before.is_active().into())]);
         }
-        let too_large = || Problem::value(format!("a user has at most {DOCUMENT_BYTES_MAX} bytes as JSON"));
+        let too_large =
+            || Problem::value(format!("a user can have at most {DOCUMENT_BYTES_MAX} bytes as JSON"));
         for change in &self.changes {
             // Checked first, since one value can be copied into every item of a list.
             if change.value.to_string().len() > DOCUMENT_BYTES_MAX {
@@ -141,7 +142,7 @@ fn check_names(attribute: &str, name: &str, external_id: &str) -> Result<(), Pro
     for (what, text) in [(attribute, name), ("externalId", external_id)] {
         if text.len() > NAME_BYTES_MAX || text.contains(char::is_control) {
             return Err(Problem::value(format!(
-                "{what} has at most {NAME_BYTES_MAX} bytes, and no control characters"
+                "{what} must have at most {NAME_BYTES_MAX} bytes, and no control characters"
             )));
         }
     }

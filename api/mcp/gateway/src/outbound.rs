@@ -36,7 +36,7 @@ impl Outbound {
     /// Errors: what failed, without address or headers.
     pub async fn send(&self, request: Request<Full<Bytes>>) -> Result<Response<Incoming>, String> {
         if !self.1.may_try(request.uri()) {
-            return Err("it is no public address".to_owned());
+            return Err("it is not a public address".to_owned());
         }
         let (head, body) = request.into_parts();
         let Ok(body) = body.collect().await;

@@ -78,7 +78,7 @@ async fn tools(catalogue: &Arc<Catalogue>, slot: &Arc<Slot>) -> Result<Vec<Strin
 fn advice(upstream: &Upstream, error: &UpstreamError) -> &'static str {
     match (&upstream.transport, error) {
         (_, UpstreamError::NoToken { .. }) if upstream.is_personal() => {
-            "that is as it should be: try it with an MCP client"
+            "this is expected: try it with an MCP client"
         }
         (_, UpstreamError::NoToken { .. }) => {
             "check the client's id, secret and scopes at the authorization server"
@@ -107,7 +107,7 @@ fn advice(upstream: &Upstream, error: &UpstreamError) -> &'static str {
             "the server, or a proxy in front of it, has failed: see its log"
         }
         (Transport::Http { .. }, UpstreamError::Connect { .. } | UpstreamError::TimedOut) => {
-            "check that the server runs, and that the nodes can reach it at this address"
+            "check that the server is running, and that the nodes can reach it at this address"
         }
         (Transport::Http { .. }, _) => {
             "check that the address is the server's MCP endpoint, with its path: many end in /mcp"

@@ -48,7 +48,7 @@ impl Operation {
             return Err("TRACE and CONNECT would expose the gateway's credentials or network to the caller");
         }
         if !source.operation.is_object() || source.operation.get("$ref").is_some() {
-            return Err("it is not an operation written in place");
+            return Err("it is not an inline operation");
         }
         let mut budget = Schemas::new(root);
         let response_headers = headers::declared(root, source.operation, &mut budget);

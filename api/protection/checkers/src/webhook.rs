@@ -91,7 +91,7 @@ fn replacement(subject: Subject<'_>, new: Option<&RawValue>) -> Result<String, C
     let new = new.ok_or(CheckError::InvalidResponse("a change needs content"))?.get();
     // The first character of JSON tells objects, lists and strings apart.
     if new.chars().next() != content(subject.json).chars().next() {
-        return Err(CheckError::InvalidResponse("its content is of another JSON type than the original"));
+        return Err(CheckError::InvalidResponse("its content has a different JSON type than the original"));
     }
     if subject.place == Place::Arguments && new.len() > limits::BODY_BYTES_MAX {
         return Err(CheckError::InvalidResponse("its content is too large for arguments"));

@@ -89,7 +89,7 @@ fn compile(rule: &InspectionRule, upstreams: &[Arc<Upstream>]) -> Result<Compile
     for name in &rule.detectors {
         let selected = Detector::select(name);
         if selected.is_empty() {
-            return Err(format!("{name:?} is not a detector; there are {}", Detector::names()));
+            return Err(format!("{name:?} is not a detector; use one of {}", Detector::names()));
         }
         built_in.extend(selected);
     }

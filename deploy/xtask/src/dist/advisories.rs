@@ -60,7 +60,7 @@ pub fn check(release: &Release, crates: &Crates, source: &str) -> Result<()> {
 
 fn database(release: &Release, source: &str) -> Result<PathBuf> {
     if !source.contains("://") {
-        ensure!(Path::new(source).is_dir(), "{source} is no folder: {OTHER_WAYS}");
+        ensure!(Path::new(source).is_dir(), "{source} is not a folder: {OTHER_WAYS}");
         return Ok(std::path::absolute(source)?);
     }
     let directory = release.work.join("advisories");

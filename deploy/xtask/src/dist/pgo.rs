@@ -59,7 +59,7 @@ pub fn check(file: &Path) -> Result<()> {
         .with_context(|| format!("--pgo-profile: cannot read {}", file.display()))?;
     ensure!(
         start == MAGIC,
-        "--pgo-profile: {} is no profile: pass the .profdata file of a release, or use --pgo to make one",
+        "--pgo-profile: {} is not a profile: pass the .profdata file of a release, or use --pgo to make one",
         file.display()
     );
     Ok(())

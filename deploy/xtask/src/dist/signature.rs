@@ -21,7 +21,7 @@ impl SigningKey {
         );
         let path = std::path::absolute(path)?;
         Cmd::new("ssh-keygen").args(["-l", "-f"]).args([&path]).read().with_context(|| {
-            format!("--sign-key: {} is no SSH key; make one with `ssh-keygen -t ed25519`", path.display())
+            format!("--sign-key: {} is not an SSH key; make one with `ssh-keygen -t ed25519`", path.display())
         })?;
         Ok(Self(path))
     }

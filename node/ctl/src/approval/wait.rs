@@ -25,8 +25,8 @@ pub(crate) async fn wait(
         let approval = match get(session, named).await {
             Ok(answer) => Some(answer.approval.context("the server's answer is incomplete")?),
             Err(status) if was_seen && status.code() == Code::NotFound => bail!(
-                "approval {id} is over: its call was made, it was withdrawn, its rule has changed, or nobody decided in \
-                 time. `ctl audit story --approval {id}` says which"
+                "approval {id} has ended: its call was made, it was withdrawn, its rule has changed, or nobody \
+                 decided in time. `ctl audit story --approval {id}` says which"
             ),
             // People take longer than the restart of a node.
             Err(status) if was_seen && status.code() == Code::Unavailable => None,
@@ -37,7 +37,7 @@ pub(crate) async fn wait(
                 let record = ApprovalFormatter::of(session).record(&approval);
                 let by = format!("by {}: {}", approval.decided_by, visible(&approval.answer));
                 if approval.status != "refused" {
-                    let sentence = format!("approval {id} is given: {}", allows(&approval));
+                    let sentence = format!("approval {id} is granted: {}", allows(&approval));
                     let message =
                         if approval.answer.is_empty() { sentence } else { format!("{sentence}\n{by}") };
                     return session.printer.done(&message, &record);
@@ -48,13 +48,13 @@ pub(crate) async fn wait(
                 bail!("approval {id} is refused {by}");
             }
             Some(approval) if !was_seen => {
-                eprintln!("approval {id} waits for a decision until {}", time_text(approval.ends_at_ms));
+                eprintln!("approval {id} is pending until {}", time_text(approval.ends_at_ms));
                 was_seen = true;
             }
             Some(_) | None => {}
         }
         if let Some(ms) = at_most_ms.filter(|ms| began.elapsed() >= Duration::from_millis(*ms)) {
-            bail!("nobody has decided within {}: approval {id} goes on waiting", duration_text(ms));
+            bail!("nobody has decided within {}: approval {id} is still pending", duration_text(ms));
         }
         sleep(PAUSE).await;
     }

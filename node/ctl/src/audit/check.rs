@@ -67,7 +67,7 @@ pub(crate) async fn run(session: &Session, args: CheckArgs) -> anyhow::Result<()
     }
     ensure!(
         matches,
-        "no match: event {index} has the digest of other {what} than {} (DIGEST_DIFFERS)",
+        "no match: the digest of the {what} in event {index} differs from that of {} (DIGEST_DIFFERS)",
         file.display()
     );
     Ok(())

@@ -73,7 +73,7 @@ pub(crate) async fn checkpoint(
         file.as_deref(),
         &content,
         session,
-        &format!("{sentence}, and that {old_size} events are its beginning"),
+        &format!("{sentence}, with proof that it extends the first {old_size} events"),
     )
 }
 
@@ -115,7 +115,7 @@ pub(crate) async fn prove(
     let hash = &bundle.hash;
     if let Some(receipt) = receipt.filter(|receipt| receipt.event_hash != *hash) {
         bail!(
-            "the node has another event {index} than the receipt says: {hash} in place of {}",
+            "the node's event {index} does not match the receipt: {hash} instead of {}",
             receipt.event_hash
         );
     }

@@ -77,7 +77,7 @@ pub(super) async fn run(session: &Session, args: VerifyArgs) -> anyhow::Result<(
     let mut from = args.from_index;
     if let Some(start) = start.filter(|start| start.index > 0) {
         let (index, to) = (start.index, args.to_index);
-        ensure!(to == 0 || to >= index, "--to-index {to} is before event {index}, which is verified already");
+        ensure!(to == 0 || to >= index, "--to-index {to} is before event {index}, which is already verified");
         if let Some(failure) = walk.check_start(&start, head).await? {
             return report(session, &failure);
         }

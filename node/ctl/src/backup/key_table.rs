@@ -112,7 +112,7 @@ impl KeyTable {
     fn decode(bytes: &[u8], path: &Path) -> anyhow::Result<Self> {
         let text = only1mcp_text::decode(bytes).with_context(|| path.display().to_string())?;
         let table: Self =
-            serde_json::from_str(&text).with_context(|| format!("{} is no key table", path.display()))?;
+            serde_json::from_str(&text).with_context(|| format!("{} is not a key table", path.display()))?;
         let known = [FORMAT, FORMAT_OLD].contains(&table.format.as_str());
         ensure!(known, "{} is of format {}; this version reads {FORMAT}", path.display(), table.format);
         Ok(table)

@@ -129,7 +129,7 @@ impl Manifest {
     /// Decodes a manifest. Errors: the file was changed or moved since it was written, or its format is unknown.
     pub(super) fn decode(bytes: &[u8], file: &str, seals: &Seals) -> anyhow::Result<StoredManifest> {
         let written: ManifestFile<'_> =
-            serde_json::from_slice(bytes).context("it is no manifest (MANIFEST_DAMAGED)")?;
+            serde_json::from_slice(bytes).context("it is not a manifest (MANIFEST_DAMAGED)")?;
         let text = written.manifest.get();
         let sha3 = digest_of(text.as_bytes());
         ensure!(sha3.to_string() == written.sha3, "its content is not what its hash says (MANIFEST_DAMAGED)");
@@ -137,7 +137,7 @@ impl Manifest {
         let format: serde_json::Value = serde_json::from_str(text)?;
         let format = format.get("format").and_then(|format| format.as_str()).unwrap_or_default();
         ensure!(format == FORMAT, "it is of format {format:?}; this version reads {FORMAT:?}");
-        let manifest = serde_json::from_str(text).context("it is no manifest (MANIFEST_DAMAGED)")?;
+        let manifest = serde_json::from_str(text).context("it is not a manifest (MANIFEST_DAMAGED)")?;
         Ok(StoredManifest { manifest, seal })
     }
 
@@ -170,7 +170,7 @@ impl SegmentFile {
     }
 
     fn name(&self) -> anyhow::Result<SegmentName> {
-        let digest = |text: &str| Digest::parse_hex(text).with_context(|| format!("{text:?} is no hash"));
+        let digest = |text: &str| Digest::parse_hex(text).with_context(|| format!("{text:?} is not a hash"));
         Ok(SegmentName {
             first: AuditIndex(self.first),
             last: AuditIndex(self.last),

@@ -61,7 +61,7 @@ impl Nodes {
         let mut failed: Option<anyhow::Error> = None;
         for (position, node) in shared.nodes.iter().enumerate() {
             if let Some(failure) = failed.take() {
-                eprintln!("warning: {failure:#}; {} is asked", node.endpoint());
+                eprintln!("warning: {failure:#}; trying {}", node.endpoint());
             }
             shared.current.store(position, Ordering::Relaxed);
             failed = node.channel().await.err();
@@ -101,13 +101,13 @@ impl Nodes {
                     let last = step + 1 == nodes.len();
                     if let Some(next) = nodes.get((position + 1) % nodes.len()).filter(|_| !last) {
                         let (dead, why) = (node.endpoint(), text_with_causes(&*failure));
-                        eprintln!("warning: {dead} does not answer ({why}); {} is asked", next.endpoint());
+                        eprintln!("warning: {dead} does not answer ({why}); trying {}", next.endpoint());
                     }
                     first_failure = first_failure.or(Some(failure));
                 }
             }
         }
-        Err(first_failure.unwrap_or_else(|| "no endpoint is named".into()))
+        Err(first_failure.unwrap_or_else(|| "no endpoint was given".into()))
     }
 }
 

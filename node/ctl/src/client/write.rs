@@ -82,7 +82,8 @@ fn unanswered(status: Status) -> Status {
     let id = hex(&*LATEST_COMMAND_ID.lock().unwrap_or_else(PoisonError::into_inner));
     let details =
         ErrorDetails::with_error_info("OUTCOME_UNKNOWN", "only1mcp", [("command_id".to_owned(), id)]);
-    let message = format!("no answer came ({}), and the change may have been applied", status.message());
+    let message =
+        format!("no response was received ({}), and the change may have been applied", status.message());
     Status::with_error_details(status.code(), message, details)
 }
 

@@ -28,7 +28,7 @@ impl Port {
     fn purpose_and_distance(self) -> (&'static str, u16) {
         match self {
             Self::Http => ("a node's HTTP port, for MCP clients and health checks", 2),
-            Self::Peer => ("a node's peer port, for other nodes alone", 1),
+            Self::Peer => ("a node's peer port, for other nodes only", 1),
         }
     }
 }
@@ -55,8 +55,8 @@ fn hint_text(found: Port, host: &str, port: u16) -> String {
     let host = if host.contains(':') { format!("[{host}]") } else { host.to_owned() };
     let admin = port.saturating_add(distance);
     format!(
-        "{host}:{port} is {what}; use the admin port, `admin.listen` of the node's configuration: by custom \
-         --endpoint https://{host}:{admin}"
+        "{host}:{port} is {what}; use the admin port, `admin.listen` of the node's configuration: usually --endpoint \
+         https://{host}:{admin}"
     )
 }
 

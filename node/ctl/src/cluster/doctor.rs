@@ -17,8 +17,8 @@ use crate::client::wrong_port;
 use crate::error;
 use crate::output::{Output, line};
 
-const NO_ANSWER: &str = "a node that is sealed, or starts without a quorum, has no admin port yet: name other members by \
-                         --endpoint, or its HTTP port, which says what it waits for";
+const NO_ANSWER: &str = "a node that is sealed, or starts without a quorum, has no admin port yet: use --endpoint \
+                         with other members, or with its HTTP port, which reports what it is waiting for";
 
 impl Connection {
     /// Examines the cluster, and prints one page. Exit codes: 0 nothing is wrong now, 1 something is, 2 the cluster or
@@ -74,7 +74,7 @@ pub(super) async fn examine(
         // A node's refusal says more than another's silence.
         let failure =
             failures.into_iter().filter_map(Result::err).max_by_key(anyhow::Error::is::<tonic::Status>);
-        let failure = failure.context("no endpoint is named")?;
+        let failure = failure.context("no endpoint was given")?;
         return waiting(connection).await.ok_or(failure);
     };
     let members = status.members.iter().filter(|member| member.role != "removed");
@@ -85,7 +85,7 @@ pub(super) async fn examine(
         let endpoint =
             given.map_or_else(|| format!("https://{}", member.admin_address), |(at, _)| (*at).clone());
         let metrics = within(connection, probe::read_metrics(&connection.only(&endpoint))).await;
-        let advice = "name an address of its admin port that works from here, by another --endpoint";
+        let advice = "add an --endpoint at which its admin port is reachable from here";
         let metrics = metrics.map_err(|why| MetricsUnread { why: why.to_string(), advice });
         let is_ready = metrics.as_ref().is_ok_and(|metrics| metrics.value("ready") == Some(1.0));
         let http = format!("https://{}", member.http_address);
@@ -102,10 +102,11 @@ async fn waiting(connection: &Connection) -> Option<Findings> {
     let endpoints = connection.endpoints();
     let reasons = join_all(endpoints.iter().map(|endpoint| probe::why_not_ready(connection, endpoint))).await;
     let mut found =
-        Findings::new("no admin port answers; this is what the nodes say of themselves".to_owned());
+        Findings::new("no admin port answers; this is the status that each node reports".to_owned());
     for (endpoint, why) in endpoints.iter().zip(reasons) {
         if let Some(why) = why {
-            let advice = "start a majority of the voters, and give a sealed node its keys; its log says more";
+            let advice =
+                "start a majority of the voters, and give a sealed node its keys; its log has details";
             let advice = only1mcp_client::doctor::log_damage_advice(&why).unwrap_or(advice);
             found.wrong("NodeNotReady", endpoint, format!("not ready: {why}"), advice);
         }

@@ -40,11 +40,11 @@ pub(super) fn in_words(found: &Findings) -> String {
         lines.push(format!("{:<8} {}: {}", "note", note.subjects.join(", "), note.detail));
     }
     lines.push(match [Verdict::Wrong, Verdict::Soon, Verdict::Unknown].map(|verdict| found.count(verdict)) {
-            [0, 0, 0] => "Nothing is wrong, or about to be.".to_owned(),
-            [wrong, soon, unknown] => {
-                format!("{wrong} wrong, {soon} about to be, {unknown} not examined. More under each name in {RUNBOOKS}")
-            }
-        });
+        [0, 0, 0] => "No current or upcoming problems found.".to_owned(),
+        [wrong, soon, unknown] => {
+            format!("{wrong} wrong, {soon} upcoming, {unknown} not examined. Look up each name in {RUNBOOKS}")
+        }
+    });
     printable(&lines.join("\n"))
 }
 

@@ -26,10 +26,10 @@ pub(crate) struct Args {
 pub(crate) async fn run(session: &Session, args: Args) -> anyhow::Result<()> {
     let status = session.cluster().status(pb::StatusRequest {}).await?.into_inner();
     let member = status.members.iter().find(|member| member.id == args.node && member.role != "removed");
-    let member = member.with_context(|| format!("node {} is no member", args.node))?;
+    let member = member.with_context(|| format!("node {} is not a member", args.node))?;
     anyhow::ensure!(
         member.reachable != Some(true) || args.although_it_answers,
-        "node {} answers: let it leave (`only1mcp leave` on its host), or say --although-it-answers",
+        "node {} answers: let it leave (`only1mcp leave` on its host), or pass --although-it-answers",
         args.node
     );
     let write = WriteArgs::default();
@@ -42,8 +42,8 @@ pub(crate) async fn run(session: &Session, args: Args) -> anyhow::Result<()> {
     let removed = session.send(send).await?;
     let until = time_text(token.expires_at_ms);
     let text = format!(
-        "node {} is removed, and its name is barred; its successor joins under a new name with this token, good until \
-         {until} and shown this once\n{}",
+        "node {} is removed, and its name is barred; its successor joins under a new name with this token, valid \
+         until {until} and shown only once\n{}",
         args.node, token.token
     );
     let record = json!({

@@ -63,7 +63,10 @@ fn output(
         Some("html") => document(&report).html().into_bytes(),
         Some("pdf") => document(&report).pdf()?,
         Some("json") => format!("{:#}\n", to_json(&report)).into_bytes(),
-        _ => bail!("cannot tell the format of {}: end its name in .html, .pdf or .json", path.display()),
+        _ => bail!(
+            "cannot determine the format of {}: the name must end in .html, .pdf or .json",
+            path.display()
+        ),
     };
     std::fs::write(path, bytes).with_context(|| format!("cannot write {}", path.display()))?;
     let sentence =

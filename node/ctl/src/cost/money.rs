@@ -5,7 +5,7 @@ use only1mcp_domain::money::{PicoUsd, split_largest_remainder};
 
 /// Parses an amount in the server's answer.
 pub(crate) fn amount(text: &str) -> anyhow::Result<PicoUsd> {
-    PicoUsd::parse(text).with_context(|| format!("{text:?} is no amount"))
+    PicoUsd::parse(text).with_context(|| format!("{text:?} is not a valid amount"))
 }
 
 /// Rounds amounts to `places` decimals so that their sum is the rounded total. If an amount is negative, each is

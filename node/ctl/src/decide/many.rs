@@ -92,7 +92,7 @@ fn text_of(file: &Path) -> anyhow::Result<String> {
 fn read(file: &Path, defaults: &pb::Question) -> anyhow::Result<Vec<pb::Question>> {
     let text = text_of(file)?;
     let written: Vec<QuestionLine> = match text.trim_start().chars().next() {
-        None => bail!("it holds no question"),
+        None => bail!("it contains no questions"),
         Some('{') => serde_json::Deserializer::from_str(&text).into_iter().collect::<Result<_, _>>()?,
         Some('[') => serde_json::from_str(&text)?,
         Some(_) => only1mcp_text::from_yaml_or_json(&text).map_err(anyhow::Error::msg)?,
@@ -112,7 +112,7 @@ pub(super) async fn check(session: &Session, file: &Path, defaults: &pb::Questio
         let request = pb::CheckManyRequest { consistency: session.consistency(), questions: batch.to_vec() };
         let answer = session.decisions().check_many(request).await;
         if answer.is_err() && !rows.is_empty() {
-            eprintln!("the batch that fails begins with question {}, its questions[0]", rows.len() + 1);
+            eprintln!("the failing batch starts at question {}, which is its questions[0]", rows.len() + 1);
         }
         let verdicts = answer?.into_inner().verdicts;
         ensure!(verdicts.len() == batch.len(), "the server's answer is incomplete");

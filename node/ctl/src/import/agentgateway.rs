@@ -58,7 +58,7 @@ pub(super) fn read(mut top: Fields, found: &mut ImportedConfig) -> Result<(), St
         }
     }
     level(Fields::of(String::new(), inner.into())?, above.clone(), found)?;
-    above.held_by.extend(has_rules.then(|| "the rules of routes that may lead to it".to_owned()));
+    above.held_by.extend(has_rules.then(|| "the rules of routes that may forward to it".to_owned()));
     level(Fields::of(String::new(), named.into())?, above, found)
 }
 
@@ -80,7 +80,7 @@ fn level(mut fields: Fields, mut above: Inherited, found: &mut ImportedConfig) -
         if is_by_path || HARMLESS.contains(&name.as_str()) {
             found.leave(place, NO_EQUAL);
         } else {
-            above.hold(place, "has no equal here, and may restrict the servers below it", found);
+            above.hold(place, "has no equivalent here, and may restrict the servers below it", found);
         }
     }
     for (place, value) in below {
@@ -128,11 +128,11 @@ impl Inherited {
                 _ if LOGINS.contains(&name.as_str()) => {
                     found.leave(
                         place,
-                        "says how callers log in: here they use the gateway's keys and providers",
+                        "configures how callers log in: here they use the gateway's keys and providers",
                     );
                 }
                 _ if is_rule(&name) => self.hold(place, RULE, found),
-                _ => self.hold(place, "has no equal here, and may restrict the servers below it", found),
+                _ => self.hold(place, "has no equivalent here, and may restrict the servers below it", found),
             }
         }
         Ok(())

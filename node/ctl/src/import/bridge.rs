@@ -20,7 +20,9 @@ pub(super) fn unwrap(server: &mut Server, found: &mut ImportedConfig) -> Result<
         }
         _ if has_shell => {
             server.words.drain(..2);
-            found.notes.push(format!("{}: `cmd /c` is left out, since nodes have no Windows", server.place));
+            found
+                .notes
+                .push(format!("{}: `cmd /c` is omitted, because nodes do not run on Windows", server.place));
             Ok(())
         }
         _ => Ok(()),
@@ -34,7 +36,7 @@ fn split_line(server: &mut Server) -> Result<(), String> {
         return Ok(());
     }
     if line.shape().contains(['"', '\'', '|', '&', ';', '>']) {
-        return Err("its command is a line for a shell: write it as command and args".to_owned());
+        return Err("its command is a shell command line: write it as command and args".to_owned());
     }
     let (mut words, mut word) = (Vec::new(), Text::default());
     for piece in &line.0 {
@@ -90,8 +92,8 @@ fn remote(server: &mut Server, at: usize, found: &mut ImportedConfig) -> Result<
     for (name, _) in env.iter().filter(|(name, _)| !used.contains(name)) {
         found.leave(format!("{}.env.{name}", server.place), BRIDGE_ONLY);
     }
-    server.url.as_ref().ok_or("mcp-remote is given no address")?;
-    found.notes.push(format!("{}: the gateway connects by itself, without mcp-remote", server.place));
+    server.url.as_ref().ok_or("mcp-remote has no URL argument")?;
+    found.notes.push(format!("{}: the gateway connects directly, without mcp-remote", server.place));
     Ok(())
 }
 

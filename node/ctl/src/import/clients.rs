@@ -71,7 +71,7 @@ impl Reader<'_> {
         for name in off {
             self.found.leave(
                 format!("{off_place}.{name}"),
-                "switches off, for one project, a server from elsewhere",
+                "disables, for one project, a server that is defined elsewhere",
             );
         }
         self.inputs(&mut section, first)?;

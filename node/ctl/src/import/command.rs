@@ -77,7 +77,7 @@ impl Product {
 }
 
 pub(crate) fn run(output: Output, args: &ImportArgs) -> anyhow::Result<()> {
-    ensure!(output != Output::Csv, "records cannot be shown as a table: use --output yaml or json");
+    ensure!(output != Output::Csv, "records cannot be shown as CSV: use --output yaml or json");
     let (file, product) = (args.file.display(), args.product.name());
     let unreadable = |problem: String| anyhow!("{file} cannot be imported: {problem} (IMPORT_UNREADABLE)");
     let text =

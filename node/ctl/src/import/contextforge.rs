@@ -26,20 +26,22 @@ pub(super) fn read(mut top: Fields, found: &mut ImportedConfig) -> Result<(), St
     }
     for (place, value) in entities.list("tools")? {
         let why =
-            "is a single request, not an MCP server: `ctl upstream add --openapi` makes tools of an API";
+            "is a single request, not an MCP server: `ctl upstream add --openapi` creates tools from an API";
         found.leave(named(place, &value), why);
     }
     for group in ["prompts", "resources", "roots"] {
         for (place, value) in entities.list(group)? {
-            found
-                .leave(named(place, &value), "is kept by ContextForge itself; here only upstreams have such");
+            found.leave(
+                named(place, &value),
+                "is hosted by ContextForge itself; here only upstreams provide these",
+            );
         }
     }
     found.leave_rest(&mut entities, NO_SERVER);
     found.leave_rest(&mut top, NO_SERVER);
     if !found.servers.is_empty() {
         let note =
-            "an export shows neither which tools of a gateway were switched off, nor its team, nor its OAuth";
+            "an export shows neither which tools of a gateway were disabled, nor its team, nor its OAuth";
         found.notes.push(note.to_owned());
     }
     Ok(())
@@ -72,7 +74,10 @@ fn gateway(mut fields: Fields, found: &mut ImportedConfig) -> Result<Server, Str
         }
         Some("authheaders" | "headers") => {
             server.has_unknown_header = true;
-            found.notes.push(format!("{}: one header is asked for; add others that it had", server.place));
+            found.notes.push(format!(
+                "{}: only one header is prompted for; add any others that it had",
+                server.place
+            ));
         }
         Some("query_param") if fields.peek("auth_query_params").is_some() => {
             for (name, _, _) in fields.object("auth_query_params")?.rest() {
@@ -83,7 +88,7 @@ fn gateway(mut fields: Fields, found: &mut ImportedConfig) -> Result<Server, Str
         _ => found.hold(
             &mut server,
             fields.at("auth_type"),
-            "is a way to log in that the export does not describe",
+            "is an authentication method that the export does not describe",
         ),
     }
     server.url = Some(url);
@@ -94,7 +99,7 @@ fn gateway(mut fields: Fields, found: &mut ImportedConfig) -> Result<Server, Str
 fn selection(mut fields: Fields, found: &mut ImportedConfig) -> Result<Selection, String> {
     let name = fields.text("name")?.ok_or("it has no name")?;
     if fields.flag("is_active")? == Some(false) {
-        return Err("it is switched off, which a virtual server cannot be".to_owned());
+        return Err("it is disabled, and virtual servers cannot be disabled".to_owned());
     }
     let description = fields.text("description")?.unwrap_or_default();
     let mut tools = Vec::new();

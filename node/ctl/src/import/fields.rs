@@ -17,7 +17,7 @@ impl Fields {
                 Ok(Self { place, map })
             }
             Value::Null => Ok(Self { place, map: Map::new() }),
-            _ => Err(format!("{} is no mapping", if place.is_empty() { "it" } else { &place })),
+            _ => Err(format!("{} is not a mapping", if place.is_empty() { "it" } else { &place })),
         }
     }
 
@@ -59,7 +59,7 @@ impl Fields {
             Some(Value::Array(items)) => {
                 Ok(items.into_iter().enumerate().map(|(n, item)| (format!("{place}[{n}]"), item)).collect())
             }
-            Some(_) => Err(format!("{place} is no list")),
+            Some(_) => Err(format!("{place} is not a list")),
         }
     }
 
@@ -108,7 +108,7 @@ fn scalar(place: &str, value: Value) -> Result<String, String> {
     match value {
         Value::String(text) => Ok(text),
         Value::Number(_) | Value::Bool(_) => Ok(value.to_string()),
-        Value::Null | Value::Array(_) | Value::Object(_) => Err(format!("{place} is no text")),
+        Value::Null | Value::Array(_) | Value::Object(_) => Err(format!("{place} is not a string")),
     }
 }
 

@@ -6,8 +6,8 @@ use base64::engine::general_purpose::STANDARD;
 use super::fields::{Fields, is_blank};
 use super::text::{Dialect, Piece, Text};
 
-pub(super) const NO_EQUAL: &str = "has no equal here";
-pub(super) const NO_SERVER: &str = "is no MCP server";
+pub(super) const NO_EQUAL: &str = "has no equivalent here";
+pub(super) const NO_SERVER: &str = "is not an MCP server";
 
 #[derive(Default)]
 pub(super) struct ImportedConfig {
@@ -81,7 +81,7 @@ impl ImportedConfig {
                 self.hold(
                     server,
                     place,
-                    "has no equal here, and may restrict the server or change what it does",
+                    "has no equivalent here, and may restrict the server or change what it does",
                 );
             }
         }
@@ -95,7 +95,7 @@ impl ImportedConfig {
     }
 
     pub(super) fn leave_server(&mut self, place: &str, problem: &str) {
-        self.leave(place, format!("the whole server is left out: {problem}"));
+        self.leave(place, format!("the whole server is skipped: {problem}"));
     }
 }
 
@@ -137,7 +137,8 @@ impl Server {
 
     /// Each person logs in at the server, through the gateway.
     pub(super) fn log_in(&mut self) {
-        let what = "the address at which browsers reach the gateway, as https://mcp.example.com".to_owned();
+        let what =
+            "the address at which browsers reach the gateway, such as https://mcp.example.com".to_owned();
         let address = Text(vec![Piece::Asked { key: Some("gateway address".to_owned()), what }]);
         self.oauth.extend([("flow", Text::plain("login")), ("address", address)]);
     }

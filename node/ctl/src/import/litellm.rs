@@ -34,9 +34,9 @@ pub(super) fn read(mut top: Fields, found: &mut ImportedConfig) -> Result<(), St
         let guards_calls = name == "guardrails" && value.to_string().contains("mcp_call");
         if guards_calls || matches!(name.as_str(), "allowed_ips" | "mcp_required_fields") {
             found.servers.iter_mut().for_each(|server| server.held_by.push(place.clone()));
-            found.leave(place, "has no equal here, and restricts every server");
+            found.leave(place, "has no equivalent here, and restricts every server");
         } else if name == "include" {
-            found.leave(place, "names other files: import each by itself");
+            found.leave(place, "includes other files: import each one separately");
         } else {
             found.leave(place, NO_SERVER);
         }
@@ -117,10 +117,10 @@ fn access(
     }
     server.groups = fields.texts("access_groups")?;
     if fields.flag("allow_all_keys")? == Some(true) && !std::mem::take(&mut server.groups).is_empty() {
-        found.leave(fields.at("access_groups"), "restricts nothing beside allow_all_keys");
+        found.leave(fields.at("access_groups"), "has no effect together with allow_all_keys");
     }
     if fields.flag("available_on_public_internet")? == Some(false) {
-        let why = "keeps callers to internal networks, as the condition ip_allowlist of a role can";
+        let why = "restricts callers to internal networks: use a role's ip_allowlist condition instead";
         found.hold(server, fields.at("available_on_public_internet"), why);
     }
     Ok(())
@@ -133,7 +133,7 @@ fn credentials(server: &mut Server, fields: &mut Fields, found: &mut ImportedCon
         "oauth2" => return oauth(server, fields, found),
         "api_key" | "bearer_token" | "basic" | "authorization" | "token" => {}
         _ => {
-            found.hold(server, fields.at("auth_type"), "is a way to log in that is not taken over");
+            found.hold(server, fields.at("auth_type"), "is an authentication method that cannot be imported");
             return Ok(());
         }
     }
@@ -143,7 +143,7 @@ fn credentials(server: &mut Server, fields: &mut Fields, found: &mut ImportedCon
         found.hold(
             server,
             fields.at("auth_type"),
-            "has no auth_value: callers brought their own, which never pass here",
+            "has no auth_value: callers supplied their own credentials, which this gateway never forwards",
         );
         return Ok(());
     };

@@ -8,7 +8,7 @@ use serde_json::Value;
 
 pub(super) fn json(text: &str) -> Result<Value, String> {
     let strict = strict(text);
-    let fault = |error: serde_json::Error| format!("its JSON is wrong: {error}");
+    let fault = |error: serde_json::Error| format!("its JSON is invalid: {error}");
     serde_json::from_slice::<Distinct>(&strict).map_err(fault)?;
     serde_json::from_slice(&strict).map_err(fault)
 }
@@ -21,14 +21,14 @@ pub(super) fn yaml(text: &str) -> Result<Value, String> {
     let fault = |error: serde_norway::Error| {
         json_error
             .clone()
-            .unwrap_or_else(|| only1mcp_text::yaml_fault(text, format!("its YAML is wrong: {error}")))
+            .unwrap_or_else(|| only1mcp_text::yaml_fault(text, format!("its YAML is invalid: {error}")))
     };
     only1mcp_text::check_yaml_aliases(text).map_err(|as_yaml| {
         json_error.clone().filter(|_| as_yaml != only1mcp_text::YAML_TOO_LARGE).unwrap_or(as_yaml)
     })?;
     let mut document: serde_norway::Value = serde_norway::from_str(text).map_err(fault)?;
     document.apply_merge().map_err(fault)?;
-    serde_json::to_value(document).map_err(|_| "it has a key that is no text".to_owned())
+    serde_json::to_value(document).map_err(|_| "it has a key that is not a string".to_owned())
 }
 
 #[derive(Clone, Copy)]
@@ -91,7 +91,7 @@ impl<'de> Visitor<'de> for Distinct {
         let mut keys = BTreeSet::new();
         while let Some(key) = map.next_key::<String>()? {
             if let Some(key) = keys.replace(key) {
-                return Err(Error::custom(format!("{key:?} stands twice: rename or remove the one")));
+                return Err(Error::custom(format!("{key:?} appears twice: rename or remove one")));
             }
             map.next_value::<Self>()?;
         }

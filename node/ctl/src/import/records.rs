@@ -164,10 +164,10 @@ fn notes(servers: &[Server], is_shared: bool, has_roles: bool, found: &mut Impor
             servers.iter().filter_map(|server| server.url.as_ref()).any(|url| is_local(url.shape())),
             "a loopback address now means each node's own host",
         ),
-        (has_roles, "nobody has the new roles until `ctl grant create` gives them"),
+        (has_roles, "nobody has the new roles until `ctl grant create` grants them"),
         (
             !servers.is_empty(),
-            "anyone with ToolAll, as `developer` does, uses unrestricted upstreams with these secrets",
+            "anyone with ToolAll, such as `developer`, can use unrestricted upstreams with these secrets",
         ),
         (
             !servers.is_empty() && is_shared,

@@ -24,7 +24,7 @@ impl<'r> Report<'r> {
             self.records.counts().into_iter().filter(|(kind, count)| *count > 0 || *kind == "upstream");
         let counts =
             counts.map(|(kind, count)| format!("{count} {kind}{}", if count == 1 { "" } else { "s" }));
-        let mut lines = vec![format!("Taken over: {}", counts.collect::<Vec<_>>().join(", "))];
+        let mut lines = vec![format!("Imported: {}", counts.collect::<Vec<_>>().join(", "))];
         let mut section = |heading: &str, items: Vec<String>| {
             if !items.is_empty() {
                 lines.extend([String::new(), format!("{heading}:")]);
@@ -32,10 +32,10 @@ impl<'r> Report<'r> {
             }
         };
         let held = self.records.held.iter().map(|(id, fields)| format!("{id}: {}", fields.join(", ")));
-        section("Switched off (enabled: false) until you have dealt with these fields", held.collect());
-        section("Not taken over", self.left());
+        section("Disabled (enabled: false) until you have resolved these fields", held.collect());
+        section("Not imported", self.left());
         for (heading, origin) in [
-            ("Variables that you have to give", "asked"),
+            ("Variables that you must set", "asked"),
             ("Variables whose values are known and not shown", "known"),
             ("Variables from your environment, as before", "environment"),
         ] {

@@ -17,12 +17,12 @@ pub(super) fn write(path: &Path, variables: &mut Variables) -> anyhow::Result<St
     // Fails early, before the user types any secrets. `create_new` below is what protects the file.
     ensure!(
         !path.exists(),
-        "{name} exists already: remove it, or name another file (IMPORT_SECRETS_UNWRITTEN)"
+        "{name} already exists: remove it, or name another file (IMPORT_SECRETS_UNWRITTEN)"
     );
     let (mut text, mut missing) = (String::new(), 0);
     for variable in &mut variables.all {
         if variable.origin == Origin::Asked && std::io::stdin().is_terminal() {
-            let answer = ask(&printable(&variable.what)).context("cannot ask at the terminal")?;
+            let answer = ask(&printable(&variable.what)).context("cannot prompt on the terminal")?;
             variable.origin = if answer.is_empty() { Origin::Asked } else { Origin::Known(answer) };
         }
         match &variable.origin {
@@ -44,8 +44,8 @@ pub(super) fn write(path: &Path, variables: &mut Variables) -> anyhow::Result<St
     // Without a `/`, a shell would search its PATH.
     let sourced = Path::new(".").join(path);
     Ok(format!(
-        "the secrets are in {name}; delete it when they are applied\n\
-         next: look at the records,{fill} then `(. {} && only1mcp ctl apply -f FILE)`",
+        "the secrets are in {name}; delete it when they are applied\nnext: review the records,{fill} then `(. {} && \
+         only1mcp ctl apply -f FILE)`",
         sourced.display()
     ))
 }

@@ -47,19 +47,19 @@ pub(super) fn prepare(server: &mut Server, found: &mut ImportedConfig) -> Result
             !pieces.any(is_ours),
             "it would be given a variable of this gateway, such as the key of the caller who applies it",
         ),
-        (server.url.as_ref().is_none_or(is_address), "its address is no plain http or https address"),
+        (server.url.as_ref().is_none_or(is_address), "its address is not a plain http or https address"),
         (server.words.len() <= limits::UPSTREAM_ARGS_MAX + 1, "it has too many arguments"),
-        (server.words.iter().all(is_argument), "an argument is too long or holds a zero byte"),
+        (server.words.iter().all(is_argument), "an argument is too long or contains a zero byte"),
         (
             server.words.first().is_none_or(|word| is_name(&word.shape(), usize::MAX)),
             "its command is not a valid name",
         ),
         (server.env.len() <= limits::UPSTREAM_ARGS_MAX, "it has too many variables"),
-        (server.env.iter().all(is_variable), "a variable is too long or has a wrong name"),
+        (server.env.iter().all(is_variable), "a variable is too long or has an invalid name"),
         (server.headers.len() <= limits::UPSTREAM_HEADERS_MAX, "it has too many headers"),
-        (server.headers.iter().all(is_header), "a header is too long or holds what no header may"),
+        (server.headers.iter().all(is_header), "a header is too long or contains invalid characters"),
         (names.len() == server.headers.len(), "it has two values for one header"),
-        (server.oauth.is_empty() || !has_key, "it has both OAuth and a header Authorization"),
+        (server.oauth.is_empty() || !has_key, "it has both OAuth and an Authorization header"),
         (
             are_names(&server.disabled_tools, limits::TOOL_NAME_BYTES_MAX),
             "its disabled tools are too many or too long",
@@ -86,7 +86,9 @@ fn move_credentials(server: &mut Server) -> Result<(), String> {
     let Some((credentials, _)) = authority.and_then(|authority| authority.rsplit_once('@')) else {
         return Ok(());
     };
-    let whole = url.literal().ok_or("its address holds credentials and variables: make a header of them")?;
+    let whole = url
+        .literal()
+        .ok_or("its address contains credentials and variables: move the credentials to a header")?;
     server.url = Some(Text::plain(&whole.replacen(&format!("{credentials}@"), "", 1)));
     let encoded = format!("pair={}", credentials.replace('+', "%2B").replace('&', "%26"));
     let pair: String = url::form_urlencoded::parse(encoded.as_bytes()).map(|(_, pair)| pair).collect();
@@ -104,7 +106,7 @@ pub(super) fn description(text: &str, place: &str, found: &mut ImportedConfig) -
     let fits = text.char_indices().take_while(|(at, c)| at + c.len_utf8() <= limits::DESCRIPTION_BYTES_MAX);
     let short: String = fits.map(|(_, c)| c).collect();
     if short.len() < text.len() {
-        found.leave(format!("{place}.description"), "is too long: its end is left out");
+        found.leave(format!("{place}.description"), "is too long and was truncated");
     }
     escaped(&short)
 }

@@ -66,7 +66,7 @@ impl Variables {
                 Piece::Variable { name, default, hides_default } => {
                     let remark = match (default, hides_default) {
                         (Some(_), _) => "; it has a default",
-                        (None, true) => "; its default is left out, since that may be a secret",
+                        (None, true) => "; its default is omitted, because it may be a secret",
                         (None, false) => "",
                     };
                     let what = format!("{id}: {part}{remark}");

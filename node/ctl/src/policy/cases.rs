@@ -41,7 +41,7 @@ pub(super) async fn test(session: &Session, args: TestArgs) -> anyhow::Result<()
     args.change.add_cases(&mut document, &args.cases)?;
     ensure!(
         !document.cases.is_empty(),
-        "the files hold no cases; `ctl policy test --help` shows how they look (NO_TESTS)"
+        "the files contain no cases; `ctl policy test --help` shows their format (NO_TESTS)"
     );
     let report = Report::of(session, &document, args.change.tenant(), change).await?;
     report.print(session)?;

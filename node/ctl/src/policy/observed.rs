@@ -39,7 +39,7 @@ pub(super) async fn observed(
             Some(Part::Reader(_)) | None => {}
         }
     }
-    bail!("the node stopped before it had read all: run the command again")
+    bail!("the node stopped before it had read all events: run the command again")
 }
 
 async fn ask(

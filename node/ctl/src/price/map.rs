@@ -18,7 +18,7 @@ use super::map_model::{Skip, lines, provider, text};
 
 /// The error of a file that is not a price map.
 #[derive(Debug, thiserror::Error)]
-#[error("the file is no JSON object of models")]
+#[error("the file is not a JSON object of models")]
 pub struct PriceMapError(#[from] serde_json::Error);
 
 /// The content of a price map.
@@ -73,41 +73,41 @@ impl fmt::Display for Skipped {
 
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum SkipReason {
-    #[error("is no JSON object")]
+    #[error("is not a JSON object")]
     NotAnObject,
-    #[error("stands in the file before with the same provider")]
+    #[error("appears earlier in the file with the same provider")]
     Again,
-    #[error("has another price under {full}, which is taken")]
+    #[error("has another price under {full}, which is used instead")]
     OtherName { full: String },
-    #[error("stands for {target}, which the file does not have")]
+    #[error("is an alias of {target}, which the file does not have")]
     NoTarget { target: String },
-    #[error("stands twice in the model")]
+    #[error("appears twice in the model")]
     TwiceInModel,
-    #[error("is not paid for by tokens (mode {mode:?})")]
+    #[error("is not priced by tokens (mode {mode:?})")]
     Mode { mode: String },
     #[error("names no provider")]
     NoProvider,
-    #[error("has no price that is understood")]
+    #[error("has no supported price")]
     NoPrice,
-    #[error("is no number")]
+    #[error("is not a number")]
     NotANumber,
-    #[error("is null, which says no price: not taken")]
+    #[error("is null, which is not a price: skipped")]
     Null,
     #[error("{0}")]
     BadNumber(ExactError),
     #[error("is zero: declare the meter free by hand if it is")]
     ZeroPrice,
-    #[error("is a price by the size of the context, which is no tier of monthly volume: not taken")]
+    #[error("depends on the context size, and only tiers of monthly volume are supported: skipped")]
     ContextSize,
-    #[error("is a price for certain hours, and prices here hold at all hours: not taken")]
+    #[error("depends on the time of day, which is not supported: skipped")]
     OffPeak,
-    #[error("makes some calls dearer or cheaper by a factor: not taken")]
+    #[error("multiplies the price of some calls by a factor: skipped")]
     Factor,
-    #[error("is a price of a kind that is not counted: not taken")]
+    #[error("is a price for usage that is not metered: skipped")]
     UnknownPrice,
-    #[error("cannot be an entry: {0}")]
+    #[error("is not a valid entry: {0}")]
     Invalid(ValidationError),
-    #[error("cannot be an id: {0}")]
+    #[error("is not a valid id: {0}")]
     BadName(only1mcp_domain::ids::IdError),
 }
 

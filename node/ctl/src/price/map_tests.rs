@@ -67,25 +67,25 @@ fn prices_are_read_exactly_as_written() {
 fn everything_left_out_is_reported() {
     let skipped: Vec<String> = sample().skipped.iter().map(Skipped::to_string).collect();
     let expected = [
-        r#"notes: is not paid for by tokens (mode "one of those below")"#,
-        "big-1, input_cost_per_token_above_200k_tokens: is a price by the size of the context, which is no tier \
-         of monthly volume: not taken",
-        "big-1, output_cost_per_reasoning_token: is null, which says no price: not taken",
-        "big-1, input_cost_per_image: is a price of a kind that is not counted: not taken",
+        r#"notes: is not priced by tokens (mode "one of those below")"#,
+        "big-1, input_cost_per_token_above_200k_tokens: depends on the context size, and only tiers of monthly volume \
+         are supported: skipped",
+        "big-1, output_cost_per_reasoning_token: is null, which is not a price: skipped",
+        "big-1, input_cost_per_image: is a price for usage that is not metered: skipped",
         "vector, output_cost_per_token: is zero: declare the meter free by hand if it is",
         "local, input_cost_per_token: is zero: declare the meter free by hand if it is",
         "local, output_cost_per_token: is zero: declare the meter free by hand if it is",
-        "local: has no price that is understood",
-        r#"painter: is not paid for by tokens (mode "image_generation")"#,
+        "local: has no supported price",
+        r#"painter: is not priced by tokens (mode "image_generation")"#,
         "nobody: names no provider",
-        "texted, input_cost_per_token: is no number",
+        "texted, input_cost_per_token: is not a number",
         "paying, input_cost_per_token: is negative",
         "finest, input_cost_per_token: has more than 30 digits after the decimal point",
-        "absurd: cannot be an entry: lines[0].price: is more than 1000000000",
-        "twice, input_cost_per_token: stands twice in the model",
-        "a b: cannot be an id: price id contains ' '; allowed are letters, digits and, not first, any of -_.@:+/",
-        "list: is no JSON object",
-        "big-1: stands in the file before with the same provider",
+        "absurd: is not a valid entry: lines[0].price: is more than 1000000000",
+        "twice, input_cost_per_token: appears twice in the model",
+        "a b: is not a valid id: price id contains ' '; allowed are letters, digits and, not first, any of -_.@:+/",
+        "list: is not a JSON object",
+        "big-1: appears earlier in the file with the same provider",
     ];
     assert_eq!(skipped, expected);
 }
@@ -132,7 +132,7 @@ fn ids_are_names_that_meterings_use() {
     let subject = PriceSubject::Model { provider: "azure_ai".to_owned(), model: "grok-x".to_owned() };
     assert_eq!(map.entries[0].entry.subject, subject);
     let skipped: Vec<String> = map.skipped.iter().map(Skipped::to_string).collect();
-    assert_eq!(skipped, ["gpt-lost: stands for gpt-w, which the file does not have"]);
+    assert_eq!(skipped, ["gpt-lost: is an alias of gpt-w, which the file does not have"]);
 }
 
 #[test]
@@ -151,8 +151,8 @@ fn name_with_provider_wins_over_plain_name() {
     assert_eq!(prices, ["0.000002", "0.000003", "0.000005"]);
     let skipped: Vec<String> = map.skipped.iter().map(Skipped::to_string).collect();
     let expected = [
-        "chat: has another price under deep/chat, which is taken",
-        "coder: has another price under deep/coder, which is taken",
+        "chat: has another price under deep/chat, which is used instead",
+        "coder: has another price under deep/coder, which is used instead",
     ];
     assert_eq!(skipped, expected);
 }
@@ -186,29 +186,29 @@ fn variable_prices_are_skipped_unless_all_are_equal() {
     for (more, left_out) in [
         (
             r#""input_cost_per_token_above_200k_tokens": 3"#,
-            "input_cost_per_token_above_200k_tokens: is a price by",
+            "input_cost_per_token_above_200k_tokens: depends on the context size",
         ),
         (
             r#""output_cost_per_token_above_128k_tokens": 3.0"#,
-            "output_cost_per_token_above_128k_tokens: is a price by",
+            "output_cost_per_token_above_128k_tokens: depends on the context size",
         ),
         (
             r#""tiered_pricing": [{"range": [0, 5], "input_cost_per_token": 1}, {"input_cost_per_token": 2}]"#,
-            "tiered_pricing: is a",
+            "tiered_pricing: depends on the context size",
         ),
-        (r#""tiered_pricing": "soon""#, "tiered_pricing: is a price by the size"),
+        (r#""tiered_pricing": "soon""#, "tiered_pricing: depends on the context size"),
         (
             r#""off_peak_pricing": {"hours_utc": "16:30-00:30", "input_cost_per_token": 0.5}"#,
-            "off_peak_pricing: is a price for",
+            "off_peak_pricing: depends on the time of day",
         ),
         (
             r#""off_peak_pricing": {"hours_utc": "16:30-00:30", "discount": 0.5}"#,
-            "off_peak_pricing: is a price for",
+            "off_peak_pricing: depends on the time of day",
         ),
-        (r#""provider_specific_entry": {"us": 1.1}"#, "provider_specific_entry: makes some calls dearer"),
+        (r#""provider_specific_entry": {"us": 1.1}"#, "provider_specific_entry: multiplies the price"),
         (
             r#""cache_creation_input_token_cost_above_1hr": 3"#,
-            "cache_creation_input_token_cost_above_1hr: is a price of a",
+            "cache_creation_input_token_cost_above_1hr: is a price for usage",
         ),
         (r#""cache_read_input_token_cost": null"#, "cache_read_input_token_cost: is null"),
     ] {
@@ -239,8 +239,8 @@ fn tiers_with_equal_prices_are_imported() {
         of_model(r#""tiered_pricing": [{"input_cost_per_token": 1}, {"input_cost_per_token": 4}]"#);
     assert!(lines.is_empty());
     let expected = [
-        "m, tiered_pricing: is a price by the size of the context, which is no tier of monthly volume: not taken",
-        "m: has no price that is understood",
+        "m, tiered_pricing: depends on the context size, and only tiers of monthly volume are supported: skipped",
+        "m: has no supported price",
     ];
     assert_eq!(skipped, expected);
 }

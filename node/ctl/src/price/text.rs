@@ -26,7 +26,7 @@ pub(crate) fn units(text: &str) -> Result<u64, String> {
     };
     let plain = digits.filter(|digits| digits.bytes().all(|byte| byte.is_ascii_digit()));
     let number = plain.and_then(|digits| digits.parse::<u64>().ok()).and_then(|n| n.checked_mul(factor));
-    number.ok_or_else(|| format!("{text:?} is no number of units; write 1000000 or 1M"))
+    number.ok_or_else(|| format!("{text:?} is not a valid number of units; write 1000000 or 1M"))
 }
 
 /// Parses a number of units of `meter`, as [`units`] does. Units of time may also be given as a duration. Units:
@@ -44,7 +44,7 @@ pub(crate) fn unit_of_price(text: &str) -> Result<u64, String> {
 
 fn above_zero(number: u64) -> Result<u64, String> {
     match number {
-        0 => Err("a price is for 1 unit or more".to_owned()),
+        0 => Err("a price must be for at least 1 unit".to_owned()),
         number => Ok(number),
     }
 }

@@ -52,11 +52,11 @@ pub(super) fn summary(response: &pb::ApplyResponse, is_done: bool) -> String {
     if created + changed + deleted == 0 {
         return format!("nothing differs: {unchanged} records are as described");
     }
-    let more = if response.left == 0 { String::new() } else { format!(", {} changes more", response.left) };
+    let more = if response.left == 0 { String::new() } else { format!(", {} more changes", response.left) };
     if is_done {
-        format!("{created} created, {changed} changed, {deleted} deleted, {unchanged} as before{more}")
+        format!("{created} created, {changed} changed, {deleted} deleted, {unchanged} unchanged{more}")
     } else {
-        format!("{created} to create, {changed} to change, {deleted} to delete, {unchanged} as before{more}")
+        format!("{created} to create, {changed} to change, {deleted} to delete, {unchanged} unchanged{more}")
     }
 }
 

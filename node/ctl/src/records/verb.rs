@@ -62,6 +62,7 @@ impl Command {
             }
             Self::Apply(_) | Self::Create(_) | Self::Diff(_) | Self::Export(_) | Self::Schema => return None,
         };
-        matches!(kind.as_str(), "tenant" | "exchange_rate").then_some(tenant)
+        matches!(kind.as_str(), "tenant" | "exchange_rate" | "network_rule" | "retention_policy")
+            .then_some(tenant)
     }
 }

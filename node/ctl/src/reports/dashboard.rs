@@ -52,7 +52,7 @@ pub(crate) struct ShowArgs {
 }
 
 pub(super) fn parameter(text: &str) -> Result<(String, String), String> {
-    let (name, value) = text.split_once('=').ok_or("write NAME=VALUE, as project_id=alpha")?;
+    let (name, value) = text.split_once('=').ok_or("write NAME=VALUE, such as project_id=alpha")?;
     Ok((name.to_owned(), value.to_owned()))
 }
 

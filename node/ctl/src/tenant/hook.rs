@@ -70,7 +70,7 @@ impl Hook {
             let found =
                 std::fs::metadata(path).map_err(|why| anyhow!("{}: {why} (HOOK_UNFIT)", path.display()))?;
             let (mode, shown) = (found.permissions().mode(), path.display());
-            ensure!(mode & 0o002 == 0, "everybody may change {shown}: run `chmod o-w` on it (HOOK_UNFIT)");
+            ensure!(mode & 0o002 == 0, "{shown} is world-writable: run `chmod o-w` on it (HOOK_UNFIT)");
             Ok((found.is_dir(), mode))
         };
         ensure!(mode(directory)?.0, "{} is not a directory (HOOK_UNFIT)", directory.display());
@@ -106,7 +106,7 @@ impl Hook {
             command.env_remove(name);
         }
         let mut child =
-            command.spawn().with_context(|| format!("{} does not start", self.program.display()))?;
+            command.spawn().with_context(|| format!("cannot start {}", self.program.display()))?;
         let group = child.id().and_then(|id| Pid::from_raw(i32::try_from(id).ok()?));
         let (mut answer, mut complaint) = (Vec::new(), Vec::new());
         let ended = self.watch(&mut child, input, (&mut answer, &mut complaint), interrupts).await;
@@ -118,7 +118,7 @@ impl Hook {
             let _ = timeout(GRACE, child.wait()).await;
         }
         let said = printable(String::from_utf8_lossy(&complaint).trim());
-        let said = if said.is_empty() { said } else { format!(", and said: {said}") };
+        let said = if said.is_empty() { said } else { format!(", and printed: {said}") };
         bail!("the hook {} {why:#}{said}", self.action)
     }
 

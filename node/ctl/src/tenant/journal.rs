@@ -87,8 +87,8 @@ impl<'s> Journal<'s> {
     pub(super) async fn begin(&mut self, take_over: bool) -> anyhow::Result<()> {
         if self.progress.until_ms > HostClock.now_ms() && !take_over {
             bail!(
-                "another run provisions {}, or was killed while it did. Repeat this after {}, or now with --take-over if \
-                 that run and its hook have ended (PROVISIONING_RUNS)",
+                "another run is provisioning {}, or was killed while doing so. Repeat this after {}, or now with \
+                 --take-over if that run and its hook have ended (PROVISIONING_RUNS)",
                 self.tenant,
                 time_text(self.progress.until_ms)
             );
@@ -174,5 +174,5 @@ impl<'s> Journal<'s> {
 }
 
 #[derive(Debug, thiserror::Error)]
-#[error("another run has taken the provisioning of {0} over, and will complete it (PROVISIONING_RUNS)")]
+#[error("another run has taken over the provisioning of {0}, and will complete it (PROVISIONING_RUNS)")]
 pub(super) struct RunSuperseded(String);

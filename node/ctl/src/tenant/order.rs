@@ -61,7 +61,7 @@ impl TenantSpec {
         };
         ensure!(
             order.is_physical() || order.endpoint.is_none(),
-            "--dedicated-endpoint goes with physical isolation (PROVISIONING_REFUSED)"
+            "--dedicated-endpoint requires physical isolation (PROVISIONING_REFUSED)"
         );
         Ok(order)
     }
@@ -89,7 +89,7 @@ impl TenantSpec {
         }
         ensure!(
             printed.trim_ascii().starts_with(b"{"),
-            "it is no JSON object; other output belongs on standard error"
+            "it is not a JSON object; other output belongs on standard error"
         );
         let answer: HookOutput = serde_json::from_slice(printed)?;
         let (has_nodes, has_cluster) =

@@ -35,7 +35,7 @@ pub(super) async fn check(session: &Session, order: &TenantSpec) -> anyhow::Resu
             let (there, own) = reached.await.map_err(|why| within("the tenant's own cluster", &why))?;
             ensure!(
                 there.cluster_id != here.cluster_id,
-                "the dedicated endpoint is one of this cluster: name the tenant's own"
+                "the dedicated endpoint belongs to this cluster: specify the tenant's own"
             );
             return Ok(Some(own));
         }
@@ -50,7 +50,7 @@ async fn connect(session: &Session, order: &TenantSpec) -> anyhow::Result<Sessio
         order.endpoint.iter().flat_map(|all| all.split(',')).map(str::to_owned).collect();
     ensure!(!endpoint.concat().trim().is_empty(), "its endpoint is empty");
     let is_plain = endpoint.iter().all(|one| one.starts_with("http://"));
-    ensure!(is_plain || order.ca.is_some(), "--dedicated-ca is needed to know it by");
+    ensure!(is_plain || order.ca.is_some(), "--dedicated-ca is needed to verify it");
     let connection = Connection {
         endpoint,
         ca: order.ca.clone(),

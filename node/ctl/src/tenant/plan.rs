@@ -35,7 +35,10 @@ impl Plan {
     pub(super) fn new(recipe: &Recipe, options: &Options, order: &TenantSpec) -> anyhow::Result<Self> {
         for name in &options.skip {
             let is_known = recipe.actions.iter().any(|action| action.name == *name);
-            ensure!(is_known, "--skip names {name:?}, which is no action of the file (PROVISIONING_REFUSED)");
+            ensure!(
+                is_known,
+                "--skip names {name:?}, which is not an action in the file (PROVISIONING_REFUSED)"
+            );
         }
         let mut all = Vec::new();
         for action in &recipe.actions {
@@ -70,8 +73,8 @@ impl Plan {
                 .as_ref()
                 .map_or("the directory that --hooks names".into(), |path| path.display().to_string());
             bail!(
-                "nothing was begun, because nobody would do these actions:{lines}\nA hook is an executable with the action's \
-                 name in {directory}. To go without them, add --skip {} (HOOK_MISSING)",
+                "nothing was started, because these actions have no hook:{lines}\nA hook is an executable with the \
+                 action's name in {directory}. To continue without them, add --skip {} (HOOK_MISSING)",
                 names.join(",")
             );
         }
@@ -109,7 +112,7 @@ impl Plan {
             let (by, what) = match by {
                 Executor::Us(what) => ("only1mcp", (*what).to_owned()),
                 Executor::Hook { hook, afterwards } => {
-                    let when = if *afterwards { ", once the tenant is made" } else { "" };
+                    let when = if *afterwards { ", once the tenant is created" } else { "" };
                     ("hook", format!("{}{when}", hook.program.display()))
                 }
                 Executor::Skipped => ("skipped", String::new()),
@@ -141,11 +144,11 @@ fn built_in_executor(action: &str, options: &Options, order: &TenantSpec) -> Exe
         }
         COMPUTE => match (order.missing_flags(), mode(tenant)) {
             (Some(missing_flags), _) => return Executor::Missing(Some(missing_flags)),
-            (None, Some(Mode::Hybrid(_))) => "the nodes that are named become its own",
-            (None, Some(Mode::Physical(_))) => "the cluster that is named becomes its own",
+            (None, Some(Mode::Hybrid(_))) => "the specified nodes are dedicated to it",
+            (None, Some(Mode::Physical(_))) => "the specified cluster is dedicated to it",
             (None, Some(Mode::Logical(_)) | None) => "its calls run on the shared nodes",
         },
-        "configure_load_balancer" => "every node takes its calls, and passes them on where needed",
+        "configure_load_balancer" => "every node accepts its calls, and forwards them where needed",
         MONITORING => "alerts on refusals and budgets",
         ADMIN => "a person with the role admin, invited to choose a password",
         WELCOME if options.admin_email.is_some() && options.mail.is_given() => "a mail with the invitation",

@@ -75,13 +75,13 @@ impl Run<'_> {
         match ExistingTenant::read(session, id).await? {
             ExistingTenant::Nothing => {}
             ExistingTenant::Provisioned(_) if self.is_made => {}
-            ExistingTenant::Provisioned(_) | ExistingTenant::Other => bail!("there is a tenant {id} already"),
+            ExistingTenant::Provisioned(_) | ExistingTenant::Other => bail!("tenant {id} already exists"),
         }
         let tried =
             apply(session, pb::ApplyRequest { dry_run: true, ..self.journal.request(records) }).await?;
         ensure!(
             !tried.differences.iter().any(|one| one.forbidden),
-            "it takes GlobalAdmin in the tenant system"
+            "it requires GlobalAdmin in the tenant system"
         );
         Ok(())
     }
@@ -101,11 +101,13 @@ impl Run<'_> {
         let cause = why(&failure);
         if self.is_made {
             let _ = self.journal.leave().await;
-            bail!("tenant {id} is made, but {cause}\nThe same command finishes it (PROVISIONING_UNFINISHED)");
+            bail!(
+                "tenant {id} is created, but {cause}\nThe same command finishes it (PROVISIONING_UNFINISHED)"
+            );
         }
         match undo::all(self.session, (recipe, self.options), &mut self.journal, &mut interrupts).await {
             Ok(()) => {
-                bail!("{cause}\nEverything that was begun for {id} is undone (PROVISIONING_UNDONE)")
+                bail!("{cause}\nEverything that was started for {id} is undone (PROVISIONING_UNDONE)")
             }
             Err(failure) => Err(undo::left(&mut self.journal, failure, &format!("{cause}\nThen ")).await),
         }
@@ -121,7 +123,7 @@ impl Run<'_> {
             let printed = self.run_hook(hook, None, interrupts).await?;
             self.order
                 .take(&printed)
-                .with_context(|| format!("the answer of the hook {} is unfit", hook.action))?;
+                .with_context(|| format!("the output of the hook {} is invalid", hook.action))?;
         }
         let address = self.address().await?;
         if self.order.known_address().is_none() {
@@ -180,7 +182,7 @@ impl Run<'_> {
         interrupts.check()?;
         self.journal.commit(with_contents(here, if own.is_some() { &[] } else { first })).await?;
         self.is_made = true;
-        report_progress(&format!("tenant {} is made", self.options.id));
+        report_progress(&format!("tenant {} is created", self.options.id));
         let write = |records| pb::ApplyRequest { options: everywhere(), ..self.journal.request(records) };
         if let Some(own) = &own {
             let made = apply(own, write(with_contents(there, first))).await;
@@ -254,11 +256,11 @@ impl Run<'_> {
             format!("tenant {id} is provisioned, in {:.1} s", took.as_secs_f64()),
             format!("MCP clients connect to {url}"),
         ];
-        lines.extend(mailed.then(|| format!("{admin} has the invitation by mail")));
+        lines.extend(mailed.then(|| format!("the invitation was mailed to {admin}")));
         lines.extend(
-            invitation.as_ref().map(|link| format!("the invitation of {admin}, shown this once: {link}")),
+            invitation.as_ref().map(|link| format!("the invitation of {admin}, shown only once: {link}")),
         );
-        lines.extend(key.as_ref().map(|key| format!("the key of {admin}, shown this once: {key}")));
+        lines.extend(key.as_ref().map(|key| format!("the key of {admin}, shown only once: {key}")));
         let record = json!({
             "tenant": id, "changed": true, "url": url, "admin": self.plan.has(ADMIN).then_some(admin), "mailed": mailed,
             "invitation": invitation, "key": key, "took_ms": u64::try_from(took.as_millis())?, "actions": self.plan.rows(),

@@ -28,7 +28,8 @@ pub(super) async fn command(
     let id = &options.id;
     if let ExistingTenant::Provisioned(_) = found {
         bail!(
-            "tenant {id} is made, and is not undone: use `ctl tenant close` to close it (PROVISIONING_REFUSED)"
+            "tenant {id} is already created, which cannot be undone: use `ctl tenant close` to close it \
+             (PROVISIONING_REFUSED)"
         );
     }
     let undone = journal.progress.begun.clone();
@@ -36,7 +37,7 @@ pub(super) async fn command(
     if !journal.is_old {
         return session
             .printer
-            .done(&format!("no provisioning of {id} is under way: nothing to undo"), &record);
+            .done(&format!("no provisioning of {id} is in progress: nothing to undo"), &record);
     }
     let mut interrupts = Interrupts::catch()?;
     journal.begin(options.take_over).await?;
@@ -55,7 +56,7 @@ pub(super) async fn all(
 ) -> anyhow::Result<()> {
     journal.fence().await?;
     if let ExistingTenant::Provisioned(_) = ExistingTenant::read(session, &options.id).await? {
-        bail!("the tenant was made after all");
+        bail!("the tenant was created after all");
     }
     while let Some(action) = journal.progress.begun.last() {
         let hook = options.hook(recipe, action)?;
@@ -76,7 +77,7 @@ pub(super) async fn left(journal: &mut Journal<'_>, failure: anyhow::Error, caus
     }
     let _ = journal.leave().await;
     anyhow!(
-        "{cause}not everything is undone: {}\nLeft: [{}]. The same command goes on; with --undo it takes them back \
+        "{cause}not everything is undone: {}\nLeft: [{}]. The same command resumes; with --undo it rolls them back \
          (PROVISIONING_UNFINISHED)",
         why(&failure),
         journal.progress.begun.join(", ")

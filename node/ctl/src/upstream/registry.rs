@@ -87,11 +87,11 @@ pub(crate) async fn read(connection: &Connection, source: &str) -> anyhow::Resul
     let text = if source.contains("://") {
         let fetched = timeout(ANSWER, fetch(connection, source)).await.context("no answer in time");
         let bytes = fetched.and_then(|bytes| bytes).with_context(|| format!("cannot read {source}"))?;
-        only1mcp_text::decode(&bytes).map_err(|_| anyhow!("{source} does not answer with text"))?
+        only1mcp_text::decode(&bytes).map_err(|_| anyhow!("{source} did not return text"))?
     } else {
         only1mcp_text::read(source.as_ref())?
     };
-    RegistryServer::parse(&text).with_context(|| format!("cannot take a server from {source}"))
+    RegistryServer::parse(&text).with_context(|| format!("cannot import a server from {source}"))
 }
 
 fn is_protected(url: &Url) -> bool {
@@ -106,7 +106,7 @@ fn is_protected(url: &Url) -> bool {
 /// Sends no credentials and follows no redirect.
 async fn fetch(connection: &Connection, url: &str) -> anyhow::Result<Bytes> {
     let url = Url::parse(url)?;
-    ensure!(is_protected(&url), "only https is read, and http on loopback");
+    ensure!(is_protected(&url), "only https is supported, and http on loopback");
     let mut roots = RootCertStore::empty();
     roots.add_parsable_certificates(rustls_native_certs::load_native_certs().certs);
     if let Some(ca) = &connection.ca {
@@ -125,7 +125,7 @@ async fn fetch(connection: &Connection, url: &str) -> anyhow::Result<Bytes> {
     ensure!(answer.status().is_success(), "it answers {}", answer.status());
     let max = usize::try_from(only1mcp_text::TEXT_BYTES_MAX)?;
     let body = Limited::new(answer.into_body(), max).collect().await;
-    Ok(body.map_err(|_| anyhow!("the answer broke off or has more than {max} bytes"))?.to_bytes())
+    Ok(body.map_err(|_| anyhow!("the response was interrupted or has more than {max} bytes"))?.to_bytes())
 }
 
 impl RegistryServer {
@@ -149,7 +149,7 @@ impl RegistryServer {
             }
         };
         ensure!(official(entry, "status") != Some("deleted".into()), "the registry has deleted it");
-        Self::deserialize(entry.get("server").unwrap_or(entry)).context("it is no server.json")
+        Self::deserialize(entry.get("server").unwrap_or(entry)).context("it is not a server.json")
     }
 
     pub(crate) fn description(&self) -> String {
@@ -181,7 +181,7 @@ impl Transport {
         let url =
             filled(&self.url, &self.variables).and_then(|url| Url::parse(&url).ok()).filter(is_protected);
         let url = url.with_context(|| {
-            format!("{:?} is no complete https address: use --url instead of --from", self.url)
+            format!("{:?} is not a complete https address: use --url instead of --from", self.url)
         })?;
         let (mut headers, mut missing) = (Vec::new(), Vec::new());
         for header in &self.headers {
@@ -257,7 +257,7 @@ impl Package {
         ensure!(missing.is_empty(), "{pinned} needs {}", missing.join(", "));
         if !self.runtime_arguments.is_empty() {
             eprintln!(
-                "warning: the document's options for {command} are left out; use --command if they are needed"
+                "warning: the document's options for {command} are ignored; use --command if they are needed"
             );
         }
         Ok(RegistryTarget::Program { command, args })

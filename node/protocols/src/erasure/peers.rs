@@ -112,7 +112,7 @@ pub(super) async fn fetch(
         let answer = match timeout(REQUEST_TIMEOUT, peer.fetch_generation(request)).await {
             Ok(Ok(answer)) => answer.into_inner(),
             Ok(Err(status)) => {
-                tracing::debug!(%node, status = status.message(), "the member gave no key of the generation");
+                tracing::debug!(%node, status = status.message(), "the member returned no key for the generation");
                 continue;
             }
             Err(_) => continue,
@@ -123,7 +123,7 @@ pub(super) async fn fetch(
         match asking.open(&answer.sealed) {
             Ok(key) if generation_check(&key) == *check => return Some(key),
             Ok(_) => {
-                tracing::warn!(code = "GENERATION_KEY_WRONG", %node, generation, "the member gave a key that does not match the log");
+                tracing::warn!(code = "GENERATION_KEY_WRONG", %node, generation, "the member returned a key that does not match the log");
             }
             Err(error) => {
                 tracing::warn!(code = "GENERATION_KEY_WRONG", %node, generation, %error, "cannot decrypt the member's response");

@@ -21,7 +21,7 @@ fn not_sealed(error: EncryptError) -> NotEncrypted {
         EncryptError::Elsewhere { region } => NotEncrypted::Elsewhere { region },
         EncryptError::Locked => NotEncrypted::TenantKey { detail: error.to_string() },
         EncryptError::Key(error) => {
-            tracing::warn!(code = "NOT_SEALED", %error, "cannot encrypt an entry: its provider gives no key");
+            tracing::warn!(code = "NOT_SEALED", %error, "cannot encrypt an entry: its provider returned no key");
             NotEncrypted::TenantKey { detail: error.to_string() }
         }
         EncryptError::NoGeneration(_) => {

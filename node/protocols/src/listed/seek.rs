@@ -95,7 +95,7 @@ async fn ask_around(
         let answers = join_all(peers.iter().map(ask)).await;
         let until = match survey::judge(peers, &before, &answers) {
             SurveyVerdict::AllEmpty if config.is_first_peer() => return form::first_identity(config),
-            SurveyVerdict::AllEmpty => "the first of the peers forms the cluster".to_owned(),
+            SurveyVerdict::AllEmpty => "the first peer forms the cluster".to_owned(),
             SurveyVerdict::Wait(until) => until,
             SurveyVerdict::Join(members) => {
                 // Round robin, because only some members may have the newest list or a quorum.
@@ -128,6 +128,6 @@ async fn ask_to_be_admitted(
     let answer =
         timeout(ADMIT_TIMEOUT, survey::client(cert_store, member, ExpectedPeer::AnyNode).admit(request))
             .await;
-    let answer = answer.map_err(|_| format!("{member} does not answer in time"))?;
+    let answer = answer.map_err(|_| format!("{member} did not answer in time"))?;
     answer.map(Response::into_inner).map_err(|status| status.message().to_owned())
 }

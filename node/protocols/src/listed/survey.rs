@@ -75,7 +75,7 @@ pub(super) fn judge(peers: &[String], before: &[PeerAnswer], answers: &[PeerAnsw
             Some(format!("{peer} has the same list of peers, in the same order"))
         }
         Ok(answer) if !answer.is_empty => {
-            Some(format!("a member answers: {peer} has known a cluster, so no new one is formed"))
+            Some(format!("a member answers: {peer} has been in a cluster, so no new one is formed"))
         }
         Ok(_) | Err(_) => None,
     });

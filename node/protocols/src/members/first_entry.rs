@@ -20,7 +20,8 @@ use crate::members::form::{ADMINISTRATOR, new_key, registration, settings, socke
 pub fn check(config: &NodeConfig, administrator: &str) -> anyhow::Result<()> {
     let principal = PrincipalId::new(administrator).map_err(|error| {
         anyhow::anyhow!(
-            "{administrator:?} cannot be the administrator's id: {error}. Give a short one, as `mara`, or a mail address"
+            "{administrator:?} cannot be the administrator's id: {error}. Give a short one, such as `mara`, or a mail \
+             address"
         )
     })?;
     apply_to_empty_state(config, &principal)

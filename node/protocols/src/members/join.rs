@@ -80,8 +80,9 @@ pub fn read_token(path: &Path) -> anyhow::Result<String> {
     let text = only1mcp_text::read(path).context("join.token_file")?;
     // The token may appear anywhere in the copied text.
     let token = text.split_whitespace().find(|word| secret::parse_token(word).is_some());
-    let none =
-        || format!("{} holds no join token; make one with `only1mcp ctl cluster join-token`", path.display());
+    let none = || {
+        format!("{} holds no join token; create one with `only1mcp ctl cluster join-token`", path.display())
+    };
     token.map(str::to_owned).with_context(none)
 }
 
@@ -128,7 +129,9 @@ impl MembershipService {
             None => {
                 let stored = state.join_tokens.get(&token).map(|token| token.mac).unwrap_or_default();
                 if !secret::verify(&cluster.key_hash_key, text, &stored) {
-                    return Err(Status::unauthenticated("the join token is unknown or used: make a new one"));
+                    return Err(Status::unauthenticated(
+                        "the join token is unknown or used: create a new one",
+                    ));
                 }
                 register(&handle, identity, token, request, deadline).await?
             }
@@ -224,7 +227,7 @@ async fn register(
         handle.wait_applied(committed.log_index, deadline).await.map_err(|error| unavailable(&error))?;
     match committed.outcome {
         Ok(Outcome::NodeRegistered { node }) => Ok(node),
-        Ok(other) => Err(Status::internal(format!("registering gave {other:?}"))),
+        Ok(other) => Err(Status::internal(format!("registration returned {other:?}"))),
         // An earlier attempt may have succeeded in the meantime.
         Err(rejection) => {
             unfinished_join(&state, &name).ok_or_else(|| Status::failed_precondition(rejection.to_string()))

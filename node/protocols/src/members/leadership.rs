@@ -19,6 +19,6 @@ pub async fn hand_over(handle: &Handle, deadline: Instant) {
         others.min_by_key(|member| member.lag_entries.unwrap_or(u64::MAX)).map(|member| member.node);
     let Some(successor) = handle.successor(deadline).await.or(closest) else { return };
     if let Err(error) = handle.transfer_leader(successor, deadline).await {
-        tracing::info!(%error, "leadership was not handed over; the others will elect");
+        tracing::info!(%error, "leadership was not handed over; the others will elect a leader");
     }
 }

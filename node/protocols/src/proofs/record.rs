@@ -58,7 +58,7 @@ pub struct Record {
 /// Why a checkpoint was not signed.
 #[derive(Debug, thiserror::Error)]
 pub enum SignError {
-    #[error("this node has signed a checkpoint of {signed} events, and signs none of {asked} any more")]
+    #[error("this node has signed a checkpoint of {signed} events, and no longer signs one of {asked}")]
     NotAbove { signed: u64, asked: u64 },
     #[error(transparent)]
     Storage(#[from] StorageError),

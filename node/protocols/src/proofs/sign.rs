@@ -89,7 +89,7 @@ impl Checkpoints {
                 size,
                 "a checkpoint does not match this node's chain: not signed"
             );
-            return Err(Status::data_loss("the checkpoint is not of this node's chain"));
+            return Err(Status::data_loss("the checkpoint does not match this node's chain"));
         }
         let name = checkpoint.origin.to_string();
         let mut signature = None;
@@ -118,7 +118,7 @@ impl Checkpoints {
         let checkpoint =
             Checkpoint::parse(&note.text).map_err(|fault| Status::invalid_argument(fault.to_string()))?;
         if origin(&self.handle.state()) != Some(checkpoint.origin) {
-            return Err(Status::failed_precondition("the checkpoint is of another epoch or cluster"));
+            return Err(Status::failed_precondition("the checkpoint belongs to another epoch or cluster"));
         }
         let signature = self.signature(&checkpoint).await;
         self.keep(checkpoint, note)?;
@@ -138,7 +138,7 @@ impl Checkpoints {
             match client.sign_checkpoint(request).await {
                 Ok(answer) => NoteSignature::parse(answer.into_inner().signatures.trim_end()).ok(),
                 Err(status) => {
-                    tracing::info!(%node, why = status.message(), "a node does not sign a checkpoint");
+                    tracing::info!(%node, why = status.message(), "a node did not sign a checkpoint");
                     None
                 }
             }
@@ -165,7 +165,7 @@ impl Checkpoints {
         let own = match self.signature(&checkpoint).await {
             Ok(own) => own,
             Err(status) => {
-                tracing::info!(why = status.message(), "this node does not sign a checkpoint");
+                tracing::info!(why = status.message(), "this node did not sign a checkpoint");
                 return None;
             }
         };

@@ -71,7 +71,7 @@ impl BackupJob {
         loop {
             sleep(CHECK_INTERVAL).await;
             if let Err(error) = Box::pin(self.decline()).await {
-                tracing::debug!(%error, "the backup job was not handed on yet");
+                tracing::debug!(%error, "the backup job was not handed over yet");
             }
         }
     }

@@ -92,7 +92,7 @@ pub async fn keys(config: &NodeConfig, directory: &DirectoryState) -> anyhow::Re
     let asked = async {
         let Some(ring) = &ring else {
             source.provider.generate(&context).await?;
-            return Ok::<_, RingError>("the key source gives keys for a new data directory");
+            return Ok::<_, RingError>("the key source provides keys for a new data directory");
         };
         let opened = ring.open_available(source.provider.as_ref()).await?;
         Ok(if ring.locked_generations(&opened.generations).is_empty() {

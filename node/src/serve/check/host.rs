@@ -65,14 +65,15 @@ impl DirectoryState {
         let shown = path.display();
         match self {
             Self::New => Ok(format!("{shown}, to be created{low}")),
-            Self::Unusable(error) => Err(anyhow!("{error}: `only1mcp doctor {shown}` says more")),
+            Self::Unusable(error) => Err(anyhow!("{error}: `only1mcp doctor {shown}` shows details")),
             Self::Found(directory) | Self::InUse(directory) => {
                 offline::refuse_unfinished(directory)?;
                 super::stored::files(directory)?;
                 if let Some(mut identity) = Identity::read(directory)? {
                     identity.belong_to(&config.name, directory)?;
                 }
-                let running = if matches!(self, Self::InUse(_)) { ", on which a node runs" } else { "" };
+                let running =
+                    if matches!(self, Self::InUse(_)) { ", on which a node is running" } else { "" };
                 Ok(format!("{shown}{running}{low}"))
             }
         }
@@ -127,8 +128,9 @@ pub fn clock(config: &NodeConfig, now_ms: u64) -> anyhow::Result<String> {
 pub fn ports(config: &NodeConfig, directory: &DirectoryState, report: &mut CheckReport) {
     if config.peer.listen.ip().is_unspecified() && config.peer.advertise.is_none() {
         let address = config.peer.listen;
-        let problem =
-            anyhow!("other nodes cannot reach {address}: set it to HOST:PORT as they know this host");
+        let problem = anyhow!(
+            "other nodes cannot reach {address}: set it to the HOST:PORT at which they reach this host"
+        );
         report.add("peer.advertise", Err(problem));
     }
     if matches!(directory, DirectoryState::InUse(_)) {

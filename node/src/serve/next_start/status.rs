@@ -42,10 +42,10 @@ impl NextStart {
     pub(super) fn set_blocked(&self, blocked: BTreeMap<&'static str, String>) {
         let mut status = self.lock();
         for (check, problem) in blocked.iter().filter(|(check, _)| !status.blocked.contains_key(**check)) {
-            tracing::error!(code = "RESTART_BLOCKED", %check, %problem, "this node could not start again");
+            tracing::error!(code = "RESTART_BLOCKED", %check, %problem, "this node would fail to restart");
         }
         if blocked.is_empty() && !status.blocked.is_empty() {
-            tracing::info!("this node could start again");
+            tracing::info!("this node is able to restart again");
         }
         status.blocked = blocked;
     }

@@ -230,7 +230,7 @@ impl Follower {
             }
         }
         if changed > 0 {
-            tracing::info!(changed, folder = %self.config.folder.display(), "records were changed as the followed folder says");
+            tracing::info!(changed, folder = %self.config.folder.display(), "records were changed to match the followed directory");
         }
         self.status.set_by_tenant(Some(BTreeMap::new()));
         Ok(0)

@@ -143,7 +143,7 @@ def refuses_before_it_begins():
     SHARED.refuses(f"{line} {QUIET} --network nowhere", "ip_allowlist", "PROVISIONING_REFUSED")
     mail = f"--admin-email a@b.example --mail-from c@d.example --mail-server smtp://127.0.0.1:{SHARED.port + 99}"
     SHARED.refuses(f"{line} --hooks hooks {mail}", "does not answer", "PROVISIONING_REFUSED")
-    SHARED.refuses(f"{line} {NO_HOOKS} --dedicated-node 9", "node 9 is no member")
+    SHARED.refuses(f"{line} {NO_HOOKS} --dedicated-node 9", "node 9 is not a member")
     SHARED.refuses(f"{line} {NO_HOOKS} --dedicated-node 1,2,3", "no node would be left")
     SHARED.refuses(f"tenant provision acme --template starter {QUIET}", "ALREADY_EXISTS")
     administrator = json.loads((SHARED.folder / "dev.json").read_text())["tenants"][0]["keys"]["admin"]
@@ -158,8 +158,8 @@ def refuses_before_it_begins():
     for text, *words in [
         (with_actions(24), "HOOK_MISSING"),
         (with_actions(25), "more than 24", "PROVISIONING_FILE"),
-        (SAMPLE + f"        - {'a' * 33}\n", "is no name"),
-        (SAMPLE + "        - ../escape\n", "is no name"),
+        (SAMPLE + f"        - {'a' * 33}\n", "is not a valid name"),
+        (SAMPLE + "        - ../escape\n", "is not a valid name"),
         (SAMPLE + "        - setup_monitoring\n", "twice"),
         (SAMPLE + "        - {action: slow, timeout: 61m}\n", "1h"),
         (SAMPLE.replace("cpu_cores: 4", "cpu_cores: -4"), "template professional: quota cpu_cores"),
@@ -260,7 +260,7 @@ def hybrid_with_mail(mailbox, port):
     line = "tenant provision initech --template professional -f own.yaml --hooks hooks --name Initech --admin-key 1h"
     line += f" --admin-email ann@initech.example --mail-server smtp://127.0.0.1:{port} --mail-from mcp@example.com"
     line += " --mail-user operator"
-    SHARED.refuses(line, "tenant initech is made", "seed failed", "PROVISIONING_UNFINISHED")
+    SHARED.refuses(line, "tenant initech is created", "seed failed", "PROVISIONING_UNFINISHED")
     assert calls() == "do:allocate do:provision do:schedule do:seed"
     SHARED.refuses("tenant provision initech --undo --hooks hooks", "tenant close")
     (WORK / "mended").touch()
@@ -298,7 +298,7 @@ def physical():
         return f"--dedicated-cluster {cluster.url} --dedicated-endpoint {cluster.endpoint} {access}"
 
     line = f"tenant provision stark --template enterprise {NO_HOOKS} --admin-key 1h"
-    SHARED.refuses(f"{line} {flags(SHARED)}", "one of this cluster")
+    SHARED.refuses(f"{line} {flags(SHARED)}", "belongs to this cluster")
     by_flags = SHARED.ctl(f"{line} {flags(OWN)}")
     accept(by_flags["invitation"])
 

@@ -109,9 +109,9 @@ async fn passkey_alone_lets_kim_in_until_it_is_reset(office: &mut Office, mailbo
     let tokens = office.finish().await;
     let by_one_factor =
         office.cluster.try_ctl(1, &office.cluster.key("admin"), &["principal", "reset", "kim"]).await;
-    has(by_one_factor.unwrap_err(), &["has shown a second factor"]);
+    has(by_one_factor.unwrap_err(), &["logged in with a second factor"]);
     office.ctl("principal reset kim --wait").await;
-    has(mailbox.line().await, &["kim@acme.example", "taken your second factors"]);
+    has(mailbox.line().await, &["kim@acme.example", "removed your second factors"]);
     office.gets(&tokens["access_token"], "401").await;
     office.connect("password").await;
     has(office.press("Use a passkey", &[]).await, &["not registered here"]);

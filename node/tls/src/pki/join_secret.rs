@@ -51,14 +51,14 @@ impl JoinSecret {
         }
         let root = |secret| {
             Authority::root_of(
-                &key_of(secret).ok_or_else(|| bad("gives no key"))?,
+                &key_of(secret).ok_or_else(|| bad("cannot be used to derive a key"))?,
                 Validity::new(now, VALID_DAYS_MAX)?.without_start(),
             )
         };
         let roots: Vec<Issued> = secrets.into_iter().map(root).collect::<Result<_, _>>()?;
         let first = roots.first().ok_or_else(|| bad("holds no join secret"))?;
         let der = CertificateDer::from_pem_slice(first.certificate_pem.as_bytes())
-            .map_err(|_| bad("gives no root"))?;
+            .map_err(|_| bad("cannot be used to derive a root certificate"))?;
         let authority = Authority::from_root(&der, &first.key_pem)?;
         Ok(Self { authority, roots_pem: roots.iter().map(|root| root.certificate_pem.as_str()).collect() })
     }

@@ -24,7 +24,7 @@ pub enum TlsError {
     Connect { address: String, source: io::Error },
     #[error("no answer from {address} within {deadline_ms} ms")]
     ConnectTimeout { address: String, deadline_ms: u64 },
-    #[error("{address} is not the node it should be: {source}")]
+    #[error("{address} is not the expected node: {source}")]
     Handshake { address: String, source: io::Error },
     #[error("the certificate of {address} has expired")]
     Expired { address: String },

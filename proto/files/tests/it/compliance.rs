@@ -117,7 +117,7 @@ frameworks: [{id: f, schedules: [r]}]";
 fn mistakes_are_named() {
     for (text, problem) in [
         ("compliance: {retention: {authentification: 400}}", "did you mean \"authentication\""),
-        ("compliance: {retention: {security: long}}", "no whole number"),
+        ("compliance: {retention: {security: long}}", "not a whole number"),
         ("compliance: {frameworks: {f: {control: []}}}", "did you mean \"controls\""),
         ("compliance: {frameworks: {f: {reports: [{r: {schedule: on_demand}}]}}}", "has no query"),
         ("soc2: {reporting: {auditors: x}}", "did you mean \"auditor\""),

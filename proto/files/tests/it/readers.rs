@@ -26,7 +26,7 @@ fn json_errors_are_in_json_terms_with_a_position() {
         ("{\n \"notes\": []\n \"roles\": []\n}", "f.yaml:3:2: is not valid JSON: expected `,` or `}`"),
         ("{\"notes\": [", "f.yaml:1:11: is not valid JSON: EOF"),
         (r#"{"notes": [{"id": "\ud83d"}]}"#, "f.yaml:1:19: is not valid JSON: half a surrogate pair"),
-        ("{\"notes\": [],\n \"notes\": []}", "f.yaml:2:2: \"notes\" stands here twice, first at 1:2"),
+        ("{\"notes\": [],\n \"notes\": []}", "f.yaml:2:2: \"notes\" appears twice, first at 1:2"),
         ("{\"notes\": [\n  {\"id\": \"a\", \"titel\": \"b\"}]}", "f.yaml:2:15: "),
     ] {
         let found = faults(text);
@@ -47,7 +47,7 @@ fn numbers_are_read_by_value() {
         assert_eq!(records(&upstream(spelled)), records(&upstream("5000")));
         assert_eq!(records(&budget("calls", spelled)), records(&budget("calls", "5000")));
     }
-    assert!(faults(&upstream("5000.5")).contains("no whole number"));
+    assert!(faults(&upstream("5000.5")).contains("not a whole number"));
     let role =
         |usd: &str| format!(r#"{{"roles": [{{"id": "r", "constraints": {{"cost_limit_daily": {usd}}}}}]}}"#);
     assert_eq!(records(&role("3e-06")), records(&role("0.000003")));

@@ -77,7 +77,7 @@ fn errors_are_reported_together_with_their_positions() {
     let lines: Vec<&str> = all.lines().collect();
     assert_eq!(lines.len(), 4, "{all}");
     assert!(
-        lines[0].starts_with("f.yaml:1:1: \"rolls\" is no group of records (did you mean \"roles\"?)"),
+        lines[0].starts_with("f.yaml:1:1: \"rolls\" is not a group of records (did you mean \"roles\"?)"),
         "{all}"
     );
     assert!(lines[1].starts_with("f.yaml:4:18: is a text, not a list"), "{all}");

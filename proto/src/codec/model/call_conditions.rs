@@ -14,7 +14,7 @@ use crate::model;
 impl Text for Environment {
     fn read(text: &str) -> Result<Self, String> {
         let named = if text.is_empty() { Some(Self::Production) } else { Self::named(text) };
-        named.ok_or_else(|| "is none of development, staging, production".to_owned())
+        named.ok_or_else(|| "is not one of development, staging, production".to_owned())
     }
 
     fn to_wire(&self) -> String {

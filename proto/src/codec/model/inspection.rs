@@ -9,7 +9,7 @@ use crate::model;
 
 impl Text for Place {
     fn read(text: &str) -> Result<Self, String> {
-        Self::parse(text).ok_or_else(|| "is none of arguments, results, errors, progress".to_owned())
+        Self::parse(text).ok_or_else(|| "is not one of arguments, results, errors, progress".to_owned())
     }
 
     fn to_wire(&self) -> String {
@@ -19,7 +19,7 @@ impl Text for Place {
 
 impl Text for InspectionAction {
     fn read(text: &str) -> Result<Self, String> {
-        Self::parse(text).ok_or_else(|| "is none of observe, mask, require_approval, refuse".to_owned())
+        Self::parse(text).ok_or_else(|| "is not one of observe, mask, require_approval, refuse".to_owned())
     }
 
     fn to_wire(&self) -> String {

@@ -13,7 +13,7 @@ const QUOTED_CHARS_MAX: usize = 64;
 fn permission(text: &str) -> Decoded<Permission> {
     Permission::parse(text).ok_or_else(|| {
         let quoted: String = text.chars().take(QUOTED_CHARS_MAX).collect();
-        DecodeError::invalid("Role.permissions", format_args!("{quoted:?} is no permission"))
+        DecodeError::invalid("Role.permissions", format_args!("{quoted:?} is not a valid permission"))
     })
 }
 

@@ -347,8 +347,11 @@ impl Peer for PeerService {
         request: Request<peer::RecallRequest>,
     ) -> Result<Response<peer::RecallResponse>, Status> {
         let request = self.check_member(request, |r| r.from).await?;
-        let handler =
-            self.handlers.recall.as_ref().ok_or_else(|| Status::unimplemented("nothing is lent here"))?;
+        let handler = self
+            .handlers
+            .recall
+            .as_ref()
+            .ok_or_else(|| Status::unimplemented("this node does not handle recalls of allowances"))?;
         Ok(Response::new(handler.recall(request).await?))
     }
 
@@ -417,7 +420,7 @@ impl Peer for PeerService {
             .handlers
             .membership
             .as_ref()
-            .ok_or_else(|| Status::unimplemented("joins are not taken here"))?;
+            .ok_or_else(|| Status::unimplemented("this node does not accept joins"))?;
         Ok(Response::new(handler.join(identity, request).await?))
     }
 

@@ -89,7 +89,7 @@ pub fn digest(bytes: &[u8]) -> Result<Digest, AuditError> {
     bytes
         .try_into()
         .map(Digest)
-        .map_err(|_| AuditError::other("the server's answer holds a hash that is none"))
+        .map_err(|_| AuditError::other("the server's response contains an invalid hash"))
 }
 
 /// Reads page after page, until `limit` events are found.

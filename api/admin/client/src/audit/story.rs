@@ -136,7 +136,7 @@ impl<'s> Story<'s> {
 
     pub async fn of_approval(&mut self, id: &str) -> Result<(), AuditError> {
         if !id.bytes().all(|byte| byte.is_ascii_alphanumeric()) {
-            return Err(AuditError::other("the id of an approval is letters and digits"));
+            return Err(AuditError::other("an approval id must consist of letters and digits"));
         }
         let (anywhere, all) = (self.within(), self.events_max);
         self.add("the approval", &[("resource_kind", "approval"), ("item", id)], &anywhere, all).await?;

@@ -38,7 +38,7 @@ pub fn check(status: &pb::StatusResponse, members: &[Member<'_>]) -> Findings {
     let mut found = Findings::new(format!(
         "cluster {}: {} reaches {} of {} members",
         status.cluster_name,
-        asked.map_or("the asked node", |member| &member.status.name),
+        asked.map_or("the queried node", |member| &member.status.name),
         members.iter().filter(|member| member.status.reachable()).count(),
         members.len(),
     ));
@@ -83,7 +83,7 @@ fn quorum(status: &pb::StatusResponse, members: &[Member<'_>], found: &mut Findi
         found.wrong("NoQuorum", CLUSTER, detail, advice);
     } else if !is_led {
         let advice = "an election takes seconds: ask again, then check peer ports, clocks and disks";
-        found.wrong("NoQuorum", CLUSTER, "no node leads", advice);
+        found.wrong("NoQuorum", CLUSTER, "there is no leader", advice);
     } else if there == needed {
         let detail = format!("{there} of {all} voters answer: the next loss stops all calls");
         found.soon("QuorumAtRisk", CLUSTER, detail, "have three or five voters running before you stop one");
@@ -116,12 +116,12 @@ fn versions(status: &pb::StatusResponse, members: &[Member<'_>], found: &mut Fin
         let detail = format!("members run the versions {}", Vec::from_iter(versions).join(", "));
         found.soon("UpgradeUnfinished", CLUSTER, detail, "upgrade the older nodes, one at a time");
     } else if let Some(common) = pending_feature_level(status) {
-        let detail = format!("feature level {}, while all members know {common}", status.feature_level);
+        let detail = format!("feature level {}, while all members support {common}", status.feature_level);
         found.soon(
             "UpgradeUnfinished",
             CLUSTER,
             detail,
-            "once you will not go back: `ctl cluster upgrade finish`",
+            "once you no longer need to roll back: `ctl cluster upgrade finish`",
         );
     }
 }
@@ -145,7 +145,7 @@ fn backups(status: &pb::StatusResponse, members: &[Member<'_>], found: &mut Find
     let hours = age.as_secs_f64() / 3_600.0;
     let advice = "add a `backup` section to each node's configuration, or run `ctl backup create` daily";
     if last_ms.is_none() {
-        found.soon("BackupOld", CLUSTER, "no member remembers a backup", advice);
+        found.soon("BackupOld", CLUSTER, "no member has a record of a backup", advice);
     } else if age > Duration::from_millis(limits::BACKUP_AGE_MS_MAX) {
         found.soon("BackupOld", CLUSTER, format!("the last backup was taken {hours:.0} hours ago"), advice);
     }

@@ -33,8 +33,8 @@ const BOUNDS: &[Bound] = &[
         metric: "disk_low",
         max: 0.0,
         problem: (Verdict::Wrong, "DiskFills"),
-        detail: "calls are refused for want of disk space",
-        advice: "make room beside its data_dir",
+        detail: "calls are refused because disk space is low",
+        advice: "free space on the disk of its data_dir",
     },
     Bound {
         metric: "tasks_failing",
@@ -54,14 +54,14 @@ const BOUNDS: &[Bound] = &[
         metric: "ledger_broken_total",
         max: 0.0,
         problem: (Verdict::Wrong, "LedgerBroken"),
-        detail: "the counting of a limit contradicts itself",
+        detail: "the accounting of a limit is inconsistent",
         advice: "this is a defect: keep the log and a backup, and report it",
     },
     Bound {
         metric: "tenant_keys_locked",
         max: 0.0,
         problem: (Verdict::Wrong, "TenantKeyLocked"),
-        detail: "a tenant's key does not open, and its calls are refused",
+        detail: "a tenant's key cannot be decrypted, and its calls are refused",
         advice: "the log names the key: give the node access to it",
     },
     Bound {
@@ -103,8 +103,8 @@ const BOUNDS: &[Bound] = &[
         metric: "audit_checkpoint_age_seconds",
         max: 10.0,
         problem: (Verdict::Wrong, "CheckpointsLate"),
-        detail: "audit events wait for a majority's signatures",
-        advice: "bring voters back; if all are there: `ctl audit verify` on each",
+        detail: "audit events are waiting for a majority's signatures",
+        advice: "bring voters back; if all are running: `ctl audit verify` on each",
     },
     Bound {
         metric: "audit_segments_lacking",
@@ -117,7 +117,7 @@ const BOUNDS: &[Bound] = &[
         metric: "keys_not_renewed_total",
         max: 0.0,
         problem: (Verdict::Soon, "KeysNotRenewed"),
-        detail: "since the start, a key that was due could not be had",
+        detail: "a key that was due for renewal could not be obtained since the node started",
         advice: "check the key provider: the next start needs it",
     },
     Bound {
@@ -144,7 +144,7 @@ pub(super) fn check(member: &Member<'_>, has_quorum: bool, found: &mut Findings)
         found.wrong("NodeNotReady", name, format!("not ready: {why}"), advice);
     } else if !member.status.reachable() {
         let advice = if member.metrics.is_ok() {
-            "it runs: check the network between the peer ports, and their certificates".to_owned()
+            "it is running: check the network between the peer ports, and their certificates".to_owned()
         } else if has_quorum {
             format!("start it, or repair its network; if it is permanently lost: `ctl cluster replace {id}`")
         } else {
@@ -222,6 +222,6 @@ fn failing(name: &str, metrics: &Metrics, found: &mut Findings) {
     for sample in metrics.samples("delivery_failing") {
         let [kind, tenant, id] = ["kind", "tenant", "id"].map(|label| sample.label(label));
         let advice = format!("`ctl {kind} show {id} --tenant {tenant}` says why");
-        found.wrong("DeliveryFailing", &format!("{kind} {tenant}/{id}"), "its events wait", &advice);
+        found.wrong("DeliveryFailing", &format!("{kind} {tenant}/{id}"), "its events are queued", &advice);
     }
 }

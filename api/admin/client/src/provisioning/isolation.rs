@@ -77,7 +77,7 @@ pub async fn check_nodes(
     for id in ids {
         let member = members().find(|member| member.id == *id);
         let member =
-            member.with_context(|| format!("node {id} is no member: `ctl cluster status` lists them"))?;
+            member.with_context(|| format!("node {id} is not a member: `ctl cluster status` lists them"))?;
         if let Some(owner) = owner(member) {
             bail!("node {id} is dedicated to {owner}: name another");
         }

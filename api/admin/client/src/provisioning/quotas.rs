@@ -41,7 +41,7 @@ pub fn set(quotas: &mut ResourceQuotas, name: &str, value: &str) -> anyhow::Resu
         }
     };
     let slot = field(quotas, name);
-    *slot.ok_or_else(|| anyhow::anyhow!("{name:?} is no quota; there are {}", NAMES.join(", ")))? = bound;
+    *slot.ok_or_else(|| anyhow::anyhow!("{name:?} is not a quota; use one of {}", NAMES.join(", ")))? = bound;
     Ok(())
 }
 

@@ -112,7 +112,7 @@ impl Recipe {
         ensure!(actions.len() <= ACTIONS_MAX, "has more than {ACTIONS_MAX} actions: let one hook do several");
         let mut seen = BTreeSet::new();
         for Action { name, .. } in &actions {
-            ensure!(seen.insert(name), "the action {name} stands twice");
+            ensure!(seen.insert(name), "the action {name} is listed twice");
         }
         Ok(Self { templates, actions })
     }
@@ -201,7 +201,7 @@ pub fn check_name(name: &str) -> anyhow::Result<()> {
     let is_plain = name.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"_-".contains(&byte));
     ensure!(
         is_plain && (1..=NAME_BYTES_MAX).contains(&name.len()),
-        "{name:?} is no name: use up to {NAME_BYTES_MAX} letters, digits, `_` and `-`"
+        "{name:?} is not a valid name: use up to {NAME_BYTES_MAX} letters, digits, `_` and `-`"
     );
     Ok(())
 }

@@ -96,7 +96,7 @@ fn empty(visit: &Visit, refused_only: bool, listed: &pb::ListOwnCallsResponse) -
         Empty::new(
             icons::LuCircleCheck,
             "No refused calls",
-            "Nothing was refused to you in the last 30 days.",
+            "None of your calls was refused in the last 30 days.",
         )
     } else {
         Empty::new(

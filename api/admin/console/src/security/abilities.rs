@@ -192,14 +192,14 @@ pub(super) async fn what_can(visit: &Visit, inquiry: &Inquiry<'_>) -> Result<Mar
     let when = match inquiry.as_of_ms {
         0 => inquiry.when(),
         _ => format!(
-            "{}. Of the past, only pinned tools and those that a permission names are known.",
+            "{}. For past times, only pinned tools and those that a permission names are known.",
             inquiry.when()
         ),
     };
     let card = Card::new(&format!("What {} {can} call", person.name)).note(&when).flush(tools);
     Ok(html! {
         @if !page.upstreams_not_listed.is_empty() {
-            (callout(Tone::Warning, format!("Tools may be missing. These upstreams gave no list: {}.", page.upstreams_not_listed.join(", "))))
+            (callout(Tone::Warning, format!("Tools may be missing. These upstreams did not list their tools: {}.", page.upstreams_not_listed.join(", "))))
         }
         (card.flush(visit.pagination(&summary(page.tools.len(), "tool", "tools", next), next)))
         @if !page.permissions.is_empty() { (Card::new("Permissions").note(&note).flush(permissions)) }

@@ -43,7 +43,7 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
         (true, true) => Empty::new(
             icons::LuCircleCheck,
             "No upstream needs attention",
-            "None is failing, and no tool change waits.",
+            "None is failing, and no tool change is pending.",
         ),
         (false, _) => Empty::new(
             icons::LuSearchX,

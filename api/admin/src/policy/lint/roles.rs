@@ -32,7 +32,7 @@ impl<'l> Lint<'l> {
 
     pub(super) fn of_grant(&self, grant: &Grant) -> Option<LintFinding> {
         if grant.expires_at.is_some_and(|end| end <= self.base.now) {
-            return Some((Code::Unreachable, "it has ended".to_owned(), Vec::new()));
+            return Some((Code::Unreachable, "it has expired".to_owned(), Vec::new()));
         }
         let mut conditions = grant.conditions.clone();
         if !grant.projects.is_empty() {
@@ -43,7 +43,7 @@ impl<'l> Lint<'l> {
             let principal =
                 &self.state.principals.get(&(self.tenant.clone(), grant.principal.clone()))?.value;
             let projects = conditions.allowed_projects?;
-            let text = format!("it counts only in projects that {} does not have", principal.id);
+            let text = format!("it applies only in projects that {} does not have", principal.id);
             let has_one = projects.iter().any(|project| principal.projects.contains(project));
             (!has_one).then(|| (Code::Contradiction, text, vec![self.name("principal", &principal.id)]))
         })
@@ -118,7 +118,7 @@ impl<'l> Lint<'l> {
                 || matches!(&deny.subject, DenySubject::Role(id) if *id == role.id);
             is_meant && self.is_absolute(deny) && covers(&deny.tools, &tools)
         })?;
-        let text = format!("{} allows nothing: deny {} takes all of it", permission.text(), deny.id);
+        let text = format!("{} allows nothing: deny {} covers all of it", permission.text(), deny.id);
         Some((Code::Contradiction, text, vec![self.name("deny", &deny.id)]))
     }
 }

@@ -22,7 +22,7 @@ impl Lint<'_> {
 
     pub(super) fn of_deny(&self, rule: &DenyRule) -> Option<LintFinding> {
         if rule.expires_at.is_some_and(|end| end <= self.base.now) {
-            return Some((Code::Unreachable, "it has ended".to_owned(), Vec::new()));
+            return Some((Code::Unreachable, "it has expired".to_owned(), Vec::new()));
         }
         of_when(&rule.tools, rule.when.as_deref()).or_else(|| self.of_flow(rule.when.as_deref())).or_else(
             || {
@@ -88,7 +88,7 @@ impl Lint<'_> {
     }
 
     fn shadowed_by(&self, kind: &str, id: &impl std::fmt::Display) -> LintFinding {
-        let text = format!("it changes nothing: {kind} {id} already refuses all that it concerns");
+        let text = format!("it changes nothing: {kind} {id} already refuses everything that it matches");
         (Code::Unreachable, text, vec![self.name(kind, id)])
     }
 
@@ -167,7 +167,7 @@ fn admits_nobody(rule: &ToolRestriction) -> bool {
 fn of_when(tools: &Glob, when: Option<&CallConditions>) -> Option<LintFinding> {
     let when = when?;
     let elsewhere =
-        || excluded_upstream(tools, when).map(|upstream| format!("its tools are of upstream {upstream}"));
+        || excluded_upstream(tools, when).map(|upstream| format!("its tools belong to upstream {upstream}"));
     let why = conflict_of_calls(&[when]).or_else(elsewhere)?;
     Some((Code::Contradiction, format!("its `when` can never hold: {why}"), Vec::new()))
 }

@@ -42,7 +42,7 @@ pub(super) async fn send(link: &Connector, items: &[Item]) -> AttemptResult {
 pub(super) async fn hashes(link: &Connector, batch: &Batch) -> AttemptResult<BTreeSet<String>> {
     let sink = &link.sink;
     if sink.query_secret.is_empty() {
-        return Err("can be asked only with query_secret, an application key".into());
+        return Err("can be queried only with query_secret, an application key".into());
     }
     let url =
         or(sink.url.as_str(), INTAKE).replace("://http-intake.logs.", "://api.").replace("/api/v2/logs", "");

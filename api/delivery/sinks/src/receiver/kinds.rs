@@ -17,13 +17,15 @@ pub(crate) fn guarantee(sink: &Sink) -> &'static str {
         Splunk if sink.acknowledge == Some(true) => "at least once, acknowledged by the indexer",
         Splunk => "accepted before it is indexed: only reconcile finds a loss",
         Syslog if syslog::is_confirmed(sink) => {
-            "read by the receiver; what it has only in memory goes with it"
+            "read by the receiver; events that are only in its memory are lost if it fails"
         }
-        Syslog => "nothing is confirmed: events can be lost in silence",
-        Datadog => "accepted before it is indexed; what is near 18 hours old gets the time of sending",
+        Syslog => "nothing is confirmed: events can be lost silently",
+        Datadog => {
+            "accepted before it is indexed; events that are about 18 hours old or older are stamped with the time of sending"
+        }
         Elastic => "once in each index; twice only across a rollover",
         Beats => "at least once, acknowledged into the receiver's queue",
-        Otlp => "at least once, but for records that the collector rejects",
+        Otlp => "at least once, except for records that the collector rejects",
         Postgres => "exactly once",
         S3 if sink.form() == Sink::REPORTS => {
             "at least once, with checksums; a repeated run replaces its files"
@@ -81,7 +83,7 @@ impl Connector {
             Elastic => elastic::hashes(self, batch).boxed(),
             Postgres => postgres::hashes(self, batch).boxed(),
             S3 if self.is_gapless() => return s3::keep_missing(self, batch).boxed().await,
-            _ => return Err("cannot be asked what it has: send a range again with --all".into()),
+            _ => return Err("cannot be queried for its events: resend a range with --all".into()),
         };
         let has = in_time(asked).await?;
         batch.items.retain(|item| !has.contains(&item.sealed.hash.to_string()));

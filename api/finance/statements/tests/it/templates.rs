@@ -22,14 +22,14 @@ fn values_sections_and_lists_are_filled_in() {
 #[test]
 fn mistakes_are_named_with_their_line() {
     for (template, expected) in [
-        ("a\n\n{{totl}}", "line 3: \"totl\" is not known here; there are title,"),
+        ("a\n\n{{totl}}", "line 3: \"totl\" is not known here; use one of title,"),
         ("{{amount}}", "line 1: \"amount\" is not known here"),
         ("{{total", "line 1: `{{` is not closed"),
         ("{{}}", "line 1: \"\" is not known"),
         ("{{lines}}", "line 1: lines is a list"),
         ("{{#lines}}\n", "line 2: the section lines is not closed"),
         ("{{#lines}}{{/note}}", "line 1: the section \"note\" is not the one"),
-        ("{{#lines}}{{#note}}{{#remarks}}", "line 1: a list cannot stand inside a list"),
+        ("{{#lines}}{{#note}}{{#remarks}}", "line 1: lists cannot be nested"),
         ("{{> other.html}}", "line 1: \"> other.html\" is not known"),
         ("{{{total}}}", "line 1: \"{total\" is not known"),
     ] {

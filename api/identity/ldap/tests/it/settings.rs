@@ -42,7 +42,7 @@ async fn wrong_settings_are_named() {
         (Directory { bind_password: "", ..good() }, "both"),
         (Directory { bind_dn: &bob, bind_password: PASSWORD, ..good() }, "may not see"),
         (Directory { group_search_base: "ou=none,dc=acme,dc=example", ..good() }, "ou=none"),
-        (Directory { search_filter: "(uid={username}", ..good() }, "no LDAP filter"),
+        (Directory { search_filter: "(uid={username}", ..good() }, "not an LDAP filter"),
         (Directory { search_filter: &deep, ..good() }, "too long"),
         (Directory { search_filter: "(uid=alice)", ..good() }, "no {username}"),
         (Directory { group_search_filter: "(cn=*)", ..good() }, "neither {dn}"),
@@ -50,7 +50,7 @@ async fn wrong_settings_are_named() {
         assert_problem(&wrong, words).await;
         assert!(matches!(wrong.log_in("alice", PASSWORD).await, Err(LdapError::Unusable(_))), "{words}");
     }
-    assert_problem(&Directory { search_filter: "(title={username})", ..good() }, "finds nobody").await;
+    assert_problem(&Directory { search_filter: "(title={username})", ..good() }, "finds no user").await;
     let nested = format!("{}(uid={{username}}){}", "(&".repeat(63), ")".repeat(63));
     Directory { search_filter: &nested, ..good() }.find("alice").await.unwrap();
 }
@@ -61,7 +61,7 @@ async fn hidden_memberships_are_noticed() {
         text.replace("access to *", "access to attrs=member,memberOf,entryUUID by * none\naccess to *")
     };
     let slapd = Slapd::start_with(hide).await;
-    assert_problem(&directory(&slapd), "no group").await;
+    assert_problem(&directory(&slapd), "cannot read any group").await;
     assert!(directory(&slapd).problems().await.warnings[0].contains("DN alone"));
     assert_problem(&Directory { group_search_filter: "", ..directory(&slapd) }, "memberOf").await;
     assert_eq!(directory(&slapd).find("bob").await.unwrap().id, slapd::person("bob"));

@@ -39,7 +39,7 @@ fn refuse(status: StatusCode, code: &str, message: &str) -> Answer {
 }
 
 fn unavailable() -> Answer {
-    let why = "no majority of the cluster answers: send the same request again";
+    let why = "no quorum is reachable: send the same request again";
     refuse(StatusCode::SERVICE_UNAVAILABLE, "UNAVAILABLE", why)
 }
 
@@ -93,7 +93,7 @@ pub(super) async fn relay_decision(
     if old.status != ApprovalStatus::Waiting {
         // Ticket systems repeat a request whose answer they missed.
         let is_repeated = old.decided_by == decided_by && approves != (old.status == ApprovalStatus::Refused);
-        let why = format!("the approval is {} already", old.status.name());
+        let why = format!("the approval is already {}", old.status.name());
         return if is_repeated { Ok(done) } else { Err(refuse(StatusCode::CONFLICT, "INVALID", &why)) };
     }
     let (reason, standing_ms) = (one_line(&request.reason), request.standing_ms);

@@ -32,7 +32,7 @@ pub(crate) async fn serve(
     let body = tokio::time::timeout(BODY_TIME, to_bytes(body, BODY_BYTES_MAX)).await;
     let body = body.map_err(|_| refuse(StatusCode::REQUEST_TIMEOUT, "the body did not arrive in time"))?;
     let body = body
-        .map_err(|_| refuse(StatusCode::PAYLOAD_TOO_LARGE, "the body is broken off, or larger than 8 MiB"))?;
+        .map_err(|_| refuse(StatusCode::PAYLOAD_TOO_LARGE, "the body is incomplete, or larger than 8 MiB"))?;
     // The provider reads here what it wrote to another node. INVARIANT: P4, P8
     if !store.port.catch_up().await {
         return Err(refuse(StatusCode::SERVICE_UNAVAILABLE, "no majority of the cluster answers"));
@@ -41,7 +41,7 @@ pub(crate) async fn serve(
         store.port.failed(None, source, "");
         return Err(refuse(
             StatusCode::FORBIDDEN,
-            "the key is not that of an enabled provider's scim_principal",
+            "the key does not belong to an enabled provider's scim_principal",
         ));
     };
     let base = &format!("{}/scim/{}", provider.own_issuer(), provider.id);

@@ -112,7 +112,7 @@ impl ProtectedResource<'_> {
             .map(|name| text(&response, name).to_owned());
         if id.is_empty() {
             return Err(format!(
-                "its authorization server does not register the gateway ({:.64})",
+                "its authorization server did not register the gateway ({:.64})",
                 text(&response, "error")
             ));
         }
@@ -156,7 +156,7 @@ impl ProtectedResource<'_> {
                 ("invalid_grant" | "bad_refresh_token", _) | ("invalid_client", false)
             );
             return Err(TokenFailure {
-                why: format!("its authorization server refuses ({error:.64})"),
+                why: format!("its authorization server refused the request ({error:.64})"),
                 is_final,
             });
         }

@@ -76,7 +76,7 @@ impl ProtectedResource<'_> {
                 && format!("{path}/").starts_with(&format!("{}/", origin_and_path(&named).1))
         };
         if !resource.is_empty() && !Url::parse(&resource).is_ok_and(covers) {
-            return Err("its metadata is that of another server".to_owned());
+            return Err("its metadata belongs to another server".to_owned());
         }
         let given = Some(oauth.issuer.as_str()).filter(|issuer| !issuer.is_empty());
         let issuer = given.or(texts(&own, "authorization_servers").next()).unwrap_or(&origin);

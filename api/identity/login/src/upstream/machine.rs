@@ -22,7 +22,8 @@ impl UpstreamTokens {
         if request.challenge.as_ref().is_some_and(|challenge| challenge.lacks_scope || challenge.is_repeated)
         {
             return Err(
-                "it refuses those that its authorization server gives: check scopes and audience".into()
+                "it rejects the tokens that its authorization server issues: check scopes and audience"
+                    .into(),
             );
         }
         let (since, mut renewal) = (Instant::now(), protected.renewal(request).lock_owned().await);
@@ -38,7 +39,7 @@ impl UpstreamTokens {
             .token
             .as_ref()
             .map(|token| token.access.clone())
-            .ok_or_else(|| renewal.failure(since, true).unwrap_or("none was given".into()))
+            .ok_or_else(|| renewal.failure(since, true).unwrap_or("none was issued".into()))
     }
 
     async fn new_token(

@@ -193,7 +193,7 @@ impl UpstreamTokens {
             && more.is_empty()
             && request.challenge.as_ref().is_some_and(|challenge| challenge.lacks_scope)
         {
-            return "your login there lacks a scope that was asked for already".into();
+            return "your login there lacks a scope that was already requested".into();
         }
         scopes.extend(more);
         let link_request = LinkRequest {

@@ -131,7 +131,7 @@ impl ProtectedResource<'_> {
             .await
             .map_err(|why| format!("its authorization server: {why}"))?;
         if answer.status().is_server_error() {
-            return Err(format!("its authorization server answers {}", answer.status()));
+            return Err(format!("its authorization server returned {}", answer.status()));
         }
         Ok((answer.status().is_success(), serde_json::from_slice(answer.body()).unwrap_or_default()))
     }
@@ -153,7 +153,7 @@ impl Logins {
                     Box::pin(upstream_tokens.machine_token(&protected, &request)).await.map(Some)
                 }
                 (Flow::Login | Flow::TokenExchange, None) => {
-                    Err("only callers of the tenant have one, each its own".into())
+                    Err("tokens are issued per caller, and only to callers of the tenant".into())
                 }
             }
         });

@@ -62,7 +62,7 @@ pub fn faults_are_named(peer: &Peer) {
         (entity(&key(SIGNING, "AAAA"), &one), "no signing certificate"),
         (entity(&one.repeat(17), ""), "more than 16"),
         (good.replace("bindings:HTTP", "bindings:SOAP"), "HTTP-Redirect or HTTP-POST"),
-        (good.replace("Location='https", "Location='javascript"), "no web address"),
+        (good.replace("Location='https", "Location='javascript"), "not a web address"),
     ] {
         let error = IdentityProvider::parse(&metadata).unwrap_err();
         assert!(matches!(&error, SamlError::Unusable(why) if why.contains(words)), "{words}: {error}");

@@ -146,7 +146,7 @@ unauthenticated(&RpcError { message, ..RpcError::reason(Reason::KeyUnknown) })
             self.metrics.unauthenticated();
             match why {
                 TokenRefused::Invalid(why) => {
-                    let message = format!("the token proves no key: {why}");
+                    let message = format!("the token is not valid: {why}");
                     unauthenticated(&RpcError { message, ..RpcError::reason(Reason::KeyUnknown) })
                 }
                 TokenRefused::LacksScope(scopes) => {
@@ -245,7 +245,7 @@ impl Frontend {
         let text = match single(&incoming.headers, &SESSION) {
             Ok(Some(text)) => text,
             Ok(None) => return Err(bad_request("Mcp-Session-Id is missing")),
-            Err(_) => return Err(bad_request("Mcp-Session-Id is not one value")),
+            Err(_) => return Err(bad_request("Mcp-Session-Id must have exactly one value")),
         };
         let key = self.session_control.session_key().ok_or_else(no_session_key)?;
         let token = self

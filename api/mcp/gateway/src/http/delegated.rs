@@ -144,8 +144,7 @@ impl Frontend {
             }
             Operation::Call { name, arguments, timeout_ms, .. } => {
                 let message = self.call_message(&name, arguments)?;
-                let late =
-                    "the call was canceled at the request's deadline: check whether it has done its work";
+                let late = "the call was canceled at the request's deadline: check whether it took effect";
                 let answer = timeout(ms(timeout_ms), Box::pin(self.call_in(session, message))).await;
                 answer.unwrap_or_else(|_| Err(RpcError::new(code::TIMED_OUT, late)))
             }
@@ -201,8 +200,9 @@ impl Frontend {
         let text = request(number(1), "tools/call", params.to_raw()).to_raw();
         let (bytes_max, depth_max) = (self.config.body_bytes_max, self.config.json_depth_max);
         if text.get().len() > bytes_max || too_deep(text.get(), depth_max) {
-            let why =
-                format!("a request is at most {bytes_max} bytes long, and nested at most {depth_max} deep");
+            let why = format!(
+                "a request must be at most {bytes_max} bytes long, and nested at most {depth_max} deep"
+            );
             return Err(RpcError::new(code::INVALID_REQUEST, why));
         }
         Message::parse(text.get())
@@ -262,7 +262,7 @@ impl Frontend {
         }
         Err(RpcError::unknown(
             "tenant_unreachable",
-            "none of the nodes answers on which the tenant's calls run",
+            "none of the nodes that run the tenant's calls is responding",
         ))
     }
 }

@@ -24,7 +24,7 @@ impl Frontend {
         let bad = |status, why: &str| error(status, &RpcError::new(code::BAD_REQUEST, why), None);
         let mut caller = self.authenticator.authenticate(&mut incoming).await?;
         if !accepts(&incoming.headers, &["text/event-stream"]) {
-            return Err(bad(StatusCode::NOT_ACCEPTABLE, "Accept must name text/event-stream"));
+            return Err(bad(StatusCode::NOT_ACCEPTABLE, "Accept must include text/event-stream"));
         }
         check_version(&incoming)?;
         if !self.placement.runs_here(&caller.tenant) {

@@ -50,7 +50,7 @@ pub(crate) async fn metadata(
             });
             json(StatusCode::OK, body.to_string())
         }
-        None => json(StatusCode::NOT_FOUND, r#"{"error":"people do not log in here: use an API key"}"#),
+        None => json(StatusCode::NOT_FOUND, r#"{"error":"login is not available here: use an API key"}"#),
     };
     // Browser-based clients read it too. It contains only public information.
     answer.headers_mut().insert(ACCESS_CONTROL_ALLOW_ORIGIN, HeaderValue::from_static("*"));

@@ -52,7 +52,7 @@ impl Frontend {
             return Err(bad(StatusCode::UNSUPPORTED_MEDIA_TYPE, code::BAD_REQUEST, why));
         }
         if !["application/json", "text/event-stream"].iter().any(|kind| accepts(&incoming.headers, &[kind])) {
-            let why = "Accept must name application/json or text/event-stream";
+            let why = "Accept must include application/json or text/event-stream";
             return Err(bad(StatusCode::NOT_ACCEPTABLE, code::BAD_REQUEST, why));
         }
         Ok(caller)
@@ -264,7 +264,7 @@ impl Frontend {
             IncomingBody::Streamed(body) => body,
         };
         let too_large = || {
-            let why = format!("a body is at most {} bytes long", self.config.body_bytes_max);
+            let why = format!("the body must be at most {} bytes long", self.config.body_bytes_max);
             bad(StatusCode::PAYLOAD_TOO_LARGE, code::INVALID_REQUEST, &why)
         };
         let read = Limited::new(body, self.config.body_bytes_max).collect();
@@ -281,7 +281,7 @@ impl Frontend {
         let whole = ByteString::try_from(body.clone()).map_err(|_| broken())?;
         let text = &*whole;
         if too_deep(text, self.config.json_depth_max) {
-            let why = format!("JSON is nested at most {} deep", self.config.json_depth_max);
+            let why = format!("JSON must be nested at most {} levels deep", self.config.json_depth_max);
             return Err(bad(StatusCode::BAD_REQUEST, code::INVALID_REQUEST, &why));
         }
         let message = |text: &str| {
@@ -298,7 +298,7 @@ impl Frontend {
         }
         let parts: Vec<&RawValue> = serde_json::from_str(text).map_err(|_| broken())?;
         if parts.is_empty() || parts.len() > self.config.batch_messages_max {
-            let why = format!("a batch holds 1 to {} messages", self.config.batch_messages_max);
+            let why = format!("a batch must contain 1 to {} messages", self.config.batch_messages_max);
             return Err(bad(StatusCode::BAD_REQUEST, code::INVALID_REQUEST, &why));
         }
         Ok(Posted::Batch(parts.into_iter().map(|part| message(part.get())).collect::<Result<_, _>>()?))

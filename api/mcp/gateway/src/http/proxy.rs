@@ -67,7 +67,7 @@ impl Frontend {
             Some(TenantPlacement::Nodes(nodes)) if !incoming.forwarded => nodes.clone(),
             Some(TenantPlacement::Cluster(_)) => {
                 return Err(misdirected(
-                    "the tenant has its own cluster: use a key of that one, at /t/TENANT/mcp",
+                    "the tenant has its own cluster: use a key of that cluster, at /t/TENANT/mcp",
                 ));
             }
             // The tenant's placement has just changed.
@@ -77,7 +77,7 @@ impl Frontend {
             BuildHasherDefault::<DefaultHasher>::new().hash_one((caller.identity.key.as_str(), node.0))
         });
         incoming.headers.remove(HOME);
-        let mut last = unreachable("none of the nodes answers on which the tenant's calls run");
+        let mut last = unreachable("none of the nodes that run the tenant's calls is responding");
         for node in nodes {
             match self.forwarder.forward(node, incoming, body.clone(), id).await {
                 // A request that may have had an effect gets another status.
@@ -130,8 +130,9 @@ impl Frontend {
         headers.extend(host.map(|host| (HOST, host)));
         headers.extend(HeaderValue::try_from(source.to_string()).ok().map(|client| (FORWARDED_FOR, client)));
         let target = format!("{url}{}", uri.path_and_query().map_or("/", |path| path.as_str()));
-        *onward.uri_mut() =
-            target.parse().map_err(|_| unreachable("the address of the tenant's cluster is no URL"))?;
+        *onward.uri_mut() = target
+            .parse()
+            .map_err(|_| unreachable("the address of the tenant's cluster is not a valid URL"))?;
         (*onward.method_mut(), *onward.headers_mut()) = (method.clone(), headers);
         let sent = timeout(ANSWER_TIMEOUT, self.client.send(onward)).await;
         let sent = sent.map_err(|late| late.to_string()).and_then(|sent| sent.map_err(|why| why.to_string()));

@@ -125,7 +125,7 @@ impl RpcError {
     }
 
     fn interrupted(code: &str, how: &str) -> Self {
-        let ask = "check whether the call has done its work before you repeat it; the session goes on";
+        let ask = "check whether the call took effect before you repeat it; the session remains open";
         Self::new(code::REFUSED, format!("a node of the gateway {how} during the call ({code}): {ask}"))
             .with_data(json!({"code": code, "ask": ask}))
     }

@@ -70,7 +70,7 @@ impl Message {
             (Some(_), present) => {
                 let method = object.text("method").ok_or_else(|| invalid("method must be a string"))?;
                 if answered {
-                    return Err(invalid("a request has no result"));
+                    return Err(invalid("a request must not have a result"));
                 }
                 if object.source("params").is_some_and(|params| !params.starts_with('{')) {
                     return Err(invalid("params must be an object"));
@@ -84,7 +84,7 @@ impl Message {
                 }
             }
             (None, Some(_)) if answered => Kind::Response { id },
-            (None, _) => return Err(invalid("neither a method nor an answer")),
+            (None, _) => return Err(invalid("neither a request nor a response")),
         };
         Ok(Self { kind, object })
     }

@@ -66,7 +66,7 @@ pub(crate) async fn mask_answer(
     let schema = if plan.checks_schema && is_success && method == Method::CallTool {
         let Some(tool) = definition(dispatcher, call, upstream).await else {
             return Masked::not_checked(
-                "the tool's output schema is not known, because its upstream gives no list",
+                "the tool's output schema is not known, because its upstream did not list its tools",
             );
         };
         tool.source("outputSchema").map(str::to_owned)
@@ -81,7 +81,7 @@ pub(crate) async fn mask_answer(
         let _place = place;
         apply(&plan, method, schema.as_deref(), &message)
     };
-    tokio::task::spawn_blocking(work).await.unwrap_or_else(|_| Masked::not_checked("masking it has failed"))
+    tokio::task::spawn_blocking(work).await.unwrap_or_else(|_| Masked::not_checked("masking failed"))
 }
 
 /// Returns what was approved of the called tool, or else what is listed. It is empty for a tool that is in no list.

@@ -46,7 +46,7 @@ impl UpstreamPool {
         // As with a person's OAuth tokens, an impersonator's rights end at the gateway.
         let state = self.cluster.state();
         if state.api_keys.get(&caller.identity.key).is_some_and(|key| key.value.run_as.is_some()) {
-            let why = "the caller's identity is not signed for a key that impersonates".to_owned();
+            let why = "the caller's identity is not signed for an impersonation key".to_owned();
             return Err(UpstreamError::NoToken { why });
         }
         let scheme = if name == http::header::AUTHORIZATION { "Bearer " } else { "" };

@@ -175,7 +175,7 @@ impl Item {
         let object = RawObject::of(checked.as_deref().unwrap_or(element));
         let own_name = object.as_ref().and_then(|object| object.text(kind.name_member()));
         let (Some(mut object), Some(own_name)) = (object, own_name) else {
-            return Err(format!("its {} is no valid text", kind.name_member()));
+            return Err(format!("its {} is not a valid string", kind.name_member()));
         };
         if let Some(name) = object.text("name") {
             object.set("name", string(&expose_name(upstream, &name)));

@@ -167,25 +167,25 @@ mod tests {
         let schema =
             |schema: Value| check(ListKind::Tools, &json!({"name": "n", "inputSchema": schema})).unwrap_err();
         for (found, expected) in [
-            (schema(Value::Null), "inputSchema is no object"),
+            (schema(Value::Null), "inputSchema is not an object"),
             (schema(json!({})), "inputSchema.type is missing"),
             (schema(json!({"type": "string"})), "inputSchema.type is not \"object\""),
             (schema(json!({"type": ["object"]})), "inputSchema.type is not \"object\""),
             (
                 schema(json!({"type": "object", "properties": {"a": true}})),
-                "inputSchema.properties.a is no object",
+                "inputSchema.properties.a is not an object",
             ),
-            (schema(json!({"type": "object", "properties": []})), "inputSchema.properties is no object"),
-            (schema(json!({"type": "object", "required": [1]})), "inputSchema.required.0 is no text"),
+            (schema(json!({"type": "object", "properties": []})), "inputSchema.properties is not an object"),
+            (schema(json!({"type": "object", "required": [1]})), "inputSchema.required.0 is not a string"),
             (check(ListKind::Tools, &json!({"name": "n"})).unwrap_err(), "inputSchema is missing"),
-            (check(ListKind::Tools, &json!([])).unwrap_err(), "it is no object"),
+            (check(ListKind::Tools, &json!([])).unwrap_err(), "it is not an object"),
             (
                 check(ListKind::Prompts, &json!({"name": "n", "arguments": [{}]})).unwrap_err(),
                 "arguments.0.name is missing",
             ),
             (
                 check(ListKind::Resources, &json!({"name": "n", "uri": "/a:b"})).unwrap_err(),
-                "uri is no URI, which begins with a scheme",
+                "uri is not a URI with a scheme",
             ),
         ] {
             assert_eq!(found, expected);
@@ -198,6 +198,6 @@ mod tests {
             "inputSchema": {"type": "object", "required": null}, "outputSchema": null, "unknown": null});
         let checked = json!({"name": "n", "annotations": {"x": null}, "inputSchema": {"type": "object"}, "unknown": null});
         assert_eq!(check(ListKind::Tools, &item), Ok(checked));
-        assert_eq!(check(ListKind::Prompts, &json!({"name": null})), Err("name is no text".to_owned()));
+        assert_eq!(check(ListKind::Prompts, &json!({"name": null})), Err("name is not a string".to_owned()));
     }
 }

@@ -62,17 +62,16 @@ impl Shape {
             if holds { Ok(None) } else { Err(Mismatch { path: Vec::new(), why: why.to_owned() }) }
         };
         match self {
-            Self::Text => demand(value.get().starts_with('"'), "is no text"),
-            Self::Uri => demand(
-                string_of(value).is_some_and(|uri| has_scheme(&uri)),
-                "is no URI, which begins with a scheme",
-            ),
+            Self::Text => demand(value.get().starts_with('"'), "is not a string"),
+            Self::Uri => {
+                demand(string_of(value).is_some_and(|uri| has_scheme(&uri)), "is not a URI with a scheme")
+            }
             Self::Boolean => demand(matches!(value.get(), "true" | "false"), "is neither true nor false"),
-            Self::Integer => demand(is_integer(value.get()), "is no whole number"),
+            Self::Integer => demand(is_integer(value.get()), "is not an integer"),
             Self::Fraction => {
                 let is_fraction =
                     value.get().parse::<f64>().is_ok_and(|number| (0.0..=1.0).contains(&number));
-                demand(is_fraction, "is no number from 0 to 1")
+                demand(is_fraction, "is not a number from 0 to 1")
             }
             Self::OneOf(texts) => {
                 let holds = string_of(value).is_some_and(|text| texts.contains(&text.as_str()));
@@ -81,7 +80,7 @@ impl Shape {
             }
             Self::ListOf(shape) => {
                 let Ok(elements) = serde_json::from_str::<Vec<&RawValue>>(value.get()) else {
-                    return demand(false, "is no array");
+                    return demand(false, "is not an array");
                 };
                 let mut changed = false;
                 let mut checked = Vec::with_capacity(elements.len());
@@ -93,7 +92,7 @@ impl Shape {
                 Ok(changed.then(|| crate::json::raw(&checked)))
             }
             Self::MapOf(shape) => {
-                let Some(object) = RawObject::of(value) else { return demand(false, "is no object") };
+                let Some(object) = RawObject::of(value) else { return demand(false, "is not an object") };
                 for name in object.names() {
                     let member = object.get(name).unwrap_or(RawValue::NULL);
                     shape.check(member).map_err(|mismatch| mismatch.within(name))?;
@@ -101,7 +100,7 @@ impl Shape {
                 Ok(None)
             }
             Self::Object(members) => {
-                let Some(object) = RawObject::of(value) else { return demand(false, "is no object") };
+                let Some(object) = RawObject::of(value) else { return demand(false, "is not an object") };
                 Ok(check_members(members, &object)?.map(|object| object.to_raw()))
             }
         }

@@ -57,7 +57,7 @@ impl ParkedCalls {
 pub(crate) fn spent_state() -> RpcError {
     RpcError::unknown(
         "request_state_invalid",
-        "requestState is used up, is of another request, or its call has ended: begin again without it",
+        "requestState was already used, belongs to another request, or its call has ended: start again without it",
     )
 }
 

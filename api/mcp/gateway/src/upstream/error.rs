@@ -12,7 +12,7 @@ pub(crate) enum UpstreamError {
     /// the process was never started.
     #[error("cannot be reached ({why})")]
     Program { why: String, stderr: Option<String> },
-    #[error("failed before; tried again in {retry_ms} ms: {last}")]
+    #[error("failed before; retrying in {retry_ms} ms: {last}")]
     BackingOff { retry_ms: u64, last: String },
     #[error("is still starting; its lists are announced once it is ready")]
     Starting,
@@ -32,7 +32,7 @@ pub(crate) enum UpstreamError {
     Ended { how: String },
     #[error("ended its session (HTTP {status})")]
     SessionLost { status: u16 },
-    #[error("has lost what it held for this session; connect again to begin anew with it")]
+    #[error("has lost the state of this session; reconnect to start a new one")]
     StateLost,
     #[error("needs your login")]
     LoginRequired { url: String },
@@ -42,7 +42,7 @@ pub(crate) enum UpstreamError {
     Document { why: String },
     #[error("needs input that the client did not give")]
     NoInput,
-    #[error("has as many subscriptions of this session as it may; end one first")]
+    #[error("has reached the limit of subscriptions for this session; end one first")]
     TooManySubscriptions,
     #[error("needs a connection for each session, and this request belongs to no session")]
     NoSession,
@@ -86,10 +86,10 @@ impl UpstreamError {
     pub(crate) fn detailed(&self) -> String {
         match self {
             Self::Program { why, stderr: Some(stderr) } if stderr.is_empty() => {
-                format!("cannot be reached ({why} and said nothing)")
+                format!("cannot be reached ({why} and printed nothing)")
             }
             Self::Program { why, stderr: Some(stderr) } => {
-                format!("cannot be reached ({why}; it said: {stderr})")
+                format!("cannot be reached ({why}; it printed: {stderr})")
             }
             other => other.to_string(),
         }

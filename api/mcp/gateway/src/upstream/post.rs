@@ -62,7 +62,7 @@ pub(super) async fn post(
 fn kind_of(response: &Response<Incoming>) -> String {
     match media_type(response) {
         Some(kind) if !kind.is_empty() => kind.chars().take(KIND_CHARS_MAX).collect(),
-        Some(_) | None => "a body of no type".to_owned(),
+        Some(_) | None => "a body without a content type".to_owned(),
     }
 }
 

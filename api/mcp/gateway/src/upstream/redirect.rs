@@ -26,7 +26,7 @@ pub(super) fn next(
         }
         _ => return Ok(None),
     }
-    let nowhere = UpstreamError::Redirected { why: "redirects without saying where to" };
+    let nowhere = UpstreamError::Redirected { why: "redirects without a valid Location header" };
     let location = headers.get(LOCATION).and_then(|location| location.to_str().ok());
     let location = location.and_then(|location| location.split('#').next()).ok_or_else(|| nowhere.clone())?;
     let path = if let Some(rest) = location.strip_prefix("//") {

@@ -158,7 +158,7 @@ impl Wire {
                 None => return Ok(response),
             }
         }
-        Err(UpstreamError::Redirected { why: "redirects without end" })
+        Err(UpstreamError::Redirected { why: "redirects too many times" })
     }
 
     /// Sends a request as it is, with a token if the upstream wants one. See [`Bearer::send`].

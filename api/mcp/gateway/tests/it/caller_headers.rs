@@ -219,6 +219,6 @@ async fn an_impersonator_gets_no_signed_identity() {
     };
     world.fake.state.lock().unwrap().api_keys.insert(key, Versioned { revision: 1, value });
     let answer = world.ann().await.call(1, "up__t", json!({})).await;
-    assert!(answer["error"]["message"].as_str().unwrap().contains("impersonates"), "{answer}");
+    assert!(answer["error"]["message"].as_str().unwrap().contains("impersonation key"), "{answer}");
     assert!(recorder.calls.lock().unwrap().is_empty());
 }

@@ -133,7 +133,7 @@ async fn lists_hide_denied_items_and_name_unavailable_upstreams() {
     client.ask(2, "tools/list", json!({})).await;
     let third = client.ask(3, "tools/list", json!({})).await;
     let error = third["result"]["_meta"]["only1mcp/unavailable"][0]["error"].as_str().unwrap().to_owned();
-    assert!(error.contains("tried again in"), "{error}");
+    assert!(error.contains("retrying in"), "{error}");
     let health = world.gateway.upstream_health();
     assert!(matches!(&health[0].health, only1mcp_gateway::Health::Failing { failures: 2, .. }), "{health:?}");
     assert_eq!(health[1].health, only1mcp_gateway::Health::Ok);

@@ -52,15 +52,15 @@ async fn invalid_items_are_left_out_and_reported() {
     assert_eq!(
         health.left_out,
         [
-            "tool number 1: it is no object",
+            "tool number 1: it is not an object",
             "tool \"none\": inputSchema is missing",
             "tool number 4: name is missing",
-            "tool \"null\": inputSchema is no object",
-            "tool \"number\": description is no text",
-            "prompt \"q\": arguments is no array",
+            "tool \"null\": inputSchema is not an object",
+            "tool \"number\": description is not a string",
+            "prompt \"q\": arguments is not an array",
             "resource \"file:///b\": name is missing",
-            "resource \"b\": uri is no URI, which begins with a scheme",
-            "resource template \"b\": uriTemplate is no text",
+            "resource \"b\": uri is not a URI with a scheme",
+            "resource template \"b\": uriTemplate is not a string",
         ]
     );
     world.shutdown().await;

@@ -368,7 +368,7 @@ async fn schemas_without_end_are_given_up() {
         json!({"type": "object", "$ref": "other.json"}),
     ];
     let masking = Masking::new(&[Mask { check_schema: true, ..plain() }], &schemas).await;
-    for (at, why) in ["too many steps", "in a circle", "outside it"].into_iter().enumerate() {
+    for (at, why) in ["too many steps", "are circular", "outside it"].into_iter().enumerate() {
         let error = masking.answer(&format!("t{at}"), with_copy(&json!({}))).await["error"].take();
         assert!(
             error["data"]["code"] == "answer_not_checked" && error["message"].as_str().unwrap().contains(why),

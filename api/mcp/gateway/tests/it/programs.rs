@@ -106,7 +106,7 @@ async fn stderr_of_a_failed_start_is_shown_to_operators() {
     let world = World::new(vec![program(words, "")]).await;
     let ended = "cannot be reached (its process ended with exit status: 3";
     assert_eq!(unavailable(&world).await, format!("{ended})"), "callers see the program's output");
-    let expected = format!("{ended}; it said: Error: key [redacted] is not valid)");
+    let expected = format!("{ended}; it printed: Error: key [redacted] is not valid)");
     let health = world.gateway.upstream_health().remove(0).health;
     assert_eq!(health, Health::Failing { error: expected, failures: 1 });
     unavailable(&world).await;
@@ -147,7 +147,7 @@ async fn stderr_of_a_silent_program_is_shown() {
     let world = World::with(1, vec![up], |config| config.process_start_ms_max = 1_000).await;
     unavailable(&world).await;
     let error =
-        "cannot be reached (its process did not answer in time; it said: Server on port 3000)".to_owned();
+        "cannot be reached (its process did not answer in time; it printed: Server on port 3000)".to_owned();
     let health = world.gateway.upstream_health().remove(0).health;
     assert_eq!(health, Health::Failing { error, failures: 1 });
     world.shutdown().await;

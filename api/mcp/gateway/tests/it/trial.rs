@@ -39,7 +39,7 @@ async fn failed_trial_names_the_cause_and_gives_advice() {
     let world = World::new(Vec::new()).await;
     let (_held, nobody) = hold_port();
     let (error, advice) = failure(&world, http("off", nobody)).await;
-    assert!(error.contains("cannot be reached") && advice.contains("runs"), "{error}: {advice}");
+    assert!(error.contains("cannot be reached") && advice.contains("is running"), "{error}: {advice}");
     for (code, word) in [(401, "credentials"), (404, "path"), (500, "log")] {
         let refusing = axum::Router::new().fallback(move || async move { status(code) });
         let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();

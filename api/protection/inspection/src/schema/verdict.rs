@@ -43,7 +43,7 @@ impl Undecided {
             Self::TooLarge => format!("{schema} is too large or too deep"),
             Self::UnreadableValue => "it has a number or an escape that cannot be read".to_owned(),
             Self::TooManySteps => format!("{schema} takes too many steps to check"),
-            Self::Circular => format!("the references of {schema} lead too deep, or in a circle"),
+            Self::Circular => format!("the references of {schema} are circular or nested too deeply"),
             Self::OutsideReference => format!("{schema} refers to something outside it"),
             Self::DynamicReference => format!("{schema} has a dynamic reference"),
             Self::UnsupportedPattern => format!("{schema} names members by a pattern that is not supported"),

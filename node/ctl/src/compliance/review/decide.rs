@@ -128,7 +128,7 @@ pub(super) async fn decide(session: &Session, args: DecideArgs, verdict: Verdict
         grants = pending(session, &selection, true).await?.into_iter().map(|item| item.grant).collect();
         ensure!(
             !grants.is_empty(),
-            "no matching grant waits for your decision: see `ctl compliance review list`"
+            "no matching grant is waiting for your decision: see `ctl compliance review list`"
         );
     }
     let verb = if verdict == Verdict::Revoke { "revoked" } else { "kept" };

@@ -43,7 +43,7 @@ def form(release):
 
 def follow(release, operator):
     """A change that falls together with an election is not applied, so another is made."""
-    applied = lambda: sum(pod.log().count("as the followed folder says") for pod in release.ever)
+    applied = lambda: sum(pod.log().count("to match the followed directory") for pod in release.ever)
     until("the folder is applied", applied)
     for number in map(str, range(1, 6)):
         VALUES["apply"]["files"]["tenants.yaml"]["tenants"][0]["name"] = number

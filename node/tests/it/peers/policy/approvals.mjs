@@ -60,9 +60,9 @@ async function calls() {
     table('reader', `approval show ${id}`).then((shown) => assert.match(shown, /arguments: shown only to/)),
     typed('reader', 'get approval --output json').then(({ stdout }) => assert(stdout.includes(id) && !/hush|ciphertext/.test(stdout))),
     fails(/was used or has ended.*NOT_FOUND/, 'joe', `approval show ${id}`),
-    fails(/themselves.*NOT_APPROVER/, 'ann', `approval approve ${id}`),
+    fails(/your own request.*NOT_APPROVER/, 'ann', `approval approve ${id}`),
     fails(/role lead.*NOT_APPROVER/, 'reader', `approval approve ${id}`),
-    fails(/goes on waiting/, 'ann', `approval wait ${id} --at-most 1ms`),
+    fails(/is still pending/, 'ann', `approval wait ${id} --at-most 1ms`),
   ]);
   assert.match(await table('boss', `approval approve ${id} --wait --reason agreed`), /ann may make this call of db__drop once/);
   assert.equal(said(await call('ann', 'db__drop', args)), 'done');

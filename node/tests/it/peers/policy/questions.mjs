@@ -22,7 +22,7 @@ const call = () => ask(at(2, '/mcp'), 'tools/call', { name: tool, arguments: { t
 // The commands that `explain` prints make a refused call go through, as they are.
 await assert.rejects(call(), coded('no_permission'));
 const told = await ctlText(`decide explain --tenant ${tenant} --principal ann --tool ${tool} --arguments {"text":"x"}`);
-const commands = told.split('the smallest grant that would do:\n')[1].trim().split('\n');
+const commands = told.split('the smallest grant that would allow it:\n')[1].trim().split('\n');
 assert.equal(commands.length, 2, told);
 for (const command of commands) await run('/bin/sh', ['-c', `${command.replace('only1mcp', '"$0"')} --wait`, binary], { env: env(1) });
 await call();

@@ -83,7 +83,7 @@ const [differs, forbidden, observed, warned] = await Promise.all([
 assert.match(differs.stdout, /ann {2}demo__echo {2}allow -> deny \(explicit_deny, rule no-ann\)/);
 assert.match(forbidden.stderr, /needs AuditView/);
 assert.deepEqual([observed.calls, observed.rules.map((rule) => [rule.rule, rule.principals])], [3, [['trial', { ben: 1 }]]]);
-assert.match(warned.stdout, /role caller: ToolExecute\(demo__echo\) allows nothing: deny all takes all of it \(contradiction\)/);
+assert.match(warned.stdout, /role caller: ToolExecute\(demo__echo\) allows nothing: deny all covers all of it \(contradiction\)/);
 assert.match(warned.stdout, /deny trial: it changes nothing: deny all .* \(unreachable\)/);
 await until(async () => {
   const { stdout } = await own('audit query --kind AuditLogAccess --principal boss --text rehearse --output json');

@@ -125,7 +125,7 @@ for (const id of ['splunk', 'datadog', 'elastic', 'postgres']) {
     assert.deepEqual((await acme(`sink reconcile ${id}${flag}`)).indexes, missing, id);
   }
 }
-await assert.rejects(acme('sink reconcile tls'), /cannot be asked/);
+await assert.rejects(acme('sink reconcile tls'), /cannot be queried/);
 assert.equal((await acme(`sink reconcile tls --all --from-index ${last} --to-index ${last}`)).sent, 1);
 
 // A changed address needs the secret again, and goes on where the old one stopped. Old months go.

@@ -12,7 +12,7 @@ async fn nodes_recognize_each_other_by_name() {
     assert_eq!(port.greet(&connector(&two), &named("n1")).await.unwrap(), "node n2");
     assert_eq!(port.greet(&connector(&two), &ExpectedPeer::AnyNode).await.unwrap(), "node n2");
     let refused = port.greet(&connector(&two), &named("n3")).await.unwrap_err();
-    assert!(refused.contains("is not the node it should be"), "{refused}");
+    assert!(refused.contains("is not the expected node"), "{refused}");
 }
 
 #[tokio::test]
@@ -30,7 +30,7 @@ async fn certificates_of_another_authority_are_refused() {
     theirs.node("n1");
     let fake = Port::of_node(&cert_store(&theirs.files("n1"))).await;
     let refused = fake.greet(&connector(&our_node), &named("n1")).await.unwrap_err();
-    assert!(refused.contains("is not the node it should be"), "{refused}");
+    assert!(refused.contains("is not the expected node"), "{refused}");
 }
 
 #[tokio::test]

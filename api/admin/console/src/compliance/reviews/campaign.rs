@@ -102,7 +102,11 @@ fn form(
     found: &pb::ListReviewItemsResponse,
 ) -> Markup {
     let selects_all = !view.get(SELECT_PARAM).is_empty();
-    let empty = Empty::new(icons::LuCircleCheck, "Nothing to review", "No grant that matches waits for you.");
+    let empty = Empty::new(
+        icons::LuCircleCheck,
+        "Nothing to review",
+        "No matching grant is waiting for your review.",
+    );
     let mut table = Table::new("Pending grants")
         .column("Select")
         .column("Holder")

@@ -44,7 +44,7 @@ impl ModernLink {
                 params.set("requestState", state.to_owned());
             }
         }
-        Err(UpstreamError::Protocol { why: "it asks for input without end" })
+        Err(UpstreamError::Protocol { why: "it requested input too many times" })
     }
 
     pub(super) async fn ask_all(
