@@ -129,8 +129,22 @@ impl Survey {
         if let Some(leader) = leader {
             return leader.last;
         }
-        let voters = self.membership.voter_ids().filter_map(|voter| self.answers.get(&voter));
-        voters.filter_map(|answer| answer.last).max().filter(|_| self.is_complete())
+        let voters =
+            self.remaining_voters().cloned().unwrap_or_else(|| self.membership.voter_ids().collect());
+        let ends: Option<Vec<_>> = voters.iter().map(|voter| Some(self.answers.get(voter)?.last)).collect();
+        ends?.into_iter().flatten().max()
+    }
+
+    /// Returns the new voters of a joint membership if all that this node lost came after it. Each such entry needed a
+    /// majority of them, so a voter that is being removed, and can no longer lead, does not count.
+    fn remaining_voters(&self) -> Option<&BTreeSet<u64>> {
+        let own = self.answers.get(&self.own)?;
+        let [_, voters] = self.membership.get_joint_config().as_slice() else { return None };
+        // A later leader may have replaced the joint membership.
+        let leader = own.last?.leader_id;
+        let is_current = own.membership.as_ref() == Some(&self.membership)
+            && self.answers.values().all(|answer| answer.vote.leader_id <= leader);
+        (is_current && voters.len() > 1).then_some(voters)
     }
 }
 
@@ -191,6 +205,28 @@ mod tests {
     #[test]
     fn voters_that_were_added_in_lost_entries_must_answer_too() {
         assert_eq!(floor(&[summary(2, (1, 9), 5), summary(3, (1, 9), 7)]), None);
+    }
+
+    #[test]
+    fn a_departing_voter_counts_only_if_it_may_have_the_only_copy() {
+        let removing = |last: u64, term, index| {
+            let members: BTreeMap<u64, Member> = (1..=last).map(|id| (id, Member::default())).collect();
+            let joint =
+                RaftMembership::new(vec![(1..=last).collect(), (1..last).collect()], members).unwrap();
+            LogSummary {
+                vote: RaftVote::new(term, 1),
+                membership: Some(joint),
+                ..summary(last, (1, 1), index)
+            }
+        };
+        let [own, behind, departing] = [8, 5, 9].map(|index| removing(3, 1, index));
+        assert_eq!(floor(&[own.clone(), behind.clone(), departing.clone()]), Some(8));
+        assert_eq!(floor(&[own.clone(), behind.clone()]), Some(8));
+        let lost_the_change = LogSummary { vote: own.vote, ..summary(3, (1, 1), 4) };
+        assert_eq!(floor(&[own]), None);
+        assert_eq!(floor(&[lost_the_change, behind.clone(), departing.clone()]), Some(9));
+        assert_eq!(floor(&[removing(3, 2, 8), behind, departing]), Some(9), "it has followed a later leader");
+        assert_eq!(floor(&[removing(2, 1, 8), removing(2, 1, 9)]), Some(9), "it remains alone");
     }
 
     #[test]
