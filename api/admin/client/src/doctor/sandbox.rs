@@ -8,7 +8,8 @@ use super::metrics::Metrics;
 const ABI: &str = "sandbox_landlock_abi";
 const UPSTREAMS: &str = "sandbox_upstreams";
 pub(super) const METRICS: [&str; 2] = [ABI, UPSTREAMS];
-const ENABLE: &str = "enable Landlock in its kernel, and allow it in the container's seccomp profile";
+const ENABLE: &str =
+    "enable Landlock in its kernel, and allow it in the container's seccomp profile (Linux only)";
 
 pub(super) fn check(name: &str, metrics: &Metrics, found: &mut Findings) {
     // Older nodes do not report it.
