@@ -20,17 +20,20 @@ fn describe(status: &Status) -> String {
     let details = status.get_error_details();
     let info = details.error_info();
     let code = code(status);
-    let mut text = format!("error: {} ({code})", status.message());
+    let exists =
+        info.and_then(|info| info.metadata.get("expected_revision")).is_some_and(|revision| revision == "0");
+    let message = if exists { "the record already exists" } else { status.message() };
+    let mut text = format!("error: {message} ({code})");
     for name in ["decision", "command_id", "expected_revision", "found_revision"] {
         if let Some(value) = info.and_then(|info| info.metadata.get(name)) {
             text.push_str(&format!("\n  {name}: {value}"));
         }
     }
     let searched = info.is_some_and(|info| code == "NOT_FOUND" && info.metadata.contains_key("tenant"));
-    let exists =
-        info.and_then(|info| info.metadata.get("expected_revision")).is_some_and(|revision| revision == "0");
-    let taken = exists.then_some("the record already exists: choose another id, or change it with `edit`");
-    if let Some(hint) = taken.or(hint(&code)).or(searched.then_some("`--tenant` searches another tenant")) {
+    let taken = exists.then_some("choose another id, or change the record with `set` or `edit`");
+    if let Some(hint) =
+        taken.or(hint(&code)).or(searched.then_some("to look in another tenant, pass `--tenant`"))
+    {
         text.push_str(&format!("\n  hint: {hint}"));
     }
     text

@@ -14,8 +14,8 @@ const NAMES_PER_REQUEST: usize = 1_000;
 
 pub(super) fn unknown(name: &str) -> anyhow::Error {
     anyhow::anyhow!(
-        "there is no principal {name:?} (NOT_FOUND)\n  hint: `ctl principal list` shows ids and addresses; `--tenant` \
-         searches another tenant"
+        "there is no principal {name:?} (NOT_FOUND)\n  hint: `ctl principal list` shows ids and addresses; to look in \
+         another tenant, pass `--tenant`"
     )
 }
 

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use jiff::tz::TimeZone;
+use only1mcp_client::period::range;
 pub(super) use only1mcp_files::values::{
     DURATIONS, TIMES, duration, duration_or_seconds, time_in_zone, time_ms, time_text, usd, usd_text,
 };
@@ -33,9 +34,16 @@ pub(super) fn future_time(text: &str) -> Result<u64, String> {
     time_or_duration(text, |ms| HostClock.now_ms().checked_add(ms))
 }
 
-/// Parses a time, or a duration since then.
+/// Parses a time, a duration since then, `today` or `yesterday`.
 pub(super) fn past_time(text: &str) -> Result<u64, String> {
-    time_or_duration(text, |ms| HostClock.now_ms().checked_sub(ms))
+    let now_ms = HostClock.now_ms();
+    day_start(text, &TimeZone::UTC, now_ms)
+        .unwrap_or_else(|| time_or_duration(text, |ms| now_ms.checked_sub(ms)))
+}
+
+/// Returns the start of `today` or `yesterday`, and `None` for any other text.
+pub(super) fn day_start(text: &str, zone: &TimeZone, now_ms: u64) -> Option<Result<u64, String>> {
+    matches!(text, "today" | "yesterday").then(|| range(text, zone, now_ms).map(|day| day.from_ms))
 }
 
 fn time_or_duration(text: &str, from_now: impl Fn(u64) -> Option<u64>) -> Result<u64, String> {

@@ -25,8 +25,14 @@ pub(crate) struct TrafficArgs {
     #[arg(long, default_value = "")]
     tenant: String,
     /// The number of days up to now, such as 7 or 7d. 1 is the last 24 hours; more are UTC days, including today.
-    #[arg(long, visible_aliases = ["from", "since", "period"], default_value_t = 1, value_parser = whole_days)]
+    #[arg(long, default_value_t = 1, value_parser = whole_days)]
     days: u32,
+    /// The same as --days, such as 7d.
+    #[arg(long, visible_alias = "since", value_name = "DAYS", value_parser = whole_days, conflicts_with = "days")]
+    from: Option<u32>,
+    /// The same as --days, such as 7d.
+    #[arg(long, value_name = "DAYS", value_parser = whole_days, conflicts_with_all = ["days", "from"])]
+    period: Option<u32>,
     /// Break the period down, instead of comparing it with the one before.
     #[arg(long, value_enum)]
     by: Option<By>,
@@ -37,7 +43,9 @@ pub(crate) struct TrafficArgs {
 
 fn whole_days(text: &str) -> Result<u32, &'static str> {
     let ms = duration(text).or_else(|_| duration(&format!("{text}d")));
-    (1..=30).find(|days| ms == Ok(u64::from(*days) * DAY_MS)).ok_or("expected 1 to 30 whole days, such as 7d")
+    (1..=30)
+        .find(|days| ms == Ok(u64::from(*days) * DAY_MS))
+        .ok_or("expected 1 to 30 whole days up to now, such as 7d, or 1d for the last 24 hours")
 }
 
 fn figures(figures: &pb::CallFigures) -> Value {
@@ -54,7 +62,8 @@ fn named(row: &pb::NamedCallCounts) -> Value {
 }
 
 pub(crate) async fn run(session: &Session, args: TrafficArgs) -> anyhow::Result<()> {
-    let TrafficArgs { tenant, days, by, top: top_max } = args;
+    let TrafficArgs { tenant, days, from, period, by, top: top_max } = args;
+    let days = from.or(period).unwrap_or(days);
     let request = pb::SummarizeCallsRequest { consistency: session.consistency(), tenant, days, top_max };
     let summary =
         session.repeat(|| async { session.traffic().summarize_calls(request.clone()).await }).await?;

@@ -104,7 +104,8 @@ impl Cluster {
     }
 
     async fn bring_up(&mut self, plan: &Plan, upstreams: &[seed::NamedUpstream]) -> anyhow::Result<()> {
-        print::progress(format!("starting {} nodes in {} …", plan.nodes, self.dir.display()));
+        let noun = if plan.nodes == 1 { "node" } else { "nodes" };
+        print::progress(format!("starting {} {noun} in {} …", plan.nodes, self.dir.display()));
         // Members are started together, because they wait for each other.
         for number in (1..=plan.nodes).filter(|number| *number == 1 || plan.members.contains(number)) {
             self.start_node(number)?;

@@ -128,7 +128,8 @@ fn directory_missing_from_path() -> Option<String> {
 }
 
 pub(super) fn print(cluster: &Cluster) {
-    println!("A cluster of {} nodes is ready after {} ms.\n", cluster.nodes.len(), cluster.ready_after_ms);
+    let noun = if cluster.nodes.len() == 1 { "node" } else { "nodes" };
+    println!("A cluster of {} {noun} is ready after {} ms.\n", cluster.nodes.len(), cluster.ready_after_ms);
     for node in &cluster.nodes {
         println!(
             "  node {}: MCP {}   admin {}   pid {}",

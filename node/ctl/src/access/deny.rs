@@ -19,13 +19,13 @@ pub(crate) enum Command {
     Create(Box<SetArgs>),
     /// Creates or replaces a rule that forbids tools, regardless of roles.
     Set(Box<SetArgs>),
-    /// Lists the tenant's denies.
+    /// Lists the tenant's deny rules.
     List {
         /// The tenant; your own by default.
         #[arg(long, default_value = "")]
         tenant: String,
     },
-    /// Deletes a deny.
+    /// Deletes a deny rule.
     Delete {
         /// The id of the deny rule.
         id: String,

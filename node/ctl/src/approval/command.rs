@@ -29,6 +29,7 @@ pub(crate) enum Command {
     /// Lists your requests and those that you may approve, oldest first. With GlobalRead: all requests in the tenant.
     List(show::ListArgs),
     /// Shows one approval. The arguments of its call are visible to the requester and the approvers.
+    #[command(visible_alias = "get")]
     Show {
         #[command(flatten)]
         named: ApprovalRef,
@@ -49,6 +50,7 @@ pub(crate) enum Command {
         standing: Option<u64>,
     },
     /// Rejects a request. The requester sees the reason.
+    #[command(visible_alias = "reject")]
     Refuse {
         #[command(flatten)]
         decision: Decision,

@@ -43,7 +43,10 @@ pub(crate) async fn run(session: &Session, args: CheckArgs) -> anyhow::Result<()
         let index =
             find(session, filter, false, 1).await?.pop().and_then(|event| event.get("index")?.as_u64());
         index.with_context(|| {
-            format!("the trail has no {event} of call {}; --tenant searches another tenant", args.call)
+            format!(
+                "the trail has no {event} of call {}; to look in another tenant, pass --tenant",
+                args.call
+            )
         })
     };
     let admission_index = index_of("admission", "tools/call|prompts/get|resources/read").await?;

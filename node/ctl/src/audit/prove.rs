@@ -27,7 +27,8 @@ pub(crate) async fn keys(session: &Session, file: Option<PathBuf>) -> anyhow::Re
     let pinned = pinned(&answer)?;
     let (count, origin) = (pinned.signers.0.len(), pinned.origin);
     let shown = file.as_deref().map(|file| file.display().to_string()).unwrap_or_default();
-    write(file.as_deref(), &pinned.text(), session, &format!("{count} signers of {origin}, in {shown}"))
+    let noun = if count == 1 { "signer" } else { "signers" };
+    write(file.as_deref(), &pinned.text(), session, &format!("{count} {noun} of {origin}, in {shown}"))
 }
 
 /// Reads the tree from a checkpoint, without a check of its signatures.

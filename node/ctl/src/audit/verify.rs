@@ -241,9 +241,11 @@ pub(super) fn signers(signed: &Signed) -> Vec<u64> {
 pub(super) fn by(signed: &Signed) -> String {
     let nodes: Vec<String> = signed.by.iter().map(ToString::to_string).collect();
     format!(
-        "signed by nodes {} of {} signers, in epoch {}",
+        "signed by {} {} of {} {}, in epoch {}",
+        if nodes.len() == 1 { "node" } else { "nodes" },
         nodes.join(", "),
         signed.of,
+        if signed.of == 1 { "signer" } else { "signers" },
         signed.checkpoint.origin.epoch
     )
 }

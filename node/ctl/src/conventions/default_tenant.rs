@@ -1,5 +1,6 @@
 //! `ONLY1MCP_TENANT`, the default of `--tenant`. A forgotten variable must not redirect a command unnoticed.
 
+use std::ffi::OsStr;
 use std::sync::LazyLock;
 
 use anyhow::{bail, ensure};
@@ -20,6 +21,8 @@ enum Policy {
     Use,
     /// Uses it, and says so.
     Announce,
+    /// Uses it where files name no tenant, and says so.
+    Fallback,
     /// Fails. Ignoring the variable would be unsafe too: `list` and `delete` would act on different tenants.
     Refuse,
 }
@@ -36,10 +39,11 @@ impl Policy {
             | "offers" | "pending" | "preview" | "processing" | "query" | "replay" | "report" | "show"
             | "sql" | "status" | "story" | "tools" | "traffic" | "try" | "undeclared" | "wait" | "watch"
             | "what-can" | "who-can" => Self::Use,
+            "apply" => Self::Fallback,
             // These check files, which may name another tenant.
             "lint" | "rehearse" | "test" => Self::Announce,
-            "apply" | "approve" | "ask" | "break-glass" | "call" | "configure" | "create" | "create-key"
-            | "edit" | "enable" | "hold" | "import" | "invite" | "keep" | "open" | "recall" | "reconcile"
+            "approve" | "ask" | "break-glass" | "call" | "configure" | "create" | "create-key" | "edit"
+            | "enable" | "hold" | "import" | "invite" | "keep" | "open" | "recall" | "reconcile"
             | "refuse" | "run" | "run-as" | "set" | "start" | "tool-enable" | "unlock" | "update" => {
                 Self::Announce
             }
@@ -56,7 +60,7 @@ pub(super) fn apply(path: &str, arg: Arg) -> Arg {
     let help = arg.get_help().map(ToString::to_string).unwrap_or_default();
     let arg = match Policy::of(path) {
         Policy::Ignore => return arg,
-        Policy::Use | Policy::Announce => arg.help(format!("{help} [env: {VARIABLE}]")),
+        Policy::Use | Policy::Announce | Policy::Fallback => arg.help(format!("{help} [env: {VARIABLE}]")),
         Policy::Refuse => arg.help(format!("{help} [required if {VARIABLE} is set]")),
     };
     match VALUE.as_deref() {
@@ -89,8 +93,11 @@ impl DefaultTenant {
             _ if given("all_tenants") || given("me") => Policy::Ignore,
             _ => Policy::of(path),
         };
-        (policy != Policy::Ignore && source(ARG) == Some(ValueSource::DefaultValue))
-            .then_some(Self { tenant, policy })
+        // An empty value, as from an unset shell variable, confirms nothing.
+        let is_empty = given(ARG) && matches.get_raw(ARG).into_iter().flatten().all(OsStr::is_empty);
+        let is_missing =
+            source(ARG) == Some(ValueSource::DefaultValue) || (is_empty && policy == Policy::Refuse);
+        (policy != Policy::Ignore && is_missing).then_some(Self { tenant, policy })
     }
 
     /// Runs before the command connects. Errors: the variable is invalid, or the command is destructive.
@@ -100,6 +107,9 @@ impl DefaultTenant {
         match self.policy {
             Policy::Ignore | Policy::Use => {}
             Policy::Announce => eprintln!("note: using tenant {tenant} from {VARIABLE}"),
+            Policy::Fallback => {
+                eprintln!("note: records without a tenant default to {tenant}, from {VARIABLE}")
+            }
             Policy::Refuse => bail!(
                 "this command is destructive, so it does not take its tenant from {VARIABLE}: pass --tenant {tenant} to confirm"
             ),

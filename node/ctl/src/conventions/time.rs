@@ -5,13 +5,13 @@ use jiff::tz::TimeZone;
 use only1mcp_client::period::{TimeRange, range};
 use only1mcp_tls::host::HostClock;
 
-use crate::parse::{duration, past_time, time_in_zone};
+use crate::parse::{day_start, duration, past_time, time_in_zone};
 
 // A time range in UTC, of which either end may be open. clap would show a doc comment as the command's description.
 #[derive(Args, Debug, Clone, Copy)]
 #[group(id = "time_range")]
 pub(crate) struct TimeArgs {
-    /// The start: a time, such as 2026-12-31 or 2026-12-31T09:00Z, or a duration before now, such as 2h.
+    /// The start: a time, such as yesterday, 2026-12-31 or 2026-12-31T09:00Z, or a duration before now, such as 2h.
     #[arg(long, visible_alias = "since", value_name = "TIME", value_parser = past_time)]
     from: Option<u64>,
     /// The end (exclusive), in the same formats.
@@ -57,7 +57,9 @@ impl ZonedTimeArgs {
     /// Returns the range of the flags, or `None` if they are not given.
     pub(crate) fn range(&self, zone: &TimeZone, now_ms: u64) -> Option<Result<TimeRange, String>> {
         let time = |text: &str| {
-            duration(text).map(|ms| now_ms.saturating_sub(ms)).or_else(|_| time_in_zone(text, zone))
+            day_start(text, zone, now_ms).unwrap_or_else(|| {
+                duration(text).map(|ms| now_ms.saturating_sub(ms)).or_else(|_| time_in_zone(text, zone))
+            })
         };
         self.from.as_deref().map(|from| {
             let (from_ms, to_ms) = (time(from)?, self.to.as_deref().map_or(Ok(now_ms), time)?);
@@ -93,6 +95,7 @@ mod tests {
         };
         assert_eq!(typed(Some("2026-11-01"), Some("2026-12-01")), range("2026-11", &zone, now_ms));
         assert_eq!(typed(Some("7d"), None), range("7d", &zone, now_ms));
+        assert_eq!(typed(Some("yesterday"), Some("today")), range("yesterday", &zone, now_ms));
         assert_eq!(typed(None, None), range("today", &zone, now_ms));
         for (from, to) in [("1d", Some("1d")), ("2099-01-01", None), ("soon", None), ("1d", Some("soon"))] {
             assert!(typed(Some(from), to).is_err(), "{from} {to:?}");

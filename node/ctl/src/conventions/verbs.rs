@@ -47,7 +47,10 @@ const GROUPS: [(&str, &str, &[&str]); 26] = [
 /// Adds the generic verbs and the aliases, if the command at `path` manages a kind of record.
 pub(super) fn complete(path: &str, mut group: Command) -> Command {
     let Some((_, kind, generic)) = GROUPS.iter().find(|(known, ..)| *known == path) else { return group };
-    let noun = kind.replace("api_", "API ").replace('_', " ");
+    let noun = match *kind {
+        "deny" | "metering" => format!("{kind} rule"),
+        _ => kind.replace("api_", "API ").replace('_', " "),
+    };
     let all = Verb::augment_subcommands(Command::new("verbs"));
     for verb in all.get_subcommands().filter(|verb| generic.contains(&verb.get_name())) {
         let about = verb.get_about().map(ToString::to_string).unwrap_or_default();
@@ -78,7 +81,11 @@ pub(super) fn generic_kind(path: &str) -> Option<&'static str> {
 
 /// Turns `set` into `create` by fixing `--if-revision` at 0, so that the server refuses to overwrite a record.
 pub(crate) fn create_only(if_revision: Arg) -> Arg {
-    if_revision.default_value("0").value_parser(clap::value_parser!(u64).range(0..=0)).hide(true)
+    let only_zero = |text: &str| match text {
+        "0" => Ok(0_u64),
+        _ => Err("a new record has no revision: use `set` to change an existing one"),
+    };
+    if_revision.default_value("0").value_parser(only_zero).hide(true)
 }
 
 #[cfg(test)]

@@ -68,9 +68,11 @@ pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<(
             let send = || async { session.subjects().erase_subject(request.clone()).await };
             session.write_record(("subject", &id), "erased", send).await
         }
-        Command::Hold { record, reason, write } => hold(session, record, reason, write, "held").await,
+        Command::Hold { record, reason, write } => {
+            hold(session, record, reason, write, "under legal hold").await
+        }
         Command::Release(DeleteArgs { record, write }) => {
-            hold(session, record, String::new(), write, "no longer held").await
+            hold(session, record, String::new(), write, "no longer under legal hold").await
         }
         Command::Export(args) => Box::pin(subject_export::run(session, args)).await,
     }

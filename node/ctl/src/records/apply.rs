@@ -13,7 +13,7 @@ use tonic::Status;
 use tonic_types::StatusExt as _;
 
 use super::differences::{summary, text, to_json};
-use super::files::FilesArgs;
+use super::files::{FilesArgs, other_tenants};
 use crate::client::session::Session;
 use crate::client::write::WriteArgs;
 use crate::error::code;
@@ -87,6 +87,9 @@ pub(super) async fn diff(session: &Session, args: DiffArgs) -> anyhow::Result<()
 pub(super) async fn apply(session: &Session, args: ApplyArgs) -> anyhow::Result<()> {
     let (mut document, mut request) = args.files.load()?;
     args.files.add_cases(&mut document, &args.tests)?;
+    if let Some(others) = other_tenants(&document, args.files.tenant()) {
+        eprintln!("note: the tenant in the files ({others}) takes precedence over {}", args.files.tenant());
+    }
     request.in_parts = args.in_parts;
     let planned = rehearse(session, &document, &request).await?;
     let test = async || {

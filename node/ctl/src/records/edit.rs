@@ -6,6 +6,7 @@ use std::process::Command;
 use anyhow::{Context as _, bail};
 use clap::Args;
 use only1mcp_files::{Document, SecretPlaceholder, to_yaml};
+use only1mcp_proto::admin::{RecordName, record_difference::Action};
 
 use super::apply::{confirm, make, rehearse, warn};
 use super::differences::{summary, text};
@@ -38,7 +39,7 @@ pub(super) async fn edit(session: &Session, args: EditArgs) -> anyhow::Result<()
     if *after == before {
         return line("nothing was changed");
     }
-    match apply(session, file.path(), args.write).await {
+    match apply(session, file.path(), &found.name.unwrap_or_default(), args.write).await {
         Ok(()) => Ok(()),
         Err(failure) => {
             // The user's edits are kept.
@@ -49,13 +50,21 @@ pub(super) async fn edit(session: &Session, args: EditArgs) -> anyhow::Result<()
     }
 }
 
-async fn apply(session: &Session, file: &Path, write: WriteArgs) -> anyhow::Result<()> {
+async fn apply(session: &Session, file: &Path, edited: &RecordName, write: WriteArgs) -> anyhow::Result<()> {
     let document =
         Document::load(file, "", &Environment).map_err(|faults| anyhow::anyhow!("{}", list(&faults)))?;
     let mut request = document.request();
     let planned = rehearse(session, &document, &request).await?;
     if planned.differences.is_empty() {
         return line("nothing was changed");
+    }
+    let overwritten = planned.differences.iter().filter(|one| one.action() != Action::Create);
+    if let Some(other) = overwritten.filter_map(|one| one.name.as_ref()).find(|name| *name != edited) {
+        bail!(
+            "this would overwrite another record, {} {}: keep the id and the tenant, or use `ctl apply`",
+            other.kind,
+            other.name
+        );
     }
     warn(&planned);
     if planned.shortens_retention {

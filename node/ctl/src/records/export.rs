@@ -8,7 +8,7 @@ use tonic::Code;
 
 use super::single::{kind, list};
 use crate::client::session::Session;
-use crate::output::line;
+use crate::output::{Output, line};
 
 #[derive(Args, Debug)]
 pub(crate) struct ExportArgs {
@@ -24,6 +24,9 @@ pub(crate) struct ExportArgs {
 }
 
 pub(super) async fn export(session: &Session, args: ExportArgs) -> anyhow::Result<()> {
+    if matches!(session.printer.format(), Output::Json | Output::Csv) {
+        eprintln!("note: export always prints YAML; use `ctl get KIND` for JSON or CSV");
+    }
     let mut all: Vec<String> =
         groups().into_iter().filter_map(|group| Some(kind_named(group).ok()?.name.clone())).collect();
     // Logins create links, and a file must not restore one that has ended.

@@ -64,7 +64,7 @@ impl FilesArgs {
         (request.prune, request.take_over) = (self.prune, self.take_over);
         if self.prune && request.source.is_empty() {
             bail!(
-                "--prune deletes what the same source made before, so it needs --source NAME, or `source: NAME` in a file"
+                "--prune deletes only the records that one source owns, so it needs --source NAME, or `source: NAME` in a file"
             );
         }
         if self.prune {
@@ -125,6 +125,16 @@ pub(crate) fn load(path: &Path, tenant: &str) -> anyhow::Result<Document> {
         Document::load(path, tenant, &Environment)
     };
     document.map_err(|faults| anyhow::anyhow!("{}", list(&faults)))
+}
+
+/// Returns the tenants other than `tenant` that the records name, as a list. `None` if `tenant` is empty.
+pub(super) fn other_tenants(document: &Document, tenant: &str) -> Option<String> {
+    if tenant.is_empty() {
+        return None;
+    }
+    let others: BTreeSet<String> =
+        document.records.iter().filter_map(tenant_named).filter(|named| named != tenant).collect();
+    (!others.is_empty()).then(|| others.into_iter().collect::<Vec<_>>().join(", "))
 }
 
 /// Returns the tenant of a record, unless it names none.

@@ -77,7 +77,11 @@ pub(crate) struct ListArgs {
 #[derive(Args, Debug)]
 pub(crate) struct PreviewArgs {
     /// The month, such as 2026-11, last-month or this-month.
-    month: String,
+    #[arg(required_unless_present = "period")]
+    month: Option<String>,
+    /// The month, instead of the argument.
+    #[arg(long, value_name = "MONTH", conflicts_with = "month")]
+    period: Option<String>,
     /// Write drafts in these formats.
     #[arg(long, value_enum, value_delimiter = ',')]
     format: Vec<Format>,
@@ -157,7 +161,8 @@ pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<(
                 .await?,
             "closed",
         ),
-        Command::Preview(PreviewArgs { month, format, selection }) => {
+        Command::Preview(PreviewArgs { month, period, format, selection }) => {
+            let month = month.or(period).unwrap_or_default();
             let response = client.preview_month(selection.request(&month, 0, &format)).await?;
             (receive(response, Some(&selection.dir)).await?, "open")
         }

@@ -54,6 +54,9 @@ pub(crate) enum Command {
     Activate(StatusArgs),
     /// Suspends a tenant permanently. Its id cannot be used again.
     Close(StatusArgs),
+    /// Fails: use `close`, and then `purge`.
+    #[command(hide = true)]
+    Delete(StatusArgs),
     /// Deletes a closed tenant's records, personal data, cost records and audit events. It cannot be undone.
     Purge(super::purge::PurgeArgs),
     /// Shows the quotas with which tenants of each tier start.
@@ -251,6 +254,9 @@ pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<(
         Command::Suspend(args) => set_status(session, args, Suspended, "suspended").await,
         Command::Activate(args) => set_status(session, args, Active, "active").await,
         Command::Close(args) => set_status(session, args, Closed, "closed").await,
+        Command::Delete(StatusArgs { id, .. }) => anyhow::bail!(
+            "tenants are closed, not deleted: run `ctl tenant close {id}`, then `ctl tenant purge {id}` to delete its data"
+        ),
         Command::Purge(args) => super::purge::run(session, args).await,
         Command::Templates => templates(session).await,
     }
