@@ -9,6 +9,7 @@ use crate::cluster::Cluster;
 struct Shell<'a> {
     cluster: &'a Cluster,
     tenant: &'a str,
+    editor: &'a str,
 }
 
 impl Shell<'_> {
@@ -16,7 +17,7 @@ impl Shell<'_> {
     async fn run(&self, line: &str, succeeds: bool) -> (Value, String) {
         let endpoint = admin(self.cluster, 1);
         let variables =
-            [("ONLY1MCP_ENDPOINT", &*endpoint), ("ONLY1MCP_TENANT", self.tenant), ("VISUAL", "true")];
+            [("ONLY1MCP_ENDPOINT", &*endpoint), ("ONLY1MCP_TENANT", self.tenant), ("VISUAL", self.editor)];
         let args: Vec<_> = line.split(' ').chain(["-o", "json"]).collect();
         let output = typed(self.cluster, &args, &variables).await;
         assert_eq!(output.status.success(), succeeds, "{line}: {}", text(&output.stderr));
@@ -41,9 +42,10 @@ impl Shell<'_> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn extended_conventions_hold_on_a_cluster() {
     let cluster = Cluster::start_at(19_200, &["--nodes", "1"], &[]).await;
-    let shell = Shell { cluster: &cluster, tenant: "acme" };
+    let shell = Shell { cluster: &cluster, tenant: "acme", editor: "true" };
     Box::pin(verbs(&shell)).await;
     Box::pin(default_tenant(&shell)).await;
+    Box::pin(unintended_records(&shell)).await;
     Box::pin(time_flags(&shell)).await;
 }
 
@@ -76,6 +78,11 @@ async fn verbs(shell: &Shell<'_>) {
         // The past usage of a deleted budget can still be shown.
         shell.run(&format!("{group} get x"), group == "budget").await;
     }
+    shell.fails("role create x --if-revision 5", "use `set`").await;
+    shell.fails("tenant delete acme", "ctl tenant close acme").await;
+    shell.ok("approval reject --help").await;
+    shell.ok("approval get --help").await;
+    assert!(shell.run("export --kind role", true).await.1.contains("always prints YAML"));
     assert_eq!(shell.ok("get alert-instances").await, shell.ok("get matters").await);
 }
 
@@ -100,10 +107,36 @@ async fn default_tenant(shell: &Shell<'_>) {
     invalid.ok("audit query --tenant acme").await;
 }
 
+async fn unintended_records(shell: &Shell<'_>) {
+    shell.ok("role create first --permission ServerView").await;
+    shell.ok("role create second").await;
+    shell.ok("role create first --tenant system").await;
+    shell.fails("role create first", "error: the record already exists").await;
+    for editor in ["sed -i s/first/second/", "sed -i s/acme/system/"] {
+        Shell { editor, ..*shell }.fails("role edit first", "would overwrite another record").await;
+    }
+    Shell { editor: "sed -i s/ServerView/GlobalRead/", ..*shell }.ok("role edit first").await;
+
+    let role = shell.file("role.yaml", "{tenant: system, roles: [{id: first}]}");
+    let (_, notes) = shell.run(&format!("apply -f {role}"), true).await;
+    assert!(notes.contains("(system) takes precedence over acme") && !notes.contains("using"), "{notes}");
+    shell.fails(&format!("sink create -f {role}"), "only new sinks").await;
+    let alert = shell.file("alert.yaml", "{tenant: system, alerts: [{id: x, watch: decoy}]}");
+    shell.fails(&format!("alert create -f {alert} --tenant acme"), "names tenant system, not acme").await;
+
+    shell.fails("role delete first --tenant=", "pass --tenant acme").await;
+    Shell { tenant: "", ..*shell }.ok("role delete first --tenant=").await;
+}
+
 async fn time_flags(shell: &Shell<'_>) {
-    for (flags, has_events) in
-        [("--period 1d", true), ("--since 1d", true), ("--period 2020", false), ("--until 1d", false)]
-    {
+    for (flags, has_events) in [
+        ("--period 1d", true),
+        ("--since 1d", true),
+        ("--from yesterday", true),
+        ("--to yesterday", false),
+        ("--period 2020", false),
+        ("--until 1d", false),
+    ] {
         let events = shell.ok(&format!("audit query {flags}")).await;
         assert_eq!(events.get(0).is_some(), has_events, "{flags}");
     }
@@ -120,6 +153,9 @@ async fn time_flags(shell: &Shell<'_>) {
         shell.ok(&format!("{command} --from 2d --to 1d")).await;
         shell.fails(&format!("{command} --period today --to 1d"), "cannot be used with").await;
     }
+    shell.ok("statement preview --period this-month").await;
+    shell.ok("traffic --period 7d").await;
+    shell.fails("traffic --period today", "for '--period").await;
     shell.fails("traffic --from 36h", "whole days").await;
     shell.fails("compliance export --framework soc2 --from 2026-04-02 --to 2026-06-01", "whole months").await;
 }

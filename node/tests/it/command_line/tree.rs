@@ -99,7 +99,8 @@ fn every_kind_has_the_same_verbs() {
             _ => &[],
         };
         let verbs = ["create", "show", "edit", "delete"].into_iter();
-        let missing: Vec<_> = verbs.filter(|verb| group.find_subcommand(verb).is_none()).collect();
+        let missing: Vec<_> =
+            verbs.filter(|verb| group.find_subcommand(verb).is_none_or(Command::is_hide_set)).collect();
         assert_eq!(missing, expected, "{path}");
         if let (Some(create), Some(_)) = (group.find_subcommand("create"), group.find_subcommand("set")) {
             let revision = &flag(create, "if-revision").unwrap().get_default_values()[0];
@@ -116,6 +117,7 @@ fn no_alias_sounds_more_harmless_than_its_command() {
             // It was released as `add`.
             ("ctl compliance evidence set", _) => &["add", "put"],
             (_, "create" | "open") => &["add", "create"],
+            (_, "refuse") => &["reject"],
             (_, "set") => &["put"],
             (_, "show") => &["get"],
             (_, "delete" | "revoke") => &["delete", "remove"],
@@ -143,6 +145,7 @@ fn every_time_range_has_the_same_flags() {
             | "ctl schedule create" => continue,
             // Their RPCs take no end time.
             "ctl alert replay" | "ctl sink reconcile" => &ALL[..2],
+            "ctl statement preview" => &["period"],
             "ctl traffic" => &ALL[..3],
             _ if found.is_empty() => continue,
             _ => &ALL,
