@@ -60,6 +60,12 @@ fn extended_world_is_judged_after_its_last_commit() {
     crate::must_hold("--seeds 1 --from 9400816 --jobs 1");
 }
 
+/// The leader's last entry is torn, and only the voter that it was removing has a copy.
+#[test]
+fn extended_torn_log_does_not_wait_for_a_removed_voter() {
+    crate::must_hold("--seeds 1 --from 20067 --jobs 1");
+}
+
 /// A late answer describes the state at the time of the request. A node that treats it as newer decides on state older
 /// than its bound.
 #[test]
