@@ -33,7 +33,7 @@ const SIGNS: [(&str, &[&str]); 9] = [
         ],
     ),
     ("journal", &["journal-write", "enforcer::batcher::run", "batcher::Batcher"]),
-    ("answer", &["call::conclude"]),
+    ("answer", &["call::conclude", "pipeline::conclude"]),
     ("decide", &["only1mcp_enforcer", "only1mcp_ports::gateway"]),
     ("upstream", &["gateway::upstream", "call::run::exchange", "call::run::dispatch", "::client::"]),
     ("answer", &["poll_flush", "write_head"]),

@@ -1,6 +1,7 @@
 //! The dates and budgets that a rewind of log time leaves behind.
 
 use only1mcp_domain::activity::Record;
+use only1mcp_domain::command::{Command, RegisterNode};
 use only1mcp_domain::ids::{CallId, NodeId};
 use only1mcp_domain::ledger::{AccountKey, Ask, AskPart};
 use only1mcp_domain::limits::*;
@@ -55,7 +56,13 @@ fn no_record_keeps_a_date_of_the_wrong_time() {
     add_issuer(&mut world, "more");
     world.must(put(Budget { created_at: WRONG, ..budget("b", 1) }));
     world.must(put(Upstream { created_at: WRONG, updated_at: WRONG, ..upstream("acme", "mail") }));
-    world.join("second");
+    world.must(Command::CreateJoinToken(JoinToken {
+        created_at: WRONG,
+        expires_at: WRONG.plus_ms(60_000),
+        ..token("t")
+    }));
+    let node = RegisterNode { token: Some(key_id("t")), ..register("second") };
+    world.submit(&local(), Command::RegisterNode(node)).outcome.unwrap();
     assert_corrected(&world, |World { state, .. }| {
         let records = (&state.principals, &state.budgets, &state.upstreams, &state.nodes, &state.plain);
         !format!("{records:?} {:?}", state.grant_activity).contains(&WRONG.0.to_string())

@@ -8,6 +8,7 @@ pub struct Field {
     pub type_name: String,
     pub doc: String,
     pub has_default: bool,
+    is_skipped: bool,
 }
 
 /// The fields of each public struct in `source`, by the struct's name.
@@ -26,9 +27,10 @@ fn fields(body: &str) -> Vec<Field> {
             next.doc = format!("{}{doc}", next.doc).trim().to_owned();
         } else if line.starts_with("#[") {
             next.has_default |= line.starts_with("#[serde(default");
+            next.is_skipped |= line == "#[serde(skip)]";
         } else if let Some((name, type_name)) = line.trim_end_matches(',').split_once(": ") {
             let field = std::mem::take(&mut next);
-            if let Some(name) = name.strip_prefix("pub ") {
+            if let Some(name) = name.strip_prefix("pub ").filter(|_| !field.is_skipped) {
                 fields.push(Field { name: name.to_owned(), type_name: type_name.to_owned(), ..field });
             }
         }
