@@ -82,6 +82,6 @@ for (const [more, providers] of [['', 0], ['  address: https://mcp.example.com\n
   writeFileSync(`${folder}/integrations.yaml`, given.replaceAll(/\$\{\w+/g, '${SECRET') + more);
   const { changes, warnings } = await acme('apply --dry-run -f', `${folder}/integrations.yaml`);
   assert.equal(changes.length, 9 + providers);
-  assert.match(warnings.join(), /azure_ad is not made.*port 514.*Table API.*jira is disabled.*CloudHealth/);
+  assert.match(warnings.join(), /azure_ad is not created.*port 514.*Table API.*jira is disabled.*CloudHealth/);
 }
 process.exit();
