@@ -42,8 +42,8 @@ export async function firing(name) {
 
 /** Every rule runs, every metric that a rule or dashboard names has been seen, and every panel has had something to show. */
 export async function checkRulesAndDashboards() {
-  // The recovery point has a sample only with a backup schedule.
-  const known = new Set([...await api('label/__name__/values'), 'only1mcp_backup_recovery_point_age_seconds']);
+  // The recovery point has a sample only with a backup schedule, and a task only while it hangs.
+  const known = new Set([...await api('label/__name__/values'), 'only1mcp_backup_recovery_point_age_seconds', 'only1mcp_task_hung']);
   const checkNames = (query) => assert.deepEqual(query.match(/only1mcp[_:][\w:]+/g)?.filter((name) => !known.has(name)) ?? [], [], query);
   for (const { name, health, lastError, query } of (await api('rules')).groups.flatMap((group) => group.rules)) {
     assert.equal(health, 'ok', `${name}: ${lastError}`);
