@@ -39,6 +39,7 @@ const SECRET: &[&str] = &[
     ".only1mcp.model.v1.EnvironmentVariable",
     ".only1mcp.model.v1.HeaderSecret",
     ".only1mcp.model.v1.HttpTransport",
+    ".only1mcp.model.v1.InspectionExemption",
     ".only1mcp.model.v1.LoginPolicy",
     ".only1mcp.model.v1.Provider",
     ".only1mcp.model.v1.Sender",

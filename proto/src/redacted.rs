@@ -47,6 +47,7 @@ redacted! {
     model::EnvironmentVariable { name }
     model::HeaderSecret { name }
     model::HttpTransport { }
+    model::InspectionExemption { tenant, id, rule }
     model::LoginPolicy { tenant, id }
     model::Provider { tenant, id, issuer }
     model::Sender { tenant, id }

@@ -6,10 +6,10 @@ use prost_reflect::{EnumDescriptor, FieldDescriptor, Kind as Type, MessageDescri
 /// Fields that the server sets and that files omit.
 const STAMPS: [&str; 6] = ["created_at_ms", "created_by", "updated_at_ms", "next_at_ms", "version", "status"];
 /// Fields that only stored records have, such as encrypted data. Files omit them too.
-const INTERNAL: [&str; 4] = ["personal", "key", "secrets", "issued_by"];
+const INTERNAL: [&str; 5] = ["value_digest", "personal", "key", "secrets", "issued_by"];
 
 /// Defaults for omitted fields: the message, the field, and the value. `id` stands for the record's id.
-pub(crate) const DEFAULTS: [(&str, &str, &str); 15] = [
+pub(crate) const DEFAULTS: [(&str, &str, &str); 16] = [
     ("Tenant", "name", "id"),
     ("Principal", "kind", "person"),
     ("Principal", "display_name", "id"),
@@ -25,6 +25,7 @@ pub(crate) const DEFAULTS: [(&str, &str, &str); 15] = [
     ("Sink", "enabled", "true"),
     ("Alert", "enabled", "true"),
     ("Schedule", "enabled", "true"),
+    ("InspectionExemption", "tools", "*"),
 ];
 
 /// The look of one value.
@@ -92,7 +93,7 @@ pub(crate) fn is_decimal(field: &FieldDescriptor) -> bool {
 fn is_secret(field: &FieldDescriptor) -> bool {
     let message = field.parent_message().name().to_owned();
     match field.name() {
-        "value" => matches!(message.as_str(), "HeaderSecret" | "EnvironmentVariable"),
+        "value" => matches!(message.as_str(), "HeaderSecret" | "EnvironmentVariable" | "InspectionExemption"),
         "secret" | "query_secret" => matches!(message.as_str(), "Webhook" | "Sink" | "Checker"),
         "client_secret" | "bind_password" => matches!(message.as_str(), "Provider" | "UpstreamOauth"),
         "service_key" => message == "Provider",

@@ -2,7 +2,6 @@
 
 use only1mcp_domain::model::Checker;
 use only1mcp_domain::model::Incident;
-use only1mcp_domain::model::InspectionRule;
 use only1mcp_domain::model::ProcessingActivity;
 use only1mcp_domain::model::{
     AccessOffer, Alert, AnyRecord, Approval, Attribution, Catalogue, ClosedMonth, Credential, Link,
@@ -16,6 +15,7 @@ use only1mcp_domain::model::{CheckResult, EvidenceDocument};
 use only1mcp_domain::model::{Dashboard, RecordingRule, Schedule, ScheduleState};
 use only1mcp_domain::model::{Exposure, ToolLabel};
 use only1mcp_domain::model::{Framework, RetentionPolicy};
+use only1mcp_domain::model::{InspectionExemption, InspectionRule};
 
 use super::error::DecodeError;
 use super::fields::boxed_message;
@@ -82,7 +82,7 @@ macro_rules! plain_records {
 }
 
 plain_records! {
-    [AccessOffer, Agreement, DataDeclaration, CheckResult, Approval, ClosedMonth, Exposure, InspectionRule, Mask, NetworkRule, RecordingRule, StatementPolicy, ToolLabel]
+    [AccessOffer, Agreement, DataDeclaration, CheckResult, Approval, ClosedMonth, Exposure, InspectionExemption, InspectionRule, Mask, NetworkRule, RecordingRule, StatementPolicy, ToolLabel]
     Project in { tenant, id, environment } { description }
     Attribution in { tenant, id } { cost_center, team, cost_center_attribute, team_attribute }
     EvidenceDocument in { tenant, id } { title, controls, reference, sha256, issuer, expires_at_ms }
@@ -186,6 +186,7 @@ impl model::PlainRecord {
                 ]
             }
             Some(Kind::Checker(of)) => vec![(&mut of.secret, vec![&of.url])],
+            Some(Kind::InspectionExemption(of)) => vec![(&mut of.value, Vec::new())],
             Some(Kind::LoginPolicy(of)) => vec![(&mut of.jwt_secret, Vec::new())],
             Some(
                 Kind::Note(_)
@@ -240,6 +241,7 @@ impl model::PlainRecord {
             Some(Kind::Credential(of)) => {
                 (of.secrets, of.names, of.invitation, of.issued_by) = Default::default()
             }
+            Some(Kind::InspectionExemption(of)) => of.value_digest = None,
             Some(Kind::AccessOffer(of)) => of.issued_by = None,
             Some(Kind::UpstreamLogin(of)) => of.secrets = None,
             Some(Kind::Approval(of)) => of.secrets = None,

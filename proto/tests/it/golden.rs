@@ -254,6 +254,7 @@ fn plain_records_keep_their_bytes() {
     // Their texts are parsed, so tests of their own build them, as `row.KIND.v1.hex`.
     let typed = [
         "inspection_rule",
+        "inspection_exemption",
         "checker",
         "network_rule",
         "data_declaration",

@@ -4,9 +4,13 @@ use only1mcp_domain::activity::{Admission, Completion, Record, Refusal, RulesMet
 use only1mcp_domain::decide::Reason;
 use only1mcp_domain::ids::{RecordId, RoleId, TenantId};
 use only1mcp_domain::inspection::Finding;
-use only1mcp_domain::model::{Approvers, CustomDetector, Glob, InspectionAction, InspectionRule, Place};
+use only1mcp_domain::model::{
+    Approvers, CustomDetector, Glob, InspectionAction, InspectionExemption, InspectionRule, NotChecked,
+    Place, ValueDigest,
+};
 use only1mcp_domain::row::RowValue;
 use only1mcp_domain::state::Versioned;
+use only1mcp_domain::time::TimestampMs;
 use only1mcp_proto::codec::{decode_records, decode_row, encode_records, encode_row};
 
 use crate::golden_file::golden;
@@ -34,9 +38,34 @@ fn inspection_rule_keeps_its_bytes() {
         approvers: Approvers { roles: roles("lead"), ..Default::default() },
         approval_ms: 60_000,
         description: "all fields".into(),
+        not_checked: None,
+        allow_placeholders: false,
     };
-    let row = RowValue::from(Versioned { revision: 7, value: rule });
-    let stored = golden("row.inspection_rule.v1.hex", &encode_row(&row));
+    let newer =
+        InspectionRule { not_checked: Some(NotChecked::Allow), allow_placeholders: true, ..rule.clone() };
+    assert_row("row.inspection_rule.v1.hex", Versioned { revision: 7, value: rule }.into());
+    assert_row("row.inspection_rule.v2.hex", Versioned { revision: 7, value: newer }.into());
+}
+
+#[test]
+fn inspection_exemption_keeps_its_bytes() {
+    let value = InspectionExemption {
+        tenant: TenantId::new("acme").unwrap(),
+        id: RecordId::new("sample").unwrap(),
+        rule: RecordId::new("staff").unwrap(),
+        tools: Glob::new("crm__find").unwrap(),
+        place: Some(Place::Results),
+        kind: "badge".into(),
+        pointer: "/rows/*".into(),
+        value: Some(ValueDigest::with_salt(&"5a".repeat(32), "12-34 56")),
+        reason: "all fields".into(),
+        expires_at: Some(TimestampMs(9)),
+    };
+    assert_row("row.inspection_exemption.v1.hex", Versioned { revision: 7, value }.into());
+}
+
+fn assert_row(file: &str, row: RowValue) {
+    let stored = golden(file, &encode_row(&row));
     assert_eq!(decode_row(row.key().table().unwrap(), &stored).unwrap(), row);
 }
 

@@ -13,8 +13,10 @@ pub(super) fn inspection_differs([before, after]: &[View; 2], request: &Request<
     let (old_rules, new_rules) = (enforcing_rules(before, request), enforcing_rules(after, request));
     old_rules.len() != new_rules.len()
         || old_rules.iter().zip(&new_rules).any(|(old, new)| {
+            let has_other_exemptions = old.exemptions != new.exemptions;
             let (old, new) = (&old.record, &new.record);
-            (old != new && effect(old) != effect(new))
+            has_other_exemptions
+                || (old != new && effect(old) != effect(new))
                 || before.state.checker(&old.tenant, &old.checker)
                     != after.state.checker(&new.tenant, &new.checker)
         })

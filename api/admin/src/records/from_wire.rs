@@ -96,6 +96,13 @@ impl RecordContext<'_> {
         }
         let record: AnyRecord = wire::record("record", Some(message.clone()))?;
         authorize(&record)?;
+        if let (
+            AnyRecord::InspectionExemption(exemption),
+            Some(m::plain_record::Kind::InspectionExemption(given)),
+        ) = (&record, &message.kind)
+        {
+            return Ok(self.exemption(exemption.clone(), &given.value)?.into());
+        }
         if let Some(m::plain_record::Kind::Provider(provider)) = &mut message.kind {
             prepare_saml(provider)?;
         }
@@ -104,6 +111,11 @@ impl RecordContext<'_> {
         {
             let why = format!("{name:?} is not a detector; use one of {}", Detector::names());
             return Err(AdminError::invalid("inspection_rule", why));
+        }
+        if let AnyRecord::InspectionRule(rule) = &record {
+            let levels =
+                rule.detectors.iter().flat_map(|name| Detector::select(name)).map(Detector::since_level);
+            wire::check_level("detectors", levels.max().unwrap_or(0), self.view)?;
         }
         if let AnyRecord::StatementPolicy(policy) = &record {
             crate::statements::check_policy(policy, &*self.core.ports.zones, self.view.now)?;

@@ -5,6 +5,7 @@ mod access;
 pub(crate) mod apply;
 mod defaults;
 mod directory;
+mod exemption;
 mod from_wire;
 pub(crate) mod handlers;
 pub(crate) mod kinds;

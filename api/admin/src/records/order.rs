@@ -13,8 +13,8 @@ const ORDER: [&str; 9] =
 fn rank(kind: &str) -> usize {
     match ORDER.iter().position(|known| *known == kind) {
         Some(position) => position,
-        // A decoy refers to an upstream, and a framework to schedules.
-        None if matches!(kind, "decoy" | "framework") => ORDER.len() + 1,
+        // A decoy refers to an upstream, a framework to schedules, and an exemption to a rule.
+        None if matches!(kind, "decoy" | "framework" | "inspection_exemption") => ORDER.len() + 1,
         None => ORDER.len(),
     }
 }

@@ -80,6 +80,7 @@ impl RecordPresenter<'_> {
                 let secret = (self.secrets == Secrets::Fingerprints).then(|| self.fingerprint(&key));
                 shown.map(|webhook| Kind::Webhook(pb::Webhook { secret, ..webhook }))
             }
+            AnyRecord::InspectionExemption(record) => Some(Kind::Plain(self.exemption(record))),
             plain => match only1mcp_proto::log::AnyRecord::from(plain).kind {
                 Some(Stored::Plain(mut record)) => {
                     record.replace_secrets(|value| match self.secrets {
@@ -110,7 +111,7 @@ impl RecordPresenter<'_> {
         shown
     }
 
-    fn fingerprint(&self, value: &str) -> String {
+    pub(super) fn fingerprint(&self, value: &str) -> String {
         let key = self.view.state.cluster.as_ref().map(|cluster| &cluster.key_hash_key);
         // The prefix separates fingerprints from the hashes of keys, because no secret's text holds a colon.
         let mac = key.map(|key| hex::encode(&secret::mac(key, &format!("fingerprint:{value}")).0));

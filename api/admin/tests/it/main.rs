@@ -23,6 +23,7 @@ mod directory;
 mod endings;
 mod errors;
 mod escalation;
+mod exemptions;
 mod frameworks;
 mod gate;
 mod json;

@@ -7,10 +7,12 @@ use only1mcp_domain::decide::ActiveRule;
 use only1mcp_domain::hash::Sha3;
 use only1mcp_domain::inspection::ArgumentReport;
 use only1mcp_domain::model::{InspectionRule, Place, Upstream};
-use only1mcp_inspection::Scanner;
+use only1mcp_domain::time::TimestampMs;
+use only1mcp_inspection::{Exemptions, FoundPlaceholders, Scanner};
 
 use super::checkers::CallCheckers;
 use super::examine::{CallInspection, on_other_thread};
+use crate::ports::CallerInfo;
 use crate::{Call, Pipeline, Protocol};
 
 /// `None` if the call is not inspected. The decision refuses such a call if an enforcing rule applies to it.
@@ -20,6 +22,7 @@ pub(crate) async fn inspect_arguments(
     call: &Call<'_>,
     upstream: &Arc<Upstream>,
     rules: Vec<Arc<ActiveRule>>,
+    placeholders: Option<FoundPlaceholders>,
 ) -> Option<Arc<CallInspection>> {
     let caller = call.caller;
     // Whoever may not call the tool causes no request to its upstream or to a checker.
@@ -28,7 +31,7 @@ pub(crate) async fn inspect_arguments(
     if rules.iter().any(|rule| reaches_out(&rule.record)) && !pipeline.policy.may_call(caller, call.item) {
         return None;
     }
-    let scanners = compiled(pipeline, call, &rules).await?;
+    let scanners = compiled(pipeline, caller, &rules).await?;
     let validating = || scanners.iter().map(|scanner| &scanner.rule).filter(|rule| rule.input_schema);
     let schema = if call.kind == ItemKind::Tool && validating().next().is_some() {
         let may_fetch = validating().any(InspectionRule::enforces);
@@ -39,21 +42,24 @@ pub(crate) async fn inspect_arguments(
     let mut inspection = CallInspection {
         tenant: caller.tenant.clone(),
         scanners: scanners.clone(),
-        schema: schema.clone().unwrap_or_default(),
-        checkers: CallCheckers::new(pipeline, call, &scanners),
+        exemptions: exemptions(pipeline, &rules, Some(call.item)),
+        schema,
+        checkers: CallCheckers::new(pipeline, caller, call.item, &scanners),
         report: Arc::default(),
         changed: None,
         answer_findings: Mutex::default(),
         host: pipeline.host.clone(),
     };
+    let revisions: Vec<_> = rules.iter().map(|rule| (rule.record.id.clone(), rule.revision)).collect();
+    let earlier = protocol.earlier_changes();
+    let mut objections = earlier.map(|earlier| earlier.objections(&revisions)).unwrap_or_default();
+    if earlier.is_some_and(|earlier| earlier.are_by(&revisions)) {
+        inspection.report = Arc::new(ArgumentReport { rules: revisions, findings: Vec::new(), objections });
+        return Some(Arc::new(inspection));
+    }
     let own_uri = protocol.inspected_uri();
     let json: &str = own_uri.as_deref().unwrap_or(call.arguments);
     let mut examination = inspection.examine(Place::Arguments, json).await;
-    if let Err(why) = schema {
-        validating()
-            .filter(|rule| rule.enforces())
-            .for_each(|rule| examination.fail_at(rule, Place::Arguments, why));
-    }
     // The upstream gets the URI of a resource from its name, so changing it here would have no effect.
     if own_uri.is_some() && examination.changed.take().is_some() {
         let masking = inspection.rules().filter(|rule| rule.enforces() && rule.inspects(Place::Arguments));
@@ -61,9 +67,14 @@ pub(crate) async fn inspect_arguments(
             masking.filter(|rule| examination.findings.iter().any(|found| found.rule == rule.id)).collect();
         masking.into_iter().for_each(|rule| examination.fail(rule, "the URI of a resource cannot be masked"));
     }
-    let objections = examination.objections(&scanners);
-    let rules = rules.iter().map(|rule| (rule.record.id.clone(), rule.revision)).collect();
-    inspection.report = Arc::new(ArgumentReport { rules, findings: examination.findings, objections });
+    objections.extend(examination.objections(&scanners));
+    if let Some(found) = placeholders {
+        // First, because advice such as "must be an integer" would make a model invent a value.
+        objections.splice(..0, found.objection);
+        examination.findings.extend(found.findings);
+    }
+    inspection.report =
+        Arc::new(ArgumentReport { rules: revisions, findings: examination.findings, objections });
     inspection.changed = examination.changed.map(|json| {
         let digest = Sha3::digest(&json);
         (json.into(), digest)
@@ -71,16 +82,25 @@ pub(crate) async fn inspect_arguments(
     Some(Arc::new(inspection))
 }
 
+/// Selects the exemptions of `rules`. Most calls have none, and do not read the clock.
+pub(super) fn exemptions(pipeline: &Pipeline, rules: &[Arc<ActiveRule>], item: Option<&str>) -> Exemptions {
+    if rules.iter().all(|rule| rule.exemptions.is_empty()) {
+        return Exemptions::default();
+    }
+    let now = TimestampMs(pipeline.host.now_ms()).max(pipeline.host.state().log_time);
+    Exemptions::new(rules.iter().flat_map(|rule| &rule.exemptions), item, now)
+}
+
 /// The first call under a rule compiles it, on another thread.
-async fn compiled(
+pub(super) async fn compiled(
     pipeline: &Pipeline,
-    call: &Call<'_>,
+    caller: &CallerInfo,
     rules: &[Arc<ActiveRule>],
 ) -> Option<Arc<[Arc<Scanner>]>> {
     if rules.iter().all(|rule| rule.is_prepared() || !rule.record.scans_values()) {
         return prepare(rules, &[]);
     }
-    let (rules, upstreams) = (rules.to_vec(), pipeline.host.upstreams(&call.caller.tenant));
+    let (rules, upstreams) = (rules.to_vec(), pipeline.host.upstreams(&caller.tenant));
     Box::pin(on_other_thread(move || prepare(&rules, &upstreams))).await.flatten()
 }
 

@@ -6,16 +6,16 @@ use std::sync::{Arc, LazyLock, Mutex, PoisonError};
 
 use bytestring::ByteString;
 use only1mcp_domain::ids::{Digest, TenantId};
-use only1mcp_domain::inspection::{ArgumentReport, Finding};
+use only1mcp_domain::inspection::{ArgumentReport, Finding, Objection};
 use only1mcp_domain::model::{InspectionRule, Place};
-use only1mcp_inspection::{Examination, Scanner, Schema};
+use only1mcp_inspection::{Cause, Examination, Exemptions, Scanner, Schema};
 use tokio::sync::Semaphore;
 
 use super::checkers::CallCheckers;
 use crate::ports::Host;
 
 /// Up to these sizes, a search or a schema check takes less time than handing it to another thread.
-const SCAN_IN_PLACE_BYTES_MAX: usize = 32 << 10;
+pub(super) const SCAN_IN_PLACE_BYTES_MAX: usize = 32 << 10;
 const VALIDATE_IN_PLACE_BYTES_MAX: usize = 8 << 10;
 
 /// Inspections that run on other threads at one time.
@@ -28,8 +28,9 @@ pub struct CallInspection {
     pub(super) tenant: TenantId,
     /// In the order in which they run.
     pub(super) scanners: Arc<[Arc<Scanner>]>,
-    /// The tool's input schema, if a rule asks for it and it is known.
-    pub(super) schema: Option<Arc<Schema>>,
+    pub(super) exemptions: Exemptions,
+    /// The tool's input schema, if a rule asks for it; or why it is not known.
+    pub(super) schema: Result<Option<Arc<Schema>>, &'static str>,
     pub(super) checkers: Option<CallCheckers>,
     pub(super) report: Arc<ArgumentReport>,
     /// The arguments and their digest, if a rule has changed them.
@@ -73,6 +74,11 @@ impl CallInspection {
     /// Inspects one JSON value of the call.
     pub(super) async fn examine(&self, place: Place, json: &str) -> Examination {
         let mut examination = self.examine_locally(place, json).await;
+        if let (Place::Arguments, Err(why)) = (place, &self.schema) {
+            for rule in self.rules().filter(|rule| rule.input_schema) {
+                examination.not_checked(rule, place, Cause::ToolNotListed, why);
+            }
+        }
         if let Some(checkers) = &self.checkers {
             examination = checkers.runner.run(checkers, self, place, json, examination).await;
         }
@@ -80,22 +86,42 @@ impl CallInspection {
         examination
     }
 
+    /// Records that the result of a task would be fetched past the rules. Returns the objection to that, if any.
+    pub(super) fn skip_task_result(&self) -> Option<Objection> {
+        let (mut examination, why) = (Examination::default(), "it is the result of a task");
+        for rule in self.rules() {
+            if let Some(place) =
+                Place::ALL.iter().find(|place| **place != Place::Arguments && rule.inspects(**place))
+            {
+                examination.not_checked(rule, *place, Cause::TaskResult, why);
+            }
+        }
+        let objection = examination.objections(&self.scanners).into_iter().next();
+        self.host.count_findings(&self.tenant, &examination.findings);
+        self.keep(examination.findings);
+        objection
+    }
+
     /// Runs the checks that need no other service.
     pub(super) async fn examine_locally(&self, place: Place, json: &str) -> Examination {
-        let schema = self.schema.clone().filter(|_| place == Place::Arguments);
+        let schema = self.schema.clone().unwrap_or_default().filter(|_| place == Place::Arguments);
         let is_quick = match &schema {
             Some(schema) => schema.is_simple() && json.len() <= VALIDATE_IN_PLACE_BYTES_MAX,
             None => json.len() <= SCAN_IN_PLACE_BYTES_MAX || !self.rules().any(InspectionRule::scans_values),
         };
+        let examination = Examination::new(self.exemptions.clone());
         if is_quick {
-            return run(&self.scanners, schema.as_deref(), place, json);
+            return run(examination, &self.scanners, schema.as_deref(), place, json);
         }
         let (scanners, json) = (self.scanners.clone(), json.to_owned());
-        let examined = on_other_thread(move || run(&scanners, schema.as_deref(), place, &json)).await;
+        let examined =
+            on_other_thread(move || run(examination, &scanners, schema.as_deref(), place, &json)).await;
         examined.unwrap_or_else(|| {
             let mut failed = Examination::default();
             let rules = self.rules().filter(|rule| rule.inspects(place));
-            rules.for_each(|rule| failed.fail_at(rule, place, "the inspection was interrupted"));
+            rules.for_each(|rule| {
+                failed.not_checked(rule, place, Cause::Interrupted, "the inspection was interrupted")
+            });
             failed
         })
     }
@@ -114,8 +140,13 @@ impl CallInspection {
 }
 
 /// The schema is checked first, because masked values need not fit it.
-fn run(scanners: &[Arc<Scanner>], schema: Option<&Schema>, place: Place, json: &str) -> Examination {
-    let mut examination = Examination::default();
+fn run(
+    mut examination: Examination,
+    scanners: &[Arc<Scanner>],
+    schema: Option<&Schema>,
+    place: Place,
+    json: &str,
+) -> Examination {
     if let Some(schema) = schema {
         examination.validate(scanners, schema, json);
     }
@@ -124,7 +155,7 @@ fn run(scanners: &[Arc<Scanner>], schema: Option<&Schema>, place: Place, json: &
 }
 
 /// `None` if the work did not finish.
-pub(super) async fn on_other_thread<T: Send + 'static>(
+pub(crate) async fn on_other_thread<T: Send + 'static>(
     work: impl FnOnce() -> T + Send + 'static,
 ) -> Option<T> {
     let permit = THREADS.acquire().await;

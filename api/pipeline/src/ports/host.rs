@@ -15,6 +15,8 @@ pub trait Host: Send + Sync + 'static {
     /// Returns the state that this node decides on.
     fn state(&self) -> Arc<State>;
 
+    fn now_ms(&self) -> u64;
+
     /// Returns the upstreams that the tenant can use. Inspection rules are compiled with them.
     fn upstreams(&self, tenant: &TenantId) -> Vec<Arc<Upstream>>;
 

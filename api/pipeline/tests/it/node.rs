@@ -262,6 +262,16 @@ impl CallPolicy for Node {
         })
     }
 
+    fn refuse_input<'a>(
+        &'a self,
+        caller: &'a CallerInfo,
+        item: &'a str,
+        reason: Reason,
+        _: Vec<Finding>,
+    ) -> BoxFuture<'a, Refused> {
+        self.refuse(caller, ItemKind::Tool, item, reason)
+    }
+
     fn pace<'a>(&'a self, _: &'a TenantId, _: u64) -> BoxFuture<'a, ()> {
         Box::pin(async { self.step("pace").await.unwrap() })
     }
@@ -290,6 +300,10 @@ impl Approvals for Node {
 }
 
 impl Host for Node {
+    fn now_ms(&self) -> u64 {
+        0
+    }
+
     fn state(&self) -> Arc<State> {
         Arc::default()
     }

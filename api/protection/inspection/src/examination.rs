@@ -1,23 +1,25 @@
 //! The result of inspecting one JSON value with several rules, and what follows from it.
 
+use std::cell::Cell;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use only1mcp_detectors::mask;
+use only1mcp_detectors::{Found, mask};
 use only1mcp_domain::decide::Reason;
 use only1mcp_domain::ids::RecordId;
 use only1mcp_domain::inspection::{Finding, Objection};
 use only1mcp_domain::limits;
 use only1mcp_domain::model::{InspectionAction, InspectionRule, Place};
 
+use crate::cause::{Cause, refuses};
 use crate::duplicates::has_duplicate_member;
 use crate::pointer::{bounded, without_names};
-use crate::scanner::Scanner;
+use crate::scanner::{IsExempt, Scanner};
 use crate::schema::{Schema, Verdict};
 use crate::walk::{Part, Value, rewrite};
 
 /// The kind of the finding of a rule that could not do its check.
-pub(crate) const NOT_CHECKED: &str = "not_checked";
+pub(crate) const NOT_CHECKED: &str = Finding::NOT_CHECKED;
 /// Begins the kinds of findings of the input schema.
 const SCHEMA: &str = "schema.";
 const DUPLICATE: &str = "schema.duplicate";
@@ -31,11 +33,17 @@ pub struct Examination {
     pub findings: Vec<Finding>,
     /// The first enforcing rule that could not do its check, and why.
     pub failed: Option<(RecordId, String)>,
+    /// Those in force for the call.
+    pub exemptions: crate::Exemptions,
     /// How the arguments must change to fit the input schema.
     advice: Option<String>,
 }
 
 impl Examination {
+    pub fn new(exemptions: crate::Exemptions) -> Self {
+        Self { exemptions, ..Self::default() }
+    }
+
     /// Returns the JSON as it is after masking, given the original.
     pub fn current<'j>(&'j self, json: &'j str) -> &'j str {
         self.changed.as_deref().unwrap_or(json)
@@ -72,7 +80,7 @@ impl Examination {
         }
     }
 
-    /// Notes that `rule` could not do its check, which stops the call unless the rule only observes. INVARIANT: P5
+    /// Stops the call, unless `rule` only observes. INVARIANT: P5
     pub fn fail(&mut self, rule: &InspectionRule, why: impl Into<String>) {
         if rule.enforces() && self.failed.is_none() {
             self.failed = Some((rule.id.clone(), why.into()));
@@ -85,7 +93,7 @@ impl Examination {
         let mut searching: Vec<&Scanner> = Vec::new();
         for scanner in scanners.iter().filter(|scanner| scanner.rule.inspects(place)) {
             match scanner.error() {
-                Some(why) => self.fail_at(&scanner.rule, place, why),
+                Some(why) => self.not_checked(&scanner.rule, place, Cause::InvalidRule, why),
                 None => searching.extend(scanner.has_searches().then_some(&**scanner)),
             }
         }
@@ -96,13 +104,27 @@ impl Examination {
         let mut visit = |value: Value<'_>| {
             let mut masked = Vec::new();
             for scanner in &searching {
-                let found = scanner.find(value);
-                if value.part == Part::Name && !found.is_empty() {
+                let has_matched = Cell::new(false);
+                let is_exempt: IsExempt<'_> = &|kind, text| {
+                    has_matched.set(true);
+                    self.exemptions.covers(&scanner.rule, place, kind, value.pointer, Some(text))
+                };
+                let Found { matches: found, not_checked } =
+                    scanner.find(value, self.exemptions.has_any(&scanner.rule).then_some(is_exempt));
+                if let Some(why) = not_checked {
+                    self.not_checked(&scanner.rule, place, Cause::PartlyRead, &why);
+                }
+                if value.part == Part::Name && (has_matched.get() || !found.is_empty()) {
                     found_names.insert(value.text.to_owned());
                 }
                 for same in found.chunk_by(|a, b| a.kind == b.kind) {
                     let kind = same.first().map_or("", |one| one.kind);
-                    self.add(&scanner.rule, place, kind, value.pointer, same.len() as u64);
+                    if kind == NOT_CHECKED {
+                        let why = "a pattern of the rule takes too many steps on this content";
+                        self.not_checked(&scanner.rule, place, Cause::PatternBudget, why);
+                    } else {
+                        self.add(&scanner.rule, place, kind, value.pointer, same.len() as u64);
+                    }
                 }
                 if scanner.rule.action == InspectionAction::Mask {
                     masked.extend(found);
@@ -112,7 +134,11 @@ impl Examination {
         };
         let rewritten = rewrite(before.as_deref().unwrap_or(json), place, &mut visit);
         if let Err(why) = &rewritten {
-            searching.iter().for_each(|scanner| self.fail_at(&scanner.rule, place, &why.to_string()));
+            let is_json = serde_json::from_str::<&serde_json::value::RawValue>(json).is_ok();
+            let cause = if is_json { Cause::TooLarge } else { Cause::Unreadable };
+            searching
+                .iter()
+                .for_each(|scanner| self.not_checked(&scanner.rule, place, cause, &why.to_string()));
         }
         self.changed = rewritten.unwrap_or_default().or(before);
         if !found_names.is_empty() {
@@ -123,7 +149,9 @@ impl Examination {
     /// Takes member names in which something was found out of all pointers, however much they look like fields.
     fn hide_names(&mut self, names: &BTreeSet<String>) {
         for finding in std::mem::take(&mut self.findings) {
-            let finding = Finding { pointer: without_names(&finding.pointer, names), ..finding };
+            let pointer =
+                finding.cause().map_or_else(|| without_names(&finding.pointer, names), str::to_owned);
+            let finding = Finding { pointer, ..finding };
             match self.findings.iter_mut().find(|known| known.is_like(&finding)) {
                 Some(known) => known.count = known.count.saturating_add(finding.count),
                 None => self.findings.push(finding),
@@ -134,31 +162,61 @@ impl Examination {
     /// Checks `arguments` for the rules that ask for the input schema. Empty arguments are an empty object.
     pub fn validate(&mut self, scanners: &[Arc<Scanner>], schema: &Schema, arguments: &str) {
         let rules = scanners.iter().map(|scanner| &scanner.rule).filter(|rule| rule.input_schema);
-        match schema.check(if matches!(arguments, "" | "null") { "{}" } else { arguments }) {
-            // This reads the arguments again, which rules that only observe are spared.
-            Verdict::Valid
-                if rules.clone().any(InspectionRule::enforces) && has_duplicate_member(arguments) =>
-            {
-                rules.for_each(|rule| self.add(rule, Place::Arguments, DUPLICATE, "", 1));
-                self.advice = Some("an object in the arguments has the same member twice".to_owned());
-            }
+        let verdict = schema.check(if matches!(arguments, "" | "null") { "{}" } else { arguments });
+        match verdict {
             Verdict::Valid => {}
             Verdict::Breaks(violation) => {
                 let kind = format!("{SCHEMA}{}", violation.keyword);
                 rules.for_each(|rule| self.add(rule, Place::Arguments, &kind, &violation.pointer, 1));
                 self.advice = Some(violation.advice);
+                return;
             }
-            Verdict::Unknown(why) => {
-                let why = why.describe("input");
-                rules.for_each(|rule| self.fail_at(rule, Place::Arguments, &why));
+            Verdict::Incomplete(gap) | Verdict::Unknown(gap) => {
+                let (why, refuses) = (gap.describe("input"), matches!(verdict, Verdict::Unknown(_)));
+                for rule in rules.clone() {
+                    self.not_checked_with(rule, Place::Arguments, gap.cause(), &why, refuses);
+                }
             }
+        }
+        // This reads the arguments again, which rules that only observe are spared.
+        if rules.clone().any(InspectionRule::enforces)
+            && self.failed.is_none()
+            && has_duplicate_member(arguments)
+        {
+            rules.for_each(|rule| self.add(rule, Place::Arguments, DUPLICATE, "", 1));
+            self.advice = Some("an object in the arguments has the same member twice".to_owned());
         }
     }
 
-    /// Like [`Examination::fail`], and leaves a finding.
-    pub fn fail_at(&mut self, rule: &InspectionRule, place: Place, why: &str) {
-        self.add(rule, place, NOT_CHECKED, "", 1);
-        self.fail(rule, why);
+    /// Records that `rule` could not do all of its check, and stops the call if the rule or else the cause says so.
+    /// `why` is for the caller. INVARIANT: P5
+    pub fn not_checked(&mut self, rule: &InspectionRule, place: Place, cause: Cause, why: &str) {
+        self.not_checked_with(rule, place, cause, why, cause.refuses(rule));
+    }
+
+    /// Like [`Examination::not_checked`], with another default than that of the cause.
+    pub fn not_checked_with(
+        &mut self,
+        rule: &InspectionRule,
+        place: Place,
+        cause: Cause,
+        why: &str,
+        refuses_by_default: bool,
+    ) {
+        let mut finding = Finding::not_checked(rule.id.clone(), place, cause.name());
+        // A rule that masks has masked what its patterns did not search.
+        let is_masked = cause == Cause::PatternBudget && rule.action == InspectionAction::Mask;
+        let is_refused = refuses(rule, refuses_by_default && !is_masked);
+        if is_refused {
+            self.fail(rule, why);
+        }
+        if is_refused || is_masked {
+            finding.action = rule.action;
+        }
+        match self.findings.iter_mut().find(|known| known.is_like(&finding)) {
+            Some(known) => known.count = known.count.saturating_add(1),
+            None => self.findings.push(finding),
+        }
     }
 
     /// Returns what the rules hold against the call, in their order.

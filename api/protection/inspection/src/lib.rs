@@ -4,18 +4,23 @@
 //! It does no I/O and admits nothing. The gateway runs it on calls, and `ctl` and the console on sample texts. What it
 //! reports never contains a value that was found. Start at [`Examination`].
 
-mod decode;
+mod cause;
 mod duplicates;
 mod examination;
+mod exemptions;
 mod ordinary;
+mod placeholders;
 mod pointer;
 mod scanner;
 mod schema;
 mod walk;
 
+pub use cause::Cause;
 pub use examination::Examination;
-pub use only1mcp_detectors::compile_cost;
+pub use exemptions::Exemptions;
+pub use only1mcp_detectors::{compile_cost, unsearched_settings};
 pub use ordinary::{OrdinaryMatch, ordinary_matches};
+pub use placeholders::{FoundPlaceholders, PLACEHOLDER_RULE, Placeholders};
 pub use scanner::Scanner;
-pub use schema::{Schema, Undecided, Verdict, Violation};
+pub use schema::{Schema, SchemaGap, Undecided, Verdict, Violation};
 pub use walk::{Part, Unreadable, Value, rewrite};

@@ -1,10 +1,10 @@
 //! One inspection rule, compiled.
 
+use std::cell::Cell;
 use std::sync::Arc;
 
-use only1mcp_detectors::{DetectorSet, Match, Pattern};
+use only1mcp_detectors::{BudgetedRegex, DetectorSet, Found, Match, Pattern};
 use only1mcp_domain::model::{Detector, InspectionAction, InspectionRule, Upstream};
-use regex::{Regex, RegexBuilder};
 
 use crate::examination::NOT_CHECKED;
 use crate::walk::{Part, Value};
@@ -12,9 +12,9 @@ use crate::walk::{Part, Value};
 /// The memory for the patterns of one rule together.
 const COMPILED_BYTES_MAX: usize = 64 << 20;
 const PATTERN_COMPILED_BYTES_MAX: usize = 4 << 20;
-/// One search takes linear time, but each further match may take another. So after this many matches of a pattern in
-/// one value, the rest of the value is masked.
-const SEARCHES_MAX: usize = 1_000;
+
+/// Takes the kind and the text of a match.
+pub(crate) type IsExempt<'e> = &'e dyn Fn(&str, &str) -> bool;
 
 pub struct Scanner {
     pub rule: InspectionRule,
@@ -23,7 +23,7 @@ pub struct Scanner {
 
 struct Compiled {
     /// Each with the kind of its findings.
-    patterns: Vec<(String, Regex)>,
+    patterns: Vec<(String, BudgetedRegex)>,
     detectors: Option<DetectorSet>,
 }
 
@@ -46,40 +46,49 @@ impl Scanner {
     }
 
     /// Returns the rule's patterns in order.
-    pub(crate) fn patterns(&self) -> impl Iterator<Item = &Regex> {
+    pub(crate) fn patterns(&self) -> impl Iterator<Item = &BudgetedRegex> {
         self.compiled.iter().flat_map(|compiled| &compiled.patterns).map(|(_, regex)| regex)
     }
 
     /// Returns the matches in `value`. A pattern has at most one, unless the rule masks.
-    pub(crate) fn find(&self, value: Value<'_>) -> Vec<Match<'_>> {
-        let Ok(Compiled { patterns, detectors }) = &self.compiled else { return Vec::new() };
-        let Value { field, text, part, .. } = value;
-        let mut found = detectors.as_ref().map(|set| set.find_in_field(field, text)).unwrap_or_default();
+    pub(crate) fn find(&self, value: Value<'_>, is_exempt: Option<IsExempt<'_>>) -> Found<'_> {
+        let Ok(Compiled { patterns, detectors }) = &self.compiled else { return Found::default() };
+        let Value { field, labels, text, part, .. } = value;
+        let mut found = detectors
+            .as_ref()
+            .map(|set| set.search_except(field, labels, text, is_exempt.unwrap_or(&|_, _| false)))
+            .unwrap_or_default();
         if part != Part::Text {
             return found;
         }
-        for (kind, regex) in patterns.iter().filter(|(_, regex)| regex.is_match(text)) {
-            if self.rule.action != InspectionAction::Mask {
-                found.push(Match { kind, range: 0..text.len() });
-                continue;
-            }
-            for (searches, one) in regex.find_iter(text).enumerate().take(SEARCHES_MAX + 1) {
-                let end = if searches == SEARCHES_MAX { text.len() } else { one.end() };
-                found.extend((one.start() < end).then(|| Match { kind, range: one.start()..end }));
+        for (kind, regex) in patterns {
+            if self.rule.action == InspectionAction::Mask {
+                regex.find_except(kind, text, is_exempt.unwrap_or(&|_, _| false), &mut found.matches);
+            } else if regex.is_match(text)
+                && !is_exempt.is_some_and(|test| are_all_exempt(regex, kind, text, test))
+            {
+                found.matches.push(Match { kind, range: 0..text.len() });
             }
         }
         found
     }
 }
 
+/// A pattern that matches only the empty string has no value that could be exempt.
+fn are_all_exempt(regex: &BudgetedRegex, kind: &str, text: &str, is_exempt: IsExempt<'_>) -> bool {
+    let (has_value, mut others) = (Cell::new(false), Vec::new());
+    let test = |kind: &str, value: &str| {
+        has_value.set(true);
+        is_exempt(kind, value)
+    };
+    regex.find_except(kind, text, &test, &mut others);
+    others.is_empty() && (has_value.get() || is_exempt(kind, ""))
+}
+
 fn compile(rule: &InspectionRule, upstreams: &[Arc<Upstream>]) -> Result<Compiled, String> {
     let bytes_max = PATTERN_COMPILED_BYTES_MAX.min(COMPILED_BYTES_MAX / rule.patterns.len().max(1));
     let pattern = |(number, text): (u32, &String)| {
-        let regex = RegexBuilder::new(text).size_limit(bytes_max).dfa_size_limit(bytes_max).build();
-        let regex = regex.map_err(|error| {
-            // A syntax error repeats the pattern on several lines, and ends with the cause.
-            let error = error.to_string();
-            let cause = error.lines().last().unwrap_or_default().trim_start_matches("error: ");
+        let regex = BudgetedRegex::new(text, bytes_max).map_err(|cause| {
             format!("pattern {number}, {text:?}, is not a valid regular expression: {cause}")
         })?;
         Ok((format!("pattern.{number}"), regex))

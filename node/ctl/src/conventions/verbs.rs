@@ -15,7 +15,7 @@ const VERBS: [(&str, Option<&str>); 6] = [
 ];
 
 /// Each group that manages a kind of record: its path, the kind, and the verbs that it takes from [`Verb`].
-const GROUPS: [(&str, &str, &[&str]); 26] = [
+const GROUPS: [(&str, &str, &[&str]); 27] = [
     ("alert", "alert", &["create", "edit", "delete"]),
     ("budget", "budget", &["edit"]),
     ("compliance evidence", "evidence_document", &["show", "edit"]),
@@ -28,6 +28,7 @@ const GROUPS: [(&str, &str, &[&str]); 26] = [
     ("flow label", "tool_label", &["show", "edit"]),
     ("grant", "grant", &["show", "edit"]),
     ("inspection", "inspection_rule", &["show", "edit"]),
+    ("inspection exemption", "inspection_exemption", &["show", "edit", "delete"]),
     ("key", "api_key", &["show"]),
     ("price", "price", &["edit"]),
     ("price discount", "discount", &["edit"]),

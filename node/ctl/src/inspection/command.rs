@@ -3,7 +3,7 @@
 use clap::Subcommand;
 use only1mcp_client::inspection::RECOMMENDED_RULES;
 
-use super::{findings, rules, trial};
+use super::{exemptions, findings, rules, trial};
 use crate::client::session::{Connection, Session};
 use crate::conventions::verbs::create_only;
 use crate::output::{Output, line};
@@ -26,13 +26,16 @@ pub(crate) enum Command {
     Set(Box<rules::SetArgs>),
     /// Lists the tenant's rules, in the order in which they run.
     List(TenantArgs),
-    /// Deletes a rule.
+    /// Deletes a rule and its exemptions.
     Delete(DeleteArgs),
     /// Shows what rules would do with a text or a JSON value. The sample stays on this machine.
     #[command(after_help = trial::EXAMPLE)]
     Try(Box<trial::TryArgs>),
     /// Lists what rules have found in calls, the newest first.
     Findings(Box<findings::FindingsArgs>),
+    /// Exempts a value or a finding from a rule, to stop a false alarm.
+    #[command(subcommand, after_help = exemptions::EXAMPLE)]
+    Exemption(exemptions::Command),
     /// Prints a file of recommended rules, for `ctl apply`.
     Recommended,
 }
@@ -46,6 +49,7 @@ pub(crate) async fn run(connection: &Connection, output: Output, command: Comman
         Command::Create(args) | Command::Set(args) => Box::pin(rules::set(&open().await?, *args)).await,
         Command::List(TenantArgs { tenant }) => Box::pin(rules::list(&open().await?, &tenant)).await,
         Command::Delete(args) => Box::pin(rules::delete(&open().await?, args)).await,
+        Command::Exemption(command) => Box::pin(exemptions::run(&open().await?, command)).await,
         Command::Findings(args) => Box::pin(findings::run(&open().await?, *args)).await,
     }
 }

@@ -1,6 +1,7 @@
 //! `ctl inspection`: inspection rules and their findings.
 
 mod command;
+mod exemptions;
 mod findings;
 mod rules;
 mod trial;

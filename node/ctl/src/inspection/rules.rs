@@ -25,7 +25,7 @@ pub(crate) struct SetArgs {
     /// A regular expression to search in string values. May be repeated.
     #[arg(long, value_name = "REGEX", allow_hyphen_values = true)]
     pattern: Vec<String>,
-    /// A built-in detector, such as payment_card, or one of the groups secrets and personal_data. May be repeated.
+    /// A built-in detector, such as payment_card, or one of the groups secrets, credentials and personal_data. May be repeated.
     #[arg(long, value_name = "NAME", value_delimiter = ',')]
     detector: Vec<String>,
     /// Check arguments against the tool's input schema.
@@ -49,6 +49,12 @@ pub(crate) struct SetArgs {
     /// With require_approval: members of this role decide; by default, whoever may assign roles. May be repeated.
     #[arg(long, value_name = "ROLE")]
     approver_role: Vec<String>,
+    /// What to do with content that the rule could not check; by default it depends on the cause.
+    #[arg(long, value_parser = ["allow", "refuse"])]
+    not_checked: Option<String>,
+    /// Let placeholders of masked values through in the arguments of these tools.
+    #[arg(long)]
+    allow_placeholders: bool,
     /// Rules run from the lowest priority to the highest.
     #[arg(long, default_value_t = 0)]
     priority: u32,
@@ -79,6 +85,8 @@ pub(super) async fn set(session: &Session, args: SetArgs) -> anyhow::Result<()> 
         action: args.action,
         approvers: Some(m::Approvers { roles: args.approver_role, ..Default::default() }),
         description: args.description,
+        not_checked: args.not_checked,
+        allow_placeholders: args.allow_placeholders,
         ..Default::default()
     };
     let plain = m::PlainRecord { kind: Some(m::plain_record::Kind::InspectionRule(rule)) };
@@ -117,6 +125,8 @@ pub(super) async fn list(session: &Session, tenant: &str) -> anyhow::Result<()> 
             "roles": rule.roles.iter().map(|role| role.as_str()).collect::<Vec<_>>(),
             "except_roles": rule.except_roles.iter().map(|role| role.as_str()).collect::<Vec<_>>(),
             "priority": rule.priority,
+            "not_checked": rule.not_checked.map(|choice| choice.name()),
+            "allow_placeholders": rule.allow_placeholders,
             "description": rule.description,
         })
     };

@@ -6,14 +6,16 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, anyhow, bail, ensure};
 use clap::Args;
-use only1mcp_client::inspection::{Trial, TrialOutcome, TrialResult, decode_rule};
+use only1mcp_client::inspection::{Trial, TrialOutcome, TrialResult, decode_rule, exemption_of};
 use only1mcp_domain::ids::{RecordId, TenantId};
 use only1mcp_domain::model::{Glob, InspectionAction, InspectionRule, Place};
+use only1mcp_proto::model as m;
+use only1mcp_tls::host::HostClock;
 use serde_json::value::RawValue;
 use serde_json::{Value, json};
 
 use super::command::PLACES;
-use super::{findings, rules};
+use super::{exemptions, findings, rules};
 use crate::client::session::{Connection, Session};
 use crate::output::{Output, Printer, line, printable};
 
@@ -48,6 +50,9 @@ pub(crate) struct TryArgs {
     /// The part of a call that the sample stands for.
     #[arg(long, default_value = "arguments", value_parser = PLACES)]
     place: String,
+    /// Also apply the exemptions that are limited to this tool.
+    #[arg(long)]
+    tool: Option<String>,
     /// A file with the tool's input schema, for rules that check it.
     #[arg(long, value_name = "FILE")]
     input_schema: Option<PathBuf>,
@@ -57,10 +62,10 @@ pub(crate) struct TryArgs {
 }
 
 pub(super) async fn run(connection: &Connection, output: Output, args: TryArgs) -> anyhow::Result<()> {
-    let mut rules = match &args.file {
+    let (mut rules, exempt) = match &args.file {
         Some(path) => of_file(path)?,
-        None if !args.pattern.is_empty() || !args.detector.is_empty() => vec![of_flags(&args)?],
-        None => rules::fetch(&Box::pin(Session::open(connection, output)).await?, &args.tenant).await?,
+        None if !args.pattern.is_empty() || !args.detector.is_empty() => (vec![of_flags(&args)?], Vec::new()),
+        None => Box::pin(stored(&Box::pin(Session::open(connection, output)).await?, &args.tenant)).await?,
     };
     if let Some(id) = args.rule.iter().find(|id| rules.iter().all(|rule| rule.id.as_str() != id.as_str())) {
         bail!(
@@ -77,6 +82,8 @@ pub(super) async fn run(connection: &Connection, output: Output, args: TryArgs) 
     let schema = args.input_schema.as_deref().map(only1mcp_text::read).transpose()?;
     let trial =
         Trial::new(rules, place, schema.as_ref().map(|text| text.as_str())).map_err(anyhow::Error::msg)?;
+    let trial =
+        trial.exempting(&exempt, args.tool.as_deref(), HostClock.now_ms()).map_err(anyhow::Error::msg)?;
     trial.omissions().iter().for_each(|omission| eprintln!("note: {omission}"));
     let printer = Printer::new(output);
     match (&args.calls, args.sample) {
@@ -86,10 +93,23 @@ pub(super) async fn run(connection: &Connection, output: Output, args: TryArgs) 
     }
 }
 
-fn of_file(path: &Path) -> anyhow::Result<Vec<InspectionRule>> {
+type RulesAndExemptions = (Vec<InspectionRule>, Vec<m::InspectionExemption>);
+
+async fn stored(session: &Session, tenant: &str) -> anyhow::Result<RulesAndExemptions> {
+    let rules = rules::fetch(session, tenant).await?;
+    // An older server does not know the kind.
+    let exempt = exemptions::fetch(session, tenant).await.unwrap_or_else(|_| {
+        eprintln!("note: exemptions are not applied, because the server did not list them");
+        Vec::new()
+    });
+    Ok((rules, exempt))
+}
+
+fn of_file(path: &Path) -> anyhow::Result<RulesAndExemptions> {
     let document = crate::records::load(path, "")?;
+    let exempt = document.records.iter().filter_map(|wanted| exemption_of(wanted.record.clone())).collect();
     let rules = document.records.into_iter().filter_map(|wanted| decode_rule(wanted.record));
-    rules.collect::<Result<_, _>>().map_err(|why| anyhow!("{}: {why}", path.display()))
+    Ok((rules.collect::<Result<_, _>>().map_err(|why| anyhow!("{}: {why}", path.display()))?, exempt))
 }
 
 /// It masks, which shows exactly what matches.
@@ -102,7 +122,7 @@ fn of_flags(args: &TryArgs) -> anyhow::Result<InspectionRule> {
     })
 }
 
-fn standard_input() -> anyhow::Result<String> {
+pub(super) fn standard_input() -> anyhow::Result<String> {
     let mut text = String::new();
     let read = std::io::stdin().lock().take(SAMPLE_BYTES_MAX + 1).read_to_string(&mut text);
     let bytes = read.context("cannot read standard input as UTF-8")? as u64;
@@ -127,6 +147,7 @@ fn print_one(printer: &Printer, result: &TrialResult) -> anyhow::Result<()> {
         ("KIND", "kind"),
         ("POINTER", "pointer"),
         ("COUNT", "count"),
+        ("CAUSE", "cause"),
     ];
     if printer.is_csv() {
         return printer.list(&columns, found);

@@ -30,6 +30,7 @@ inspection_rules: [{id: staff, tools: crm__*, patterns: [MARK], action: refuse, 
 checkers: [{id: names, type: presidio, url: RECEIVER/MARK, description: MARK}]
 tool_labels: [{id: web, tools: [web__*], labels: [untrusted], description: MARK}]
 decoys: [{id: salaries, tool: files__salaries, description: MARK, arguments: {month: MARK}}]
+inspection_exemptions: [{id: sample, rule: staff, value: harmless, reason: MARK}]
 recording_rules: [{id: echo, tools: demo__echo, description: MARK}]
 frameworks: [{id: own, standard: soc2, auditor: MARK, controls: [{id: CC6.1, description: MARK, evidence: [MARK]}]}]
 incidents: [{id: leak, title: MARK, description: MARK, principal: ada, aware_at: 2025-01-03, legal_holds: [ada]}]

@@ -8,8 +8,8 @@ use imbl::ordmap::DiffItem;
 
 use crate::ids::{GrantId, PrincipalId, RecordId, RoleId, RuleId, TenantId, UpstreamId};
 use crate::model::{
-    DenyRule, Grant, InspectionRule, LoginPolicy, Mask, Principal, Project, Role, Tenant, ToolLabel,
-    ToolRestriction, Upstream,
+    DenyRule, Grant, InspectionExemption, InspectionRule, LoginPolicy, Mask, Principal, Project, Role,
+    Tenant, ToolLabel, ToolRestriction, Upstream,
 };
 use crate::state::{State, Versioned};
 
@@ -29,6 +29,7 @@ pub(super) struct CompiledRecords {
     labels: OrdMap<(TenantId, RecordId), Versioned<ToolLabel>>,
     masks: OrdMap<(TenantId, RecordId), Versioned<Mask>>,
     inspection_rules: OrdMap<(TenantId, RecordId), Versioned<InspectionRule>>,
+    exemptions: OrdMap<(TenantId, RecordId), Versioned<InspectionExemption>>,
 }
 
 /// The tenants and principals whose records differ.
@@ -61,6 +62,7 @@ impl CompiledRecords {
             labels: state.plain.tool_labels.clone(),
             masks: state.plain.masks.clone(),
             inspection_rules: state.plain.inspection_rules.clone(),
+            exemptions: state.plain.inspection_exemptions.clone(),
         }
     }
 
@@ -70,7 +72,8 @@ impl CompiledRecords {
                 && self.labels.ptr_eq(&state.plain.tool_labels)
                 && self.restrictions.ptr_eq(&state.restrictions)
                 && self.masks.ptr_eq(&state.plain.masks),
-            same_inspections: self.inspection_rules.ptr_eq(&state.plain.inspection_rules),
+            same_inspections: self.inspection_rules.ptr_eq(&state.plain.inspection_rules)
+                && self.exemptions.ptr_eq(&state.plain.inspection_exemptions),
             same_upstreams: self.upstreams.ptr_eq(&state.upstreams) && self.tenants.ptr_eq(&state.tenants),
             same_projects: self.projects.ptr_eq(&state.plain.projects),
             ..PolicyDiff::default()

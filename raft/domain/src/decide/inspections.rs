@@ -1,6 +1,7 @@
 //! Selects the inspection rules for a call. The gateway applies them, before it asks for the decision.
 
 use std::any::Any;
+use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::{Arc, OnceLock};
 
@@ -9,15 +10,19 @@ use crate::decide::guard::{Facts, sorted};
 use crate::decide::index::Hashed;
 use crate::decide::rules::Rules;
 use crate::decide::{CompiledPolicy, Request, ResolvedRequest};
+use crate::hash::sha256;
 use crate::ids::{RoleId, RuleId, TenantId};
 use crate::lookup::records_of_tenant;
-use crate::model::InspectionRule;
-use crate::state::State;
+use crate::model::{InspectionExemption, InspectionRule};
+use crate::state::{State, Versioned};
 
-/// An inspection rule of the compiled policy. It is replaced when its tenant's rules or upstreams change.
+/// An inspection rule of the compiled policy. It is replaced when its tenant's rules, exemptions or upstreams change.
 pub struct ActiveRule {
     pub record: InspectionRule,
+    /// Differs whenever the rule or its exemptions do. Only equality has a meaning.
     pub revision: u64,
+    /// Expired ones included.
+    pub exemptions: Vec<Arc<InspectionExemption>>,
     /// Sorted.
     except_roles: Box<[RoleId]>,
     prepared: OnceLock<Box<dyn Any + Send + Sync>>,
@@ -25,7 +30,22 @@ pub struct ActiveRule {
 
 impl ActiveRule {
     pub fn new(record: InspectionRule, revision: u64) -> Self {
-        Self { except_roles: sorted(&record.except_roles), record, revision, prepared: OnceLock::new() }
+        Self {
+            except_roles: sorted(&record.except_roles),
+            record,
+            revision,
+            exemptions: Vec::new(),
+            prepared: OnceLock::new(),
+        }
+    }
+
+    fn with_exemption(mut self, exemption: &Versioned<InspectionExemption>) -> Self {
+        let Versioned { revision, value } = exemption;
+        let digest =
+            sha256(&[&self.revision.to_be_bytes(), &revision.to_be_bytes(), value.id.as_str().as_bytes()]);
+        self.revision = u64::from_be_bytes(digest.0.first_chunk().copied().unwrap_or_default());
+        self.exemptions.push(Arc::new(value.clone()));
+        self
     }
 
     /// Returns the form in which the rule is applied, which the first caller prepares. Its type belongs to a crate
@@ -41,7 +61,7 @@ impl ActiveRule {
 
 impl PartialEq for ActiveRule {
     fn eq(&self, other: &Self) -> bool {
-        self.record == other.record
+        self.record == other.record && self.exemptions == other.exemptions
     }
 }
 
@@ -56,8 +76,15 @@ impl fmt::Debug for ActiveRule {
 pub(super) type InspectionRules = Rules<Arc<ActiveRule>>;
 
 pub(super) fn compile(state: &State, tenant: &TenantId) -> InspectionRules {
+    let mut exemptions: BTreeMap<_, Vec<_>> = BTreeMap::new();
+    for (_, one) in records_of_tenant(&state.plain.inspection_exemptions, tenant) {
+        exemptions.entry(&one.value.rule).or_default().push(one);
+    }
     Rules::new(records_of_tenant(&state.plain.inspection_rules, tenant).map(|((_, id), rule)| {
-        let active = Arc::new(ActiveRule::new(rule.value.clone(), rule.revision));
+        let own = exemptions.remove(id).unwrap_or_default().into_iter();
+        let active = Arc::new(
+            own.fold(ActiveRule::new(rule.value.clone(), rule.revision), ActiveRule::with_exemption),
+        );
         (RuleId::from(id), rule.value.tools.clone(), active)
     }))
 }

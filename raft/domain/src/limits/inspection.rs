@@ -2,6 +2,12 @@
 
 /// Inspection rules of one tenant.
 pub const INSPECTION_RULES_PER_TENANT_MAX: usize = 1_000;
+/// Exemptions from the inspection rules of one tenant.
+pub const INSPECTION_EXEMPTIONS_PER_TENANT_MAX: usize = 2_000;
+/// The reason for an exemption, in bytes.
+pub const EXEMPTION_REASON_BYTES_MAX: usize = 1_024;
+/// An exempt value, in bytes. A private key fits.
+pub const EXEMPT_VALUE_BYTES_MAX: usize = 16_384;
 /// Patterns of one inspection rule, and its custom detectors.
 pub const INSPECTION_PATTERNS_MAX: usize = 256;
 /// The source text of one pattern, in bytes.

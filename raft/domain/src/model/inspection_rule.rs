@@ -25,6 +25,14 @@ named! {
     }
 }
 
+named! {
+    /// What a rule does with content that it could not check.
+    NotChecked {
+        Allow = "allow",
+        Refuse = "refuse",
+    }
+}
+
 /// A tenant's own detector.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct CustomDetector {
@@ -62,6 +70,10 @@ pub struct InspectionRule {
     /// How long an approval lasts from the first call; 0: `limits::APPROVAL_MS`. Units: milliseconds.
     pub approval_ms: u64,
     pub description: String,
+    /// `None`: it depends on the cause. Feature level 29.
+    pub not_checked: Option<NotChecked>,
+    /// The arguments of its tools may contain placeholders of masked values. Feature level 29.
+    pub allow_placeholders: bool,
 }
 
 impl InspectionRule {
@@ -89,6 +101,8 @@ impl InspectionRule {
             approvers: Approvers::default(),
             approval_ms: 0,
             description: String::new(),
+            not_checked: None,
+            allow_placeholders: false,
         }
     }
 

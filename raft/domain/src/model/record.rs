@@ -7,7 +7,6 @@ use imbl::OrdMap;
 use crate::ids::{RecordId, TenantId};
 use crate::model::Checker;
 use crate::model::Incident;
-use crate::model::InspectionRule;
 use crate::model::ProcessingActivity;
 use crate::model::{
     AccessOffer, Alert, AlertInstance, ApiKey, Approval, Attribution, Budget, Catalogue, ClosedMonth,
@@ -22,6 +21,7 @@ use crate::model::{CheckResult, EvidenceDocument};
 use crate::model::{Dashboard, NetworkRule, RecordingRule, Schedule, ScheduleState};
 use crate::model::{Exposure, ToolLabel};
 use crate::model::{Framework, RetentionPolicy};
+use crate::model::{InspectionExemption, InspectionRule};
 use crate::price::{Discount, ExchangeRate, Metering, PriceEntry};
 use crate::state::Versioned;
 
@@ -88,6 +88,8 @@ macro_rules! for_all_kinds {
                 Framework(Framework) in frameworks;
                 /// Security incidents, with their legal holds.
                 Incident(Incident) in incidents;
+                /// Values and findings that inspection rules ignore.
+                InspectionExemption(InspectionExemption) in inspection_exemptions;
                 /// Rules on the content of calls.
                 InspectionRule(InspectionRule) in inspection_rules;
                 /// Which user a login at an identity provider belongs to.

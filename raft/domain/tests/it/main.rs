@@ -52,6 +52,7 @@ mod fuzz_kit;
 mod grant_usage;
 mod hash;
 mod incidents;
+mod inspection_exemptions;
 mod inspection_rules;
 mod interop;
 mod intrusion;

@@ -25,6 +25,7 @@ pub fn checks_of(rule: &InspectionRule) -> Vec<String> {
     let custom = rule.custom_detectors.iter().map(|one| one.name.clone());
     let checks = patterns.into_iter().chain(rule.detectors.iter().cloned()).chain(custom);
     let checks = checks.chain(rule.input_schema.then(|| "input schema".to_owned()));
+    let checks = checks.chain(rule.allow_placeholders.then(|| "(allows placeholders)".to_owned()));
     checks.chain((!rule.checker.is_empty()).then(|| format!("checker {}", rule.checker))).collect()
 }
 

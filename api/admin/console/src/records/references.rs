@@ -37,6 +37,7 @@ pub(super) fn referenced_kind(owner: &str, field: &str) -> Option<&'static str> 
         (_, "sink" | "sinks") => "sink",
         (_, "alert") => "alert",
         ("inspection_rule", "checker") | ("agreement", "checkers") => "checker",
+        ("inspection_exemption", "rule") => "inspection_rule",
         ("framework", "schedules") => "schedule",
         ("framework", "queries") => "dashboard",
         ("incident", "legal_holds") => PRINCIPAL,

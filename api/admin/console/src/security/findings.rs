@@ -8,7 +8,7 @@ use only1mcp_domain::model::{InspectionAction, Place};
 use only1mcp_proto::admin as pb;
 use only1mcp_text::visible;
 
-use super::inspection_rules::{action_badge, page, pointer, rule_link};
+use super::inspection_rules::{action_badge, is_built_in, page, pointer, rule_link};
 use super::person::{self, Person};
 use super::search::{DEFERRED_SEARCH_MS, NARROW_ADVICE, SEARCH_MS, unfinished};
 use super::{period, rows};
@@ -98,6 +98,7 @@ async fn results(visit: &Visit, principal: &str) -> Result<Markup, ConsoleError>
         .column("Caller")
         .column("Rule")
         .number("Count")
+        .actions()
         .empty(Empty::new(icons::LuShieldCheck, title, text));
     found.iter().for_each(|one| table.push(cells(visit, &names, one)));
     let summary = match found.len() {
@@ -117,19 +118,37 @@ async fn results(visit: &Visit, principal: &str) -> Result<Markup, ConsoleError>
     })
 }
 
-fn cells(visit: &Visit, names: &Names, one: &RecordedFinding<'_>) -> [Markup; 8] {
+fn cells(visit: &Visit, names: &Names, one: &RecordedFinding<'_>) -> [Markup; 9] {
     let RecordedFinding { event, principal_tenant, principal, item, finding } = one;
     let url = visit.url(&format!("audit/events/{}", event.index));
     [
         html! { span.muted { (format::time(event.content.log_time.0)) } },
         action_badge(finding.action),
         html! { a href=(url) data-panel { code { (visible(&finding.kind)) } } },
-        html! { (pointer(&finding.pointer)) span.subtext { (finding.place.name()) } },
+        location(finding),
         html! { code { (visible(item)) } },
         html! { @if *principal_tenant == visit.tenant { (names.link(visit, principal)) } @else { (principal) " of " (principal_tenant) } },
-        rule_link(visit, finding.rule.as_str()),
+        rule_of(visit, finding),
         html! { (format::count(finding.count)) },
+        super::exempt::button(visit, item, finding),
     ]
+}
+
+fn rule_of(visit: &Visit, finding: &Finding) -> Markup {
+    let id = finding.rule.as_str();
+    if is_built_in(finding) {
+        html! { code { (id) } span.subtext { "Built in" } }
+    } else {
+        rule_link(visit, id)
+    }
+}
+
+fn location(finding: &Finding) -> Markup {
+    let cause = finding.cause().filter(|cause| !cause.is_empty()).map(|cause| cause.replace('_', " "));
+    html! {
+        @if let Some(cause) = cause { "Cause: " (visible(&cause)) } @else { (pointer(&finding.pointer)) }
+        span.subtext { (finding.place.name()) }
+    }
 }
 
 /// The findings of one event or trial; nothing if there are none.
@@ -142,10 +161,10 @@ pub(super) fn card(visit: &Visit, findings: &[Finding]) -> Markup {
         .number("Count");
     for finding in findings {
         table.push([
-            rule_link(visit, finding.rule.as_str()),
+            rule_of(visit, finding),
             action_badge(finding.action),
             html! { code { (visible(&finding.kind)) } },
-            html! { (pointer(&finding.pointer)) span.subtext { (finding.place.name()) } },
+            location(finding),
             html! { (format::count(finding.count)) },
         ]);
     }

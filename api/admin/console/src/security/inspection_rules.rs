@@ -1,8 +1,10 @@
 //! The list of inspection rules, and what the pages on protection share.
 
 use maud::{Markup, html};
-use only1mcp_client::inspection::{checks_of, decode_rule, places_of};
+use only1mcp_client::PAGE_SIZE;
+use only1mcp_client::inspection::{PLACEHOLDER_RULE, checks_of, decode_rule, places_of};
 use only1mcp_design::{Empty, Table, Tone, badge, icon, icons, tabs};
+use only1mcp_domain::inspection::Finding;
 use only1mcp_domain::model::{InspectionAction, InspectionRule};
 use only1mcp_proto::admin as pb;
 use only1mcp_text::visible;
@@ -29,8 +31,12 @@ pub(super) fn may_read(visit: &Visit) -> bool {
 
 /// The head that the pages on protection share.
 pub(super) fn page(visit: &Visit) -> Page {
-    let views =
-        [("Rules", "protection"), ("Findings", "protection/findings"), ("Try a rule", "protection/try")];
+    let views = [
+        ("Rules", "protection"),
+        ("Findings", "protection/findings"),
+        ("Exemptions", super::exemptions::PATH),
+        ("Try a rule", "protection/try"),
+    ];
     let views =
         views.into_iter().filter_map(|(text, path)| Some((text, visit.link(path, &[])?, visit.path == path)));
     Page::new("Protection")
@@ -50,34 +56,54 @@ pub(super) fn action_badge(action: InspectionAction) -> Markup {
 }
 
 pub(super) fn rule_link(visit: &Visit, id: &str) -> Markup {
-    visit.anchor(&format!("records/{KIND}/{}", segment(id)), html! { code { (id) } })
+    let (kind, name) = id.strip_prefix("mask:").map_or((KIND, id), |mask| ("mask", mask));
+    visit.anchor(&format!("records/{kind}/{}", segment(name)), html! { code { (id) } })
 }
 
 pub(super) fn pointer(pointer: &str) -> Markup {
     html! { @if pointer.is_empty() { span.muted { "Whole value" } } @else { code { (visible(pointer)) } } }
 }
 
-/// Returns one page of rules, and the token of the next.
-pub(super) async fn fetch(
+/// Whether the finding comes from the check for placeholders, which has no record.
+pub(super) fn is_built_in(finding: &Finding) -> bool {
+    finding.rule.as_str() == PLACEHOLDER_RULE && finding.kind == "placeholder"
+}
+
+pub(super) async fn fetch_all(visit: &Visit, kind: &str) -> Result<Vec<pb::Record>, ConsoleError> {
+    let (mut records, mut next) = fetch_records(visit, kind, PAGE_SIZE, "").await?;
+    while !next.is_empty() {
+        let (more, token) = fetch_records(visit, kind, PAGE_SIZE, &next).await?;
+        records.extend(more);
+        next = token;
+    }
+    Ok(records)
+}
+
+pub(super) fn decode(records: Vec<pb::Record>) -> Result<Vec<InspectionRule>, ConsoleError> {
+    records.into_iter().filter_map(decode_rule).collect::<Result<_, _>>().map_err(ConsoleError::Invalid)
+}
+
+/// Returns one page of records, and the token of the next.
+pub(super) async fn fetch_records(
     visit: &Visit,
+    kind: &str,
     page_size: u32,
     page_token: &str,
-) -> Result<(Vec<InspectionRule>, String), ConsoleError> {
+) -> Result<(Vec<pb::Record>, String), ConsoleError> {
     let request = pb::ListRecordsRequest {
         consistency: visit.admin.consistency(),
-        kind: KIND.to_owned(),
+        kind: kind.to_owned(),
         tenant: visit.tenant.clone(),
         page_size,
         page_token: page_token.to_owned(),
         search: String::new(),
     };
     let page = visit.admin.records().list_records(request).await?.into_inner();
-    let rules = page.records.into_iter().filter_map(|known| decode_rule(known.record?));
-    Ok((rules.collect::<Result<_, _>>().map_err(ConsoleError::Invalid)?, page.next_page_token))
+    Ok((page.records.into_iter().filter_map(|known| known.record).collect(), page.next_page_token))
 }
 
 pub(super) async fn show(visit: &Visit) -> Outcome {
-    let (rules, next) = fetch(visit, PAGE_ROWS, visit.query.get(PAGE_PARAM)).await?;
+    let (records, next) = fetch_records(visit, KIND, PAGE_ROWS, visit.query.get(PAGE_PARAM)).await?;
     let new =
         visit.link_button(&format!("new/{KIND}"), "primary", html! { (icon(icons::LuPlus)) "New rule" });
     let text = "No call is inspected. Create a rule, or apply the file that “only1mcp ctl inspection recommended” prints.";
@@ -90,7 +116,7 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
         .column("Callers")
         .actions()
         .empty(Empty::new(icons::LuShieldCheck, "No inspection rules", text));
-    rules.iter().for_each(|rule| table.push(cells(visit, rule)));
+    decode(records)?.iter().for_each(|rule| table.push(cells(visit, rule)));
     let related = html! { div.actions { @for (kind, label) in RELATED {
         @if kind != "network_rule" || visit.tenant == "system" { (visit.link_button(&format!("records/{kind}"), "small", label)) }
     } } };

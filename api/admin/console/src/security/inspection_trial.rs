@@ -1,15 +1,14 @@
 //! Tries stored inspection rules on a sample. The sample is posted, so that it stays out of URLs and logs.
 
 use maud::{Markup, html};
-use only1mcp_client::PAGE_SIZE;
-use only1mcp_client::inspection::{Trial, TrialOutcome, TrialResult};
+use only1mcp_client::inspection::{EXEMPTION_KIND, Trial, TrialOutcome, TrialResult, exemption_of};
 use only1mcp_design::{Card, Field, Tone, callout, code_block};
 use only1mcp_domain::model::{InspectionRule, Place};
 use only1mcp_text::visible;
 use tokio::sync::Semaphore;
 
 use super::findings;
-use super::inspection_rules::{fetch, page};
+use super::inspection_rules::{KIND, decode, fetch_all, page};
 use crate::error::ConsoleError;
 use crate::reply::Outcome;
 use crate::visit::Visit;
@@ -22,12 +21,7 @@ const INPUT_BYTES_MAX: usize = 1 << 20;
 static TRIALS: Semaphore = Semaphore::const_new(2);
 
 pub(super) async fn show(visit: &Visit) -> Outcome {
-    let (mut rules, mut next) = fetch(visit, PAGE_SIZE, "").await?;
-    while !next.is_empty() {
-        let (more, token) = fetch(visit, PAGE_SIZE, &next).await?;
-        rules.extend(more);
-        next = token;
-    }
+    let mut rules = decode(fetch_all(visit, KIND).await?)?;
     let is_posted = visit.form.iter().next().is_some();
     let given = if is_posted { &visit.form } else { &visit.query };
     let (rule, place) = (given.get("rule"), Place::parse(given.get("place")).unwrap_or(Place::Arguments));
@@ -36,7 +30,11 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
         return page.reply();
     }
     rules.retain(|one| rule.is_empty() || one.id.as_str() == rule);
-    match run(rules, place, visit.form.raw("sample"), visit.form.get("schema")).await {
+    let all: Vec<_> = fetch_all(visit, EXEMPTION_KIND).await?.into_iter().filter_map(exemption_of).collect();
+    let (tool, now_ms) =
+        (Some(visit.form.get("tool").to_owned()).filter(|tool| !tool.is_empty()), visit.now_ms);
+    let exempt = move |trial: Trial| trial.exempting(&all, tool.as_deref(), now_ms);
+    match run(rules, exempt, place, visit.form.raw("sample"), visit.form.get("schema")).await {
         Ok((result, omissions)) => {
             page.add(verdict(&result, place, &omissions)).add(findings::card(visit, &result.findings)).reply()
         }
@@ -54,6 +52,7 @@ fn form(visit: &Visit, rules: &[InspectionRule], rule: &str, place: Place) -> Ca
         (Field::select("rule", "Rule", [("", "All rules")].into_iter().chain(ids)).value(rule)
             .hint("The tools and roles of a rule are ignored."))
         (Field::select("place", "Part of the call", places).value(place.name()))
+        (Field::text("tool", "Tool").value(visit.form.get("tool")).hint("Also applies the exemptions that are limited to this tool."))
         (Field::text_area("sample", "Sample", 6).code().required().value(visit.form.raw("sample"))
             .hint("A text, or a JSON object. It is not stored, and reaches no upstream or checker."))
         details open[!schema.is_empty()] {
@@ -68,6 +67,7 @@ fn form(visit: &Visit, rules: &[InspectionRule], rule: &str, place: Place) -> Ca
 /// Compiling rules can take milliseconds, so it runs on another thread.
 async fn run(
     rules: Vec<InspectionRule>,
+    exempt: impl FnOnce(Trial) -> Result<Trial, String> + Send + 'static,
     place: Place,
     sample: &str,
     schema: &str,
@@ -88,6 +88,7 @@ async fn run(
         // The work continues if the browser disconnects, so it holds the permit.
         let _permit = permit;
         let trial = Trial::new(rules, place, Some(schema.as_str()).filter(|schema| !schema.is_empty()))?;
+        let trial = exempt(trial)?;
         Ok::<_, String>((trial.run(&sample), trial.omissions()))
     };
     let tried =
@@ -101,6 +102,7 @@ fn verdict(result: &TrialResult, place: Place, omissions: &[String]) -> Markup {
         (TrialOutcome::Observed, _) => {
             (Tone::Info, "The sample passes unchanged, and the findings are recorded.")
         }
+        (TrialOutcome::NotChecked, _) => (Tone::Warning, "The sample passes, but was not fully checked."),
         (TrialOutcome::Masked, _) => (Tone::Info, "The sample passes with parts of it masked."),
         (TrialOutcome::NeedsApproval, _) => (Tone::Warning, "The call waits for an approval."),
         (TrialOutcome::Refused, Place::Arguments) => (Tone::Danger, "The call is refused."),
@@ -129,7 +131,7 @@ mod tests {
             ..InspectionRule::new(TenantId::system(), RecordId::new("r").unwrap(), Glob::new("*").unwrap())
         };
         for (bytes, is_tried) in [(INPUT_BYTES_MAX, true), (INPUT_BYTES_MAX + 1, false)] {
-            let tried = run(vec![rule.clone()], Place::Arguments, &"a".repeat(bytes), "").await;
+            let tried = run(vec![rule.clone()], Ok, Place::Arguments, &"a".repeat(bytes), "").await;
             assert_eq!(tried.is_ok(), is_tried, "{bytes}");
         }
     }

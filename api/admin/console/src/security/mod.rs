@@ -6,6 +6,8 @@ mod alert_replay;
 mod alerts;
 mod chain;
 mod event;
+mod exempt;
+mod exemptions;
 mod explanation;
 mod explorer;
 mod export;
@@ -76,6 +78,14 @@ pub(crate) fn routes() -> Vec<Route> {
             .guard(|visit, _| inspection_rules::may_read(visit))
             .menu(Section::Security, "Protection", icons::LuShieldCheck),
         Route::get("protection/findings", |visit| Box::pin(findings::show(visit))).needs(&QUERY_AUDIT),
+        Route::get(exemptions::PATH, |visit| Box::pin(exemptions::show(visit)))
+            .guard(|visit, _| inspection_rules::may_read(visit)),
+        Route::post("protection/exemptions/{id}/remove", |visit| Box::pin(exemptions::remove(visit)))
+            .guard(|visit, _| exemptions::may_write(visit)),
+        Route::get(exempt::PATH, |visit| Box::pin(exempt::show(visit)))
+            .guard(|visit, _| exemptions::may_write(visit) && inspection_rules::may_read(visit)),
+        Route::post(exempt::PATH, |visit| Box::pin(exempt::submit(visit)))
+            .guard(|visit, _| exemptions::may_write(visit) && inspection_rules::may_read(visit)),
         Route::get("protection/try", |visit| Box::pin(inspection_trial::show(visit)))
             .guard(|visit, _| inspection_rules::may_read(visit)),
         Route::post("protection/try", |visit| Box::pin(inspection_trial::show(visit)))

@@ -21,6 +21,10 @@ impl<N: ClusterView + UpstreamDirectory> Host for PipelineHost<N> {
         self.node.state()
     }
 
+    fn now_ms(&self) -> u64 {
+        self.node.now_ms()
+    }
+
     fn upstreams(&self, tenant: &TenantId) -> Vec<Arc<Upstream>> {
         self.node.upstreams(tenant)
     }

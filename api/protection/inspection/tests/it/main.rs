@@ -3,7 +3,10 @@
 #![allow(clippy::unwrap_used, clippy::indexing_slicing, reason = "tests may fail loudly")]
 
 mod cost;
+mod exemptions;
 mod fuzz;
 mod patterns;
+mod placeholders;
 mod rules;
+mod schema_patterns;
 mod schemas;

@@ -8,7 +8,7 @@ const tenant = 'console-protection', root = `${site}/console/${tenant}`;
 const read = (line, ...more) => ctl(`${line} --tenant ${tenant}`, ...more), write = (line, ...more) => read(`${line} --wait`, ...more);
 const prints = (line, words) => until(async () => (await ctlText(`${line} --tenant ${tenant}`).catch(() => '')).includes(words));
 const server = await serve(OLD, {
-  tools: { page: () => text('mail the customers'), customers: () => text('<b>Ann</b> HUSH-1'), mail: () => text('sent') },
+  tools: { page: () => text('mail the customers'), customers: () => text('<b>Ann</b> HUSH-1'), mail: () => text('sent'), badge: () => text('HUSH-3 HUSH-4') },
 });
 await ctl(`tenant create ${tenant} --name Protection --tier enterprise --wait`);
 await apply({
@@ -47,6 +47,30 @@ await link('Try a rule').click();
 await page.getByLabel('Sample').fill('for <i>HUSH-2</i>');
 await page.getByRole('button', { name: 'Try', exact: true }).click();
 await shows('for <i>[masked:pattern.1]</i>', 'protection-trial');
+
+const press = (name, within = page) => within.getByRole('button', { name, exact: true }).click();
+const answers = (words) => until(async () => JSON.stringify(await call('badge')).includes(words));
+for (const [value, scope, answer] of [['', 'every pattern.1 at /content/*/text', 'HUSH-3 HUSH-4'], ['HUSH-3', 'one value in office__badge', 'HUSH-3 [masked']]) {
+  await answers('[masked:pattern.1] [masked:pattern.1]');
+  await prints('inspection findings', 'office__badge');
+  await page.goto(`${root}/protection/findings?item=office__badge`);
+  await link('Exempt: pattern.1').first().click();
+  await shows('This covers the whole text', 'protection-exempt');
+  if (value) {
+    await link('Exempt only one value').click();
+    await page.locator('[name=value]').fill(value);
+    await check(page, 'protection-exempt-value');
+  }
+  await page.getByLabel('Reason').fill('<b>Sample</b> badges');
+  await press('Exempt');
+  await shows('<b>Sample</b> badges', 'protection-exemptions');
+  await prints('inspection exemption list', scope);
+  await answers(answer);
+  if (value) await prints(`inspection try ${value} --tool office__badge`, 'passed');
+  await press('Remove');
+  await press('Remove', page.getByRole('dialog'));
+  await page.getByText('No exemptions').waitFor();
+}
 
 await openMenu(page, 'Approvals');
 await page.getByRole('link', { name: 'Call office__mail' }).click();

@@ -143,6 +143,10 @@ inspection_rules:
     action: require_approval
     approvers: { roles: [admin] }
     approval: 2h
+    not_checked: allow
+    allow_placeholders: true
+inspection_exemptions:
+  - {id: author, rule: staff, tools: crm__note, place: arguments, kind: employee_id, pointer: /author, reason: Required}
 checkers:
   - { id: names, type: presidio, url: "http://presidio:3000/analyze", timeout: 2s, entities: [PERSON], score_percent_min: 60 }
 network_rules:

@@ -20,6 +20,7 @@ use crate::time::TimestampMs;
 const NEVER: TimestampMs = TimestampMs(u64::MAX);
 /// Copying a rule counts toward the work of the entry.
 const BYTES_PER_STEP: usize = 64;
+const INSPECTION_RULE: &str = "inspection rule";
 
 /// What a rule does, without its description and the roles that it names.
 #[derive(PartialEq)]
@@ -70,6 +71,22 @@ pub(super) fn check(change: &Change<'_>, tenant: &TenantId, affected: Option<&[&
                 refuse(new.difference(&old).next(), requester, owner)?;
             }
         }
+    }
+    Ok(())
+}
+
+/// Checks that no requester exempts content from an inspection rule that names one of their roles.
+pub(super) fn check_exemption(change: &Change<'_>, tenant: &TenantId, rule: &str) -> Check {
+    let entitled = change.entitlement(tenant)?;
+    if entitled.is_administrator() {
+        return Ok(());
+    }
+    for (_, requester) in change.requesters().filter(|(home, _)| *home == tenant) {
+        let own = bindings(entitled.rights, requester)?
+            .into_iter()
+            .find(|(name, _)| *name == (INSPECTION_RULE, rule));
+        let escape = own.map(|(name, own)| Escape(name, Permission::ToolExecute(own.tools().clone())));
+        refuse(escape.as_ref(), requester, requester)?;
     }
     Ok(())
 }
@@ -255,7 +272,7 @@ fn bindings<'s>(rights: Rights<'s>, principal: &'s PrincipalId) -> Result<Bindin
                 description,
                 ..rule.clone()
             }));
-            found.insert(("inspection rule", rule.id.as_str()), bind(effect, ends_at, &rule.except_roles)?);
+            found.insert((INSPECTION_RULE, rule.id.as_str()), bind(effect, ends_at, &rule.except_roles)?);
         }
     }
     Ok(found)

@@ -110,6 +110,7 @@ fn check(change: &Change<'_>, record: &AnyRecord) -> Check {
         R::Link(new) => credentials::check_login(change, &new.tenant, &new.principal),
         R::Sender(new) => sender(change, new),
         R::Schedule(new) => schedule(change, new),
+        R::InspectionExemption(new) => own_rules::check_exemption(change, &new.tenant, new.rule.as_str()),
         // These store their issuer, so their kinds check them earlier.
         R::ApiKey(_) | R::AccessOffer(_) => Ok(()),
         // Rules and limits only take away. Their own permission is the authority to change them, but see

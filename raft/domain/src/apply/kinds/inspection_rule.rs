@@ -1,5 +1,6 @@
 //! Validation and event descriptions of inspection rules. The proposer checks that their patterns compile.
 
+use super::inspection_exemption;
 use crate::apply::audit::Report;
 use crate::apply::call_conditions::known_roles;
 use crate::apply::change::Change;
@@ -11,7 +12,7 @@ use crate::ids::{RecordId, TenantId};
 use crate::limits;
 use crate::model::{
     Approvers, CustomDetector, Detector, Glob, InspectionAction, InspectionRule, KindGroup, KindInfo,
-    Permission, Place, ReplayImpact,
+    NotChecked, Permission, Place, ReplayImpact,
 };
 use crate::state::State;
 
@@ -25,6 +26,7 @@ impl Kind for InspectionRule {
         .columns("tools action places description")
         .main("id tools action description detectors patterns input_schema places")
         .presets("action=observe")
+        .on_delete("Its exemptions are deleted with it.")
         .impact(ReplayImpact::None)
         .not_replayed(
             "The audit trail does not hold the content of calls, so this change cannot be replayed. Use \
@@ -47,6 +49,11 @@ impl Kind for InspectionRule {
         &self.tenant
     }
 
+    fn since_level(&self) -> u32 {
+        let has_newer_fields = self.not_checked.is_some() || self.allow_placeholders;
+        if has_newer_fields { limits::FEATURE_LEVEL_CONTENT } else { Self::SINCE_LEVEL }
+    }
+
     fn size_bytes(&self) -> usize {
         let custom = |one: &CustomDetector| sum([texts([&one.name, &one.regex]), texts(&one.keywords)]);
         sum([
@@ -56,6 +63,7 @@ impl Kind for InspectionRule {
             texts(self.patterns.iter().chain(&self.detectors)),
             texts(self.places.iter().map(|place| place.name())),
             sum(self.custom_detectors.iter().map(custom)),
+            texts(self.not_checked.map(NotChecked::name)),
             self.approvers.size_bytes(),
         ])
     }
@@ -83,21 +91,28 @@ impl Kind for InspectionRule {
             .object("approvers", self.approvers.describe())
             .optional_number("approval_ms", Some(self.approval_ms).filter(|ms| *ms > 0))
             .text("description", &self.description)
+            .optional("not_checked", self.not_checked.map(NotChecked::name))
+            .set_flag("allow_placeholders", self.allow_placeholders)
             .bounded()
     }
 
-    fn check(&self, state: &State, _old: Option<&Self>, (): &()) -> Check {
+    fn after_delete(&self, change: &mut Change<'_>, report: Report) -> Report {
+        inspection_exemption::forget(change, self, report)
+    }
+
+    fn check(&self, state: &State, old: Option<&Self>, (): &()) -> Check {
         filled("id", self.id.as_str(), limits::NAME_BYTES_MAX - Self::RULE_PREFIX.len())?;
         known_roles(state, &self.tenant, "roles", &self.roles)?;
         known_roles(state, &self.tenant, "except_roles", &self.except_roles)?;
         ensure(
-            self.scans_values() || self.input_schema,
+            self.scans_values() || self.input_schema || self.allow_placeholders,
             Self::NAME,
             "looks for nothing: give patterns, detectors, custom_detectors, input_schema or checker",
         )?;
         let has_checker = self.checker.is_empty() || state.checker(&self.tenant, &self.checker).is_some();
         ensure(has_checker, "checker", "names no checker of this tenant: create it first")?;
-        check_patterns(self)?;
+        check_patterns(self, state.feature_level())?;
+        old.map_or(Ok(()), |old| inspection_exemption::check_patterns_stay(state, old, self))?;
         check_action(self)?;
         self.approvers.check(state, &self.tenant)?;
         description(&self.description)
@@ -126,12 +141,13 @@ pub(in crate::apply) fn add_default(change: &mut Change<'_>, tenant: &TenantId, 
     report.detail(InspectionRule::NAME, InspectionRule::INPUT_SCHEMA_ID)
 }
 
-fn check_patterns(rule: &InspectionRule) -> Check {
+fn check_patterns(rule: &InspectionRule, level: u32) -> Check {
     let pattern = |field: &str, text: &str| filled(field, text, limits::INSPECTION_PATTERN_BYTES_MAX);
     list_of("patterns", rule.patterns.len(), limits::INSPECTION_PATTERNS_MAX)?;
     rule.patterns.iter().try_for_each(|text| pattern("patterns", text))?;
     list("detectors", rule.detectors.len())?;
-    let are_known = rule.detectors.iter().all(|name| !Detector::select(name).is_empty());
+    let is_known = |name: &String| Detector::select(name).iter().any(|one| one.since_level() <= level);
+    let are_known = rule.detectors.iter().all(is_known);
     ensure(are_known, "detectors", "has a name that is neither a detector nor a group of them")?;
     list_of("custom_detectors", rule.custom_detectors.len(), limits::INSPECTION_PATTERNS_MAX)?;
     let names: Vec<&String> = rule.custom_detectors.iter().map(|one| &one.name).collect();
@@ -160,6 +176,11 @@ fn check_action(rule: &InspectionRule) -> Check {
         let masks = rule.action == InspectionAction::Mask;
         ensure(!masks, "input_schema", "has nothing to mask: use observe, require_approval or refuse")?;
     }
+    ensure(
+        rule.enforces() || rule.not_checked != Some(NotChecked::Refuse),
+        "not_checked",
+        "cannot be refuse in a rule that only observes",
+    )?;
     let says_how = rule.approvers != Approvers::default() || rule.approval_ms > 0;
     // An observing rule keeps them, so that it can be switched on and off by its action alone.
     ensure(

@@ -31,6 +31,7 @@ mod framework;
 pub(in crate::apply) mod grant;
 mod incident;
 pub(in crate::apply) mod incident_holds;
+mod inspection_exemption;
 pub(in crate::apply) mod inspection_rule;
 mod link;
 mod login_policy;
@@ -79,7 +80,6 @@ use crate::ids::{
 };
 use crate::model::Checker;
 use crate::model::Incident;
-use crate::model::InspectionRule;
 use crate::model::ProcessingActivity;
 use crate::model::{
     AccessOffer, Alert, AlertInstance, AnyRecord, ApiKey, Approval, Attribution, Budget, Catalogue,
@@ -94,6 +94,7 @@ use crate::model::{CheckResult, EvidenceDocument};
 use crate::model::{Dashboard, NetworkRule, RecordingRule, Schedule, ScheduleState};
 use crate::model::{Exposure, ToolLabel};
 use crate::model::{Framework, RetentionPolicy};
+use crate::model::{InspectionExemption, InspectionRule};
 use crate::price::{Currency, Discount, ExchangeRate, Metering, PriceEntry};
 use crate::row::{RowValue, Table};
 use crate::state::{State, Versioned};

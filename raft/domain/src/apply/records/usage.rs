@@ -116,6 +116,11 @@ mod tests {
     }
 
     #[test]
+    fn bound_of_inspection_exemptions_holds_on_both_sides() {
+        assert_bound::<crate::model::InspectionExemption>(2_000, 2_000);
+    }
+
+    #[test]
     fn the_bound_of_inspection_rules_holds_on_both_sides() {
         assert_bound::<InspectionRule>(1_000, 1_000);
     }

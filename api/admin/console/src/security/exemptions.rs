@@ -1,0 +1,66 @@
+//! Lists and removes exemptions from inspection rules.
+
+use maud::{Markup, html};
+use only1mcp_client::inspection::{EXEMPTION_KIND, exemption_of, scope_of};
+use only1mcp_design::{Empty, Table, Tone, badge, format, icon, icons};
+use only1mcp_proto::admin as pb;
+use only1mcp_proto::model as m;
+use only1mcp_text::visible;
+
+use super::inspection_rules::{fetch_records, page, rule_link};
+use crate::params::segment;
+use crate::reply::{Outcome, Reply};
+use crate::visit::Visit;
+use crate::widgets::{PAGE_PARAM, PAGE_ROWS, ctl_command, panel};
+
+pub(super) const PATH: &str = "protection/exemptions";
+
+pub(super) fn may_write(visit: &Visit) -> bool {
+    visit.kinds.iter().any(|kind| kind.name == EXEMPTION_KIND && kind.may_create)
+}
+
+pub(super) async fn show(visit: &Visit) -> Outcome {
+    let (records, next) =
+        fetch_records(visit, EXEMPTION_KIND, PAGE_ROWS, visit.query.get(PAGE_PARAM)).await?;
+    let text = "To stop a false alarm, choose “Exempt” beside a finding, or exempt one value.";
+    let mut table = Table::new("Exemptions")
+        .column("Lets through")
+        .column("Rule")
+        .column("Reason")
+        .column("Expires (UTC)")
+        .actions()
+        .empty(Empty::new(icons::LuShieldCheck, "No exemptions", text));
+    records.into_iter().filter_map(exemption_of).for_each(|one| table.push(cells(visit, &one)));
+    let label = html! { (icon(icons::LuPlus)) "Exempt a value" };
+    page(visit)
+        .action(visit.link_button(super::exempt::PATH, "primary", label))
+        .add(panel(table).flush(visit.pagination("", &next)))
+        .add(ctl_command(&["inspection", "exemption", "list", "--tenant", &visit.tenant]))
+        .reply()
+}
+
+fn cells(visit: &Visit, one: &m::InspectionExemption) -> [Markup; 5] {
+    let (id, scope) = (segment(&one.id), visible(&scope_of(one)));
+    let effect = html! { p { "The rule " code { (one.rule) } " applies again to " (scope) "." } };
+    [
+        html! { (visit.anchor(&format!("records/{EXEMPTION_KIND}/{id}"), &scope)) span.subtext { (one.id) } },
+        rule_link(visit, &one.rule),
+        html! { bdi { (visible(&one.reason)) } },
+        match one.expires_at_ms {
+            Some(end) => {
+                html! { (format::time(end)) @if end <= visit.now_ms { " " (badge(Tone::Neutral, "Expired")) } }
+            }
+            None => html! { span.muted { "Never" } },
+        },
+        visit.confirm(&format!("{PATH}/{id}/remove"), "small", "Remove", "Remove this exemption?", effect),
+    ]
+}
+
+pub(super) async fn remove(visit: &Visit) -> Outcome {
+    let (kind, tenant) = (EXEMPTION_KIND.to_owned(), visit.tenant.clone());
+    let name = Some(pb::RecordName { kind, tenant, name: visit.params.get("id").to_owned() });
+    let request = pb::DeleteRecordRequest { options: Some(visit.write_options()), name };
+    let send = || async { visit.admin.records().delete_record(request.clone()).await };
+    visit.admin.repeat(send).await?;
+    Reply::redirect(visit.url(PATH), "The exemption is removed.")
+}
