@@ -13,4 +13,4 @@ mod scan;
 mod shared;
 mod tenant_records;
 
-pub(crate) use lint::Lint;
+pub(crate) use lint::{Lint, checker_warnings, checkers_of_change};

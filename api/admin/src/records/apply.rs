@@ -28,7 +28,7 @@ use crate::background::in_background;
 use crate::call::AdminCall;
 use crate::core::Core;
 use crate::error::{self, AdminError};
-use crate::policy::Lint;
+use crate::policy::{Lint, checker_warnings, checkers_of_change};
 use crate::ports::{Consistency, DryRun, ProposeError, View, WriteFailure};
 use crate::write::Draft;
 use crate::{patterns, wire};
@@ -88,6 +88,16 @@ pub(crate) async fn apply(
     let dry_run = request.dry_run(&mut plan).await?;
     request.check_rules(&plan, &dry_run.state).await?;
     let differences = request.differences(&plan, &dry_run.state);
+    if !plan.needed.iter().any(|needed| needed.forbidden) {
+        let checkers = checkers_of_change(
+            plan.needed.iter().map(|needed| &needed.name),
+            &request.view.state,
+            &dry_run.state,
+        );
+        for (record, text) in checker_warnings(&request.core, &request.call, checkers).await {
+            plan.warnings.push(format!("checker {}: {text}", record.name));
+        }
+    }
     let warning = request.clone();
     let warned = spawn_blocking(move || (warning.warnings(&plan, &dry_run.state), plan)).await;
     let (warnings, plan) = warned.map_err(|_| AdminError::Stopped)?;

@@ -6,6 +6,7 @@ use futures_util::future::{BoxFuture, ready};
 use only1mcp_admin::ports::{GatewayPort, NodeHealth, UpstreamHealth, UpstreamStatus};
 use only1mcp_domain::activity::Caller;
 use only1mcp_domain::ids::{NodeId, TenantId, UpstreamId};
+use only1mcp_domain::model::Checker;
 use serde_json::value::RawValue;
 use serde_json::{Value, json};
 use tokio::sync::Semaphore;
@@ -46,6 +47,10 @@ impl GatewayPort for ScriptedGateway {
     }
 
     /// `files` fails on node 1, and node 2 does not answer.
+    fn checker_gap(&self, _: Checker) -> BoxFuture<'_, Option<String>> {
+        ready(None).boxed()
+    }
+
     fn health_by_node<'a>(&'a self, tenant: &'a TenantId) -> BoxFuture<'a, Vec<NodeHealth>> {
         let health = UpstreamHealth {
             status: UpstreamStatus::Failing,

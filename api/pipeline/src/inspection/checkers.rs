@@ -3,17 +3,18 @@
 use std::sync::Arc;
 
 use futures_util::future::BoxFuture;
-use only1mcp_checkers::{Check, CheckError, Checked, Subject, record_failure};
+use only1mcp_checkers::{CheckError, Checked, SupportGap, record_failure};
 use only1mcp_domain::decide::Reason;
 use only1mcp_domain::ids::PrincipalId;
 use only1mcp_domain::model::{Checker, Place};
 use only1mcp_inspection::{Examination, Scanner};
 
+use super::checker_exchange::{CheckerExchange, OwnedSubject};
 use super::examine::CallInspection;
-use crate::ports::CheckerTransport;
-use crate::{Call, Pipeline};
+use crate::Pipeline;
+use crate::ports::{CallerInfo, CheckerTransport};
 
-/// The object-safe form of [`CheckerTransport`]. It spans all checkers of a value, so they share one boxed future.
+/// The object-safe form of [`CheckerExchange`]. It spans all checkers of a value, so they share one boxed future.
 pub(crate) trait CheckerRunner: Send + Sync {
     fn run<'a>(
         &'a self,
@@ -23,9 +24,13 @@ pub(crate) trait CheckerRunner: Send + Sync {
         json: &'a str,
         examination: Examination,
     ) -> BoxFuture<'a, Examination>;
+
+    fn support_gap<'a>(&'a self, checker: &'a Checker) -> BoxFuture<'a, Option<SupportGap>>;
+
+    fn last_gap(&self, checker: &Checker) -> Option<SupportGap>;
 }
 
-impl<T: CheckerTransport> CheckerRunner for T {
+impl<T: CheckerTransport> CheckerRunner for CheckerExchange<T> {
     fn run<'a>(
         &'a self,
         checkers: &'a CallCheckers,
@@ -35,6 +40,30 @@ impl<T: CheckerTransport> CheckerRunner for T {
         examination: Examination,
     ) -> BoxFuture<'a, Examination> {
         Box::pin(checkers.examine(self, inspection, place, json, examination))
+    }
+
+    fn support_gap<'a>(&'a self, checker: &'a Checker) -> BoxFuture<'a, Option<SupportGap>> {
+        Box::pin(self.support.refresh(&self.transport, checker))
+    }
+
+    fn last_gap(&self, checker: &Checker) -> Option<SupportGap> {
+        self.support.last_gap(checker)
+    }
+}
+
+impl Pipeline {
+    /// Asks a checker now whether it can find what its record asks for. Returns a warning if not.
+    pub async fn checker_gap(&self, checker: &Checker) -> Option<String> {
+        self.checkers.support_gap(checker).await.map(|gap| gap.warning())
+    }
+
+    /// Returns the entities or the language that a checker lacked when this node last asked it.
+    pub fn unsupported_by(&self, checker: &Checker) -> Vec<String> {
+        match self.checkers.last_gap(checker) {
+            Some(SupportGap::Entities { missing, .. }) => missing,
+            Some(SupportGap::Language(language)) => vec![format!("language:{language}")],
+            Some(SupportGap::Unlisted(_)) | None => Vec::new(),
+        }
     }
 }
 
@@ -49,7 +78,12 @@ pub(crate) struct CallCheckers {
 
 impl CallCheckers {
     /// Returns `None` if no rule names a checker.
-    pub(super) fn new(pipeline: &Pipeline, call: &Call<'_>, scanners: &[Arc<Scanner>]) -> Option<Self> {
+    pub(super) fn new(
+        pipeline: &Pipeline,
+        caller: &CallerInfo,
+        item: &str,
+        scanners: &[Arc<Scanner>],
+    ) -> Option<Self> {
         let mut asking = scanners.iter().filter(|scanner| !scanner.rule.checker.is_empty()).peekable();
         asking.peek()?;
         let state = pipeline.host.state();
@@ -58,8 +92,8 @@ impl CallCheckers {
         };
         Some(Self {
             runner: pipeline.checkers.clone(),
-            principal: call.caller.identity.principal.clone(),
-            item: call.item.to_owned(),
+            principal: caller.identity.principal.clone(),
+            item: item.to_owned(),
             rules: asking.map(with_checker).collect(),
         })
     }
@@ -77,7 +111,7 @@ impl CallCheckers {
     /// Continues `examination` of `original` with each checker in turn.
     async fn examine(
         &self,
-        transport: &impl CheckerTransport,
+        exchange: &CheckerExchange<impl CheckerTransport>,
         inspection: &CallInspection,
         place: Place,
         original: &str,
@@ -90,9 +124,14 @@ impl CallCheckers {
                 continue;
             }
             let changed = examination.changed.take();
-            let json = changed.as_deref().unwrap_or(original);
-            let subject = Subject { rule, principal: &self.principal, item: &self.item, place, json };
-            let checked = Self::ask(transport, checker.as_ref(), subject, &mut examination).await;
+            let subject = Arc::new(OwnedSubject {
+                scanner: scanner.clone(),
+                principal: self.principal.clone(),
+                item: self.item.clone(),
+                place,
+                json: changed.as_deref().unwrap_or(original).to_owned(),
+            });
+            let checked = exchange.check(checker.as_ref(), &subject, &mut examination).await;
             inspection.host.count_check(&rule.tenant, outcome_name(&checked));
             match checked {
                 Ok(Checked::Unchanged) => examination.changed = changed,
@@ -101,24 +140,12 @@ impl CallCheckers {
                     examination = examine_again(inspection, place, json, examination).await
                 }
                 Err(error) => {
-                    record_failure(checker.as_ref(), subject, &error, &mut examination);
+                    record_failure(checker.as_ref(), subject.get(), &error, &mut examination);
                     examination.changed = changed;
                 }
             }
         }
         examination
-    }
-
-    async fn ask(
-        transport: &impl CheckerTransport,
-        checker: Option<&Checker>,
-        subject: Subject<'_>,
-        examination: &mut Examination,
-    ) -> Result<Checked, CheckError> {
-        let checker = checker.ok_or(CheckError::Unknown)?;
-        let Some((check, request)) = Check::start(checker, subject)? else { return Ok(Checked::Unchanged) };
-        let body = transport.send(checker, request).await?;
-        check.finish(&body, examination)
     }
 }
 

@@ -1,13 +1,13 @@
 //! One question to a checker, from its request to its effect on the inspection.
 
-use http::Request;
 use http::header::{ACCEPT, AUTHORIZATION, CONTENT_TYPE, HeaderValue};
+use http::{Method, Request};
 use only1mcp_domain::ids::PrincipalId;
-use only1mcp_domain::model::{Checker, CheckerType, InspectionAction, InspectionRule, Place};
-use only1mcp_inspection::Examination;
+use only1mcp_domain::model::{Checker, CheckerType, InspectionRule, Place};
+use only1mcp_inspection::{Cause, Examination};
 
 use crate::error::CheckError;
-use crate::presidio::Document;
+use crate::presidio::{self, Document, SupportGap};
 use crate::webhook;
 
 /// What is checked, and for which rule.
@@ -32,47 +32,59 @@ pub enum Checked {
     Replaced(String),
 }
 
-/// A check that awaits its response.
-pub struct Check<'s> {
-    subject: Subject<'s>,
-    protocol: Protocol,
-}
+/// A check that awaits its responses.
+pub struct Check(Protocol);
 
 enum Protocol {
     Presidio(Document),
     Webhook,
 }
 
-impl<'s> Check<'s> {
-    /// Returns the check and its request; `None` if the content has nothing for this checker.
+impl Check {
+    /// Returns the check and its requests, of which there are none if the content has nothing for this checker.
     pub fn start(
         checker: &Checker,
-        subject: Subject<'s>,
-    ) -> Result<Option<(Self, Request<String>)>, CheckError> {
-        let (protocol, body) = match CheckerType::parse(&checker.r#type).ok_or(CheckError::Misconfigured)? {
+        subject: Subject<'_>,
+    ) -> Result<(Self, Vec<Request<String>>), CheckError> {
+        let (protocol, bodies) = match CheckerType::parse(&checker.r#type).ok_or(CheckError::Misconfigured)? {
             CheckerType::Presidio => {
-                let Some(document) = Document::new(subject)? else { return Ok(None) };
-                let body = document.request_body(checker);
-                (Protocol::Presidio(document), body)
+                let document = Document::new(subject)?;
+                let bodies = document.request_bodies(checker);
+                (Protocol::Presidio(document), bodies)
             }
-            CheckerType::Webhook => (Protocol::Webhook, webhook::request_body(subject)?),
+            CheckerType::Webhook => (Protocol::Webhook, vec![webhook::request_body(subject)?]),
         };
-        Ok(Some((Self { subject, protocol }, request(checker, body).map_err(|_| CheckError::Misconfigured)?)))
+        let requests: Result<_, _> =
+            bodies.into_iter().map(|body| request(checker, Method::POST, &checker.url, body)).collect();
+        Ok((Self(protocol), requests.map_err(|_| CheckError::Misconfigured)?))
     }
 
-    /// Reads the body of a successful response, and adds its findings to `examination`.
-    pub fn finish(self, body: &[u8], examination: &mut Examination) -> Result<Checked, CheckError> {
-        match self.protocol {
-            Protocol::Presidio(document) => document.apply(self.subject, body, examination),
-            Protocol::Webhook => webhook::apply(self.subject, body, examination),
+    /// Reads the body of each request's successful response, and adds the findings to `examination`.
+    pub fn finish(
+        self,
+        subject: Subject<'_>,
+        bodies: &[impl AsRef<[u8]>],
+        examination: &mut Examination,
+    ) -> Result<Checked, CheckError> {
+        match self.0 {
+            Protocol::Presidio(document) => presidio::apply(&document, subject, bodies, examination),
+            Protocol::Webhook => {
+                webhook::apply(subject, bodies.first().map(AsRef::as_ref).unwrap_or_default(), examination)
+            }
         }
     }
 }
 
-fn request(checker: &Checker, body: String) -> Result<Request<String>, http::Error> {
-    let mut request = Request::post(checker.url.as_str())
-        .header(CONTENT_TYPE, "application/json")
-        .header(ACCEPT, "application/json");
+pub(crate) fn request(
+    checker: &Checker,
+    method: Method,
+    url: &str,
+    body: String,
+) -> Result<Request<String>, http::Error> {
+    let mut request = Request::builder().method(method).uri(url).header(ACCEPT, "application/json");
+    if !body.is_empty() {
+        request = request.header(CONTENT_TYPE, "application/json");
+    }
     if !checker.secret.is_empty() {
         let mut token = HeaderValue::try_from(format!("Bearer {}", checker.secret))?;
         token.set_sensitive(true);
@@ -81,7 +93,7 @@ fn request(checker: &Checker, body: String) -> Result<Request<String>, http::Err
     request.body(body)
 }
 
-/// Records that a check failed. That stops the call, unless the checker fails open or the rule only observes.
+/// Records that a check failed. That stops the call, unless the rule or else the checker says otherwise.
 /// INVARIANT: P5
 pub fn record_failure(
     checker: Option<&Checker>,
@@ -89,12 +101,29 @@ pub fn record_failure(
     error: &CheckError,
     examination: &mut Examination,
 ) {
+    let cause = match error {
+        CheckError::TooLarge { .. } => Cause::TooLarge,
+        CheckError::UnsupportedContent(_) => Cause::Unreadable,
+        CheckError::Unsupported(SupportGap::Entities { .. }) => Cause::UnsupportedEntity,
+        CheckError::Interrupted => Cause::Interrupted,
+        _ => Cause::CheckerFailed,
+    };
     let fails_open = checker.is_some_and(|checker| checker.fail_open);
-    let rule = with_action(rule, if fails_open { InspectionAction::Observe } else { rule.action });
-    examination.fail_at(&rule, place, &format!("checker {} {error}", rule.checker));
+    examination.not_checked_with(
+        rule,
+        place,
+        cause,
+        &format!("checker {} {error}", rule.checker),
+        !fails_open,
+    );
 }
 
-/// Returns the rule under which a finding is recorded that has another effect than the rule's other findings.
-pub(crate) fn with_action(rule: &InspectionRule, action: InspectionAction) -> InspectionRule {
-    InspectionRule { action, ..rule.clone() }
+/// Records that a check succeeded, but not for all entities.
+pub fn record_gap(Subject { rule, place, .. }: Subject<'_>, gap: &SupportGap, examination: &mut Examination) {
+    examination.not_checked(
+        rule,
+        place,
+        Cause::UnsupportedEntity,
+        &format!("checker {} {gap}", rule.checker),
+    );
 }

@@ -1,5 +1,7 @@
 //! Why a checker gave no decision. Callers see these texts, so none quotes a checker's address or response.
 
+use crate::presidio::SupportGap;
+
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum CheckError {
     #[error("does not exist")]
@@ -17,6 +19,12 @@ pub enum CheckError {
     InvalidResponse(&'static str),
     #[error("cannot check this content: {0}")]
     UnsupportedContent(&'static str),
+    #[error("cannot check this content: it has more than {mib_max} MiB of text")]
+    TooLarge { mib_max: usize },
+    #[error("responded with HTTP status 500, and {0}")]
+    Unsupported(SupportGap),
+    #[error("was interrupted")]
+    Interrupted,
 }
 
 impl From<only1mcp_inspection::Unreadable> for CheckError {

@@ -8,5 +8,6 @@ mod error;
 mod presidio;
 mod webhook;
 
-pub use check::{Check, Checked, Subject, record_failure};
+pub use check::{Check, Checked, Subject, record_failure, record_gap};
 pub use error::CheckError;
+pub use presidio::{SupportGap, support_request};

@@ -1,12 +1,12 @@
 //! The webhook protocol, which `deploy/manual/guides/checkers.md` documents. Its members are a public interface.
 
 use only1mcp_domain::limits;
-use only1mcp_domain::model::{InspectionAction, Place};
+use only1mcp_domain::model::{InspectionAction, InspectionRule, Place};
 use only1mcp_inspection::{Examination, rewrite};
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 
-use crate::check::{Checked, Subject, with_action};
+use crate::check::{Checked, Subject};
 use crate::error::CheckError;
 
 const VERSION: u32 = 1;
@@ -82,7 +82,11 @@ pub(crate) fn apply(
         }
     };
     let kind = answer.kind.as_deref().filter(|kind| !kind.is_empty()).unwrap_or(default_kind);
-    examination.add(&with_action(rule, action), subject.place, &format!("webhook.{kind}"), "", 1);
+    let kind = format!("webhook.{kind}");
+    if examination.exemptions.covers(rule, subject.place, &kind, "", None) {
+        return Ok(Checked::Unchanged);
+    }
+    examination.add(&InspectionRule { action, ..rule.clone() }, subject.place, &kind, "", 1);
     Ok(checked)
 }
 

@@ -5,6 +5,7 @@ use futures_util::future::BoxFuture;
 use only1mcp_admin::ports::{GatewayPort, NodeHealth, UpstreamHealth, UpstreamStatus};
 use only1mcp_domain::activity::Caller;
 use only1mcp_domain::ids::{TenantId, UpstreamId};
+use only1mcp_domain::model::Checker;
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_gateway::{Gateway, Health};
 use serde_json::value::RawValue;
@@ -51,6 +52,10 @@ impl GatewayPort for AdminGateway {
         deadline: Instant,
     ) -> BoxFuture<'_, Bytes> {
         self.0.call_tool_as(caller, &tenant, name, arguments, purpose, deadline)
+    }
+
+    fn checker_gap(&self, checker: Checker) -> BoxFuture<'_, Option<String>> {
+        self.0.checker_gap(checker)
     }
 
     fn health_by_node<'a>(&'a self, tenant: &'a TenantId) -> BoxFuture<'a, Vec<NodeHealth>> {

@@ -4,11 +4,13 @@ use std::sync::Arc;
 
 use only1mcp_proto::admin as pb;
 
-use super::check::Lint;
+use super::check::{Code, Lint};
+use super::checkers::checker_warnings;
 use crate::call::AdminCall;
 use crate::core::Core;
 use crate::error::AdminError;
 use crate::policy::shared::{authorize, changed_view, off_thread};
+use crate::policy::tenant_records::of_tenant;
 use crate::records::name_message;
 
 /// The warnings of one answer.
@@ -41,13 +43,21 @@ pub(crate) async fn lint(
     if !changed.state.tenants.contains_key(&tenant) {
         return Err(AdminError::not_found("tenant", tenant));
     }
+    // The caller may only be allowed to read, so no address in its change is contacted.
+    let stored = of_tenant(&view.state.plain.checkers, &tenant)
+        .filter(|checker| changed.state.checker(&tenant, checker.id.as_str()) == Some(*checker))
+        .cloned()
+        .collect();
+    let gaps = checker_warnings(&core, &call, stored).await;
     off_thread(move || {
         let _read = read;
         let lint = Lint::new(&core, &changed, &changed.state, &tenant);
-        let mut all = lint.of_kinds(&KINDS).map(|one| pb::lint_policy_response::Warning {
-            code: one.code.name().to_owned(),
-            record: Some(name_message(&one.record)),
-            text: one.text,
+        let gaps = gaps.into_iter().map(|(record, text)| (Code::NotChecked, record, text));
+        let found = gaps.chain(lint.of_kinds(&KINDS).map(|one| (one.code, one.record, one.text)));
+        let mut all = found.map(|(code, record, text)| pb::lint_policy_response::Warning {
+            code: code.name().to_owned(),
+            record: Some(name_message(&record)),
+            text,
         });
         pb::LintPolicyResponse {
             read: core.read_info(&view),

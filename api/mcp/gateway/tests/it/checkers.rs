@@ -10,7 +10,9 @@ use futures_util::future::{BoxFuture, join_all};
 use only1mcp_domain::decide::ActiveRule;
 use only1mcp_domain::ids::{RecordId, TenantId};
 use only1mcp_domain::limits::{CHECKER_REQUESTS_PER_TENANT_MAX, CHECKER_TIMEOUT_MS_MAX};
-use only1mcp_domain::model::{Checker, CheckerType, Glob, InspectionAction, InspectionRule, Place};
+use only1mcp_domain::model::{
+    Checker, CheckerType, Glob, InspectionAction, InspectionRule, NotChecked, Place,
+};
 use only1mcp_domain::state::Versioned;
 use serde_json::json;
 use tokio::io::{AsyncBufReadExt as _, BufReader};
@@ -170,6 +172,29 @@ async fn extended_presidio_masks_arguments_and_results() {
     assert_eq!(sent_arguments(&upstream), json!({"note": masked, "limit": 7}));
     assert_eq!(answer["result"]["content"][0]["text"], json!({"note": masked}).to_string(), "{answer}");
 
-    install(&world, Checker { entities: vec!["UNKNOWN".into()], ..analyzer }, &[Place::Results]);
-    assert_eq!(client.call(2, "up__t", json!({})).await["error"]["data"]["code"], "inspection_failed");
+    assert_eq!(world.gateway.checker_gap(analyzer.clone()).await, None);
+
+    // The other entities are still masked, unless the rule refuses what is not checked.
+    let mut partial = analyzer.clone();
+    partial.entities.push("UK_NINO".into());
+    assert!(world.gateway.checker_gap(partial.clone()).await.unwrap().contains("for UK_NINO in"));
+    install(&world, partial, &[Place::Results]);
+    assert_eq!(
+        client.call(2, "up__t", json!({})).await["result"]["content"][0],
+        answer["result"]["content"][0]
+    );
+    let rule = InspectionRule::clone(&world.fake.inspection_rules.lock().unwrap()[0].record);
+    let strict = InspectionRule { not_checked: Some(NotChecked::Refuse), ..rule };
+    *world.fake.inspection_rules.lock().unwrap() = vec![Arc::new(ActiveRule::new(strict, 2))];
+    let assert_refused = async |cause: &str| {
+        let answer = client.call(3, "up__t", json!({})).await;
+        assert_eq!(answer["error"]["data"]["code"], "inspection_failed");
+        assert!(answer.to_string().contains(cause), "{answer}");
+    };
+    assert_refused("no recognizer for UK_NINO").await;
+
+    install(&world, Checker { entities: vec!["UNKNOWN".into()], ..analyzer.clone() }, &[Place::Results]);
+    assert_refused("no recognizer for UNKNOWN").await;
+    install(&world, Checker { language: "de".into(), ..analyzer }, &[Place::Results]);
+    assert_refused("the language de").await;
 }

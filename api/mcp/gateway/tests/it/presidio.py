@@ -1,4 +1,4 @@
-"""Serves Presidio's analyzer at POST /analyze on loopback, and prints the port. The argument is a spaCy model.
+"""Serves Presidio's analyzer on loopback, and prints the port. The argument is a spaCy model.
 
 Presidio publishes its own server only in its container image. This one uses the package's request type and engine.
 """
@@ -7,6 +7,7 @@ import json
 import os
 import sys
 from http.server import BaseHTTPRequestHandler, HTTPServer
+from urllib.parse import parse_qs, urlsplit
 
 # Otherwise the email recognizer downloads the public suffix list.
 os.environ["TLDEXTRACT_PUBLIC_SUFFIX_LIST_URLS"] = ""
@@ -18,6 +19,16 @@ ENGINE = AnalyzerEngine(nlp_engine=SpacyNlpEngine(models=[{"lang_code": "en", "m
 
 
 class Handler(BaseHTTPRequestHandler):
+    def do_GET(self) -> None:
+        url = urlsplit(self.path)
+        if url.path != "/supportedentities":
+            self.answer(404, {"error": "not found"})
+            return
+        try:
+            self.answer(200, ENGINE.get_supported_entities(parse_qs(url.query)["language"][0]))
+        except ValueError as error:
+            self.answer(500, {"error": str(error)})
+
     def do_POST(self) -> None:
         request = AnalyzerRequest(json.loads(self.rfile.read(int(self.headers["content-length"]))))
         try:
@@ -28,6 +39,9 @@ class Handler(BaseHTTPRequestHandler):
             self.answer(500, {"error": str(error)})
         else:
             self.answer(200, [result.to_dict() for result in results])
+
+    def log_message(self, *_: object) -> None:
+        """Logs no requests."""
 
     def answer(self, status: int, content: object) -> None:
         body = json.dumps(content).encode()

@@ -3,6 +3,7 @@
 
 mod fuzz;
 mod presidio;
+mod support;
 mod webhook;
 
 use only1mcp_checkers::{Check, CheckError, Checked, Subject};
@@ -16,13 +17,13 @@ fn checker(r#type: CheckerType) -> Checker {
     Checker::new(tenant, id, r#type, "https://checker.example/analyze")
 }
 
-/// Checks `arguments`. `respond` gets the request's body and returns the response's. Returns the result, and each
+/// Checks `arguments`. `respond` gets each request's body and returns the response's. Returns the result, and each
 /// finding as `action kind pointer count`.
 fn check(
     checker: &Checker,
     action: InspectionAction,
     arguments: &str,
-    respond: impl FnOnce(Value) -> String,
+    respond: impl FnMut(Value) -> String,
 ) -> Result<(Checked, Vec<String>), CheckError> {
     let plain =
         InspectionRule::new(checker.tenant.clone(), RecordId::new("r").unwrap(), Glob::new("*").unwrap());
@@ -34,12 +35,10 @@ fn check(
         place: Place::Arguments,
         json: arguments,
     };
-    let Some((check, request)) = Check::start(checker, subject)? else {
-        return Ok((Checked::Unchanged, Vec::new()));
-    };
-    let (response, mut examination) =
-        (respond(serde_json::from_str(request.body()).unwrap()), Examination::default());
-    let checked = check.finish(response.as_bytes(), &mut examination)?;
+    let (check, requests) = Check::start(checker, subject)?;
+    let bodies = requests.iter().map(|request| serde_json::from_str::<Value>(request.body()).unwrap());
+    let (responses, mut examination) = (Vec::from_iter(bodies.map(respond)), Examination::default());
+    let checked = check.finish(subject, &responses, &mut examination)?;
     let findings = examination.findings.iter();
     let shown =
         findings.map(|one| format!("{} {} {} {}", one.action.name(), one.kind, one.pointer, one.count));
