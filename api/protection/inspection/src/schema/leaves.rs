@@ -32,6 +32,40 @@ fn weight(value: &Value) -> usize {
     }
 }
 
+/// False for a constraint of another dialect, or with a value of the wrong form. Any other keyword that is not known is
+/// an annotation, as `format` is.
+pub(super) fn is_supported(keyword: &str, wanted: &Value) -> bool {
+    const TYPES: [&str; 7] = ["string", "object", "integer", "number", "boolean", "array", "null"];
+    match keyword {
+        "type" => {
+            let (names, is_type) = (one_or_all(wanted), |name: &Value| TYPES.iter().any(|one| name == one));
+            names.len() <= 2 * TYPES.len() && names.iter().all(is_type)
+        }
+        // Some generators write all keywords that are not set.
+        _ if wanted.is_null() => true,
+        "minLength" | "maxLength" | "minItems" | "maxItems" | "minProperties" | "maxProperties"
+        | "minContains" | "maxContains" => wanted.is_u64(),
+        "minimum" | "maximum" | "multipleOf" => wanted.is_number(),
+        "exclusiveMinimum" | "exclusiveMaximum" => wanted.is_number() || wanted.is_boolean(),
+        "pattern" => wanted.is_string(),
+        "uniqueItems" => wanted.is_boolean(),
+        "properties" | "patternProperties" | "dependencies" | "dependentRequired" | "dependentSchemas" => {
+            // PHP writes an empty object as a list.
+            wanted.is_object() || wanted.as_array().is_some_and(Vec::is_empty)
+        }
+        "divisibleBy"
+        | "disallow"
+        | "extends"
+        | "formatMinimum"
+        | "formatMaximum"
+        | "formatExclusiveMinimum"
+        | "formatExclusiveMaximum"
+        | "patternRequired"
+        | "propertyDependencies" => false,
+        _ => true,
+    }
+}
+
 /// Returns whether the keyword holds, and the steps that this took. One that is not known holds.
 pub(super) fn holds(
     schema: &Map<String, Value>,

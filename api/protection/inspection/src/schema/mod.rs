@@ -2,10 +2,14 @@
 //! for work without end, so every step is counted, which the validators on offer do not do. Nothing is ever loaded.
 
 mod check;
+mod gaps;
 mod leaves;
 mod patterns;
+mod regexp;
+mod truth;
 mod verdict;
 mod violation;
 
+pub use gaps::SchemaGap;
 pub use verdict::{Schema, Undecided, Verdict};
 pub use violation::Violation;

@@ -5,6 +5,7 @@ use serde_json::Value;
 use super::check::check;
 use super::leaves::normalize;
 use super::violation::Violation;
+use crate::cause::Cause;
 
 const SCHEMA_BYTES_MAX: usize = 1 << 20;
 const SIMPLE_BYTES_MAX: usize = 16 << 10;
@@ -12,7 +13,7 @@ const SIMPLE_BYTES_MAX: usize = 16 << 10;
 #[derive(Debug)]
 pub struct Schema {
     /// `None` if it is too large or too deep.
-    root: Option<Value>,
+    pub(super) root: Option<Value>,
     is_simple: bool,
 }
 
@@ -20,6 +21,8 @@ pub struct Schema {
 pub enum Verdict {
     Valid,
     Breaks(Violation),
+    /// Unknown, but valid if unsupported patterns match and unsupported keywords are skipped. It passes by default.
+    Incomplete(Undecided),
     Unknown(Undecided),
 }
 
@@ -33,20 +36,34 @@ pub enum Undecided {
     OutsideReference,
     DynamicReference,
     UnsupportedPattern,
+    UnsupportedKeyword,
 }
 
 impl Undecided {
+    pub fn cause(self) -> Cause {
+        match self {
+            Self::UnreadableValue => Cause::Unreadable,
+            Self::TooLarge | Self::TooManySteps => Cause::SchemaLimit,
+            Self::Circular | Self::OutsideReference | Self::DynamicReference => Cause::SchemaReference,
+            Self::UnsupportedPattern => Cause::SchemaPattern,
+            Self::UnsupportedKeyword => Cause::SchemaKeyword,
+        }
+    }
+
     /// `direction` is `input` or `output`.
     pub fn describe(self, direction: &str) -> String {
         let schema = format!("the tool's {direction} schema");
         match self {
             Self::TooLarge => format!("{schema} is too large or too deep"),
-            Self::UnreadableValue => "it has a number or an escape that cannot be read".to_owned(),
+            Self::UnreadableValue => {
+                "it has a number or an escape that cannot be read, or is nested too deeply".to_owned()
+            }
             Self::TooManySteps => format!("{schema} takes too many steps to check"),
             Self::Circular => format!("the references of {schema} are circular or nested too deeply"),
             Self::OutsideReference => format!("{schema} refers to something outside it"),
             Self::DynamicReference => format!("{schema} has a dynamic reference"),
-            Self::UnsupportedPattern => format!("{schema} names members by a pattern that is not supported"),
+            Self::UnsupportedPattern => format!("{schema} has a pattern that is not supported"),
+            Self::UnsupportedKeyword => format!("{schema} has a keyword or a type that is not supported"),
         }
     }
 }
@@ -67,10 +84,7 @@ impl Schema {
     pub fn check(&self, value: &str) -> Verdict {
         let Some(root) = &self.root else { return Verdict::Unknown(Undecided::TooLarge) };
         let Some(parsed) = read(value) else { return Verdict::Unknown(Undecided::UnreadableValue) };
-        match check(root, &parsed, value.len()) {
-            Ok(violation) => violation.map_or(Verdict::Valid, Verdict::Breaks),
-            Err(why) => Verdict::Unknown(why),
-        }
+        check(root, &parsed, value.len())
     }
 }
 
