@@ -22,11 +22,12 @@ use only1mcp_domain::ids::{
     ApiKeyId, AuditIndex, DecisionId, Digest, NodeId, PrincipalId, PublicKey, Revision, TenantId, UpstreamId,
 };
 use only1mcp_domain::ledger::LimitId;
-use only1mcp_domain::model::{Permission, Provider, Sender, Upstream};
+use only1mcp_domain::model::{Checker, Permission, Provider, Sender, Upstream};
 use only1mcp_domain::outcome::{Outcome, Rejection};
 use only1mcp_domain::state::State;
 use only1mcp_domain::time::{TimestampMs, Zones};
 use only1mcp_index::{Probe, Span, Step};
+pub use only1mcp_inspection::SchemaGap;
 use only1mcp_proto::admin::MemberMetrics;
 use only1mcp_proto::model::CapacityUsage;
 pub use only1mcp_totals::TotalsKey;
@@ -362,6 +363,9 @@ pub trait HostPort: Send + Sync + 'static {
     /// Returns the exposed names of an upstream's tools; `None` if this node has not seen its list.
     fn known_tools(&self, tenant: &TenantId, upstream: &UpstreamId) -> Option<Arc<[String]>>;
 
+    /// Returns the schemas of those tools that cannot be fully checked.
+    fn schema_gaps(&self, tenant: &TenantId, upstream: &UpstreamId) -> Option<Vec<SchemaGap>>;
+
     /// Connects once to `upstream`, whose secrets are readable, and lists its tools.
     fn try_upstream(&self, upstream: Upstream, deadline: Instant) -> BoxFuture<'_, UpstreamTest>;
 
@@ -401,6 +405,9 @@ pub trait GatewayPort: Send + Sync + 'static {
         purpose: String,
         deadline: Instant,
     ) -> BoxFuture<'_, Bytes>;
+
+    /// Asks a checker, within its timeout, whether it can find what its record asks for. Returns a warning if not.
+    fn checker_gap(&self, checker: Checker) -> BoxFuture<'_, Option<String>>;
 
     /// Asks every member about the tenant's and the shared upstreams.
     fn health_by_node<'a>(&'a self, tenant: &'a TenantId) -> BoxFuture<'a, Vec<NodeHealth>>;

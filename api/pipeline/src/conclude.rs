@@ -1,17 +1,20 @@
 //! The steps that end a call: meter, check the answer, wait for the seal, settle and record.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use only1mcp_domain::activity::CallOutcome;
 use only1mcp_domain::decide::Reason;
 use only1mcp_domain::hash::Sha3;
-use only1mcp_domain::ids::Digest;
-use only1mcp_domain::inspection::Objection;
-use only1mcp_domain::model::CallPart;
+use only1mcp_domain::ids::{Digest, RecordId};
+use only1mcp_domain::inspection::{Finding, Objection};
+use only1mcp_domain::limits::FEATURE_LEVEL_PROTECTION;
+use only1mcp_domain::model::{CallPart, InspectionAction, Mask, Place};
+use only1mcp_inspection::Cause;
 use tokio::time::timeout;
 
 use crate::held::{Final, Held};
-use crate::inspection::{find_subjects, inspect_answer};
+use crate::inspection::inspect_answer;
 use crate::ports::{CallCompletion, Receipt, Refused, ReportedUsage};
 use crate::{Admitted, Answer, AnswerFormat, CallHandle, Masked, usage};
 
@@ -62,7 +65,7 @@ impl Admitted<'_> {
                 return Err(self.conclude_failure(ending, error).await);
             }
         };
-        let mut ending = self.meter(&answer, took);
+        let mut ending = self.meter(&answer, took).await;
         let checked = self.check(format, &mut answer, &mut ending).await;
         let is_masked = match checked {
             Ok(is_masked) => is_masked,
@@ -106,21 +109,24 @@ impl Admitted<'_> {
     }
 
     /// Measures the answer as the upstream sent it.
-    fn meter(&self, answer: &impl Answer, took: Duration) -> CallCompletion {
+    async fn meter(&self, answer: &impl Answer, took: Duration) -> CallCompletion {
         let body = answer.body();
         let (result_digest, result_bytes) = (Sha3::digest(body), body.len() as u64);
         // INVARIANT: P1 (what a deferred result will use is not known, so it costs what was held)
         let used = if answer.is_deferred() {
             ReportedUsage::default()
         } else {
-            usage::from_answer(
-                self.handle.port.metering(),
-                has_result(answer).then_some(body),
-                took,
-                result_bytes,
-            )
+            let result = has_result(answer).then_some(body);
+            usage::measure(self.handle.port.metering(), result, took, result_bytes).await
         };
-        CallCompletion { outcome: answer.outcome(), result_digest, result_bytes, used, masked: Vec::new() }
+        CallCompletion {
+            outcome: answer.outcome(),
+            result_digest,
+            result_bytes,
+            used,
+            masked: Vec::new(),
+            findings: Vec::new(),
+        }
     }
 
     /// Finds the data subjects, then applies masks and inspection rules. Returns whether they changed the answer.
@@ -132,16 +138,20 @@ impl Admitted<'_> {
         ending: &mut CallCompletion,
     ) -> Result<bool, F::Error> {
         let port = &self.handle.port;
-        if let Some(finder) = port.subject_finder()
-            && has_result(&*answer)
-        {
-            let found = Box::pin(find_subjects(finder, answer.body(), answer.is_deferred())).await?;
-            port.record_subjects(found);
+        if self.handle.records_subjects() {
+            Box::pin(self.handle.record_answer_subjects(&*answer)).await?;
         }
         let mut is_masked = false;
         if !port.masks().is_empty() {
-            let Masked { answer: masked, taken_out } = format.mask(port.masks(), answer).await;
+            let Masked { answer: masked, taken_out, not_checked } = format.mask(port.masks(), answer).await;
             ending.masked = taken_out;
+            // Nodes of older levels do not know findings.
+            if let Some(cause) = not_checked
+                && self.pipeline.host.state().feature_level() >= FEATURE_LEVEL_PROTECTION
+            {
+                ending.findings.extend(mask_finding(port.masks(), cause, ending.outcome, masked.is_err()));
+                self.pipeline.host.count_findings(&self.caller.tenant, &ending.findings);
+            }
             if let Some(masked) = masked? {
                 (*answer, is_masked) = (masked, true);
             }
@@ -199,6 +209,27 @@ fn has_result(answer: &impl Answer) -> bool {
     answer.outcome() != CallOutcome::UpstreamError
 }
 
+/// Masks are applied together, so one finding stands for all. Its rule is `mask:ID`.
+fn mask_finding(
+    masks: &[Arc<Mask>],
+    cause: Cause,
+    outcome: CallOutcome,
+    is_withheld: bool,
+) -> Option<Finding> {
+    let id = &masks.iter().min_by_key(|mask| !mask.check_schema)?.id;
+    let rule = RecordId::new(format!("mask:{id}")).unwrap_or_else(|_| id.clone());
+    let place = if outcome == CallOutcome::Success { Place::Results } else { Place::Errors };
+    let action = if is_withheld { InspectionAction::Refuse } else { InspectionAction::Observe };
+    Some(Finding { action, ..Finding::not_checked(rule, place, cause.name()) })
+}
+
 fn without_result(outcome: CallOutcome, used: ReportedUsage) -> CallCompletion {
-    CallCompletion { outcome, result_digest: Digest::default(), result_bytes: 0, used, masked: Vec::new() }
+    CallCompletion {
+        outcome,
+        result_digest: Digest::default(),
+        result_bytes: 0,
+        used,
+        masked: Vec::new(),
+        findings: Vec::new(),
+    }
 }

@@ -7,10 +7,10 @@ use only1mcp_domain::activity::{CallOutcome, ItemKind};
 use only1mcp_domain::decide::{Hints, Reason};
 use only1mcp_domain::ids::{Digest, UpstreamId};
 use only1mcp_domain::model::{Mask, Tags, Upstream};
-use only1mcp_inspection::Schema;
+use only1mcp_inspection::{Cause, Schema};
 
 use crate::ports::CallerInfo;
-use crate::{CallInspection, Withheld};
+use crate::{ArgumentChanges, CallInspection, Withheld};
 
 /// A call as it was received.
 pub struct Call<'a> {
@@ -63,6 +63,9 @@ pub trait Protocol: Sync {
     /// For a call whose only input is a URI, returns the JSON that is inspected instead of its arguments.
     fn inspected_uri(&self) -> Option<Box<str>>;
 
+    /// For a call that runs with the arguments of its approval, returns [`crate::NeedsApproval::argument_changes`].
+    fn earlier_changes(&self) -> Option<&ArgumentChanges>;
+
     /// Returns the protocol's count of policy changes, for [`crate::Accepted::policy_version`].
     fn policy_version(&self) -> u64;
 
@@ -83,6 +86,12 @@ pub trait Answer: Sized + Send + Sync {
 
     /// Returns the answer with another body; `None` if that is not valid in the protocol.
     fn with_body(&self, json: String) -> Option<Self>;
+
+    /// Returns, as JSON, what the upstream sent beside the body and the client would get. It is checked like the body.
+    fn extensions(&self) -> Option<String>;
+
+    /// Returns the answer with other extensions; `None` if they are not valid in the protocol.
+    fn with_extensions(&self, json: String) -> Option<Self>;
 }
 
 /// The result of applying masks to an answer.
@@ -91,6 +100,8 @@ pub struct Masked<A, E> {
     pub answer: Result<Option<A>, E>,
     /// What was removed, with counts.
     pub taken_out: Vec<(String, u64)>,
+    /// Why the masks could not do all of their checks.
+    pub not_checked: Option<Cause>,
 }
 
 /// Reads and masks a call's answer.
@@ -111,7 +122,7 @@ pub trait AnswerFormat: Sync {
     ) -> impl Future<Output = Masked<Self::Answer, Self::Error>> + Send;
 }
 
-/// Checks the messages that precede a call's answer. Each method returns `None` to drop the message.
+/// Checks the messages that precede a call's answer. A result of `None` drops the message.
 pub trait InterimFormat: Send {
     type Message: Send;
 
@@ -121,6 +132,12 @@ pub trait InterimFormat: Send {
         masks: &[Arc<Mask>],
         message: Self::Message,
     ) -> impl Future<Output = Option<Self::Message>> + Send;
+
+    /// Returns the JSON values in which the message can name data subjects.
+    fn contents(&self, message: &Self::Message) -> Vec<String>;
+
+    /// Drops a message whose data subjects cannot be recorded.
+    fn withhold(&mut self, message: Self::Message) -> impl Future<Output = ()> + Send;
 
     /// Runs the message's content through [`CallInspection::pass`].
     fn inspect(

@@ -20,11 +20,31 @@ pub struct Finding {
     /// A detector's name, `pattern.N` or `schema.KEYWORD`. It has no spaces.
     pub kind: String,
     /// A JSON pointer; empty for the whole value. `*` replaces list indexes, and member names that could be data.
+    /// A `not_checked` finding is always about the whole value, and has its cause here.
     pub pointer: String,
     pub count: u64,
 }
 
 impl Finding {
+    /// The kind of a finding that is neither a match nor a pass: the check could not be done.
+    pub const NOT_CHECKED: &str = "not_checked";
+
+    /// Returns the finding for content that passed unchecked.
+    pub fn not_checked(rule: RecordId, place: Place, cause: &str) -> Self {
+        let (kind, pointer) = (Self::NOT_CHECKED.to_owned(), cause.to_owned());
+        Self { rule, action: InspectionAction::Observe, place, kind, pointer, count: 1 }
+    }
+
+    /// Why the check could not be done, which older events leave empty; `None` for a match.
+    pub fn cause(&self) -> Option<&str> {
+        (self.kind == Self::NOT_CHECKED).then_some(&self.pointer)
+    }
+
+    /// The JSON pointer, without a cause.
+    pub fn json_pointer(&self) -> &str {
+        if self.cause().is_some() { "" } else { &self.pointer }
+    }
+
     /// Returns the findings as details of an audit event.
     pub fn to_details(findings: &[Self]) -> impl Iterator<Item = (String, String)> {
         (1u32..).zip(findings).map(|(number, one)| (format!("{DETAIL_PREFIX}{number}"), one.to_string()))
@@ -61,7 +81,10 @@ impl Finding {
         if findings.len() > limits::FINDINGS_MAX {
             let strictness =
                 |one: &Self| InspectionAction::ALL.iter().position(|action| *action == one.action);
-            findings.sort_by_key(|one| std::cmp::Reverse(strictness(one)));
+            // Without one of these, the call would look fully checked.
+            let gap = findings.iter().find(|one| one.cause().is_some()).cloned();
+            let is_first_gap = |one: &Self| gap.as_ref() == Some(one);
+            findings.sort_by_key(|one| std::cmp::Reverse((is_first_gap(one), strictness(one))));
             findings.truncate(limits::FINDINGS_MAX);
         }
     }
@@ -131,5 +154,9 @@ mod tests {
         findings.push(finding(InspectionAction::Refuse, "/b"));
         Finding::bound(&mut findings);
         assert_eq!((findings.len(), findings[0].action), (limits::FINDINGS_MAX, InspectionAction::Refuse));
+        let gap = Finding::not_checked(findings[0].rule.clone(), Place::Results, "too_large");
+        findings.push(gap.clone());
+        Finding::bound(&mut findings);
+        assert!(findings.contains(&gap));
     }
 }

@@ -8,7 +8,10 @@ use only1mcp_domain::activity::{ItemKind, Refusal, trail};
 use only1mcp_domain::decide::{Denial, Reason, split_item};
 use only1mcp_domain::ids::DecisionId;
 use only1mcp_domain::inspection::Finding;
-use only1mcp_domain::limits::{EVENT_TEXT_BYTES_MAX, FEATURE_LEVEL_INTEROP, FEATURE_LEVEL_PEOPLE};
+use only1mcp_domain::limits::{
+    EVENT_TEXT_BYTES_MAX, FEATURE_LEVEL_CONTENT, FEATURE_LEVEL_INTEROP, FEATURE_LEVEL_PEOPLE,
+    FEATURE_LEVEL_PROTECTION,
+};
 use only1mcp_domain::model::{InspectionAction, Provider};
 
 use crate::call::{CallFacts, NotAdmitted};
@@ -115,13 +118,27 @@ impl Enforcer {
             first_at: now,
             last_at: now,
         };
-        (Refused { reason: shown, decision, revision, message, limit: None }, refusal)
+        (Refused { reason: shown, decision, revision, message, limit: None }, self.at_feature_level(refusal))
     }
 
     /// Records a refusal that administration decided.
     pub fn record_refusal(&self, refusal: Refusal) {
         self.metrics.denied(refusal.reason);
-        self.write_refusal(refusal);
+        self.write_refusal(self.at_feature_level(refusal));
+    }
+
+    /// Placeholders are refused at every feature level, but older nodes must be able to read the record.
+    fn at_feature_level(&self, refusal: Refusal) -> Refusal {
+        if refusal.reason != Reason::PlaceholderNotAllowed {
+            return refusal;
+        }
+        match self.view().state.feature_level() {
+            FEATURE_LEVEL_CONTENT.. => refusal,
+            FEATURE_LEVEL_PROTECTION..FEATURE_LEVEL_CONTENT => {
+                Refusal { reason: Reason::ContentNotAllowed, ..refusal }
+            }
+            _ => Refusal { reason: Reason::ArgumentNotAllowed, findings: Vec::new(), ..refusal },
+        }
     }
 
     fn write_refusal(&self, refusal: Refusal) {
@@ -152,7 +169,7 @@ impl Enforcer {
 /// A resource is named by its URI, so the name would put into the trail what a rule has masked or refused in it.
 fn recorded_item(kind: ItemKind, item: &str, findings: &[Finding]) -> String {
     let hides_uri = |finding: &Finding| {
-        finding.pointer.is_empty()
+        finding.json_pointer().is_empty()
             && matches!(finding.action, InspectionAction::Mask | InspectionAction::Refuse)
     };
     match split_item(item) {

@@ -355,6 +355,15 @@ impl HostPort for Memory {
         (upstream.as_str() == "files").then(|| ["files__read".to_owned(), "files__write".to_owned()].into())
     }
 
+    fn schema_gaps(
+        &self,
+        _: &TenantId,
+        upstream: &UpstreamId,
+    ) -> Option<Vec<only1mcp_admin::ports::SchemaGap>> {
+        let tools = [("files__read", r#"{"outputSchema": {"$ref": "other.json"}}"#)];
+        (upstream.as_str() == "files").then(|| only1mcp_admin::ports::SchemaGap::find(tools))
+    }
+
     /// Succeeds only for an upstream with the id `files`.
     fn try_upstream(&self, upstream: Upstream, _: Instant) -> BoxFuture<'_, UpstreamTest> {
         let works = upstream.id.as_str() == "files";

@@ -377,6 +377,15 @@ async fn lint(world: &World, text: &str) -> Vec<String> {
         .collect()
 }
 
+#[tokio::test]
+async fn schema_that_cannot_be_checked_is_reported() {
+    let world = world().await;
+    let mask = |tools: &str| format!("masks: [{{id: m, tools: {tools}, check_schema: true}}]");
+    let found = lint(&world, &mask("files__read")).await;
+    assert!(found[0].starts_with("not_checked m: not checked in full: files__read ("), "{found:?}");
+    assert_eq!(lint(&world, &mask("files__write")).await, [""; 0]);
+}
+
 /// Each pair of conditions contradicts itself along inheritance, and no longer with the third in place of the second.
 #[tokio::test]
 async fn contradictions_are_found_and_near_ones_are_not() {

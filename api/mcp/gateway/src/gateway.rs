@@ -9,7 +9,7 @@ use bytes::Bytes;
 use futures_util::future::BoxFuture;
 use only1mcp_domain::activity::Caller;
 use only1mcp_domain::ids::{NodeId, TenantId, UpstreamId};
-use only1mcp_domain::model::Upstream;
+use only1mcp_domain::model::{Checker, Upstream};
 use serde_json::value::RawValue;
 use tokio::time::{Duration, Instant, sleep, timeout, timeout_at};
 
@@ -171,10 +171,25 @@ impl Gateway {
         self.pool.find_state(tenant, upstream)?.tools()
     }
 
+    /// Returns the schemas in an upstream's last list that cannot be fully checked; `None` before its first list.
+    pub fn schema_gaps(&self, tenant: &TenantId, upstream: &UpstreamId) -> Option<Vec<crate::SchemaGap>> {
+        Some(self.pool.find_state(tenant, upstream)?.tool_list()?.schema_gaps().to_vec())
+    }
+
     /// Connects once to `upstream`, whose secrets must be filled in, and lists its tools. The result also counts
     /// towards the upstream's health.
     pub fn probe(&self, upstream: Upstream, until: Instant) -> BoxFuture<'_, Probe> {
         Box::pin(probe(&self.catalogue, upstream, until))
+    }
+
+    /// Asks a checker whether it can find what its record asks for. Returns a warning if not.
+    pub fn checker_gap(&self, checker: Checker) -> BoxFuture<'_, Option<String>> {
+        Box::pin(async move { self.shared.pipeline.checker_gap(&checker).await })
+    }
+
+    /// Returns the entities or the language that a checker lacked when this node last asked it.
+    pub fn unsupported_by(&self, checker: &Checker) -> Vec<String> {
+        self.shared.pipeline.unsupported_by(checker)
     }
 
     /// Returns the counts of calls by tenant, upstream and tool.

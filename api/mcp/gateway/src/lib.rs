@@ -44,6 +44,7 @@ pub use self::http::DedicatedCluster;
 pub use config::{Collector, Config};
 pub use gateway::Gateway;
 pub use metrics::{CallsByName, LATENCY_BUCKETS_MS, MetricsSnapshot, TenantCalls, ToolCalls, UpstreamCalls};
+pub use only1mcp_inspection::SchemaGap;
 pub use outbound::Outbound;
 pub use probe::{Probe, ProbeFailure};
 pub use upstream::{Health, UpstreamHealth};

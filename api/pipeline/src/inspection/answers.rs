@@ -15,14 +15,14 @@ pub(crate) async fn inspect_answer<A: Answer>(
     answer: &A,
 ) -> Result<Option<A>, Objection> {
     if answer.is_deferred() {
-        // Its result would be fetched past the rules.
-        return match inspection.rules().find(|rule| rule.guards_answers()) {
-            Some(rule) => Err(not_checked(rule, "it is the result of a task")),
-            None => Ok(None),
-        };
+        return inspection.skip_task_result().map_or(Ok(None), Err);
     }
     let place = if answer.outcome() == CallOutcome::Success { Place::Results } else { Place::Errors };
-    inspection.pass(place, answer.body(), |json| answer.with_body(json)).await
+    let masked = inspection.pass(place, answer.body(), |json| answer.with_body(json)).await?;
+    let Some(extensions) = answer.extensions() else { return Ok(masked) };
+    let current = masked.as_ref().unwrap_or(answer);
+    let with_extensions = inspection.pass(place, &extensions, |json| current.with_extensions(json)).await?;
+    Ok(with_extensions.or(masked))
 }
 
 impl CallInspection {

@@ -6,6 +6,7 @@ use futures_util::future::BoxFuture;
 use only1mcp_domain::activity::CallOutcome;
 use only1mcp_domain::data_access::{DataAccess, SubjectFinder};
 use only1mcp_domain::ids::{CallId, Digest};
+use only1mcp_domain::inspection::Finding;
 use only1mcp_domain::model::{CallPart, Mask};
 use only1mcp_domain::price::Metering;
 
@@ -22,6 +23,8 @@ pub struct CallCompletion {
     pub used: ReportedUsage,
     /// What masks removed, named by their rules, with counts.
     pub masked: Vec<(String, u64)>,
+    /// What masks could not check.
+    pub findings: Vec<Finding>,
 }
 
 /// An admitted call. Dropping it without `complete` settles its hold and records the call as cancelled.
@@ -67,7 +70,10 @@ pub trait AdmittedCall: Send + Sync {
     }
 
     /// Hands over what [`AdmittedCall::subject_finder`] found. `complete` then waits until its record is committed.
-    fn record_subjects(&self, _found: DataAccess) {}
+    /// Returns false if the call has ended, or would name too many subjects.
+    fn record_subjects(&self, _found: DataAccess, _is_answer: bool) -> bool {
+        false
+    }
 
     /// Hands over a part of the call, which is stored if a recording rule asks for that. It never waits or fails.
     /// `is_masked`: masks rewrote the text after its digest was taken.

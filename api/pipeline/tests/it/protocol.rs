@@ -134,6 +134,10 @@ impl Protocol for Lines {
         None
     }
 
+    fn earlier_changes(&self) -> Option<&only1mcp_pipeline::ArgumentChanges> {
+        None
+    }
+
     fn policy_version(&self) -> u64 {
         0
     }
@@ -164,6 +168,14 @@ impl Answer for Reply {
     fn with_body(&self, json: String) -> Option<Self> {
         Some(Self { verb: self.verb.clone(), json })
     }
+
+    fn extensions(&self) -> Option<String> {
+        None
+    }
+
+    fn with_extensions(&self, _: String) -> Option<Self> {
+        None
+    }
 }
 
 struct Error(&'static str);
@@ -188,7 +200,7 @@ impl AnswerFormat for Format {
     }
 
     async fn mask(&self, _: &[Arc<Mask>], _: &Reply) -> Masked<Reply, Error> {
-        Masked { answer: Err(Error("masked")), taken_out: vec![("all".to_owned(), 1)] }
+        Masked { answer: Err(Error("masked")), taken_out: vec![("all".to_owned(), 1)], not_checked: None }
     }
 }
 
@@ -198,6 +210,12 @@ impl InterimFormat for Format {
     async fn filter(&mut self, masks: &[Arc<Mask>], json: String) -> Option<String> {
         masks.is_empty().then_some(json)
     }
+
+    fn contents(&self, json: &String) -> Vec<String> {
+        vec![json.clone()]
+    }
+
+    async fn withhold(&mut self, _: String) {}
 
     async fn inspect(&mut self, inspection: &CallInspection, json: String) -> Option<String> {
         let masked = inspection.pass(Place::Progress, &json, Some).await.ok()?;

@@ -50,7 +50,8 @@ pub(super) fn to_json(finding: &Finding) -> Value {
         "action": finding.action.name(),
         "place": finding.place.name(),
         "kind": finding.kind,
-        "pointer": finding.pointer,
+        "pointer": finding.json_pointer(),
+        "cause": finding.cause(),
         "count": finding.count,
     })
 }
@@ -104,6 +105,7 @@ pub(super) async fn run(session: &Session, args: FindingsArgs) -> anyhow::Result
         ("KIND", "kind"),
         ("POINTER", "pointer"),
         ("COUNT", "count"),
+        ("CAUSE", "cause"),
     ];
     session.list_with_names(&args.tenant, &columns, rows).await
 }

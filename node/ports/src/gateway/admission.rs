@@ -61,8 +61,8 @@ impl AdmittedCall for EnforcedCall {
         self.0.subject_finder()
     }
 
-    fn record_subjects(&self, found: DataAccess) {
-        self.0.record_subjects(found);
+    fn record_subjects(&self, found: DataAccess, is_answer: bool) -> bool {
+        self.0.record_subjects(found, is_answer)
     }
 
     fn record_content(&self, part: CallPart, text: &str, is_masked: bool) {
@@ -73,11 +73,19 @@ impl AdmittedCall for EnforcedCall {
 
     fn complete(&self, ending: CallCompletion) -> BoxFuture<'_, Result<(), Refused>> {
         Box::pin(async move {
-            let CallCompletion { outcome, result_digest, result_bytes, used, masked: taken_out } = ending;
+            let CallCompletion {
+                outcome,
+                result_digest,
+                result_bytes,
+                used,
+                masked: taken_out,
+                mut findings,
+            } = ending;
             self.0.record_masked(taken_out);
             if let Some(inspection) = self.inspection() {
-                self.0.record_findings(inspection.answer_findings());
+                findings.extend(inspection.answer_findings());
             }
+            self.0.record_findings(findings);
             self.0.settle(outcome, result_digest, result_bytes, &used).await
         })
     }

@@ -10,6 +10,7 @@ mod history;
 mod members;
 mod network;
 mod next_start;
+mod not_checked;
 mod process;
 mod recordings;
 mod sandbox;

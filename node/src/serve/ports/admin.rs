@@ -468,6 +468,14 @@ impl HostPort for AdminHost {
         self.gateway.known_tools(tenant, upstream)
     }
 
+    fn schema_gaps(
+        &self,
+        tenant: &TenantId,
+        upstream: &UpstreamId,
+    ) -> Option<Vec<only1mcp_gateway::SchemaGap>> {
+        self.gateway.schema_gaps(tenant, upstream)
+    }
+
     fn try_upstream(&self, upstream: Upstream, deadline: Instant) -> BoxFuture<'_, UpstreamTest> {
         Box::pin(async move {
             let probe = self.gateway.probe(upstream, deadline).await;

@@ -54,8 +54,9 @@ columns! { row: FindingRow;
     rule_action: Text, "observe, mask, require_approval or refuse." => row.finding.action.name();
     place: Text, "arguments, results, errors or progress." => row.finding.place.name();
     kind: Text, "A detector, pattern.N, schema.KEYWORD or not_checked." => row.finding.kind.as_str();
-    pointer: Text, "Where in the JSON value. NULL for the whole value." => row.finding.pointer.as_str();
+    pointer: Text, "Where in the JSON value. NULL for the whole value." => row.finding.json_pointer();
     matches: Bigint, "How many matches there were." => row.finding.count;
     reason: Text, "The code of the refusal, or how the call ended." => row.reason.as_str();
     audit_id: Bigint, "The event's id in audit_log." => row.index;
+    cause: Text, "Why the content was not checked. NULL for a match." => row.finding.cause().unwrap_or_default();
 }

@@ -35,6 +35,7 @@ impl Observation {
         names.extend(more_metrics.iter().map(|name| (*name).to_owned()));
         names.extend(super::network::METRICS.map(str::to_owned));
         names.extend(super::next_start::METRICS.map(str::to_owned));
+        names.extend(super::not_checked::METRICS.map(str::to_owned));
         let (mut first, mut second) = (admin.cluster(), admin.cluster());
         let (status, metrics) = tokio::try_join!(
             first.status(pb::StatusRequest {}),

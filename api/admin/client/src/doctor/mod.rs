@@ -9,6 +9,7 @@ mod member_checks;
 mod metrics;
 mod network;
 mod next_start;
+mod not_checked;
 mod recovery_point;
 mod sandbox;
 

@@ -9,6 +9,7 @@ use only1mcp_domain::model::{AnyRecord, DenyRule, Glob, RecordName, ToolRestrict
 use only1mcp_domain::state::State;
 
 use super::known::KnownTargets;
+use super::schemas::SchemaGaps;
 use crate::core::Core;
 use crate::patterns::conditions_of;
 use crate::policy::tenant_records::of_tenant;
@@ -26,6 +27,9 @@ pub(crate) enum Code {
     Unmatched,
     UnsafePrefix,
     OrdinaryText,
+    UnsearchedSecret,
+    NotChecked,
+    RewritesArguments,
 }
 
 impl Code {
@@ -36,6 +40,9 @@ impl Code {
             Self::Unmatched => "unmatched",
             Self::UnsafePrefix => "unsafe_prefix",
             Self::OrdinaryText => "ordinary_text",
+            Self::UnsearchedSecret => "unsearched_secret",
+            Self::NotChecked => "not_checked",
+            Self::RewritesArguments => "rewrites_arguments",
         }
     }
 }
@@ -59,6 +66,7 @@ pub(crate) struct Lint<'l> {
     /// The rules that do more than observe.
     pub(super) denies: Vec<&'l DenyRule>,
     pub(super) restrictions: Vec<&'l ToolRestriction>,
+    pub(super) schema_gaps: OnceCell<SchemaGaps>,
     known: OnceCell<KnownTargets>,
     policy: OnceCell<CompiledPolicy>,
     steps_left: Cell<usize>,
@@ -73,6 +81,7 @@ impl<'l> Lint<'l> {
             tenant,
             denies: of_tenant(&state.denies, tenant).filter(|rule| !rule.observe).collect(),
             restrictions: of_tenant(&state.restrictions, tenant).filter(|rule| !rule.observe).collect(),
+            schema_gaps: OnceCell::new(),
             known: OnceCell::new(),
             policy: OnceCell::new(),
             steps_left: Cell::new(STEPS_MAX),
@@ -108,9 +117,14 @@ impl<'l> Lint<'l> {
             AnyRecord::Restriction(rule) => self.of_restriction(rule).into_iter().collect(),
             AnyRecord::InspectionRule(rule) => self.of_inspection_rule(rule),
             AnyRecord::AccessOffer(offer) => self.of_approvers(&offer.approvers).into_iter().collect(),
+            AnyRecord::Upstream(upstream) => self.of_upstream(upstream).into_iter().collect(),
             _ => Vec::new(),
         };
+        if let AnyRecord::InspectionRule(rule) = record {
+            found.extend(self.unsearched_by(rule));
+        }
         found.extend(self.unmatched(record).into_iter().map(|text| (Code::Unmatched, text, Vec::new())));
+        found.extend(self.unchecked_schemas(record));
         let prefixes = super::arguments::unsafe_prefixes(conditions_of(record));
         found.extend(prefixes.map(|text| (Code::UnsafePrefix, text, Vec::new())));
         found

@@ -8,7 +8,7 @@ use only1mcp_pipeline::{Answer, AnswerFormat, Masked};
 
 use crate::call::{GatewayCall, upstream_failure};
 use crate::dispatch::Dispatcher;
-use crate::inspection::with_member;
+use crate::inspection::{extensions, with_extensions, with_member};
 use crate::json::{Message, RawObject, RpcError};
 use crate::mask::{self, mask_answer};
 use crate::protocol::Method;
@@ -51,6 +51,14 @@ impl Answer for McpAnswer {
     fn with_body(&self, json: String) -> Option<Self> {
         with_member(&self.object, self.member(), json).map(|object| self.replaced_by(object))
     }
+
+    fn extensions(&self) -> Option<String> {
+        extensions(&self.object)
+    }
+
+    fn with_extensions(&self, json: String) -> Option<Self> {
+        with_extensions(&self.object, json).map(|object| self.replaced_by(object))
+    }
 }
 
 pub(super) struct McpFormat<'a> {
@@ -90,6 +98,6 @@ impl AnswerFormat for McpFormat<'_> {
             Box::pin(mask_answer(self.dispatcher, self.call, self.upstream, masks, whole, is_success)).await
         };
         let answer = masked.answer.map(|changed| changed.map(|object| answer.replaced_by(object)));
-        Masked { answer, taken_out: masked.taken_out }
+        Masked { answer, taken_out: masked.taken_out, not_checked: masked.not_checked }
     }
 }

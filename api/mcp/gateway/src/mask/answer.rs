@@ -2,17 +2,18 @@
 
 use std::sync::Arc;
 
+use only1mcp_content::pointer::Json;
 use only1mcp_domain::model::{Mask, Upstream};
-use only1mcp_inspection::{Schema, Verdict};
+use only1mcp_inspection::{Cause, Schema, Verdict};
 use serde_json::json;
 use tokio::sync::Semaphore;
 
 use super::parts::AnswerParts;
 use super::plan::Plan;
-use super::tree::Json;
 use crate::call::GatewayCall;
 use crate::catalogue::as_approved;
 use crate::dispatch::Dispatcher;
+use crate::inspection::extensions;
 use crate::json::{RawObject, RpcError, code};
 use crate::protocol::{ListKind, Method};
 
@@ -28,6 +29,7 @@ pub(crate) struct Masked {
     /// The message for the client; `None` if it is the upstream's own.
     pub(crate) answer: Result<Option<RawObject>, RpcError>,
     pub(crate) taken_out: Vec<(String, u64)>,
+    pub(crate) not_checked: Option<Cause>,
 }
 
 impl Masked {
@@ -36,20 +38,24 @@ impl Masked {
         let message = format!("the call has run, but its answer is withheld ({code}): {why}; {ask}");
         let error = RpcError::new(code::REFUSED, message)
             .with_data(json!({"code": code, "ask": ask, "retry": false}));
-        Self { answer: Err(error), taken_out: vec![(code.to_owned(), 1)] }
+        Self { answer: Err(error), taken_out: vec![(code.to_owned(), 1)], not_checked: None }
     }
 
-    fn not_checked(why: &str) -> Self {
-        Self::withheld("answer_not_checked", why, "tell the upstream's operator")
+    fn not_checked(cause: Cause, why: &str) -> Self {
+        Self {
+            not_checked: Some(cause),
+            ..Self::withheld("answer_not_checked", why, "tell the upstream's operator")
+        }
+    }
+
+    fn or_not_checked(self, cause: Option<Cause>) -> Self {
+        Self { not_checked: self.not_checked.or(cause), ..self }
     }
 
     /// The result of a task would be fetched past the masks.
     pub(crate) fn of_task() -> Self {
-        Self::withheld(
-            "answer_not_checked",
-            "it is the result of a task, and a mask applies",
-            "call the tool without a task",
-        )
+        let (why, ask) = ("it is the result of a task, and a mask applies", "call the tool without a task");
+        Self { not_checked: Some(Cause::TaskResult), ..Self::withheld("answer_not_checked", why, ask) }
     }
 }
 
@@ -63,64 +69,75 @@ pub(crate) async fn mask_answer(
     is_success: bool,
 ) -> Masked {
     let (plan, method) = (Plan::of(masks), call.target.method);
+    let mut unlisted = None;
     let schema = if plan.checks_schema && is_success && method == Method::CallTool {
         let Some(tool) = definition(dispatcher, call, upstream).await else {
             return Masked::not_checked(
+                Cause::ToolNotListed,
                 "the tool's output schema is not known, because its upstream did not list its tools",
             );
         };
-        tool.source("outputSchema").map(str::to_owned)
+        unlisted = tool.is_none().then_some(Cause::ToolNotListed);
+        tool.and_then(|tool| tool.source("outputSchema").map(str::to_owned))
     } else {
         None
     };
     if schema.is_none() && (!plan.hides_data || message.size() <= IN_PLACE_BYTES_MAX) {
-        return apply(&plan, method, None, &message);
+        return apply(&plan, method, &message).or_not_checked(unlisted);
     }
     let place = PLACES.acquire().await;
     let work = move || {
         let _place = place;
-        apply(&plan, method, schema.as_deref(), &message)
+        let result = message.source("result").unwrap_or_default();
+        match schema.map_or(Ok(unlisted), |schema| check_schema(&schema, result)) {
+            Ok(cause) => apply(&plan, method, &message).or_not_checked(cause),
+            Err(withheld) => *withheld,
+        }
     };
-    tokio::task::spawn_blocking(work).await.unwrap_or_else(|_| Masked::not_checked("masking failed"))
+    tokio::task::spawn_blocking(work)
+        .await
+        .unwrap_or_else(|_| Masked::not_checked(Cause::Interrupted, "masking failed"))
 }
 
-/// Returns what was approved of the called tool, or else what is listed. It is empty for a tool that is in no list.
+/// Returns what was approved of the called tool, or else what is listed. `Some(None)` for a tool that is in no list.
 async fn definition(
     dispatcher: &Arc<Dispatcher>,
     call: &GatewayCall,
     upstream: &Arc<Upstream>,
-) -> Option<RawObject> {
+) -> Option<Option<RawObject>> {
     let (state, name) = (dispatcher.cluster.state(), &call.target.own_name);
     let is_pinned = state.is_pinned(upstream);
     let pin = state.tool_pin(&upstream.tenant, &upstream.id, name).filter(|_| is_pinned);
     let approved = pin.and_then(|pin| RawObject::parse(pin.approved.as_str()).ok());
     // Of a long definition only a digest is pinned.
     if approved.as_ref().is_some_and(|approved| approved.source("digest").is_none()) {
-        return approved;
+        return Some(approved);
     }
     let list = dispatcher.pool.items(upstream, call.session.as_ref(), ListKind::Tools).await.ok()?;
     match list.items.iter().find(|tool| tool.own_name == *name) {
-        Some(tool) if is_pinned => RawObject::of(&as_approved(&state, upstream, tool)?),
-        Some(tool) => RawObject::of(&tool.raw),
-        None => approved.is_none().then(RawObject::default),
+        Some(tool) if is_pinned => RawObject::of(&as_approved(&state, upstream, tool)?).map(Some),
+        Some(tool) => RawObject::of(&tool.raw).map(Some),
+        None => approved.is_none().then_some(None),
     }
 }
 
-fn apply(plan: &Plan, method: Method, schema: Option<&str>, message: &RawObject) -> Masked {
+fn apply(plan: &Plan, method: Method, message: &RawObject) -> Masked {
     let member = if message.source("result").is_some() { "result" } else { "error" };
     let body = message.source(member).unwrap_or_default();
-    if let Some(withheld) = schema.and_then(|schema| check_schema(schema, body)) {
-        return withheld;
-    }
     if !plan.hides_data {
-        return check_size(plan, body).unwrap_or(Masked { answer: Ok(None), taken_out: Vec::new() });
+        let bytes = body.len() + extensions(message).map_or(0, |unknown| unknown.len());
+        return check_size(plan, bytes).unwrap_or(Masked {
+            answer: Ok(None),
+            taken_out: Vec::new(),
+            not_checked: None,
+        });
     }
-    let Some(tree) = Json::parse(body) else { return Masked::not_checked(UNREADABLE) };
+    let Some(tree) = Json::parse(body) else { return Masked::not_checked(Cause::Unreadable, UNREADABLE) };
     let mut parts = AnswerParts::new(plan);
     let (kept, holder) =
         if member == "result" { (parts.result(method, tree), "_meta") } else { (parts.error(tree), "data") };
     let (kept, tally) = (kept.to_text(), parts.into_tally());
-    if let Some(withheld) = check_size(plan, &kept) {
+    if let Some(withheld) = check_size(plan, kept.len()) {
         return withheld;
     }
     let members = kept.strip_suffix('}').unwrap_or_default();
@@ -131,31 +148,36 @@ fn apply(plan: &Plan, method: Method, schema: Option<&str>, message: &RawObject)
     };
     let Ok(answer) = RawObject::parse(format!(r#"{{"jsonrpc":"2.0","{member}":{members}{mask_report}}}}}"#))
     else {
-        return Masked::not_checked(UNREADABLE);
+        return Masked::not_checked(Cause::Unreadable, UNREADABLE);
     };
     let taken_out = tally.into_iter().map(|(what, times)| (what.to_owned(), times)).collect();
-    Masked { answer: Ok(Some(answer)), taken_out }
+    Masked { answer: Ok(Some(answer)), taken_out, not_checked: None }
 }
 
-fn check_schema(schema: &str, result: &str) -> Option<Masked> {
-    let broken = |why: &str| Masked::withheld("answer_breaks_schema", why, "tell the upstream's operator");
-    let Some(mut result) = Json::parse(result) else { return Some(Masked::not_checked(UNREADABLE)) };
+/// Returns why a result that passes was not fully checked. Errors: it is withheld.
+fn check_schema(schema: &str, result: &str) -> Result<Option<Cause>, Box<Masked>> {
+    let broken =
+        |why: &str| Box::new(Masked::withheld("answer_breaks_schema", why, "tell the upstream's operator"));
+    let Some(mut result) = Json::parse(result) else {
+        return Err(Box::new(Masked::not_checked(Cause::Unreadable, UNREADABLE)));
+    };
     let Some(structured) = result.take("structuredContent").map(|value| value.to_text()) else {
-        return Some(broken("the tool declares an output schema, and has sent no structured content"));
+        return Err(broken("the tool declares an output schema, and has sent no structured content"));
     };
     drop(result);
     match Schema::new(schema).check(&structured) {
-        Verdict::Valid => None,
+        Verdict::Valid => Ok(None),
+        Verdict::Incomplete(why) => Ok(Some(why.cause())),
         Verdict::Breaks(broken_at) => {
-            Some(broken(&format!("it does not meet {} of the tool's output schema", broken_at.at)))
+            Err(broken(&format!("it does not meet {} of the tool's output schema", broken_at.at)))
         }
-        Verdict::Unknown(why) => Some(Masked::not_checked(&why.describe("output"))),
+        Verdict::Unknown(why) => Err(Box::new(Masked::not_checked(why.cause(), &why.describe("output")))),
     }
 }
 
 /// Half of a text or of a JSON value would mislead, so nothing is cut to size.
-fn check_size(plan: &Plan, body: &str) -> Option<Masked> {
-    let bytes_max = plan.bytes_max.filter(|bytes_max| body.len() > *bytes_max)?;
+fn check_size(plan: &Plan, bytes: usize) -> Option<Masked> {
+    let bytes_max = plan.bytes_max.filter(|bytes_max| bytes > *bytes_max)?;
     let why = format!("it is larger than the {bytes_max} bytes that a mask allows");
     Some(Masked::withheld("answer_too_large", &why, "ask the tool for less"))
 }

@@ -7,6 +7,8 @@ use std::time::Duration;
 use only1mcp_domain::activity::CallOutcome;
 use only1mcp_domain::decide::Reason;
 use only1mcp_domain::inspection::Finding;
+use only1mcp_inspection::Cause;
+use tokio::time::Instant;
 
 use super::{LATENCY_BUCKETS_MS, OUTCOMES};
 
@@ -40,6 +42,8 @@ pub struct TenantCalls {
     failed_requests: u64,
     /// Findings of inspection rules, by action and place.
     pub findings: BTreeMap<(&'static str, &'static str), u64>,
+    /// Checks that could not be done, by action and cause: how many, and when the last was.
+    pub not_checked: BTreeMap<(&'static str, &'static str), (u64, Instant)>,
     /// Checks by external checkers, by outcome.
     pub checks: BTreeMap<&'static str, u64>,
     pub upstreams: BTreeMap<String, UpstreamCalls>,
@@ -154,6 +158,12 @@ impl CallsByName {
         let has_room = self.tenants.len() < TENANTS_MAX;
         let Some((tenant, _)) = slot(&mut self.tenants, tenant, || has_room) else { return };
         for finding in findings {
+            if let Some(cause) = finding.cause() {
+                let key = (finding.action.name(), Cause::parse(cause).map_or(OTHER, Cause::name));
+                let before = tenant.not_checked.get(&key).map_or(0, |(count, _)| *count);
+                tenant.not_checked.insert(key, (before + 1, Instant::now()));
+                continue;
+            }
             *tenant.findings.entry((finding.action.name(), finding.place.name())).or_default() += 1;
         }
     }

@@ -7,7 +7,7 @@ use std::sync::{Arc, OnceLock};
 use only1mcp_domain::decide::Hints;
 use only1mcp_domain::ids::{RecordId, UpstreamId};
 use only1mcp_domain::model::{ObservedTool, PinKind};
-use only1mcp_inspection::Schema;
+use only1mcp_inspection::{Schema, SchemaGap};
 use serde_json::value::RawValue;
 
 use super::headers::Mirrored;
@@ -140,6 +140,7 @@ pub(crate) struct Listed {
     pub(crate) is_reviewed: AtomicBool,
     /// Keeps equal lists of tools and of prompts apart, because each is compared with its own pins.
     pub(crate) pin_kind: Option<PinKind>,
+    pub(crate) schema_gaps: OnceLock<Vec<SchemaGap>>,
 }
 
 impl Item {
@@ -205,6 +206,12 @@ impl Item {
 }
 
 impl Listed {
+    /// The schemas of its tools that cannot be fully checked.
+    pub(crate) fn schema_gaps(&self) -> &[SchemaGap] {
+        let tools = self.items.iter().map(|tool| (tool.item.as_str(), tool.raw.get()));
+        self.schema_gaps.get_or_init(|| SchemaGap::find(tools))
+    }
+
     fn take(&mut self, kind: ListKind, upstream: &UpstreamId, element: &RawValue, ordinal: usize) {
         match Item::expose(kind, upstream, element) {
             Ok(item) => self.items.push(item),

@@ -54,6 +54,7 @@ struct HealthRecord {
     since: Instant,
     /// The exposed names in its last list.
     tools: Option<Arc<[String]>>,
+    tool_list: Option<Arc<Listed>>,
     left_out: BTreeMap<ListKind, Vec<String>>,
 }
 
@@ -80,6 +81,7 @@ impl UpstreamState {
             health: Health::Unknown,
             since: Instant::now(),
             tools: None,
+            tool_list: None,
             left_out: BTreeMap::new(),
         });
         let (permits, misreports_lost_sessions) =
@@ -147,9 +149,10 @@ impl UpstreamState {
     }
 
     /// Records the result of a list, and logs its left-out items if they have changed.
-    pub(crate) fn record_list(&self, kind: ListKind, list: &Listed) {
+    pub(crate) fn record_list(&self, kind: ListKind, list: &Arc<Listed>) {
         let mut state = self.lock();
         if kind == ListKind::Tools {
+            state.tool_list = Some(list.clone());
             state.tools = Some(list.items.iter().map(|item| item.item.clone()).collect());
         }
         let before = state.left_out.insert(kind, list.left_out.clone());
@@ -158,6 +161,10 @@ impl UpstreamState {
             let (upstream, left_out) = (&self.upstream.id, list.left_out.join("; "));
             tracing::warn!(%upstream, left_out, "items that the protocol forbids are left out of an upstream's lists");
         }
+    }
+
+    pub(crate) fn tool_list(&self) -> Option<Arc<Listed>> {
+        self.lock().tool_list.clone()
     }
 
     pub(crate) fn tools(&self) -> Option<Arc<[String]>> {

@@ -82,7 +82,7 @@ fn fits(schema: &Value, value: &str) -> Option<bool> {
     match Schema::new(&schema.to_string()).check(value) {
         Verdict::Valid => Some(true),
         Verdict::Breaks(_) => Some(false),
-        Verdict::Unknown(_) => None,
+        Verdict::Incomplete(_) | Verdict::Unknown(_) => None,
     }
 }
 

@@ -61,21 +61,28 @@ fn rules_look_only_in_their_places() {
 
 #[test]
 fn rule_that_cannot_check_fails_closed_unless_it_observes() {
-    for (pattern, json) in [("(", "{}"), ("hush", "[}")] {
+    for (pattern, json, cause) in [
+        ("(", "{}", "invalid_rule"),
+        ("hush", "[}", "unreadable"),
+        ("hush", &("[".repeat(999) + &"]".repeat(999)), "too_large"),
+    ] {
         let (_, objections) = scan(&[rule("r", Mask, &[pattern])], Place::Arguments, json);
         assert!(objections[0].starts_with("inspection:r inspection_failed"), "{objections:?}");
         let (examination, objections) = scan(&[rule("r", Observe, &[pattern])], Place::Arguments, json);
-        assert_eq!(findings(&examination), ["r not_checked 1 "]);
+        assert_eq!(findings(&examination), [format!("r not_checked 1 {cause}")]);
         assert!(objections.is_empty());
     }
 }
 
 #[test]
-fn searches_max_masks_the_rest_of_the_value() {
-    for (matches, keeps_end) in [(1_000, true), (1_001, false)] {
-        let json = json!({"a": format!("{}end", "hush ".repeat(matches))}).to_string();
-        let changed = scan(&[rule("r", Mask, &["hush"])], Place::Results, &json).0.changed.unwrap();
-        assert_eq!((changed.contains("hush"), changed.contains("end")), (false, keeps_end));
+fn text_beyond_the_work_budget_is_masked_and_reported() {
+    let json = json!({"a": "7".repeat(2_000) + " end"}).to_string();
+    for (pattern, is_checked) in [(r"\d.*EUR|\d", true), (r"\d(?:.{50})*EUR|\d", false)] {
+        let (examination, objections) = scan(&[rule("r", Mask, &[pattern])], Place::Results, &json);
+        assert_eq!(examination.findings.iter().all(|one| one.cause().is_none()), is_checked);
+        let changed = examination.changed.unwrap();
+        assert_eq!((changed.contains('7'), changed.contains("end")), (false, is_checked));
+        assert!(objections.is_empty(), "{objections:?}");
     }
 }
 

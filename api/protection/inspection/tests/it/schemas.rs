@@ -1,6 +1,6 @@
 //! What callers are told about arguments that do not fit the input schema.
 
-use only1mcp_domain::model::{InspectionAction, InspectionRule};
+use only1mcp_domain::model::{InspectionAction, InspectionRule, NotChecked};
 use only1mcp_inspection::{Examination, Schema};
 
 use crate::rules::{compile, findings, objections, rule};
@@ -64,9 +64,35 @@ fn valid_member_does_not_cover_for_an_earlier_one() {
 }
 
 #[test]
+fn rule_says_whether_unchecked_arguments_are_refused() {
+    use InspectionAction::{Observe, Refuse};
+    let (skipped, negated) = (r#"{"pattern": "(.)\\1"}"#, r#"{"not": {"pattern": "(.)\\1"}}"#);
+    for (action, not_checked, schema, effect) in [
+        (Refuse, None, skipped, Observe),
+        (Refuse, None, negated, Refuse),
+        (Refuse, Some(NotChecked::Refuse), skipped, Refuse),
+        (Refuse, Some(NotChecked::Allow), negated, Observe),
+        (Observe, None, negated, Observe),
+    ] {
+        let scanners =
+            compile(&[InspectionRule { input_schema: true, not_checked, ..rule("r", action, &[]) }]);
+        let mut examination = Examination::default();
+        examination.validate(&scanners, &Schema::new(schema), r#""a""#);
+        assert_eq!(findings(&examination), ["r not_checked 1 schema_pattern"]);
+        assert_eq!(examination.findings[0].action, effect);
+        let refusal =
+            "inspection:r inspection_failed: the tool's input schema has a pattern that is not supported";
+        assert_eq!(
+            objections(&examination, &scanners),
+            Vec::from_iter((effect == Refuse).then_some(refusal))
+        );
+    }
+}
+
+#[test]
 fn undecidable_schema_fails_closed() {
     let (findings, objections) = validate(InspectionAction::Refuse, r#"{"$ref": "other.json"}"#, "{}");
-    assert_eq!(findings, ["r not_checked 1 "]);
+    assert_eq!(findings, ["r not_checked 1 schema_reference"]);
     assert_eq!(
         objections,
         ["inspection:r inspection_failed: the tool's input schema refers to something outside it"]

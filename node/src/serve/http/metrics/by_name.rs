@@ -45,6 +45,9 @@ impl Sources {
         refusals(&calls, writer)?;
         availability(&calls, &state, writer)?;
         findings(&calls, writer)?;
+        super::not_checked::findings(&calls, writer)?;
+        self.unchecked_schemas(&state, writer)?;
+        self.checker_gaps(&state, writer)?;
         checks(&calls, writer)?;
         upstreams(&calls, writer)?;
         tools(&calls, writer)?;

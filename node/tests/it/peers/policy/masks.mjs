@@ -12,6 +12,7 @@ const structured = (value) => ({ ...text(JSON.stringify(value, null, 2)), struct
 const tools = {
   find: tool({ outputSchema }, (_, { notify }) => (notify('message', { level: 'info', data: 'SECRET' }), structured({ customers }))),
   drifted: tool({ outputSchema }, () => structured({ customers: [{ id: 1, social: 'SECRET' }] })),
+  unchecked: tool({ outputSchema: { type: 'object', propertyNames: { pattern: '(s).*\\1' } } }, () => structured({ customers })),
   guarded: () => structured({ customers }),
   prose: () => text('Her number is SECRET.'),
   large: () => structured({ note: 'x'.repeat(20000) }),
@@ -66,6 +67,7 @@ for (const version of [OLD, NEW]) {
     assert.deepEqual([result.structuredContent, JSON.parse(said(result))], [left, left]);
     assert.deepEqual(result._meta['only1mcp/taken_out'], takenOut);
     assert.match(said(await client.call(`${upstream}__prose`)), /^\[withheld/);
+    assert.deepEqual((await client.call(`${upstream}__unchecked`)).structuredContent, left);
     await assert.rejects(client.call(`${upstream}__drifted`), coded('answer_breaks_schema'));
     await assert.rejects(client.call(`${upstream}__large`), coded('answer_too_large'));
     heard.push(await client.call(`${upstream}__asks`).catch((error) => error.message));
@@ -82,6 +84,8 @@ const trail = () => ctlText(`audit query --tenant ${tenant} --limit 0 --output j
 for (const what of ['remove /customers/*/ssn', 'answer_too_large']) {
   await until(async () => (await trail()).includes(`taken_out ${what}`));
 }
+const unchecked = 'rule=mask:customer-data action=observe place=results kind=not_checked count=1 pointer=schema_pattern';
+await until(async () => (await trail()).includes(unchecked));
 assert.doesNotMatch(await trail(), /SECRET/);
 
 await ctl(`delete mask customer-data --tenant ${tenant} --wait`);
