@@ -1,10 +1,12 @@
-//! The DataAccessReports service: lists the calls that named one patient or customer. The id is hashed at once, so no
-//! event, log line, error or page token has it.
+//! The DataAccessReports service: lists the calls that named one patient or customer, and those whose subjects are
+//! unknown. The id is hashed at once, so no event, log line, error or page token has it.
+
+use std::collections::BTreeMap;
 
 use only1mcp_domain::State;
 use only1mcp_domain::activity::AuditReadKind;
 use only1mcp_domain::audit::{AuditEvent, EventKind};
-use only1mcp_domain::data_access::{DataAccess, SubjectKey, report_text};
+use only1mcp_domain::data_access::{DataAccess, SubjectKey, named_classes, report_text, unknown_classes};
 use only1mcp_domain::ids::{RecordId, TenantId};
 use only1mcp_domain::model::{CallPart, DataClass, Recipient};
 use only1mcp_index::{Probe, Selector, Span};
@@ -22,6 +24,8 @@ use crate::recordings::events::{CallSearch, IndexedEvent};
 
 /// How long one page searches. Its token continues from there.
 const PAGE_TIME: Duration = Duration::from_secs(2);
+/// The `found_in` of an unattributed call.
+const UNKNOWN: &str = "unknown";
 
 pub(crate) async fn list(
     core: &Core,
@@ -43,6 +47,7 @@ pub(crate) async fn list(
     let key = SubjectKey::of(&view.state, &tenant).ok_or(AdminError::Stale)?;
     let hash = key.hash(class, &message.subject_id).to_string();
     let asked = format!("{} from_ms={from_ms} to_ms={}", report_text(class, &hash), message.to_ms);
+    let asked = if message.named_only { format!("{asked} named_only") } else { asked };
     let digest = filter_digest(call, &[tenant.as_str(), asked.as_str()]);
     let head = view.state.chain.index.0;
     let mut left = if message.page_token.is_empty() {
@@ -53,15 +58,19 @@ pub(crate) async fn list(
     };
 
     let _read = core.long_reads.begin()?;
-    let search = SubjectSearch { core, tenant: &tenant, hash: &hash, head, deadline: call.deadline };
-    let accesses = Box::pin(search.page(&mut left, (from_ms, to_ms), size)).await?;
+    let unknown_of = (!message.named_only).then_some(class);
+    let search =
+        SubjectSearch { core, tenant: &tenant, hash: &hash, unknown_of, head, deadline: call.deadline };
+    let entries = Box::pin(search.page(&mut left, (from_ms, to_ms), size)).await?;
     // Unlike queries, exports are never combined into one event, so the trail shows each subject that was looked up.
-    record_read(core, call, AuditReadKind::Export, (tenant, false), asked, accesses.len() as u64)?;
+    record_read(core, call, AuditReadKind::Export, (tenant, false), asked, entries.len() as u64)?;
+    let (unattributed, accesses) = entries.into_iter().partition(|entry| entry.found_in == UNKNOWN);
     let cursor = Cursor { log_index: view.state.last_applied, after: format!("{}-{}", left.from, left.to) };
     let next_page_token = cursor.seal(&view, digest).filter(|_| !left.is_empty()).unwrap_or_default();
     Ok(pb::ListDataAccessResponse {
         read: core.read_info(&view),
         accesses,
+        unattributed,
         next_page_token,
         subject_hash: hash,
     })
@@ -77,6 +86,8 @@ struct SubjectSearch<'a> {
     core: &'a Core,
     tenant: &'a TenantId,
     hash: &'a str,
+    /// The class whose calls with unknown subjects are listed too.
+    unknown_of: Option<DataClass>,
     /// The last index of the trail.
     head: u64,
     deadline: Instant,
@@ -90,11 +101,15 @@ impl SubjectSearch<'_> {
         (from_ms, to_ms): (u64, u64),
         size: usize,
     ) -> Result<Vec<pb::DataAccessEntry>, AdminError> {
-        let selector = Selector::tenants([self.tenant]).actor_and_item(None, Some(self.hash), false);
-        let (probe, until) = (Probe::from(selector).during(from_ms, to_ms), Instant::now() + PAGE_TIME);
+        let named = Selector::tenants([self.tenant]).actor_and_item(None, Some(self.hash), false);
+        let unknown = self.unknown_of.map(|class| Selector::tenants([self.tenant]).unknown_subjects(class));
+        let selectors = [named].into_iter().chain(unknown);
+        let (probe, until) = (Probe::any_of(selectors).during(from_ms, to_ms), Instant::now() + PAGE_TIME);
         let mut entries = Vec::new();
         while !left.is_empty() && Instant::now() < until {
             let candidates = scan_matching(self.core, &probe, left, false).await?;
+            // Most calls end in the block in which they began, which spares the search for their admission.
+            let mut admissions = BTreeMap::new();
             for chained in candidates.events {
                 let index = chained.index.0;
                 *left = left.after(index, false);
@@ -103,8 +118,18 @@ impl SubjectSearch<'_> {
                     *left = Span::EMPTY;
                     return Ok(entries);
                 }
-                if event.tenant == *self.tenant && event.log_time.0 >= from_ms && self.is_named_in(&event) {
-                    entries.extend(self.entry(IndexedEvent::new(&chained, event)).await?);
+                if event.tenant != *self.tenant {
+                    continue;
+                }
+                let admission = if event.kind == EventKind::AccessGranted {
+                    admissions.insert(event.call, event.clone());
+                    None
+                } else {
+                    admissions.remove(&event.call)
+                };
+                let is_candidate = self.is_named_in(&event) || self.is_unknown(&event, admission.as_deref());
+                if event.log_time.0 >= from_ms && is_candidate {
+                    entries.extend(self.entry(IndexedEvent::new(&chained, event), admission).await?);
                     if entries.len() >= size || Instant::now() >= until {
                         return Ok(entries);
                     }
@@ -118,30 +143,51 @@ impl SubjectSearch<'_> {
         DataAccess::hashes_in(&event.details).any(|hash| hash == self.hash)
     }
 
-    /// Joins an event that names the subject with the other event of its call. `None` for a completion whose admission
+    fn is_unknown(&self, event: &AuditEvent, admission: Option<&AuditEvent>) -> bool {
+        let in_arguments = admission.map(named_classes).unwrap_or_default();
+        self.unknown_of.is_some_and(|class| unknown_classes(event, &in_arguments).contains(&class))
+    }
+
+    /// Joins a candidate with the other event of its call. `None` for a completion whose admission
     /// names the subject too, so that each call is listed once.
-    async fn entry(&self, found: IndexedEvent) -> Result<Option<pb::DataAccessEntry>, AdminError> {
+    async fn entry(
+        &self,
+        found: IndexedEvent,
+        admission: Option<Box<AuditEvent>>,
+    ) -> Result<Option<pb::DataAccessEntry>, AdminError> {
         let Some(call) = found.event.call else { return Ok(None) };
         let Self { core, tenant, head, deadline, .. } = *self;
         if found.event.kind == EventKind::AccessGranted {
             let search = CallSearch { core, tenant, call, head, deadline };
             let outcome = search.completion(&found).await?.map(|end| end.event.reason).unwrap_or_default();
-            return Ok(Some(describe(&found, CallPart::Arguments, Some(&*found.event), outcome)));
+            return Ok(Some(describe(&found, CallPart::Arguments.name(), Some(&*found.event), outcome)));
         }
         let search = CallSearch { core, tenant, call, head: found.index, deadline };
-        let admission = match search.admission(0).await {
-            Ok(admission) if self.is_named_in(&admission.event) => return Ok(None),
-            Ok(admission) => Some(admission.event),
-            Err(AdminError::NotFound { .. }) => None,
-            Err(error) => return Err(error),
+        let admission = match admission {
+            Some(known) => Some(known),
+            None => match search.admission(0).await {
+                Ok(admission) => Some(admission.event),
+                Err(AdminError::NotFound { .. }) => None,
+                Err(error) => return Err(error),
+            },
         };
-        Ok(Some(describe(&found, CallPart::Result, admission.as_deref(), found.event.reason.clone())))
+        if admission.as_deref().is_some_and(|admission| self.is_named_in(admission)) {
+            return Ok(None);
+        }
+        let found_in = if self.is_named_in(&found.event) {
+            CallPart::Result.name()
+        } else if self.is_unknown(&found.event, admission.as_deref()) {
+            UNKNOWN
+        } else {
+            return Ok(None);
+        };
+        Ok(Some(describe(&found, found_in, admission.as_deref(), found.event.reason.clone())))
     }
 }
 
 fn describe(
     found: &IndexedEvent,
-    part: CallPart,
+    found_in: &str,
     admission: Option<&AuditEvent>,
     outcome: String,
 ) -> pb::DataAccessEntry {
@@ -158,7 +204,7 @@ fn describe(
         upstream: admitted("details.upstream"),
         purpose: found.event.field("details.purpose").into_owned(),
         outcome,
-        found_in: part.name().to_owned(),
+        found_in: found_in.to_owned(),
     }
 }
 

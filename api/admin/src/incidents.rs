@@ -9,7 +9,7 @@ use only1mcp_domain::decide::upstream_in;
 use only1mcp_domain::ids::{ApiKeyId, PrincipalId, TenantId, UpstreamId};
 use only1mcp_domain::model::{ApiKey, Incident};
 use only1mcp_domain::{State, limits, secret};
-use only1mcp_incidents::{Investigation, Scope, time_if_set};
+use only1mcp_incidents::{Investigation, Scope, mark_incomplete, time_if_set};
 use only1mcp_index::Span;
 use only1mcp_proto::admin as pb;
 use tokio::time::Instant;
@@ -106,6 +106,7 @@ impl Reading {
         let dropped_until_ms = dropped_until_ms(&self.view.state).filter(|until_ms| *until_ms >= since_ms);
         if let Some(until_ms) = dropped_until_ms {
             report.gaps.push(format!("Retention has dropped events up to {}.", time_if_set(until_ms)));
+            mark_incomplete(&mut report);
         }
         // A misspelled id must not look like an incident without consequences.
         if let Some((kind, id)) = self.known.missing.as_ref().filter(|_| report.first_index == 0) {
@@ -159,6 +160,7 @@ impl Reading {
         let mut report = investigation.finish();
         if unreadable > 0 {
             report.gaps.push(format!("Events that this node cannot read: {unreadable}. Ask another node."));
+            mark_incomplete(&mut report);
         }
         Ok(report)
     }

@@ -48,10 +48,17 @@ impl CallHandle {
     ) -> Result<Option<F::Message>, Refused> {
         self.port.sealed().await?;
         let Some(message) = format.filter(self.masks(), held.message).await else { return Ok(None) };
-        Ok(match self.inspection() {
+        let contents = if self.records_subjects() { format.contents(&message) } else { Vec::new() };
+        let inspected = match self.inspection() {
             Some(inspection) => format.inspect(inspection, message).await,
             None => Some(message),
-        })
+        };
+        let Some(message) = inspected else { return Ok(None) };
+        if self.record_message_subjects(&contents).await {
+            return Ok(Some(message));
+        }
+        format.withhold(message).await;
+        Ok(None)
     }
 }
 

@@ -45,7 +45,8 @@ async fn leaked_key_is_investigated_held_proven_and_closed() {
     try_as_admin(&cluster, &["key", "revoke", &key]).await.unwrap();
     let open = ["open", "leak", "--api-key", &key, "--aware-at", "73h", "--evidence", &path("leak")];
     let report = incident(&cluster, &open).await.unwrap();
-    assert_eq!(report["data_classes"], json!([{"name": "personal_data", "calls": 3, "subjects": 2}]));
+    let class = &report["data_classes"][0];
+    assert_eq!(json!([class["name"], class["calls"], class["subjects"]]), json!(["personal_data", 3, 2]));
     assert_eq!(report["items"][0]["name"], "demo__echo");
     assert!(report["incident"]["notification"].as_str().unwrap().starts_with("overdue"), "{report}");
     assert!(!report.to_string().contains(&key));

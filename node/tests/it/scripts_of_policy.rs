@@ -9,7 +9,18 @@ async fn conditions_masks_questions_and_rehearsals() {
     run(
         &cluster,
         "policy",
-        &["conditions", "masks", "inspection", "checkers", "health_data", "questions", "rehearse", "authzen"],
+        &[
+            "conditions",
+            "masks",
+            "inspection",
+            "placeholders",
+            "checkers",
+            "health_data",
+            "coverage",
+            "questions",
+            "rehearse",
+            "authzen",
+        ],
     )
     .await;
 }
@@ -21,10 +32,13 @@ async fn approvals_for_approvers_and_for_callers() {
     run(&cluster, "policy", &["approvals", "notices", "flow", "wait"]).await;
 }
 
-/// Starts the binary in `ONLY1MCP_BIN`, so that another build can be tried.
-async fn start_named_binary(base_port: u16) -> Cluster {
-    let binary = std::env::var("ONLY1MCP_BIN").unwrap_or_else(|_| BINARY.to_owned());
-    Cluster::start_program(&binary, base_port, &[], &[]).await
+/// Returns the binary in `ONLY1MCP_BIN`, so that another build can be tried.
+pub fn named_binary() -> String {
+    std::env::var("ONLY1MCP_BIN").unwrap_or_else(|_| BINARY.to_owned())
+}
+
+pub async fn start_named_binary(base_port: u16) -> Cluster {
+    Cluster::start_program(&named_binary(), base_port, &[], &[]).await
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -1,6 +1,6 @@
 //! Data declarations, agreements, and what a call records of declared data.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
 use only1mcp_domain::data_access::{DataAccess, SubjectHash};
@@ -26,6 +26,7 @@ impl From<&DataAccess> for model::DataAccess {
         let classes = access.classes.iter().map(|(class, subjects)| model::data_access::OfClass {
             data_class: class.to_wire(),
             subjects: subjects.iter().map(|hash| Bytes::copy_from_slice(&hash.0)).collect(),
+            incomplete: access.incomplete.contains(class),
         });
         Self { classes: classes.collect(), purpose: access.purpose.clone() }
     }
@@ -35,14 +36,15 @@ impl TryFrom<model::DataAccess> for DataAccess {
     type Error = DecodeError;
 
     fn try_from(wire: model::DataAccess) -> Decoded<Self> {
-        let mut classes = BTreeMap::new();
+        let (mut classes, mut incomplete) = (BTreeMap::new(), BTreeSet::new());
         for one in wire.classes {
             let class: DataClass = text("DataAccess.data_class", &one.data_class)?;
             let subjects =
                 one.subjects.iter().map(|hash| fixed("DataAccess.subjects", hash).map(SubjectHash));
             classes.insert(class, subjects.collect::<Decoded<_>>()?);
+            incomplete.extend(one.incomplete.then_some(class));
         }
-        Ok(Self { classes, purpose: wire.purpose })
+        Ok(Self { classes, purpose: wire.purpose, incomplete })
     }
 }
 

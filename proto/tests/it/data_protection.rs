@@ -48,10 +48,20 @@ fn records_keep_their_bytes() {
 }
 
 #[test]
+fn incomplete_accesses_keep_their_bytes() {
+    let classes = [DataClass::Health, DataClass::Personal].map(|class| (class, Default::default())).into();
+    let access = DataAccess { classes, incomplete: [DataClass::Personal].into(), ..DataAccess::default() };
+    let records =
+        [Record::Completion(Completion { data: Some(Box::new(access)), ..Gen::full().completion() })];
+    let stored = golden("record.data_access_incomplete.v1.hex", &encode_records(&records));
+    assert_eq!(decode_records(&stored).unwrap(), records);
+}
+
+#[test]
 fn accesses_keep_their_bytes() {
     let patients = [SubjectHash([1; 16]), SubjectHash([2; 16])].into();
     let classes = [(DataClass::Health, patients), (DataClass::Personal, Default::default())].into();
-    let access = DataAccess { classes, purpose: "treatment".into() };
+    let access = DataAccess { classes, purpose: "treatment".into(), ..DataAccess::default() };
     let mut generator = Gen::full();
     let rules = RulesMet { data: Some(Box::new(access.without_subjects())), ..RulesMet::default() };
     let records = [

@@ -19,6 +19,7 @@ use tokio::time::Instant;
 use crate::allowance::Held;
 use crate::batcher::{Progress, ProgressReceiver};
 use crate::enforcer::Enforcer;
+use crate::subjects::ReturnedSubjects;
 use crate::truncate::truncate;
 
 /// An admitted call. Dropping it without [`Admitted::complete`] records the call as canceled.
@@ -31,8 +32,8 @@ pub struct Admitted {
     metering: Option<Arc<Metering>>,
     masks: Vec<Arc<Mask>>,
     finder: Option<Arc<SubjectFinder>>,
-    /// What the finder found in the result.
-    subjects: OnceLock<Box<DataAccess>>,
+    /// What the finder found so far.
+    subjects: Mutex<Option<Box<ReturnedSubjects>>>,
     digest_key: Option<DigestKey>,
     taken_out: OnceLock<Vec<(String, u64)>>,
     findings: OnceLock<Vec<Finding>>,
@@ -64,7 +65,7 @@ impl Admitted {
             metering,
             masks,
             finder,
-            subjects: OnceLock::new(),
+            subjects: Mutex::default(),
             digest_key,
             taken_out: OnceLock::new(),
             findings: OnceLock::new(),
@@ -129,10 +130,10 @@ impl Admitted {
     }
 
     /// Records what [`Admitted::subject_finder`] found, for the call's completion.
-    pub fn record_subjects(&self, found: DataAccess) {
-        if found.subject_count() > 0 {
-            let _ = self.subjects.set(Box::new(found));
-        }
+    /// Returns false if the call has ended, or would name too many subjects.
+    pub fn record_subjects(&self, found: DataAccess, is_answer: bool) -> bool {
+        let mut subjects = self.subjects.lock().unwrap_or_else(PoisonError::into_inner);
+        !self.completed.load(Ordering::Acquire) && subjects.get_or_insert_default().add(found, is_answer)
     }
 
     /// Resolves when the call may be sent: immediately, except in `before_dispatch` mode, if it consumes an approval, or
@@ -203,7 +204,8 @@ impl Admitted {
     }
 
     /// Records how the call ended. Only the first call of this function counts. In `completion` mode, and if the result
-    /// names data subjects, it resolves once the record is committed. An amount missing in `used` costs what was held for it.
+    /// has data subjects, known or not, it resolves once the record is committed.
+    /// An amount missing in `used` costs what was held for it.
     pub async fn settle(
         &self,
         outcome: CallOutcome,
@@ -215,7 +217,9 @@ impl Admitted {
             return Ok(());
         }
         let record = self.completion(outcome, result_digest, result_bytes, used);
-        if self.admission.mode != SealMode::Completion && self.subjects.get().is_none() {
+        let has_subjects = matches!(&record, Record::Completion(Completion { data: Some(data), .. })
+            if data.subject_count() > 0 || !data.incomplete.is_empty());
+        if self.admission.mode != SealMode::Completion && !has_subjects {
             // A response does not wait for this record: a restart finds the call open and records it as unknown.
             self.enforcer.intake.submit_required(record, false);
             return Ok(());
@@ -249,7 +253,7 @@ impl Admitted {
             cost,
             taken_out: self.taken_out.get().cloned().unwrap_or_default(),
             findings: self.findings.get().cloned().unwrap_or_default(),
-            data: self.data_of_result(),
+            data: self.data_of_result(outcome, result_bytes > 0),
         });
         // The permits are returned after the end has its timestamp. So by the records, no call begins on a permit that
         // is still in use.
@@ -259,10 +263,13 @@ impl Admitted {
         record
     }
 
-    fn data_of_result(&self) -> Option<Box<DataAccess>> {
-        let mut data = self.admission.rules.data.as_ref()?.without_subjects();
-        if let Some(found) = self.subjects.get() {
-            data.classes.extend(found.classes.clone());
+    fn data_of_result(&self, outcome: CallOutcome, has_answer: bool) -> Option<Box<DataAccess>> {
+        let in_arguments = self.admission.rules.data.as_deref()?;
+        let searched: Vec<_> = self.finder.iter().flat_map(|finder| finder.classes()).collect();
+        let found = self.subjects.lock().unwrap_or_else(PoisonError::into_inner).take().unwrap_or_default();
+        let mut data = found.finish(in_arguments, &searched, outcome, has_answer);
+        if self.enforcer.view().state.feature_level() < limits::FEATURE_LEVEL_CONTENT {
+            data.incomplete.clear();
         }
         Some(Box::new(data))
     }

@@ -2,9 +2,11 @@
 
 use std::sync::Arc;
 
+use only1mcp_content::pointer::scalars_in_arguments;
 use only1mcp_domain::data_access::{DataAccess, DeclaredData, SubjectFinder};
 use only1mcp_domain::decide::{Action, ActiveRule, Evidence, Reason, upstream_in};
 use only1mcp_domain::inspection::Objection;
+use only1mcp_domain::limits;
 use only1mcp_domain::model::{CallPart, Recipient};
 
 use crate::call::NotAdmitted;
@@ -67,10 +69,13 @@ impl<'a> Evaluator<'a> {
         self.check_checkers(data, &rules).map_err(refuse)?;
         let mut access = data.access(&facts.purpose).map_err(refuse)?;
         if let Some(finder) = data.finder(CallPart::Arguments) {
-            access =
-                finder.find(access, facts.arguments.as_deref().unwrap_or_default()).map_err(|error| {
-                    NotAdmitted { detail: Some(error.to_string()), ..Reason::TooManySubjects.into() }
-                })?;
+            let arguments = facts.arguments.as_deref().unwrap_or_default();
+            access = finder.find(access, |pointers| scalars_in_arguments(arguments, pointers)).map_err(
+                |error| NotAdmitted { detail: Some(error.to_string()), ..Reason::TooManySubjects.into() },
+            )?;
+        }
+        if view.state.feature_level() < limits::FEATURE_LEVEL_CONTENT {
+            access.incomplete.clear();
         }
         Ok(DeclaredCall { access: Box::new(access), finder: data.finder(CallPart::Result).map(Arc::new) })
     }

@@ -45,6 +45,7 @@ mod samples;
 mod seal_mode;
 mod service;
 mod session_permit;
+mod subjects;
 mod truncate;
 mod verified_keys;
 mod view;

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use only1mcp_domain::audit::{AuditEvent, EventKind, EventOutcome};
-use only1mcp_domain::data_access::DataAccess;
+use only1mcp_domain::data_access::{DataAccess, named_classes, unknown_classes};
 use only1mcp_domain::ids::CallId;
 use only1mcp_domain::limits;
 use only1mcp_domain::model::DataClass;
@@ -22,8 +22,8 @@ const KEY_ACTIONS: [&str; 2] = ["api_key.create", "api_key.rotate"];
 struct OpenCall {
     item: String,
     caller: String,
-    /// Its data is declared, and its arguments named no data subject.
-    lacks_subjects: bool,
+    /// The classes of which its arguments named a data subject.
+    named: Vec<DataClass>,
 }
 
 /// The counts behind the sentences on what a report cannot know.
@@ -45,6 +45,12 @@ pub struct Investigation {
     classes: BTreeMap<DataClass, ClassTally>,
     open_calls: BTreeMap<CallId, OpenCall>,
     gaps: Gaps,
+}
+
+/// Makes the numbers of data subjects lower bounds, because events are missing.
+pub fn mark_incomplete(report: &mut pb::IncidentReport) {
+    report.data_subjects_incomplete = true;
+    report.data_classes.iter_mut().for_each(|class| class.subjects_incomplete = true);
 }
 
 impl Investigation {
@@ -148,12 +154,12 @@ impl Investigation {
                 }
             }
         }
-        let has_subjects = self.add_subjects(&access);
-        let lacks_subjects = !access.classes.is_empty() && !has_subjects;
+        self.add_subjects(&access);
         match event.call.filter(|_| self.open_calls.len() < limits::INCIDENT_OPEN_CALLS_MAX) {
             Some(call) => {
                 let item = event.resource.id.clone();
-                self.open_calls.insert(call, OpenCall { item, caller: caller.to_owned(), lacks_subjects });
+                self.open_calls
+                    .insert(call, OpenCall { item, caller: caller.to_owned(), named: named_classes(event) });
             }
             None => self.gaps.without_outcome += 1,
         }
@@ -162,7 +168,16 @@ impl Investigation {
     /// Returns whether the event ends a call of the incident.
     fn add_outcome(&mut self, event: &AuditEvent) -> bool {
         let Some(call) = event.call.and_then(|id| self.open_calls.remove(&id)) else { return false };
-        self.gaps.without_outcome += u64::from(event.outcome == EventOutcome::Unknown);
+        let access = DataAccess::of_details(&event.details).unwrap_or_default();
+        if event.outcome == EventOutcome::Unknown {
+            self.gaps.without_outcome += 1;
+        } else {
+            let unknown = unknown_classes(event, &call.named);
+            self.gaps.without_subjects += u64::from(!unknown.is_empty());
+            for class in access.classes.keys().filter(|class| !unknown.contains(class)) {
+                self.classes.entry(*class).or_default().attributed_calls += 1;
+            }
+        }
         // A withheld result reached nobody.
         if event.outcome == EventOutcome::Denied {
             return true;
@@ -171,19 +186,15 @@ impl Investigation {
         self.report.result_bytes += bytes;
         self.items.of(&call.item).result_bytes += bytes;
         self.callers.of(&call.caller).result_bytes += bytes;
-        let has_subjects = self.add_subjects(&DataAccess::of_details(&event.details).unwrap_or_default());
-        let is_anonymous = call.lacks_subjects && !has_subjects && event.outcome == EventOutcome::Success;
-        self.gaps.without_subjects += u64::from(is_anonymous);
+        self.add_subjects(&access);
         true
     }
 
-    /// Returns whether there are any.
-    fn add_subjects(&mut self, access: &DataAccess) -> bool {
+    fn add_subjects(&mut self, access: &DataAccess) {
         for (class, hashes) in &access.classes {
             let tally = self.classes.entry(*class).or_default();
             hashes.iter().for_each(|hash| tally.add(hash, limits::INCIDENT_SUBJECTS_MAX));
         }
-        access.classes.values().any(|hashes| !hashes.is_empty())
     }
 
     /// Returns the parts of the report that follow from the events.
@@ -192,12 +203,18 @@ impl Investigation {
             name: class.name().to_owned(),
             calls: tally.calls,
             subjects: tally.subjects(),
+            unattributed_calls: tally.calls.saturating_sub(tally.attributed_calls),
+            subjects_incomplete: tally.is_truncated || tally.calls > tally.attributed_calls,
         };
+        let data_classes: Vec<_> = self.classes.iter().map(to_message).collect();
+        let is_undeclared = data_classes.is_empty() && self.gaps.undeclared > 0;
         let gaps = self.gap_sentences();
         pb::IncidentReport {
             scope: Some(self.scope.asked),
             data_subjects: self.classes.values().map(ClassTally::subjects).sum(),
-            data_classes: self.classes.iter().map(to_message).collect(),
+            data_subjects_incomplete: is_undeclared
+                || data_classes.iter().any(|class| class.subjects_incomplete),
+            data_classes,
             items: self.items.finish(),
             callers: self.callers.finish(),
             timeline: self.timeline.finish(),
@@ -210,7 +227,10 @@ impl Investigation {
         let Gaps { undeclared, without_subjects, without_outcome, created_keys } = self.gaps;
         let counted = [
             (undeclared, "Calls without a data declaration, whose data subjects are unknown"),
-            (without_subjects, "Calls of declared data that named no data subject"),
+            (
+                without_subjects,
+                "Calls of declared data that named no data subject in their answer, or only some",
+            ),
             (without_outcome + self.open_calls.len() as u64, "Calls whose result is unknown"),
             (created_keys, "Keys created or rotated within this scope, which need their own investigation"),
         ];

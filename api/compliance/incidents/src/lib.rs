@@ -10,6 +10,6 @@ mod tally;
 mod timeline;
 
 pub use document::document;
-pub use investigation::Investigation;
+pub use investigation::{Investigation, mark_incomplete};
 pub use scope::Scope;
-pub use summary::{Deadline, period_text, summary, time_if_set};
+pub use summary::{Deadline, count_text, period_text, subjects_text, summary, time_if_set};

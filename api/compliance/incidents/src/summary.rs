@@ -52,6 +52,27 @@ pub fn period_text(report: &pb::IncidentReport) -> String {
     format!("{since} to {}", time_if_set(until_ms))
 }
 
+/// Returns a number of data subjects, which is a lower bound if it `is_incomplete`.
+pub fn count_text(count: u64, is_incomplete: bool) -> String {
+    match (count, is_incomplete) {
+        (0, true) => "unknown".to_owned(),
+        (_, true) => format!("at least {count}"),
+        (_, false) => count.to_string(),
+    }
+}
+
+/// Returns the number of data subjects in each class.
+pub fn subjects_text(report: &pb::IncidentReport) -> String {
+    let of_class = |class: &pb::incident_report::DataClass| {
+        format!("{} in {}", count_text(class.subjects, class.subjects_incomplete), class.name)
+    };
+    match report.data_classes.as_slice() {
+        [] if report.data_subjects_incomplete => "unknown".to_owned(),
+        [] => "none on record".to_owned(),
+        classes => classes.iter().map(of_class).collect::<Vec<_>>().join(", "),
+    }
+}
+
 /// Returns labels with their values. Those without a value are left out.
 pub fn summary(incident: Option<&m::Incident>, report: &pb::IncidentReport) -> Vec<(&'static str, String)> {
     let mut facts = Vec::new();
@@ -77,9 +98,6 @@ pub fn summary(incident: Option<&m::Incident>, report: &pb::IncidentReport) -> V
         ]);
     }
     let scope = report.scope.clone().unwrap_or_default();
-    let classes: Vec<String> =
-        report.data_classes.iter().map(|class| format!("{} in {}", class.subjects, class.name)).collect();
-    let subjects = if classes.is_empty() { "none on record".to_owned() } else { classes.join(", ") };
     let events = match (report.first_index, report.checkpoint_size) {
         (0, _) => "none".to_owned(),
         (first, 0) => format!("from {first} to {}", report.last_index),
@@ -92,7 +110,7 @@ pub fn summary(incident: Option<&m::Incident>, report: &pb::IncidentReport) -> V
         ("Period", period_text(report)),
         ("Calls", format!("{} admitted, {} refused", report.calls, report.refusals)),
         ("Bytes returned", report.result_bytes.to_string()),
-        ("Data subjects", subjects),
+        ("Data subjects", subjects_text(report)),
         ("Audit events", events),
     ]);
     facts.retain(|(_, value)| !value.is_empty());

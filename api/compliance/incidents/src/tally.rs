@@ -38,6 +38,8 @@ impl Tallies {
 #[derive(Default)]
 pub(crate) struct ClassTally {
     pub(crate) calls: u64,
+    /// The calls that have ended, and whose subjects are all known.
+    pub(crate) attributed_calls: u64,
     /// Half of each keyed hash. Among five million, two are equal with a probability below one in a million.
     subjects: BTreeSet<[u8; 8]>,
     pub(crate) is_truncated: bool,

@@ -1,17 +1,26 @@
 //! The inspection step of the request path: `arguments.rs` runs before a call is admitted, and `answers.rs` on what comes
 //! back. Both go through `examine.rs`. A call without inspection rules reaches none of them. `subjects.rs` runs on the
-//! results of calls with declared data.
+//! answers and messages of calls with declared data.
+//! `placeholders.rs` runs on all tool calls of a tenant that masks.
 
 mod answers;
 mod arguments;
+mod changes;
+mod checker_exchange;
+mod checker_support;
 mod checkers;
 mod earlier;
 mod examine;
+mod outside;
+mod placeholders;
 mod subjects;
 
 pub(crate) use answers::inspect_answer;
 pub(crate) use arguments::inspect_arguments;
+pub use changes::ArgumentChanges;
+pub(crate) use checker_exchange::CheckerExchange;
 pub(crate) use checkers::CheckerRunner;
 pub use earlier::EarlierRules;
 pub use examine::CallInspection;
-pub(crate) use subjects::find_subjects;
+pub(crate) use examine::on_other_thread;
+pub(crate) use placeholders::RecentMasking;

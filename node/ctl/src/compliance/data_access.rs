@@ -21,6 +21,8 @@ const ID_BYTES_MAX: u64 = 64 << 10;
 const ACCESS_HELP: &str = "It lists calls of the tools that `data_declarations` cover, from the time when they were declared. It needs the
 permission AuditView. Each report is an audit event, which has a hash of the id and not the id.
 
+Calls whose answer yielded no subject, or only some, follow with `unknown` under FOUND IN. They may concern anybody.
+
 Examples:
   only1mcp ctl compliance data-access --patient P-1001
   only1mcp ctl compliance data-access --customer - --from 2026-01-01 --output csv < id.txt";
@@ -41,6 +43,9 @@ pub(crate) struct AccessArgs {
     /// The customer's id, or `-`.
     #[arg(long, value_name = "ID")]
     customer: Option<String>,
+    /// Leave out the calls whose data subjects are unknown.
+    #[arg(long)]
+    named_only: bool,
     #[command(flatten)]
     time: TimeArgs,
     /// The tenant; your own by default.
@@ -76,13 +81,15 @@ pub(super) async fn access(session: &Session, args: AccessArgs) -> anyhow::Resul
         to_ms: args.time.end_ms().unwrap_or_default(),
         page_size: PAGE_SIZE,
         page_token: String::new(),
+        named_only: args.named_only,
     };
-    let mut rows = Vec::new();
+    let (mut rows, mut unattributed) = (Vec::new(), Vec::new());
     loop {
         let page = session
             .repeat(|| async { session.data_access().list_data_access(request.clone()).await })
             .await?;
-        rows.extend(page.accesses.iter().map(|entry| row(entry, &page.subject_hash)));
+        rows.extend(page.accesses.iter().map(|entry| row(entry, Some(&page.subject_hash))));
+        unattributed.extend(page.unattributed.iter().map(|entry| row(entry, None)));
         if page.next_page_token.is_empty() {
             break;
         }
@@ -99,7 +106,16 @@ pub(super) async fn access(session: &Session, args: AccessArgs) -> anyhow::Resul
         ("FOUND IN", "found_in"),
         ("OUTCOME", "outcome"),
     ];
-    session.list_with_names(&args.tenant, &columns, rows).await
+    let unknown = unattributed.len();
+    rows.append(&mut unattributed);
+    session.list_with_names(&args.tenant, &columns, rows).await?;
+    if unknown > 0 && session.printer.is_table() {
+        crate::output::line(&format!(
+            "Calls whose answer yielded no subject, or only some: {unknown}. Whether they returned this person's data \
+             is unknown."
+        ))?;
+    }
+    Ok(())
 }
 
 fn read_id() -> anyhow::Result<String> {
@@ -109,7 +125,7 @@ fn read_id() -> anyhow::Result<String> {
     Ok(id)
 }
 
-fn row(entry: &pb::DataAccessEntry, subject_hash: &str) -> Value {
+fn row(entry: &pb::DataAccessEntry, subject_hash: Option<&str>) -> Value {
     let filled = |text: &str| (!text.is_empty()).then(|| text.to_owned());
     json!({
         "index": entry.audit_index,

@@ -213,10 +213,11 @@ fn accesses() -> [DataAccess; 2] {
     [DataClass::Health, DataClass::Personal].map(|class| DataAccess {
         classes: [(class, [SubjectHash([1; 16]), SubjectHash([2; 16])].into())].into(),
         purpose: "treatment".into(),
+        ..DataAccess::default()
     })
 }
 
-async fn put(world: &mut World, records: Vec<AnyRecord>) {
+pub async fn put(world: &mut World, records: Vec<AnyRecord>) {
     let change = |record| RecordChange {
         write: RecordWrite::Put { record: Box::new(record), if_revision: None },
         signature: None,
@@ -329,7 +330,7 @@ async fn add_records(world: &mut World) {
 }
 
 /// The admitted call stays open, so that the rows hold its declared data.
-fn activity(state: &State) -> Vec<Record> {
+pub fn activity(state: &State) -> Vec<Record> {
     let (tenant, now, revision) = (TenantId::system, state.log_time, state.policy_revision);
     let [in_arguments, in_result] = accesses().map(|access| Some(Box::new(access)));
     let caller = Caller {
@@ -474,7 +475,7 @@ pub fn assert_present(handle: &Handle) {
     // An event whose payload was dropped does not decode.
     let events: Vec<_> = trail.iter().filter_map(|event| audit::decode(&event.bytes).ok()).collect();
     let found: Vec<_> = events.iter().filter_map(|event| DataAccess::of_details(&event.details)).collect();
-    assert_eq!(found, accesses());
+    assert_eq!(found[..2], accesses());
     for reason in REFUSALS {
         assert!(events.iter().any(|event| event.reason == reason.code()), "{reason:?}");
     }

@@ -59,6 +59,7 @@ impl<'s> DeclaredData<'s> {
         Ok(DataAccess {
             classes: self.declarations.iter().map(|one| (one.data_class, BTreeSet::new())).collect(),
             purpose: if is_declared { stated.to_owned() } else { String::new() },
+            incomplete: BTreeSet::new(),
         })
     }
 
@@ -82,6 +83,6 @@ impl<'s> DeclaredData<'s> {
             pointers.extend(of_part.iter().map(|pointer| (one.data_class, pointer.clone())));
         }
         let key = SubjectKey::of(self.state, self.tenant).filter(|_| !pointers.is_empty())?;
-        Some(SubjectFinder { key, part, pointers })
+        Some(SubjectFinder { key, pointers })
     }
 }

@@ -5,10 +5,11 @@
 
 mod declared;
 mod record;
-mod select;
 mod subjects;
+mod unknown;
 
 pub use crate::ids::SubjectHash;
 pub use declared::DeclaredData;
 pub use record::{DataAccess, names_patients, omit_patients, report_text, resource_type};
 pub use subjects::{SubjectFinder, SubjectKey, TooManySubjects};
+pub use unknown::{named_classes, unknown_classes};

@@ -8,8 +8,9 @@ use crate::ids::SubjectHash;
 use crate::limits;
 use crate::model::DataClass;
 
-const CLASSES_DETAIL: &str = "data_class";
+pub(super) const CLASSES_DETAIL: &str = "data_class";
 const PURPOSE_DETAIL: &str = "purpose";
+pub(super) const INCOMPLETE_DETAIL: &str = "subjects_incomplete";
 /// Followed by the class and a number.
 const SUBJECTS_DETAIL: &str = "subjects ";
 /// The detail of a read of the audit trail that says what was asked for.
@@ -26,6 +27,8 @@ pub struct DataAccess {
     pub classes: BTreeMap<DataClass, BTreeSet<SubjectHash>>,
     /// Empty if the caller stated none that is declared.
     pub purpose: String,
+    /// The classes in which the caller may have got data of subjects that are not listed. Feature level 29.
+    pub incomplete: BTreeSet<DataClass>,
 }
 
 impl DataAccess {
@@ -36,7 +39,7 @@ impl DataAccess {
     /// Returns what the call's completion records if no subject is found in its result.
     pub fn without_subjects(&self) -> Self {
         let classes = self.classes.keys().map(|class| (*class, BTreeSet::new())).collect();
-        Self { classes, purpose: self.purpose.clone() }
+        Self { classes, purpose: self.purpose.clone(), incomplete: BTreeSet::new() }
     }
 
     /// Returns the details of an audit event. Their form is frozen.
@@ -45,6 +48,10 @@ impl DataAccess {
         let mut details = vec![(CLASSES_DETAIL.to_owned(), names.join(" "))];
         if !self.purpose.is_empty() {
             details.push((PURPOSE_DETAIL.to_owned(), self.purpose.clone()));
+        }
+        if !self.incomplete.is_empty() {
+            let names: Vec<&str> = self.incomplete.iter().map(|class| class.name()).collect();
+            details.push((INCOMPLETE_DETAIL.to_owned(), names.join(" ")));
         }
         for (class, subjects) in &self.classes {
             let hashes: Vec<String> = subjects.iter().map(ToString::to_string).collect();
@@ -62,6 +69,7 @@ impl DataAccess {
         let mut access = Self {
             classes: classes.map(|class| (class, BTreeSet::new())).collect(),
             purpose: value_of(PURPOSE_DETAIL).cloned().unwrap_or_default(),
+            incomplete: classes_in(details, INCOMPLETE_DETAIL).collect(),
         };
         for (name, value) in details {
             if let Some(class) = class_of_subjects(name) {
@@ -84,8 +92,17 @@ impl DataAccess {
     }
 }
 
+/// Returns the classes that the detail `wanted` lists.
+pub(super) fn classes_in<T: Deref<Target = str>>(
+    details: &[(T, T)],
+    wanted: &str,
+) -> impl Iterator<Item = DataClass> {
+    let detail = details.iter().find(|(name, _)| &**name == wanted);
+    detail.into_iter().flat_map(|(_, value)| value.split(' ')).filter_map(DataClass::parse)
+}
+
 /// `None` if the detail with this name does not list subjects.
-fn class_of_subjects(name: &str) -> Option<DataClass> {
+pub(super) fn class_of_subjects(name: &str) -> Option<DataClass> {
     DataClass::parse(name.strip_prefix(SUBJECTS_DETAIL)?.split_once(' ')?.0)
 }
 
@@ -126,7 +143,7 @@ mod tests {
     fn details_keep_their_form_and_are_read_back() {
         let patients = (0..16).map(|byte| SubjectHash([byte; 16])).collect();
         let classes = [(DataClass::Personal, BTreeSet::new()), (DataClass::Health, patients)].into();
-        let access = DataAccess { classes, purpose: "treatment".to_owned() };
+        let access = DataAccess { classes, purpose: "treatment".to_owned(), ..DataAccess::default() };
         let details = access.to_details();
         let names: Vec<&str> = details.iter().map(|(name, _)| name.as_str()).collect();
         assert_eq!(names, ["data_class", "purpose", "subjects phi_data 1", "subjects phi_data 2"]);

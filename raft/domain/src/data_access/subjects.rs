@@ -1,26 +1,15 @@
-//! Finds the ids of data subjects in a call, and hashes them.
+//! Hashes the ids of the data subjects in a call.
 
 use std::borrow::Cow;
 use std::collections::BTreeSet;
 
 use super::record::DataAccess;
-use super::select::{scalar, select};
 use crate::command::Secret32;
+use crate::decide::number;
 use crate::ids::{SubjectHash, TenantId};
-use crate::model::{CallPart, DataClass};
+use crate::model::DataClass;
 use crate::state::State;
 use crate::{limits, secret};
-
-/// Where results have texts that may be JSON: those of tools, resources and prompts.
-const TEXTS: [&str; 5] = [
-    "/content/*/text",
-    "/content/*/resource/text",
-    "/contents/*/text",
-    "/messages/*/content/text",
-    "/messages/*/content/resource/text",
-];
-/// SDKs wrap a tool's return value in one of these members.
-const WRAPPERS: [&str; 3] = ["", "/result", "/content"];
 
 /// The key for the subjects of one tenant. It is the cluster's secret, which all nodes share, backups contain, and no
 /// key rotation changes. So an id has one hash for as long as the trail is kept.
@@ -55,49 +44,52 @@ pub struct TooManySubjects;
 #[derive(Clone, Debug)]
 pub struct SubjectFinder {
     pub(super) key: SubjectKey,
-    pub(super) part: CallPart,
     pub(super) pointers: BTreeSet<(DataClass, String)>,
 }
 
 impl SubjectFinder {
-    /// Returns `access` with the subjects in `json`, which is the arguments or the whole result.
-    pub fn find(&self, mut access: DataAccess, json: &str) -> Result<DataAccess, TooManySubjects> {
-        match self.part {
-            CallPart::Arguments => self.add(&mut access, json)?,
-            CallPart::Result => {
-                for root in roots_of_result(json) {
-                    let mut tops = WRAPPERS.iter().flat_map(|wrapper| select(&root, wrapper));
-                    tops.try_for_each(|top| self.add(&mut access, top))?;
-                }
-            }
-        }
-        Ok(access)
+    /// Returns the classes whose subjects it finds.
+    pub fn classes(&self) -> impl Iterator<Item = DataClass> {
+        self.pointers.iter().map(|(class, _)| *class).collect::<BTreeSet<_>>().into_iter()
     }
 
-    fn add(&self, access: &mut DataAccess, json: &str) -> Result<(), TooManySubjects> {
-        for (class, pointer) in &self.pointers {
-            let values = select(json, pointer).into_iter();
-            // A pointer to a list of ids needs no `*` at its end.
-            let values = values
-                .flat_map(|value| if value.starts_with('[') { select(value, "/*") } else { vec![value] });
+    /// Whether it finds every subject that `other` finds.
+    pub fn includes(&self, other: &Self) -> bool {
+        self.pointers.is_superset(&other.pointers)
+    }
+
+    /// Returns `access` with the subjects that `select` finds. That function gets the pointers of one class, and
+    /// returns the JSON texts of their values, and whether there may be more than it could read.
+    pub fn find(
+        &self,
+        mut access: DataAccess,
+        select: impl Fn(&[&str]) -> (BTreeSet<String>, bool),
+    ) -> Result<DataAccess, TooManySubjects> {
+        for class in self.classes() {
+            let of_class = self.pointers.iter().filter(|(of, _)| *of == class);
+            let (values, is_incomplete) =
+                select(&of_class.map(|(_, pointer)| pointer.as_str()).collect::<Vec<_>>());
+            access.incomplete.extend(is_incomplete.then_some(class));
             // Repetitions do not count toward the bound, so they must not cost a hash each.
             let mut seen = BTreeSet::new();
             let is_new = |id: &Cow<'_, str>| !id.trim().is_empty() && seen.insert(id.trim().to_owned());
-            for id in values.filter_map(scalar).filter(is_new) {
-                access.classes.entry(*class).or_default().insert(self.key.hash(*class, &id));
+            for id in values.iter().map(|json| id_of(json)).filter(is_new) {
+                access.classes.entry(class).or_default().insert(self.key.hash(class, &id));
                 if access.subject_count() > limits::DATA_SUBJECTS_PER_CALL_MAX {
                     return Err(TooManySubjects);
                 }
             }
         }
-        Ok(())
+        Ok(access)
     }
 }
 
-/// Returns the structured content and the texts of a result.
-fn roots_of_result(result: &str) -> Vec<Cow<'_, str>> {
-    let texts = TEXTS.iter().flat_map(|pointer| select(result, pointer)).filter_map(scalar);
-    select(result, "/structuredContent").into_iter().map(Cow::Borrowed).chain(texts).collect()
+/// Returns a string without its escapes, or a number in its plainest form.
+fn id_of(json: &str) -> Cow<'_, str> {
+    match json.strip_prefix('"').and_then(|rest| rest.strip_suffix('"')) {
+        Some(content) => serde_json::from_str::<String>(json).map_or(Cow::Borrowed(content), Cow::Owned),
+        None => number(json).map_or(Cow::Borrowed(json), |exact| Cow::Owned(exact.normalize().to_string())),
+    }
 }
 
 #[cfg(test)]
@@ -108,10 +100,9 @@ mod tests {
         SubjectKey { secret: Secret32([1; 32]), tenant: TenantId::new("acme").unwrap() }
     }
 
-    fn find(part: CallPart, pointer: &str, json: &str) -> Result<BTreeSet<SubjectHash>, TooManySubjects> {
-        let finder =
-            SubjectFinder { key: key(), part, pointers: [(DataClass::Health, pointer.to_owned())].into() };
-        let mut access = finder.find(DataAccess::default(), json)?;
+    fn find(values: &BTreeSet<String>) -> Result<BTreeSet<SubjectHash>, TooManySubjects> {
+        let finder = SubjectFinder { key: key(), pointers: [(DataClass::Health, "/id".to_owned())].into() };
+        let mut access = finder.find(DataAccess::default(), |_| (values.clone(), false))?;
         Ok(access.classes.remove(&DataClass::Health).unwrap_or_default())
     }
 
@@ -132,41 +123,16 @@ mod tests {
     }
 
     #[test]
-    fn every_id_that_an_upstream_could_read_is_found() {
-        let cases: [(&str, &[&str]); 8] = [
-            (r#"{"patient": "a", "other": "b"}"#, &["a"]),
-            (r#"{"patient": ["a", 7, null, {}, ""]}"#, &["a", "7"]),
-            (r#"{"patient": "a", "patient": "b", "PATIENT": "c"}"#, &["a", "b", "c"]),
-            (r#"{"p\u0061tient": "\u0061"}"#, &["a"]),
-            (r#"{"\ud800": 1, "patient": "a"}"#, &["a"]),
-            (r#"{"patient": [1.001e3, 1002.0]}"#, &["1001", "1002"]),
-            (r#"{"result": {"patient": "a"}}"#, &[]),
-            ("", &[]),
-        ];
-        for (json, ids) in cases {
-            assert_eq!(find(CallPart::Arguments, "/patient", json), hashes(ids), "{json}");
-        }
-        assert_eq!(find(CallPart::Arguments, "/a~1b/1", r#"{"a/b": ["x", "y"]}"#), hashes(&["y"]));
-    }
-
-    #[test]
-    fn ids_are_found_in_structured_content_wrappers_and_texts() {
-        let result = r#"{
-            "structuredContent": {"result": {"rows": [{"id": "a"}, {"id": "b"}]}},
-            "content": [
-                {"type": "text", "text": "no JSON"},
-                {"type": "text", "text": "{\"rows\": [{\"id\": \"c\"}]}"},
-                {"type": "resource", "resource": {"text": " {\"rows\": {\"x\": {\"id\": 4}}}"}}
-            ]
-        }"#;
-        assert_eq!(find(CallPart::Result, "/rows/*/id", result), hashes(&["a", "b", "c", "4"]));
+    fn ids_are_hashed_in_their_plainest_form() {
+        let values = [r#""\u0061""#, r#"" ""#, r#""007""#, "1.001e3", "1002.0"];
+        assert_eq!(find(&values.map(str::to_owned).into()), hashes(&["a", "007", "1001", "1002"]));
     }
 
     #[test]
     fn data_subjects_per_call_max_counts_distinct_ids() {
         let found = |count: usize| {
-            let ids: Vec<usize> = (0..count).chain(0..count).collect();
-            find(CallPart::Arguments, "/ids", &format!(r#"{{"ids": {ids:?}}}"#)).map(|found| found.len())
+            let values = (0..count).flat_map(|id| [id.to_string(), format!("{id}.0")]);
+            find(&values.collect()).map(|found| found.len())
         };
         assert_eq!(found(limits::DATA_SUBJECTS_PER_CALL_MAX), Ok(limits::DATA_SUBJECTS_PER_CALL_MAX));
         assert_eq!(found(limits::DATA_SUBJECTS_PER_CALL_MAX + 1), Err(TooManySubjects));

@@ -55,7 +55,11 @@ fn files_at(url: &str) -> Upstream {
 
 fn patients(count: usize) -> DataAccess {
     let hashes = (0..count).map(|number| SubjectHash((number as u128).to_be_bytes())).collect();
-    DataAccess { classes: [(DataClass::Health, hashes)].into(), purpose: "treatment".into() }
+    DataAccess {
+        classes: [(DataClass::Health, hashes)].into(),
+        purpose: "treatment".into(),
+        ..DataAccess::default()
+    }
 }
 
 fn finding(place: Place, pointer: &str) -> Finding {
@@ -173,6 +177,7 @@ fn declarations_account_for_findings_at_their_pointers() {
         (Place::Arguments, "/notes", false),
         (Place::Results, "/structuredContent/result/rows/*/mrn", true),
         (Place::Results, "/structuredContent/rows/*/comment", false),
+        (Place::Results, "/structuredContent/result/*/rows/*/mrn", true),
         (Place::Results, "/content/*/text", true),
     ] {
         let found = finding(place, pointer);

@@ -4,14 +4,15 @@ use std::collections::BTreeMap;
 
 use bytes::Bytes;
 use only1mcp_domain::audit::{self, AuditEvent, EventKind, Expired, RetentionClass};
-use only1mcp_domain::data_access::DataAccess;
+use only1mcp_domain::data_access::{DataAccess, named_classes, unknown_classes};
 use only1mcp_domain::ids::{CallId, TenantId};
+use only1mcp_domain::model::DataClass;
 
 use crate::format::{
     BlockTimes, CATEGORY_FIELDS, CallEvent, Category, CategoryBlocks, SegmentIndex, Stored, TenantIndex, bit,
     block_of, fingerprint,
 };
-use crate::probe::indexed_item;
+use crate::probe::{indexed_item, unknown_subject};
 use crate::span::Span;
 
 /// Separates the values in the key of a category. UTF-8 never contains it.
@@ -47,6 +48,8 @@ struct Admission {
     block: u32,
     category: u32,
     is_completed: bool,
+    /// The classes of which its arguments name a subject.
+    named: Vec<DataClass>,
 }
 
 impl IndexBuilder {
@@ -54,7 +57,12 @@ impl IndexBuilder {
         Self {
             segment,
             next: segment.from,
-            stored: Stored { first: segment.from, last: segment.to, ..Stored::default() },
+            stored: Stored {
+                first: segment.from,
+                last: segment.to,
+                has_unknown_subjects: true,
+                ..Stored::default()
+            },
             categories: BTreeMap::new(),
             key: Vec::new(),
             tenants: BTreeMap::new(),
@@ -127,8 +135,14 @@ impl TenantBuilder {
         // Data subjects count as items, so that an access report reads only the blocks that may name its subject.
         let subjects = DataAccess::hashes_in(&event.details);
         self.items.extend(subjects.map(|hash| fingerprint(segment, hash.as_bytes()) | block));
+        let in_arguments = self.admissions.get(&call).map(|admission| admission.named.as_slice());
+        let unknown =
+            unknown_classes(event, in_arguments.unwrap_or_default()).into_iter().map(unknown_subject);
+        self.items.extend(unknown.map(|item| fingerprint(segment, item.as_bytes()) | block));
         if event.kind == EventKind::AccessGranted {
-            self.admissions.insert(call, Admission { actor, item, block, category, is_completed: false });
+            let named = named_classes(event);
+            self.admissions
+                .insert(call, Admission { actor, item, block, category, is_completed: false, named });
         } else if let Some(admission) = self.admissions.get_mut(&call) {
             admission.is_completed |= event.kind == EventKind::DataAccess;
             if admission.block != block {

@@ -1,6 +1,6 @@
 //! The stored form of an index: a version byte, then a protobuf message.
 //!
-//! Any change to what is indexed, or to the fingerprints, needs a new version. Nodes rebuild indexes of other versions.
+//! A change to existing postings or to the fingerprints needs a new version. Nodes rebuild indexes of other versions.
 //!
 //! A *posting* is four bytes, big-endian: the 27-bit fingerprint of a value, then the 5-bit number of a block that has
 //! the value. Each list of postings is sorted and belongs to one tenant and one field. A full segment has about 8,192
@@ -51,6 +51,10 @@ pub(crate) struct Stored {
     pub categories: Vec<Category>,
     #[prost(message, repeated, tag = "7")]
     pub tenants: Vec<TenantIndex>,
+    /// Whether calls with unknown data subjects have postings. Indexes without them stay valid, because rebuilding those
+    /// of archived segments would download the archive.
+    #[prost(bool, tag = "8")]
+    pub has_unknown_subjects: bool,
 }
 
 #[derive(Clone, Copy, PartialEq, Message)]

@@ -5,7 +5,7 @@ use std::cell::LazyCell;
 use std::sync::Arc;
 
 use crate::format::{BLOCKS, CATEGORY_FIELDS, CallEvent, SegmentIndex, TenantIndex, bit, fingerprint};
-use crate::probe::{AnyTerm, Probe, Selector, Term};
+use crate::probe::{AnyTerm, Probe, Selector, Term, unknown_subject};
 
 fn union(sets: impl Iterator<Item = u32>) -> u32 {
     sets.fold(0, |all, blocks| all | blocks)
@@ -98,10 +98,29 @@ impl SegmentIndex {
             Term::Actor(id) => (&tenant.actors, id.as_bytes()),
             Term::Item(id) => (&tenant.items, id.as_bytes()),
             Term::Call(id) => (&tenant.calls, id.0.as_slice()),
+            Term::UnknownSubject(_) if !self.0.has_unknown_subjects => return u32::MAX,
+            Term::UnknownSubject(class) => (&tenant.items, unknown_subject(*class).as_bytes()),
         };
         let (wanted, (postings, _)) = (fingerprint(self.span(), value), postings.as_chunks::<4>());
         let start = postings.partition_point(|posting| u32::from_be_bytes(*posting) < wanted);
         let blocks = postings.iter().skip(start).map(|posting| u32::from_be_bytes(*posting) ^ wanted);
         union(blocks.take_while(|block| *block < BLOCKS).map(bit))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use only1mcp_domain::model::DataClass;
+
+    use super::*;
+    use crate::format::Stored;
+
+    #[test]
+    fn older_index_rules_out_no_call_with_unknown_subjects() {
+        for (has_unknown_subjects, blocks) in [(false, u32::MAX), (true, 0)] {
+            let index = SegmentIndex(Stored { first: 1, last: 1, has_unknown_subjects, ..Stored::default() });
+            let term = Term::UnknownSubject(DataClass::Health);
+            assert_eq!(index.blocks_of(&TenantIndex::default(), &term), blocks);
+        }
     }
 }

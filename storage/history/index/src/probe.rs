@@ -7,6 +7,7 @@ use only1mcp_domain::audit::FieldFilter;
 use only1mcp_domain::decide::split_item;
 use only1mcp_domain::erasable;
 use only1mcp_domain::ids::CallId;
+use only1mcp_domain::model::DataClass;
 
 use crate::format::CATEGORY_FIELDS;
 
@@ -60,6 +61,7 @@ pub(crate) enum Term {
     Actor(String),
     Item(String),
     Call(CallId),
+    UnknownSubject(DataClass),
 }
 
 /// Terms of which an event must have at least one.
@@ -117,8 +119,22 @@ impl Selector {
         self
     }
 
+    /// Requires the completion of a call whose data subjects of this class are not all known.
+    pub fn unknown_subjects(mut self, class: DataClass) -> Self {
+        self.terms.push(vec![Term::UnknownSubject(class)]);
+        self.field("kind", "DataAccess")
+    }
+
     pub(crate) fn has_tenant(&self, tenant: &str) -> bool {
         self.tenants.iter().any(|named| named == "*" || named == tenant)
+    }
+}
+
+/// Returns the item under which calls with unknown data subjects are indexed.
+pub(crate) fn unknown_subject(class: DataClass) -> &'static str {
+    match class {
+        DataClass::Health => "unknown patient",
+        DataClass::Personal => "unknown customer",
     }
 }
 

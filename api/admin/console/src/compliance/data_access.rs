@@ -21,9 +21,11 @@ use crate::widgets::{ctl_command, panel};
 
 const PATH: &str = "compliance/data-access";
 /// The fields of the search, which the form for its next page repeats.
-const FIELDS: [&str; 4] = ["class", "subject", "from", "to"];
+const FIELDS: [&str; 5] = ["class", "subject", "from", "to", "unknown"];
 /// The kinds of records that the report depends on, and their labels.
 const RELATED: [(&str, &str); 2] = [("data_declaration", "Data declarations"), ("agreement", "Agreements")];
+const UNATTRIBUTED: &str = "The answers of the following calls yielded no subject, or only some. Whether they returned \
+    this person's data is unknown. Check the pointers in their tools' declarations.";
 
 pub(super) fn routes() -> Vec<Route> {
     vec![
@@ -65,6 +67,8 @@ fn form(visit: &Visit, class: DataClass) -> Card {
             .hint("As it appears in calls. The audit log records this search with a hash of the id."))
         (Field::input("date", "from", "From (UTC)").value(visit.form.get("from")))
         (Field::input("date", "to", "Before (UTC)").value(visit.form.get("to")))
+        (Field::select("unknown", "Calls with unknown subjects", [("show", "Show"), ("hide", "Hide")])
+            .value(visit.form.get("unknown")))
         div.actions { button.button.primary { "Search" } }
     };
     let option = if class == DataClass::Health { "--patient" } else { "--customer" };
@@ -74,6 +78,7 @@ fn form(visit: &Visit, class: DataClass) -> Card {
 
 async fn results(visit: &Visit, class: DataClass) -> Result<Markup, ConsoleError> {
     let (from_ms, to_ms) = period::parse(&visit.form, period::ALL, visit.now_ms)?;
+    let named_only = visit.form.get("unknown") == "hide";
     let request = pb::ListDataAccessRequest {
         consistency: visit.admin.consistency(),
         tenant: visit.tenant.clone(),
@@ -83,31 +88,29 @@ async fn results(visit: &Visit, class: DataClass) -> Result<Markup, ConsoleError
         to_ms,
         page_size: PAGE_SIZE,
         page_token: visit.form.get("page").to_owned(),
+        named_only,
     };
     let found = visit.admin.data_access().list_data_access(request).await?.into_inner();
-    let own = found.accesses.iter().filter(|entry| entry.principal_tenant == visit.tenant);
+    let own = found
+        .accesses
+        .iter()
+        .chain(&found.unattributed)
+        .filter(|entry| entry.principal_tenant == visit.tenant);
     let callers: BTreeSet<String> = own.map(|entry| entry.principal.clone()).collect();
     let names = Names::load(visit, callers).await;
     let is_whole = found.next_page_token.is_empty() && visit.form.get("page").is_empty();
-    let (title, text) = if is_whole {
+    let (title, text) = if is_whole && (named_only || !found.unattributed.is_empty()) {
+        ("No call named this id", "Calls with unknown subjects may still have returned this person's data.")
+    } else if is_whole {
         (
             "No access",
             "No call in this period named this id. Calls from before a tool was declared are not known.",
         )
     } else {
-        ("No access in this part", "Other parts of the audit log may have some.")
+        ("No call in this part named this id", "Other parts of the audit log may have some.")
     };
-    let mut table = Table::new("Accesses")
-        .column("Time (UTC)")
-        .column("Caller")
-        .column("Tool")
-        .column("Purpose")
-        .column("Found in")
-        .column("Outcome")
-        .empty(Empty::new(icons::LuUserSearch, title, text));
-    for entry in &found.accesses {
-        table.push(cells(visit, &names, entry));
-    }
+    let named =
+        table("Accesses", visit, &names, &found.accesses).empty(Empty::new(icons::LuUserSearch, title, text));
     let next = html! {
         @for name in FIELDS { input type="hidden" name=(name) value=(visit.form.get(name)); }
         input type="hidden" name="page" value=(found.next_page_token);
@@ -115,13 +118,31 @@ async fn results(visit: &Visit, class: DataClass) -> Result<Markup, ConsoleError
     };
     Ok(html! {
         div.stack {
-            (panel(table))
+            (panel(named))
+            @if !found.unattributed.is_empty() {
+                (callout(Tone::Warning, UNATTRIBUTED))
+                (panel(table("Calls with unknown subjects", visit, &names, &found.unattributed)))
+            }
             @if !found.next_page_token.is_empty() {
                 (callout(Tone::Info, "The list is not complete: later calls have not been searched yet."))
                 (visit.post_form(PATH, next))
             }
         }
     })
+}
+
+fn table(label: &str, visit: &Visit, names: &Names, entries: &[pb::DataAccessEntry]) -> Table {
+    let mut table = Table::new(label)
+        .column("Time (UTC)")
+        .column("Caller")
+        .column("Tool")
+        .column("Purpose")
+        .column("Found in")
+        .column("Outcome");
+    for entry in entries {
+        table.push(cells(visit, names, entry));
+    }
+    table
 }
 
 fn cells(visit: &Visit, names: &Names, entry: &pb::DataAccessEntry) -> [Markup; 6] {

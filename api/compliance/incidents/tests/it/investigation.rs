@@ -3,7 +3,7 @@
 use only1mcp_domain::audit::{AuditEvent, EventActor, EventOutcome};
 use only1mcp_domain::ids::TenantId;
 use only1mcp_domain::limits::INCIDENT_OPEN_CALLS_MAX;
-use only1mcp_incidents::{Investigation, Scope, document};
+use only1mcp_incidents::{Investigation, Scope, document, subjects_text};
 use only1mcp_proto::admin::{IncidentReport, IncidentScope};
 
 use crate::events::{admission, completion, event, refusal, with_detail, with_subjects};
@@ -95,6 +95,34 @@ fn what_is_unknown_is_reported() {
     for gap in ["without a data declaration", "named no data subject", "result is unknown", "Keys created"] {
         assert!(gaps.lines().any(|line| line.contains(gap) && line.ends_with(": 1.")), "{gap}: {gaps}");
     }
+}
+
+#[test]
+fn unknown_subjects_are_never_a_plain_number() {
+    let end = |outcome, subjects: &[u8]| AuditEvent { outcome, ..with_subjects(completion(2, 1), subjects) };
+    let marked = |event| with_detail(event, "subjects_incomplete", "personal_data");
+    let mut unanswered = end(EventOutcome::Failure, &[]);
+    unanswered.details[0].1 = "0".into();
+    for (in_arguments, end, expected) in [
+        (None, Some(end(EventOutcome::Success, &[])), "unknown"),
+        (None, Some(end(EventOutcome::Failure, &[])), "unknown"),
+        (None, Some(end(EventOutcome::Unknown, &[])), "unknown"),
+        (None, None, "unknown"),
+        (None, Some(marked(end(EventOutcome::Denied, &[2]))), "unknown"),
+        (None, Some(marked(end(EventOutcome::Success, &[2]))), "at least 1"),
+        (Some(1), Some(marked(end(EventOutcome::Success, &[]))), "at least 1"),
+        (Some(1), Some(end(EventOutcome::Success, &[])), "1"),
+        (None, Some(end(EventOutcome::Denied, &[])), "0"),
+        (None, Some(unanswered), "0"),
+    ] {
+        let start = with_subjects(admission(1, 1, "ann", "crm__find"), in_arguments.as_slice());
+        let found = report(acme(), [start].into_iter().chain(end.clone()));
+        assert_eq!(subjects_text(&found), format!("{expected} in personal_data"), "{end:?}");
+        assert_eq!(found.data_subjects_incomplete, expected.parse::<u64>().is_err());
+        assert!(document(None, &found).html().contains(&subjects_text(&found)));
+    }
+    let undeclared = report(acme(), [admission(1, 1, "ann", "wiki__read"), completion(2, 1)]);
+    assert_eq!(subjects_text(&undeclared), "unknown");
 }
 
 #[test]

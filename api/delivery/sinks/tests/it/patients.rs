@@ -36,7 +36,7 @@ async fn signed_export_without_an_agreement_pauses_and_loses_no_event() {
         cost: None,
         taken_out: Vec::new(),
         findings: Vec::new(),
-        data: Some(Box::new(DataAccess { classes, purpose: String::new() })),
+        data: Some(Box::new(DataAccess { classes, ..DataAccess::default() })),
     })]);
 
     let (runner, head) = (memory.runner(0), memory.state().chain.index.0);

@@ -3,16 +3,17 @@
 use std::sync::Arc;
 
 use futures_util::future::BoxFuture;
-use only1mcp_domain::decide::{Hints, Reason};
+use only1mcp_domain::decide::{ActiveRule, Hints, Reason};
 use only1mcp_domain::model::Upstream;
 use only1mcp_inspection::Schema;
-use only1mcp_pipeline::{Accepted, NotAdmitted, Protocol};
+use only1mcp_pipeline::{Accepted, ArgumentChanges, NotAdmitted, Protocol};
 
 use crate::call::{Attempt, GatewayCall};
 use crate::dispatch::Dispatcher;
-use crate::inspection::{input_schema, inspected_uri, invalid_arguments};
+use crate::inspection::{correctable_refusal, input_schema, inspected_uri};
 use crate::json::{RpcError, code};
-use crate::ports::Admission;
+use crate::ports::{Admission, CallerInfo};
+use crate::protocol::split_name;
 use crate::session::EndReason;
 
 /// The object-safe form of [`Admission`]. It spans routing and admission, so the compiled route keeps its type without
@@ -24,6 +25,9 @@ pub(crate) trait Admitter: Send + Sync {
         dispatcher: &'a Arc<Dispatcher>,
         call: &'a GatewayCall,
     ) -> BoxFuture<'a, Result<Accepted<'a>, Attempt>>;
+
+    /// Returns the inspection rules for the caller's calls of `item`.
+    fn rules_for(&self, caller: &CallerInfo, item: &str) -> Vec<Arc<ActiveRule>>;
 }
 
 impl<A: Admission> Admitter for A {
@@ -33,10 +37,24 @@ impl<A: Admission> Admitter for A {
         call: &'a GatewayCall,
     ) -> BoxFuture<'a, Result<Accepted<'a>, Attempt>> {
         Box::pin(async move {
+            let (caller, target) = (&call.caller, &call.target);
+            // A call that is not allowed is refused for that reason.
+            if target.params.source("inputResponses").is_some()
+                && dispatcher.policy.may_call(caller, &target.item)
+                && let Err(refused) =
+                    dispatcher.check_input_responses(caller, &target.item, &target.params).await
+            {
+                return Err(Attempt::Over((correctable_refusal(call, &refused), Err(refused.reason))));
+            }
             let (protocol, received) = (Mcp { dispatcher, call }, call.as_received());
             let admitted = dispatcher.pipeline.admit(self, &protocol, &received).await;
             admitted.map_err(|why| not_admitted(dispatcher, call, why))
         })
+    }
+
+    fn rules_for(&self, caller: &CallerInfo, item: &str) -> Vec<Arc<ActiveRule>> {
+        let route = split_name(item).and_then(|(upstream, _)| self.route(caller, &upstream, item));
+        route.map(|route| self.inspection_rules(&route.compiled, caller)).unwrap_or_default()
     }
 }
 
@@ -72,6 +90,10 @@ impl Protocol for Mcp<'_> {
         inspected_uri(&self.call.target)
     }
 
+    fn earlier_changes(&self) -> Option<&ArgumentChanges> {
+        self.call.client.earlier_changes()
+    }
+
     fn policy_version(&self) -> u64 {
         self.call.session.as_ref().map_or(0, |session| session.policy_version())
     }
@@ -96,7 +118,9 @@ fn not_admitted(dispatcher: &Dispatcher, call: &GatewayCall, why: NotAdmitted) -
         NotAdmitted::Refused(refused) => {
             dispatcher.metrics.not_admitted(call.caller.tenant.as_str(), refused.reason);
             let answer = match refused.reason {
-                Reason::InvalidArguments => invalid_arguments(call, &refused),
+                Reason::InvalidArguments | Reason::PlaceholderNotAllowed => {
+                    correctable_refusal(call, &refused)
+                }
                 _ => RpcError::refused(&refused).to_response(Some(&call.id.raw)).into(),
             };
             Attempt::Over((answer, Err(refused.reason)))

@@ -12,8 +12,9 @@ use crate::call::answer::{McpAnswer, McpFormat};
 use crate::call::receipt::add_receipt;
 use crate::call::run::{End, GatewayCall, SentTo, upstream_failure};
 use crate::dispatch::Dispatcher;
+use crate::inspection::ChangeNote;
+use crate::inspection::check_error_text;
 use crate::json::{CANCELLED, Line, RawObject, RpcError, code, notification, number, string};
-use crate::mask::hides_data;
 use crate::pool::{expose_error, expose_result};
 use crate::ports::Refused;
 use crate::session::EndReason;
@@ -29,11 +30,12 @@ impl GatewayCall {
         end: End,
         sent: &SentTo,
     ) -> Concluded {
+        let note = ChangeNote::of(self, admitted.handle());
         let failure = match end {
             End::Answered { message, connection, took } => {
                 let format = McpFormat { dispatcher, call: self, upstream: &connection.upstream };
                 match admitted.release(&format, message, took).await {
-                    Ok(released) => return self.write_answer(dispatcher, released, &connection),
+                    Ok(released) => return self.write_answer(dispatcher, released, &connection, note),
                     Err(failure) => failure,
                 }
             }
@@ -41,14 +43,8 @@ impl GatewayCall {
                 if matches!(error, UpstreamError::LoginRequired { .. }) {
                     admitted.mark_unsent();
                 }
-                if let UpstreamError::Refused { message, .. } = &mut error
-                    && hides_data(admitted.handle().masks())
-                {
-                    "its text is withheld because a mask applies".clone_into(message);
-                } else if let UpstreamError::Refused { message, .. } = &mut error
-                    && admitted.handle().guards_answers()
-                {
-                    "its text is withheld because an inspection rule applies".clone_into(message);
+                if let UpstreamError::Refused { message, .. } = &mut error {
+                    Box::pin(check_error_text(admitted.handle(), message)).await;
                 }
                 let outcome = match error {
                     UpstreamError::TimedOut => CallOutcome::TimedOut,
@@ -88,7 +84,10 @@ impl GatewayCall {
             }
         };
         match failure {
-            Failure::Error(error, outcome) => (error.to_response(Some(&self.id.raw)).into(), outcome),
+            Failure::Error(mut error, outcome) => {
+                error.message.extend(note.map(|note| format!(" {}", note.text())));
+                (error.to_response(Some(&self.id.raw)).into(), outcome)
+            }
             Failure::Refused(refused) => (self.refusal(dispatcher, &refused), CallOutcome::Withheld),
         }
     }
@@ -102,6 +101,7 @@ impl GatewayCall {
         dispatcher: &Dispatcher,
         released: Released<McpAnswer>,
         connection: &Connection,
+        note: Option<ChangeNote>,
     ) -> Concluded {
         let Released { answer: McpAnswer { object, result, outcome, task }, receipt, handle, .. } = released;
         let mut object = object.with("id", self.id.raw.clone());
@@ -109,10 +109,16 @@ impl GatewayCall {
             if self.caller.sees_prefixes() {
                 expose_error(&connection.upstream.id, &self.target, &mut object);
             }
+            if let Some(note) = note {
+                note.add_to_error(&mut object);
+            }
             return (object.to_line(), outcome);
         };
         if self.caller.sees_prefixes() {
             expose_result(&connection.upstream.id, &self.target, &mut result);
+        }
+        if let Some(note) = note.filter(|_| task.is_none()) {
+            note.add_to_result(self.target.method, &mut result);
         }
         if let Some(task) = task
             && let Err(error) = dispatcher.hand_out_task(self, &handle, connection, task, &mut result)

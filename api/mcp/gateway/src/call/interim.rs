@@ -8,7 +8,7 @@ use only1mcp_pipeline::{CallHandle, CallInspection, InterimFormat, Origins};
 
 use crate::call::GatewayCall;
 use crate::dispatch::Dispatcher;
-use crate::inspection::inspect_interim;
+use crate::inspection::{SUBJECTS_NOT_RECORDED, contents, decline, inspect_interim};
 use crate::json::{Kind, Message};
 use crate::mask::{hides_data, without_data};
 use crate::pool::{Outgoing, notification_out, reject_server_request, request_out};
@@ -63,6 +63,14 @@ impl InterimFormat for McpInterim<'_> {
         self.origins =
             self.dispatcher.deliveries.release_of_task(self.session, self.connection, &message).await.ok()?;
         without_data(hides_data(masks), self.connection, message).await
+    }
+
+    fn contents(&self, message: &Message) -> Vec<String> {
+        contents(message)
+    }
+
+    async fn withhold(&mut self, message: Message) {
+        decline(self.connection, &message, SUBJECTS_NOT_RECORDED).await;
     }
 
     async fn inspect(&mut self, inspection: &CallInspection, message: Message) -> Option<Message> {

@@ -5,6 +5,8 @@ use std::sync::Arc;
 use only1mcp_pipeline::{NotReleased, Origins, Pipeline};
 use serde_json::json;
 
+use crate::call::Admitter;
+use crate::inspection::decline;
 use crate::json::{Message, RpcError, code};
 use crate::ports::CallerInfo;
 use crate::session::{Event, EventReader, Session};
@@ -14,11 +16,12 @@ use crate::upstream::Connection;
 
 pub(crate) struct Deliveries {
     pub(crate) pipeline: Arc<Pipeline>,
+    pub(crate) admission: Arc<dyn Admitter>,
 }
 
 impl Deliveries {
     pub(crate) fn new(shared: &Shared) -> Self {
-        Self { pipeline: shared.pipeline.clone() }
+        Self { pipeline: shared.pipeline.clone(), admission: shared.admission.clone() }
     }
 
     /// Errors: the content is withheld.
@@ -42,9 +45,8 @@ impl Deliveries {
             }
             None => Err(not_checked()),
         };
-        if let (Err(_), Some(id)) = (&released, message.request_id()) {
-            let error = RpcError::new(code::BAD_REQUEST, "the client cannot be asked");
-            let _ = Box::pin(connection.send(&error.to_object(id.raw.clone()))).await;
+        if released.is_err() {
+            decline(connection, message, "the client cannot be asked").await;
         }
         released.map(|()| origins)
     }

@@ -3,12 +3,16 @@
 use only1mcp_domain::decide::Reason;
 use only1mcp_domain::inspection::Objection;
 use only1mcp_domain::model::Place;
-use only1mcp_pipeline::{CallInspection, Withheld};
+use only1mcp_pipeline::{CallHandle, CallInspection, Withheld};
 use serde_json::json;
 use serde_json::value::RawValue;
 
+use super::envelope::{extensions, with_extensions};
 use crate::json::{Message, RawObject, RpcError, code};
+use crate::mask::hides_data;
 use crate::upstream::Connection;
+
+pub(crate) const SUBJECTS_NOT_RECORDED: &str = "the data subjects in this request cannot be recorded";
 
 /// Returns what the client may get of an upstream's request or notification. A request that is held back is declined.
 pub(crate) async fn inspect_interim(
@@ -19,19 +23,50 @@ pub(crate) async fn inspect_interim(
     let Some(inspection) = inspection.filter(|inspection| inspection.inspects(Place::Progress)) else {
         return Some(message);
     };
-    let Some(params) = message.object.source("params") else { return Some(message) };
-    let rebuild = |json| with_member(&message.object, "params", json);
-    let passed = Box::pin(inspection.pass(Place::Progress, params, rebuild)).await;
-    match passed {
-        Ok(None) => Some(message),
-        Ok(Some(object)) => Some(Message { kind: message.kind, object }),
+    match Box::pin(inspect_members(inspection, message.object.clone())).await {
+        Ok(object) => Some(Message { kind: message.kind, object }),
         Err(_) => {
-            let error =
-                RpcError::new(code::BAD_REQUEST, "an inspection rule keeps this request from the client");
-            let _ = Box::pin(connection.send(&error.to_object(message.request_id()?.raw.clone()))).await;
+            decline(connection, &message, "an inspection rule keeps this request from the client").await;
             None
         }
     }
+}
+
+async fn inspect_members(inspection: &CallInspection, mut object: RawObject) -> Result<RawObject, Objection> {
+    if let Some(params) = object.shared("params") {
+        let masked =
+            inspection.pass(Place::Progress, &params, |json| with_member(&object, "params", json)).await?;
+        object = masked.unwrap_or(object);
+    }
+    let Some(unknown) = extensions(&object) else { return Ok(object) };
+    let masked = inspection.pass(Place::Progress, &unknown, |json| with_extensions(&object, json)).await?;
+    Ok(masked.unwrap_or(object))
+}
+
+/// Answers `message` with an error if it is a request, so that its upstream does not wait for the client.
+pub(crate) async fn decline(connection: &Connection, message: &Message, why: &'static str) {
+    if let Some(id) = message.request_id() {
+        let error = RpcError::new(code::BAD_REQUEST, why);
+        let _ = Box::pin(connection.send(&error.to_object(id.raw.clone()))).await;
+    }
+}
+
+/// Checks an upstream's text in an error of the gateway. It may be truncated, so only observing rules read it.
+pub(crate) async fn check_error_text(call: &CallHandle, text: &mut String) {
+    let check = if hides_data(call.masks()) {
+        "a mask"
+    } else if call.guards_answers() {
+        "an inspection rule"
+    } else if call.records_subjects() {
+        "a data declaration"
+    } else {
+        if let Some(inspection) = call.inspection() {
+            let error = json!({"message": text.as_str()}).to_string();
+            let _ = inspection.pass(Place::Errors, &error, Some).await;
+        }
+        return;
+    };
+    *text = format!("its text is withheld because {check} applies");
 }
 
 /// Returns `message` with a masked member; `None` if that is not a valid object.

@@ -59,6 +59,11 @@ impl RawObject {
         self.members.iter().filter_map(|member| unquote(&member.text))
     }
 
+    /// The values that are objects.
+    pub(crate) fn objects(&self) -> impl Iterator<Item = Self> {
+        self.members.iter().filter_map(|member| split(&member.text).ok())
+    }
+
     /// The member `name` if it is a string.
     pub(crate) fn text(&self, name: &str) -> Option<String> {
         unquote(self.source(name)?)

@@ -5,11 +5,13 @@ use std::borrow::Cow;
 use only1mcp_domain::decide::{Decision, Evidence};
 use only1mcp_domain::model::{InspectionAction, InspectionRule, Place};
 use serde_json::value::RawValue;
+use serde_json::{Map, json};
 
 use super::answer::Masked;
 use super::plan::hides_data;
 use crate::dispatch::Dispatcher;
-use crate::json::{CANCELLED, Message, RawObject, RpcError, code, notification};
+use crate::inspection::decline;
+use crate::json::{CANCELLED, Message, RawObject, RpcError, notification, raw, request};
 use crate::ports::CallerInfo;
 use crate::protocol::ListKind;
 use crate::protocol::modern::ALL_QUESTIONS;
@@ -76,25 +78,28 @@ pub(crate) async fn without_data(
         return Some(message);
     }
     let Some(id) = message.request_id() else { return bare_notification(&message) };
-    if asks_without_text(&message) {
-        return Some(message);
-    }
-    let error =
-        RpcError::new(code::BAD_REQUEST, "the client cannot be asked during a call whose answer is masked");
-    let _ = Box::pin(connection.send(&error.to_object(id.raw.clone()))).await;
-    None
+    let Some(params) = bare_params(&message) else {
+        decline(connection, &message, "the client cannot be asked during a call whose answer is masked")
+            .await;
+        return None;
+    };
+    Some(Message { kind: message.kind.clone(), object: request(id.raw.clone(), message.method(), params) })
 }
 
-fn asks_without_text(request: &Message) -> bool {
+/// Returns the parameters of a request that needs no text, without `_meta` and unknown members.
+fn bare_params(request: &Message) -> Option<Box<RawValue>> {
     match request.method() {
-        "ping" | "roots/list" => true,
+        "ping" | "roots/list" => Some(raw(&json!({}))),
         ALL_QUESTIONS => {
-            request.params().and_then(|params| params.object("inputRequests")).is_some_and(|all| {
-                all.names()
-                    .all(|name| all.object(name).is_some_and(|one| one.sorted("method") == "roots/list"))
-            })
+            let all = request.params()?.object("inputRequests")?;
+            let bare = |name: &str| {
+                let asks_for_roots = all.object(name)?.sorted("method") == "roots/list";
+                asks_for_roots.then(|| (name.to_owned(), json!({"method": "roots/list", "params": {}})))
+            };
+            let questions = all.names().map(bare).collect::<Option<Map<_, _>>>()?;
+            Some(raw(&json!({"inputRequests": questions})))
         }
-        _ => false,
+        _ => None,
     }
 }
 

@@ -66,7 +66,7 @@ pub(crate) struct Slot {
     had_masked_call: AtomicBool,
     /// The masked calls that the upstream has not answered. It may still work on an abandoned one.
     masked_unanswered: AtomicU64,
-    /// The inspection rules of a session's calls so far.
+    /// The inspection rules and declarations of a session's calls so far.
     pub(super) earlier_rules: EarlierRules,
     /// The session's policy version at the last admission through this slot. 0 before the first.
     admitted_version: AtomicU64,
@@ -226,8 +226,8 @@ impl Slot {
             self.had_masked_call.store(true, Ordering::SeqCst);
             self.masked_unanswered.fetch_add(1, Ordering::SeqCst);
         }
-        if let Some(inspection) = active.admitted.inspection().filter(|_| self.owner().is_some()) {
-            self.earlier_rules.keep(inspection);
+        if self.owner().is_some() {
+            self.earlier_rules.keep(&active.admitted);
         }
         lock(&self.active).insert(id, active);
         ActiveCallGuard { slot: self.clone(), id }

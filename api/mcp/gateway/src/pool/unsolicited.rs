@@ -10,12 +10,12 @@ use tokio::sync::mpsc;
 use tokio::time::timeout;
 
 use crate::config::ms;
-use crate::inspection::{CallInspection, inspect_interim};
+use crate::inspection::{CallInspection, SUBJECTS_NOT_RECORDED, contents, decline, inspect_interim};
 use crate::json::{Kind, Message, RawObject, notification, string};
 use crate::mask::{hides_data, without_data};
 use crate::pool::relay::{Outgoing, may_follow, notification_out, reject_server_request, request_out};
 use crate::pool::{ActiveCall, Slot, UpstreamPool};
-use crate::protocol::ListKind;
+use crate::protocol::{ListKind, expose_name};
 use crate::session::Session;
 use crate::upstream::{Connection, number_of};
 
@@ -101,9 +101,11 @@ async fn handle_message(
         // INVARIANT: P2
         if all_sealed(pool, std::slice::from_ref(&call)).await
             && let Some(message) = without_data(hides_data(call.admitted.masks()), connection, message).await
-            && let Some(message) = inspect_interim(call.admitted.inspection(), connection, message).await
+            && let Some(inspected) =
+                inspect_interim(call.admitted.inspection(), connection, message.clone()).await
+            && call.admitted.record_message_subjects(&contents(&message)).await
             && let Some(message) =
-                notification_out(pool, session, connection, message, call.progress.as_deref())
+                notification_out(pool, session, connection, inspected, call.progress.as_deref())
         {
             call.sink.push(message);
         }
@@ -111,7 +113,8 @@ async fn handle_message(
     }
     let Ok(origins) = pool.deliveries.release_of_task(session, connection, &message).await else { return };
     let Some(message) = without_data(slot.may_be_masked(&message), connection, message).await else { return };
-    let Some(message) = inspect_unattributed(slot, connection, message).await else { return };
+    let checked = Box::pin(check_unattributed(pool, session, slot, connection, message)).await;
+    let Some(message) = checked else { return };
     let asks_for_roots = message.method() == "roots/list";
     let outgoing = match &message.kind {
         Kind::Request { method, .. } if slot.is_listing && method != "ping" => {
@@ -158,20 +161,35 @@ async fn handle_message(
     }
 }
 
-/// A message that names no call may belong to any call so far, so it passes the inspection rules of them all.
-async fn inspect_unattributed(slot: &Slot, connection: &Connection, mut message: Message) -> Option<Message> {
+/// A message that names no call may belong to any call so far, so it passes the inspection rules and declarations of them
+/// all, and the rules that cover the whole upstream.
+async fn check_unattributed(
+    pool: &UpstreamPool,
+    session: Option<&Arc<Session>>,
+    slot: &Slot,
+    connection: &Connection,
+    original: Message,
+) -> Option<Message> {
     // What a shared upstream sends reaches no client.
-    if slot.owner().is_none() {
-        return Some(message);
-    }
-    let active = slot.active();
-    let running: Vec<&CallInspection> = active.iter().filter_map(|call| call.admitted.inspection()).collect();
+    let Some(session) = session else { return Some(original) };
+    let calls: Vec<_> = slot.active().into_iter().map(|call| call.admitted).collect();
+    let any_item = expose_name(&connection.upstream.id, "*");
+    let rules = pool.deliveries.admission.rules_for(&session.caller, &any_item);
+    let general =
+        pool.deliveries.pipeline.inspection_outside(&calls, &session.caller, &any_item, rules).await?;
+    let running: Vec<&CallInspection> =
+        calls.iter().filter_map(|call| call.inspection()).chain([&general]).collect();
+    let mut message = original.clone();
     let earlier = slot.earlier_rules.besides(&running);
     for inspection in running {
         message = inspect_interim(Some(inspection), connection, message).await?;
     }
     for inspection in earlier {
         message = inspect_interim(Some(&*inspection), connection, message).await?;
+    }
+    if !slot.earlier_rules.record_subjects(&calls, || contents(&original)).await {
+        decline(connection, &message, SUBJECTS_NOT_RECORDED).await;
+        return None;
     }
     Some(message)
 }

@@ -59,8 +59,13 @@ fn entry_json(entry: &Entry) -> Value {
 
 pub(super) fn to_json(incident: Option<&Incident>, report: &pb::IncidentReport) -> Value {
     let scope = report.scope.clone().unwrap_or_default();
-    let class =
-        |class: &DataClass| json!({"name": class.name, "calls": class.calls, "subjects": class.subjects});
+    let count = |count: u64, is_incomplete: bool| (count > 0 || !is_incomplete).then_some(count);
+    let class = |class: &DataClass| {
+        json!({
+            "name": class.name, "calls": class.calls, "subjects": count(class.subjects, class.subjects_incomplete),
+            "subjects_incomplete": class.subjects_incomplete, "unattributed_calls": class.unattributed_calls,
+        })
+    };
     let classes: Vec<Value> = report.data_classes.iter().map(class).collect();
     let items: Vec<Value> = report.items.iter().map(tally_json).collect();
     let callers: Vec<Value> = report.callers.iter().map(tally_json).collect();
@@ -72,7 +77,9 @@ pub(super) fn to_json(incident: Option<&Incident>, report: &pb::IncidentReport) 
     });
     json!({
         "incident": incident, "scope": scope, "as_of": time(report.as_of_ms), "calls": report.calls,
-        "refusals": report.refusals, "result_bytes": report.result_bytes, "data_subjects": report.data_subjects,
+        "refusals": report.refusals, "result_bytes": report.result_bytes,
+        "data_subjects": count(report.data_subjects, report.data_subjects_incomplete),
+        "data_subjects_incomplete": report.data_subjects_incomplete,
         "data_classes": classes, "items": items, "callers": callers, "timeline": timeline, "gaps": report.gaps,
         "first_index": report.first_index, "last_index": report.last_index,
         "checkpoint_size": report.checkpoint_size, "key_is_valid": report.key_is_valid,

@@ -79,8 +79,9 @@ assert.deepEqual(rows.map((row) => [row.actor, row.tool, row.purpose, row.found_
   'clinic/bob ehr__read payment arguments success',
   'clinic/ann ehr__search treatment result success',
   'clinic/ann ehr__search treatment arguments success',
+  'clinic/ann ehr__read treatment unknown success',
 ]);
-for (const nobody of ['--patient PAT-1000', '--customer PAT-1', '--patient PAT-1 --to 2020-01-01']) assert.deepEqual(await report(nobody), []);
+for (const nobody of ['--patient PAT-1000 --named-only', '--customer PAT-1', '--patient PAT-1 --to 2020-01-01']) assert.deepEqual(await report(nobody), []);
 assert.deepEqual(await ctl('compliance data-access --tenant acme --patient PAT-1'), []);
 
 // The specification's query.

@@ -60,6 +60,19 @@ fn only_blocks_that_name_a_data_subject_are_read() {
 }
 
 #[test]
+fn only_blocks_with_unknown_data_subjects_are_read() {
+    let mut events = calls();
+    for completion in [14, 4_322] {
+        events[completion].outcome = only1mcp_domain::audit::EventOutcome::Success;
+        events[completion].details =
+            vec![("data_class".into(), "phi_data".into()), ("result_bytes".into(), "9".into())];
+    }
+    events[4_321].details.push(("subjects phi_data 1".into(), "ab".repeat(16)));
+    let selector = acme().unknown_subjects(only1mcp_domain::model::DataClass::Health);
+    assert_eq!(read(&events, selector), Vec::from_iter(11..=20));
+}
+
+#[test]
 fn completions_are_found_by_an_admission_in_the_previous_segment() {
     let completed = acme().field("kind", "DataAccess").actor_and_item(Some("rare"), None, true);
     // The trail begins with a completion whose admission is unknown.

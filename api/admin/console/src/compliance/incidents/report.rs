@@ -5,7 +5,7 @@ use std::time::Duration;
 use maud::{Markup, html};
 use only1mcp_design::{Card, Empty, Stat, Table, Tone, badge, callout, format, icons, stats};
 use only1mcp_domain::model::Incident;
-use only1mcp_incidents::period_text;
+use only1mcp_incidents::{count_text, period_text, subjects_text};
 use only1mcp_proto::admin as pb;
 use only1mcp_text::visible;
 use pb::incident_report::Tally;
@@ -65,14 +65,15 @@ fn actor(visit: &Visit, names: &Names, id: &str) -> Markup {
 }
 
 fn figures(report: &pb::IncidentReport) -> Markup {
-    let classes: Vec<String> = report
-        .data_classes
-        .iter()
-        .map(|class| format!("{} in {}", format::count(class.subjects), class.name))
-        .collect();
-    let classes = if classes.is_empty() { "No declared data".to_owned() } else { classes.join(", ") };
+    let classes =
+        if report.data_classes.is_empty() { "No declared data".to_owned() } else { subjects_text(report) };
+    let (subjects, tone) = if report.data_subjects_incomplete {
+        (capitalized(&count_text(report.data_subjects, true)), Tone::Warning)
+    } else {
+        (format::count(report.data_subjects), Tone::Neutral)
+    };
     stats([
-        Stat::new("Data subjects", format::count(report.data_subjects)).note(Tone::Neutral, classes),
+        Stat::new("Data subjects", subjects).note(tone, classes),
         Stat::new("Calls admitted", format::count(report.calls)),
         Stat::new("Calls refused", format::count(report.refusals)),
         Stat::new("Data returned", format::bytes(report.result_bytes)),
