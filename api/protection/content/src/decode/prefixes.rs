@@ -1,0 +1,168 @@
+//! What tools put before each line of a file: numbers, the signs of a diff, and the marks of quotes and comments.
+
+use super::layer::Layer;
+use crate::bytes::{Offsets, is_blank, split};
+
+const NUMBER_DIGITS_MAX: usize = 7;
+const ORIGIN_BYTES_MAX: usize = 200;
+const SEPARATORS: [&str; 8] = ["\t", "→", ":", "-", "|", " |", "│", " │"];
+
+/// Removes the prefixes that cannot hold a sensitive value.
+pub(crate) fn strip(text: &str) -> Option<Layer> {
+    strip_with(text, None, |_| 0)
+}
+
+/// Also removes the file names of `grep` and the authors of `git blame`.
+pub(crate) fn strip_with_origins(text: &str) -> Option<Layer> {
+    strip_side(text, None)
+}
+
+/// Also removes the lines of a diff that have the sign `omitted`, which leaves one version of the file.
+pub(crate) fn strip_side(text: &str, omitted: Option<u8>) -> Option<Layer> {
+    strip_with(text, omitted, |line| grep_origin(line).or_else(|| blame_origin(line)).unwrap_or(0))
+}
+
+pub(crate) fn has_diff(text: &str) -> bool {
+    memchr::memchr_iter(b'@', text.as_bytes()).any(|at| text.at(at + 1) == b'@')
+}
+
+/// Whether the text is a diff or has numbered lines, whose prefixes need no space after them.
+pub(crate) fn may_touch_values(text: &str) -> bool {
+    has_diff(text) || text.starts_with("--- ") || text.starts_with("```diff") || number(text).is_some()
+}
+
+fn strip_with(text: &str, omitted: Option<u8>, origin: impl Fn(&str) -> usize) -> Option<Layer> {
+    memchr::memchr(b'\n', text.as_bytes())?;
+    let (mut numbering, mut diff) = (Numbering::default(), Diff::default());
+    let mut headers = memchr::memmem::find_iter(text.as_bytes(), b"@@ -").peekable();
+    let prefixes = split(text, 0..text.len(), b'\n').filter_map(|line| {
+        let rest = |start: usize| text.part(&(start..line.end));
+        let mut end = line.start + origin(rest(line.start));
+        end += numbering.prefix(rest(end), text.part(&(line.end + 1..text.len())));
+        if rest(end).starts_with('>') {
+            end += mark(rest(end));
+        }
+        let signs = diff.prefix(rest(end));
+        if omitted.is_some_and(|sign| rest(end).head(signs).contains(&sign)) {
+            return Some((line.start..text.len().min(line.end + 1), None));
+        }
+        end += signs;
+        // A hunk's header need not start its line, since it may start a JSON string.
+        while let Some(at) = headers.next_if(|at| *at < line.end) {
+            diff.columns = 1 + at - text.skip_back(at, |byte| byte == b'@');
+        }
+        end += mark(rest(end));
+        (end > line.start).then_some((line.start..end, None))
+    });
+    Layer::new(text, prefixes)
+}
+
+#[derive(Default)]
+struct Numbering<'t> {
+    previous: &'t str,
+    /// Whether the numbers of the current block of lines count lines; `None` outside of such a block.
+    counts_lines: Option<bool>,
+}
+
+impl<'t> Numbering<'t> {
+    fn prefix(&mut self, line: &'t str, following: &str) -> usize {
+        let previous = std::mem::replace(&mut self.previous, line);
+        let Some((value, separator, length)) = number(line) else {
+            self.counts_lines = None;
+            return 0;
+        };
+        let counts_lines = *self.counts_lines.get_or_insert_with(|| {
+            let next = number(following).map(|(next, ..)| next);
+            let has_header =
+                previous.split_once(separator).is_some_and(|(name, _)| !name.ends_with(char::is_numeric));
+            match separator {
+                ":" => next.is_some_and(|next| next > value),
+                "-" => next == Some(value + 1) && !line.at(length).is_ascii_digit(),
+                "→" => true,
+                // Below a header or a rule, the numbers are the first column of a table.
+                _ => {
+                    next == Some(value + 1)
+                        && !has_header
+                        && !previous.contains("-+-")
+                        && !previous.contains("-|")
+                }
+            }
+        });
+        if counts_lines { length } else { 0 }
+    }
+}
+
+/// Returns the number at the start of a line, its separator, and the length of both.
+fn number(line: &str) -> Option<(u32, &'static str, usize)> {
+    let start = if line.at(0) == b'L' { 1 } else { line.skip(0, |byte| byte == b' ') };
+    let end = line.skip(start, |byte| byte.is_ascii_digit());
+    let value = line.get(start..end).filter(|digits| digits.len() <= NUMBER_DIGITS_MAX)?.parse().ok()?;
+    let separator = SEPARATORS.into_iter().find(|one| line.tail(end).starts_with(one.as_bytes()))?;
+    Some((value, separator, end + separator.len()))
+}
+
+#[derive(Default)]
+struct Diff {
+    /// One for each parent of the commit; zero outside of a hunk.
+    columns: usize,
+}
+
+impl Diff {
+    fn prefix(&mut self, line: &str) -> usize {
+        let signs = line.head(self.columns);
+        if !signs.is_empty() && signs.iter().all(|sign| matches!(sign, b' ' | b'+' | b'-')) {
+            return self.columns;
+        }
+        if !matches!(line.at(0), 0 | b'\\' | b'\r') {
+            self.columns = usize::from(
+                line.starts_with("@@") || line.starts_with("+++ ") || line.starts_with("```diff"),
+            );
+        }
+        0
+    }
+}
+
+/// Returns the length of the mark of a quote or comment.
+fn mark(line: &str) -> usize {
+    let start = line.skip(0, is_blank);
+    match line.tail(start) {
+        [b'>', ..] => {
+            let end = line.skip_back(line.skip(start, |byte| matches!(byte, b'>' | b' ')), is_blank);
+            if start == 0 && line.at(end) == b' ' { end + 1 } else { 0 }
+        }
+        [b'#' | b'*' | b'<' | b';', b' ', next, ..] if *next != b'|' => start + 2,
+        [b'/', b'/', b' ', ..] => start + 3,
+        [b'-', b'-', b' ', next, ..] if *next != b' ' => start + 3,
+        [b'/', b'/', b'/' | b'!', b' ', ..] => start + 4,
+        _ => 0,
+    }
+}
+
+/// Returns the length of `path:12:` or `path-12-`.
+fn grep_origin(line: &str) -> Option<usize> {
+    let mut is_path = false;
+    for (at, byte) in line.bytes().enumerate().take(ORIGIN_BYTES_MAX) {
+        if is_path && matches!(byte, b':' | b'-') {
+            let end = line.skip(at + 1, |byte| byte.is_ascii_digit());
+            if (1..=NUMBER_DIGITS_MAX).contains(&(end - at - 1)) && line.at(end) == byte {
+                return Some(end + 1);
+            }
+        }
+        match byte {
+            b'.' | b'/' => is_path = true,
+            b'_' | b'-' => {}
+            _ if byte.is_ascii_alphanumeric() => {}
+            _ => return None,
+        }
+    }
+    None
+}
+
+/// Returns the length of `commit (author date 12) `.
+fn blame_origin(line: &str) -> Option<usize> {
+    let commit = line.skip(0, |byte| byte.is_ascii_hexdigit() || byte == b'^');
+    if commit < 8 || !line.tail(commit).starts_with(b" (") {
+        return None;
+    }
+    line.find(") ").filter(|end| line.before(*end).is_ascii_digit()).map(|end| end + 2)
+}

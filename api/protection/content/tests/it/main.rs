@@ -1,0 +1,7 @@
+//! Tests of the content reader through its public interface.
+#![allow(clippy::unwrap_used, clippy::panic, clippy::indexing_slicing, reason = "tests may fail loudly")]
+
+mod bounds;
+mod pointers;
+mod pointers_released;
+mod reading;
