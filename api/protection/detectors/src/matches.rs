@@ -12,6 +12,14 @@ pub struct Match<'s> {
     pub range: Range<usize>,
 }
 
+/// The result of searching one value.
+#[derive(Default, Debug)]
+pub struct Found<'s> {
+    pub matches: Vec<Match<'s>>,
+    /// Why part of the value was searched only as it is written.
+    pub not_checked: Option<String>,
+}
+
 /// Sorts matches and joins those that overlap. The one that starts first, or else the longer one, keeps its kind.
 pub(crate) fn merge(matches: &mut Vec<Match<'_>>) {
     matches.sort_by_key(|found| (found.range.start, Reverse(found.range.end)));

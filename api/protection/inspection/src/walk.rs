@@ -4,27 +4,24 @@
 use std::borrow::Cow;
 use std::ops::Range;
 
+use only1mcp_content::{Base64, indirect_labels, is_binary, is_encoded_data, is_generic_name, unescape};
 use only1mcp_domain::limits;
 use only1mcp_domain::model::Place;
 
-use crate::decode::unescape;
 use crate::pointer::{ANY, push_member};
 
-/// Values that belong to the protocol, or are binary data in base64.
-const OF_RESULTS: [&str; 9] = [
-    "/content/*/type",
-    "/content/*/data",
-    "/content/*/resource/blob",
-    "/contents/*/blob",
-    "/messages/*/role",
-    "/messages/*/content/type",
-    "/messages/*/content/data",
-    "/messages/*/content/resource/blob",
-    "/resultType",
-];
-const OF_ERRORS: [&str; 5] =
-    ["/code", "/content/*/type", "/content/*/data", "/content/*/resource/blob", "/resultType"];
-const OF_PROGRESS: [&str; 5] = ["/progressToken", "/progress", "/total", "/level", "/requestId"];
+/// Where the protocol has a number or one of its own words.
+const OF_RESULTS: [&str; 4] =
+    ["/content/*/type", "/messages/*/role", "/messages/*/content/type", "/resultType"];
+const OF_ERRORS: [&str; 3] = ["/code", "/content/*/type", "/resultType"];
+const OF_PROGRESS: [&str; 3] = ["/progress", "/total", "/level"];
+const PROTOCOL_WORD_BYTES_MAX: usize = 16;
+/// The client chose these values.
+const ECHOED: [&str; 2] = ["/progressToken", "/requestId"];
+/// How the pointers of base64 in content blocks end, and those of their copies.
+const ENCODED: [&str; 4] = ["/content/*/data", "/content/data", "/resource/blob", "/contents/*/blob"];
+/// The lengths at which a key, written in the place of an image, can pass for base64.
+const KEY_BYTES: Range<usize> = 15..256;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Part {
@@ -40,6 +37,8 @@ pub struct Value<'v> {
     pub pointer: &'v str,
     /// The name of the nearest member; empty for a name itself, and outside of any object.
     pub field: &'v str,
+    /// What its column, or a sibling such as `name` or `system`, calls it.
+    pub labels: &'v [String],
     pub text: &'v str,
     pub part: Part,
 }
@@ -50,6 +49,8 @@ pub struct Unreadable;
 
 /// Calls `visit` with each value of `json`, which is valid JSON or empty. A text that `visit` returns replaces the value,
 /// as a string. Returns the new JSON; `None` if nothing was replaced.
+///
+/// In answers it skips binary data, and visits a blob that holds text as that text.
 pub fn rewrite(
     json: &str,
     place: Place,
@@ -64,7 +65,17 @@ pub fn rewrite(
         Place::Errors => &OF_ERRORS,
         Place::Progress => &OF_PROGRESS,
     };
-    let mut walk = Walk { json, at: 0, pointer: String::new(), skipped, visit, changed: None, copied: 0 };
+    let mut walk = Walk {
+        json,
+        at: 0,
+        pointer: String::new(),
+        place,
+        skipped,
+        labels: None,
+        visit,
+        changed: None,
+        copied: 0,
+    };
     walk.value("", limits::JSON_DEPTH_MAX).ok_or(Unreadable)?;
     let rest = json.get(walk.copied..).ok_or(Unreadable)?;
     Ok(walk.changed.map(|changed| changed + rest))
@@ -74,7 +85,10 @@ struct Walk<'j, 'v> {
     json: &'j str,
     at: usize,
     pointer: String,
+    place: Place,
     skipped: &'static [&'static str],
+    /// By the offsets of their values. They are read when the first value needs them.
+    labels: Option<Vec<(usize, Vec<String>)>>,
     visit: &'v mut dyn FnMut(Value<'_>) -> Option<String>,
     /// The new text, up to `copied` bytes of the old one.
     changed: Option<String>,
@@ -118,10 +132,8 @@ impl<'j> Walk<'j, '_> {
                 self.at += 1;
             }
             b'"' => {
-                let string = self.string()?;
-                if !self.is_skipped() {
-                    self.offer(start..self.at, Part::Text, field, &decoded(string))?;
-                }
+                let text = decoded(self.string()?);
+                self.text(start..self.at, field, &text)?;
             }
             _ => {
                 let rest = self.json.get(start..)?;
@@ -151,11 +163,65 @@ impl<'j> Walk<'j, '_> {
     }
 
     fn is_skipped(&self) -> bool {
-        self.skipped.iter().any(|skipped| *skipped == self.pointer)
+        self.skipped.iter().any(|skipped| *skipped == self.pointer) || self.is_echoed()
+    }
+
+    fn is_echoed(&self) -> bool {
+        self.place == Place::Progress && ECHOED.contains(&self.pointer.as_str())
+    }
+
+    fn text(&mut self, source: Range<usize>, field: &str, text: &str) -> Option<()> {
+        if self.place == Place::Arguments {
+            return self.offer(source, Part::Text, field, text);
+        }
+        let is_word = || {
+            text.len() <= PROTOCOL_WORD_BYTES_MAX
+                && text.bytes().all(|byte| matches!(byte, b'a'..=b'z' | b'_'))
+        };
+        if self.is_echoed() || (self.is_skipped() && is_word()) || is_binary(text) {
+            return Some(());
+        }
+        if matches!(field, "data" | "blob") {
+            let is_block = ENCODED.iter().any(|ending| self.pointer.ends_with(ending));
+            if let Some(encoded) = is_block.then(|| Base64::of(text)).flatten() {
+                let value = Value {
+                    pointer: &self.pointer,
+                    field,
+                    labels: &[],
+                    text: &encoded.text,
+                    part: Part::Text,
+                };
+                let replacement = (self.visit)(value).map(|changed| encoded.encode(&changed));
+                return self.replace(source, replacement);
+            }
+            let is_data = if is_block {
+                !KEY_BYTES.contains(&text.len())
+            } else {
+                text.len() >= KEY_BYTES.end && text.contains('+')
+            };
+            if is_data && !text.contains(['-', '_']) && is_encoded_data(text) {
+                return Some(());
+            }
+        }
+        self.offer(source, Part::Text, field, text)
     }
 
     fn offer(&mut self, source: Range<usize>, part: Part, field: &str, text: &str) -> Option<()> {
-        if let Some(replacement) = (self.visit)(Value { pointer: &self.pointer, field, text, part }) {
+        let mut labels: &[String] = &[];
+        if part != Part::Name && (is_generic_name(field) || self.pointer.ends_with("/*/*")) {
+            if self.labels.is_none() {
+                self.labels = Some(indirect_labels(self.json).ok()?);
+            }
+            let all = self.labels.as_deref().unwrap_or_default();
+            let next = all.get(all.partition_point(|(start, _)| *start < source.start));
+            labels = next.filter(|(start, _)| *start < source.end).map_or(&[], |(_, labels)| labels);
+        }
+        let replacement = (self.visit)(Value { pointer: &self.pointer, field, labels, text, part });
+        self.replace(source, replacement)
+    }
+
+    fn replace(&mut self, source: Range<usize>, replacement: Option<String>) -> Option<()> {
+        if let Some(replacement) = replacement {
             let changed = self.changed.get_or_insert_default();
             changed.push_str(self.json.get(self.copied..source.start)?);
             changed.push_str(&serde_json::to_string(&replacement).ok()?);
@@ -166,7 +232,7 @@ impl<'j> Walk<'j, '_> {
 }
 
 fn decoded((content, has_escapes): (&str, bool)) -> Cow<'_, str> {
-    if has_escapes { unescape(content).into() } else { content.into() }
+    has_escapes.then(|| unescape(content)).flatten().map_or(content.into(), Cow::Owned)
 }
 
 #[cfg(test)]
@@ -198,6 +264,34 @@ mod tests {
         let json = r#"{"content":[{"type":"image","data":"AAAA"}]}"#;
         assert!(visited(json, Place::Results).is_empty());
         assert_eq!(visited(json, Place::Arguments).len(), 2);
+    }
+
+    #[test]
+    fn binary_data_is_skipped_wherever_it_stands_and_hides_no_text() {
+        let noise = "q83v+/8A".repeat(32);
+        let copies = serde_json::json!({"a": {"data": noise}, "b": format!("data:image/png;base64,iVBORw0KGgoA{noise}")});
+        assert!(visited(&copies.to_string(), Place::Results).is_empty());
+        let json =
+            r#"{"content":[{"type":"Ann Lee","data":"a key"},{"type":"image","data":"YSBzZWNyZXQ="}]}"#;
+        assert_eq!(
+            visited(json, Place::Results),
+            ["/content/*/type type Ann Lee", "/content/*/data data a key", "/content/*/data data a secret"]
+        );
+        let changed =
+            rewrite(json, Place::Results, &mut |value| (value.text == "a secret").then(|| "x".into()));
+        assert_eq!(changed.unwrap().unwrap(), json.replace("YSBzZWNyZXQ=", "eA=="));
+    }
+
+    #[test]
+    fn siblings_and_columns_label_values() {
+        let json = r#"{"value": "1", "type": {"coding": [{"code": "MR"}]}, "rows": [[2, "3"]], "columns": ["a", "b"]}"#;
+        let mut all = Vec::new();
+        let mut visit = |value: Value<'_>| {
+            all.extend(value.labels.first().map(|label| format!("{label} {}", value.text)));
+            None
+        };
+        assert_eq!(rewrite(json, Place::Results, &mut visit), Ok(None));
+        assert_eq!(all, ["MRN 1", "a 2", "b 3"]);
     }
 
     #[test]

@@ -32,9 +32,11 @@ fn masked_json_stays_valid_at_every_level() {
 }
 
 #[test]
-fn escapes_hide_nothing_up_to_three_levels() {
-    for (levels, count) in [(2, 1), (3, 0)] {
-        assert_eq!(all_detectors().find(&nested(&json!(["\n4111111111111111"]), levels)).len(), count);
+fn escapes_hide_nothing_up_to_eight_levels() {
+    for (levels, count) in [(7, 1), (8, 0)] {
+        let set = all_detectors();
+        let found = set.search("", &[], &nested(&json!(["\n4111111111111111"]), levels));
+        assert_eq!((found.matches.len(), found.not_checked.is_some()), (count, count == 0));
     }
     let text = r#"["\ud83d\ude00 \u0034111111111111111 \ud83d \/"]"#;
     assert_eq!(masked(text), r#"["\ud83d\ude00 [masked:payment_card] \ud83d \/"]"#);
