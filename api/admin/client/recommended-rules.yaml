@@ -57,10 +57,25 @@ inspection_rules:
       - /dev/(tcp|udp)/[^/\s]+/[0-9]+
 
   - id: secrets
-    description: Keys and tokens reach neither upstreams nor models.
+    description: Keys, tokens and passwords do not reach models.
     tools: "*"
+    places: [results, errors, progress]
     action: mask
+    detectors: [secrets, credentials]
+
+  - id: secrets-in-arguments
+    description: Keys and tokens do not reach upstreams. Masking them would change what a tool writes.
+    tools: "*"
+    places: [arguments]
+    action: refuse
     detectors: [secrets]
+
+  - id: credentials-in-arguments
+    description: Tests and examples have passwords too. Review the findings, then refuse or require approval.
+    tools: "*"
+    places: [arguments]
+    action: observe
+    detectors: [credentials]
 
   - id: personal-data
     description: Review the findings, then mask for the tools and roles that do not need this data.

@@ -9,8 +9,10 @@ use only1mcp_domain::decide::{
     Action, Arguments, CallContext, Context, Decision, Hints, Reason, Request, split_item,
 };
 use only1mcp_domain::ids::{ApiKeyId, PrincipalId, ProjectId, RecordId, RuleId, TenantId};
+use only1mcp_domain::inspection::{Finding, Objection};
 use only1mcp_domain::limits;
 use only1mcp_domain::model::FlowLabels;
+use only1mcp_inspection::Placeholders;
 use only1mcp_proto::admin as pb;
 use tokio::sync::Semaphore;
 use tokio::time::{Instant, sleep, timeout_at};
@@ -116,11 +118,12 @@ pub(crate) struct ExternalDenial {
     pub(crate) reason: Reason,
     pub(crate) rule: Option<RuleId>,
     pub(crate) clause: Option<String>,
+    pub(crate) findings: Vec<Finding>,
 }
 
 impl From<Reason> for ExternalDenial {
     fn from(reason: Reason) -> Self {
-        Self { reason, rule: None, clause: None }
+        Self { reason, rule: None, clause: None, findings: Vec::new() }
     }
 }
 
@@ -128,7 +131,7 @@ impl ExternalQuery<'_> {
     /// Asks the evaluator. What is not said counts against the principal, and so does a mask that nobody would apply.
     pub(crate) fn ask(self, core: &Core, view: &View) -> Result<(), ExternalDenial> {
         let ExternalContext { ip, mfa, project, server, through_gateway } = self.circumstances;
-        let decision = view.policy.decide(&Request {
+        let request = Request {
             tenant: self.tenant,
             caller_tenant: self.principal_tenant,
             principal: self.principal,
@@ -149,14 +152,15 @@ impl ExternalQuery<'_> {
                     ..CallContext::default()
                 },
             },
-        });
-        let evidence = match decision {
+        };
+        let evidence = match view.policy.decide(&request) {
             Decision::Allow(evidence) => evidence,
             Decision::Deny(denial) => {
                 return Err(ExternalDenial {
                     reason: denial.reason,
                     rule: denial.rule,
                     clause: denial.clause,
+                    findings: Vec::new(),
                 });
             }
         };
@@ -170,6 +174,21 @@ impl ExternalQuery<'_> {
         if matches!(self.action, Action::Execute(_)) && needs_gateway && !through_gateway {
             return Err(Reason::MaskRequired.into());
         }
+        // The gateway refuses placeholders itself, in a form that the model sees.
+        if !through_gateway && let Some(denial) = self.placeholder_denial(view, &request) {
+            return Err(denial);
+        }
         Ok(())
+    }
+
+    fn placeholder_denial(self, view: &View, request: &Request<'_>) -> Option<ExternalDenial> {
+        let Action::Execute(item) = self.action else { return None };
+        let json = self.arguments?.as_json();
+        let found = Placeholders::of(&view.state, self.tenant).find(json, None)?;
+        let rules =
+            view.policy.inspection_rules(&view.policy.find(request.caller(), self.tenant, item), request);
+        let Objection { rule, reason, detail } =
+            found.objection.filter(|_| !rules.iter().any(|rule| rule.record.allow_placeholders))?;
+        Some(ExternalDenial { reason, rule: Some(rule), clause: Some(detail), findings: found.findings })
     }
 }

@@ -59,12 +59,18 @@ impl Pipeline {
             false => Some(Hints::READING),
         };
         let rules = admission.inspection_rules(&compiled, call.caller);
-        let inspection = if rules.is_empty() {
+        // Changed arguments have the gateway's own placeholders, and were searched as their client sent them.
+        let placeholders = if is_tool && protocol.earlier_changes().is_none() {
+            self.find_placeholders(&call.caller.tenant, &rules, call.arguments).await
+        } else {
+            None
+        };
+        let inspection = if rules.is_empty() && placeholders.is_none() {
             None
         } else {
             tokio::select! {
                 biased;
-                inspection = Box::pin(inspect_arguments(self, protocol, call, &upstream, rules)) => inspection,
+                inspection = Box::pin(inspect_arguments(self, protocol, call, &upstream, rules, placeholders)) => inspection,
                 reason = protocol.abandoned() => return Err(NotAdmitted::Abandoned(reason, refuse(reason).await)),
             }
         };

@@ -6,7 +6,7 @@ use only1mcp_domain::decide::Hints;
 use only1mcp_domain::ids::RuleId;
 
 use crate::ports::{ApprovalError, ApprovalRequest, Approvals, PendingApproval, Refused};
-use crate::{Call, CallInspection};
+use crate::{ArgumentChanges, Call, CallInspection};
 
 /// A call that lacks an approval. Once approved, it starts again at [`crate::Pipeline::admit`].
 #[derive(Debug)]
@@ -17,6 +17,11 @@ pub struct NeedsApproval {
 }
 
 impl NeedsApproval {
+    /// `None` if the approval is for the arguments as they were received.
+    pub fn argument_changes(&self) -> Option<ArgumentChanges> {
+        self.inspection.as_ref()?.argument_changes()
+    }
+
     /// Requests approval of the arguments that were decided on. Returns what [`Approvals::park`] returns.
     pub async fn park(
         &self,

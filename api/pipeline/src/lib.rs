@@ -30,7 +30,7 @@ pub use admitted::{Admitted, Dispatchable, SendPermit};
 pub use approval::NeedsApproval;
 pub use conclude::{Failure, Released, Withheld};
 pub use handle::CallHandle;
-pub use inspection::{CallInspection, EarlierRules};
+pub use inspection::{ArgumentChanges, CallInspection, EarlierRules};
 pub use later::{Clearance, FollowUpPermit, NotReleased};
 pub use origin::{Checks, Origin, Origins};
 pub use pipeline::Pipeline;

@@ -64,6 +64,10 @@ pub struct Origin {
 }
 
 impl Origin {
+    pub fn item(&self) -> &str {
+        &self.item
+    }
+
     pub fn of_call(call: &Admitted<'_>, input: CallInput) -> Self {
         let admitted = call.handle();
         let rules = admitted.inspection().into_iter().flat_map(|inspection| &inspection.report().rules);

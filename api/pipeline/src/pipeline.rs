@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use only1mcp_domain::decide::{Decision, Evidence, Hints};
 
-use crate::inspection::CheckerRunner;
+use crate::inspection::{CheckerExchange, CheckerRunner, RecentMasking};
 use crate::ports::{CallPolicy, CallerInfo, CheckerTransport, Host};
 
 /// The entry point for calls, lists and later reads.
@@ -14,6 +14,7 @@ pub struct Pipeline {
     pub(crate) host: Arc<dyn Host>,
     pub(crate) checkers: Arc<dyn CheckerRunner>,
     pub(crate) seal_timeout: Duration,
+    pub(crate) recent_masking: RecentMasking,
 }
 
 impl Pipeline {
@@ -24,7 +25,13 @@ impl Pipeline {
         checkers: impl CheckerTransport,
         seal_timeout: Duration,
     ) -> Self {
-        Self { policy, host, checkers: Arc::new(checkers), seal_timeout }
+        Self {
+            policy,
+            host,
+            checkers: Arc::new(CheckerExchange::new(checkers)),
+            seal_timeout,
+            recent_masking: RecentMasking::default(),
+        }
     }
 
     /// Decides whether a list may show the item to the caller. A list is not a call: nothing is held or recorded.

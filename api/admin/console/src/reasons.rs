@@ -79,6 +79,9 @@ fn refusal(reason: Reason) -> &'static str {
         Reason::UpstreamNotAllowed => "The role does not allow this upstream.",
         Reason::EnvironmentNotAllowed => "The role does not allow this environment.",
         Reason::ContentNotAllowed => "An inspection rule found content that it does not allow.",
+        Reason::PlaceholderNotAllowed => {
+            "The call would have written a placeholder in place of a masked value."
+        }
         Reason::InvalidArguments => "The arguments do not fit the tool's input schema.",
         Reason::InspectionFailed => "An inspection rule could not check the content.",
         Reason::TlsRequired => "The call carries health data, and its upstream or checker does not use TLS.",

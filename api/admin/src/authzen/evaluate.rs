@@ -196,7 +196,7 @@ impl<'a> Evaluator<'a> {
 
     fn decision(&self, decided: Result<(), ExternalDenial>) -> Value {
         let mut context = vec![("policy_revision", json!(self.view.policy.revision().0))];
-        if let Err(ExternalDenial { reason, rule, clause }) = &decided {
+        if let Err(ExternalDenial { reason, rule, clause, .. }) = &decided {
             context.extend([("reason", json!(reason.code())), ("ask", json!(reason.ask()))]);
             context.extend(rule.iter().map(|rule| ("rule", json!(rule.as_str()))));
             context.extend(clause.iter().map(|clause| ("clause", json!(clause))));

@@ -145,7 +145,7 @@ fn check(
         used,
     };
     let Err(no) = shown.decide(core, view) else { return Ok(answer::pass(&shown.caller.principal)) };
-    let refusal = shown.refusal(core, call, view, &request, no.reason);
+    let refusal = shown.refusal(core, call, view, &request, &no);
     let response = answer::refused(message.id, &refusal.item, &no, refusal.decision, refusal.revision);
     // INVARIANT: P3
     core.ports.host.record_refused_call(refusal);
@@ -201,7 +201,7 @@ impl ProxiedRequest<'_> {
         call: &AdminCall,
         view: &View,
         request: &HttpRequest,
-        reason: Reason,
+        denial: &ExternalDenial,
     ) -> Refusal {
         let Identity { tenant, principal, key, .. } = self.caller.clone();
         let at = TimestampMs(core.ports.host.now_ms());
@@ -221,13 +221,13 @@ impl ProxiedRequest<'_> {
             tenant,
             kind: self.used.map_or(ItemKind::Tool, |used| used.kind),
             item: if self.used.is_some() { self.item.clone() } else { self.upstream.to_string() },
-            reason,
+            reason: denial.reason,
             limit: None,
             revision: view.policy.revision(),
             count: 1,
             first_at: at,
             last_at: at,
-            findings: Vec::new(),
+            findings: denial.findings.clone(),
         }
     }
 }

@@ -177,7 +177,9 @@ impl Dispatcher {
             }
             Kind::Response { id } => {
                 if let (Some(session), Some(id)) = (&sender.session, id) {
-                    self.forward_client_answer(session, &id, message.object);
+                    let answer =
+                        Box::pin(self.checked_answer(&sender.caller, session, &id, message.object)).await;
+                    self.forward_client_answer(session, &id, answer);
                 }
                 Reply::Accepted
             }

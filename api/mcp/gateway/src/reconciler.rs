@@ -37,7 +37,10 @@ pub(crate) async fn follow(reconciler: Arc<Reconciler>, mut effects: Receiver<Ef
             () = reconciler.lifecycle.stop.cancelled() => return,
         };
         match received {
-            Ok(Effect::PolicyChanged { tenant }) => reconciler.recheck(tenant.as_ref()),
+            Ok(Effect::PolicyChanged { tenant }) => {
+                reconciler.dispatcher.pipeline.track_masking(tenant.as_ref());
+                reconciler.recheck(tenant.as_ref());
+            }
             Ok(Effect::UpstreamsChanged { tenant }) => reconciler.upstreams_changed(&tenant),
             Ok(Effect::SettingsChanged) => reconciler.catalogue.pin_existing_upstreams(),
             Ok(Effect::SessionClosed { session }) => {
@@ -61,6 +64,7 @@ pub(crate) async fn follow(reconciler: Arc<Reconciler>, mut effects: Receiver<Ef
 /// Closes expired sessions, gives up idle ones and starts warm upstreams, until the gateway stops.
 pub(crate) async fn reap(reconciler: Arc<Reconciler>) {
     loop {
+        reconciler.dispatcher.pipeline.track_masking(None);
         tokio::select! {
             () = tokio::time::sleep(ms(reconciler.config.reap_ms)) => {}
             () = reconciler.lifecycle.stop.cancelled() => return,

@@ -4,6 +4,7 @@ use futures_util::future::BoxFuture;
 use only1mcp_domain::activity::ItemKind;
 use only1mcp_domain::decide::{Arguments, Decision, Evidence, Hints, Reason};
 use only1mcp_domain::ids::TenantId;
+use only1mcp_domain::inspection::Finding;
 
 use super::{Approvals, CallerInfo, Refused};
 
@@ -46,6 +47,15 @@ pub trait CallPolicy: Send + Sync + 'static {
         kind: ItemKind,
         item: &'a str,
         reason: Reason,
+    ) -> BoxFuture<'a, Refused>;
+
+    /// Records in the same way that input for a running tool was refused, with what was found in it.
+    fn refuse_input<'a>(
+        &'a self,
+        caller: &'a CallerInfo,
+        item: &'a str,
+        reason: Reason,
+        findings: Vec<Finding>,
     ) -> BoxFuture<'a, Refused>;
 
     /// Returns where calls that need an approval are parked. Without that they stay refused.

@@ -4,6 +4,7 @@ use futures_util::future::BoxFuture;
 use only1mcp_domain::activity::ItemKind;
 use only1mcp_domain::decide::{Action, Arguments, Decision, Evidence, Hints, Reason};
 use only1mcp_domain::ids::{TenantId, UpstreamId};
+use only1mcp_domain::inspection::{ArgumentReport, Finding};
 use only1mcp_enforcer::CallFacts;
 use only1mcp_gateway::ports::{Approvals, CallPolicy, CallerInfo, Refused};
 
@@ -78,6 +79,20 @@ impl CallPolicy for GatewayPort {
                 _ => self.enforcer.refuse_durably(&facts, kind, item, reason, None).await,
             }
         })
+    }
+
+    fn refuse_input<'a>(
+        &'a self,
+        caller: &'a CallerInfo,
+        item: &'a str,
+        reason: Reason,
+        findings: Vec<Finding>,
+    ) -> BoxFuture<'a, Refused> {
+        let inspected = Some(ArgumentReport { findings, ..ArgumentReport::default() }.into());
+        let facts = CallFacts { inspected, ..facts(caller) };
+        Box::pin(
+            async move { self.enforcer.refuse_durably(&facts, ItemKind::Tool, item, reason, None).await },
+        )
     }
 
     fn approvals(&self) -> Option<&dyn Approvals> {

@@ -82,6 +82,10 @@ pub(super) enum NoValue {
 pub(super) type Selected<'a> = Result<Field<'a>, NoValue>;
 
 impl<'a> Arguments<'a> {
+    pub fn as_json(&self) -> &'a str {
+        self.text
+    }
+
     pub fn new(text: &'a str) -> Self {
         let text = text.trim_matches([' ', '\t', '\r', '\n']);
         Self { text, root: Node::at(0..text.len()), memo: None }

@@ -1,6 +1,6 @@
-//! Warns about inspection rules that would act on ordinary text.
+//! Warns about inspection rules that would act on ordinary text, or that rewrite arguments.
 
-use only1mcp_domain::model::{InspectionAction, InspectionRule};
+use only1mcp_domain::model::{InspectionAction, InspectionRule, Place};
 use only1mcp_inspection::{OrdinaryMatch, compile_cost, ordinary_matches};
 
 use super::check::{Code, Lint, LintFinding};
@@ -11,6 +11,16 @@ const COST_BYTES_PER_STEP: usize = 64;
 
 impl Lint<'_> {
     pub(super) fn of_inspection_rule(&self, rule: &InspectionRule) -> Vec<LintFinding> {
+        let mut warnings = self.of_patterns(rule);
+        if rule.action == InspectionAction::Mask && rule.inspects(Place::Arguments) {
+            let text = "the rule rewrites arguments, so a tool that writes would store a placeholder instead of the value: \
+                        set `places: [results, errors, progress]`, and add a rule for `arguments` that refuses or requires approval";
+            warnings.push((Code::RewritesArguments, text.to_owned(), Vec::new()));
+        }
+        warnings
+    }
+
+    fn of_patterns(&self, rule: &InspectionRule) -> Vec<LintFinding> {
         let effect = match rule.action {
             InspectionAction::Observe => return Vec::new(),
             InspectionAction::Mask => "be masked",

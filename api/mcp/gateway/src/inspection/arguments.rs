@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use only1mcp_domain::decide::decoded_uri;
+use only1mcp_domain::decide::{Reason, decoded_uri};
 use only1mcp_domain::model::Upstream;
 use only1mcp_inspection::Schema;
 use serde_json::value::RawValue;
@@ -60,11 +60,23 @@ pub(crate) async fn input_schema(
 
 /// Answers with a tool error, because clients show those to the model, and often hide protocol errors from it.
 /// Source: MCP 2025-11-25, Tools, Error Handling.
-pub(crate) fn invalid_arguments(call: &GatewayCall, refused: &Refused) -> Line {
-    let mut result = RawObject::of(&tool_text(&refused.message, true)).unwrap_or_default();
-    result.set_meta(REFUSAL, raw(&RpcError::refused(refused).data));
+pub(crate) fn correctable_refusal(call: &GatewayCall, refused: &Refused) -> Line {
+    // A client that asked for a task of 2025-11-25 accepts no other result.
+    let expects_task = refused.reason == Reason::PlaceholderNotAllowed
+        && !call.is_sessionless
+        && call.target.params.source("task").is_some();
+    if call.target.method != Method::CallTool || expects_task {
+        return RpcError::refused(refused).to_response(Some(&call.id.raw)).into();
+    }
+    let mut result = tool_refusal(refused);
     if call.is_sessionless {
         crate::sessionless::complete(call.target.method.name(), &mut result);
     }
     response(&call.id.raw, result.to_raw()).into()
+}
+
+pub(crate) fn tool_refusal(refused: &Refused) -> RawObject {
+    let mut result = RawObject::of(&tool_text(&refused.message, true)).unwrap_or_default();
+    result.set_meta(REFUSAL, raw(&RpcError::refused(refused).data));
+    result
 }

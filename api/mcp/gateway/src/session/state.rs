@@ -30,6 +30,7 @@ pub(crate) const SERVER_REQUESTS_MAX: usize = 64;
 const SERVER_REQUEST_AGE_MAX: Duration = Duration::from_secs(3_600);
 
 /// A request of an upstream to the client: the connection that gets the answer, and the upstream's id for it.
+#[derive(Clone)]
 pub(crate) struct ServerRequest {
     pub(crate) connection: Weak<Connection>,
     pub(crate) id: Box<RawValue>,
@@ -304,6 +305,10 @@ impl Session {
     /// Whether a request to the client is still unanswered.
     pub(crate) fn awaits(&self, number: u64) -> bool {
         self.lock().server_requests.contains_key(&number)
+    }
+
+    pub(crate) fn server_request(&self, number: u64) -> Option<ServerRequest> {
+        self.lock().server_requests.get(&number).cloned()
     }
 
     pub(crate) fn take_server_request(&self, number: u64) -> Option<ServerRequest> {

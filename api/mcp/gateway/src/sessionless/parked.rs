@@ -15,8 +15,10 @@ use super::{Envelope, Steps};
 use crate::call::Target;
 use crate::crypto::random;
 use crate::dispatch::Dispatcher;
+use crate::inspection::tool_refusal;
 use crate::json::{Message, RawObject, RpcError, string};
 use crate::ports::{CallerInfo, Identity};
+use crate::protocol::Method;
 use crate::protocol::modern::ALL_QUESTIONS;
 
 /// How long the answer of a call that has ended meanwhile is kept for its client.
@@ -135,6 +137,13 @@ impl Dispatcher {
         }
         if let Err(error) = self.deliveries.release_all(caller, &call.reader.origins()).await {
             return only(self.last_step(&envelope, error.to_response(None)));
+        }
+        if let Err(refused) = self.check_input_responses(caller, &target.item, &target.params).await {
+            return only(if target.method == Method::CallTool {
+                envelope.result(tool_refusal(&refused))
+            } else {
+                self.last_step(&envelope, RpcError::refused(&refused).to_response(None))
+            });
         }
         let responses = target.params.object("inputResponses");
         let Some(input) = responses

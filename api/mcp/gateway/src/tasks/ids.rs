@@ -12,6 +12,7 @@ use serde::{Deserialize, Serialize};
 use crate::call::GatewayCall;
 use crate::delivery::{Checks, Origin};
 use crate::dispatch::Dispatcher;
+use crate::inspection::ChangeNote;
 use crate::json::{Message, RawObject, string};
 use crate::ports::CallerInfo;
 use crate::protocol::forwarded::RELATED;
@@ -43,6 +44,9 @@ pub(crate) struct Task {
     pub(super) instance: Option<[u8; 8]>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) parked: Option<ParkedTask>,
+    /// For the result of an upstream's task whose arguments were changed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) note: Option<ChangeNote>,
 }
 
 impl Task {
@@ -57,6 +61,7 @@ impl Task {
             session: None,
             instance: None,
             parked: Some(parked),
+            note: None,
         }
     }
 
@@ -194,11 +199,15 @@ impl Dispatcher {
             session: connection.session(),
             instance: connection.instance,
             parked: None,
+            note: ChangeNote::of(call, admitted),
         };
         let hints = call.sink.origins().passed_by(&task.item).input.hints;
         // A long id of the upstream leaves no space for arguments.
         let shown = [ARGUMENTS_BYTES_MAX, 0].into_iter().find_map(|bytes_max| {
             task.input = Some(self.pipeline.input_of(&call.as_received(), admitted, hints, bytes_max));
+            if bytes_max == 0 {
+                task.note = task.note.take().map(|_| ChangeNote::default());
+            }
             self.show_task(call, &task)
         });
         let shown = shown.ok_or(UpstreamError::Protocol { why: "the id of its task is too long" })?;

@@ -94,6 +94,9 @@ impl Dispatcher {
         };
         let permit = check_right().await?;
         session.iter().filter(|_| !is_sessionless).for_each(|session| session.tasks.add(&shown, &task));
+        self.check_input_responses(caller, &task.item, &params)
+            .await
+            .map_err(|refused| RpcError::refused(&refused))?;
         if let Some(parked) = &task.parked {
             let answer = self.answer_about_parked(request, (method, &shown), (&task, parked)).await?;
             return check_right().await.map(|_| answer);
@@ -114,7 +117,13 @@ impl Dispatcher {
             Ok(held) => clearance.open(held).object,
             Err(withheld) => withheld.to_object(request.id.raw.clone()),
         };
+        if let Some(note) = task.note.as_ref().filter(|_| method == "tasks/result") {
+            note.add_to_outcome(&mut answer);
+        }
         if let Some(mut result) = answer.object("result") {
+            if let Some(note) = task.note.as_ref().filter(|_| method == "tasks/get") {
+                note.add_to_outcome(&mut result);
+            }
             if result.source("taskId").is_some() {
                 result.set("taskId", string(&shown));
             }

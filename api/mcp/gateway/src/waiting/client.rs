@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use only1mcp_domain::ids::RecordId;
+use only1mcp_pipeline::ArgumentChanges;
 
 use super::Round;
 use crate::call::GatewayCall;
@@ -18,7 +19,7 @@ pub(crate) enum Client {
     /// With what it brings back from the last round, if it has been asked to wait.
     Sessionless(Arc<Envelope>, Option<Round>),
     /// The gateway itself runs the call of the task that waited for this approval.
-    Task(RecordId),
+    Task(RecordId, Option<Arc<ArgumentChanges>>),
 }
 
 /// How a client is asked to wait.
@@ -34,12 +35,20 @@ impl Client {
     pub(crate) fn round(&self) -> Option<&Round> {
         match self {
             Self::Sessionless(_, round) => round.as_ref(),
-            Self::Session(_) | Self::Task(_) => None,
+            Self::Session(_) | Self::Task(..) => None,
         }
     }
 
     pub(crate) fn is_task(&self) -> bool {
-        matches!(self, Self::Task(_))
+        matches!(self, Self::Task(..))
+    }
+
+    /// Returns how rules changed the arguments of a task before it waited.
+    pub(crate) fn earlier_changes(&self) -> Option<&ArgumentChanges> {
+        match self {
+            Self::Task(_, changes) => changes.as_deref(),
+            Self::Session(_) | Self::Sessionless(..) => None,
+        }
     }
 }
 
@@ -56,7 +65,7 @@ impl GatewayCall {
                 let has_tasks = stated.object("extensions").is_some_and(|all| all.object(TASKS).is_some());
                 (stated, has_tasks)
             }
-            Client::Task(_) => return WaitMode::Error,
+            Client::Task(..) => return WaitMode::Error,
         };
         if takes_task && self.target.method == Method::CallTool {
             return WaitMode::Task;

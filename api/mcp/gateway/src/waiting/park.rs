@@ -52,7 +52,7 @@ pub(crate) async fn with_approval(
         };
         let refused = &needed.refused;
         // A task must not request another approval.
-        if let Client::Task(id) = &call.client
+        if let Client::Task(id, _) = &call.client
             && dispatcher.pending_task(&call.caller, id).is_none()
         {
             return failed(messages::ended(item, id));
@@ -69,7 +69,11 @@ pub(crate) async fn with_approval(
         };
         let required = || failed(pending.required(item, refused));
         let way = match call.wait_mode(pending.link.is_some()) {
-            WaitMode::Task => return dispatcher.hand_out_parked(call, &pending).map_or_else(required, asked),
+            WaitMode::Task => {
+                return dispatcher
+                    .hand_out_parked(call, &pending, needed.argument_changes())
+                    .map_or_else(required, asked);
+            }
             WaitMode::Error => return required(),
             WaitMode::Page | WaitMode::Form if !may_wait => return required(),
             way @ (WaitMode::Page | WaitMode::Form) => way,

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use only1mcp_domain::decide::Reason;
 use only1mcp_domain::ids::RecordId;
 use only1mcp_domain::model::Tags;
+use only1mcp_pipeline::ArgumentChanges;
 use only1mcp_text::time::rfc3339_seconds;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
@@ -43,6 +44,8 @@ pub(crate) struct ParkedTask {
     /// Whether a mask applied when the task began. Without one, its result may have been kept unmasked.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) is_masked: bool,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) changes: Option<ArgumentChanges>,
 }
 
 enum TaskStatus {
@@ -70,6 +73,7 @@ impl Dispatcher {
         &self,
         call: &GatewayCall,
         pending: &PendingApproval,
+        changes: Option<ArgumentChanges>,
     ) -> Option<Box<RawValue>> {
         let (target, created_at_ms) = (&call.target, self.cluster.now_ms());
         let upstream = self.directory.upstream(&call.caller.tenant, target.upstream.as_ref()?)?;
@@ -80,6 +84,7 @@ impl Dispatcher {
             created_at_ms,
             ttl_ms: pending.ends_at.0.saturating_sub(created_at_ms) + KEPT.as_secs() * 1_000,
             is_masked: has_masks(self, &call.caller, &target.item),
+            changes,
         };
         let shown =
             self.show_task(call, &Task::parked(&target.item, &pending.id, &upstream, parked.clone()))?;

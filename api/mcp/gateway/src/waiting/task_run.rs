@@ -66,7 +66,8 @@ impl Dispatcher {
             Some(session) => session.open_stream(&self.config),
             None => EventLog::new(0, Bounds::of_request(&self.config)),
         };
-        let (reader, client) = (sink.reader(None), Client::Task(id.clone()));
+        let (reader, client) =
+            (sink.reader(None), Client::Task(id.clone(), task.changes.clone().map(Arc::new)));
         // Like a client without a session it knows no tasks of 2025-11-25, so those of its upstream are waited for.
         let call = GatewayCall {
             caller,

@@ -397,6 +397,16 @@ impl CallPolicy for Fake {
         })
     }
 
+    fn refuse_input<'a>(
+        &'a self,
+        caller: &'a CallerInfo,
+        item: &'a str,
+        reason: Reason,
+        _: Vec<only1mcp_domain::inspection::Finding>,
+    ) -> BoxFuture<'a, Refused> {
+        self.refuse(caller, ItemKind::Tool, item, reason)
+    }
+
     fn pace<'a>(&'a self, tenant: &'a TenantId, bytes: u64) -> BoxFuture<'a, ()> {
         self.paced.lock().unwrap().push((tenant.clone(), bytes));
         let held_back = bytes >= self.held_back_from.load(Ordering::SeqCst);

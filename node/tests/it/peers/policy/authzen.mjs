@@ -108,6 +108,7 @@ await decides('annotation_not_allowed', { ...look, resource: item('unpinned') })
 await decides('annotation_not_allowed', { ...look, resource: item('people', harmless) });
 assert.equal((await decides('approval_required', question('bob', 'pay'))).context.rule, 'pay');
 await decides('mask_required', question('bob', 'people'));
+await decides('placeholder_not_allowed', question('bob', 'drop', { email: '[masked]' }));
 await decides(true, question('bob', 'people', {}, { through_gateway: true }));
 await decides('upstream_unknown', { ...question('bob'), resource: { type: 'tool', id: 'read' } });
 await decides('principal_unknown', { ...look, subject: { type: 'service', id: 'ann' } });
@@ -186,6 +187,7 @@ await ends('200 annotation_not_allowed', call('people'), { bearer: ann });
 await ends('200 approval_required', call('pay'));
 await ends('403 approval_required', { ...call('pay'), id: undefined });
 await ends('200 mask_required', call('people'));
+await ends('200 placeholder_not_allowed', call('drop', { email: '[masked]' }));
 await ends('passed', rpc('prompts/get', { name: 'hello' }), { bearer: ann });
 await ends('passed', rpc('resources/read', { uri: 'test://open' }));
 await ends('200 explicit_deny', rpc('resources/read', { uri: 'test://secret' }));

@@ -39,7 +39,7 @@ await ctl(`inspection put input-schema --input-schema --action refuse --tenant $
 const warned = await apply({
   waf: { rules: [{ id: 'sql', priority: 1, action: 'block', patterns: ['(?i)(exec|execute|sp_executesql)'] }] },
   inspection_rules: [
-    { id: 'badges', tools: '*', except_roles: ['privacy'], patterns: ['HUSH-[0-9]+'], action: 'mask' },
+    { id: 'badges', tools: '*', except_roles: ['privacy'], patterns: ['HUSH-[0-9]+', 'pattern\\.'], action: 'mask' },
     { id: 'embargo', tools: '*', patterns: ['EMBARGOED'], places: ['results'], action: 'refuse' },
     { id: 'drops', tools: 'up__save', patterns: ['DROP TABLE'], action: 'require_approval', approvers: { roles: ['privacy'] } },
   ],
@@ -79,7 +79,7 @@ assert.equal(said(await call('up__save', risky)), 'done');
 await assert.rejects(call('up__save', risky), coded('approval_required'));
 assert.deepEqual(reached.splice(0), [{ note: 'DROP TABLE [masked:pattern.1]' }]);
 
-// A call can wait for its approval as a task, although rules guard its answer.
+// A call can wait for its approval as a task, although rules guard its answer. Its placeholder matches a pattern, but is not masked again.
 const withTasks = (method, params) => ask(at(1, '/mcp'), method, params, { key, capabilities: { extensions: { [`${IO}tasks`]: {} } } });
 const { taskId, _meta } = await withTasks('tools/call', { name: 'up__save', arguments: { note: 'DROP TABLE HUSH-9 later' } });
 const status = async () => (await withTasks('tasks/get', { taskId })).status;
@@ -87,6 +87,7 @@ assert.equal(await status(), 'working');
 await asApprover('approve', _meta['only1mcp/approval'].id, '--wait');
 await until(async () => (await status()) === 'completed');
 assert.deepEqual(reached, [{ note: 'DROP TABLE [masked:pattern.1] later' }]);
+assert.match((await withTasks('tasks/get', { taskId })).result.content[1].text, /changed the arguments.*pattern\.1 at \/note/);
 
 await found('--rule sql', /sql +refuse +arguments +pattern\.1 +\/note/);
 await found('--rule embargo', /embargo +refuse +results +pattern\.1 +\/content\/\*\/text/);
