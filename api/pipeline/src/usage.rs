@@ -1,42 +1,60 @@
 //! The usage of a call, read from its answer as the item's metering says, or counted by the gateway.
 
-use std::collections::BTreeMap;
-use std::fmt;
 use std::time::Duration;
 
+use only1mcp_content::pointer::{Reported, reported};
 use only1mcp_domain::limits::NAME_BYTES_MAX;
 use only1mcp_domain::price::{Amounts, Counted, Meter, Metering, UsageSource, read_usage};
-use serde::de::{DeserializeSeed, Deserializer, Error, IgnoredAny, MapAccess, SeqAccess, Visitor};
 
+use crate::inspection::on_other_thread;
 use crate::ports::ReportedUsage;
+
+/// Pointers can lead into text, and reading more of it than this would delay other calls.
+const IN_PLACE_BYTES_MAX: usize = 32 << 10;
+
+/// Runs [`from_answer`], on another thread if the result is large.
+pub(crate) async fn measure(
+    metering: Option<&Metering>,
+    result: Option<&str>,
+    took: Duration,
+    bytes: u64,
+) -> ReportedUsage {
+    match metering.zip(result) {
+        Some((metering, result)) if result.len() > IN_PLACE_BYTES_MAX && !pointers(metering).is_empty() => {
+            let (metering, result) = (Box::new(metering.clone()), result.to_owned());
+            let read = move || from_answer(Some(&metering), Some(&result), took, bytes);
+            Box::pin(on_other_thread(read)).await.unwrap_or_default()
+        }
+        _ => from_answer(metering, result, took, bytes),
+    }
+}
 
 /// Reads the usage from an answer. `result` is absent if the upstream answered with an error. A value that the metering
 /// expects in the answer and that is missing stays unknown. The gateway's own count does not replace it, so that an
 /// upstream cannot lower the charge below its bound by leaving the value out.
 /// INVARIANT: P1
-pub(crate) fn from_answer(
+fn from_answer(
     metering: Option<&Metering>,
     result: Option<&str>,
     took: Duration,
     bytes: u64,
 ) -> ReportedUsage {
     let counted = Counted { duration: took, result_bytes: bytes };
-    let wanted = metering.map(PointerTree::from_metering).unwrap_or_default();
-    let found = match result {
-        Some(result) if !wanted.is_empty() => wanted.find(result),
-        _ => Values::default(),
-    };
-    let number_at = |pointer: &str| match found.get(pointer) {
-        Some(Value::Number(number)) => Some(*number),
+    let wanted = metering.map(pointers).unwrap_or_default();
+    let found =
+        result.filter(|_| !wanted.is_empty()).map(|result| reported(result, &wanted)).unwrap_or_default();
+    let value_at = |pointer: &str| found.get(wanted.iter().position(|one| *one == pointer)?);
+    let number_at = |pointer: &str| match value_at(pointer) {
+        Some(Reported::Count(number)) => Some(*number),
         _ => None,
     };
     let amounts = read_usage(metering, counted, number_at).unwrap_or_else(|why| {
         tracing::warn!(metering = metering.map(|metering| metering.id.as_str()), "usage is not known: {why}");
         counted_amounts(metering, counted)
     });
-    let model = metering.and_then(|metering| metering.model_pointer.as_deref()).and_then(|at| found.get(at));
+    let model = metering.and_then(|metering| metering.model_pointer.as_deref()).and_then(value_at);
     let model = match model {
-        Some(Value::Text(text)) => Some(text.clone()),
+        Some(Reported::Text(text)) if is_model_name(text) => Some(text.clone()),
         _ => None,
     };
     ReportedUsage { amounts, model }
@@ -53,149 +71,21 @@ fn counted_amounts(metering: Option<&Metering>, counted: Counted) -> Amounts {
     here.fold(Amounts::default(), |all, (meter, units)| all.with(meter, units))
 }
 
-/// The value at a pointer, if it has a type that usage can have.
-#[derive(Clone, PartialEq, Eq, Debug)]
-enum Value {
-    Number(u64),
-    Text(String),
+fn pointers(metering: &Metering) -> Vec<&str> {
+    let mut all: Vec<&String> = metering.model_pointer.iter().chain(&metering.total_pointer).collect();
+    for (_, source) in &metering.usage {
+        match source {
+            UsageSource::Counted => {}
+            UsageSource::Pointer(pointer) => all.push(pointer),
+            UsageSource::Difference { of, minus } => all.extend(minus.iter().chain([of])),
+        }
+    }
+    all.into_iter().map(String::as_str).collect()
 }
 
-type Values = BTreeMap<String, Value>;
-
-/// JSON pointers as a tree, so that one pass over the answer finds all values and keeps nothing else.
-/// Source: RFC 6901.
-#[derive(Default)]
-struct PointerTree {
-    /// The pointer that ends at this node.
-    pointer: Option<String>,
-    children: BTreeMap<String, PointerTree>,
-}
-
-impl PointerTree {
-    fn from_metering(metering: &Metering) -> Self {
-        let mut all = Self::default();
-        for (_, source) in &metering.usage {
-            match source {
-                UsageSource::Counted => {}
-                UsageSource::Pointer(pointer) => all.add(pointer),
-                UsageSource::Difference { of, minus } => {
-                    all.add(of);
-                    minus.iter().for_each(|pointer| all.add(pointer));
-                }
-            }
-        }
-        let others = [&metering.model_pointer, &metering.total_pointer];
-        others.into_iter().flatten().for_each(|pointer| all.add(pointer));
-        all
-    }
-
-    fn add(&mut self, pointer: &str) {
-        let mut at = self;
-        for token in pointer.split('/').skip(1) {
-            at = at.children.entry(token.replace("~1", "/").replace("~0", "~")).or_default();
-        }
-        at.pointer = Some(pointer.to_owned());
-    }
-
-    fn is_empty(&self) -> bool {
-        self.children.is_empty()
-    }
-
-    /// Returns the values at all pointers. Returns none if the answer names a member on their path twice, because it is
-    /// unclear which one counts.
-    fn find(&self, result: &str) -> Values {
-        let mut values = Values::new();
-        let mut text = serde_json::Deserializer::from_str(result);
-        match (Finder { wanted: self, values: &mut values }).deserialize(&mut text) {
-            Ok(()) => values,
-            Err(_) => Values::default(),
-        }
-    }
-}
-
-struct Finder<'a> {
-    wanted: &'a PointerTree,
-    values: &'a mut Values,
-}
-
-impl Finder<'_> {
-    fn keep(&mut self, value: Value) {
-        if let Some(pointer) = &self.wanted.pointer {
-            self.values.insert(pointer.clone(), value);
-        }
-    }
-}
-
-impl<'de> DeserializeSeed<'de> for Finder<'_> {
-    type Value = ();
-
-    fn deserialize<D: Deserializer<'de>>(self, deserializer: D) -> Result<(), D::Error> {
-        deserializer.deserialize_any(self)
-    }
-}
-
-impl<'de> Visitor<'de> for Finder<'_> {
-    type Value = ();
-
-    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("any value")
-    }
-
-    fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<(), A::Error> {
-        let mut seen = Vec::new();
-        while let Some(name) = map.next_key::<String>()? {
-            let Some(wanted) = self.wanted.children.get(&name) else {
-                map.next_value::<IgnoredAny>()?;
-                continue;
-            };
-            if seen.contains(&name) {
-                return Err(A::Error::custom("a member is named twice"));
-            }
-            seen.push(name);
-            map.next_value_seed(Finder { wanted, values: &mut *self.values })?;
-        }
-        Ok(())
-    }
-
-    fn visit_seq<A: SeqAccess<'de>>(self, mut seq: A) -> Result<(), A::Error> {
-        let nothing = PointerTree::default();
-        for at in 0_usize.. {
-            let wanted = self.wanted.children.get(&at.to_string()).unwrap_or(&nothing);
-            if seq.next_element_seed(Finder { wanted, values: &mut *self.values })?.is_none() {
-                break;
-            }
-        }
-        Ok(())
-    }
-
-    fn visit_u64<E>(mut self, number: u64) -> Result<(), E> {
-        self.keep(Value::Number(number));
-        Ok(())
-    }
-
-    fn visit_str<E>(mut self, text: &str) -> Result<(), E> {
-        // Texts are shown in records, so only those are kept that can be a model's name.
-        if !text.is_empty() && text.len() <= NAME_BYTES_MAX && !text.chars().any(char::is_control) {
-            self.keep(Value::Text(text.to_owned()));
-        }
-        Ok(())
-    }
-
-    fn visit_i64<E>(self, _: i64) -> Result<(), E> {
-        Ok(())
-    }
-
-    fn visit_f64<E>(self, _: f64) -> Result<(), E> {
-        Ok(())
-    }
-
-    fn visit_bool<E>(self, _: bool) -> Result<(), E> {
-        Ok(())
-    }
-
-    fn visit_unit<E>(self) -> Result<(), E> {
-        Ok(())
-    }
+/// The name is shown in cost records, which must not get other content.
+fn is_model_name(text: &str) -> bool {
+    !text.is_empty() && text.len() <= NAME_BYTES_MAX && !text.chars().any(char::is_control)
 }
 
 #[cfg(test)]
@@ -242,6 +132,17 @@ mod tests {
         assert_eq!(used.amounts.get(Meter::Output), Some(3));
         assert_eq!((used.amounts.get(Meter::Call), used.amounts.get(Meter::Byte)), (Some(1), Some(100)));
         assert_eq!(used.model.as_deref(), Some("m1-2"));
+    }
+
+    #[tokio::test]
+    async fn usage_is_read_in_short_and_long_texts() {
+        let metering = metering(vec![(Meter::Output, at("/usage/output"))]);
+        for length in [1, IN_PLACE_BYTES_MAX] {
+            let text = serde_json::json!({"answer": "a".repeat(length), "usage": {"output": 3}}).to_string();
+            let result = serde_json::json!({"content": [{"type": "text", "text": text}]}).to_string();
+            let used = measure(Some(&metering), Some(&result), TOOK, 100).await;
+            assert_eq!(used.amounts.get(Meter::Output), Some(3));
+        }
     }
 
     #[test]

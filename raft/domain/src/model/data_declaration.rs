@@ -29,6 +29,8 @@ impl DataClass {
             | Detector::GatewayKey
             | Detector::UpstreamSecret
             | Detector::Jwt
+            | Detector::AssignedSecret
+            | Detector::AuthorizationHeader
             | Detector::UrlPassword => None,
         }
     }
@@ -96,19 +98,30 @@ impl DataDeclaration {
             return pointers.next().is_some();
         };
         pointers.any(|declared| {
-            ["", "/result", "/content"]
-                .iter()
-                .any(|wrapper| is_within(found, &format!("{wrapper}{declared}")))
+            let declared = declared.strip_prefix("/structuredContent").into_iter().chain([declared.as_str()]);
+            declared
+                .flat_map(|declared| {
+                    ["", "/result", "/content"].map(|wrapper| format!("{wrapper}{declared}"))
+                })
+                .any(|declared| is_within(found, &declared))
         })
     }
 }
 
 /// Whether `found` is at or below `declared`. In a finding, `*` hides an index or a name, so it matches any step too.
 fn is_within(found: &str, declared: &str) -> bool {
-    let mut steps = found.split('/');
-    declared
-        .split('/')
-        .all(|wanted| steps.next().is_some_and(|step| step == wanted || step == "*" || wanted == "*"))
+    let wanted: Vec<&str> = declared.split('/').collect();
+    // What may remain of `declared`. It can leave out the step into a list.
+    let mut rests = vec![wanted.as_slice()];
+    for step in found.split('/') {
+        let advanced = rests.iter().filter_map(|rest| rest.split_first());
+        let advanced = advanced.filter(|(wanted, _)| step == **wanted || step == "*" || **wanted == "*");
+        let kept = rests.iter().copied().filter(|rest| step == "*" || rest.is_empty());
+        rests = advanced.map(|(_, rest)| rest).chain(kept).collect();
+        rests.sort_unstable();
+        rests.dedup();
+    }
+    rests.iter().any(|rest| rest.is_empty())
 }
 
 impl State {

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use only1mcp_content::pointer::Json;
 use only1mcp_domain::ids::{RecordId, TenantId};
 use only1mcp_domain::model::{Glob, Mask};
 use serde_json::Value;
@@ -9,7 +10,6 @@ use serde_json::value::RawValue;
 
 use super::parts::AnswerParts;
 use super::plan::Plan;
-use super::tree::Json;
 use crate::fuzz_kit::{JSON_WORDS, Rng, fuzz};
 use crate::protocol::Method;
 

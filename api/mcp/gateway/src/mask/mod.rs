@@ -7,7 +7,6 @@ mod parts;
 mod plan;
 mod roots;
 mod side_channels;
-mod tree;
 mod walk;
 
 pub(crate) use answer::{Masked, mask_answer};

@@ -2,9 +2,10 @@
 
 use std::collections::BTreeSet;
 
+use only1mcp_content::pointer::Json;
+
 use super::plan::Plan;
 use super::roots::{BlockFingerprints, wrappers_of};
-use super::tree::Json;
 use super::walk::{MaskedCopies, ROWS, Tally, count, mask};
 use crate::json::code;
 use crate::protocol::Method;

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use only1mcp_content::pointer::Pointer;
 use only1mcp_domain::model::Mask;
 
 /// Where several rules end at one value, the first of these is done.
@@ -14,21 +15,11 @@ pub(super) enum MaskAction {
 }
 
 #[derive(PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub(super) enum PointerSegment {
-    Each,
-    /// `index` is set if the name is a number.
-    Named {
-        name: String,
-        index: Option<usize>,
-    },
-}
-
-#[derive(PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(super) struct Rule {
     pub(super) does: MaskAction,
     /// Its name for the client and the audit trail.
     pub(super) label: String,
-    pub(super) steps: Vec<PointerSegment>,
+    pub(super) pointer: Pointer,
 }
 
 #[derive(Default, Debug)]
@@ -77,19 +68,7 @@ impl Plan {
 }
 
 impl Rule {
-    /// Source: RFC 6901.
     fn new(does: MaskAction, verb: &str, pointer: &str) -> Self {
-        let step = |name: &str| match name {
-            "*" => PointerSegment::Each,
-            _ => PointerSegment::Named {
-                name: name.replace("~1", "/").replace("~0", "~"),
-                index: name.parse().ok(),
-            },
-        };
-        Self {
-            does,
-            label: format!("{verb} {pointer}"),
-            steps: pointer.split('/').skip(1).map(step).collect(),
-        }
+        Self { does, label: format!("{verb} {pointer}"), pointer: Pointer::new(pointer) }
     }
 }

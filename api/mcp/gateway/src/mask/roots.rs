@@ -4,10 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{BuildHasher as _, RandomState};
 
-use super::tree::Json;
-
-/// The names under which SDKs and servers wrap a tool's whole return value.
-const WRAPPERS: [&str; 2] = ["result", "content"];
+use only1mcp_content::pointer::{Json, WRAPPERS};
 
 /// The roots in and below one value.
 #[derive(Default, Debug)]

@@ -2,14 +2,13 @@
 
 use std::collections::BTreeMap;
 
-use super::plan::{MaskAction, Plan, PointerSegment, Rule};
+use only1mcp_content::pointer::{Cursor, Json, STRINGS_DEEP_MAX, selects_in_text};
+
+use super::plan::{MaskAction, Plan, Rule};
 use super::roots::{Roots, wrappers_of};
-use super::tree::Json;
 
 const MASKED: &str = "[masked]";
 const WITHHELD: &str = "[withheld]";
-/// How often JSON may stand in a string of JSON.
-const STRINGS_DEEP_MAX: usize = 4;
 
 pub(super) const ROWS: &str = "rows";
 
@@ -38,30 +37,18 @@ pub(super) fn mask<'p>(plan: &'p Plan, value: &mut Json<'_>, roots: &Roots) -> (
 #[derive(Clone, Copy)]
 struct RuleCursor<'p> {
     rule: &'p Rule,
-    rest: &'p [PointerSegment],
+    rest: Cursor<'p>,
     /// False after `*` has led to a member of an object: most of those are not what the rule is about.
     is_meant: bool,
 }
 
 impl RuleCursor<'_> {
     fn to_member(self, member: &str) -> Option<Self> {
-        match self.rest.split_first()? {
-            (PointerSegment::Each, rest) => Some(Self { rest, is_meant: false, ..self }),
-            (PointerSegment::Named { name, .. }, rest) => {
-                (name == member).then_some(Self { rest, is_meant: true, ..self })
-            }
-        }
+        Some(Self { rest: self.rest.to_member(member)?, is_meant: self.rest.next_name().is_some(), ..self })
     }
 
     fn to_element(self, at: usize) -> Option<Self> {
-        match self.rest.split_first()? {
-            (PointerSegment::Each, rest) => Some(Self { rest, ..self }),
-            (PointerSegment::Named { index: Some(index), .. }, rest) => {
-                (*index == at).then_some(Self { rest, ..self })
-            }
-            // A tool that answers with several where the rule expects one must not get past it.
-            (PointerSegment::Named { index: None, .. }, _) => Some(self),
-        }
+        Some(Self { rest: self.rest.to_element(at)?, ..self })
     }
 }
 
@@ -90,7 +77,11 @@ impl<'p> Walk<'p> {
         let Some(root) = roots.filter(|roots| roots.is_root) else {
             return self.follow(value, cursors, roots, rows_max);
         };
-        let begun = self.plan.rules.iter().map(|rule| RuleCursor { rule, rest: &rule.steps, is_meant: true });
+        let begun = self.plan.rules.iter().map(|rule| RuleCursor {
+            rule,
+            rest: rule.pointer.cursor(),
+            is_meant: true,
+        });
         let mut cursors: Vec<RuleCursor<'p>> = begun.chain(cursors.iter().copied()).collect();
         cursors.sort_by_key(|cursor| cursor.rule);
         // A text is an answer of its own, also where a list holds its copy.
@@ -117,7 +108,7 @@ impl<'p> Walk<'p> {
         rows_max: Option<usize>,
     ) -> bool {
         let mut cut = rows_max.map(|rows_max| (rows_max, ROWS));
-        if let Some(RuleCursor { rule, .. }) = cursors.iter().find(|cursor| cursor.rest.is_empty()) {
+        if let Some(RuleCursor { rule, .. }) = cursors.iter().find(|cursor| cursor.rest.is_at_end()) {
             match rule.does {
                 MaskAction::Remove | MaskAction::Mask => {
                     self.count(&rule.label, 1);
@@ -176,7 +167,9 @@ impl<'p> Walk<'p> {
         let may_be_json = text.as_ref().is_none_or(|text| text.trim_start().starts_with(['{', '[', '"']));
         let readable = text.as_deref().filter(|_| may_be_json && self.strings_deep < STRINGS_DEEP_MAX);
         let Some(mut inner) = readable.and_then(Json::parse) else {
-            (is_root || cursors.iter().any(|cursor| cursor.is_meant || may_be_json)).then_some(())?;
+            let has_field = |text: &str| selects_in_text(text, cursors.iter().map(|cursor| cursor.rest));
+            let is_meant = is_root || cursors.iter().any(|cursor| cursor.is_meant || may_be_json);
+            (is_meant || text.as_deref().is_some_and(has_field)).then_some(())?;
             self.count("withheld text", 1);
             return Some(Json::string(WITHHELD));
         };

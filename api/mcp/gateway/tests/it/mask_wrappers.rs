@@ -56,6 +56,14 @@ async fn a_field_leaves_every_wrapper_and_every_text() {
 }
 
 #[tokio::test]
+async fn text_of_another_format_is_withheld_if_it_has_the_field() {
+    let masking = Masking::new(&[mask(&["/*/ssn"], &[])], &[]).await;
+    let sent = json!({"export": "name,ssn\nAnn,SECRET\nBo,SECRET\n", "note": "status: done"});
+    let result = masking.result(answer(&[], sent)).await;
+    assert_eq!(result["structuredContent"], json!({"export": "[withheld]", "note": "status: done"}));
+}
+
+#[tokio::test]
 async fn a_copy_is_recognized_in_any_formatting() {
     let masking = Masking::new(&[mask(&["/ssn"], &[])], &[]).await;
     let (pretty, left) =

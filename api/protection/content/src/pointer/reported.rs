@@ -1,0 +1,105 @@
+//! Selects the one count or name that a result reports at a pointer. Results repeat themselves, and a caller can often
+//! have text echoed, so each pointer is read from only one part: the one that a caller can influence least.
+
+use std::cell::LazyCell;
+use std::collections::BTreeMap;
+
+use super::cursor::{Cursor, Matching, Pointer};
+use super::search::{Collector, Path, Search};
+use super::start::{BLOCKS, Origin, Place, STRUCTURED};
+use super::tokens::unquoted;
+
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub enum Reported {
+    /// The sum of the selected whole numbers.
+    Count(u64),
+    Text(String),
+    /// The value is missing, ambiguous, or of another type.
+    Unknown,
+}
+
+/// Returns what `result` reports at each pointer.
+pub fn reported(result: &str, pointers: &[&str]) -> Vec<Reported> {
+    let pointers: Vec<_> = pointers.iter().copied().map(Pointer::new).collect();
+    let search = |matching, place, last_origin| {
+        let mut parts = Parts { found: BTreeMap::new(), last_origin };
+        Search::new(&pointers, matching, &mut parts).run(result, place);
+        parts
+    };
+    // Each search runs only if those before it leave a pointer open.
+    let literal = search(Matching::Literal, Place::Inside, Origin::Top);
+    let structured = LazyCell::new(|| search(Matching::Standard, Place::Answer, Origin::Structured));
+    let blocks = LazyCell::new(|| search(Matching::Standard, Place::Answer, Origin::Resource));
+    let read = |(at, pointer)| {
+        literal.get(at, Origin::Top).or_else(|| match structured.origin_of(at, pointer) {
+            Some(origin) => structured.get(at, origin),
+            None => blocks.get(at, Origin::Text).max(blocks.get(at, Origin::Resource)),
+        })
+    };
+    pointers.iter().enumerate().map(read).map(|found| found.cloned().unwrap_or(Reported::Unknown)).collect()
+}
+
+/// What each pointer selects in each part.
+struct Parts {
+    /// `None` where the part has the beginning of the pointer, but no value.
+    found: BTreeMap<(usize, Origin), Option<Reported>>,
+    last_origin: Origin,
+}
+
+impl Parts {
+    fn get(&self, at: usize, origin: Origin) -> Option<&Reported> {
+        self.found.get(&(at, origin))?.as_ref()
+    }
+
+    /// Returns the part that the pointer was written for. `None` for the content blocks.
+    fn origin_of(&self, at: usize, pointer: &Pointer) -> Option<Origin> {
+        let first = pointer.cursor().next_name().unwrap_or_default();
+        let begins_in = |origin| self.found.contains_key(&(at, origin));
+        // A document can have a member `content` too, but `/content/0` is a block.
+        let second = pointer.cursor().to_member(first).and_then(Cursor::next_name).unwrap_or_default();
+        let is_ambiguous = BLOCKS.contains(&first) && second.parse::<usize>().is_err();
+        let is_from_top = [STRUCTURED, "_meta"].contains(&first)
+            || self.get(at, Origin::Top).is_some()
+            || (begins_in(Origin::Top) && !is_ambiguous);
+        if is_from_top {
+            Some(Origin::Top)
+        } else {
+            begins_in(Origin::Structured).then_some(Origin::Structured)
+        }
+    }
+
+    fn of(&mut self, path: Path<'_>) -> &mut Option<Reported> {
+        self.found.entry(path.key()).or_default()
+    }
+}
+
+impl Collector for Parts {
+    fn value(&mut self, path: Path<'_>, json: &str) -> bool {
+        let text = || unquoted(json).map_or(Reported::Unknown, |text| Reported::Text(text.into_owned()));
+        let known = self.of(path);
+        *known = Some(match (known.take(), json.parse().map_or_else(|_| text(), Reported::Count)) {
+            (Some(Reported::Count(sum)), Reported::Count(more)) => {
+                sum.checked_add(more).map_or(Reported::Unknown, Reported::Count)
+            }
+            (Some(old), new) if old != new => Reported::Unknown,
+            (_, new) => new,
+        });
+        true
+    }
+
+    fn wants(&self, origin: Origin) -> bool {
+        origin <= self.last_origin
+    }
+
+    fn member(&mut self, path: Path<'_>) {
+        self.of(path);
+    }
+
+    fn duplicate(&mut self, path: Path<'_>) {
+        self.unread(path);
+    }
+
+    fn unread(&mut self, path: Path<'_>) {
+        *self.of(path) = Some(Reported::Unknown);
+    }
+}

@@ -1,0 +1,73 @@
+//! Selects every string and number that some reader could take a pointer to mean: both members of one name, and names
+//! in another case.
+
+use std::collections::BTreeSet;
+
+use super::cursor::{Cursor, Matching, Pointer};
+use super::search::{Collector, Path, Search};
+use super::start::{Origin, Place};
+use super::tokens::{Tokens, any_string, quoted};
+
+/// Returns the JSON texts of the selected strings and numbers, and whether there may be more than could be read.
+/// `json` is a result, an error, or the parameters of an upstream's message.
+pub fn scalars_in_answer(json: &str, pointers: &[&str]) -> (BTreeSet<String>, bool) {
+    scalars(json, pointers, Place::Answer)
+}
+
+/// Like [`scalars_in_answer`], but pointers start only at the top.
+pub fn scalars_in_arguments(json: &str, pointers: &[&str]) -> (BTreeSet<String>, bool) {
+    scalars(json, pointers, Place::Inside)
+}
+
+/// Whether one of the cursors leads to a string or number in a text of any format.
+pub fn selects_in_text<'p>(text: &str, cursors: impl Iterator<Item = Cursor<'p>>) -> bool {
+    let paths: Vec<_> = cursors.map(|cursor| Path { cursor, pointer: 0, origin: Origin::Text }).collect();
+    let mut found = Scalars::default();
+    if !paths.is_empty() {
+        Search::new(&[], Matching::Standard, &mut found).text(text, &paths, Place::Inside);
+    }
+    !found.all.is_empty()
+}
+
+fn scalars(json: &str, pointers: &[&str], place: Place) -> (BTreeSet<String>, bool) {
+    let pointers: Vec<_> = pointers.iter().copied().map(Pointer::new).collect();
+    let mut found = Scalars::default();
+    Search::new(&pointers, Matching::Lax, &mut found).run(json, place);
+    (found.all, found.is_incomplete)
+}
+
+#[derive(Default)]
+struct Scalars {
+    all: BTreeSet<String>,
+    is_incomplete: bool,
+}
+
+impl Scalars {
+    fn add(&mut self, json: &str) -> bool {
+        let json = match any_string(json) {
+            Some(text) if text.trim().is_empty() => return false,
+            Some(text) if json.starts_with('\'') => quoted(&text),
+            None if !json.starts_with(|first: char| first == '-' || first.is_ascii_digit()) => return false,
+            Some(_) | None => json.to_owned(),
+        };
+        self.all.insert(json);
+        true
+    }
+}
+
+impl Collector for Scalars {
+    /// A pointer to a list needs no `*` at its end.
+    fn value(&mut self, _: Path<'_>, json: &str) -> bool {
+        let mut tokens = Tokens(json);
+        tokens.passes(b'[');
+        std::iter::from_fn(|| tokens.value()).filter(|json| self.add(json)).count() > 0
+    }
+
+    fn unread(&mut self, _: Path<'_>) {
+        self.is_incomplete = true;
+    }
+
+    fn gap(&mut self) {
+        self.is_incomplete = true;
+    }
+}

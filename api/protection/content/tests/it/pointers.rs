@@ -1,0 +1,152 @@
+//! What the pointers of declarations and meterings reach. All patients are made up.
+
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
+use only1mcp_content::pointer::Reported::{self, Count, Text, Unknown};
+use only1mcp_content::pointer::{reported, scalars_in_answer, scalars_in_arguments};
+use serde_json::{Value, json};
+
+fn texts(all: &[&str]) -> Value {
+    json!({"content": all.iter().map(|text| json!({"type": "text", "text": text})).collect::<Vec<_>>()})
+}
+
+/// Ends with `?` if there may be more.
+fn ids(result: &Value, pointer: &str) -> String {
+    let (all, is_incomplete) = scalars_in_answer(&result.to_string(), &[pointer]);
+    all.into_iter().chain(is_incomplete.then(|| "?".to_owned())).collect::<Vec<_>>().join(" ")
+}
+
+fn count(result: &Value, pointer: &str) -> Reported {
+    reported(&result.to_string(), &[pointer]).remove(0)
+}
+
+/// The ways in which servers return a text.
+fn carriers(text: &str) -> Vec<Value> {
+    let (block, resource) = (json!({"text": text}), json!({"resource": {"text": text}}));
+    vec![
+        texts(&["Done.", text]),
+        json!({"content": [block, resource]}),
+        json!({"content": [resource]}),
+        json!({"content": [block], "structuredContent": {"content": text}}),
+        json!({"content": [block], "structuredContent": {"copy": text, "ok": true}}),
+        json!({"structuredContent": {"result": {"content": text}}}),
+        json!({"contents": [block]}),
+        json!({"contents": [{"blob": STANDARD.encode(text)}]}),
+        json!({"messages": [{"content": resource}]}),
+    ]
+}
+
+#[test]
+fn pointers_reach_every_format_in_every_carrier_once() {
+    let rows = r#"{"rows": [{"id": 3, "doctor": {"id": 9}}, {"id": 4}], "id": 9}"#;
+    let yaml = "id: 9\nrows:\n- name: Ann\n  doctor:\n    id: 9\n  id: 3\n- id: 4\nward:\n  id: 9\n";
+    let cases = [
+        ("/rows/id", rows),
+        ("/rows/*/id", rows),
+        ("/rows/id", &format!("Found [1]:\n```json\n{rows}\n```\nThat's all.")),
+        ("/body/rows/id", &json!({"body": rows}).to_string()),
+        ("/body/rows/id", &json!({"body": STANDARD.encode(rows)}).to_string()),
+        ("/*/id", r#"{"result": [{"id": 3}, {"id": 4}]}"#),
+        ("/id", "{\"id\": 3}\n{\"id\": 4}\n"),
+        ("/id", r#"[{'name': "O'Neil", 'born': date(1980, 1, 2), 'id': 3}, {'name': None, 'id': 4}]"#),
+        ("/id", "name,id,age\n\"Lee, Ann\",3,9\nBo,4,9\n"),
+        ("/*/id", "\"id\",\"name\"\r\n\"3\",\"Ann\"\r\n\"4\",\"Bo\"\r\n"),
+        ("/id", "name\tid\nAnn\t3\nBo\t4\n"),
+        ("/id", "| name | id |\n|---|---|\n| Ann | 3 |\n| Bo | 4 |\n"),
+        ("/rows/id", yaml),
+        ("/rows/id", "rows: [{id: 3}, {id: 4}]\n"),
+        ("/Patient/id", r#"<all><Patient><id value="3"/></Patient><Patient><id value="4"/></Patient></all>"#),
+        (
+            "/rows/id",
+            "<a><rows><row><id>3</id><doctor><id>9</id></doctor></row><row id=\"4\"/></rows><id>9</id></a>",
+        ),
+        ("/rows/id", "1\t{\n2\t  \"rows\": [\n3\t    {\"id\": 3},\n4\t    {\"id\": 4}\n5\t  ]\n6\t}\n"),
+    ];
+    assert_eq!(ids(&texts(&["[('Ann', 3), ('Bo', 4)]"]), "/*/1"), "3 4");
+    for (pointer, text) in cases {
+        for result in carriers(text) {
+            assert_eq!((&*ids(&result, pointer), count(&result, pointer)), ("3 4", Count(7)), "{result}");
+        }
+    }
+}
+
+#[test]
+fn pointers_from_the_top_of_a_result_continue_into_text() {
+    let result = texts(&[r#"{"n": 1}"#, r#"{"n": 2, "model": "m"}"#]);
+    assert_eq!(ids(&result, "/content/1/text/n"), "2");
+    assert_eq!(count(&result, "/content/1/text/n"), Count(2));
+    assert_eq!(count(&result, "/content/*/text/n"), Count(3));
+    assert_eq!(count(&result, "/model"), Text("m".to_owned()));
+}
+
+#[test]
+fn echoed_text_neither_replaces_nor_supplies_a_count_outside_of_text() {
+    let zero = json!({"n": 0, "missing": 0});
+    let echo =
+        json!({"_meta": zero, "structuredContent": zero, "top": zero, "usage": zero, "content": [zero]});
+    let mut result = texts(&[&echo.to_string()]);
+    for pointer in ["/_meta/n", "/structuredContent/n", "/content/0/n"] {
+        assert_eq!(count(&result, pointer), Unknown, "{pointer}");
+    }
+    (result["_meta"], result["top"]) = (json!({"n": 5}), json!({"n": 5}));
+    result["structuredContent"] = json!({"n": 5, "usage": {"n": 5}, "content": r#"{"usage": {"n": 1}}"#});
+    for parent in ["/_meta", "/structuredContent", "/top", "/usage"] {
+        assert_eq!(count(&result, &format!("{parent}/n")), Count(5), "{parent}");
+        assert_eq!(count(&result, &format!("{parent}/missing")), Unknown, "{parent}");
+    }
+    assert_eq!(count(&texts(&[r#"{"n": 0}"#, r#"{"n": 5}"#, r#"{"n": 0}"#]), "/n"), Count(5));
+}
+
+#[test]
+fn doubtful_counts_are_unknown() {
+    let overflow = format!(r#"[{{"n": {}}}, {{"n": 1}}]"#, u64::MAX);
+    for text in
+        [r#"{"n": 1, "n": 2}"#, r#"[{"n": 5}, {"n": -4}]"#, r#"[{"n": 1}, {"n"#, r#"{"N": 1}"#, &overflow]
+    {
+        assert_eq!(count(&texts(&[text]), "/n"), Unknown, "{text}");
+    }
+}
+
+#[test]
+fn rows_without_an_id_and_truncated_texts_are_reported() {
+    for text in [
+        r#"[{"id": 1}, {"id": null}]"#,
+        r#"[{"id": 1}, {"id": 2"#,
+        r#"[{"id": 1}, ... truncated"#,
+        "name,id,age\nAnn,1,30\nBo,,40\n",
+        "{\"id\": 1}\n{\"name\": \"Bo\"}",
+    ] {
+        assert_eq!(ids(&texts(&[text]), "/id"), "1 ?", "{text}");
+    }
+    assert_eq!(ids(&texts(&[r#"{"id": 1}"#, "{}"]), "/id"), "1 ?");
+    assert_eq!(ids(&texts(&["See [1] and [2]."]), "/*"), "");
+    assert_eq!(ids(&texts(&["id,name\n007,Ann\nP-2,Bo\n"]), "/id"), r#""007" "P-2""#);
+}
+
+#[test]
+fn every_id_that_an_upstream_could_read_is_found() {
+    let cases: [(&str, &[&str]); 6] = [
+        (r#"{"id": ["a", 7, null, {}, ""]}"#, &["\"a\"", "7"]),
+        (r#"{"id": 1, "id": 2, "İD": 3, "id\u0000x": 4}"#, &["1", "2", "3", "4"]),
+        (r#"{"\u0069d": 1}"#, &["1"]),
+        (r#"{"\ud800": 2, "id": 1}"#, &["1"]),
+        (r#"{"result": {"id": 1}}"#, &[]),
+        ("", &[]),
+    ];
+    for (json, ids) in cases {
+        assert_eq!(Vec::from_iter(scalars_in_arguments(json, &["/id"]).0), ids, "{json}");
+    }
+}
+
+#[test]
+fn depth_is_bounded_only_along_a_pointer() {
+    let nested = |depth| format!(r#"{}{{"id": 1}}{}"#, "[".repeat(depth), "]".repeat(depth));
+    let found = |json: &str| scalars_in_arguments(json, &["/id"]);
+    let (one, unread) = ((["1".to_owned()].into(), false), ([].into(), true));
+    assert_eq!(found(&nested(127)), one);
+    assert_eq!(found(&nested(128)), unread);
+    assert_eq!(found(&format!(r#"{{"other": {}, "id": 1}}"#, nested(100_000))), one);
+    let quoted = |times| (0..times).fold(nested(0), |json, _| Value::from(json).to_string());
+    assert_eq!(found(&quoted(6)), one);
+    assert_eq!(found(&quoted(7)), unread);
+}
