@@ -46,6 +46,7 @@ mod costs;
 mod crash;
 mod crowd;
 mod damaged_voters;
+mod detection_rates;
 mod disk_low;
 mod doctor;
 mod encryption;

@@ -25,6 +25,7 @@ mod promtool;
 mod python;
 mod receivers;
 mod redis;
+mod reference_servers;
 mod trestle;
 
 use std::path::PathBuf;
@@ -98,6 +99,7 @@ pub fn ensure_extended() -> Result<Vec<Peer>> {
         grpc::ensure_python(&kit).context("gRPC and OpenAPI tools in Python")?,
         grpc::ensure_grpcurl(&kit).context("grpcurl")?,
         presidio::ensure(&kit).context("Presidio")?,
+        reference_servers::ensure(&kit).context("the git and SQLite servers")?,
         trestle::ensure(&kit).context("compliance-trestle")?,
     ];
     kit.record(notice::EXTENDED_RECORD, &found)?;
