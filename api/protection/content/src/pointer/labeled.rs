@@ -4,24 +4,44 @@
 use std::ops::Range;
 
 use super::cursor::Matching;
+use super::records::Records;
 use super::search::Path;
 use super::tokens::quoted;
-use crate::{Field, Unread};
+use crate::Unread;
 
-/// Calls `select` with the JSON of each selected value outside of `skipped`, which is sorted. Returns whether
-/// a selected column of a table has empty cells.
+/// What the selected values do not account for.
+pub(super) struct Rest {
+    /// Some records have a value, and others have none.
+    pub(super) has_gap: bool,
+    /// The lines that are not part of a record.
+    pub(super) prose: String,
+}
+
+/// Calls `select` with the JSON of each selected value outside of `skipped`, which is sorted.
 pub(super) fn search<'p>(
     text: &str,
     skipped: &[Range<usize>],
     paths: &[Path<'p>],
     matching: Matching,
     select: &mut dyn FnMut(Path<'p>, &str),
-) -> Result<bool, Unread> {
+) -> Result<Rest, Unread> {
     let mut wanted: Vec<_> =
         paths.iter().map(|path| (*path, path.cursor.names().collect::<Vec<_>>(), 0usize)).collect();
     let mut outline = Outline { text, at: 0, open: Vec::new() };
-    let mut table = Table::default();
+    let (mut positions, mut header, mut prose) = (Vec::new(), None, String::new());
     crate::values(text, &mut |field| {
+        let Range { start, end } = field.to_source(0..field.text.len());
+        let next_skipped = skipped.get(skipped.partition_point(|range| range.end <= start));
+        if next_skipped.is_some_and(|range| range.contains(&start)) {
+            return;
+        }
+        if !field.is_name && field.labels.is_empty() {
+            prose.extend([without_declaration(field.text), "\n"]);
+        }
+        let is_label = |names: &[&str]| names.last().is_some_and(|label| matching.is_same(field.text, label));
+        if field.is_name && positions.is_empty() && wanted.iter().any(|(_, names, _)| is_label(names)) {
+            header = is_column(text, start..end).then_some(start);
+        }
         let mut selected = Vec::new();
         for (path, names, count) in wanted.iter_mut().filter(|_| !field.is_name) {
             let Some((label, parents)) = names.split_last() else { continue };
@@ -31,11 +51,7 @@ pub(super) fn search<'p>(
             if !own.any(|own| matching.is_same(own, label)) {
                 continue;
             }
-            let start = field.to_source(0..field.text.len()).start;
-            let next_skipped = skipped.get(skipped.partition_point(|range| range.end <= start));
-            if next_skipped.is_some_and(|range| range.contains(&start))
-                || !outline.encloses(start, parents, label, matching)
-            {
+            if !outline.encloses(start, parents, label, matching) {
                 continue;
             }
             if path.cursor.last_index().is_none_or(|index| index == *count) && !selected.contains(&path.key())
@@ -48,39 +64,32 @@ pub(super) fn search<'p>(
             }
             *count += 1;
         }
-        table.add(text, field, !selected.is_empty());
+        positions.extend((!selected.is_empty()).then_some(start));
     })?;
-    Ok((1..table.rows).contains(&table.selected))
-}
-
-const COLUMNS_MAX: usize = 256;
-
-/// Counts the rows under the names that a text begins with, because the reader leaves empty cells out.
-#[derive(Default)]
-struct Table {
-    header: Vec<String>,
-    /// Where the last cell ends.
-    end: usize,
-    rows: usize,
-    selected: usize,
-}
-
-impl Table {
-    fn add(&mut self, text: &str, field: &Field<'_>, is_selected: bool) {
-        if field.is_name {
-            if self.rows == 0 && self.header.len() < COLUMNS_MAX {
-                self.header.push(field.text.to_owned());
-            }
-        } else if field.labels.first().is_some_and(|label| self.header.iter().any(|name| name == label)) {
-            let cell = field.to_source(0..field.text.len());
-            // In YAML and XML, a name stands between two values.
-            let is_row_break = |gap: &str| gap.contains('\n') && !gap.contains([':', '<']);
-            self.rows +=
-                usize::from(self.rows == 0 || text.get(self.end..cell.start).is_some_and(is_row_break));
-            self.selected += usize::from(is_selected);
-            self.end = cell.end;
+    let records = Records { text, selected: &positions };
+    let has_gap = match header {
+        _ if positions.is_empty() => false,
+        Some(header) => {
+            prose.clear();
+            records.has_gap_in_table(header, &mut prose)
         }
-    }
+        None => records.has_gap_in_markup() || records.has_gap_in_lines(),
+    };
+    Ok(Rest { has_gap, prose })
+}
+
+/// Tells the name of a column from a key, a tag and an attribute.
+fn is_column(text: &str, name: Range<usize>) -> bool {
+    let after = text.get(name.end..).unwrap_or_default().trim_start_matches(['"', '\'', ' ']);
+    !after.starts_with([':', '=', '>', '<'])
+        && !text.get(..name.start).is_some_and(|text| text.ends_with('<'))
+}
+
+fn without_declaration(text: &str) -> &str {
+    text.trim_start()
+        .strip_prefix("<?xml")
+        .and_then(|rest| rest.split_once("?>"))
+        .map_or(text, |(_, rest)| rest)
 }
 
 const OPEN_MAX: usize = 64;

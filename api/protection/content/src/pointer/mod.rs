@@ -3,8 +3,10 @@
 //! [`Cursor`] defines what each step of a pointer selects. Masks move cursors through a [`Json`] tree, which they edit.
 //! Declarations and meterings only read, so `search.rs` moves theirs through the text without building a tree.
 
+mod attribution;
 mod cursor;
 mod labeled;
+mod records;
 mod reported;
 mod scalars;
 mod search;

@@ -1,5 +1,6 @@
 //! Selects the one count or name that a result reports at a pointer. Results repeat themselves, and a caller can often
 //! have text echoed, so each pointer is read from only one part: the one that a caller can influence least.
+//! Prose and the text of an error report nothing.
 
 use std::cell::LazyCell;
 use std::collections::BTreeMap;
@@ -7,7 +8,7 @@ use std::collections::BTreeMap;
 use super::cursor::{Cursor, Matching, Pointer};
 use super::search::{Collector, Path, Search};
 use super::start::{BLOCKS, Origin, Place, STRUCTURED};
-use super::tokens::unquoted;
+use super::tokens::{Tokens, unquoted};
 
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Reported {
@@ -21,8 +22,10 @@ pub enum Reported {
 /// Returns what `result` reports at each pointer.
 pub fn reported(result: &str, pointers: &[&str]) -> Vec<Reported> {
     let pointers: Vec<_> = pointers.iter().copied().map(Pointer::new).collect();
+    let is_error = LazyCell::new(|| is_error(result));
     let search = |matching, place, last_origin| {
-        let mut parts = Parts { found: BTreeMap::new(), last_origin };
+        let reads_text = matching != Matching::Literal && !*is_error;
+        let mut parts = Parts { found: BTreeMap::new(), last_origin, reads_text };
         Search::new(&pointers, matching, &mut parts).run(result, place);
         parts
     };
@@ -39,11 +42,19 @@ pub fn reported(result: &str, pointers: &[&str]) -> Vec<Reported> {
     pointers.iter().enumerate().map(read).map(|found| found.cloned().unwrap_or(Reported::Unknown)).collect()
 }
 
+fn is_error(result: &str) -> bool {
+    let mut tokens = Tokens(result);
+    tokens.passes(b'{')
+        && std::iter::from_fn(|| tokens.value().zip(tokens.value()))
+            .any(|(name, value)| value == "true" && unquoted(name).as_deref() == Some("isError"))
+}
+
 /// What each pointer selects in each part.
 struct Parts {
     /// `None` where the part has the beginning of the pointer, but no value.
     found: BTreeMap<(usize, Origin), Option<Reported>>,
     last_origin: Origin,
+    reads_text: bool,
 }
 
 impl Parts {
@@ -89,6 +100,14 @@ impl Collector for Parts {
 
     fn wants(&self, origin: Origin) -> bool {
         origin <= self.last_origin
+    }
+
+    fn reads_text(&self) -> bool {
+        self.reads_text
+    }
+
+    fn prose(&mut self, keys: &[(usize, Origin)], _: &str) {
+        self.found.extend(keys.iter().map(|key| (*key, Some(Reported::Unknown))));
     }
 
     fn member(&mut self, path: Path<'_>) {

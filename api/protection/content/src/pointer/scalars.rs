@@ -3,9 +3,10 @@
 
 use std::collections::BTreeSet;
 
+use super::attribution::Attribution;
 use super::cursor::{Cursor, Matching, Pointer};
 use super::search::{Collector, Path, Search};
-use super::start::{Origin, Place};
+use super::start::{Origin, Place, STRUCTURED};
 use super::tokens::{Tokens, any_string, quoted};
 
 /// Returns the JSON texts of the selected strings and numbers, and whether there may be more than could be read.
@@ -33,13 +34,17 @@ fn scalars(json: &str, pointers: &[&str], place: Place) -> (BTreeSet<String>, bo
     let pointers: Vec<_> = pointers.iter().copied().map(Pointer::new).collect();
     let mut found = Scalars::default();
     Search::new(&pointers, Matching::Lax, &mut found).run(json, place);
-    (found.all, found.is_incomplete)
+    // An answer without any id is unknown as a whole.
+    let is_incomplete =
+        found.is_incomplete || (!found.all.is_empty() && !found.attribution.is_complete(&found.all));
+    (found.all, is_incomplete)
 }
 
 #[derive(Default)]
 struct Scalars {
     all: BTreeSet<String>,
     is_incomplete: bool,
+    attribution: Attribution,
 }
 
 impl Scalars {
@@ -60,7 +65,31 @@ impl Collector for Scalars {
     fn value(&mut self, _: Path<'_>, json: &str) -> bool {
         let mut tokens = Tokens(json);
         tokens.passes(b'[');
-        std::iter::from_fn(|| tokens.value()).filter(|json| self.add(json)).count() > 0
+        let (mut has_id, mut has_record) = (false, false);
+        while let Some(json) = tokens.value() {
+            has_id |= self.add(json);
+            has_record |= json.starts_with(['{', '[']);
+        }
+        self.is_incomplete |= has_id && has_record;
+        has_id
+    }
+
+    fn prose(&mut self, _: &[(usize, Origin)], line: &str) {
+        self.attribution.prose.extend([line, "\n"]);
+    }
+
+    fn part(&mut self, name: &str, json: &str, has_values: bool) {
+        let is = |known| Matching::Lax.is_same(name, known);
+        if is("type") {
+            self.is_incomplete |=
+                matches!(any_string(json).as_deref(), Some("image" | "audio" | "resource_link"));
+        } else if has_values {
+            self.attribution.with_ids.push(json.to_owned());
+        } else if is("blob") {
+            self.is_incomplete = true;
+        } else if is("text") || is(STRUCTURED) {
+            self.attribution.without_ids.push(json.to_owned());
+        }
     }
 
     fn unread(&mut self, _: Path<'_>) {

@@ -2,6 +2,8 @@
 
 mod text;
 
+use std::collections::BTreeMap;
+
 use super::cursor::{Cursor, Matching, Pointer};
 use super::start::{Origin, Place};
 use super::tokens::{Tokens, any_string, quoted};
@@ -46,6 +48,17 @@ pub(super) trait Collector {
 
     /// Some rows of a list have a value, and others have none.
     fn gap(&mut self) {}
+
+    /// Whether pointers continue into strings.
+    fn reads_text(&self) -> bool {
+        true
+    }
+
+    /// A line stands outside of the records of a text in which the paths with these keys found values.
+    fn prose(&mut self, keys: &[(usize, Origin)], line: &str);
+
+    /// The search has passed `structuredContent`, or a member of a content block.
+    fn part(&mut self, _name: &str, _json: &str, _has_values: bool) {}
 }
 
 pub(super) struct Search<'p, 'c> {
@@ -53,6 +66,8 @@ pub(super) struct Search<'p, 'c> {
     matching: Matching,
     collector: &'c mut dyn Collector,
     found: usize,
+    /// What `found` was after the latest value of each path.
+    last_found: BTreeMap<(usize, Origin), usize>,
     /// Counts the JSON documents that were read in texts.
     documents: usize,
     depth: usize,
@@ -61,7 +76,16 @@ pub(super) struct Search<'p, 'c> {
 
 impl<'p, 'c> Search<'p, 'c> {
     pub(super) fn new(pointers: &'p [Pointer], matching: Matching, collector: &'c mut dyn Collector) -> Self {
-        Self { pointers, matching, collector, found: 0, documents: 0, depth: 0, texts_deep: 0 }
+        Self {
+            pointers,
+            matching,
+            collector,
+            found: 0,
+            last_found: BTreeMap::new(),
+            documents: 0,
+            depth: 0,
+            texts_deep: 0,
+        }
     }
 
     pub(super) fn run(mut self, json: &str, place: Place) {
@@ -119,6 +143,8 @@ impl<'p, 'c> Search<'p, 'c> {
 
     fn object(&mut self, tokens: &mut Tokens<'_>, paths: &[Path<'p>], place: Place) -> Option<()> {
         let (mut next, mut matched, mut is_first) = (Vec::new(), Vec::new(), true);
+        let is_map = paths.iter().any(|path| !path.cursor.is_at_end() && path.cursor.next_name().is_none());
+        let (mut has_row, mut has_gap) = (false, false);
         while !tokens.passes(b'}') {
             let name = tokens.value().filter(|_| tokens.0.trim_start().starts_with(':'))?;
             let name = any_string(name).unwrap_or(name.into());
@@ -144,8 +170,22 @@ impl<'p, 'c> Search<'p, 'c> {
                     |path: &Path<'_>| origin != Origin::OtherMember || path.cursor.names().next().is_some();
                 next.extend(self.start(origin).filter(applies));
             }
+            let is_row = tokens.peek() == Some(b'{') && is_map;
+            let (start, before) = (tokens.0, self.found);
             self.value(tokens, &next, inner)?;
+            let has_values = self.found > before;
+            if matches!(
+                (place, inner),
+                (Place::Block(_), Place::Document(_)) | (Place::Answer, Place::Document(Origin::Structured))
+            ) {
+                self.collector.part(&name, start.get(..start.len() - tokens.0.len())?, has_values);
+            }
+            has_row |= is_row && has_values;
+            has_gap |= is_row && !has_values;
             is_first = false;
+        }
+        if has_row && has_gap {
+            self.collector.gap();
         }
         Some(())
     }
@@ -176,7 +216,10 @@ impl<'p, 'c> Search<'p, 'c> {
 
     fn select(&mut self, path: Path<'_>, json: &str) {
         let of_python = json.starts_with('\'').then(|| any_string(json)).flatten().map(|text| quoted(&text));
-        self.found += usize::from(self.collector.value(path, of_python.as_deref().unwrap_or(json)));
+        if self.collector.value(path, of_python.as_deref().unwrap_or(json)) {
+            self.found += 1;
+            self.last_found.insert(path.key(), self.found);
+        }
     }
 
     fn unread(&mut self, paths: &[Path<'_>]) {

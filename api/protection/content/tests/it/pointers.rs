@@ -43,7 +43,7 @@ fn pointers_reach_every_format_in_every_carrier_once() {
     let cases = [
         ("/rows/id", rows),
         ("/rows/*/id", rows),
-        ("/rows/id", &format!("Found [1]:\n```json\n{rows}\n```\nThat's all.")),
+        ("/rows/id", &format!("```json\n{rows}\n```")),
         ("/body/rows/id", &json!({"body": rows}).to_string()),
         ("/body/rows/id", &json!({"body": STANDARD.encode(rows)}).to_string()),
         ("/*/id", r#"{"result": [{"id": 3}, {"id": 4}]}"#),
@@ -73,7 +73,7 @@ fn pointers_reach_every_format_in_every_carrier_once() {
 #[test]
 fn pointers_from_the_top_of_a_result_continue_into_text() {
     let result = texts(&[r#"{"n": 1}"#, r#"{"n": 2, "model": "m"}"#]);
-    assert_eq!(ids(&result, "/content/1/text/n"), "2");
+    assert_eq!(ids(&result, "/content/1/text/n"), "2 ?");
     assert_eq!(count(&result, "/content/1/text/n"), Count(2));
     assert_eq!(count(&result, "/content/*/text/n"), Count(3));
     assert_eq!(count(&result, "/model"), Text("m".to_owned()));
@@ -95,6 +95,113 @@ fn echoed_text_neither_replaces_nor_supplies_a_count_outside_of_text() {
         assert_eq!(count(&result, &format!("{parent}/missing")), Unknown, "{parent}");
     }
     assert_eq!(count(&texts(&[r#"{"n": 0}"#, r#"{"n": 5}"#, r#"{"n": 0}"#]), "/n"), Count(5));
+}
+
+#[test]
+fn prose_and_the_text_of_errors_report_no_count() {
+    let usage = r#"{"usage": {"n": 0}}"#;
+    for text in [
+        &format!("Cannot answer {usage}"),
+        &format!("{usage} is not a question"),
+        &format!("Unknown: {usage}"),
+        "You asked about\nusage:\n  n: 0\n",
+        "No match for <usage><n>0</n></usage>",
+    ] {
+        for result in carriers(text) {
+            assert_eq!(count(&result, "/usage/n"), Unknown, "{result}");
+        }
+    }
+    for mut result in carriers(usage) {
+        result["isError"] = json!(false);
+        assert_eq!(count(&result, "/usage/n"), Count(0), "{result}");
+        (result["isError"], result["_meta"]) = (json!(true), json!({"n": 5}));
+        let counts = ["/usage/n", "/content/0/text/usage/n", "/_meta/n"].map(|at| count(&result, at));
+        assert_eq!(counts, [Unknown, Unknown, Count(5)], "{result}");
+    }
+}
+
+#[test]
+fn records_and_prose_without_an_id_make_an_answer_incomplete() {
+    let missed = [
+        "id,dx,n\nP-1,a,x\nP-2,a,x\nP-77,b\n",
+        "id,dx\nP-1,a\nP-2,a\nP-77,b, c\nP-4,a\n",
+        "name,id,age\nAnn,P-1,3\nLee,Bo,P-77,4\n",
+        "id,dx\nP-1,a\nP-77",
+        "{\"id\": \"P-1\"}\nPatient P-77 has asthma",
+        "Found: {\"id\": \"P-1\"} {\"mrn\": \"P-77\"}",
+        "Found: {\"id\": \"P-1\"}\n{\"name\": \"Bo",
+        "- id: P-1\n  dx: a\n- name: Bo\n",
+        "id: P-1\nname: Ann\n\nname: Bo\n",
+        "id: P-1\n\nPatient P-77 has asthma",
+        "<all><one><id>P-1</id></one><one><name>Bo</name></one></all>",
+        "<all><one><id>P-1</id></one><one><name>Bo",
+        "<table><tr><th>id</th><th>dx</th></tr><tr><td>P-1</td><td>a</td></tr><tr><td></td><td>b</td></tr></table>",
+        r#"{"id": ["P-1", {"mrn": "P-77"}]}"#,
+    ]
+    .into_iter()
+    .filter(|text| carriers(text).iter().any(|result| !ids(result, "/id").ends_with(" ?")));
+    assert_eq!(missed.collect::<Vec<_>>(), [""; 0]);
+    assert_eq!(ids(&texts(&[r#"{"a": {"id": 1}, "b": {"dx": "flu"}}"#]), "/*/id"), "1 ?");
+}
+
+#[test]
+fn ids_are_found_in_ragged_rows() {
+    for text in ["id,dx,n\nP-1,a,x\nP-2,a,x\nP-77,b\n", "id,dx\nP-1,a\nP-2,a\nP-77,b, c"] {
+        assert_eq!(ids(&texts(&[text]), "/id"), r#""P-1" "P-2" "P-77" ?"#, "{text}");
+    }
+}
+
+#[test]
+fn parts_without_an_id_make_an_answer_incomplete() {
+    let first = json!({"text": r#"{"id": 1}"#});
+    for block in [
+        json!({"text": "Patient P-77 has asthma"}),
+        json!({"text": "Found patient 77:"}),
+        json!({"text": "Found Bo Lee"}),
+        json!({"text": "Bo has asthma"}),
+        json!({"text": "found ".repeat(11)}),
+        json!({"type": "image", "data": "AAAA"}),
+        json!({"type": "resource_link", "uri": "ehr://77"}),
+        json!({"resource": {"blob": "AAAA"}}),
+    ] {
+        assert_eq!(ids(&json!({"content": [first, block]}), "/id"), "1 ?", "{block}");
+        assert_eq!(
+            ids(&json!({"content": [block], "structuredContent": {"id": 1}}), "/id"),
+            "1 ?",
+            "{block}"
+        );
+    }
+    assert_eq!(ids(&json!({"content": [first], "structuredContent": {"mrn": 77}}), "/id"), "1 ?");
+}
+
+#[test]
+fn captions_and_copies_leave_an_answer_complete() {
+    let row = json!({"id": 1, "name": "Ann Lee"});
+    for caption in ["Found 3 patients:", "(3 rows)", "Page 2 of 9", "OK", "", &"found ".repeat(10)] {
+        assert_eq!(ids(&texts(&[caption, &row.to_string()]), "/id"), "1", "{caption}");
+        for body in [&format!("```json\n{row}\n```"), "id,name\n1,\"Ann\nLee\"\n"] {
+            assert_eq!(ids(&texts(&[&format!("{caption}\n\n{body}")]), "/id"), "1", "{caption} {body}");
+        }
+    }
+    for copy in [&format!("{row:#}"), "Ann Lee (1)"] {
+        let result = json!({"content": [{"text": copy}], "structuredContent": row});
+        assert_eq!(["/id", "/structuredContent/id"].map(|at| ids(&result, at)), ["1", "1"], "{copy}");
+    }
+}
+
+#[test]
+fn ids_are_found_in_every_notation_of_xml() {
+    let found = [
+        r#"<r><p id="P-1"/><p><id value="P-77"/></p></r>"#,
+        r#"<r><p><id value="P-1"/></p><p><id value="P-77"/></p></r>"#,
+        r#"<Bundle><id value="P-1"/><entry><resource><Patient><id value="P-77"/></Patient></resource></entry></Bundle>"#,
+        r#"<?xml version="1.0"?>
+<Bundle xmlns="http://hl7.org/fhir">
+  <entry><resource><Patient><id value="P-1"/><name><family value="Lee"/></name></Patient></resource></entry>
+  <entry><resource><Patient><id value="P-77"/></Patient></resource></entry>
+</Bundle>"#,
+    ];
+    assert_eq!(found.map(|text| ids(&texts(&[text]), "/id")), [r#""P-1" "P-77""#; 4]);
 }
 
 #[test]

@@ -18,6 +18,9 @@ const DOCUMENT_STARTS: [&str; 5] = ["{\"", "{'", "[{", "{\n", "[\n"];
 impl<'p> Search<'p, '_> {
     /// Goes on in the decoded content of a string.
     pub(in crate::pointer) fn text(&mut self, text: &str, paths: &[Path<'p>], place: Place) {
+        if !self.collector.reads_text() {
+            return;
+        }
         if self.texts_deep == TEXTS_DEEP_MAX {
             return self.unread(paths);
         }
@@ -25,13 +28,30 @@ impl<'p> Search<'p, '_> {
         match Base64::of(text) {
             Some(decoded) => self.text(&decoded.text, paths, place),
             None => {
+                let before = self.found;
                 let rest = self.leading_json(text, paths, place);
                 if !rest.trim().is_empty() {
-                    self.other_formats(rest, paths, place);
+                    let prose = self.other_formats(rest, paths, place);
+                    self.report_prose(prose.as_deref().unwrap_or(rest), before);
                 }
             }
         }
         self.texts_deep -= 1;
+    }
+
+    /// Reports the words around the values that were found since the count was `before`.
+    fn report_prose(&mut self, prose: &str, before: usize) {
+        let keys: Vec<_> =
+            self.last_found.iter().filter(|(_, at)| **at > before).map(|(key, _)| *key).collect();
+        if keys.is_empty() {
+            return;
+        }
+        let is_fence = |line: &str| {
+            line.trim().strip_prefix("```").is_some_and(|language| language.chars().all(char::is_lowercase))
+        };
+        for line in prose.lines().filter(|line| line.contains(char::is_alphanumeric) && !is_fence(line)) {
+            self.collector.prose(&keys, line);
+        }
     }
 
     /// Searches the JSON documents that `text` begins with, and returns what follows them.
@@ -62,7 +82,8 @@ impl<'p> Search<'p, '_> {
         text
     }
 
-    fn other_formats(&mut self, text: &str, paths: &[Path<'p>], place: Place) {
+    /// Returns the text outside of the records that have values; `None` if it was not read.
+    fn other_formats(&mut self, text: &str, paths: &[Path<'p>], place: Place) -> Option<String> {
         let is_python_list = ["[(", "['"].iter().any(|start| text.starts_with(start));
         // Without a name, a pointer would select any bracket of prose, such as a footnote's `[1]`.
         let is_specific = |path: &Path<'_>| is_python_list || path.cursor.names().next().is_some();
@@ -72,12 +93,13 @@ impl<'p> Search<'p, '_> {
         };
         let paths: Vec<_> = paths.iter().copied().filter(is_specific).filter(may_match).collect();
         if paths.is_empty() {
-            return;
+            return None;
         }
         // Terminal colors, line numbers and the signs of a diff are not part of a document.
         let layers = Layers::new(text).with(characters::without_controls).with(prefixes::strip);
         let text = layers.text();
         let mut documents = crate::documents(text);
+        let (mut around, mut done, mut has_empty_document) = (String::new(), 0, false);
         documents.retain(|range| {
             let Some(document) =
                 text.get(range.clone()).filter(|document| is_python_list || document.contains('{'))
@@ -94,12 +116,25 @@ impl<'p> Search<'p, '_> {
             if !is_read && self.found > before {
                 self.unread(&paths);
             }
+            if self.found > before {
+                let lead = text.get(done..range.start).unwrap_or_default().trim_end();
+                let own_label = label.filter(|_| all.len() > paths.len());
+                let without_label =
+                    own_label.and_then(|label| lead.strip_suffix([':', '='])?.strip_suffix(label));
+                around.extend([without_label.unwrap_or(lead), "\n"]);
+                done = range.end;
+            } else {
+                has_empty_document |= is_read
+                    && label.is_none()
+                    && text.get(..range.start).is_some_and(|lead| lead.ends_with('\n'));
+            }
             is_read || self.found > before
         });
+        around.push_str(text.get(done..).unwrap_or_default());
         if documents.first().is_some_and(|range| range.len() == text.trim().len()) {
-            return;
+            return Some(around);
         }
-        let matching = self.matching;
+        let (matching, before) = (self.matching, self.found);
         // The reader looks for labels in whole lines.
         let lines = format!("{text}\n");
         let read = labeled::search(&lines, &documents, &paths, matching, &mut |path, json| {
@@ -109,7 +144,7 @@ impl<'p> Search<'p, '_> {
             }
             self.select(path, json);
         });
-        if matches!(read, Ok(true)) {
+        if self.found > before && (has_empty_document || read.as_ref().is_ok_and(|rest| rest.has_gap)) {
             self.collector.gap();
         }
         let is_cut_off = DOCUMENT_STARTS.iter().any(|start| text.starts_with(start))
@@ -117,6 +152,7 @@ impl<'p> Search<'p, '_> {
         if read.is_err() || is_cut_off {
             self.unread(&paths);
         }
+        Some(read.ok().filter(|_| self.found > before).map_or(around, |rest| rest.prose))
     }
 }
 
