@@ -21,6 +21,21 @@ use crate::truncate::{ITEM_BYTES_MAX, truncate};
 /// The longest that a refusal waits for its record to be on disk.
 const REFUSAL_WAIT: Duration = Duration::from_secs(2);
 
+/// The causes of `not_checked` findings that can end without a change to the call, the rule or the tool.
+const TEMPORARY_CAUSES: [&str; 3] = ["interrupted", "checker_failed", "tool_not_listed"];
+
+/// Suggests a retry after a failed inspection only if it can succeed.
+fn remedy(reason: Reason, findings: &[Finding]) -> &'static str {
+    let enforced = findings.iter().filter(|one| one.action != InspectionAction::Observe);
+    let mut causes = enforced.filter_map(Finding::cause).peekable();
+    let is_temporary = causes.peek().is_some() && causes.all(|cause| TEMPORARY_CAUSES.contains(&cause));
+    if reason == Reason::InspectionFailed && !is_temporary {
+        "do not repeat the call as it is; change it, or ask an administrator to check the rule"
+    } else {
+        reason.ask()
+    }
+}
+
 impl Enforcer {
     /// Records a refusal and returns it for the caller. Many refusals are folded into one record.
     pub fn refuse(
@@ -103,7 +118,7 @@ impl Enforcer {
             denial.and_then(|d| d.rule.as_ref()).map(|rule| format!(" by rule {rule}")).unwrap_or_default();
         // The caller must not learn that it was noticed.
         let shown = if reason == Reason::DecoyTool { Reason::NoPermission } else { reason };
-        let message = format!("{item} is refused ({}){rule}: {}", shown.code(), shown.ask());
+        let message = format!("{item} is refused ({}){rule}: {}", shown.code(), remedy(shown, &findings));
         let refusal = Refusal {
             decision,
             caller: facts.caller(),
@@ -191,6 +206,20 @@ fn without_addresses(text: &str) -> String {
 
 #[cfg(test)]
 mod tests {
+    use only1mcp_domain::ids::RecordId;
+    use only1mcp_domain::model::Place;
+
+    use super::{Finding, InspectionAction, Reason, remedy};
+
+    #[test]
+    fn only_temporary_causes_suggest_a_retry() {
+        for (cause, retries) in [("checker_failed", true), ("schema_pattern", false), ("too_large", false)] {
+            let finding = Finding::not_checked(RecordId::new("r").unwrap(), Place::Arguments, cause);
+            let findings = [Finding { action: InspectionAction::Refuse, ..finding }];
+            assert_eq!(remedy(Reason::InspectionFailed, &findings).contains("try again"), retries, "{cause}");
+        }
+    }
+
     #[test]
     fn causes_lose_addresses_and_control_characters() {
         let cause = super::without_addresses("AADSTS50020: User 'ann@example.com'\r\nis\u{1b}unknown");

@@ -60,6 +60,7 @@ fn digest(rules: &[(RecordId, u64)]) -> String {
 fn summarize(findings: &[Finding]) -> String {
     let describe = |one: &Finding| match one.pointer.as_str() {
         "" => one.kind.clone(),
+        cause if one.cause().is_some() => format!("text that was not checked because of {cause}"),
         pointer => format!("{} at {pointer}", one.kind),
     };
     let changes: Vec<_> =
@@ -70,4 +71,18 @@ fn summarize(findings: &[Finding]) -> String {
         summary.push_str("...");
     }
     summary
+}
+
+#[cfg(test)]
+mod tests {
+    use only1mcp_domain::model::Place;
+
+    use super::*;
+
+    #[test]
+    fn a_cause_is_not_described_as_a_location() {
+        let finding = Finding::not_checked(RecordId::new("r").unwrap(), Place::Arguments, "pattern_budget");
+        let summary = summarize(&[Finding { action: InspectionAction::Mask, ..finding }]);
+        assert_eq!(summary, "text that was not checked because of pattern_budget");
+    }
 }

@@ -86,10 +86,12 @@ impl From<Withheld> for RpcError {
     }
 }
 
+const DO_NOT_REPEAT: &str =
+    "do not repeat the call as it is; ask the tool for less, or tell an administrator";
+
 /// The error names rule, kind and pointer, but nothing of the answer.
 fn withheld(Objection { rule, reason, detail }: &Objection) -> RpcError {
-    let (reason, ask) =
-        (reason.code(), "do not repeat the call as it is; ask the tool for less, or tell an administrator");
+    let (reason, ask) = (reason.code(), DO_NOT_REPEAT);
     let message =
         format!("the call has run, but its answer is withheld ({reason}) by rule {rule}: {detail}; {ask}");
     RpcError::new(code::REFUSED, message)
@@ -97,7 +99,8 @@ fn withheld(Objection { rule, reason, detail }: &Objection) -> RpcError {
 }
 
 fn subjects_not_recorded(reason: Reason, why: &str) -> RpcError {
-    let (name, ask) = (reason.code(), reason.ask());
+    let name = reason.code();
+    let ask = if reason == Reason::InspectionFailed { DO_NOT_REPEAT } else { reason.ask() };
     RpcError::new(
         code::REFUSED,
         format!("the call has run, but its answer is withheld ({name}): {why}; {ask}"),

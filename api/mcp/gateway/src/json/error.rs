@@ -63,11 +63,18 @@ impl RpcError {
 
     /// Creates the error for a refusal. It states the cause and what to ask for.
     pub(crate) fn refused(refused: &Refused) -> Self {
+        let ask = match refused.reason {
+            // The enforcer knows the cause, and suggests no retry if it is permanent.
+            Reason::InspectionFailed if !refused.message.contains(refused.reason.ask()) => {
+                "change the call, or ask an administrator to check the rule"
+            }
+            reason => reason.ask(),
+        };
         let mut data = json!({
             "code": refused.reason.code(),
             "decision": refused.decision.to_string(),
             "revision": refused.revision.0,
-            "ask": refused.reason.ask(),
+            "ask": ask,
             "retry": is_temporary(refused.reason),
         });
         if let (Some((account, resets_at)), Some(data)) = (&refused.limit, data.as_object_mut()) {
