@@ -30,6 +30,13 @@ impl View<'_> {
         (self.origin)(self.layers.to_source(range))
     }
 
+    /// Returns the images and other binary files in this view, in order. The last view of a text leaves them out.
+    pub fn binary_parts(&self) -> Vec<Range<usize>> {
+        let is_file =
+            |run: &Span| has_signature(self.text.part(run)) && Base64::read(self.text, run.clone()).is_none();
+        runs::<RUN_BYTES_MIN>(self.text).filter(is_file).collect()
+    }
+
     /// Visits the values of the labels at the offsets `labels` of this view, and those that a code of FHIR or HL7
     /// labels. It leaves out unquoted values that directly follow their label, which may be source code.
     pub fn labeled(&self, mut labels: Vec<usize>, visit: &mut dyn FnMut(&Field<'_>)) -> Result<(), Unread> {
@@ -130,6 +137,9 @@ fn read(
         nested(part.text(), &|span| shifted(part.to_source(span), word.start));
     }
     drop(words);
+    if !binary.is_empty() {
+        visit(&View { text, is_plain: false, layers: &layers, origin });
+    }
     let layers = layers.with(|text| Layer::new(text, binary.into_iter()));
     visit(&View { text: layers.text(), is_plain: true, layers: &layers, origin });
     outcome

@@ -1,5 +1,6 @@
 //! A compiled selection of detectors and patterns.
 
+use std::cell::LazyCell;
 use std::fmt;
 use std::ops::Range;
 use std::sync::Arc;
@@ -104,6 +105,7 @@ impl<'s> Search<'s, '_> {
         }
         let mut found: Vec<Match<'s>> = built_in;
         patterns.find(view.text, self.is_exempt, &mut found);
+        drop_inside_files(view, &mut found);
         self.keep(found, view.text, |range| view.to_source(range));
         if view.is_plain && formats.is_some() {
             view.labeled(labels, &mut |value| self.in_field(value))
@@ -130,6 +132,16 @@ impl<'s> Search<'s, '_> {
             }
         }
     }
+}
+
+/// A match inside a binary file is chance, and masking it would damage the file. One that includes the file's start
+/// stays, since a pattern may look for encoded files.
+fn drop_inside_files(view: &View<'_>, found: &mut Vec<Match<'_>>) {
+    let files = LazyCell::new(|| view.binary_parts());
+    found.retain(|Match { kind, range }| {
+        let file = files.get(files.partition_point(|file| file.end < range.end));
+        *kind == NOT_CHECKED || file.is_none_or(|file| range.start <= file.start)
+    });
 }
 
 impl fmt::Debug for DetectorSet {

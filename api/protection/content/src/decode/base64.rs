@@ -46,8 +46,12 @@ pub fn is_encoded_data(text: &str) -> bool {
     whole(text).is_some_and(|run| Base64::read(text, run).is_none())
 }
 
+/// A path, a name or a key beside an image can begin like a file, but is short or mixes the two alphabets.
 pub(crate) fn has_signature(run: &str) -> bool {
-    run.len() >= BINARY_BYTES_MIN && SIGNATURES.iter().any(|signature| run.starts_with(signature))
+    let has = |one, other| memchr::memchr2(one, other, run.as_bytes()).is_some();
+    run.len() >= BINARY_BYTES_MIN
+        && SIGNATURES.iter().any(|signature| run.starts_with(signature))
+        && (!has(b'-', b'_') || (run.len() >= OPAQUE_BYTES_MIN && !has(b'+', b'/')))
 }
 
 /// Whether a run that does not encode text is too long and varied to be words.
@@ -121,9 +125,11 @@ impl<'t> Base64<'t> {
                 text.encode_utf16().flat_map(u16::to_le_bytes).collect()
             }
         };
-        let is_url_safe = self.lines.iter().any(|(_, line)| self.source.part(line).contains(['-', '_']));
+        let has =
+            |symbols: [char; 2]| self.lines.iter().any(|(_, line)| self.source.part(line).contains(symbols));
         let is_padded = self.lines.last().is_some_and(|(_, line)| line.len().is_multiple_of(4));
-        let encoded = if is_url_safe || !is_padded { URL_SAFE.encode(bytes) } else { STANDARD.encode(bytes) };
+        let is_url_safe = has(['-', '_']) || !(is_padded || has(['+', '/']));
+        let encoded = if is_url_safe { URL_SAFE.encode(bytes) } else { STANDARD.encode(bytes) };
         if is_padded { encoded } else { encoded.replace('=', "") }
     }
 

@@ -142,6 +142,23 @@ fn typography_and_other_scripts_hide_nothing() {
 }
 
 #[test]
+fn the_signature_of_a_file_hides_no_key() {
+    let key = format!("ghp_{}", Generator(2).text(36));
+    for before in ["/9j/files/".to_owned(), format!("iVBORw0KGgoAAAAA{}\n", "q83v+/8A".repeat(6))] {
+        let text = format!("{before}{key}");
+        assert!(!only1mcp_content::is_binary(&text));
+        assert_eq!(masked(&text), format!("{before}[masked:vendor_key.github]"));
+    }
+}
+
+#[test]
+fn base64_without_padding_keeps_its_alphabet() {
+    let encode = |value: &str| base64(&format!("Is it? SSN: {value} ok")).replace('=', "");
+    assert!(encode(SSN).contains('/') && !encode(SSN).len().is_multiple_of(4));
+    assert_eq!(masked(&encode(SSN)), encode(MASK));
+}
+
+#[test]
 fn source_code_and_images_raise_no_alarm() {
     assert_clean(
         &all_detectors(),

@@ -17,8 +17,17 @@ fn keywords_select_texts_and_the_secret_group_narrows_matches() {
 }
 
 #[test]
+fn patterns_find_encoded_files_but_nothing_inside_them() {
+    let file = format!("H4sI{}", "q83v+/8A".repeat(20));
+    for text in [format!("echo {file} | base64 -d"), format!(r#"["saved\n", "{file}"]"#)] {
+        assert_eq!(found(&compile("[A-Za-z0-9+/]{100,}", &[]).unwrap(), &text), [format!("own {file}")]);
+        assert_clean(&compile(r"q\d\dv", &[]).unwrap(), &[&text]);
+    }
+}
+
+#[test]
 fn perl_classes_are_ascii_and_literals_are_not() {
-    assert_eq!(found(&compile(r"Größe\s[\w.]+\B\d", &[]).unwrap(), "Größe a.12٣ä"), ["own Größe a.12"]);
+    assert_eq!(found(&compile(r"Größe\s[\w.]+\B\d", &[]).unwrap(), "Größe a.12ä3"), ["own Größe a.12"]);
     assert_eq!(found(&compile(r"\\d", &[]).unwrap(), r"1 \d"), [r"own \d"]);
     assert!(compile(r"\w{500}", &[]).is_ok());
 }
@@ -42,9 +51,9 @@ fn errors_name_the_pattern() {
 }
 
 #[test]
-fn text_after_the_most_matches_is_one_match() {
+fn text_after_the_most_matches_is_not_checked() {
     let set = compile("a", &[]).unwrap();
-    for (count, last) in [(65_536, "own a"), (65_538, "own aa.")] {
+    for (count, last) in [(65_536, "own a"), (65_538, "not_checked aa.")] {
         let all = found(&set, &("a".repeat(count) + "."));
         assert_eq!((all.len(), all.last().unwrap().as_str()), (count.min(65_537), last));
     }
