@@ -1,29 +1,49 @@
 //! Finds the credentials that are configured for upstreams.
 //!
 //! Upstreams also hold ordinary settings, such as `NODE_ENV=production`. Redacting those from a log is harmless, but
-//! refusing a call for them is not. So unlike [`only1mcp_domain::redact::Secrets`], this selects values by name.
+//! refusing a call for them is not. So unlike [`only1mcp_domain::redact::Secrets`], this selects values by name,
+//! and only those that are distinctive.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use aho_corasick::{AhoCorasick, AhoCorasickKind, MatchKind};
+use only1mcp_content::{plain, unescape};
 use only1mcp_domain::model::{Detector, Transport, Upstream};
+use only1mcp_domain::redact::{CredentialName, looks_generated, name_words};
 
 use crate::error::CompileError;
-use crate::escapes::{LEVELS_MAX, unescape};
 use crate::matches::Match;
 
 /// Shorter values occur in ordinary text.
 const SECRET_BYTES_MIN: usize = 8;
 /// The least length of a URL's path segment that is taken for a key.
 const PATH_KEY_BYTES_MIN: usize = 20;
-/// A name that contains one of these holds a credential.
-const SECRET_WORDS: [&str; 8] = ["auth", "cookie", "credential", "key", "pass", "pwd", "secret", "token"];
-/// A name that ends with one of these describes a credential, as in `TOKEN_URL`.
-const SETTING_WORDS: [&str; 16] = [
-    "dir", "domain", "email", "endpoint", "file", "host", "_id", "-id", "method", "mode", "name", "path",
-    "type", "uri", "url", "user",
-];
+/// These mean a credential in `AUTHCODE`, but not in `AUTHOR`.
+const STEMS: [&str; 8] = ["auth", "cookie", "credential", "key", "pass", "pwd", "secret", "token"];
+
+/// A configured value that may be a credential.
+struct Candidate<'u> {
+    name: &'u str,
+    class: CredentialName,
+    value: &'u str,
+}
+
+impl Candidate<'_> {
+    fn is_searched(&self) -> bool {
+        self.class.is_distinctive(self.value)
+    }
+}
+
+/// Returns the settings that are named like credentials, but whose values would match ordinary text.
+pub fn unsearched_settings(upstream: &Upstream) -> Vec<(&str, CredentialName)> {
+    let skipped = candidates(upstream).into_iter().filter(|one| !one.value.is_empty() && !one.is_searched());
+    // A path only says where a credential is.
+    skipped
+        .filter(|one| !one.value.contains('/'))
+        .map(|one| (if one.name.is_empty() { "args" } else { one.name }, one.class))
+        .collect()
+}
 
 pub(crate) struct UpstreamSecrets(AhoCorasick);
 
@@ -31,10 +51,11 @@ impl UpstreamSecrets {
     /// Returns `None` if the upstreams have no credentials.
     pub(crate) fn new(upstreams: &[Arc<Upstream>]) -> Result<Option<Self>, CompileError> {
         let mut all = BTreeSet::new();
-        for secret in upstreams.iter().flat_map(|upstream| credentials(upstream)) {
+        let candidates = upstreams.iter().flat_map(|upstream| candidates(upstream));
+        for secret in candidates.filter(Candidate::is_searched).map(|one| one.value) {
             // Texts are searched after their escapes are decoded, which also changes a secret with a backslash.
-            let forms = std::iter::successors(Some(secret.to_owned()), |form| unescape(form));
-            all.extend(forms.take(LEVELS_MAX + 1).filter(|form| form.len() >= SECRET_BYTES_MIN));
+            let forms = [secret.to_owned(), plain(secret).into_owned()].into_iter().chain(unescape(secret));
+            all.extend(forms.filter(|form| form.len() >= SECRET_BYTES_MIN));
         }
         if all.is_empty() {
             return Ok(None);
@@ -53,15 +74,19 @@ impl UpstreamSecrets {
     }
 }
 
-fn credentials(upstream: &Upstream) -> Vec<&str> {
+fn candidates(upstream: &Upstream) -> Vec<Candidate<'_>> {
     let mut named: Vec<(&str, &str)> =
         upstream.headers.iter().map(|header| (header.name.as_str(), header.value.as_str())).collect();
-    let mut all: Vec<&str> =
-        upstream.handling.oauth.iter().map(|oauth| oauth.client_secret.as_str()).collect();
+    named.extend(upstream.handling.oauth.iter().map(|oauth| ("client_secret", oauth.client_secret.as_str())));
+    let mut all = Vec::new();
     match &upstream.transport {
         Transport::Http { url } => {
             named.push(("url", url.as_str()));
-            all.extend(path_keys(url));
+            all.extend(path_keys(url).map(|value| Candidate {
+                name: "url",
+                class: CredentialName::Token,
+                value,
+            }));
         }
         Transport::Stdio { args, env, .. } => {
             named.extend(env.iter().map(|(name, value)| (name.as_str(), value.as_str())));
@@ -70,12 +95,42 @@ fn credentials(upstream: &Upstream) -> Vec<&str> {
     }
     for (name, value) in named {
         if value.contains("://") {
-            all.extend(url_credentials(value));
-        } else if is_secret_name(name) {
-            all.push(without_scheme(value.trim()));
+            all.extend(url_credentials(value).map(|(class, value)| Candidate { name, class, value }));
+        } else if let Some(class) = classify(name, value) {
+            all.push(Candidate { name, class, value: without_scheme(value.trim()) });
+        } else if let Some((inner, value)) = value.split_once([':', '='])
+            && matches!(name, "-e" | "--env" | "-H" | "--header")
+            && let Some(class) = classify(inner, value)
+        {
+            all.push(Candidate { name: inner, class, value: without_scheme(value.trim()) });
         }
     }
     all
+}
+
+/// Lets the value decide where the name is unclear.
+fn classify(name: &str, value: &str) -> Option<CredentialName> {
+    let words = name_words(name);
+    match CredentialName::of(name) {
+        // A password that a person chose does not look generated.
+        Some(CredentialName::Ambiguous) => {
+            let is_password = |word: &String| CredentialName::of(word) == Some(CredentialName::Password);
+            let is_chosen = value.contains(char::is_numeric)
+                && value.contains(char::is_alphabetic)
+                && (value.contains(['!', '#', '$', '%', '&', '*', '@', '^'])
+                    || words.iter().any(is_password));
+            Some(if is_chosen { CredentialName::Password } else { CredentialName::Ambiguous })
+        }
+        None => {
+            // `TOKEN_TENANT2` is one of several tokens, and `KEY_ID` describes a key.
+            let is_numbered = name.ends_with(char::is_numeric);
+            let mut nouns = words.iter().rev().take(if is_numbered { words.len() } else { 1 });
+            let has_stem = nouns.any(|word| STEMS.iter().any(|stem| word.contains(stem)));
+            let is_id = words.last().is_some_and(|word| word.ends_with("id"));
+            (has_stem && !is_id && looks_generated(value)).then_some(CredentialName::Ambiguous)
+        }
+        class => class,
+    }
 }
 
 /// Pairs each argument of a command with its name, which is empty for a positional one.
@@ -90,12 +145,6 @@ fn options(args: &[String]) -> impl Iterator<Item = (&str, &str)> {
     })
 }
 
-fn is_secret_name(name: &str) -> bool {
-    let name = name.to_ascii_lowercase();
-    (name.ends_with("_pat") || SECRET_WORDS.iter().any(|word| name.contains(word)))
-        && !SETTING_WORDS.iter().any(|word| name.ends_with(word))
-}
-
 /// Removes the scheme from a value such as `Bearer abc`.
 fn without_scheme(value: &str) -> &str {
     let is_scheme =
@@ -104,19 +153,28 @@ fn without_scheme(value: &str) -> &str {
 }
 
 /// Returns a URL's password and the values of its secret query parameters.
-fn url_credentials(url: &str) -> impl Iterator<Item = &str> {
+fn url_credentials(url: &str) -> impl Iterator<Item = (CredentialName, &str)> {
     let (address, query) = url.split_once('?').unwrap_or((url, ""));
     let user = address.split('/').nth(2).and_then(|authority| authority.rsplit_once('@'));
     let password =
         user.and_then(|(user, _)| user.split_once(':')).filter(|(name, password)| name != password);
     let parameters = query.split('&').filter_map(|parameter| parameter.split_once('='));
-    parameters.filter(|(name, _)| is_secret_name(name)).chain(password).map(|(_, value)| value)
+    let named = parameters.filter_map(|(name, value)| Some((classify(name, value)?, value)));
+    named.chain(password.map(|(_, value)| (CredentialName::Password, value)))
 }
 
 /// Hosted servers often take their key as a segment of the path.
 fn path_keys(url: &str) -> impl Iterator<Item = &str> {
     let segments = url.split('?').next().unwrap_or_default().split('/').skip(3);
     segments.filter(|segment| {
-        segment.len() >= PATH_KEY_BYTES_MIN && segment.bytes().filter(u8::is_ascii_digit).count() > 1
+        // A name with a date, such as `sales-reports-2025-03`, has only words and short numbers.
+        let is_word = |part: &str| {
+            part.parse::<u16>().is_ok()
+                || part.len() <= 2
+                || (part.len() < 16 && part.bytes().all(|byte| byte.is_ascii_lowercase()))
+        };
+        segment.len() >= PATH_KEY_BYTES_MIN
+            && !segment.split(['-', '_', '.']).all(is_word)
+            && segment.bytes().filter(u8::is_ascii_digit).count() > 1
     })
 }
