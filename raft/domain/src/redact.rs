@@ -3,9 +3,11 @@
 //!
 //! Events that `apply` writes contain this form, so it may change only with a feature level.
 
+mod credentials;
 mod secrets;
 
 use crate::model::Transport;
+pub use credentials::{CredentialName, looks_generated, name_words};
 pub use secrets::Secrets;
 
 pub const REDACTED: &str = "[redacted]";

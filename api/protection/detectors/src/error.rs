@@ -1,5 +1,7 @@
 //! Why a set of detectors does not compile.
 
+use crate::budgeted::RegexError;
+
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum CompileError {
     #[error("pattern {name} is invalid: {reason}")]
@@ -11,15 +13,12 @@ pub enum CompileError {
 }
 
 impl CompileError {
-    pub(crate) fn of_pattern(name: &str, error: &regex::Error) -> Self {
+    pub(crate) fn of_pattern(name: &str, error: RegexError) -> Self {
         let name = name.to_owned();
-        if matches!(error, regex::Error::CompiledTooBig(_)) {
-            return Self::PatternTooLarge { name };
+        match error {
+            RegexError::Invalid(reason) => Self::InvalidPattern { name, reason },
+            RegexError::TooLarge(_) => Self::PatternTooLarge { name },
         }
-        // The lines before the last repeat the pattern.
-        let message = error.to_string();
-        let reason = message.lines().last().unwrap_or_default().trim_start_matches("error: ").to_owned();
-        Self::InvalidPattern { name, reason }
     }
 }
 

@@ -3,22 +3,23 @@
 //! It does no I/O and decides nothing: a match is a kind and a byte range, never a copy of the value. Start at
 //! [`DetectorSet`]. The built-in patterns are in `formats`.
 
+mod budgeted;
 mod cost;
 mod error;
-mod escapes;
 mod formats;
 mod mask;
 mod matches;
 mod numbers;
 mod patterns;
-mod pieces;
 mod set;
+mod simulation;
 mod upstream_secrets;
 
+pub use budgeted::{BudgetedRegex, NOT_CHECKED, RegexError};
 pub use cost::compile_cost;
 pub use error::CompileError;
-pub use escapes::Unescaped;
 pub use mask::mask;
-pub use matches::Match;
+pub use matches::{Found, Match};
 pub use patterns::Pattern;
 pub use set::DetectorSet;
+pub use upstream_secrets::unsearched_settings;

@@ -1,15 +1,13 @@
 //! A tenant's own patterns.
 
 use aho_corasick::{AhoCorasick, AhoCorasickKind};
-use regex::{Regex, RegexBuilder};
 
+use crate::budgeted::BudgetedRegex;
 use crate::error::CompileError;
 use crate::matches::Match;
 
 /// The most memory for one compiled pattern, and for its cache on each thread.
 const COMPILED_BYTES_MAX: usize = 2 << 20;
-/// After this many matches of one pattern, the rest of the text counts as one more. This bounds memory.
-const MATCHES_MAX: usize = 65_536;
 /// Building a DFA takes time quadratic in the length of a keyword, so longer ones are searched with an NFA.
 const DFA_KEYWORD_BYTES_MAX: usize = 64;
 /// The capture group that narrows a match.
@@ -34,9 +32,8 @@ pub(crate) struct Patterns {
 
 struct Compiled {
     name: String,
-    regex: Regex,
+    regex: BudgetedRegex,
     needs_keyword: bool,
-    has_secret_group: bool,
 }
 
 impl Patterns {
@@ -53,7 +50,12 @@ impl Patterns {
         Ok(Self { compiled, keywords: (!keywords.is_empty()).then(build).transpose()?, owners })
     }
 
-    pub(crate) fn find<'s>(&'s self, text: &str, found: &mut Vec<Match<'s>>) {
+    pub(crate) fn find<'s>(
+        &'s self,
+        text: &str,
+        is_exempt: &dyn Fn(&str, &str) -> bool,
+        found: &mut Vec<Match<'s>>,
+    ) {
         let mut has_keyword = Vec::new();
         for hit in self.keywords.iter().flat_map(|keywords| keywords.find_overlapping_iter(text)) {
             has_keyword.resize(self.compiled.len(), false);
@@ -64,7 +66,7 @@ impl Patterns {
         }
         for (index, pattern) in self.compiled.iter().enumerate() {
             if !pattern.needs_keyword || has_keyword.get(index) == Some(&true) {
-                pattern.find(text, found);
+                pattern.regex.find_except(&pattern.name, text, is_exempt, found);
             }
         }
     }
@@ -72,26 +74,10 @@ impl Patterns {
 
 impl Compiled {
     fn new(pattern: &Pattern) -> Result<Self, CompileError> {
-        let regex = RegexBuilder::new(&with_ascii_classes(&pattern.regex))
-            .size_limit(COMPILED_BYTES_MAX)
-            .dfa_size_limit(COMPILED_BYTES_MAX)
-            .build()
-            .map_err(|error| CompileError::of_pattern(&pattern.name, &error))?;
-        let has_secret_group = regex.capture_names().flatten().any(|name| name == SECRET_GROUP);
-        let needs_keyword = !pattern.keywords.is_empty();
-        Ok(Self { name: pattern.name.clone(), regex, needs_keyword, has_secret_group })
-    }
-
-    fn find<'s>(&'s self, text: &str, found: &mut Vec<Match<'s>>) {
-        for (count, whole) in self.regex.find_iter(text).filter(|whole| !whole.is_empty()).enumerate() {
-            if count == MATCHES_MAX {
-                found.push(Match { kind: &self.name, range: whole.start()..text.len() });
-                return;
-            }
-            let groups = self.has_secret_group.then(|| self.regex.captures_at(text, whole.start())).flatten();
-            let secret = groups.and_then(|groups| groups.name(SECRET_GROUP)).filter(|part| !part.is_empty());
-            found.push(Match { kind: &self.name, range: secret.unwrap_or(whole).range() });
-        }
+        let regex = BudgetedRegex::new(&with_ascii_classes(&pattern.regex), COMPILED_BYTES_MAX)
+            .map_err(|error| CompileError::of_pattern(&pattern.name, error))?
+            .narrowed_to(SECRET_GROUP);
+        Ok(Self { name: pattern.name.clone(), regex, needs_keyword: !pattern.keywords.is_empty() })
     }
 }
 

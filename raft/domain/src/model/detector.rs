@@ -1,5 +1,7 @@
 //! The names of the built-in detectors of secrets and personal data. `api/protection/detectors` implements them.
 
+use crate::limits;
+
 /// A built-in detector. `apply` validates rules against these names, so a new one needs a feature level.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Detector {
@@ -14,9 +16,13 @@ pub enum Detector {
     UsSsn,
     MedicalRecordNumber,
     HealthPlanNumber,
+    AssignedSecret,
+    AuthorizationHeader,
 }
 
 const SECRETS: &str = "secrets";
+/// Secrets that only their label identifies. Tests and examples have them too, so a rule selects them separately.
+const CREDENTIALS: &str = "credentials";
 const PERSONAL_DATA: &str = "personal_data";
 
 impl Detector {
@@ -32,6 +38,8 @@ impl Detector {
         Self::UsSsn,
         Self::MedicalRecordNumber,
         Self::HealthPlanNumber,
+        Self::AssignedSecret,
+        Self::AuthorizationHeader,
     ];
 
     pub const fn name(self) -> &'static str {
@@ -47,6 +55,8 @@ impl Detector {
             Self::UsSsn => "us_ssn",
             Self::MedicalRecordNumber => "medical_record_number",
             Self::HealthPlanNumber => "health_plan_number",
+            Self::AssignedSecret => "assigned_secret",
+            Self::AuthorizationHeader => "authorization_header",
         }
     }
 
@@ -64,7 +74,13 @@ impl Detector {
             | Self::UsSsn
             | Self::MedicalRecordNumber
             | Self::HealthPlanNumber => PERSONAL_DATA,
+            Self::AssignedSecret | Self::AuthorizationHeader => CREDENTIALS,
         }
+    }
+
+    /// Returns the feature level from which a rule can select this detector.
+    pub fn since_level(self) -> u32 {
+        if self.group() == CREDENTIALS { limits::FEATURE_LEVEL_CONTENT } else { 0 }
     }
 
     /// Returns the detector or the group's detectors with this name, and none for an unknown name.
@@ -75,6 +91,6 @@ impl Detector {
     /// Lists all groups and detectors, for error messages.
     pub fn names() -> String {
         let detectors = Self::ALL.iter().map(|detector| detector.name());
-        [SECRETS, PERSONAL_DATA].into_iter().chain(detectors).collect::<Vec<_>>().join(", ")
+        [SECRETS, CREDENTIALS, PERSONAL_DATA].into_iter().chain(detectors).collect::<Vec<_>>().join(", ")
     }
 }

@@ -6,7 +6,7 @@ use std::path::Path;
 use only1mcp_domain::model::Detector;
 use serde_json::{Value, json};
 
-use crate::samples::{Generator, Sample};
+use crate::samples::{ASSIGNMENTS, Generator, HEADERS, Sample};
 
 /// How many secrets of each format are generated.
 const SAMPLE_ROUNDS: usize = 20;
@@ -104,5 +104,23 @@ fn generated(upstream_secrets: &[String]) -> Vec<Labeled> {
         let detector = Detector::select(sample.kind.split('.').next().unwrap())[0];
         Labeled { text, labels: vec![Label { detector, range }] }
     };
-    (0..SAMPLE_ROUNDS).flat_map(|_| generator.samples()).chain(configured).map(embed).collect()
+    let mut credentials = Vec::new();
+    for (detector, forms, length) in
+        [(Detector::AssignedSecret, &ASSIGNMENTS[..], 12), (Detector::AuthorizationHeader, &HEADERS, 32)]
+    {
+        for form in forms.repeat(SAMPLE_ROUNDS) {
+            let secret = generator.text(length);
+            credentials.push(Sample {
+                kind: detector.name().to_owned(),
+                text: form.replace('§', &secret),
+                secret,
+            });
+        }
+    }
+    (0..SAMPLE_ROUNDS)
+        .flat_map(|_| generator.samples())
+        .chain(configured)
+        .chain(credentials)
+        .map(embed)
+        .collect()
 }

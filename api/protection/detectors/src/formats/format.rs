@@ -23,10 +23,13 @@ pub(super) enum Start {
     Anywhere,
     /// Not after a letter or digit, except that of a percent-encoded byte.
     Token,
-    /// As `Token`, and not after `-` or `_`, so not inside base64url.
-    Base64Url,
-    /// As `Token`, or at a capital letter in a name such as `patientMrn`.
-    Label,
+    /// After a host name or `*` that is the first of several fields with colons between them.
+    AfterHost,
+    /// As `Token`, or at a capital letter in a name such as `patientMrn`. The regular expression matches the label
+    /// alone, in any case, for values that stand elsewhere, as in a table.
+    Label(&'static str),
+    /// Anywhere. The match is the footer of a private key, and the value starts with the lines before it.
+    Footer,
 }
 
 impl Start {
@@ -35,10 +38,14 @@ impl Start {
         let starts_token = !last.is_ascii_alphanumeric()
             || matches!(before, [.., b'%', high, low] if high.is_ascii_hexdigit() && low.is_ascii_hexdigit());
         match self {
-            Self::Anywhere => true,
+            Self::Anywhere | Self::Footer => true,
+            Self::AfterHost => {
+                let is_in_host = |byte: &u8| byte.is_ascii_alphanumeric() || b"*._-".contains(byte);
+                let outside = before.iter().rfind(|byte| !is_in_host(byte));
+                is_in_host(last) && !matches!(outside, Some(b':' | b'/'))
+            }
             Self::Token => starts_token,
-            Self::Base64Url => starts_token && !matches!(last, b'-' | b'_'),
-            Self::Label => starts_token || (last.is_ascii_lowercase() && first.is_ascii_uppercase()),
+            Self::Label(_) => starts_token || (last.is_ascii_lowercase() && first.is_ascii_uppercase()),
         }
     }
 }

@@ -1,8 +1,15 @@
 //! Built-in formats that start with a keyword: the prefix of a key, or the label of a number.
 
+mod assigned;
+mod assignment;
 mod checks;
+mod credentials;
+mod defaults;
 mod format;
+mod keywords;
+mod neighbors;
 mod personal;
+mod samples;
 mod search;
 mod secrets;
 

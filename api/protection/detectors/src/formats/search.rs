@@ -3,30 +3,35 @@
 use std::ops::Range;
 use std::sync::LazyLock;
 
-use aho_corasick::{AhoCorasick, AhoCorasickKind};
 use only1mcp_domain::model::Detector;
 use regex::bytes::{Regex, RegexBuilder};
 
-use super::format::Format;
-use super::{personal, secrets};
+use super::assignment::Notation;
+use super::format::{Format, Start};
+use super::keywords::{Hit, Keywords};
+use super::{assigned, credentials, neighbors, personal, secrets};
 use crate::error::CompileError;
 use crate::matches::Match;
 use crate::patterns::SECRET_GROUP;
 
-const FORMAT_COUNT: usize = secrets::FORMATS.len() + personal::FORMATS.len();
+const FORMAT_COUNT: usize = secrets::FORMATS.len() + personal::FORMATS.len() + credentials::FORMATS.len();
+const LABEL_BYTES_MAX: usize = 128;
+/// The longest value that a label applies to. Servers accept no longer headers.
+const LABELED_BYTES_MAX: usize = 16 << 10;
 
 /// Compiled on first use, and shared by all sets.
 static COMPILED: LazyLock<Result<Formats, CompileError>> = LazyLock::new(Formats::compile);
 
 pub(crate) struct Formats {
-    formats: Vec<(&'static Format, Regex)>,
-    keywords: AhoCorasick,
-    /// The index in `formats` of each keyword's format.
+    /// Each with its pattern, and that of its label.
+    formats: Vec<(&'static Format, Regex, Option<Regex>)>,
+    keywords: Keywords,
+    /// The index in `formats` of each keyword's format. Further keywords are those of assignments.
     owners: Vec<usize>,
 }
 
 fn all() -> impl Iterator<Item = &'static Format> {
-    secrets::FORMATS.iter().chain(personal::FORMATS)
+    secrets::FORMATS.iter().chain(personal::FORMATS).chain(credentials::FORMATS)
 }
 
 impl Formats {
@@ -41,43 +46,133 @@ impl Formats {
     fn compile() -> Result<Self, CompileError> {
         let (mut formats, mut keywords, mut owners) = (Vec::new(), Vec::<&str>::new(), Vec::new());
         for (index, format) in all().enumerate() {
-            let regex = RegexBuilder::new(&format!("^(?:{})", format.pattern)).unicode(false).build();
-            formats.push((format, regex.map_err(|error| CompileError::of_pattern(format.kind, &error))?));
+            let invalid = |error: regex::Error| CompileError::InvalidPattern {
+                name: format.kind.to_owned(),
+                reason: error.to_string(),
+            };
+            let build = |pattern: String| RegexBuilder::new(&pattern).unicode(false).build().map_err(invalid);
+            let label = match format.start {
+                Start::Label(label) => Some(build(format!("^(?i:{label})(?:[^a-z]|$)"))?),
+                Start::Anywhere | Start::Token | Start::AfterHost | Start::Footer => None,
+            };
+            formats.push((format, build(format!("^(?:{})", format.pattern))?, label));
             keywords.extend(format.keywords);
             owners.resize(keywords.len(), index);
         }
-        // Almost any letter starts a keyword, so a prefilter would only slow the search.
-        let keywords = AhoCorasick::builder()
-            .ascii_case_insensitive(true)
-            .kind(Some(AhoCorasickKind::DFA))
-            .prefilter(false)
-            .build(keywords)?;
+        keywords.extend(assigned::KEYWORDS);
+        let keywords = Keywords::new(&keywords);
         Ok(Self { formats, keywords, owners })
     }
 
-    pub(crate) fn has_keyword(&self, text: &str) -> bool {
-        self.keywords.is_match(text)
+    /// Whether `label` can be one that a detector needs.
+    pub(crate) fn has_keyword(&self, label: &str) -> bool {
+        let mut has_any = false;
+        if label.len() <= LABEL_BYTES_MAX {
+            self.keywords.find(personal::in_english(label).as_bytes(), &mut |_| has_any = true);
+        }
+        has_any
     }
 
-    pub(crate) fn find(&self, detectors: &[Detector], text: &[u8], found: &mut Vec<Match<'static>>) {
-        // No pattern runs again over text that it has matched.
+    /// Adds what `value` is because of its label, such as the name of its member or column.
+    pub(crate) fn find_labeled(
+        &self,
+        detectors: &[Detector],
+        label: &str,
+        value: &str,
+        found: &mut Vec<Match<'static>>,
+    ) {
+        if value.len() > LABELED_BYTES_MAX || !self.has_keyword(label) {
+            return;
+        }
+        let line = [personal::in_english(label), ": ", value].concat();
+        let (offset, mut in_line) = (line.len() - value.len(), Vec::new());
         let mut matched_until = [0; FORMAT_COUNT];
-        for hit in self.keywords.find_overlapping_iter(text) {
-            if let Some(&index) = self.owners.get(hit.pattern().as_usize())
-                && let Some((format, regex)) = self.formats.get(index)
-                && let Some(until) = matched_until.get_mut(index)
-                && hit.start() >= *until
-                && detectors.contains(&format.detector)
-                && let Some((before, rest)) = text.split_at_checked(hit.start())
-                && rest.first().is_some_and(|first| format.start.allows(before, *first))
-                && let Some(whole) = regex.find(rest)
-            {
-                *until = hit.start() + whole.end();
-                found.extend(value(format, regex, rest, whole).map(|value| Match {
-                    kind: format.kind,
-                    range: hit.start() + value.start..hit.start() + value.end,
-                }));
+        self.keywords.find(line.as_bytes().get(..offset).unwrap_or_default(), &mut |hit| {
+            self.find_format(
+                detectors,
+                line.as_bytes(),
+                hit,
+                &mut matched_until,
+                &mut in_line,
+                &mut Vec::new(),
+            );
+        });
+        found.extend(in_line.into_iter().filter_map(|Match { kind, range }| {
+            Some(Match { kind, range: range.start.checked_sub(offset)?..range.end - offset })
+        }));
+        let value = value.trim_end();
+        if detectors.contains(&Detector::AssignedSecret) {
+            let range = assigned::secret_default(label, value.as_bytes(), 0)
+                .or_else(|| assigned::is_secret(label, value, Notation::Literal).then_some(0..value.len()));
+            found.extend(range.map(|range| Match { kind: Detector::AssignedSecret.name(), range }));
+        }
+    }
+
+    /// Adds the matches to `found`, and the offsets of labels that no value follows to `labels`.
+    pub(crate) fn find(
+        &self,
+        detectors: &[Detector],
+        text: &[u8],
+        found: &mut Vec<Match<'static>>,
+        labels: &mut Vec<usize>,
+    ) {
+        // No pattern runs again over text that it has matched.
+        let (mut matched_until, mut assigned_until) = ([0; FORMAT_COUNT], 0);
+        let (wants_assigned, known) = (detectors.contains(&Detector::AssignedSecret), found.len());
+        let [header, assignment] =
+            [Detector::AuthorizationHeader, Detector::AssignedSecret].map(Detector::name);
+        self.keywords.find(text, &mut |hit| {
+            if hit.index < self.owners.len() {
+                self.find_format(detectors, text, hit, &mut matched_until, found, labels);
+            } else if wants_assigned && hit.start >= assigned_until {
+                let value = assigned::at(text, hit.start, &mut assigned_until, labels);
+                found.extend(value.map(|range| Match { kind: assignment, range }));
             }
+        });
+        // Of two matches of one value the first keeps its kind, which should be the more specific.
+        found
+            .get_mut(known..)
+            .unwrap_or_default()
+            .sort_by_key(|one| (one.kind == assignment, one.kind == header));
+    }
+
+    fn find_format(
+        &self,
+        detectors: &[Detector],
+        text: &[u8],
+        hit: Hit,
+        matched_until: &mut [usize; FORMAT_COUNT],
+        found: &mut Vec<Match<'static>>,
+        labels: &mut Vec<usize>,
+    ) {
+        if let Some(&index) = self.owners.get(hit.index)
+            && let Some((format, regex, label)) = self.formats.get(index)
+            && let Some(until) = matched_until.get_mut(index)
+            && hit.start >= *until
+            && detectors.contains(&format.detector)
+            && let Some((before, rest)) = text.split_at_checked(hit.start)
+            && rest.first().is_some_and(|first| format.start.allows(before, *first))
+        {
+            let whole = regex.find(rest);
+            let value = whole.and_then(|whole| value(format, regex, rest, whole));
+            *until = hit.start + whole.map_or(0, |whole| whole.end());
+            let Some(value) = value else {
+                return labels
+                    .extend(label.as_ref().is_some_and(|label| label.is_match(rest)).then_some(hit.start));
+            };
+            let (kind, range) = (format.kind, hit.start + value.start..hit.start + value.end);
+            if matches!(format.start, Start::Footer) {
+                return found.extend(
+                    neighbors::key_start(before).map(|start| Match { kind, range: start..range.end }),
+                );
+            }
+            // Of this vendor's formats, only the key's ID has no label.
+            if kind == secrets::AWS && value.start == 0 {
+                found.extend(
+                    neighbors::aws_secrets(text, &range).into_iter().map(|range| Match { kind, range }),
+                );
+            }
+            found.push(Match { kind, range });
         }
     }
 }
@@ -94,7 +189,7 @@ fn value(
         return None;
     }
     let range = if regex.captures_len() > 1 {
-        regex.captures(text)?.name(SECRET_GROUP)?.range()
+        regex.captures(whole.as_bytes())?.name(SECRET_GROUP)?.range()
     } else {
         whole.range()
     };

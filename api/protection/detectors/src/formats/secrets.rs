@@ -2,7 +2,7 @@
 
 use only1mcp_domain::model::Detector;
 
-use super::checks::{always, has_key_material, is_key, is_password};
+use super::checks::{always, has_key_material, is_aws_secret, is_key, is_url_password};
 use super::format::{Format, Start};
 
 /// The format of a vendor's keys, from the prefixes that the vendor documents.
@@ -19,23 +19,42 @@ macro_rules! vendor {
     };
 }
 
+pub(super) const AWS: &str = "vendor_key.aws";
+
 pub(super) const FORMATS: &[Format] = &[
     vendor!("age", ["age-secret-key-1"], r"AGE-SECRET-KEY-1[A-Z0-9]{58,}"),
     vendor!("anthropic", ["sk-ant-"], r"sk-ant-[a-z]{3,8}\d\d-[\w-]{40,}"),
     vendor!("atlassian", ["atatt3", "atctt3"], r"AT[AC]TT3[\w=-]{100,}"),
     vendor!("aws", ["akia", "asia"], r"A[KS]IA[A-Z2-7]{16}"),
     Format {
-        start: Start::Label,
+        start: Start::Label("secret.?access.?key"),
         ..vendor!(
             "aws",
-            ["secret_access_key", "secretaccesskey", "secret access key"],
-            r#"(?i:secret[_ ]?access[_ ]?key)["' :=]{1,8}(?<secret>[A-Za-z0-9+/]{40})"#
+            ["secret_access_key", "secretaccesskey", "secret access key", "secret-access-key"],
+            r#"(?i:secret[_ -]?access[_ -]?key)(?: \[None\])?["'`\] \t:=>|*,]{1,64}(?<secret>[A-Za-z0-9+/]{40})"#
+        )
+    },
+    Format {
+        start: Start::Label("secret.?key|aws_?secret"),
+        check: is_aws_secret,
+        ..vendor!(
+            "aws",
+            ["secret_key", "secretkey", "secret key", "secret-key", "secret.key", "aws_secret", "awssecret"],
+            r#"(?i:secret[_ .-]?key|aws_?secret)["'`\] \t:=>|*,]{1,64}(?<secret>[A-Za-z0-9+/]{40,}=*)"#
+        )
+    },
+    Format {
+        start: Start::Label("session_?token"),
+        ..vendor!(
+            "aws",
+            ["session_token", "sessiontoken"],
+            r#"(?i:session_?token)["'` \t:=>|]{1,64}(?<secret>[FI][Qw]o[A-Za-z0-9+/]{100,}=*)"#
         )
     },
     vendor!(
         "azure",
         ["accountkey=", "sharedaccesskey="],
-        r"(?:Account|SharedAccess)Key=(?<secret>[A-Za-z0-9+/]{42,}={0,2})"
+        r"(?i:Account|SharedAccess)[Kk]ey=(?<secret>[A-Za-z0-9+/]{42,}={0,2})"
     ),
     vendor!("databricks", ["dapi"], r"dapi[0-9a-f]{32}(?:-\d)?"),
     vendor!("digitalocean", ["dop_v1_", "doo_v1_", "dor_v1_"], r"do[por]_v1_[0-9a-f]{64,}"),
@@ -89,14 +108,22 @@ pub(super) const FORMATS: &[Format] = &[
         detector: Detector::PrivateKey,
         kind: Detector::PrivateKey.name(),
         keywords: &["-----begin "],
-        // Up to the footer, or else as far as a truncated key goes.
+        // Up to the footer, or else as far as a truncated key goes. Lines may start as in a diff or a quotation.
         pattern: concat!(
             r"-----BEGIN [A-Z0-9 ]{0,24}PRIVATE KEY(?: BLOCK)?-----",
-            r"(?:(?:[^-]|-[^-])*-----END [A-Z0-9 ]{0,24}PRIVATE KEY(?: BLOCK)?-----",
-            r"|(?:\s+[A-Za-z-]+: [!-~]+)*(?:\s*[A-Za-z0-9+/=]{16,})+)"
+            r"(?:(?:-{0,2}[^-])*-{5,7}END [A-Z0-9 ]{0,24}PRIVATE KEY(?: BLOCK)?-----",
+            r"|(?:\s+\+?[A-Za-z-]+: [!-~]+)*(?:(?:\s+[-+>#]{1,2})*\s*[A-Za-z0-9+/=]{16,})+)"
         ),
         start: Start::Anywhere,
         check: has_key_material,
+    },
+    Format {
+        detector: Detector::PrivateKey,
+        kind: Detector::PrivateKey.name(),
+        keywords: &["-----end "],
+        pattern: r"-----END [A-Z0-9 ]{0,24}PRIVATE KEY-----",
+        start: Start::Footer,
+        check: always,
     },
     Format {
         detector: Detector::GatewayKey,
@@ -110,16 +137,22 @@ pub(super) const FORMATS: &[Format] = &[
         detector: Detector::Jwt,
         kind: Detector::Jwt.name(),
         keywords: &["eyj"],
-        pattern: r"eyJ[\w-]{10,}\.eyJ[\w-]{10,}\.[\w-]{20,}",
-        start: Start::Base64Url,
-        check: always,
+        // A header alone matches too, so that a long run of base64url is read once.
+        pattern: r"eyJ[\w-]{10,}(?:\.eyJ[\w-]{10,}\.[\w-]{20,})?",
+        start: Start::Token,
+        check: |token| token.contains(&b'.'),
     },
     Format {
         detector: Detector::UrlPassword,
         kind: Detector::UrlPassword.name(),
         keywords: &["://"],
-        pattern: r"://[\w.%+~-]*:(?<secret>[\w.%+~!$&*=^:-]{4,})@[\w\[]+",
+        // People do not encode passwords. One continues after an `@`, unless a host and a separator follow that.
+        pattern: concat!(
+            r"://[\w.%+~@$!*{}\\\x80-\xff-]*:(?<secret>",
+            r#"[^\s/"`@]*(?:@(?:[^\s/"`@,;?|'<(]*|[^\s/"`@.:]*))*|[\w+/=-]+"#,
+            r")@[\w\[$/{%<]\w*"
+        ),
         start: Start::Anywhere,
-        check: is_password,
+        check: is_url_password,
     },
 ];

@@ -16,7 +16,7 @@ pub(super) fn at(text: &[u8], start: usize, digits: usize) -> Option<Range<usize
         return None;
     }
     let (before, rest) = text.split_at_checked(start)?;
-    if continues_number(before) {
+    if continues_number(before) && !is_after_line_mark(before, rest, digits) {
         return None;
     }
     let is_card = |length: &usize| {
@@ -42,6 +42,19 @@ fn continues_number(before: &[u8]) -> bool {
         [.., digit, b'.'] => digit.is_ascii_digit(),
         [.., last] => last.is_ascii_alphanumeric() || matches!(last, b'_' | b'-'),
         [] => false,
+    }
+}
+
+/// Whether a minus before the number marks a removed line or a list item. A text that is only a number is negative.
+fn is_after_line_mark(before: &[u8], rest: &[u8], digits: usize) -> bool {
+    match before {
+        [b'-'] => rest.len() > digits,
+        [.., b'\n', b'-'] | [.., b'\n', b'-', b'-'] => true,
+        // A removed word, as `git diff --word-diff` prints it.
+        [.., b'[', b'-'] => {
+            digits == 4 || matches!(rest.get(digits..), Some([b'-', ..] | [b',', b'A'..=b'z', ..]))
+        }
+        _ => false,
     }
 }
 

@@ -12,7 +12,7 @@ pub(crate) fn find(detectors: &[Detector], text: &[u8], found: &mut Vec<Match<'s
         return;
     }
     let mut next = 0;
-    while let Some(skipped) = text.get(next..).and_then(|rest| rest.iter().position(u8::is_ascii_digit)) {
+    while let Some(skipped) = text.get(next..).and_then(first_digit) {
         let start = next + skipped;
         let digits = digits_at(text, start);
         next = start + digits;
@@ -24,6 +24,13 @@ pub(crate) fn find(detectors: &[Detector], text: &[u8], found: &mut Vec<Match<'s
             found.push(Match { kind: Detector::PaymentCard.name(), range });
         }
     }
+}
+
+/// Skips whole blocks without a branch for each byte, so that the compiler can use vector instructions.
+fn first_digit(text: &[u8]) -> Option<usize> {
+    let has_none = |block: &&[u8; 16]| !block.iter().fold(false, |any, byte| any | byte.is_ascii_digit());
+    let skipped = 16 * text.as_chunks().0.iter().take_while(has_none).count();
+    Some(skipped + text.get(skipped..)?.iter().position(u8::is_ascii_digit)?)
 }
 
 /// Returns the number of consecutive digits from `start`.

@@ -1,6 +1,10 @@
 //! Tests of the detectors through their public interface.
 #![allow(clippy::unwrap_used, clippy::panic, clippy::indexing_slicing, reason = "tests may fail loudly")]
 
+mod budget;
+mod credentials;
+mod forms;
+mod irregular;
 mod json;
 mod patterns;
 mod personal;

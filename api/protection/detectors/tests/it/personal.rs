@@ -75,6 +75,12 @@ fn identifiers_are_found_after_their_labels() {
     for (text, expected) in [
         ("Her SSN is 078-05-1120.", "us_ssn 078-05-1120"),
         ("social security number: 078051120", "us_ssn 078051120"),
+        ("Social Security Number (SSN):        `078-05-1120`", "us_ssn 078-05-1120"),
+        ("<social-security-number>078051120<", "us_ssn 078051120"),
+        (
+            "mrn        | fabcdeab-7a4d-4e9b-b6c5-0d1e2f3a4b5c",
+            "medical_record_number fabcdeab-7a4d-4e9b-b6c5-0d1e2f3a4b5c",
+        ),
         ("(MRN: #CC-884512)", "medical_record_number CC-884512"),
         ("**Medical record no.** 55-20-81", "medical_record_number 55-20-81"),
         (r#"{"patientMrn": 884512}"#, "medical_record_number 884512"),
@@ -105,7 +111,7 @@ fn field_name_is_a_label() {
     assert_eq!(in_field("cardNumber", "4111111111111111"), ["payment_card 4111111111111111"]);
     assert_eq!(in_field("order", "884512"), [""; 0]);
     assert_eq!(in_field("MRN 884512", "none"), [""; 0]);
-    for (length, count) in [(128, 1), (129, 0)] {
+    for (length, count) in [(16_384, 1), (16_385, 0)] {
         assert_eq!(in_field("mrn", &format!("{:length$}", "884512")).len(), count);
     }
 }

@@ -130,3 +130,44 @@ pub fn upstream(transport: Transport, headers: &[(&str, &str)]) -> Arc<Upstream>
         updated_at: TimestampMs(0),
     })
 }
+
+/// How tools print an assigned password, which `§` stands for.
+pub const ASSIGNMENTS: [&str; 23] = [
+    "DB_HOST=db\nDB_PASSWORD=§\nDB_PORT=5432",
+    "export PGPASSWORD='§'",
+    "-SMTP_PASS=§\r\n",
+    "JWT_SECRET=\"§\" # rotate",
+    "db:\n  password: §\n  port: 5432",
+    "  - POSTGRES_PASSWORD=§",
+    r#"{"user":"ann","dbPassword":"§","port":1}"#,
+    "{'client_secret': '§'}",
+    r#"{"Env":["DB_PASSWORD=§","A=1"]}"#,
+    "[client]\npassword   = §\n",
+    "spring.datasource.password=§",
+    "Server=db;User Id=ann;Password=§;Encrypt=true",
+    "7,Server=db;Password=§,active",
+    "jdbc:mysql://db/shop?user=ann&password=§&ssl=true",
+    "backup --password=§ --all",
+    r#"["--db-password", "§"]"#,
+    "mysql -u ann -p'§' shop",
+    "ENV ADMIN_PASSWORD §",
+    "<password>§</password>",
+    "define('DB_PASSWORD', '§');",
+    "'password' => '§',",
+    "connect(user=\"ann\", password=\"§\")",
+    "CREATE ROLE ann PASSWORD '§';",
+];
+
+/// The same for the token in a header.
+pub const HEADERS: [&str; 10] = [
+    "GET / HTTP/1.1\r\nAuthorization: Bearer §\r\nHost: a",
+    "> proxy-authorization: Basic §",
+    "curl -H 'Authorization: token §' https://crm.example",
+    "curl -H \"X-Api-Key: §\"",
+    "curl -u ann:§ https://crm.example",
+    r#"{"headers":{"Authorization":"Bearer §"}}"#,
+    r#"{"Authorization":["§"]}"#,
+    "headers['Authorization'] = 'ApiKey §'",
+    "HTTP_AUTHORIZATION=Bearer §",
+    "PRIVATE-TOKEN: §",
+];
