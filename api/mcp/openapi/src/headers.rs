@@ -18,6 +18,7 @@ const CREDENTIAL_WORDS: &str = "access-token api-key api-token apikey auth-token
     subject-token xsrf";
 /// A shorter configured value, such as a version number, would match by chance.
 const SECRET_BYTES_MIN: usize = 8;
+const ORDINARY_BYTES_MAX: usize = 15;
 
 /// The folded names of the headers that any response of the operation declares.
 pub(crate) fn declared(
@@ -56,9 +57,13 @@ impl Selection<'_> {
             || self.declared.is_some_and(|declared| declared.contains(&folded));
         is_wanted
             && folded != "content-encoding"
-            && !self.reserved.is_credential_header(&folded)
-            && !CREDENTIAL_WORDS.split(' ').any(|word| folded.contains(word))
+            && !self.is_credential(&folded)
             && !self.secrets.iter().any(|(secret, _)| secret == name)
+    }
+
+    fn is_credential(&self, folded: &str) -> bool {
+        self.reserved.is_credential_header(folded)
+            || CREDENTIAL_WORDS.split(' ').any(|word| folded.contains(word))
     }
 
     /// Servers build `Link` and `Location` from the request's URL, which may hold an API key.
@@ -74,15 +79,27 @@ impl Selection<'_> {
             }
             in_query = piece.ends_with(['?', '&', '#']);
         }
-        for (_, secret) in self.secrets {
-            // The last word, so that the token of `Bearer <token>` is found alone too.
+        for (name, secret) in self.secrets {
             let secret = value_text(secret);
+            if is_ordinary(&secret) && !self.is_credential(&fold(name.as_str())) {
+                continue;
+            }
+            // The last word, so that the token of `Bearer <token>` is found alone too.
             if let Some(token) = secret.rsplit(' ').next().filter(|token| token.len() >= SECRET_BYTES_MIN) {
                 redacted = redacted.replace(token, "REDACTED");
             }
         }
         redacted
     }
+}
+
+/// Whether a configured value is a word, a number or a date, such as a project or a version, which links repeat.
+fn is_ordinary(value: &str) -> bool {
+    let has_only = |class: fn(u8) -> bool| value.bytes().skip(1).all(class);
+    value.len() <= ORDINARY_BYTES_MAX
+        && (has_only(|byte| byte.is_ascii_lowercase())
+            || has_only(|byte| byte.is_ascii_uppercase())
+            || has_only(|byte| byte.is_ascii_digit() || b"-.".contains(&byte)))
 }
 
 /// UTF-8 if it is valid, else Latin-1.

@@ -18,7 +18,8 @@ fn raw_result(status: u16, headers: &[(&str, &str)], body: &[u8]) -> String {
     let headers = &headers.iter().map(header).collect();
     let response =
         Response { status: status.try_into().unwrap(), headers, body, body_bytes_max: BODY_BYTES_MAX };
-    api.result("post_a", response, &[header(&("x-own", "Bearer hush-hush"))]).get().to_owned()
+    let configured = [header(&("x-own", "Bearer hush-hush")), header(&("x-project", "PLATFORM"))];
+    api.result("post_a", response, &configured).get().to_owned()
 }
 
 fn result(status: u16, headers: &[(&str, &str)], body: &[u8]) -> Value {
@@ -43,6 +44,12 @@ fn responses_become_results() {
     for (media, kind) in [("image/png", "image"), ("audio/wav", "audio"), ("", "resource")] {
         assert_eq!(typed(200, media, b"\xff")["content"][0]["type"], kind);
     }
+}
+
+#[test]
+fn ordinary_setting_stays_in_a_link() {
+    let content = &result(200, &[("location", "/PLATFORM-412")], b"[1]")["content"];
+    assert_eq!(content[1]["text"], "Response headers (HTTP 200 OK):\nlocation: /PLATFORM-412");
 }
 
 #[test]
