@@ -1,7 +1,7 @@
 //! What tools put before each line of a file: numbers, the signs of a diff, and the marks of quotes and comments.
 
 use super::layer::Layer;
-use crate::bytes::{Offsets, is_blank, split};
+use crate::bytes::{Offsets, Span, is_blank, split};
 
 const NUMBER_DIGITS_MAX: usize = 7;
 const ORIGIN_BYTES_MAX: usize = 200;
@@ -22,6 +22,13 @@ pub(crate) fn strip_side(text: &str, omitted: Option<u8>) -> Option<Layer> {
     strip_with(text, omitted, |line| grep_origin(line).or_else(|| blame_origin(line)).unwrap_or(0))
 }
 
+/// Returns what follows `@@ … @@`, which is an earlier line of the file.
+pub(crate) fn hunk_heading(text: &str, line: &Span) -> Option<Span> {
+    let ranges = text.part(line).strip_prefix("@@")?;
+    let heading = ranges.split_once("@@ ").map_or("", |(_, heading)| heading);
+    Some(line.end - heading.len()..line.end)
+}
+
 pub(crate) fn has_diff(text: &str) -> bool {
     memchr::memchr_iter(b'@', text.as_bytes()).any(|at| text.at(at + 1) == b'@')
 }
@@ -34,21 +41,36 @@ pub(crate) fn may_touch_values(text: &str) -> bool {
 fn strip_with(text: &str, omitted: Option<u8>, origin: impl Fn(&str) -> usize) -> Option<Layer> {
     memchr::memchr(b'\n', text.as_bytes())?;
     let (mut numbering, mut diff) = (Numbering::default(), Diff::default());
+    let mut in_diff = Numbering::default();
     let mut headers = memchr::memmem::find_iter(text.as_bytes(), b"@@ -").peekable();
     let prefixes = split(text, 0..text.len(), b'\n').filter_map(|line| {
         let rest = |start: usize| text.part(&(start..line.end));
         let mut end = line.start + origin(rest(line.start));
-        end += numbering.prefix(rest(end), text.part(&(line.end + 1..text.len())));
+        // In a hunk that is not numbered itself, a space before a number is the sign of an unchanged line.
+        if diff.columns == 0 || diff.is_numbered || text.at(end) != b' ' {
+            end += numbering.prefix(rest(end), text.part(&(line.end + 1..text.len())));
+        }
         if rest(end).starts_with('>') {
             end += mark(rest(end));
+        }
+        if rest(end).starts_with("--- ") && text.tail(line.end).starts_with(b"\n+++ ") {
+            diff.columns = 0;
+        }
+        if diff.columns == 0 {
+            diff.is_numbered = numbering.counts_lines == Some(true);
         }
         let signs = diff.prefix(rest(end));
         if omitted.is_some_and(|sign| rest(end).head(signs).contains(&sign)) {
             return Some((line.start..text.len().min(line.end + 1), None));
         }
         end += signs;
+        if signs > 0 {
+            end += origin(rest(end));
+            end += in_diff.prefix_from_one(rest(end), text.part(&(line.end + 1 + signs..text.len())));
+        }
         // A hunk's header need not start its line, since it may start a JSON string.
         while let Some(at) = headers.next_if(|at| *at < line.end) {
+            diff.is_numbered = numbering.counts_lines == Some(true);
             diff.columns = 1 + at - text.skip_back(at, |byte| byte == b'@');
         }
         end += mark(rest(end));
@@ -62,13 +84,25 @@ struct Numbering<'t> {
     previous: &'t str,
     /// Whether the numbers of the current block of lines count lines; `None` outside of such a block.
     counts_lines: Option<bool>,
+    /// Whether this paragraph has had numbers below a header.
+    is_table: bool,
 }
 
 impl<'t> Numbering<'t> {
+    /// In a hunk, other numbers may be the first column of a table whose header is not shown.
+    fn prefix_from_one(&mut self, line: &'t str, following: &str) -> usize {
+        if self.counts_lines.is_none() && !matches!(number(line), Some((1, ..))) {
+            self.previous = line;
+            return 0;
+        }
+        self.prefix(line, following)
+    }
+
     fn prefix(&mut self, line: &'t str, following: &str) -> usize {
         let previous = std::mem::replace(&mut self.previous, line);
         let Some((value, separator, length)) = number(line) else {
             self.counts_lines = None;
+            self.is_table &= !line.trim_ascii().is_empty();
             return 0;
         };
         let counts_lines = *self.counts_lines.get_or_insert_with(|| {
@@ -81,8 +115,9 @@ impl<'t> Numbering<'t> {
                 "→" => true,
                 // Below a header or a rule, the numbers are the first column of a table.
                 _ => {
+                    self.is_table = has_header || (self.is_table && value > 1);
                     next == Some(value + 1)
-                        && !has_header
+                        && !self.is_table
                         && !previous.contains("-+-")
                         && !previous.contains("-|")
                 }
@@ -105,6 +140,7 @@ fn number(line: &str) -> Option<(u32, &'static str, usize)> {
 struct Diff {
     /// One for each parent of the commit; zero outside of a hunk.
     columns: usize,
+    is_numbered: bool,
 }
 
 impl Diff {

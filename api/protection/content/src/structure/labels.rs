@@ -1,9 +1,9 @@
 //! Labels the values of a tree: by their names, by their columns, and by siblings such as `name` beside `value`.
 
 use super::cells::{Cells, Label, Style};
-use super::codes;
 use super::columns::{Columns, is_header};
 use super::tree::{Branch, Kind};
+use super::{codes, wrappers};
 use crate::bytes::{Offsets, Span, is_one_of};
 
 const LABELS_MAX: usize = 8;
@@ -14,7 +14,7 @@ pub(super) const HEADERS: [&str; 7] =
 
 /// Whether a member of this name says nothing about its value, so that its parent or siblings label it.
 pub fn is_generic_name(name: &str) -> bool {
-    holds_value(name) || is_number(name)
+    holds_value(name) || is_number(name) || wrappers::is_wrapper(name)
 }
 
 pub(super) fn holds_value(name: &str) -> bool {
@@ -74,7 +74,7 @@ fn object<'t>(cells: &mut Cells<'t>, branch: Branch<'_>, inherited: &[Label<'t>]
     let is_value = |child: Branch<'_>| match name(child) {
         // The text of an element, and the attribute in which CDA keeps an identifier.
         "" | "extension" => child.is_leaf(),
-        other => is_generic_name(other),
+        other => holds_value(other) || is_number(other),
     };
     let header =
         branch.children().find(|child| child.node.kind == Kind::List && is_one_of(name(*child), &HEADERS));
@@ -88,10 +88,16 @@ fn object<'t>(cells: &mut Cells<'t>, branch: Branch<'_>, inherited: &[Label<'t>]
             describe(cells, child, false, DESCRIPTION_DEPTH, &mut described);
         }
     }
-    let mut has_served = false;
+    let (mut has_served, mut subject, is_frame) = (false, None, wrappers::is_frame(text, branch));
     for child in branch.children() {
         let mut labels = own_label(cells, child);
         let own_count = labels.len();
+        if is_frame && own_count > 0 && wrappers::is_column(text, child) {
+            for cell in child.children() {
+                assign(cells, cell, [own_label(cells, cell), labels.clone()].concat(), None);
+            }
+            continue;
+        }
         if is_value(child) {
             labels.extend_from_slice(&described);
             has_served = true;
@@ -104,6 +110,10 @@ fn object<'t>(cells: &mut Cells<'t>, branch: Branch<'_>, inherited: &[Label<'t>]
         if is_number(name(child)) {
             labels.extend(inherited.iter().map(|label| Label::from(format!("{label} number"))));
         } else if is_value(child) || matches!(name(child), "" | "item" | "string") {
+            labels.extend_from_slice(inherited);
+        } else if wrappers::wraps(text, child) {
+            let subject = subject.get_or_insert_with(|| wrappers::subject(text, branch));
+            labels.extend(subject.and_then(|one| cells.label(&one.node.span)));
             labels.extend_from_slice(inherited);
         }
         if child.node.kind == Kind::Leaf(Style::Assigned)

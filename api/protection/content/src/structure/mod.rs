@@ -13,3 +13,4 @@ mod sql;
 mod tables;
 pub(crate) mod tokens;
 mod tree;
+mod wrappers;

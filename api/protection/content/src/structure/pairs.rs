@@ -5,6 +5,7 @@ use super::rows::{closing_quote, is_lone_value};
 use super::tokens::string_end;
 use super::tree::{Kind, Tree};
 use crate::bytes::{Offsets, Span, has_digit, is_blank, split};
+use crate::decode::prefixes::hunk_heading;
 
 const NAME_WORDS_MAX: usize = 5;
 
@@ -14,6 +15,9 @@ pub(super) fn read(cells: &mut Cells<'_>) {
     let mut start = cells.next_paragraph(0);
     while start < text.len() {
         let end = text.line_end(start);
+        if let Some(heading) = hunk_heading(text, &(start..end)).filter(|heading| heading.len() > 1) {
+            start = heading.start;
+        }
         let line = text.trimmed(start..end);
         if line.is_empty() {
             start = cells.next_paragraph(end + 1);
@@ -48,7 +52,9 @@ impl Pairs<'_> {
             self.enter(0..0, rank, line.start);
             line = text.trimmed(line.start + 1..line.end);
         }
-        let (name, value) = pair(text, &line).unwrap_or((0..0, line.clone()));
+        let (name, written) = pair(text, &line).unwrap_or((0..0, line.clone()));
+        let is_yaml = is_item || text.before(text.skip_back(written.start, is_blank)) == b':';
+        let value = if is_yaml { without_properties(text, written.clone()) } else { written.clone() };
         let column = if name.is_empty() { rank / 2 } else { line.start - margin };
         cells.push_name(name.clone());
         match text.part(&value).as_bytes() {
@@ -64,6 +70,7 @@ impl Pairs<'_> {
             {
                 self.flow(cells, name, &value);
             }
+            _ if value != written => self.scalar(name, value, Style::Bare),
             _ if !name.is_empty() => self.scalar(name, value, Style::Assigned),
             [b'"' | b'\'', ..] if text.before(value.end) == b',' || !self.open.is_empty() => {
                 self.scalar(name, value, Style::Bare)
@@ -107,6 +114,23 @@ impl Pairs<'_> {
         };
         self.tree.leaf(name, value.start + start..value.start + end, style);
     }
+}
+
+/// Skips YAML's anchors and standard tags. Other tags, such as `!Ref`, make the value a reference.
+fn without_properties(text: &str, mut value: Span) -> Span {
+    while matches!(text.part(&value).at(0), b'&' | b'!') {
+        let word = text.part(&value).split(' ').next().unwrap_or_default();
+        let name = word.strip_prefix('&').or_else(|| word.strip_prefix("!!"));
+        let is_name = |name: &str| {
+            !matches!(name, "" | "mut" | "dyn" | "impl")
+                && name.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"_-".contains(&byte))
+        };
+        if !name.is_some_and(is_name) && !matches!(word, "!" | "!unsafe" | "!binary") {
+            break;
+        }
+        value = text.trimmed(value.start + word.len()..value.end);
+    }
+    value
 }
 
 /// Splits `name: value` or `name = value`.

@@ -4,22 +4,30 @@ use super::cells::{Cells, LABEL_BYTES_MAX};
 use super::columns::{Columns, is_header};
 use super::rows::{BARS, Delimiter, is_lone_value, is_rule, style};
 use crate::bytes::{Offsets, Span, has_digit};
+use crate::decode::prefixes::hunk_heading;
 
-/// How many lines in a row may interrupt a table.
+/// How the next file starts in a diff.
+const FILE_STARTS: [&str; 4] = ["@@ -0,", "@@ -1,", "+++ ", "diff --"];
+/// How many lines in a row may interrupt a table. In one that is certain, they count from a blank line.
 const MISFITS_MAX: usize = 3;
 /// The most words that the names of columns have on average.
 const NAME_WORDS_MAX: usize = 4;
 
 pub(super) fn read(cells: &mut Cells<'_>) {
     let (text, mut row) = (cells.text, Vec::new());
+    let hunks: Vec<usize> = memchr::memchr_iter(b'@', text.as_bytes())
+        .filter(|at| text.before(*at) == b'\n' && text.at(at + 1) == b'@')
+        .map(|at| at - 1)
+        .collect();
     let mut start = cells.next_paragraph(0);
     while start < text.len() {
         let line = start..text.line_end(start);
         start = line.end + 1;
+        let line = hunk_heading(text, &line).filter(|heading| heading.len() > 1).unwrap_or(line);
         if text.trimmed(line.clone()).is_empty() {
             start = cells.next_paragraph(start);
         } else if let Some(table) = Table::with_header(cells, &line, &mut row) {
-            start = table.read_rows(cells, start, &mut row);
+            start = table.read_rows(cells, start, &hunks, &mut row);
         } else {
             read_pair(cells, &line, &mut row);
         }
@@ -77,6 +85,8 @@ struct Table<'t> {
     margin: usize,
     header: Vec<Span>,
     has_borders: bool,
+    /// Whether the header has a wanted label and reads as neither prose nor code, so that no odd row ends the table.
+    is_certain: bool,
     columns: Columns<'t>,
 }
 
@@ -115,7 +125,15 @@ impl<'t> Table<'t> {
             && row.iter().all(|name| name.len() <= 2 * LABEL_BYTES_MAX)
             && names().map(|name| name.split(' ').count()).sum::<usize>() <= NAME_WORDS_MAX * row.len()
             && (is_header(text, row) || (row.len() > 3 && names().take(2).all(|name| !has_digit(name))));
+        let is_unmistakable = || match delimiter {
+            Delimiter::Gap => false,
+            Delimiter::Bar => is_rule(following) || !written.contains(' '),
+            Delimiter::Byte(_) => {
+                !written.contains(", ") && !written.contains("; ") && !written.ends_with([',', ';'])
+            }
+        };
         is_table.then(|| Self {
+            is_certain: row.len() > 1 && cells.wants(line) && is_unmistakable(),
             delimiter,
             margin: line.start,
             header: row.clone(),
@@ -125,41 +143,144 @@ impl<'t> Table<'t> {
     }
 
     /// Returns where to look for the next table.
-    fn read_rows(&self, cells: &mut Cells<'t>, mut start: usize, row: &mut Vec<Span>) -> usize {
+    fn read_rows(
+        &self,
+        cells: &mut Cells<'t>,
+        mut start: usize,
+        hunks: &[usize],
+        row: &mut Vec<Span>,
+    ) -> usize {
         let text = cells.text;
-        let (mut resume, mut misfits, mut count) = (start, 0, 0_usize);
+        let (mut resume, mut misfits, mut count, mut has_data) = (start, 0, 0_usize, false);
+        let (mut skipped, mut has_blank, mut has_title, mut has_label) = (None, false, false, false);
         while start < text.len() && misfits <= MISFITS_MAX {
-            let line = start..text.line_end(start);
-            let written = text.part(&line);
-            start = line.end + 1;
-            if written.starts_with("@@ -0,") || written.starts_with("@@ -1,") {
+            let whole = start..text.line_end(start);
+            start = whole.end + 1;
+            if FILE_STARTS.iter().any(|mark| text.part(&whole).starts_with(mark)) {
                 break;
             }
-            if is_rule(written) || written.starts_with("@@") || written.starts_with("\\ ") {
+            let heading = hunk_heading(text, &whole);
+            let line = heading.clone().unwrap_or(whole);
+            let written = text.part(&line).trim_ascii();
+            if is_rule(written) || written.starts_with("\\ ") {
                 continue;
             }
-            start = self.delimiter.split(text, &line, row) + 1;
-            if !self.fit(text, &line, row) {
-                if start > line.end + 1 {
+            // A hunk can end inside a quoted cell.
+            let hunk_end = hunks.get(hunks.partition_point(|at| *at < line.end)).map_or(text.len(), |at| *at);
+            let limit = if heading.is_some() { line.end } else { hunk_end };
+            start = self.delimiter.split(text.part(&(0..limit)), &line, row) + 1;
+            let is_tolerant = (self.is_certain || has_data) && misfits == 0 && !written.is_empty();
+            let fits = self.fit(text, &line, row) || (is_tolerant && self.is_ragged_row(text, written, row));
+            let is_one_line = start == line.end + 1;
+            if heading.is_some() {
+                if !self.is_certain && cells.focus_in(&line).next().is_some() {
+                    break;
+                }
+                if !fits || self.shares_name(text, row) {
+                    resume = if misfits == 0 { start } else { resume };
+                    continue;
+                }
+            } else if is_tolerant && is_one_line && self.is_next_header(cells, &line, row, skipped) {
+                break;
+            } else if is_tolerant && !fits {
+                read_pair(cells, &line, row);
+                (resume, skipped) = (start, Some(written));
+                continue;
+            } else if !fits {
+                if !is_one_line {
                     // Reading a record of many lines again from each of them would take quadratic time.
                     resume = start;
                 }
-                misfits += if count == 0 && !written.trim_ascii().is_empty() { MISFITS_MAX + 1 } else { 1 };
+                has_blank |= written.is_empty();
+                has_title |= has_blank && !written.is_empty();
+                has_label |= cells.wants(&line);
+                misfits += if count == 0 && !written.is_empty() { MISFITS_MAX + 1 } else { 1 };
                 continue;
             }
             // After an interruption, a row of words is the header of the next table.
-            if misfits > 0 && (row.len() == 1 || self.delimiter == Delimiter::Gap || !has_digit(written)) {
+            let is_words =
+                || !has_digit(written) && (cells.wants(&line) || !row.iter().skip(1).any(Span::is_empty));
+            // Without delimiters, much else looks like a row. In a single column, a blank line is an empty cell.
+            let is_apart = count == 0 || has_label || if row.len() == 1 { has_title } else { has_blank };
+            if misfits > 0
+                && (((row.len() == 1 || self.delimiter == Delimiter::Gap)
+                    && (is_apart || !self.columns.has_labels()))
+                    || is_words())
+            {
                 break;
             }
             if count == 0 {
                 self.header.iter().for_each(|name| cells.push_name(name.clone()));
             }
-            for (index, cell) in row.iter().enumerate() {
-                cells.push(cell.clone(), style(text, cell), self.columns.labels(cells, row, index));
-            }
-            (resume, misfits, count) = (start, 0, count + 1);
+            self.push_row(cells, row);
+            has_data = has_data || self.is_confirmed_by(cells, row);
+            (resume, misfits, count, skipped) = (start, 0, count + 1, None);
+            (has_blank, has_title, has_label) = (false, false, false);
         }
         resume
+    }
+
+    /// Whether a row shows that a doubtful header is one, by an identifier under a wanted label.
+    fn is_confirmed_by(&self, cells: &Cells<'t>, row: &[Span]) -> bool {
+        let is_data = |(name, cell): (&Span, &Span)| {
+            cells.focus_in(name).next().is_some() && is_lone_value(cells.text.part(cell))
+        };
+        self.delimiter != Delimiter::Gap
+            && row.last().is_some_and(|last| !last.is_empty())
+            && self.header.iter().zip(row).any(is_data)
+    }
+
+    fn push_row(&self, cells: &mut Cells<'t>, row: &[Span]) {
+        // It is unknown where a cell is missing or was split, so a search also counts the columns from the right.
+        let is_shifted = self.is_certain && cells.focus.is_some() && row.len() != self.header.len();
+        for (index, cell) in row.iter().enumerate() {
+            let mut labels = self.columns.labels(cells, row, index);
+            if is_shifted && has_digit(cells.text.part(cell)) {
+                let name = self.header.iter().nth_back(row.len() - 1 - index);
+                labels.extend(name.and_then(|name| cells.label(name)));
+            }
+            cells.push(cell.clone(), style(cells.text, cell), labels);
+        }
+    }
+
+    /// Tells a row with any number of cells from a sentence with commas.
+    fn is_ragged_row(&self, text: &str, written: &str, row: &[Span]) -> bool {
+        let commas = if self.delimiter == Delimiter::Byte(b',') { written.matches(", ").count() } else { 0 };
+        let is_spaced = self
+            .header
+            .first()
+            .zip(self.header.get(1))
+            .is_some_and(|(one, next)| text.part(&(one.end..next.start)).contains(' '));
+        row.len() > if is_spaced { 1 } else { commas + 1 }
+    }
+
+    fn shares_name(&self, text: &str, row: &[Span]) -> bool {
+        self.header.iter().zip(row).any(|(name, cell)| !name.is_empty() && text.part(name) == text.part(cell))
+    }
+
+    /// Whether another table starts at `line`, with no blank line above. `skipped` is the line above if that is no row.
+    fn is_next_header(&self, cells: &Cells<'t>, line: &Span, row: &[Span], skipped: Option<&str>) -> bool {
+        let text = cells.text;
+        let is_name = |cell: &Span| is_header(text, std::slice::from_ref(cell));
+        if row.len() == self.header.len() {
+            return skipped.is_some_and(|title| {
+                row.iter().all(is_name)
+                    && !row.iter().skip(1).any(Span::is_empty)
+                    && (cells.wants(line) || title.ends_with([':', '=']) || self.shares_name(text, row))
+            });
+        }
+        let (following, mut other) = (line.end + 1..text.line_end(line.end + 1), Vec::new());
+        if !(cells.wants(line) || self.shares_name(text, row))
+            || Self::with_header(cells, line, &mut other).is_none()
+            || !(other.iter().all(is_name) || (row.len() == 1 && other.len() > 1))
+        {
+            return false;
+        }
+        self.delimiter.split(text.part(&(0..following.end)), &following, &mut other);
+        if self.has_borders {
+            remove_borders(&mut other);
+        }
+        other.len() != self.header.len()
     }
 
     /// Puts each cell at the index of its column. Returns whether the line is a row of this table.

@@ -99,9 +99,20 @@ proptest! {
 /// A quadratic reader would not finish these.
 #[test]
 fn extended_repetitive_texts_take_linear_work() {
-    for unit in
-        ["[", "ssn,\"\n", "\",\"ssn\n", "<ssn></a>", "ssn: |\n ", "INTO t (ssn", "ssn%25", "ssn=", "ssn  "]
-    {
+    for unit in [
+        "[",
+        "ssn,\"\n",
+        "\",\"ssn\n",
+        "<ssn></a>",
+        "ssn: |\n ",
+        "INTO t (ssn",
+        "ssn%25",
+        "@@ -7 @@ ssn,a\n",
+        "ssn,a\nb\n",
+        "ssn\n1\n\n",
+        "ssn=",
+        "ssn  ",
+    ] {
         let text = unit.repeat((1 << 20) / unit.len());
         assert!(exercise(&text) <= 16 * text.len(), "{unit}");
     }
