@@ -37,12 +37,12 @@ pub fn values(text: &str, visit: &mut dyn FnMut(&Field<'_>)) -> Result<(), Unrea
 }
 
 /// Returns the labels that the values of a JSON document get from siblings and columns, by where their content starts.
-pub fn indirect_labels(json: &str) -> Result<Vec<(usize, Vec<String>)>, Unread> {
+pub fn indirect_labels(json: &str) -> (Vec<(usize, Vec<String>)>, Option<Unread>) {
     let mut cells = Cells::indirect(json);
     json::read(&mut cells);
     let owned =
         |cell: Cell<'_>| (cell.span.start, cell.labels.iter().map(|label| plain(label).into()).collect());
-    cells.outcome.map(|()| cells.found.into_iter().map(owned).collect())
+    (cells.found.into_iter().map(owned).collect(), cells.outcome.err())
 }
 
 struct Reader<'r> {

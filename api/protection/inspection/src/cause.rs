@@ -33,7 +33,7 @@ macro_rules! causes {
 causes! {
     TooLarge = "too_large", "have the tool or its caller send less, or less deeply nested, content";
     Unreadable = "unreadable", "have the tool or its caller send valid JSON";
-    PartlyRead = "partly_read", "have the tool send fewer layers of encoding";
+    PartlyRead = "partly_read", "have the tool send fewer values, or fewer layers of encoding";
     InvalidRule = "invalid_rule", "correct the rule; `only1mcp ctl inspection try` shows its error";
     PatternBudget = "pattern_budget", "simplify the rule's patterns";
     Interrupted = "interrupted", "look for errors in the node's log";

@@ -1,5 +1,6 @@
 //! The result of inspecting one JSON value with several rules, and what follows from it.
 
+use std::borrow::Cow;
 use std::cell::Cell;
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -51,10 +52,7 @@ impl Examination {
 
     /// Counts `count` more matches.
     pub fn add(&mut self, rule: &InspectionRule, place: Place, kind: &str, pointer: &str, count: u64) {
-        let kind = kind.get(..kind.floor_char_boundary(limits::FINDING_KIND_BYTES_MAX)).unwrap_or_default();
-        let is_plain = |c: char| c.is_ascii_graphic();
-        let kind: std::borrow::Cow<'_, str> =
-            if kind.chars().all(is_plain) { kind.into() } else { kind.replace(|c| !is_plain(c), "_").into() };
+        let kind = recorded_kind(kind);
         // Content with very many distinct pointers must not fill the memory, so further ones count for the whole.
         let is_full = self.findings.len() >= limits::FINDINGS_MAX / 2;
         let position = |pointer: &str| {
@@ -242,6 +240,13 @@ impl Examination {
         let detail = failure.map(|(_, why)| why).or(advice).cloned().unwrap_or_else(|| describe(&found));
         Some(Objection { rule: InspectionRule::rule_id(&rule.id), reason, detail })
     }
+}
+
+/// Returns the kind as findings and exemptions have it. A checker can report any text.
+pub(crate) fn recorded_kind(kind: &str) -> Cow<'_, str> {
+    let kind = kind.get(..kind.floor_char_boundary(limits::FINDING_KIND_BYTES_MAX)).unwrap_or_default();
+    let is_plain = |c: char| c.is_ascii_graphic();
+    if kind.chars().all(is_plain) { kind.into() } else { kind.replace(|c| !is_plain(c), "_").into() }
 }
 
 fn describe(found: &[&Finding]) -> String {

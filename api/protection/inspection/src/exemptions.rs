@@ -6,6 +6,7 @@ use only1mcp_domain::inspection::Finding;
 use only1mcp_domain::model::{InspectionExemption, InspectionRule, Place, ValueDigest};
 use only1mcp_domain::time::TimestampMs;
 
+use crate::examination::recorded_kind;
 use crate::pointer::bounded;
 
 /// The exemptions that are in force for one call, sorted by rule and value.
@@ -45,6 +46,7 @@ impl Exemptions {
         if all.is_empty() || kind == Finding::NOT_CHECKED {
             return false;
         }
+        let kind = recorded_kind(kind);
         let fits = |one: &InspectionExemption| {
             one.place.is_none_or(|own| own == place) && (one.kind.is_empty() || one.kind == kind)
         };

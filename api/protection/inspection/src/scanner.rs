@@ -58,6 +58,9 @@ impl Scanner {
             .as_ref()
             .map(|set| set.search_except(field, labels, text, is_exempt.unwrap_or(&|_, _| false)))
             .unwrap_or_default();
+        if let Some(why) = value.unread.filter(|_| !self.rule.detectors.is_empty()) {
+            found.not_checked = Some(why.to_string());
+        }
         if part != Part::Text {
             return found;
         }

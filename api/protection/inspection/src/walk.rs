@@ -4,7 +4,9 @@
 use std::borrow::Cow;
 use std::ops::Range;
 
-use only1mcp_content::{Base64, indirect_labels, is_binary, is_encoded_data, is_generic_name, unescape};
+use only1mcp_content::{
+    Base64, Unread, indirect_labels, is_binary, is_encoded_data, is_generic_name, unescape,
+};
 use only1mcp_domain::limits;
 use only1mcp_domain::model::Place;
 
@@ -39,6 +41,8 @@ pub struct Value<'v> {
     pub field: &'v str,
     /// What its column, or a sibling such as `name` or `system`, calls it.
     pub labels: &'v [String],
+    /// Set for one value of a document that has too many to label them all.
+    pub unread: Option<Unread>,
     pub text: &'v str,
     pub part: Part,
 }
@@ -188,6 +192,7 @@ impl<'j> Walk<'j, '_> {
                     pointer: &self.pointer,
                     field,
                     labels: &[],
+                    unread: None,
                     text: &encoded.text,
                     part: Part::Text,
                 };
@@ -207,16 +212,17 @@ impl<'j> Walk<'j, '_> {
     }
 
     fn offer(&mut self, source: Range<usize>, part: Part, field: &str, text: &str) -> Option<()> {
-        let mut labels: &[String] = &[];
+        let (mut labels, mut unread): (&[String], _) = (&[], None);
         if part != Part::Name && (is_generic_name(field) || self.pointer.ends_with("/*/*")) {
             if self.labels.is_none() {
-                self.labels = Some(indirect_labels(self.json).ok()?);
+                let (all, why) = indirect_labels(self.json);
+                (self.labels, unread) = (Some(all), why);
             }
             let all = self.labels.as_deref().unwrap_or_default();
             let next = all.get(all.partition_point(|(start, _)| *start < source.start));
             labels = next.filter(|(start, _)| *start < source.end).map_or(&[], |(_, labels)| labels);
         }
-        let replacement = (self.visit)(Value { pointer: &self.pointer, field, labels, text, part });
+        let replacement = (self.visit)(Value { pointer: &self.pointer, field, labels, unread, text, part });
         self.replace(source, replacement)
     }
 

@@ -26,6 +26,8 @@ const LABEL_BYTES_MAX: usize = 64;
 const LABELS_MAX: usize = 3;
 /// A string of this size brings its own context, so its copies need no analysis.
 const COPY_BYTES_MIN: usize = 256;
+/// A key with more digits than a year may be an account or a wallet.
+const NAME_DIGITS_MAX: usize = 4;
 const DEFAULT_LANGUAGE: &str = "en";
 /// Words of common headers. With a capital letter, the analyzer takes some of them for names.
 const HEADER_WORDS: &str = "account address age amount birth city code company contact country created customer date \
@@ -53,7 +55,9 @@ pub(super) fn is_analyzed(field: &Field<'_>) -> bool {
     let text = field.text;
     let is_identifier = || {
         let is_word = text.bytes().all(|byte| byte.is_ascii_alphanumeric() || matches!(byte, b'_' | b'-'));
-        is_word && (text.starts_with(|c: char| c.is_ascii_lowercase()) || text.contains('_'))
+        is_word
+            && text.bytes().filter(u8::is_ascii_digit).count() <= NAME_DIGITS_MAX
+            && (text.starts_with(|c: char| c.is_ascii_lowercase()) || text.contains('_'))
     };
     let is_header_word = |word: &str| HEADER_WORDS.split(' ').any(|known| known.eq_ignore_ascii_case(word));
     let is_header = || is_identifier() || text.split([' ', '-']).all(is_header_word);
@@ -64,6 +68,9 @@ impl Document {
     pub(crate) fn new(subject: Subject<'_>) -> Result<Self, CheckError> {
         let (mut document, mut seen) = (Self::default(), BTreeMap::<String, Range<usize>>::new());
         let mut visit = |value: Value<'_>| {
+            if let Some(why) = value.unread {
+                document.unread = Some(why.to_string());
+            }
             if value.part == Part::Text && document.fits() {
                 let indexes = seen.get(value.text).cloned().unwrap_or_else(|| document.push_string(value));
                 if value.text.len() >= COPY_BYTES_MIN {

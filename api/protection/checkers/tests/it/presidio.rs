@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use crate::{check, checker};
 
 /// Reports the first occurrence of each value, in code points.
-fn finding(values: &[&str]) -> impl FnMut(Value) -> String {
+pub fn finding(values: &[&str]) -> impl FnMut(Value) -> String {
     move |request| {
         let text = request["text"].as_str().unwrap();
         let entity = |value: &&str| {
@@ -100,6 +100,15 @@ fn keys_and_first_rows_that_are_data_are_analyzed() {
         let arguments = json!({"text": template.replace("NAME", "Ann Roy")}).to_string();
         let checked = check(&checker(CheckerType::Presidio), Mask, &arguments, finding(&["Ann Roy"]));
         assert!(matches!(checked, Ok((Checked::Masked(json), _)) if !json.contains("Roy")), "{template}");
+    }
+}
+
+#[test]
+fn keys_with_more_digits_than_a_year_are_analyzed() {
+    for (key, findings) in [("sales_2024", 0), ("d12345", 1), ("de89370400440532013000", 1)] {
+        let arguments = json!({"text": json!({key: 3}).to_string()}).to_string();
+        let checked = check(&checker(CheckerType::Presidio), Mask, &arguments, finding(&[key]));
+        assert_eq!(checked.unwrap().1.len(), findings, "{key}");
     }
 }
 

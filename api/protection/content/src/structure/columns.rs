@@ -7,6 +7,7 @@ use crate::bytes::{Offsets, Span, has_digit};
 #[derive(Default)]
 pub(super) struct Columns<'t> {
     labels: Vec<Option<Label<'t>>>,
+    has_labels: bool,
     /// In a table of settings, the column of names and that of their values.
     pair: Option<(usize, usize)>,
 }
@@ -17,11 +18,12 @@ impl<'t> Columns<'t> {
         let pair = names().position(holds_value).and_then(|value| {
             Some((names().take(value).rposition(describes).or(value.checked_sub(1))?, value))
         });
-        Self { labels: header.iter().map(|name| cells.label(name)).collect(), pair }
+        let labels: Vec<_> = header.iter().map(|name| cells.label(name)).collect();
+        Self { has_labels: labels.iter().any(Option::is_some), labels, pair }
     }
 
     pub(super) fn has_labels(&self) -> bool {
-        self.labels.iter().any(Option::is_some)
+        self.has_labels
     }
 
     pub(super) fn labels(&self, cells: &Cells<'t>, row: &[Span], index: usize) -> Vec<Label<'t>> {

@@ -33,6 +33,7 @@ pub(super) fn read(cells: &mut Cells<'_>) {
         }
         let Some(columns) = listed.as_ref().or(tables.get(table)) else { continue };
         if text.tail(next).starts_with(b"FROM stdin") {
+            next = text.line_end(next);
             for line in split(text, next..text.len(), b'\n')
                 .skip(1)
                 .take_while(|line| !text.part(line).starts_with("\\."))

@@ -106,6 +106,7 @@ fn extended_repetitive_texts_take_linear_work() {
         "<ssn></a>",
         "ssn: |\n ",
         "INTO t (ssn",
+        "COPY t(ssn)FROM stdin",
         "ssn%25",
         "@@ -7 @@ ssn,a\n",
         "ssn,a\nb\n",
@@ -116,6 +117,16 @@ fn extended_repetitive_texts_take_linear_work() {
         let text = unit.repeat((1 << 20) / unit.len());
         assert!(exercise(&text) <= 16 * text.len(), "{unit}");
     }
+}
+
+#[test]
+fn extended_wide_header_is_not_read_again_for_each_sibling() {
+    let (header, siblings) = ("1,".repeat(200_000), r#""a":[],"#.repeat(200_000));
+    let text = format!(r#"{{"ssn":"7","columns":[{header}1],{siblings}"b":1}}"#);
+    let mut found = Vec::new();
+    views(&text, &mut |view| view.labeled(vec![2], &mut |field| found.push(field.text.to_owned())).unwrap())
+        .unwrap();
+    assert_eq!(found, ["7"]);
 }
 
 #[test]

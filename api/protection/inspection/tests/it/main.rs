@@ -5,6 +5,7 @@
 mod cost;
 mod exemptions;
 mod fuzz;
+mod labels;
 mod patterns;
 mod placeholders;
 mod rules;
