@@ -9,6 +9,8 @@ use super::samples::{is_sample, mentions_credential};
 /// Documentation marks its sample keys with these.
 const PLACEHOLDERS: [&str; 8] =
     ["EXAMPLE", "example", "XXXXXX", "xxxxxx", "YOUR-", "YOUR_", "your-", "your_"];
+/// Documentation uses these in place of a URL's password, in any case.
+const PASSWORD_PLACEHOLDERS: [&str; 7] = ["pass", "pwd", "secret", "token", "your", "xxx", "***"];
 const TOKEN_BYTES_MIN: usize = 8;
 const RANDOM_BYTES_MIN: usize = 16;
 const URL_PASSWORD_BYTES_MIN: usize = 4;
@@ -96,11 +98,15 @@ pub(super) fn is_url_password(value: &[u8]) -> bool {
         && value.get(digits).is_some_and(|next| b"/?#,;|)]'".contains(next));
     let is_path =
         value.contains(&b'/') && !value.ends_with(b"=") && !looks_generated(value) && !has_random_case(value);
+    // In a URL, a weak password such as `changeme` is often the real one.
+    let is_plain = !matches!(value.first(), Some(b'$' | b'%'))
+        && value.iter().all(|byte| byte.is_ascii_alphanumeric() || b"_.%+~!$&*=^:-".contains(byte))
+        && !contains_any(&value.to_ascii_lowercase(), &PASSWORD_PLACEHOLDERS);
     value.len() >= URL_PASSWORD_BYTES_MIN
         && !is_port
         && !is_path
         && value.iter().any(u8::is_ascii_alphanumeric)
-        && is_literal_password(value)
+        && (is_plain || is_literal_password(value))
 }
 
 /// Whether a value after a label is an identifier, and not a year, a date or a name such as `COVID-19`.

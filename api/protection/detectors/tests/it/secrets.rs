@@ -169,6 +169,14 @@ fn url_passwords_may_have_any_punctuation() {
 }
 
 #[test]
+fn weak_url_passwords_are_found() {
+    for password in ["changeme", "BLUE_HORSE", "Example2031", "Xy7...kq9", "golden-key"] {
+        let text = format!("postgres://shop:{password}@db/shop");
+        assert_eq!(found(&all_detectors(), &text), [format!("url_password {password}")]);
+    }
+}
+
+#[test]
 fn secrets_are_found_on_the_lines_of_a_diff() {
     let (set, key) = (all_detectors(), Generator(3).private_key());
     let parts = [key.split_once('\n').unwrap().1, key.rsplit_once('\n').unwrap().0, "4111111111111111"];
