@@ -61,6 +61,7 @@ impl Offsets for str {
         memchr::memchr(b'\n', self.tail(offset)).map_or(self.len(), |length| offset + length)
     }
 
+    #[inline]
     fn trimmed(&self, span: Span) -> Span {
         let rest = self.part(&span).trim_ascii_start();
         let start = span.end - rest.len();
@@ -90,4 +91,35 @@ pub(crate) fn has_digit(text: &str) -> bool {
 /// Ignores case.
 pub(crate) fn is_one_of(word: &str, words: &[&str]) -> bool {
     words.iter().any(|one| one.eq_ignore_ascii_case(word))
+}
+
+/// Sets a bit for each of the first 64 bytes that passes `test`, in a form that compiles to vector instructions.
+#[inline]
+pub(crate) fn bits(bytes: &[u8], test: impl Fn(u8) -> bool) -> u64 {
+    /// Gathers the lowest bits of eight bytes in the highest byte.
+    const GATHER: u64 = 0x0102_0408_1020_4080;
+    let mut flags = bytes.first_chunk().copied().unwrap_or_else(|| {
+        let mut padded = [0; 64];
+        padded.iter_mut().zip(bytes).for_each(|(slot, byte)| *slot = *byte);
+        padded
+    });
+    for flag in &mut flags {
+        *flag = u8::from(test(*flag));
+    }
+    // Keeps the compiler from taking the vectors apart into bytes.
+    let (words, _) = std::hint::black_box(&flags).as_chunks();
+    words.iter().rfold(0, |bits, eight| bits << 8 | u64::from_le_bytes(*eight).wrapping_mul(GATHER) >> 56)
+}
+
+/// Like [`str::contains`], with a faster search where the text is long enough to repay its setup.
+pub(crate) fn contains(text: &str, part: &str) -> bool {
+    if text.len() < 2048 {
+        text.contains(part)
+    } else {
+        memchr::memmem::find(text.as_bytes(), part.as_bytes()).is_some()
+    }
+}
+
+pub(crate) fn word_count(text: &str) -> usize {
+    1 + text.bytes().filter(|byte| *byte == b' ').count()
 }

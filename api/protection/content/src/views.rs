@@ -65,8 +65,7 @@ pub fn plain(text: &str) -> Cow<'_, str> {
 /// Calls `step` before each change, with whether the change could hide a value.
 fn decode<'t>(text: &'t str, step: &mut dyn FnMut(&Layers<'_>, bool)) -> (Layers<'t>, Result<(), Unread>) {
     let (mut layers, mut outcome) = (Layers::new(text), Ok(()));
-    let is_special = |byte: u8| !(b' '..0x80).contains(&byte) | (byte == b'\\') | (byte == b'&');
-    if text.len() < 256 && !text.bytes().fold(false, |any, byte| any | is_special(byte)) {
+    if is_short_without(text, is_special) {
         return (layers, outcome);
     }
     for decoder in [escapes::decode, characters::entities] {
@@ -93,12 +92,32 @@ fn decode<'t>(text: &'t str, step: &mut dyn FnMut(&Layers<'_>, bool)) -> (Layers
     (layers, outcome)
 }
 
+fn is_special(byte: u8) -> bool {
+    !(b' '..0x80).contains(&byte) | (byte == b'\\') | (byte == b'&')
+}
+
+/// For a short text, one pass costs less than starting the search of each decoder.
+fn is_short_without(text: &str, test: impl Fn(u8) -> bool) -> bool {
+    text.len() < 256 && !text.bytes().fold(false, |any, byte| any | test(byte))
+}
+
+fn is_short_and_plain(text: &str) -> bool {
+    is_short_without(text, |byte| is_special(byte) | (byte == b'%'))
+        && !text.ends_with('=')
+        && runs::<RUN_BYTES_MIN>(text)
+            .all(|run| !has_signature(text.part(&run)) && Base64::read(text, run).is_none())
+}
+
 fn read(
     text: &str,
     origin: Origin<'_>,
     levels_left: usize,
     visit: &mut dyn FnMut(&View<'_>),
 ) -> Result<(), Unread> {
+    if is_short_and_plain(text) {
+        visit(&View { text, is_plain: true, layers: &Layers::new(text), origin });
+        return Ok(());
+    }
     let (mut layers, mut outcome) =
         decode(text, &mut |layers, is_plain| visit(&View { text: layers.text(), is_plain, layers, origin }));
     let mut encoded: Vec<Span> = runs::<RUN_BYTES_MIN>(layers.text()).collect();
@@ -117,7 +136,8 @@ fn read(
         let left = levels_left.checked_sub(1).ok_or(Unread);
         outcome = outcome.and(left.and_then(|left| read(part, &origin, left, visit)));
     };
-    let mut words = percent::words(text).peekable();
+    let all_words: Vec<Span> = percent::words(text).collect();
+    let mut words = all_words.iter().peekable();
     let mut binary = Vec::new();
     let short = (text.len() <= RUN_BYTES_MIN && text.ends_with('=')).then(|| whole(text)).flatten();
     for run in encoded.into_iter().chain(short) {
@@ -132,11 +152,10 @@ fn read(
             None => {}
         }
     }
-    for word in percent::words(text) {
+    for word in all_words {
         let part = Layers::new(text.part(&word)).with(percent::decode);
         nested(part.text(), &|span| shifted(part.to_source(span), word.start));
     }
-    drop(words);
     if !binary.is_empty() {
         visit(&View { text, is_plain: false, layers: &layers, origin });
     }

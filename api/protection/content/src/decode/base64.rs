@@ -1,5 +1,7 @@
 //! Tells text in base64 from binary data, decodes it, and encodes it again.
 
+use std::sync::LazyLock;
+
 use base64::Engine;
 use base64::engine::general_purpose::{STANDARD, URL_SAFE};
 
@@ -33,6 +35,18 @@ const OPAQUE_BYTES_MIN: usize = 512;
 const ODD_SHARE: usize = 12;
 const SAMPLE_SYMBOLS: usize = 64;
 const CHECKPOINT_CHARACTERS: usize = 64;
+
+/// The value of each symbol. A table spares a branch that cannot be predicted.
+static VALUES: LazyLock<[Option<u8>; 256]> = LazyLock::new(|| {
+    std::array::from_fn(|byte| match u8::try_from(byte).ok()? {
+        symbol @ b'A'..=b'Z' => Some(symbol - b'A'),
+        symbol @ b'a'..=b'z' => Some(symbol - b'a' + 26),
+        symbol @ b'0'..=b'9' => Some(symbol - b'0' + 52),
+        b'+' | b'-' => Some(62),
+        b'/' | b'_' => Some(63),
+        _ => None,
+    })
+});
 
 /// Whether the text is a file of a known binary format in base64, alone or as a data URI.
 pub fn is_binary(text: &str) -> bool {
@@ -189,16 +203,9 @@ impl<'t> Base64<'t> {
 
 /// Decodes either alphabet, and skips line breaks and padding.
 fn bytes(symbols: &[u8]) -> impl Iterator<Item = u8> {
-    let (mut bits, mut count) = (0_u32, 0);
+    let (mut bits, mut count, values) = (0_u32, 0, &*VALUES);
     symbols.iter().filter_map(move |symbol| {
-        let value = match symbol {
-            b'A'..=b'Z' => symbol - b'A',
-            b'a'..=b'z' => symbol - b'a' + 26,
-            b'0'..=b'9' => symbol - b'0' + 52,
-            b'+' | b'-' => 62,
-            b'/' | b'_' => 63,
-            _ => return None,
-        };
+        let value = (*values.get(usize::from(*symbol))?)?;
         (bits, count) = (bits << 6 | u32::from(value), count + 6);
         count = u32::checked_sub(count, 8)?;
         u8::try_from((bits >> count) & 0xff).ok()

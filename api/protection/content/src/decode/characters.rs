@@ -64,10 +64,14 @@ pub(crate) fn fold(text: &str) -> Option<Layer> {
                 next += 32 * blocks.iter().take_while(|block| block.is_ascii()).count();
                 next = text.skip(next, |byte| byte.is_ascii());
             }
+            // Chinese characters.
+            while matches!(text.at(next), 0xe4..=0xe9) {
+                next += 3;
+            }
             let (start, character) = (next, text.get(next..)?.chars().next()?);
             next += character.len_utf8();
             let folded = match u32::from(character) {
-                0xc0..0x600 | 0x3040..0x30fc | 0x3400..0xa000 | 0xac00..0xd800 => continue,
+                0..0x80 | 0xc0..0x600 | 0x3040..0x30fc | 0x3400..0xa000 | 0xac00..0xd800 => continue,
                 0xad | 0x61c | 0x200b..=0x200f | 0x202a..=0x202e | 0x2060..=0x2069 | 0xfeff => None,
                 0x2014 | 0x2015 | 0x30fc if !ends_with_digit(text, start) => continue,
                 0x2013..=0x2015 if is_beside_long_number(text, start, next) => continue,

@@ -51,6 +51,7 @@ fn escapes(text: &str) -> impl Iterator<Item = (Span, char)> {
 /// Returns the length and meaning of the escape at the start of `bytes`. An unpaired surrogate is accepted, so that it
 /// cannot hide what follows.
 /// Source: RFC 8259, section 7.
+#[inline]
 fn escape(bytes: &[u8]) -> Option<(usize, char)> {
     let character = match *bytes.get(1)? {
         literal @ (b'"' | b'\'' | b'\\' | b'/' | b'_' | b'-' | b'[' | b']') => char::from(literal),

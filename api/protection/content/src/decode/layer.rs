@@ -72,6 +72,10 @@ impl<'t> Layers<'t> {
     }
 
     pub(crate) fn push(&mut self, layer: Layer) {
+        // Of earlier layers, only the maps are read.
+        if let Some(previous) = self.layers.last_mut() {
+            previous.text = String::new();
+        }
         self.layers.push(layer);
     }
 

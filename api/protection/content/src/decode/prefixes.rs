@@ -131,6 +131,9 @@ impl<'t> Numbering<'t> {
 fn number(line: &str) -> Option<(u32, &'static str, usize)> {
     let start = if line.at(0) == b'L' { 1 } else { line.skip(0, |byte| byte == b' ') };
     let end = line.skip(start, |byte| byte.is_ascii_digit());
+    if end == start {
+        return None;
+    }
     let value = line.get(start..end).filter(|digits| digits.len() <= NUMBER_DIGITS_MAX)?.parse().ok()?;
     let separator = SEPARATORS.into_iter().find(|one| line.tail(end).starts_with(one.as_bytes()))?;
     Some((value, separator, end + separator.len()))

@@ -1,6 +1,6 @@
 //! Finds base64 in a text, on one line or wrapped over several.
 
-use crate::bytes::{Offsets, Span, is_blank};
+use crate::bytes::{Offsets, Span, bits, is_blank};
 
 /// The shortest run that is searched for. It encodes 12 bytes; shorter values need a label to be found.
 pub(crate) const RUN_BYTES_MIN: usize = 16;
@@ -21,37 +21,27 @@ pub(crate) fn is_symbol(byte: u8) -> bool {
 pub(crate) fn runs<const MIN: usize>(text: &str) -> impl Iterator<Item = Span> {
     let mut next = 0;
     std::iter::from_fn(move || {
-        while next + MIN <= text.len() {
-            let (mut starts, mut length) = (symbol_bits(text.tail(next)), 1);
+        // The symbols at the end of the previous block.
+        let mut carried = 0;
+        while next - carried + MIN <= text.len() {
+            let symbols = bits(text.tail(next), is_symbol);
+            let (mut starts, mut length) = (symbols, 1);
             while length < MIN {
                 let step = length.min(MIN - length);
                 (starts, length) = (starts & starts >> step, length + step);
             }
-            if starts != 0 {
-                let start = next + starts.trailing_zeros() as usize;
-                next = end_of(text, start..text.skip(start + MIN, is_symbol));
+            let continues = carried + symbols.trailing_ones() as usize >= MIN;
+            if continues || starts != 0 {
+                let offset = if continues { 0 } else { starts.trailing_zeros() as usize };
+                let start = if continues { next - carried } else { next + offset };
+                let known = next + offset + (symbols >> offset).trailing_ones() as usize;
+                next = end_of(text, start..text.skip(known, is_symbol));
                 return Some(start..next);
             }
-            next += 64 - MIN;
+            (next, carried) = (next + 64, symbols.leading_ones() as usize);
         }
         None
     })
-}
-
-/// Sets a bit for each symbol among the first 64 bytes, in a form that compiles to vector instructions.
-#[inline]
-fn symbol_bits(bytes: &[u8]) -> u64 {
-    /// Gathers the lowest bits of eight bytes in the highest byte.
-    const GATHER: u64 = 0x0102_0408_1020_4080;
-    let mut flags = [0; 64];
-    for (flag, byte) in flags.iter_mut().zip(bytes) {
-        *flag = u8::from(is_symbol(*byte));
-    }
-    flags
-        .as_chunks()
-        .0
-        .iter()
-        .rfold(0, |bits, eight| bits << 8 | u64::from_le_bytes(*eight).wrapping_mul(GATHER) >> 56)
 }
 
 /// Whether the run can be one line of several.

@@ -5,7 +5,7 @@ use std::sync::LazyLock;
 use memchr::memmem::Finder;
 
 use super::cells::{Cells, Style};
-use crate::bytes::{Offsets, split};
+use crate::bytes::{Offsets, contains, split};
 
 const SSN: &str = "SSN";
 const MRN: &str = "MRN";
@@ -17,7 +17,10 @@ static LANDMARKS: LazyLock<[Finder<'static>; 3]> =
 
 /// Adds the offsets near which a code may label a value.
 pub(crate) fn landmarks(text: &str, offsets: &mut Vec<usize>) {
-    for finder in LANDMARKS.iter().filter(|_| text.len() > SSN_OID.len()) {
+    if text.len() <= SSN_OID.len() {
+        return;
+    }
+    for finder in LANDMARKS.iter() {
         let starts_name = |at: &usize| {
             matches!(text.before(*at), b'"' | b'\'' | b'<' | b':' | b'\r' | b'\n' | 0)
                 || text.head(*at).ends_with(b"  ")
@@ -43,7 +46,7 @@ pub(super) fn of_system(system: &str) -> Option<&'static str> {
 /// Reads the identifiers in the segments for patient, guarantor and insurance.
 pub(super) fn read_segments(cells: &mut Cells<'_>) {
     let text = cells.text;
-    if !text.contains("PID|") {
+    if !contains(text, "PID|") {
         return;
     }
     for segment in split(text, 0..text.len(), b'\n').flat_map(|line| split(text, line, b'\r')) {

@@ -9,8 +9,7 @@ use crate::bytes::{Offsets, Span, is_one_of};
 const LABELS_MAX: usize = 8;
 /// Reaches the code in FHIR's `type.coding[].code`.
 const DESCRIPTION_DEPTH: usize = 4;
-pub(super) const HEADERS: [&str; 7] =
-    ["columns", "cols", "column_names", "columnNames", "header", "headers", "fields"];
+const HEADERS: [&str; 7] = ["columns", "cols", "column_names", "columnNames", "header", "headers", "fields"];
 
 /// Whether a member of this name says nothing about its value, so that its parent or siblings label it.
 pub fn is_generic_name(name: &str) -> bool {
@@ -35,6 +34,15 @@ pub(super) fn describes(name: &str) -> bool {
                 "root",
             ],
         )
+}
+
+/// Whether labels can pass between the elements of a list of this name and what surrounds the list.
+pub(super) fn passes_labels(name: &str) -> bool {
+    is_item(name) || is_generic_name(name) || describes(name) || is_one_of(name, &HEADERS)
+}
+
+fn is_item(name: &str) -> bool {
+    matches!(name, "" | "item" | "string")
 }
 
 fn is_number(name: &str) -> bool {
@@ -109,7 +117,7 @@ fn object<'t>(cells: &mut Cells<'t>, branch: Branch<'_>, inherited: &[Label<'t>]
         }
         if is_number(name(child)) {
             labels.extend(inherited.iter().map(|label| Label::from(format!("{label} number"))));
-        } else if is_value(child) || matches!(name(child), "" | "item" | "string") {
+        } else if is_value(child) || is_item(name(child)) {
             labels.extend_from_slice(inherited);
         } else if wrappers::wraps(text, child) {
             let subject = subject.get_or_insert_with(|| wrappers::subject(text, branch));

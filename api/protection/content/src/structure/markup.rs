@@ -2,7 +2,7 @@
 
 use super::cells::{Cells, Style};
 use super::tree::{Kind, Tree};
-use crate::bytes::{Offsets, Span, is_one_of};
+use crate::bytes::{Offsets, Span, contains, is_one_of};
 
 /// Elements that format their content, and do not name it.
 const TRANSPARENT: [&str; 17] = [
@@ -17,7 +17,7 @@ const UNCLOSED_MAX: usize = 8;
 
 pub(super) fn read(cells: &mut Cells<'_>) {
     let text = cells.text;
-    if !text.contains("</") && !text.contains("/>") && !text.contains("<input") {
+    if !contains(text, "</") && !contains(text, "/>") && !contains(text, "<input") {
         return;
     }
     let mut reader = Markup { text, tree: Tree::default(), open: Vec::new(), last_tag: "", caption: 0..0 };

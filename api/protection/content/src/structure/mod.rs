@@ -9,6 +9,7 @@ pub(crate) mod labels;
 mod markup;
 mod pairs;
 mod rows;
+mod skipping;
 mod sql;
 mod tables;
 pub(crate) mod tokens;

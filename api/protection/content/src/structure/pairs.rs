@@ -4,7 +4,7 @@ use super::cells::{Cells, LABEL_BYTES_MAX, Style};
 use super::rows::{closing_quote, is_lone_value};
 use super::tokens::string_end;
 use super::tree::{Kind, Tree};
-use crate::bytes::{Offsets, Span, has_digit, is_blank, split};
+use crate::bytes::{Offsets, Span, has_digit, is_blank, split, word_count};
 use crate::decode::prefixes::hunk_heading;
 
 const NAME_WORDS_MAX: usize = 5;
@@ -136,6 +136,7 @@ fn without_properties(text: &str, mut value: Span) -> Span {
 /// Splits `name: value` or `name = value`.
 fn pair(text: &str, span: &Span) -> Option<(Span, Span)> {
     let line = text.part(span);
+    memchr::memchr2(b':', b'=', line.as_bytes())?;
     let (name, after) = if matches!(line.at(0), b'"' | b'\'') {
         let end = string_end(line, 0);
         (1..end, line.skip(end + 1, is_blank))
@@ -151,9 +152,9 @@ fn pair(text: &str, span: &Span) -> Option<(Span, Span)> {
         _ => false,
     };
     let name = line.trimmed(name);
-    (is_pair && name.len() <= LABEL_BYTES_MAX && line.part(&name).split(' ').count() <= NAME_WORDS_MAX).then(
-        || (span.start + name.start..span.start + name.end, text.trimmed(span.start + after + 1..span.end)),
-    )
+    (is_pair && name.len() <= LABEL_BYTES_MAX && word_count(line.part(&name)) <= NAME_WORDS_MAX).then(|| {
+        (span.start + name.start..span.start + name.end, text.trimmed(span.start + after + 1..span.end))
+    })
 }
 
 /// Returns the lines after `start` that are blank or indented beyond `column`.

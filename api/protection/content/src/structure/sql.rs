@@ -5,13 +5,13 @@ use std::collections::BTreeMap;
 use super::cells::{Cells, Style};
 use super::columns::Columns;
 use super::rows::style;
-use crate::bytes::{Offsets, Span, is_one_of, split};
+use crate::bytes::{Offsets, Span, contains, is_one_of, split};
 
 const KEYWORDS: [&str; 5] = ["INTO ", "insert into ", "CREATE TABLE ", "create table ", "COPY "];
 
 pub(super) fn read(cells: &mut Cells<'_>) {
     let text = cells.text;
-    let present = KEYWORDS.into_iter().filter(|keyword| text.contains(keyword));
+    let present = KEYWORDS.into_iter().filter(|keyword| contains(text, keyword));
     let mut statements: Vec<(usize, &str)> =
         present.flat_map(|keyword| text.match_indices(keyword)).collect();
     statements.sort_unstable();

@@ -3,7 +3,7 @@
 use super::cells::{Cells, LABEL_BYTES_MAX};
 use super::columns::{Columns, is_header};
 use super::rows::{BARS, Delimiter, is_lone_value, is_rule, style};
-use crate::bytes::{Offsets, Span, has_digit};
+use crate::bytes::{Offsets, Span, has_digit, word_count};
 use crate::decode::prefixes::hunk_heading;
 
 /// How the next file starts in a diff.
@@ -123,7 +123,7 @@ impl<'t> Table<'t> {
         };
         let is_table = is_plausible
             && row.iter().all(|name| name.len() <= 2 * LABEL_BYTES_MAX)
-            && names().map(|name| name.split(' ').count()).sum::<usize>() <= NAME_WORDS_MAX * row.len()
+            && names().map(word_count).sum::<usize>() <= NAME_WORDS_MAX * row.len()
             && (is_header(text, row) || (row.len() > 3 && names().take(2).all(|name| !has_digit(name))));
         let is_unmistakable = || match delimiter {
             Delimiter::Gap => false,

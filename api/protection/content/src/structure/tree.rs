@@ -79,6 +79,15 @@ impl Tree {
         }
     }
 
+    pub(super) fn depth(&self) -> usize {
+        self.open.len()
+    }
+
+    /// Returns the innermost open container, if it has a node.
+    pub(super) fn parent(&self) -> Option<&Node> {
+        self.nodes.get(*self.open.last()?).filter(|_| self.flattened == 0)
+    }
+
     /// Lets the open containers start no later than `name`.
     pub(super) fn extend_back(&mut self, name: &Span) {
         for index in self.open.iter().filter(|_| !name.is_empty()) {

@@ -113,6 +113,42 @@ fn forms_are_found_in_the_middle_of_long_texts() {
 }
 
 #[test]
+fn json_values_keep_their_labels_at_any_distance() {
+    // The odd length puts each escape at every offset of a block.
+    let (objects, cells) = (r#"{"name":"a\"]}\\","b":[{}]}, "#.repeat(70), r#""610-22-8841","#.repeat(70));
+    let columns = format!(r#"[{objects}{{"name":"ssn"}},{objects}{{}}]"#);
+    let row = format!(r#"[{cells}"@",{cells}1]"#);
+    for form in [
+        format!(r#"{{"columns":{columns},"rows":[{row}]}}"#),
+        format!(r#"{{"rows":[{row}],"notes":[{objects}1],"columns":{columns}}}"#),
+        format!(r#"{{"table":[{columns},{row}]}}"#),
+        format!(r#"{{"name":"ssn","notes":[{objects}1],"value":"@"}}"#),
+        format!(r#"{{"value":"@","notes":[{objects}1],"name":"ssn"}}"#),
+        format!(r#"{{"ssn":[{objects}{{"value":"@"}},{objects}1]}}"#),
+        format!(r#"{{"values":[{objects}{{"value":"@"}},{objects}1],"name":"ssn"}}"#),
+    ] {
+        for text in [format!("[{objects}{form},{objects}1]"), form] {
+            assert_eq!(masked(&text.replace('@', SSN)), text.replace('@', MASK));
+        }
+    }
+}
+
+#[test]
+fn values_are_found_at_every_offset() {
+    let set = all_detectors();
+    for value in ["4111 1111 1111 1111", "378282246310005", "NO9386011117947", &base64("my SSN: 512-44-7093")]
+    {
+        for (before, after) in (0..70).flat_map(|before| [(before, 0), (before, 70)]) {
+            let text = format!("{}{value}{}", " ".repeat(before), " ".repeat(after));
+            assert_eq!(set.find(&text).len(), 1, "{text:?}");
+        }
+    }
+    for label in (0..12).map(|before| " ".repeat(before) + "CC") {
+        assert_eq!(set.find_in_field(&label, "501800000009").len(), 1, "{label:?}");
+    }
+}
+
+#[test]
 fn a_key_on_prefixed_lines_leaves_the_lines_and_prefixes() {
     let key = Generator(1).private_key();
     let expected = vec!["[masked:private_key]"; key.lines().count()].join("\n");
