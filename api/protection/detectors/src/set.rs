@@ -73,9 +73,11 @@ impl DetectorSet {
             }
         }
         let Search { mut matches, mut unsearched, .. } = search;
-        merge(&mut matches);
-        merge(&mut unsearched);
-        matches.append(&mut unsearched);
+        if !matches.is_empty() || !unsearched.is_empty() {
+            merge(&mut matches);
+            merge(&mut unsearched);
+            matches.append(&mut unsearched);
+        }
         Found { matches, not_checked: of_views.and(of_labels).err().map(|why| why.to_string()) }
     }
 }
@@ -106,7 +108,9 @@ impl<'s> Search<'s, '_> {
         let mut found: Vec<Match<'s>> = built_in;
         patterns.find(view.text, self.is_exempt, &mut found);
         drop_inside_files(view, &mut found);
-        self.keep(found, view.text, |range| view.to_source(range));
+        if !found.is_empty() {
+            self.keep(found, view.text, |range| view.to_source(range));
+        }
         if view.is_plain && formats.is_some() {
             view.labeled(labels, &mut |value| self.in_field(value))
         } else {

@@ -117,14 +117,15 @@ impl Formats {
         labels: &mut Vec<usize>,
     ) {
         // No pattern runs again over text that it has matched.
-        let (mut matched_until, mut assigned_until) = ([0; FORMAT_COUNT], 0);
-        let (wants_assigned, known) = (detectors.contains(&Detector::AssignedSecret), found.len());
+        let (mut matched_until, mut assigned_until) = (None, 0);
+        let known = found.len();
         let [header, assignment] =
             [Detector::AuthorizationHeader, Detector::AssignedSecret].map(Detector::name);
         self.keywords.find(text, &mut |hit| {
             if hit.index < self.owners.len() {
-                self.find_format(detectors, text, hit, &mut matched_until, found, labels);
-            } else if wants_assigned && hit.start >= assigned_until {
+                let matched_until = matched_until.get_or_insert([0; FORMAT_COUNT]);
+                self.find_format(detectors, text, hit, matched_until, found, labels);
+            } else if hit.start >= assigned_until && detectors.contains(&Detector::AssignedSecret) {
                 let value = assigned::at(text, hit.start, &mut assigned_until, labels);
                 found.extend(value.map(|range| Match { kind: assignment, range }));
             }
