@@ -159,6 +159,26 @@ fn days_of_a_time_zone() {
 }
 
 #[test]
+fn zones_have_the_rules_that_reports_use() {
+    let node = Node::new(1);
+    let local = |utc: &str, zone: &str| format!("TIMESTAMP '{utc}' AT TIME ZONE 'UTC' AT TIME ZONE '{zone}'");
+    let utc =
+        |local: &str, zone: &str| format!("TIMESTAMP '{local}' AT TIME ZONE '{zone}' AT TIME ZONE 'UTC'");
+    for (time, expected) in [
+        // Vancouver stays on summer time from 2026.
+        (local("2026-12-01 07:30:00", "America/Vancouver"), "00:30"),
+        (utc("2026-12-01 00:30:00", "America/Vancouver"), "07:30"),
+        (local("2026-10-25 00:30:00", "Europe/Berlin"), "02:30"),
+        (local("2026-10-25 01:30:00", "Europe/Berlin"), "02:30"),
+        // A repeated and a skipped local time, as PostgreSQL reads them.
+        (utc("2026-10-25 02:30:00", "Europe/Berlin"), "01:30"),
+        (utc("2026-03-29 02:30:00", "Europe/Berlin"), "01:30"),
+    ] {
+        assert_eq!(node.query(&format!("SELECT to_char({time}, '%H:%M')")).lines(), [expected], "{time}");
+    }
+}
+
+#[test]
 fn size_of_a_row_and_memory_are_limited() {
     let node = Node::new(200);
     assert_eq!(node.query(&format!("SELECT repeat('x', {ROW_BYTES_MAX})")).lines()[0].len(), ROW_BYTES_MAX);
