@@ -162,7 +162,6 @@ impl CallsByName {
                 let key = (finding.action.name(), Cause::parse(cause).map_or(OTHER, Cause::name));
                 let before = tenant.not_checked.get(&key).map_or(0, |(count, _)| *count);
                 tenant.not_checked.insert(key, (before + 1, Instant::now()));
-                continue;
             }
             *tenant.findings.entry((finding.action.name(), finding.place.name())).or_default() += 1;
         }
@@ -241,6 +240,18 @@ mod tests {
             (first.upstreams.len(), first.tools),
             (UPSTREAMS_PER_TENANT_MAX + 1, TOOLS_PER_TENANT_MAX)
         );
+    }
+
+    #[test]
+    fn unchecked_content_counts_as_a_finding_and_by_its_cause() {
+        use only1mcp_domain::ids::RecordId;
+        use only1mcp_domain::model::Place;
+
+        let mut counted = CallsByName::default();
+        counted.found("t", &[Finding::not_checked(RecordId::new("r").unwrap(), Place::Results, "too_large")]);
+        let tenant = &counted.tenants["t"];
+        assert_eq!(tenant.findings[&("observe", "results")], 1);
+        assert_eq!(tenant.not_checked[&("observe", "too_large")].0, 1);
     }
 
     #[test]
