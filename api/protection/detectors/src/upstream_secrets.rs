@@ -13,10 +13,13 @@ use only1mcp_domain::model::{Detector, Transport, Upstream};
 use only1mcp_domain::redact::{CredentialName, looks_generated, name_words};
 
 use crate::error::CompileError;
+use crate::formats::{is_word, mentions_credential};
 use crate::matches::Match;
 
 /// Shorter values occur in ordinary text.
 const SECRET_BYTES_MIN: usize = 8;
+/// The least length at which three words or more are a token.
+const PASSPHRASE_BYTES_MIN: usize = 20;
 /// The least length of a URL's path segment that is taken for a key.
 const PATH_KEY_BYTES_MIN: usize = 20;
 /// These mean a credential in `AUTHCODE`, but not in `AUTHOR`.
@@ -31,7 +34,17 @@ struct Candidate<'u> {
 
 impl Candidate<'_> {
     fn is_searched(&self) -> bool {
-        self.class.is_distinctive(self.value)
+        self.class.is_distinctive(self.value) && !self.is_ordinary_phrase()
+    }
+
+    /// Whether the value names a resource or says that none is needed. People do choose a few words as a password.
+    fn is_ordinary_phrase(&self) -> bool {
+        let words: Vec<&str> = self.value.split([' ', '-', '_', '.']).collect();
+        let is_short = words.len() == 2 || (words.len() > 2 && self.value.len() < PASSPHRASE_BYTES_MIN);
+        let is_name = self.class != CredentialName::Password && !mentions_credential(self.value);
+        is_short
+            && words.iter().copied().all(is_word)
+            && (is_name || matches!(words.first(), Some(&("no" | "not"))))
     }
 }
 

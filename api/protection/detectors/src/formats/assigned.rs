@@ -4,10 +4,10 @@ use std::ops::Range;
 
 use only1mcp_domain::redact::{CredentialName, looks_generated, name_words};
 
-use super::assignment::{NAME_BYTES_MAX, Notation, name_around, value_of};
-use super::checks::{has_random_case, is_mixed, is_random};
+use super::assignment::{NAME_BYTES_MAX, Notation, name_around, quoted_length, value_of};
+use super::checks::{has_random_case, is_literal_password, is_mixed, is_random};
 use super::defaults;
-use super::samples::{is_sample, mentions_credential};
+use super::samples::{is_sample, is_word, mentions_credential};
 
 /// Every name of a credential contains one of these.
 pub(super) const KEYWORDS: [&str; 7] = ["pass", "pwd", "_pw", "secret", "token", "key", "credential"];
@@ -92,6 +92,16 @@ pub(super) fn at(
     is_found.then_some(value)
 }
 
+/// Returns the new value in a change such as `"old" -> "new"`.
+pub(super) fn successor(text: &[u8], old: &Range<usize>) -> Option<Range<usize>> {
+    let [quote @ (b'"' | b'\''), b' ', b'-' | b'=', b'>', b' ', rest @ ..] = text.get(old.end..)? else {
+        return None;
+    };
+    let content = rest.strip_prefix(&[*quote])?;
+    let (start, length) = (text.len() - content.len(), quoted_length(content, *quote));
+    is_literal_password(content.get(..length)?).then_some(start..start + length)
+}
+
 /// Whether the value opens an object or a list of strings, whose members the name labels.
 fn is_container(text: &[u8], value: &Range<usize>) -> bool {
     let (before, rest) = text.split_at_checked(value.start).unwrap_or_default();
@@ -163,7 +173,7 @@ pub(super) fn is_secret(name: &str, value: &str, notation: Notation) -> bool {
             name != "PASS" && is_mixed(value.as_bytes()) && !value.contains(' ')
         }
         CredentialName::Password => is_chosen(value, notation, is_variable),
-        _ if is_public() => false,
+        _ if is_public() || (name == "secret" && is_resource_name(value)) => false,
         CredentialName::Token if is_variable && notation == Notation::Setting => {
             is_chosen(value, notation, true)
         }
@@ -184,7 +194,34 @@ pub(super) fn is_secret(name: &str, value: &str, notation: Notation) -> bool {
                 && is_random(value.as_bytes())
         }
     };
-    fits && !is_location(value) && !is_sample(value)
+    fits && !is_location(value) && !is_sample(value) && !is_declaration(value)
+}
+
+/// Whether the value is one or two words with a year or a version, as in `shop-db-v2`.
+fn is_resource_name(value: &str) -> bool {
+    value.rsplit_once('-').is_some_and(|(words, number)| {
+        number.len() <= 4
+            && number.trim_start_matches('v').parse::<u16>().is_ok()
+            && words.split('-').count() <= 2
+            && words.split('-').all(is_word)
+    })
+}
+
+/// Whether the value is the type of a column or the version of a package.
+fn is_declaration(value: &str) -> bool {
+    let is_number = |part: &str| part.parse::<u16>().is_ok();
+    if let Some((name, size)) = value.strip_suffix(')').and_then(|value| value.split_once('(')) {
+        let types =
+            ["char", "nchar", "varchar", "nvarchar", "varchar2", "binary", "varbinary", "character varying"];
+        return is_number(size) && types.iter().any(|one| one.eq_ignore_ascii_case(name));
+    }
+    let (release, stage) = value.split_once('-').unwrap_or((value, ""));
+    let mut numbers = release.trim_start_matches(['^', '~', '>', '=']).split('.');
+    matches!(
+        stage.trim_end_matches(|c: char| c.is_ascii_digit() || c == '.'),
+        "" | "alpha" | "beta" | "rc" | "next"
+    ) && numbers.clone().count() == 3
+        && numbers.all(|part| part.len() <= 2 && is_number(part))
 }
 
 /// Whether the value can be a password that a person chose. The less certain the notation, the less it may resemble words.

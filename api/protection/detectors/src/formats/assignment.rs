@@ -5,6 +5,10 @@ use std::ops::Range;
 pub(super) const NAME_BYTES_MAX: usize = 96;
 /// Enough for aligned columns.
 const BLANKS_MAX: usize = 64;
+/// How far the default of a Terraform variable may be from its name.
+const BLOCK_BYTES_MAX: usize = 1024;
+
+const BEFORE_COMMAND_BYTES_MIN: usize = 8;
 
 /// How certain it is that a value is data.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -45,6 +49,8 @@ pub(super) fn value_of(text: &[u8], name: &Range<usize>) -> Option<(Range<usize>
     let (rest, notation) = skip_operator(before, text.get(name.clone())?, after)?;
     // The prefix of a byte string or a raw string.
     let rest = if let [b'b' | b'r', b'"' | b'\'', ..] = rest { rest.get(1..)? } else { rest };
+    let rest =
+        if let [b'"', b'"', b'"', ..] | [b'\'', b'\'', b'\'', ..] = rest { rest.get(2..)? } else { rest };
     let start = text.len() - rest.len();
     if let [quote, content @ ..] = rest
         && is_quote(*quote)
@@ -80,13 +86,27 @@ fn skip_operator<'t>(before: &[u8], name: &[u8], after: &'t [u8]) -> Option<(&'t
     let is_option = name.starts_with(b"--");
     let is_variable = !name.iter().any(u8::is_ascii_lowercase);
     let closed = match after {
+        [b'"' | b'\'', b')', rest @ ..] if fallback(skip_blanks(rest)).is_some() => rest,
         [b'"' | b'\'', b']', rest @ ..] | [b'"' | b'\'' | b'`', rest @ ..] | [b'*', b'*', rest @ ..] => rest,
         _ => after,
     };
     let operator = skip_blanks(closed);
     let (is_quoted, is_adjacent) = (closed.len() < after.len(), operator.len() == after.len());
     let starts_with_quote = |text: &[u8]| skip_blanks(text).first().copied().is_some_and(is_quote);
+    if let Some(rest) = fallback(operator).filter(|_| !is_adjacent && name.iter().any(u8::is_ascii_uppercase))
+    {
+        return Some((rest, Notation::Literal));
+    }
     Some(match operator {
+        [b'?', b'=', rest @ ..] => (skip_blanks(rest), Notation::Line),
+        [b'{', block @ ..] if before.ends_with(b"variable \"") => (default_in(block)?, Notation::Line),
+        // The next element of a list in YAML.
+        [b'\n', rest @ ..] | [b'\r', b'\n', rest @ ..] if is_option => (
+            skip_blanks(rest)
+                .strip_prefix(b"- ")
+                .filter(|next| !matches!(next, [b'-', ..] | [b'"' | b'\'', b'-', ..]))?,
+            Notation::Line,
+        ),
         [b'=', b'=', next, ..] if is_variable && is_adjacent && next.is_ascii_alphanumeric() => {
             (operator.get(1..)?, Notation::Inline)
         }
@@ -122,6 +142,21 @@ fn skip_operator<'t>(before: &[u8], name: &[u8], after: &'t [u8]) -> Option<(&'t
     })
 }
 
+/// Returns the string in `|| "…"`, with which source code gives a variable its default.
+fn fallback(text: &[u8]) -> Option<&[u8]> {
+    let rest = [b"|| ", b"?? ", b"?: ", b"or "].iter().find_map(|operator| text.strip_prefix(*operator))?;
+    matches!(rest, [b'"' | b'\'', ..]).then_some(rest)
+}
+
+/// Returns the text from the default of a Terraform variable on.
+fn default_in(block: &[u8]) -> Option<&[u8]> {
+    let near = block.get(..BLOCK_BYTES_MAX).unwrap_or(block);
+    let inside = near.get(..memchr::memchr2(b'{', b'}', near).unwrap_or(near.len()))?;
+    memchr::memmem::find_iter(inside, b"default")
+        .find_map(|at| skip_blanks(block.get(at + "default".len()..)?).strip_prefix(b"="))
+        .map(skip_blanks)
+}
+
 /// Skips the type in a declaration such as `password: str = "…"`.
 fn skip_type(text: &[u8]) -> &[u8] {
     let types = ["str = ", "&str = ", "string = ", "String = "];
@@ -133,9 +168,12 @@ fn is_delimiter(next: Option<&u8>) -> bool {
     next.is_none_or(|byte| byte.is_ascii_whitespace() || b",;.:)]}>/<+\"'`\\".contains(byte))
 }
 
-fn quoted_length(content: &[u8], quote: u8) -> usize {
+pub(super) fn quoted_length(content: &[u8], quote: u8) -> usize {
     let ends = |(at, byte): (usize, &u8)| {
-        matches!(byte, b'\r' | b'\n') || (*byte == quote && is_delimiter(content.get(at + 1)))
+        let is_doubled =
+            || at > 0 && content.get(at + 1) == Some(&quote) && !is_delimiter(content.get(at + 2));
+        matches!(byte, b'\r' | b'\n')
+            || (*byte == quote && is_delimiter(content.get(at + 1)) && !is_doubled())
     };
     content.iter().enumerate().position(ends).unwrap_or(content.len())
 }
@@ -144,6 +182,7 @@ fn quoted_length(content: &[u8], quote: u8) -> usize {
 fn bare_length(text: &[u8], fills_line: bool, may_be_in_row: bool) -> usize {
     let ends = |at: &usize| match text.get(*at..).unwrap_or_default() {
         [b' ' | b'\t' | b'\r' | b'\n' | 0, ..] | [b'<', b'/', ..] | [b',', b'"', ..] => true,
+        rest @ [b';' | b'&' | b'|', ..] if ends_command(rest, *at) => true,
         [b'"' | b'\'' | b'`', rest @ ..] => is_delimiter(rest.first()),
         [b',' | b';', rest @ ..] if may_be_in_row && starts_cell(rest) => true,
         [b';' | b'&' | b',', rest @ ..] => !fills_line && starts_parameter(rest),
@@ -158,6 +197,27 @@ fn bare_length(text: &[u8], fills_line: bool, may_be_in_row: bool) -> usize {
         value = head;
     }
     value.len()
+}
+
+/// Whether the text starts with an operator of the shell. A password can contain the same bytes, so without a blank,
+/// a command must follow a value that is long enough by itself.
+fn ends_command(text: &[u8], value_bytes: usize) -> bool {
+    let (rest, is_double) = match text {
+        [b'&', b'&', rest @ ..] | [b'|', b'|', rest @ ..] => (rest, true),
+        [b';', rest @ ..] => (rest, false),
+        _ => return false,
+    };
+    let is_in_command = |byte: &&u8| byte.is_ascii_lowercase() || b"./_-".contains(byte);
+    let length = rest.iter().take_while(is_in_command).count();
+    let is_command = length > 1
+        && match rest.get(length..).unwrap_or_default() {
+            [b' ', next, ..] if !b" #".contains(next) => true,
+            [] | [b' ' | b'\r' | b'\n' | b'"' | b'\'', ..] | [b'&', b'&', ..] => {
+                is_double || rest.starts_with(b"./")
+            }
+            _ => false,
+        };
+    rest.starts_with(b" ") || (is_command && value_bytes >= BEFORE_COMMAND_BYTES_MIN)
 }
 
 /// Whether a word, a number or a date fills the text up to the next separator or blank.

@@ -83,14 +83,14 @@ pub(super) const FORMATS: &[Format] = &[
         AssignedSecret,
         ["mysql", "mariadb"],
         r#"(?:mysql|mariadb)[a-z-]{0,8}(?: [^\s|;&]{1,64}){0,8}? (?-i:-p)["']?"#,
-        r#"[^\s"'`]+"#,
+        r#"[^\s"'`]*[^\s"'`;]"#,
         is_literal_password
     ),
     credential!(
         AssignedSecret,
         ["sshpass ", "docker login "],
         r#"(?:sshpass|docker login)(?: [^\s|;&]{1,64}){0,4}? -p ?["']?"#,
-        r#"[^\s"'`]+"#,
+        r#"[^\s"'`]*[^\s"'`;]"#,
         is_literal_password
     ),
     credential!(AssignedSecret, ["identified by '"], "identified by '", r"[^\s']+", is_token),

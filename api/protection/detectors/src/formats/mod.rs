@@ -13,4 +13,5 @@ mod samples;
 mod search;
 mod secrets;
 
+pub(crate) use samples::{is_word, mentions_credential};
 pub(crate) use search::Formats;

@@ -70,14 +70,14 @@ pub(super) const FORMATS: &[Format] = &[
             "soc. sec",
             "socsec"
         ],
-        concat!(r"(?:ssns?|ss#|soc(?:ial|\.)?[ _-]?sec(?:urity)?)", number!(), "?"),
+        concat!(r"(?:ssns?|ss#|soc(?:ial|\.)?[ _-]?sec(?:urity)?)", number!(), r"?(?:_?\d\b)?"),
         r"\d{3}[ .-]\d\d[ .-]\d{4}|\d{9}",
         always
     ),
     labeled!(
         MedicalRecordNumber,
         ["mrn", "emr", "medical", "med rec", "med_rec", "med-rec", "medrec", "patient"],
-        concat!("(?:mrns?|emr|med(?:ical)?[ _-]?rec(?:ord)?)", number!(), "?|patient", number!()),
+        concat!("(?:mrns?|emr|med(?:ical)?[ _-]?rec(?:ord)?)", number!(), r"?(?:_?\d\b)?|patient", number!()),
         identifier!(),
         is_identifier
     ),

@@ -64,6 +64,13 @@ pub(super) fn is_sample(value: &str) -> bool {
         || lower.split([' ', '_', '-', '.']).all(has_only_sample_words)
 }
 
+/// Whether the text is short, lowercase and pronounceable.
+pub(crate) fn is_word(text: &str) -> bool {
+    text.len() <= 14
+        && text.bytes().all(|byte| byte.is_ascii_lowercase())
+        && text.split(['a', 'e', 'i', 'o', 'u', 'y']).all(|consonants| consonants.len() <= 4)
+}
+
 fn has_only_sample_words(mut text: &str) -> bool {
     while let Some(rest) = WORDS.iter().find_map(|word| text.strip_prefix(word)) {
         text = rest;
@@ -94,7 +101,7 @@ fn is_variable(value: &str) -> bool {
 }
 
 /// Whether the value speaks of a credential, as `proxy_password` and `Wrong password` do.
-pub(super) fn mentions_credential(value: &str) -> bool {
+pub(crate) fn mentions_credential(value: &str) -> bool {
     let is_noun = |word: &String| {
         matches!(word.as_str(), "pass" | "pw" | "key" | "secret" | "secrets" | "credential" | "credentials")
             || ["passw", "passphrase", "pwd", "token"].iter().any(|noun| word.contains(noun))

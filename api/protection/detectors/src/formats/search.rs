@@ -16,8 +16,6 @@ use crate::patterns::SECRET_GROUP;
 
 const FORMAT_COUNT: usize = secrets::FORMATS.len() + personal::FORMATS.len() + credentials::FORMATS.len();
 const LABEL_BYTES_MAX: usize = 128;
-/// The longest value that a label applies to. Servers accept no longer headers.
-const LABELED_BYTES_MAX: usize = 16 << 10;
 
 /// Compiled on first use, and shared by all sets.
 static COMPILED: LazyLock<Result<Formats, CompileError>> = LazyLock::new(Formats::compile);
@@ -81,7 +79,7 @@ impl Formats {
         value: &str,
         found: &mut Vec<Match<'static>>,
     ) {
-        if value.len() > LABELED_BYTES_MAX || !self.has_keyword(label) {
+        if !self.has_keyword(label) {
             return;
         }
         let line = [personal::in_english(label), ": ", value].concat();
@@ -127,7 +125,10 @@ impl Formats {
                 self.find_format(detectors, text, hit, matched_until, found, labels);
             } else if hit.start >= assigned_until && detectors.contains(&Detector::AssignedSecret) {
                 let value = assigned::at(text, hit.start, &mut assigned_until, labels);
-                found.extend(value.map(|range| Match { kind: assignment, range }));
+                let successor = value.as_ref().and_then(|old| assigned::successor(text, old));
+                found.extend(
+                    value.into_iter().chain(successor).map(|range| Match { kind: assignment, range }),
+                );
             }
         });
         // Of two matches of one value the first keeps its kind, which should be the more specific.

@@ -24,6 +24,43 @@ fn credentials_are_found_whole_and_only_by_their_own_group() {
 }
 
 #[test]
+fn defaults_changes_and_rare_quotes_are_read() {
+    let set = all_detectors();
+    for form in [
+        "variable \"db_password\" {\n  type = string\n  default = \"§\"\n}",
+        "~ password = \"§\" -> \"§\"",
+        "const password = process.env.DB_PASSWORD || '§';",
+        "os.getenv('DB_PASSWORD') or '§'",
+        "DB_PASSWORD ?= §",
+        "password = \"\"\"§\"\"\"",
+        "args:\n  - --password\n  - §\n",
+        "export DB_PASSWORD=§; ./run",
+        "export DB_PASSWORD=§;./run",
+        "DB_PASSWORD=§;make all",
+        "DB_PASSWORD=§&&make\n",
+        "DB_PASSWORD=§||exit 1",
+        "mysql -p§; ./run",
+    ] {
+        assert_eq!(
+            found(&set, &form.replace('§', "Harbor2031")),
+            vec!["assigned_secret Harbor2031"; form.matches('§').count()],
+            "{form}"
+        );
+    }
+    assert_eq!(found(&set, "password: 'ab3''Harbor2031'"), ["assigned_secret ab3''Harbor2031"]);
+}
+
+#[test]
+fn passwords_may_contain_shell_operators() {
+    for value in ["Harbor2&&make", "Harbor2031&&x7Q", "Harbor2031;blue"] {
+        assert_eq!(
+            found(&all_detectors(), &format!("DB_PASSWORD={value}")),
+            [format!("assigned_secret {value}")]
+        );
+    }
+}
+
+#[test]
 fn no_detector_matches_a_placeholder() {
     let set = all_detectors();
     for form in
@@ -49,6 +86,12 @@ fn code_samples_and_cursors_are_no_credentials() {
             "--- PASS: TestSha256 (0.01s)\nFailed password for root from 10.0.0.1",
             "Authorization: Bearer $TOKEN\nAuthorization: Bearer YOUR_TOKEN\nAuthorization: Basic authentication",
             "def sign(key, private_key: Ed25519PrivateKey):\nhttps://ann:a%20secret@crm.example",
+            "Field,Type\npassword,varchar(255)",
+            r#"{"@inquirer/password": "4.0.10-beta.1"}"#,
+            "args:\n  - --password\n  - --port=5432",
+            "variable \"password\" {}\nvariable \"zone\" { default = \"europe-west1\" }",
+            "Field | Type\npassword | varchar(255)",
+            "tls:\n  secret: tls-cert-2026\ndb:\n  secret: shop-db-v2",
             "docker run -u 1000:1000 app",
             &format!(r#"{{"nextPageToken": "{token}", "public_key": "{token}", "key": "{token}"}}"#),
         ],
@@ -57,7 +100,7 @@ fn code_samples_and_cursors_are_no_credentials() {
 
 #[test]
 fn member_name_is_a_label_and_a_format_keeps_its_kind() {
-    let (set, token) = (all_detectors(), Generator(1).text(400));
+    let (set, token) = (all_detectors(), Generator(1).text(20_000));
     for (field, before, kind) in
         [("apiKey", "", "assigned_secret"), ("Authorization", "Bearer ", "authorization_header")]
     {

@@ -111,7 +111,11 @@ fn field_name_is_a_label() {
     assert_eq!(in_field("cardNumber", "4111111111111111"), ["payment_card 4111111111111111"]);
     assert_eq!(in_field("order", "884512"), [""; 0]);
     assert_eq!(in_field("MRN 884512", "none"), [""; 0]);
-    for (length, count) in [(16_384, 1), (16_385, 0)] {
-        assert_eq!(in_field("mrn", &format!("{:length$}", "884512")).len(), count);
+    assert_eq!(in_field("mrn", &format!("{:20000}", "884512")), ["medical_record_number 884512"]);
+    for field in ["ssn1", "SSN_2"] {
+        assert_eq!(in_field(field, "078051120"), ["us_ssn 078051120"]);
+    }
+    for field in ["patient_notes", "policy", "key_findings", "token"] {
+        assert_eq!(in_field(field, &"The visit took 20 minutes. ".repeat(1000)), [""; 0]);
     }
 }
