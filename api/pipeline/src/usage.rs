@@ -44,10 +44,7 @@ fn from_answer(
     let found =
         result.filter(|_| !wanted.is_empty()).map(|result| reported(result, &wanted)).unwrap_or_default();
     let value_at = |pointer: &str| found.get(wanted.iter().position(|one| *one == pointer)?);
-    let number_at = |pointer: &str| match value_at(pointer) {
-        Some(Reported::Count(number)) => Some(*number),
-        _ => None,
-    };
+    let number_at = |pointer: &str| value_at(pointer).and_then(Reported::count);
     let amounts = read_usage(metering, counted, number_at).unwrap_or_else(|why| {
         tracing::warn!(metering = metering.map(|metering| metering.id.as_str()), "usage is not known: {why}");
         counted_amounts(metering, counted)
@@ -148,7 +145,10 @@ mod tests {
     #[test]
     fn usage_that_is_no_whole_number_is_unknown() {
         let metering = metering(vec![(Meter::Output, at("/n"))]);
-        for bad in ["-1", "1.0", "1e2", "\"1\"", "null", "[1]", "{\"n\":1}", "true", "18446744073709551616"] {
+        assert_eq!(read(&metering, r#"{"n":"100"}"#).amounts.get(Meter::Output), Some(100));
+        for bad in
+            ["-1", "1.5", "1e-2", "\"one\"", "null", "[1]", "{\"n\":1}", "true", "18446744073709551616"]
+        {
             let used = read(&metering, &format!(r#"{{"n":{bad}}}"#));
             assert_eq!(used.amounts.get(Meter::Output), None, "{bad}");
             assert_eq!(used.amounts.get(Meter::Call), Some(1), "{bad}");

@@ -4,6 +4,7 @@
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
 
+use only1mcp_content::pointer::scalars_in_message;
 use only1mcp_domain::data_access::SubjectFinder;
 use only1mcp_domain::ids::RecordId;
 use only1mcp_domain::model::Place;
@@ -58,7 +59,8 @@ impl EarlierRules {
         }
         let contents = contents();
         for finder in earlier {
-            if !find_subjects(&finder, contents.clone()).await.is_ok_and(|found| found.subject_count() == 0) {
+            let found = find_subjects(&finder, contents.clone(), scalars_in_message).await;
+            if !found.is_ok_and(|found| found.subject_count() == 0) {
                 return false;
             }
         }

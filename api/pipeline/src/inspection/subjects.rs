@@ -1,9 +1,10 @@
 //! Finds the patients and customers in what an upstream sends for a call that declarations cover. The enforcer finds
 //! those in the arguments.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use only1mcp_content::pointer::scalars_in_answer;
+use only1mcp_content::pointer::{scalars_in_answer, scalars_in_message};
 use only1mcp_domain::data_access::{DataAccess, SubjectFinder, TooManySubjects};
 use only1mcp_domain::decide::Reason;
 
@@ -12,6 +13,8 @@ use crate::{Answer, CallHandle, Withheld};
 
 /// Up to this size, the search takes less time than handing it to another thread.
 const IN_PLACE_BYTES_MAX: usize = 8 << 10;
+
+type Select = fn(&str, &[&str]) -> (BTreeSet<String>, bool);
 
 impl CallHandle {
     /// `answer` is what the upstream sent, before masks: one that hides a patient's id may leave the diagnosis.
@@ -23,7 +26,7 @@ impl CallHandle {
             return Err(withheld(Reason::InspectionFailed, why));
         }
         let contents = [answer.body().to_owned()].into_iter().chain(answer.extensions()).collect();
-        let found = find_subjects(finder, contents).await?;
+        let found = find_subjects(finder, contents, scalars_in_answer).await?;
         if self.port.record_subjects(found, true) { Ok(()) } else { Err(too_many(TooManySubjects)) }
     }
 
@@ -31,7 +34,9 @@ impl CallHandle {
     #[must_use]
     pub async fn record_message_subjects(&self, contents: &[String]) -> bool {
         let Some(finder) = self.port.subject_finder().filter(|_| !contents.is_empty()) else { return true };
-        let Ok(found) = find_subjects(finder, contents.to_vec()).await else { return false };
+        let Ok(found) = find_subjects(finder, contents.to_vec(), scalars_in_message).await else {
+            return false;
+        };
         let names_nobody = found.subject_count() == 0;
         self.port.record_subjects(found, false) || names_nobody
     }
@@ -40,12 +45,13 @@ impl CallHandle {
 pub(super) async fn find_subjects(
     finder: &Arc<SubjectFinder>,
     contents: Vec<String>,
+    select: Select,
 ) -> Result<DataAccess, Withheld> {
     let is_small = contents.iter().map(String::len).sum::<usize>() <= IN_PLACE_BYTES_MAX;
     let finder = finder.clone();
     let find = move || {
         contents.iter().try_fold(DataAccess::default(), |access, json| {
-            finder.find(access, |pointers| scalars_in_answer(json, pointers))
+            finder.find(access, |pointers| select(json, pointers))
         })
     };
     let found = if is_small { Some(find()) } else { on_other_thread(find).await };

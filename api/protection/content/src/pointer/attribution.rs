@@ -8,8 +8,22 @@ use crate::bytes::{has_digit, is_one_of};
 
 const CAPTION_WORDS_MAX: usize = 10;
 /// A number after one of these is a count, not an id.
-const COUNTING: &[&str] =
-    &["found", "returned", "retrieved", "fetched", "showing", "total", "count", "page", "of", "the", "rows"];
+const COUNTING: &[&str] = &[
+    "found",
+    "returned",
+    "retrieved",
+    "fetched",
+    "showing",
+    "total",
+    "count",
+    "page",
+    "of",
+    "the",
+    "rows",
+    "step",
+];
+/// Parts of the names of members that point to another page.
+const PAGING: &[&str] = &["cursor", "token", "pag", "after", "before"];
 const STATUS: &[&str] = &[
     "ok",
     "done",
@@ -32,6 +46,11 @@ const STATUS: &[&str] = &[
     "patients",
     "customers",
     "all",
+    "step",
+    "working",
+    "loading",
+    "searching",
+    "processing",
 ];
 
 #[derive(Default)]
@@ -41,9 +60,31 @@ pub(super) struct Attribution {
     pub(super) without_ids: Vec<String>,
     /// The lines around the records of texts that have ids.
     pub(super) prose: String,
+    /// The words with a digit in the members beside the records.
+    pub(super) codes: BTreeSet<String>,
 }
 
 impl Attribution {
+    pub(super) fn add_sibling(&mut self, name: &str, json: &str) {
+        let name = name.to_lowercase();
+        if is_one_of(&name, &["next", "prev", "previous"]) || PAGING.iter().any(|part| name.contains(part)) {
+            return;
+        }
+        let is_code = |word: &str| word.starts_with(char::is_uppercase) && has_digit(word);
+        let is_remark = |text: &&str| text.contains(' ') && text.split(' ').any(is_code);
+        self.prose.extend(json.split(['"', '\'']).filter(is_remark).flat_map(|remark| [remark, "\n"]));
+        self.codes.extend(words(json).filter(|word| has_digit(word)).map(str::to_owned));
+    }
+
+    /// Whether a code differs from one of the ids only in its digits. A bare number may be a count.
+    fn has_further_id(&self, ids: &BTreeSet<String>) -> bool {
+        let shape = |id: &str| id.replace(|c: char| c == '"' || c.is_ascii_digit(), "");
+        let shapes = LazyCell::new(|| {
+            ids.iter().map(|id| shape(id)).filter(|shape| !shape.is_empty()).collect::<HashSet<_>>()
+        });
+        self.codes.iter().any(|code| shapes.contains(&shape(code)) && !ids.contains(&format!("\"{code}\"")))
+    }
+
     pub(super) fn is_complete(&self, ids: &BTreeSet<String>) -> bool {
         let known = LazyCell::new(|| {
             let mut known = HashSet::new();
@@ -74,7 +115,9 @@ impl Attribution {
             });
             read.is_ok() && verdict == Some(true)
         };
-        self.prose.lines().all(|line| is_caption(line, ids)) && self.without_ids.iter().all(adds_nothing)
+        !self.has_further_id(ids)
+            && self.prose.lines().all(|line| is_caption(line, ids))
+            && self.without_ids.iter().all(adds_nothing)
     }
 }
 

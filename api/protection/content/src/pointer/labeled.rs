@@ -58,7 +58,7 @@ pub(super) fn search<'p>(
             {
                 selected.push(path.key());
                 // These formats have no types. An id such as 007 is not a number.
-                let value = field.text.trim();
+                let value = without_link(field.text.trim());
                 let number = value.parse::<u64>().ok().map(|number| number.to_string());
                 select(*path, &number.filter(|number| number == value).unwrap_or_else(|| quoted(value)));
             }
@@ -83,6 +83,12 @@ fn is_column(text: &str, name: Range<usize>) -> bool {
     let after = text.get(name.end..).unwrap_or_default().trim_start_matches(['"', '\'', ' ']);
     !after.starts_with([':', '=', '>', '<'])
         && !text.get(..name.start).is_some_and(|text| text.ends_with('<'))
+}
+
+/// Returns the text of a Markdown link, and any other value as it is.
+fn without_link(value: &str) -> &str {
+    let link = value.strip_prefix('[').and_then(|rest| rest.strip_suffix(')')?.split_once("]("));
+    link.filter(|(_, target)| !target.contains('[')).map_or(value, |(text, _)| text.trim_matches(['*', '`']))
 }
 
 fn without_declaration(text: &str) -> &str {

@@ -16,6 +16,6 @@ mod tree;
 
 pub use cursor::{Cursor, Pointer, STRINGS_DEEP_MAX};
 pub use reported::{Reported, reported};
-pub use scalars::{scalars_in_answer, scalars_in_arguments, selects_in_text};
+pub use scalars::{scalars_in_answer, scalars_in_arguments, scalars_in_message, selects_in_text};
 pub use start::WRAPPERS;
 pub use tree::Json;

@@ -19,6 +19,26 @@ pub enum Reported {
     Unknown,
 }
 
+impl Reported {
+    /// Also reads a number in a string, which is how Protobuf's JSON writes 64-bit integers.
+    pub fn count(&self) -> Option<u64> {
+        match self {
+            Self::Count(count) => Some(*count),
+            Self::Text(text) => whole_number(text),
+            Self::Unknown => None,
+        }
+    }
+}
+
+/// Reads `100`, `100.0` and `1e2`, without rounding.
+fn whole_number(text: &str) -> Option<u64> {
+    let (mantissa, exponent) = text.split_once(['e', 'E']).unwrap_or((text, "0"));
+    let (whole, fraction) = mantissa.split_once('.').unwrap_or((mantissa, ""));
+    let fraction = fraction.trim_end_matches('0');
+    let zeros = exponent.parse::<u32>().ok()?.checked_sub(u32::try_from(fraction.len()).ok()?)?;
+    [whole, fraction].concat().parse::<u64>().ok()?.checked_mul(10u64.checked_pow(zeros)?)
+}
+
 /// Returns what `result` reports at each pointer.
 pub fn reported(result: &str, pointers: &[&str]) -> Vec<Reported> {
     let pointers: Vec<_> = pointers.iter().copied().map(Pointer::new).collect();
@@ -36,7 +56,10 @@ pub fn reported(result: &str, pointers: &[&str]) -> Vec<Reported> {
     let read = |(at, pointer)| {
         literal.get(at, Origin::Top).or_else(|| match structured.origin_of(at, pointer) {
             Some(origin) => structured.get(at, origin),
-            None => blocks.get(at, Origin::Text).max(blocks.get(at, Origin::Resource)),
+            None => [Origin::Text, Origin::Resource]
+                .into_iter()
+                .filter_map(|origin| blocks.get(at, origin))
+                .max_by_key(|found| (found.count().is_none(), found.count(), *found)),
         })
     };
     pointers.iter().enumerate().map(read).map(|found| found.cloned().unwrap_or(Reported::Unknown)).collect()
@@ -88,12 +111,12 @@ impl Collector for Parts {
     fn value(&mut self, path: Path<'_>, json: &str) -> bool {
         let text = || unquoted(json).map_or(Reported::Unknown, |text| Reported::Text(text.into_owned()));
         let known = self.of(path);
-        *known = Some(match (known.take(), json.parse().map_or_else(|_| text(), Reported::Count)) {
-            (Some(Reported::Count(sum)), Reported::Count(more)) => {
-                sum.checked_add(more).map_or(Reported::Unknown, Reported::Count)
-            }
-            (Some(old), new) if old != new => Reported::Unknown,
-            (_, new) => new,
+        let new = whole_number(json).map_or_else(text, Reported::Count);
+        let counts = known.as_ref().and_then(Reported::count).zip(new.count());
+        *known = Some(match (known.take(), counts) {
+            (_, Some((sum, more))) => sum.checked_add(more).map_or(Reported::Unknown, Reported::Count),
+            (Some(old), None) if old != new => Reported::Unknown,
+            (_, None) => new,
         });
         true
     }

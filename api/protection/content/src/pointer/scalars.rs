@@ -8,11 +8,31 @@ use super::cursor::{Cursor, Matching, Pointer};
 use super::search::{Collector, Path, Search};
 use super::start::{Origin, Place, STRUCTURED};
 use super::tokens::{Tokens, any_string, quoted};
+use crate::bytes::is_one_of;
+
+/// The content of logs, progress, elicitation and sampling.
+const MESSAGE_CONTENT: &[&str] = &["data", "message", "messages"];
 
 /// Returns the JSON texts of the selected strings and numbers, and whether there may be more than could be read.
-/// `json` is a result, an error, or the parameters of an upstream's message.
+/// `json` is a result or an error.
 pub fn scalars_in_answer(json: &str, pointers: &[&str]) -> (BTreeSet<String>, bool) {
     scalars(json, pointers, Place::Answer)
+}
+
+/// Like [`scalars_in_answer`], for the parameters of an upstream's notification or request. Content without an id is
+/// incomplete, since the ids of the later answer do not account for it.
+pub fn scalars_in_message(json: &str, pointers: &[&str]) -> (BTreeSet<String>, bool) {
+    let (ids, is_incomplete) = scalars_in_answer(json, pointers);
+    let mut tokens = Tokens(json);
+    if is_incomplete || !ids.is_empty() || !tokens.passes(b'{') {
+        return (ids, is_incomplete);
+    }
+    let without_ids = std::iter::from_fn(|| tokens.value().zip(tokens.value()))
+        .filter(|(name, _)| any_string(name).is_some_and(|name| is_one_of(&name, MESSAGE_CONTENT)))
+        .map(|(_, json)| json.to_owned())
+        .collect();
+    let is_complete = Attribution { without_ids, ..Attribution::default() }.is_complete(&ids);
+    (ids, !is_complete)
 }
 
 /// Like [`scalars_in_answer`], but pointers start only at the top.
@@ -76,6 +96,10 @@ impl Collector for Scalars {
 
     fn prose(&mut self, _: &[(usize, Origin)], line: &str) {
         self.attribution.prose.extend([line, "\n"]);
+    }
+
+    fn sibling(&mut self, name: &str, json: &str) {
+        self.attribution.add_sibling(name, json);
     }
 
     fn part(&mut self, name: &str, json: &str, has_values: bool) {

@@ -57,6 +57,9 @@ pub(super) trait Collector {
     /// A line stands outside of the records of a text in which the paths with these keys found values.
     fn prose(&mut self, keys: &[(usize, Origin)], line: &str);
 
+    /// A member without values stands beside the records.
+    fn sibling(&mut self, _name: &str, _json: &str) {}
+
     /// The search has passed `structuredContent`, or a member of a content block.
     fn part(&mut self, _name: &str, _json: &str, _has_values: bool) {}
 }
@@ -145,6 +148,10 @@ impl<'p, 'c> Search<'p, 'c> {
         let (mut next, mut matched, mut is_first) = (Vec::new(), Vec::new(), true);
         let is_map = paths.iter().any(|path| !path.cursor.is_at_end() && path.cursor.next_name().is_none());
         let (mut has_row, mut has_gap) = (false, false);
+        let is_document = matches!(place, Place::Document(_));
+        let (mut has_records, mut has_own_value, mut skipped) = (false, false, Vec::new());
+        let reads_siblings =
+            self.matching == Matching::Lax && !matches!(place, Place::Answer | Place::Block(_));
         while !tokens.passes(b'}') {
             let name = tokens.value().filter(|_| tokens.0.trim_start().starts_with(':'))?;
             let name = any_string(name).unwrap_or(name.into());
@@ -180,14 +187,43 @@ impl<'p, 'c> Search<'p, 'c> {
             ) {
                 self.collector.part(&name, start.get(..start.len() - tokens.0.len())?, has_values);
             }
+            if has_values {
+                has_records |= is_document || start.starts_with('[');
+                has_own_value |= next.iter().any(|path| path.cursor.is_at_end());
+            } else if reads_siblings && (is_document || !has_own_value) {
+                skipped.push((name, start.get(..start.len() - tokens.0.len())?));
+            }
             has_row |= is_row && has_values;
             has_gap |= is_row && !has_values;
             is_first = false;
+        }
+        // The id at the top of a document may be that of an envelope.
+        if has_records && (is_document || !has_own_value) {
+            for (name, json) in skipped {
+                if self.has_id_member(json, paths) {
+                    self.collector.gap();
+                } else if !has_own_value {
+                    self.collector.sibling(&name, json);
+                }
+            }
         }
         if has_row && has_gap {
             self.collector.gap();
         }
         Some(())
+    }
+
+    /// Whether a member at any depth has the last name of a pointer.
+    fn has_id_member(&self, json: &str, paths: &[Path<'p>]) -> bool {
+        let is_id = |name: &str| {
+            let mut ids = paths.iter().filter_map(|path| path.cursor.names().last());
+            ids.any(|id| self.matching.is_same(name.trim_end_matches('\\'), id))
+        };
+        let pieces = json.split(['"', '\'']);
+        pieces
+            .clone()
+            .zip(pieces.skip(1))
+            .any(|(name, next)| next.trim_start().starts_with(':') && is_id(name))
     }
 
     fn list(&mut self, tokens: &mut Tokens<'_>, end: u8, paths: &[Path<'p>], place: Place) -> Option<()> {

@@ -3,7 +3,7 @@
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use only1mcp_content::pointer::Reported::{self, Count, Text, Unknown};
-use only1mcp_content::pointer::{reported, scalars_in_answer, scalars_in_arguments};
+use only1mcp_content::pointer::{reported, scalars_in_answer, scalars_in_arguments, scalars_in_message};
 use serde_json::{Value, json};
 
 fn texts(all: &[&str]) -> Value {
@@ -172,6 +172,75 @@ fn parts_without_an_id_make_an_answer_incomplete() {
         );
     }
     assert_eq!(ids(&json!({"content": [first], "structuredContent": {"mrn": 77}}), "/id"), "1 ?");
+}
+
+#[test]
+fn records_and_remarks_beside_a_list_make_an_answer_incomplete() {
+    for (other, expected) in [
+        (json!([{"id": 77}]), "1 ?"),
+        (json!({"id": 77}), "1 ?"),
+        (json!("P-77 has asthma"), "1 ?"),
+        (json!({"next": "C2", "sort": "id", "at": "2026-01-02 10:00"}), "1"),
+        (json!(["id", "name"]), "1"),
+    ] {
+        let document = json!({"patients": [{"id": 1, "visits": [{"id": 5}]}], "other": other});
+        for result in carriers(&document.to_string()) {
+            assert_eq!(ids(&result, "/patients/id"), expected, "{result}");
+        }
+    }
+}
+
+#[test]
+fn envelopes_with_further_ids_are_incomplete() {
+    let (one, other) = (json!({"id": "P-1"}), json!({"id": "P-77"}));
+    for (pointer, document, is_incomplete) in [
+        ("/id", json!({"id": "req1", "rows": [other]}), true),
+        ("/id", json!({"data": other, "id": "req1"}), true),
+        ("/id", json!({"id": "P-1", "note": "Takes B12 daily", "visits": [{"day": 3}]}), false),
+        ("/p/id", json!({"p": one, "spouse": other}), true),
+        ("/p/id", json!({"p": [one], "related": ["P-77"]}), true),
+        ("/p/id", json!({"p": [one], "related": [{"mrn": "P-77"}]}), true),
+        ("/p/id", json!({"p": [one], "total": 77, "nextCursor": "P-2", "query": "P-1"}), false),
+    ] {
+        for result in
+            carriers(&document.to_string()).into_iter().chain([json!({"structuredContent": document})])
+        {
+            assert_eq!(ids(&result, pointer).ends_with('?'), is_incomplete, "{result}");
+        }
+    }
+}
+
+#[test]
+fn messages_with_content_but_no_id_are_incomplete() {
+    for (params, is_incomplete) in [
+        (json!({"level": "error", "data": "P-77 has asthma"}), true),
+        (json!({"data": {"mrn": 77}}), true),
+        (json!({"progress": 1, "message": "Reading Bo Lee"}), true),
+        (json!({"messages": [{"content": {"text": "Bo has asthma"}}]}), true),
+        (json!({"progressToken": "T-1", "progress": 1, "total": 2}), false),
+        (json!({"progress": 1, "message": "Step 1 of 2"}), false),
+        (json!({"level": "error", "data": ""}), false),
+        (json!({"level": "error", "data": {"id": 1}}), false),
+    ] {
+        assert_eq!(scalars_in_message(&params.to_string(), &["/id"]).1, is_incomplete, "{params}");
+    }
+}
+
+#[test]
+fn whole_numbers_count_in_any_notation() {
+    let whole = ["100", "100.0", "1e2", "1.00E+2"].map(|n| (n, Some(200)));
+    for (n, sum) in whole.into_iter().chain(["100.5", "-100", "1e20", "1e-2", "NaN"].map(|n| (n, None))) {
+        for text in [format!(r#"[{{"n": {n}}}, {{"n": "{n}"}}]"#), format!("a,n\nx,{n}\ny,{n}\n")] {
+            assert_eq!(count(&texts(&[&text]), "/n").count(), sum, "{text}");
+        }
+    }
+    let copies = json!({"content": [{"text": r#"{"n": "9"}"#}, {"resource": {"text": r#"{"n": "10"}"#}}]});
+    assert_eq!(count(&copies, "/n").count(), Some(10));
+}
+
+#[test]
+fn id_is_the_text_of_a_link() {
+    assert_eq!(ids(&texts(&["| id | dx |\n|--|--|\n| [P-77](/p/77) | flu |"]), "/id"), r#""P-77""#);
 }
 
 #[test]
