@@ -14,11 +14,12 @@ const RECENT_SECONDS: f64 = 3_600.0;
 pub(super) fn check(metrics: &Metrics, found: &mut Findings) {
     for sample in metrics.samples(AGE).filter(|sample| sample.value <= RECENT_SECONDS) {
         let (tenant, name) = (sample.label("tenant"), sample.label("cause"));
-        let (cause, has_passed) = (Cause::parse(name), sample.label("action") == "observe");
-        let effect = if has_passed { "passed" } else { "was held back" };
+        let (cause, is_observed) = (Cause::parse(name), sample.label("action") == "observe");
+        // Another rule may have refused the same call.
+        let effect = if is_observed { "was noted by a rule that did not block it" } else { "was held back" };
         let detail = format!("in the last hour, content that was not checked {effect}: {name}");
         // Every restart causes this until a client lists the tools.
-        if has_passed && cause == Some(Cause::ToolNotListed) {
+        if is_observed && cause == Some(Cause::ToolNotListed) {
             found.note(tenant, detail);
             continue;
         }
@@ -42,6 +43,15 @@ pub(super) fn check(metrics: &Metrics, found: &mut Findings) {
 mod tests {
     use super::super::findings::Verdict;
     use super::*;
+
+    #[test]
+    fn observed_content_is_not_said_to_have_passed() {
+        let text = format!(r#"only1mcp_{AGE}{{tenant="acme",action="observe",cause="tool_not_listed"}} 1"#);
+        let mut found = Findings::new(String::new());
+        check(&Metrics(text), &mut found);
+        let notes = &found.notes()[0].detail;
+        assert!(notes.contains("was noted by a rule") && !notes.contains("passed"), "{notes}");
+    }
 
     #[test]
     fn recent_findings_and_unchecked_schemas_are_warnings() {
