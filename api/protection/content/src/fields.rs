@@ -10,6 +10,7 @@ use crate::decode::runs::{RUN_BYTES_MIN, runs};
 use crate::decode::{characters, escapes, prefixes};
 use crate::structure::cells::{Cell, Cells, Style};
 use crate::structure::json;
+use crate::structure::tokens::{Token, Tokens};
 use crate::unread::{LEVELS_MAX, Unread};
 use crate::views::{Origin, plain};
 
@@ -34,6 +35,17 @@ pub fn values(text: &str, visit: &mut dyn FnMut(&Field<'_>)) -> Result<(), Unrea
     let mut reader = Reader { visit, outcome: Ok(()) };
     reader.all(&Field { text, labels: &[], is_name: false, origin: &|span| span }, LEVELS_MAX);
     reader.outcome
+}
+
+/// Returns where the strings of JSON are, without its names, or else the cells and elements of a text, in order.
+pub fn value_spans(text: &str) -> Vec<Range<usize>> {
+    let is_value = |(token, span): &(Token, Span)| *token == Token::String && text.at(span.end + 1) != b':';
+    let strings: Vec<_> = Tokens::new(text).filter(is_value).map(|(_, span)| span).collect();
+    if strings.is_empty() || (text.starts_with('"') && strings.len() == 1) {
+        Cells::delimited(text)
+    } else {
+        strings
+    }
 }
 
 /// Returns the labels that the values of a JSON document get from siblings and columns, by where their content starts.

@@ -16,7 +16,7 @@ mod views;
 
 pub use decode::base64::{Base64, is_binary, is_encoded_data};
 pub use decode::escapes::unescape;
-pub use fields::{Field, indirect_labels, values};
+pub use fields::{Field, indirect_labels, value_spans, values};
 pub use labeled::labeled_value;
 pub use replace::replace;
 pub use structure::json::documents;

@@ -4,9 +4,11 @@
 //! fast engine does not report how far it read, and is charged the most that it can have. Once its budget is spent, a
 //! slower [`Simulation`] continues, which avoids most rereading and counts its steps.
 
+use std::cell::OnceCell;
 use std::ops::Range;
 use std::sync::OnceLock;
 
+use only1mcp_content::value_spans;
 use regex_automata::Input;
 use regex_automata::meta::Regex;
 use regex_automata::nfa::thompson::NFA;
@@ -23,6 +25,8 @@ const PASSES_MAX: usize = 32;
 const OVERLAP_PASSES_MAX: usize = 512;
 /// The most matches of one pattern in one text. This bounds memory.
 const MATCHES_MAX: usize = 65_536;
+/// After a match was cut at the end of its value, the next is first sought this near, as it would run as far again.
+const NEAR_BYTES: usize = 1024;
 
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum RegexError {
@@ -83,8 +87,16 @@ impl BudgetedRegex {
     /// Adds the matches that are not empty. If a bound is reached, the rest of the text is one of kind [`NOT_CHECKED`].
     pub fn find<'k>(&self, kind: &'k str, text: &str, found: &mut Vec<Match<'k>>) {
         let (mut at, mut reread, mut simulation, known) = (0, 0, None, found.len());
+        let (values, mut cut_bytes, mut is_cut) = (OnceCell::new(), 0, false);
         while at < text.len() {
-            let next = if reread <= PASSES_MAX * text.len() {
+            let near = is_cut.then(|| {
+                self.regex.search(&Input::new(text).range(at..text.ceil_char_boundary(at + NEAR_BYTES)))
+            });
+            let near = near.flatten().and_then(|next| self.within_value(text, &next.range(), &values));
+            is_cut = near.is_some();
+            let next = if is_cut {
+                Ok(near)
+            } else if reread <= PASSES_MAX * text.len() {
                 let next = self.regex.search(&Input::new(text).range(at..));
                 reread += next.map_or(0, |next| self.reach(text, next.end()));
                 Ok(next.map(|next| next.range()))
@@ -96,7 +108,13 @@ impl BudgetedRegex {
             match next {
                 Ok(None) => return,
                 Ok(Some(whole)) if whole.is_empty() => at = text.ceil_char_boundary(whole.end + 1),
-                Ok(Some(whole)) if found.len() - known < MATCHES_MAX => {
+                Ok(Some(mut whole)) if found.len() - known < MATCHES_MAX => {
+                    if cut_bytes <= PASSES_MAX * text.len()
+                        && let Some(part) = self.within_value(text, &whole, &values)
+                    {
+                        cut_bytes += whole.end - part.end;
+                        (whole, is_cut) = (part, true);
+                    }
                     at = whole.end;
                     found.push(Match { kind, range: self.group_in(text, &whole).unwrap_or(whole) });
                 }
@@ -141,6 +159,32 @@ impl BudgetedRegex {
                 at = text.ceil_char_boundary(next.start() + 1);
             }
         }
+    }
+
+    /// A pattern that stops at a space, such as `pin=\S+`, also stops at the end of a value in which it matches.
+    fn within_value(
+        &self,
+        text: &str,
+        whole: &Range<usize>,
+        values: &OnceCell<Vec<Range<usize>>>,
+    ) -> Option<Range<usize>> {
+        let allows = |byte: &u8| self.alphabet.get(usize::from(*byte)) == Some(&true);
+        // A pattern for an amount or a list names its separators, and means them.
+        if allows(&b' ')
+            || !b"<>|".iter().all(allows)
+            || !text.get(whole.clone())?.contains(['"', '\'', ',', ';', '<', '|'])
+        {
+            return None;
+        }
+        let values = values.get_or_init(|| value_spans(text));
+        let value = values.get(values.partition_point(|value| value.end <= whole.start))?;
+        let part = whole.start..value.end;
+        let group_start = |range| self.group_in(text, range).map(|group| group.start);
+        (value.contains(&whole.start)
+            && value.end < whole.end
+            && self.regex.search(&Input::new(text).range(part.clone()))?.range() == part
+            && group_start(&part) == group_start(whole))
+        .then_some(part)
     }
 
     /// Returns the most bytes that a search can have read after a match that ends at `end`.

@@ -39,6 +39,20 @@ fn patterns_see_text_before_and_after_escapes_are_decoded() {
 }
 
 #[test]
+fn a_word_ends_with_its_value() {
+    let set = compile(r"pin=\S+", &[]).unwrap();
+    let rows = format!("[{}1]", r#"{"note":"pin=12","qty":3},"#.repeat(200));
+    assert_eq!(found(&set, &rows), ["own pin=12"; 200]);
+    for text in ["<a><n>pin=12</n><q>3</q></a>", "n,q\npin=12,3\nx,4\n"] {
+        assert_eq!(found(&set, text), ["own pin=12"], "{text}");
+    }
+    for text in ["use pin=12,3 today", r#"["pin=12,3",4]"#] {
+        assert_eq!(found(&set, text), ["own pin=12,3"], "{text}");
+    }
+    assert_eq!(found(&compile("pin.*", &[]).unwrap(), r#"["pin",4]"#), [r#"own pin",4]"#]);
+}
+
+#[test]
 fn empty_matches_are_not_reported() {
     assert_eq!(found(&compile("a*", &[]).unwrap(), "baab"), ["own aa"]);
 }
