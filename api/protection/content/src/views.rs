@@ -120,15 +120,21 @@ fn read(
     }
     let (mut layers, mut outcome) =
         decode(text, &mut |layers, is_plain| visit(&View { text: layers.text(), is_plain, layers, origin }));
-    let mut encoded: Vec<Span> = runs::<RUN_BYTES_MIN>(layers.text()).collect();
+    let mut rest = runs::<RUN_BYTES_MIN>(layers.text());
+    let mut encoded: Vec<Span> = Vec::new();
     // Other prefixes hide only what spans lines.
-    if (prefixes::may_touch_values(layers.text())
-        || encoded.iter().any(|run| may_continue(layers.text(), run)))
-        && let Some(layer) = prefixes::strip(layers.text())
-    {
+    let may_hide = prefixes::may_touch_values(layers.text())
+        || rest
+            .by_ref()
+            .inspect(|run| encoded.push(run.clone()))
+            .any(|run| may_continue(layers.text(), &run));
+    if may_hide && let Some(layer) = prefixes::strip(layers.text()) {
+        drop(rest);
         visit(&View { text: layers.text(), is_plain: false, layers: &layers, origin });
         layers.push(layer);
         encoded = runs::<RUN_BYTES_MIN>(layers.text()).collect();
+    } else {
+        encoded.extend(rest);
     }
     let text = layers.text();
     let mut nested = |part: &str, map: Origin<'_>| {

@@ -19,7 +19,9 @@ pub(crate) fn strip_with_origins(text: &str) -> Option<Layer> {
 
 /// Also removes the lines of a diff that have the sign `omitted`, which leaves one version of the file.
 pub(crate) fn strip_side(text: &str, omitted: Option<u8>) -> Option<Layer> {
-    strip_with(text, omitted, |line| grep_origin(line).or_else(|| blame_origin(line)).unwrap_or(0))
+    strip_with(text, omitted, |line| {
+        if starts_with_word(line) { 0 } else { grep_origin(line).or_else(|| blame_origin(line)).unwrap_or(0) }
+    })
 }
 
 /// Returns what follows `@@ … @@`, which is an earlier line of the file.
@@ -46,6 +48,15 @@ fn strip_with(text: &str, omitted: Option<u8>, origin: impl Fn(&str) -> usize) -
     let prefixes = split(text, 0..text.len(), b'\n').filter_map(|line| {
         let rest = |start: usize| text.part(&(start..line.end));
         let mut end = line.start + origin(rest(line.start));
+        if diff.columns == 0
+            && end == line.start
+            && matches!(text.at(text.skip(end, is_blank)), b'a'..=b'z' | b'A'..=b'K' | b'M'..=b'Z' | b'"')
+            && headers.peek().is_none_or(|at| *at >= line.end)
+        {
+            // Most lines start as no prefix does. An L may precede a number.
+            (numbering.previous, numbering.counts_lines) = (rest(end), None);
+            return None;
+        }
         // In a hunk that is not numbered itself, a space before a number is the sign of an unchanged line.
         if diff.columns == 0 || diff.is_numbered || text.at(end) != b' ' {
             end += numbering.prefix(rest(end), text.part(&(line.end + 1..text.len())));
@@ -204,4 +215,14 @@ fn blame_origin(line: &str) -> Option<usize> {
         return None;
     }
     line.find(") ").filter(|end| line.before(*end).is_ascii_digit()).map(|end| end + 2)
+}
+
+/// Rules out a path or a commit for most prose, with no branch for each byte.
+fn starts_with_word(line: &str) -> bool {
+    /// Set in letters, and not in digits, spaces, dots or slashes.
+    const LETTER_BITS: u128 = u128::from_le_bytes([0x40; 16]);
+    line.as_bytes().first_chunk().is_some_and(|head| {
+        let end = (!u128::from_le_bytes(*head) & LETTER_BITS).trailing_zeros() as usize / 8;
+        line.at(end) == b' ' && line.at(end + 1) != b'('
+    })
 }

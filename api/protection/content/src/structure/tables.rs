@@ -3,7 +3,7 @@
 use super::cells::{Cells, LABEL_BYTES_MAX};
 use super::columns::{Columns, is_header};
 use super::rows::{BARS, Delimiter, is_lone_value, is_rule, style};
-use crate::bytes::{Offsets, Span, has_digit, word_count};
+use crate::bytes::{Offsets, Span, bits, has_digit, word_count};
 use crate::decode::prefixes::hunk_heading;
 
 /// How the next file starts in a diff.
@@ -26,12 +26,50 @@ pub(super) fn read(cells: &mut Cells<'_>) {
         let line = hunk_heading(text, &line).filter(|heading| heading.len() > 1).unwrap_or(line);
         if text.trimmed(line.clone()).is_empty() {
             start = cells.next_paragraph(start);
+        } else if is_sentence(text, &line) {
+            continue;
         } else if let Some(table) = Table::with_header(cells, &line, &mut row) {
             start = table.read_rows(cells, start, &hunks, &mut row);
         } else {
             read_pair(cells, &line, &mut row);
         }
     }
+}
+
+/// Whether a line has too many words for a header, and no delimiter but the commas of prose, which make no pair.
+fn is_sentence(text: &str, line: &Span) -> bool {
+    let line = text.trimmed(line.clone());
+    if line.len() <= 2 * NAME_WORDS_MAX
+        || !text.at(line.start).is_ascii_alphanumeric()
+        || text.before(line.end) == b','
+    {
+        return false;
+    }
+    let (mut space_count, mut comma_count) = (0, 0);
+    for base in line.clone().step_by(64) {
+        let (block, inside) = (text.tail(base), u64::MAX >> (base + 64).saturating_sub(line.end));
+        let spaces = bits(block, |byte| byte == b' ');
+        let before_spaces = spaces >> 1 | u64::from(text.at(base + 64) == b' ') << 63;
+        if spaces & before_spaces & inside != 0 {
+            return false;
+        }
+        space_count += (spaces & inside).count_ones() as usize;
+        let is_mark =
+            |byte: u8| (byte < b' ') | (byte == b',') | (byte == b';') | (byte == b'|') | (byte == 0xe2);
+        let mut marks = bits(block, is_mark) & inside;
+        while marks != 0 {
+            let at = base + marks.trailing_zeros() as usize;
+            if text.at(at) != b','
+                || text.at(at + 1) != b' '
+                || text.at(at + 2) == b'"'
+                || text.before(at) == b' '
+            {
+                return false;
+            }
+            (marks, comma_count) = (marks & (marks - 1), comma_count + 1);
+        }
+    }
+    space_count >= NAME_WORDS_MAX * (comma_count + 1)
 }
 
 /// Reads a row of a table that has its labels on the left, such as the expanded output of `psql`.

@@ -6,6 +6,7 @@ mod checks;
 mod credentials;
 mod defaults;
 mod format;
+mod halves;
 mod keywords;
 mod neighbors;
 mod personal;

@@ -8,6 +8,7 @@ use regex::bytes::{Regex, RegexBuilder};
 
 use super::assignment::Notation;
 use super::format::{Format, Start};
+use super::halves::Halves;
 use super::keywords::{Hit, Keywords};
 use super::{assigned, credentials, neighbors, personal, secrets};
 use crate::error::CompileError;
@@ -21,8 +22,8 @@ const LABEL_BYTES_MAX: usize = 128;
 static COMPILED: LazyLock<Result<Formats, CompileError>> = LazyLock::new(Formats::compile);
 
 pub(crate) struct Formats {
-    /// Each with its pattern, and that of its label.
-    formats: Vec<(&'static Format, Regex, Option<Regex>)>,
+    /// Each with its pattern and, if it has a label, that of the label and the halves.
+    formats: Vec<(&'static Format, Regex, Option<Regex>, Option<Halves>)>,
     keywords: Keywords,
     /// The index in `formats` of each keyword's format. Further keywords are those of assignments.
     owners: Vec<usize>,
@@ -53,7 +54,8 @@ impl Formats {
                 Start::Label(label) => Some(build(format!("^(?i:{label})(?:[^a-z]|$)"))?),
                 Start::Anywhere | Start::Token | Start::AfterHost | Start::Footer => None,
             };
-            formats.push((format, build(format!("^(?:{})", format.pattern))?, label));
+            let halves = label.as_ref().and_then(|_| Halves::new(format.pattern));
+            formats.push((format, build(format!("^(?:{})", format.pattern))?, label, halves));
             keywords.extend(format.keywords);
             owners.resize(keywords.len(), index);
         }
@@ -148,7 +150,7 @@ impl Formats {
         labels: &mut Vec<usize>,
     ) {
         if let Some(&index) = self.owners.get(hit.index)
-            && let Some((format, regex, label)) = self.formats.get(index)
+            && let Some((format, regex, label, halves)) = self.formats.get(index)
             && let Some(until) = matched_until.get_mut(index)
             && hit.start >= *until
             && detectors.contains(&format.detector)
@@ -156,7 +158,7 @@ impl Formats {
             && rest.first().is_some_and(|first| format.start.allows(before, *first))
         {
             let whole = regex.find(rest);
-            let value = whole.and_then(|whole| value(format, regex, rest, whole));
+            let value = whole.and_then(|whole| value(format, regex, halves.as_ref(), rest, whole));
             *until = hit.start + whole.map_or(0, |whole| whole.end());
             let Some(value) = value else {
                 return labels
@@ -183,6 +185,7 @@ impl Formats {
 fn value(
     format: &Format,
     regex: &Regex,
+    halves: Option<&Halves>,
     text: &[u8],
     whole: regex::bytes::Match<'_>,
 ) -> Option<Range<usize>> {
@@ -190,7 +193,9 @@ fn value(
     if is_alphanumeric(whole.as_bytes().last()) && is_alphanumeric(text.get(whole.end())) {
         return None;
     }
-    let range = if regex.captures_len() > 1 {
+    let range = if let Some(range) = halves.and_then(|halves| halves.value(whole.as_bytes())) {
+        range
+    } else if regex.captures_len() > 1 {
         regex.captures(whole.as_bytes())?.name(SECRET_GROUP)?.range()
     } else {
         whole.range()
