@@ -115,7 +115,9 @@ impl Placeholders {
         // Masking has the same bounds, so it puts no placeholder beyond them.
         let _ = views(text, &mut |view: &View<'_>| {
             let brackets = memchr::memchr_iter(b'[', view.text.as_bytes());
-            for range in brackets.filter_map(|at| self.starting_at(view.text, at)) {
+            let colons = memchr::memchr_iter(b':', view.text.as_bytes()).filter(|_| self.of_rules);
+            let parsed = colons.filter_map(|at| without_brackets(view.text, at));
+            for range in brackets.filter_map(|at| self.starting_at(view.text, at)).chain(parsed) {
                 let source = view.to_source(range.clone());
                 starts.push(source.start);
                 first.get_or_insert_with(|| describe(view.text.get(range).unwrap_or_default(), text, source));
@@ -144,9 +146,27 @@ impl Placeholders {
     }
 }
 
+/// Returns the element `masked:KIND` around a colon, which is left after YAML has read a placeholder as a list.
+fn without_brackets(text: &str, colon: usize) -> Option<Range<usize>> {
+    let (before, rest) = (text.get(..colon)?.strip_suffix("masked")?, text.get(colon + 1..)?);
+    let after = rest.trim_start_matches(|c: char| c.is_ascii_alphanumeric() || "_.-".contains(c));
+    let kind = rest.get(..rest.len() - after.len())?;
+    let is_element = match before.strip_suffix(['"', '\'']) {
+        Some(lead) => lead.trim_end().ends_with(['[', '-']) && after.starts_with(['"', '\'']),
+        None => {
+            (before.is_empty() || before.ends_with("- ") || before.ends_with("[ "))
+                && (after.is_empty() || after.starts_with(['\r', '\n']) || after.starts_with(" ]"))
+        }
+    };
+    let is_kind = kind.starts_with(char::is_alphabetic)
+        && kind.len() <= QUOTED_BYTES_MAX
+        && !matches!(kind, "true" | "false" | "yes" | "no");
+    (is_element && is_kind).then_some(before.len()..text.len() - after.len())
+}
+
 /// Says where in `text` the caller finds the placeholder.
 fn describe(placeholder: &str, text: &str, source: Range<usize>) -> String {
-    let ending = if placeholder.ends_with(']') { "" } else { "...]" };
+    let ending = if placeholder.ends_with(']') || !placeholder.starts_with('[') { "" } else { "...]" };
     let form = if text.get(source.clone()) == Some(placeholder) { "" } else { " in encoded form" };
     let line = text.bytes().take(source.start).filter(|byte| *byte == b'\n').count() + 1;
     let line = if text.contains('\n') { format!(" on line {line}") } else { String::new() };

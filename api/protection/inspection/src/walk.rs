@@ -2,6 +2,7 @@
 //! bytes stay as they are, and a member that occurs twice is visited twice.
 
 use std::borrow::Cow;
+use std::collections::BTreeMap;
 use std::ops::Range;
 
 use only1mcp_content::{
@@ -116,11 +117,12 @@ impl<'j> Walk<'j, '_> {
         match first {
             b'{' => {
                 self.at += 1;
+                let mut renamed = BTreeMap::new();
                 while self.peek()? != b'}' {
                     let start = self.at;
                     let name = decoded(self.string()?);
                     push_member(&mut self.pointer, &name);
-                    self.offer(start..self.at, Part::Name, "", &name)?;
+                    self.name(start..self.at, &name, &mut renamed)?;
                     self.value(&name, depth_left.checked_sub(1)?)?;
                     self.pointer.truncate(parent_len);
                 }
@@ -211,9 +213,26 @@ impl<'j> Walk<'j, '_> {
         self.offer(source, Part::Text, field, text)
     }
 
+    /// Numbers equal replacements in one object, since a parser keeps only one member of a name.
+    fn name(
+        &mut self,
+        source: Range<usize>,
+        text: &str,
+        renamed: &mut BTreeMap<String, usize>,
+    ) -> Option<()> {
+        let value =
+            Value { pointer: &self.pointer, field: "", labels: &[], unread: None, text, part: Part::Name };
+        let replacement = (self.visit)(value).map(|name| {
+            let count = renamed.entry(name.clone()).or_default();
+            *count += 1;
+            if *count == 1 { name } else { format!("{name} ({count})") }
+        });
+        self.replace(source, replacement)
+    }
+
     fn offer(&mut self, source: Range<usize>, part: Part, field: &str, text: &str) -> Option<()> {
         let (mut labels, mut unread): (&[String], _) = (&[], None);
-        if part != Part::Name && (is_generic_name(field) || self.pointer.ends_with("/*/*")) {
+        if is_generic_name(field) || self.pointer.ends_with("/*/*") {
             if self.labels.is_none() {
                 let (all, why) = indirect_labels(self.json);
                 (self.labels, unread) = (Some(all), why);
@@ -298,6 +317,13 @@ mod tests {
         };
         assert_eq!(rewrite(json, Place::Results, &mut visit), Ok(None));
         assert_eq!(all, ["MRN 1", "a 2", "b 3"]);
+    }
+
+    #[test]
+    fn replaced_names_stay_distinct() {
+        let mut visit = |value: Value<'_>| (value.part == Part::Name).then(|| "x".to_owned());
+        let changed = rewrite(r#"{"a":{"b":1},"c":2}"#, Place::Results, &mut visit);
+        assert_eq!(changed.unwrap().unwrap(), r#"{"x":{"x":1},"x (2)":2}"#);
     }
 
     #[test]

@@ -1,6 +1,7 @@
 //! Follows each replacement down to the value that holds it, and encodes it on the way back.
 
 use std::cell::LazyCell;
+use std::collections::BTreeMap;
 use std::ops::Range;
 
 use super::quotes;
@@ -71,7 +72,13 @@ fn in_documents(text: &str, wanted: &[Wanted<'_>], levels_left: usize) -> Vec<Ed
     let (mut all, mut in_prose, mut quote) = (Vec::new(), Vec::new(), '"');
     // The brackets in a value that starts in prose, such as a password, are no structure.
     let mut taken = 0;
+    let (mut open, mut renamed) = (Vec::new(), BTreeMap::<_, usize>::new());
     for (token, span) in Tokens::new(text) {
+        if token == Token::Open {
+            open.push(span.start);
+        } else if token == Token::Close {
+            open.pop();
+        }
         if token == Token::String {
             quote = char::from(text.before(span.start));
         } else if token == Token::Prose {
@@ -100,7 +107,16 @@ fn in_documents(text: &str, wanted: &[Wanted<'_>], levels_left: usize) -> Vec<Ed
                     next.start = next.start.max(kept.end);
                     Span::is_empty(next)
                 });
-                all.extend(edits(content.text(), &inner, levels_left).into_iter().map(|(one, new)| {
+                let changes = edits(content.text(), &inner, levels_left);
+                // A parser keeps only one member of a name.
+                if let Some(object) =
+                    open.last().filter(|_| text.at(text.skip(span.end + 1, |byte| byte == b' ')) == b':')
+                {
+                    let count = renamed.entry((*object, apply(content.text(), changes.clone()))).or_default();
+                    *count += 1;
+                    all.extend((*count > 1).then(|| (span.end..span.end, format!(" ({count})"))));
+                }
+                all.extend(changes.into_iter().map(|(one, new)| {
                     let escaped = new.replace('\\', "\\\\").replace(quote, &format!("\\{quote}"));
                     (shifted(content.to_source(one), span.start), escaped)
                 }));

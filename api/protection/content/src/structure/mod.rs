@@ -7,7 +7,7 @@ mod columns;
 pub(crate) mod json;
 pub(crate) mod labels;
 mod markup;
-mod pairs;
+pub(crate) mod pairs;
 mod rows;
 mod skipping;
 mod sql;

@@ -117,7 +117,7 @@ impl Pairs<'_> {
 }
 
 /// Skips YAML's anchors and standard tags. Other tags, such as `!Ref`, make the value a reference.
-fn without_properties(text: &str, mut value: Span) -> Span {
+pub(crate) fn without_properties(text: &str, mut value: Span) -> Span {
     while matches!(text.part(&value).at(0), b'&' | b'!') {
         let word = text.part(&value).split(' ').next().unwrap_or_default();
         let name = word.strip_prefix('&').or_else(|| word.strip_prefix("!!"));

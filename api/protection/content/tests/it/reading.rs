@@ -26,6 +26,14 @@ fn without_ann(text: &str) -> String {
 }
 
 #[test]
+fn replaced_names_stay_distinct() {
+    assert_eq!(
+        without_ann(r#"{"Ann":{"Ann":1},"Ann":"Ann"}"#),
+        r#"{"[name]":{"[name]":1},"[name] (2)":"[name]"}"#
+    );
+}
+
+#[test]
 fn all_formats_yield_the_same_values() {
     for text in [
         r#"{"name":"Ann O\u0027Neil","age":41}"#,
@@ -86,6 +94,13 @@ fn replacements_leave_the_structure() {
         ("A=«p[1]{2»\n", "A=[x]\n"),
         ("VALUES ('a', «12»)", "VALUES ('a', '[x]')"),
         ("a: «12»", "a: [x]"),
+        ("a:\n  «Ann»\nb: 1\n", "a:\n  \"[x]\"\nb: 1\n"),
+        ("a: &p !!str «Ann»\n", "a: &p !!str \"[x]\"\n"),
+        ("a: &p |\n  b: «Ann»\n", "a: &p |\n  b: [x]\n"),
+        ("a: [B=«Ann», 'c, d']\n", "a: [\"B=[x]\", 'c, d']\n"),
+        ("a: [b, 'c, «Ann», d']\n", "a: [b, 'c, [x], d']\n"),
+        ("«Ann»: b\n", "\"[x]\": b\n"),
+        ("- «Ann»:\n    b: 1\n", "- \"[x]\":\n    b: 1\n"),
     ] {
         let range = marked.find('«').unwrap()..marked.find('»').unwrap() - '«'.len_utf8();
         assert_eq!(replace(&marked.replace(['«', '»'], ""), &[(range, "[x]")]), expected);

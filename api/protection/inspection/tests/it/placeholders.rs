@@ -29,6 +29,9 @@ fn every_form_is_found() {
         "[1,2][rows were left out: a mask caps their number]",
         "key[masked:presidio.PERSON]",
         "KEY=[masked:vendor_k",
+        "password:\n- masked:assigned_secret\n",
+        r#"{"key": ["masked:vendor_key.github"]}"#,
+        "masked:jwt",
         r"\[masked:vendor\_key.github\]",
         r"\[masked\]",
         r#"{"a":"\u005bmasked:jwt\u005d"}"#,
@@ -48,9 +51,17 @@ fn every_form_is_found() {
 
 #[test]
 fn ordinary_text_passes() {
-    for text in
-        ["rows[masked] = 0", "f(x)[masked]", "rows[masked:]", "[masked: yes]", "[masked ball]", "[MASK] it"]
-    {
+    for text in [
+        "rows[masked] = 0",
+        "f(x)[masked]",
+        "rows[masked:]",
+        "[masked: yes]",
+        "[masked ball]",
+        "[MASK] it",
+        "- masked:true",
+        "{masked:flag}",
+        "- unmasked:jwt",
+    ] {
         assert_eq!(detail(ALL, text), None, "{text}");
     }
 }
