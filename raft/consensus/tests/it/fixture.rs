@@ -40,7 +40,7 @@ use crate::spender::read_costs;
 use crate::world::{PlainConnector, START_MS, World, name, soon};
 
 /// Fixtures are numbered from 1. If retention had dropped payloads, the fourth line of `state.txt` is their number.
-const NEWEST_VERSION: u32 = 25;
+const NEWEST_VERSION: u32 = 26;
 
 fn directory_of(version: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/fixtures").join(version)
@@ -156,6 +156,9 @@ async fn open_fixture(version: &str, with_rows: bool) {
     }
     if handle.state().feature_level() >= limits::FEATURE_LEVEL_COMPLIANCE {
         crate::fixture_compliance::assert_present(&handle);
+    }
+    if handle.state().feature_level() >= limits::FEATURE_LEVEL_CONTENT {
+        crate::fixture_content::assert_present(&handle);
     }
     // The node can go on from there.
     let read = handle.read_index(soon()).await.unwrap();
@@ -652,6 +655,7 @@ async fn write() {
     crate::fixture_authority::add(&mut world).await;
     crate::fixture_delegation::add(&mut world).await;
     crate::fixture_succession::add(&mut world).await;
+    crate::fixture_content::add(&mut world).await;
     let index = world.tick(1).await;
     let handle = world.handle(1);
     handle.wait_applied(index, soon()).await.unwrap();
@@ -659,6 +663,7 @@ async fn write() {
     retention::wait_until_closed(&world, 1).await;
     crate::fixture_protection::assert_present(&handle);
     crate::fixture_compliance::assert_present(&handle);
+    crate::fixture_content::assert_present(&handle);
     let (digest, chain) = (handle.state_digest().digest, handle.state().chain);
     drop(handle);
     world.kill(1).await;

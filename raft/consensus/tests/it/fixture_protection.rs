@@ -458,8 +458,8 @@ pub fn assert_present(handle: &Handle) {
     let trail = handle.audit_events(AuditIndex(1), 1_000).unwrap();
     // An event whose payload was dropped does not decode.
     let events: Vec<_> = trail.iter().filter_map(|event| audit::decode(&event.bytes).ok()).collect();
-    let found: Vec<_> = events.iter().flat_map(|event| Finding::of_details(&event.details)).collect();
-    assert_eq!(found, findings());
+    let found = events.iter().flat_map(|event| Finding::of_details(&event.details));
+    assert_eq!(found.filter(|finding| finding.rule.as_str() == "risky").collect::<Vec<_>>(), findings());
     let revocation = ("alert".to_owned(), "system/volume".to_owned());
     assert!(events.iter().any(|event| event.details.contains(&revocation)));
     for action in [KEY_REFUSED_ACTION, "admin.Recordings/ReadRecording"] {

@@ -22,6 +22,7 @@ mod fixture_analytics;
 mod fixture_authority;
 mod fixture_compliance;
 mod fixture_console;
+mod fixture_content;
 mod fixture_delegation;
 mod fixture_growth;
 mod fixture_identity;
