@@ -16,7 +16,6 @@ async fn conditions_masks_questions_and_rehearsals() {
             "placeholders",
             "checkers",
             "health_data",
-            "coverage",
             "questions",
             "rehearse",
             "authzen",
@@ -49,4 +48,9 @@ async fn only_what_was_decided_is_forwarded_and_delivered() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn extended_servers_execute_only_admitted_variants() {
     run(&start_named_binary(15_800).await, "policy", &["variants/long"]).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn extended_every_kind_of_message_is_protected_like_a_result() {
+    run(&start_named_binary(15_200).await, "policy", &["coverage"]).await;
 }

@@ -6,7 +6,7 @@ use only1mcp_inspection::Examination;
 use crate::rules::{compile, findings, rule};
 
 #[test]
-fn values_beyond_the_bound_on_labels_are_still_masked() {
+fn extended_values_beyond_the_bound_on_labels_are_still_masked() {
     let cards = |id: &str, choice| InspectionRule {
         detectors: vec!["payment_card".into()],
         not_checked: Some(choice),
