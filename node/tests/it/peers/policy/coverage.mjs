@@ -181,7 +181,9 @@ const unread = {
   partial: { result: text('{"patients": [{"id": "P-3"}, {"name": "Bo"}]}') },
 };
 for (const [kind, message] of Object.entries(unread)) await call(undefined, `json__declared-${kind}`, message);
-assert.deepEqual((await report('P-2')).map((row) => [row.tool, row.found_in]), Object.keys(unread).map((kind) => [`json__declared-${kind}`, 'unknown']));
+// So are links, whose targets can be about anybody.
+const unknown = [...called.filter((name) => name.endsWith('__declared-link')), ...Object.keys(unread).map((kind) => `json__declared-${kind}`)];
+assert.deepEqual((await report('P-2')).map((row) => [row.tool, row.found_in]), unknown.map((name) => [name, 'unknown']));
 assert.deepEqual(await report('P-2 --named-only'), []);
 assert.match(await ctlText(`compliance incident investigate --tenant ${tenant} --upstream json`), /at least 2 in personal_data/);
 process.exit();
