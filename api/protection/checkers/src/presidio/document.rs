@@ -95,8 +95,8 @@ impl Document {
     /// Returns the indexes of the string's values.
     fn push_string(&mut self, string: Value<'_>) -> Range<usize> {
         let first = self.values.len();
-        let outer: Vec<&str> =
-            [string.field].into_iter().chain(string.labels.iter().map(String::as_str)).collect();
+        let others = string.labels.iter().map(String::as_str).filter(|label| *label != string.field);
+        let outer: Vec<&str> = [string.field].into_iter().chain(others).collect();
         let read = values(string.text, &mut |field| {
             if self.fits() && is_analyzed(field) {
                 self.push_value(if field.labels.is_empty() { &outer } else { field.labels }, field.text);
