@@ -231,7 +231,7 @@ fn places(content: &[u8], text: &[u8]) -> Vec<usize> {
 }
 
 #[test]
-fn doctor_finds_a_flipped_bit_in_any_file() {
+fn extended_doctor_finds_a_flipped_bit_in_any_file() {
     let root = tempfile::tempdir().unwrap();
     let root = root.path();
     leave_files(root);

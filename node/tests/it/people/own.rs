@@ -11,7 +11,7 @@ const PAT: [(&str, &str); 2] = [("name", "pat@acme.example"), ("password", "seve
 const DOCUMENT: &str = "https://editor.example/client.json";
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn people_log_in_by_passwords_and_passkeys() {
+async fn extended_people_log_in_by_passwords_and_passkeys() {
     let mut office = Office::start(109).await;
     let mail_port = (office.port + 1).to_string();
     let mut mailbox =

@@ -239,7 +239,7 @@ fn assert_record_maximum(
 }
 
 #[test]
-fn record_counts_are_bounded() {
+fn extended_record_counts_are_bounded() {
     let world = World::with_acme();
     assert_record_maximum(
         &world,
@@ -436,7 +436,7 @@ fn event_states_are_bounded() {
 /// EARLIER_SUBJECTS_PER_TENANT_MAX: no new person can be created, and existing ones can still be changed. Below feature level 4
 /// there is no bound.
 #[test]
-fn subjects_per_tenant_max() {
+fn extended_subjects_per_tenant_max() {
     let mut world = World::with_acme();
     let subject_row = |n: usize| RowValue::Subject {
         tenant: tenant_id("acme"),

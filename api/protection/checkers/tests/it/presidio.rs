@@ -160,7 +160,7 @@ fn entities_may_cover_the_text_sixteen_times() {
 }
 
 #[test]
-fn text_may_have_four_mib() {
+fn extended_text_may_have_four_mib() {
     let with = |bytes: usize| {
         let text = format!("x{}", "!".repeat(bytes - "a: x\n\n".len()));
         check(&checker(CheckerType::Presidio), Mask, &format!(r#"{{"a": "{text}"}}"#), |_| "[]".to_owned())
