@@ -107,7 +107,21 @@ pub fn to_yaml(records: &[pb::Record], secrets: SecretPlaceholder) -> Result<Str
             file.insert(kind.group.clone(), Value::Array(values));
         }
     }
-    serde_norway::to_string(&Value::Object(file))
+    yaml_of(&Value::Object(file))
+}
+
+/// The emitter takes Unicode's line and paragraph separators for line breaks, as YAML 1.1 did, and the reader does not.
+/// So a file with one of them is written in YAML's JSON notation, where they can be escaped.
+pub(crate) fn yaml_of(file: &Value) -> Result<String, serde_norway::Error> {
+    let yaml = serde_norway::to_string(file)?;
+    if !yaml.contains(['\u{2028}', '\u{2029}']) {
+        return Ok(yaml);
+    }
+    let escape = |character: char| match character {
+        '\u{7f}'..='\u{ffff}' if !character.is_alphanumeric() => format!("\\u{:04x}", u32::from(character)),
+        _ => character.to_string(),
+    };
+    Ok(format!("{file:#}\n").chars().map(escape).collect())
 }
 
 struct Writer<'w> {

@@ -81,7 +81,7 @@ impl RecordFile {
 
     /// Returns the text, in which each secret is `${NAME}`.
     pub fn yaml(&self) -> String {
-        serde_norway::to_string(&self.content).unwrap_or_default()
+        crate::write::yaml_of(&self.content).unwrap_or_default()
     }
 
     pub fn record(&self) -> Result<pb::Record, FileError> {

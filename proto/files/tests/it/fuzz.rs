@@ -131,6 +131,14 @@ fn stored_text_that_looks_like_a_variable_stays_text() {
 }
 
 #[test]
+fn text_with_unicode_line_separators_is_read_as_it_was_written() {
+    for text in [r"\La\nb\n", r"a\Pb", r"a\Lé", r"a\Nb\n"] {
+        let stored = records(&format!("roles: [{{id: r, description: \"{text}\"}}]"));
+        assert_eq!(records(&to_yaml(&stored, SecretPlaceholder::Nothing).unwrap()), stored, "{text}");
+    }
+}
+
+#[test]
 fn very_large_amount_is_read_as_it_was_written() {
     let role = |amount: &str| format!("roles: [{{id: r, constraints: {{cost_limit_daily: '{amount}'}}}}]");
     let stored = records(&role("999999999999999999999992.50"));
