@@ -2,43 +2,11 @@
 
 use only1mcp_domain::money::PICO_PLACES;
 
-/// Codes come first, so that `CAD $` is not taken for US dollars.
-const CURRENCIES: [(&str, &str); 24] = [
-    ("USD", "USD"),
-    ("EUR", "EUR"),
-    ("GBP", "GBP"),
-    ("JPY", "JPY"),
-    ("CHF", "CHF"),
-    ("CAD", "CAD"),
-    ("AUD", "AUD"),
-    ("INR", "INR"),
-    ("CNY", "CNY"),
-    ("BRL", "BRL"),
-    ("SEK", "SEK"),
-    ("NOK", "NOK"),
-    ("DKK", "DKK"),
-    ("PLN", "PLN"),
-    ("SGD", "SGD"),
-    ("KRW", "KRW"),
-    ("US$", "USD"),
-    ("CA$", "CAD"),
-    ("R$", "BRL"),
-    ("$", "USD"),
-    ("€", "EUR"),
-    ("£", "GBP"),
-    ("¥", "JPY"),
-    ("₹", "INR"),
-];
-
-/// Returns the code of the currency that a heading or an amount names.
-pub(crate) fn currency_in(text: &str) -> Option<&'static str> {
-    let text = text.to_uppercase();
-    CURRENCIES.iter().find(|(sign, _)| text.contains(sign)).map(|(_, code)| *code)
-}
+use crate::currency::without_signs;
 
 /// Returns whether the amount is negative, and its digits, separators and exponent.
 fn bare(cell: &str) -> (bool, String) {
-    let text = CURRENCIES.iter().fold(cell.to_uppercase(), |text, (sign, _)| text.replace(sign, ""));
+    let text = without_signs(cell);
     let text = text.replace('−', "-").replace(|c: char| c.is_whitespace() || "'’\"=".contains(c), "");
     let negated = text.strip_prefix('(').and_then(|rest| rest.strip_suffix(')'));
     match negated.or(text.strip_prefix('-')).or(text.strip_suffix('-')) {
@@ -54,7 +22,7 @@ fn bare(cell: &str) -> (bool, String) {
 pub(crate) fn parse(cell: &str, decimal: char) -> Option<i128> {
     let (is_negative, text) = bare(cell);
     let (mantissa, exponent) = match text.split_once('E') {
-        Some((mantissa, exponent)) => (mantissa, exponent.parse::<i8>().ok()?),
+        Some((mantissa, exponent)) => (mantissa, exponent.parse::<i16>().ok()?),
         None => (text.as_str(), 0),
     };
     let (whole, fraction) = mantissa.split_once(decimal).unwrap_or((mantissa, ""));
@@ -71,13 +39,14 @@ pub(crate) fn parse(cell: &str, decimal: char) -> Option<i128> {
     if digits.is_empty() || !digits.bytes().all(|byte| byte.is_ascii_digit()) {
         return None;
     }
-    let digits: i128 = digits.parse().ok()?;
     let shift = i32::from(PICO_PLACES) + i32::from(exponent) - i32::try_from(fraction.len()).ok()?;
-    let magnitude = match 10_i128.checked_pow(shift.unsigned_abs()) {
-        Some(power) if shift >= 0 => digits.checked_mul(power)?,
-        Some(power) => digits.checked_add(power / 2)? / power,
-        None if shift < 0 => 0,
-        None => return None,
-    };
+    // The amount in tenths of the unit, for rounding. There may be more digits than a number holds.
+    let digits = digits.trim_start_matches('0');
+    let length = usize::try_from(i32::try_from(digits.len()).ok()? + shift + 1).unwrap_or(0);
+    let padded = digits.bytes().chain(std::iter::repeat(b'0'));
+    let tenths = padded
+        .take(length)
+        .try_fold(0_i128, |sum, digit| sum.checked_mul(10)?.checked_add((digit - b'0').into()))?;
+    let magnitude = tenths.checked_add(5)? / 10;
     Some(if is_negative { -magnitude } else { magnitude })
 }

@@ -8,9 +8,12 @@ use csv::StringRecord;
 use jiff::civil::Date;
 use only1mcp_domain::money::{Exact, PicoUsd, mul_div_ceil};
 
-use crate::amount::{self, currency_in};
+use crate::amount;
+use crate::columns::Columns;
+use crate::currency::Converter;
 use crate::date::{self, DateOrder};
-use crate::table::{Columns, decode, find_columns, key, rows};
+use crate::item::Item;
+use crate::table::{cell, decode, key, quoted};
 
 /// The labels of rows that repeat other rows, as [`key`] returns them.
 const TOTALS: [&str; 9] =
@@ -24,11 +27,16 @@ pub struct ReadOptions {
     pub cost_column: Option<String>,
     /// Empty: all rows count.
     pub date_column: Option<String>,
+    pub currency_column: Option<String>,
+    /// The currency of a bill that does not name it.
+    pub currency: Option<String>,
     /// `.` or `,`.
     pub decimal: Option<char>,
     pub date_order: Option<DateOrder>,
     /// Needed if the bill is not in USD.
     pub usd_per_unit: Option<Exact>,
+    /// The largest bill, compressed or not.
+    pub bytes_max: u64,
 }
 
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
@@ -48,9 +56,22 @@ impl BillError {
     }
 }
 
+/// How a bill was read. Columns are named by their headings.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub struct Layout {
+    pub format: &'static str,
+    pub model_columns: Vec<String>,
+    pub cost_column: String,
+    pub date_column: Option<String>,
+    pub currency_column: Option<String>,
+    /// `None` if nothing names it. Without an exchange rate, the amounts were then taken for USD.
+    pub currency: Option<String>,
+}
+
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Bill {
-    pub items: BTreeMap<String, PicoUsd>,
+    pub layout: Layout,
+    pub items: BTreeMap<Item, PicoUsd>,
     /// The rows that are counted.
     pub rows: u64,
     pub rows_outside_period: u64,
@@ -58,21 +79,26 @@ pub struct Bill {
 
 impl Bill {
     pub fn read(bytes: &[u8], options: &ReadOptions) -> Result<Self, BillError> {
-        let text = decode(bytes)?;
-        let columns = find_columns(&text, options)?;
-        let charges = || {
-            rows(&text, columns.delimiter).skip(columns.rows_before).filter(|row| is_charge(row, &columns))
-        };
+        let text = decode(bytes, options.bytes_max)?;
+        let columns = Columns::find(&text, options)?;
+        let charges = || columns.body().filter(|row| is_charge(row, &columns));
         let decimals = options.decimal.map_or(vec!['.', ','], |decimal| vec![decimal]);
-        let decimals = possible(decimals, charges(), |row, decimal| {
+        let mut decimals = possible(decimals, charges(), |row, decimal| {
             amount::parse(cell(row, columns.cost), decimal).is_some()
         });
         let orders =
-            options.date_order.map_or(vec![DateOrder::DayFirst, DateOrder::MonthFirst], |order| vec![order]);
-        let orders = possible(orders, charges(), |row, order| {
+            options.date_order.map_or(vec![DateOrder::MonthFirst, DateOrder::DayFirst], |order| vec![order]);
+        let mut orders = possible(orders, charges(), |row, order| {
             columns.date.is_some_and(|column| date::parse(cell(row, column), order).is_some())
         });
-        let (mut bill, mut currency) = (Self::default(), None);
+        // A provider's own notation settles what the rows leave open. Another delimiter shows that the file was saved again.
+        if columns.format.is_of_provider() && columns.delimiter == b',' {
+            decimals.truncate(1);
+            if columns.format.is_month_first {
+                orders.truncate(1);
+            }
+        }
+        let (mut bill, mut converter) = (Self::default(), Converter::new(&columns, options));
         for row in charges() {
             check_shape(&row, &columns)?;
             let cost = cell(&row, columns.cost);
@@ -88,8 +114,8 @@ impl Bill {
                 bill.rows_outside_period += 1;
                 continue;
             }
-            let amount = in_usd(&row, amount, &columns, &mut currency, options)?;
-            let sum = bill.items.entry(cell(&row, columns.model).to_owned()).or_default();
+            let amount = converter.in_usd(&row, amount)?;
+            let sum = bill.items.entry(Item::of(&row, &columns)).or_default();
             *sum = sum.checked_add(amount).map_err(|error| BillError::at(&row, error.to_string()))?;
             bill.rows += 1;
         }
@@ -99,42 +125,54 @@ impl Bill {
                 let (first, last) = (options.days.start(), options.days.end());
                 Err(BillError::whole(format!("no row has a date from {first} to {last}: check --period")))
             }
-            _ => Ok(bill),
+            _ if bill.items.keys().all(|item| item.name().is_empty()) => Err(BillError::whole(
+                "no row names a model: export costs by model or line item, or name another column with --model-column",
+            )),
+            _ => Ok(Self { layout: layout(&columns, converter.finish()?), ..bill }),
         }
     }
 }
 
-fn cell(row: &StringRecord, column: usize) -> &str {
-    row.get(column).unwrap_or_default()
+fn layout(columns: &Columns<'_>, currency: Option<String>) -> Layout {
+    let heading = |column: usize| columns.heading(column).to_owned();
+    Layout {
+        format: columns.format.name,
+        model_columns: columns.names.iter().copied().map(heading).collect(),
+        cost_column: heading(columns.cost),
+        date_column: columns.date.map(heading),
+        currency_column: columns.currency.map(heading),
+        currency,
+    }
 }
 
-fn quoted(cell: &str) -> String {
-    format!("{:?}", cell.chars().take(60).collect::<String>())
-}
-
-/// Whether the row is neither empty, a remark, a repeated header nor a total.
-fn is_charge(row: &StringRecord, columns: &Columns) -> bool {
+/// Whether the row is neither empty, a remark nor a total.
+fn is_charge(row: &StringRecord, columns: &Columns<'_>) -> bool {
     let is_total = |text: &str| TOTALS.contains(&key(text).as_str());
-    let (model, cost) = (cell(row, columns.model), cell(row, columns.cost));
+    let model = columns.names.iter().map(|column| cell(row, *column)).find(|name| !name.is_empty());
+    let (model, cost) = (model.unwrap_or_default(), cell(row, columns.cost));
     let filled = row.iter().filter(|cell| !cell.is_empty()).count();
     // A spreadsheet labels a subtotal "NAME Total".
     let is_sum =
         is_total(model) || model.ends_with(" Total") || (model.is_empty() && row.iter().any(is_total));
+    // A provider's dated row is a charge, whatever its name.
+    let is_dated =
+        columns.date.is_some_and(|column| cell(row, column).contains(|c: char| c.is_ascii_digit()));
+    let is_sum = is_sum && !(is_dated && columns.format.is_of_provider());
     // Some providers write a row with only a date for a day without usage. A name beside an empty cell may be a charge
     // whose amount is missing, unless it is a sentence.
     let is_remark =
         cost.is_empty() && (model.is_empty() || (filled == 1 && (row.len() == 1 || model.contains(' '))));
     let is_remark = is_remark && !has_open_quote(row, columns);
-    !is_remark && !is_sum && cost != cell(&columns.header, columns.cost)
+    !is_remark && !is_sum
 }
 
-/// Whether the last cell has swallowed the rows after it.
-fn has_open_quote(row: &StringRecord, columns: &Columns) -> bool {
+/// Whether the last cell has swallowed the rows after it. Tags in JSON can have several lines.
+fn has_open_quote(row: &StringRecord, columns: &Columns<'_>) -> bool {
     let is_swallowed = |line: &str| line.contains(char::from(columns.delimiter));
-    row.iter().next_back().is_some_and(|last| last.lines().skip(1).any(is_swallowed))
+    row.iter().next_back().is_some_and(|last| !last.ends_with('}') && last.lines().skip(1).any(is_swallowed))
 }
 
-fn check_shape(row: &StringRecord, columns: &Columns) -> Result<(), BillError> {
+fn check_shape(row: &StringRecord, columns: &Columns<'_>) -> Result<(), BillError> {
     if has_open_quote(row, columns) {
         return Err(BillError::at(row, "a quote is not closed"));
     }
@@ -143,6 +181,9 @@ fn check_shape(row: &StringRecord, columns: &Columns) -> Result<(), BillError> {
             row,
             "it has more cells than the header: a cell with a delimiter in it needs quotes",
         ));
+    }
+    if columns.format.is_of_provider() && row.len() < columns.header.len() {
+        return Err(BillError::at(row, "it has fewer cells than the header: the file may be cut off"));
     }
     if row.iter().enumerate().all(|(column, cell)| cell.is_empty() || column == columns.cost) {
         return Err(BillError::at(
@@ -181,7 +222,7 @@ fn agreed<T: Copy, V: PartialEq>(readings: &[T], read: impl Fn(T) -> Option<V>) 
 /// A row without a date, such as a credit for the whole bill, counts.
 fn is_in_period(
     row: &StringRecord,
-    columns: &Columns,
+    columns: &Columns<'_>,
     orders: &[DateOrder],
     options: &ReadOptions,
 ) -> Result<bool, BillError> {
@@ -197,42 +238,6 @@ fn is_in_period(
             BillError::at(row, format!("{} {problem}", quoted(text)))
         },
     )
-}
-
-/// `currency`: that of the rows before.
-fn in_usd(
-    row: &StringRecord,
-    amount: i128,
-    columns: &Columns,
-    currency: &mut Option<String>,
-    options: &ReadOptions,
-) -> Result<PicoUsd, BillError> {
-    let stated = columns.currency.map(|column| cell(row, column)).filter(|text| !text.is_empty());
-    // The heading comes first: a column `cost_usd` may stand beside the currency of another column.
-    let named = currency_in(cell(&columns.header, columns.cost))
-        .map(str::to_owned)
-        .or_else(|| stated.map(|text| currency_in(text).map_or_else(|| text.to_uppercase(), str::to_owned)))
-        .or_else(|| currency_in(cell(row, columns.cost)).map(str::to_owned));
-    if let Some(named) = named {
-        let first = currency.get_or_insert_with(|| named.clone());
-        if *first != named {
-            return Err(BillError::at(
-                row,
-                format!("it is in {}, and earlier rows are in {}", quoted(&named), quoted(first)),
-            ));
-        }
-    }
-    match (currency.as_deref(), options.usd_per_unit) {
-        (None | Some("USD"), None) => Ok(PicoUsd(amount)),
-        (Some("USD"), Some(_)) => Err(BillError::at(row, "it is in USD: leave out --usd-per-unit")),
-        (Some(other), None) => Err(BillError::at(
-            row,
-            format!("it is in {}: pass its exchange rate with --usd-per-unit", quoted(other)),
-        )),
-        (_, Some(rate)) => {
-            times(amount, rate, 0).map(PicoUsd).ok_or_else(|| BillError::at(row, "the amount is too large"))
-        }
-    }
 }
 
 /// Returns `amount x factor / 10^places`.

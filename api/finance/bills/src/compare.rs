@@ -1,11 +1,11 @@
 //! Matches the items of a bill with recorded models, and compares their amounts.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use only1mcp_domain::money::{Exact, Overflow, PicoUsd};
 
 use crate::bill::{Bill, times};
-use crate::table::key;
+use crate::names::Models;
 
 const CENT: u128 = 10_000_000_000;
 
@@ -67,6 +67,8 @@ pub struct Comparison {
     pub billed: PicoUsd,
     pub recorded: PicoUsd,
     pub difference: PicoUsd,
+    /// Taxes and the other services of a cloud, by name. They are not part of `billed`.
+    pub left_out: BTreeMap<String, PicoUsd>,
 }
 
 /// `mapped`: names on the bill, each with its model.
@@ -79,16 +81,29 @@ pub fn compare(
 ) -> Result<Comparison, Overflow> {
     let (mut rows, mut all) = (BTreeMap::<&str, Row>::new(), Comparison::default());
     let add = |sum: Option<PicoUsd>, more: PicoUsd| sum.unwrap_or_default().checked_add(more).map(Some);
-    let models = models_by_name(recorded, provider, mapped);
-    for (name, amount) in &bill.items {
-        let model = readings(name).into_iter().find_map(|reading| models.get(&normalized(reading)).copied());
-        let row = rows.entry(model.unwrap_or(name)).or_default();
-        row.billed_as.push(name.clone());
+    let models = Models::new(recorded, provider, mapped);
+    let items: Vec<_> = bill.items.iter().map(|(item, amount)| (item, amount, models.of(item))).collect();
+    // A service is compared as a whole if it has a recorded item, and the bill if nothing else would be left.
+    let compared = items
+        .iter()
+        .filter(|(item, _, model)| !item.is_tax && (model.is_some() || item.other_service.is_none()));
+    let services: BTreeSet<_> = compared.map(|(item, ..)| item.other_service.as_deref()).collect();
+    for (item, amount, model) in items {
+        let other = item.other_service.as_deref().filter(|name| !services.contains(&Some(name)));
+        if let Some(name) = item.is_tax.then_some("Tax").or(other).filter(|_| !services.is_empty()) {
+            let sum = all.left_out.entry(name.to_owned()).or_default();
+            *sum = sum.checked_add(*amount)?;
+            continue;
+        }
+        let row = rows.entry(model.unwrap_or(item.name())).or_default();
+        if row.billed_as.last().is_none_or(|last| last != item.name()) {
+            row.billed_as.push(item.name().to_owned());
+        }
         (row.billed, all.billed) = (add(row.billed, *amount)?, all.billed.checked_add(*amount)?);
     }
     for one in recorded {
         // Calls that asked for an alias are billed under the name of the model that answered.
-        let answered = one.answered_models.iter().filter_map(|name| models.get(&normalized(name)).copied());
+        let answered = one.answered_models.iter().filter_map(|name| models.named(name));
         let mut names = std::iter::once(one.model.as_str()).chain(answered);
         let billed = names.find(|name| rows.get(name).is_some_and(|row| row.billed.is_some()));
         let row = rows.entry(billed.unwrap_or(&one.model)).or_default();
@@ -121,53 +136,4 @@ fn judge(row: &mut Row, tolerance_percent: Exact) -> Result<(), Overflow> {
         _ => Status::Differs,
     };
     Ok(())
-}
-
-/// Ignores case and the kind of separator, so that `Big Model 4.1` is `big-model-4-1`, but not `big-model-41`.
-fn normalized(name: &str) -> String {
-    let words = name.split(|c: char| !c.is_alphanumeric()).filter(|word| !word.is_empty());
-    words.map(key).collect::<Vec<_>>().join("-")
-}
-
-/// Returns the model that each name stands for. Of several, the last to be added here counts.
-fn models_by_name<'a>(
-    recorded: &'a [Recorded],
-    provider: &str,
-    mapped: &'a [(String, String)],
-) -> BTreeMap<String, &'a str> {
-    let mut models = BTreeMap::new();
-    for one in recorded {
-        let tool = one.model.split_once("__").map(|(_, tool)| tool);
-        let aliases = one.answered_models.iter().map(String::as_str).chain([undated(&one.model)]).chain(tool);
-        models.extend(aliases.map(|name| (normalized(name), one.model.as_str())));
-    }
-    for one in recorded {
-        let names = [format!("{provider}/{}", one.model), one.model.clone()];
-        models.extend(names.map(|name| (normalized(&name), one.model.as_str())));
-    }
-    for (name, model) in mapped {
-        let known = models.get(&normalized(model)).copied();
-        models.insert(normalized(name), known.unwrap_or(model));
-    }
-    models
-}
-
-/// Returns what may be the model in a bill's name, the most exact first: `big-2026-08-06, input` is also `big`.
-fn readings(name: &str) -> [&str; 3] {
-    let model = [",", " (", " - "]
-        .iter()
-        .filter_map(|separator| name.split(*separator).next())
-        .min_by_key(|part| part.len());
-    let model = model.unwrap_or(name).trim();
-    [name, model, undated(model)]
-}
-
-/// Removes the date of a model's version from the end of its name.
-fn undated(name: &str) -> &str {
-    let without = |pattern: &str| {
-        let (model, end) = name.split_at_checked(name.len().checked_sub(pattern.len())?)?;
-        let fits = |(c, wanted): (char, char)| if wanted == 'N' { c.is_ascii_digit() } else { c == wanted };
-        end.chars().zip(pattern.chars()).all(fits).then_some(model)
-    };
-    ["-20NN-NN-NN", "-20NNNNNN", "@20NNNNNN"].into_iter().find_map(without).unwrap_or(name)
 }

@@ -44,6 +44,16 @@ pub(crate) fn parse(cell: &str, order: DateOrder) -> Option<Date> {
     }
 }
 
+/// Whether a cell is a date even without a heading that says so. A number alone is not.
+pub(crate) fn looks_like_date(cell: &str) -> bool {
+    let start = cell.split([' ', 'T']).next().unwrap_or_default();
+    let is_plausible = |order| parse(start, order).is_some_and(|date| (2_000..2_100).contains(&date.year()));
+    start.len() <= "2026-11-30".len()
+        && start.chars().all(|c| c.is_ascii_digit() || "-/.".contains(c))
+        && (start.trim_matches('-').contains(['-', '/']) || start.matches('.').count() == 2)
+        && (is_plausible(DateOrder::DayFirst) || is_plausible(DateOrder::MonthFirst))
+}
+
 fn date(year: &str, month: &str, day: &str) -> Option<Date> {
     let century = match year.len() {
         2 => 2_000,

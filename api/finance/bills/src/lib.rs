@@ -5,10 +5,16 @@
 
 mod amount;
 mod bill;
+mod columns;
 mod compare;
+mod currency;
 mod date;
+mod format;
+mod item;
+mod names;
 mod table;
 
-pub use bill::{Bill, BillError, ReadOptions};
+pub use bill::{Bill, BillError, Layout, ReadOptions};
 pub use compare::{Comparison, Recorded, Row, Status, compare};
 pub use date::DateOrder;
+pub use item::Item;

@@ -1,79 +1,39 @@
-//! Finds the table in a file: its encoding, its delimiter, its header among title rows, and the columns that matter.
+//! Reads the rows of a file, whatever its compression and encoding.
 
+use std::io::Read as _;
+
+use csv::StringRecord;
 use only1mcp_text::TextDefect;
 
-use crate::amount::currency_in;
-use crate::bill::{BillError, ReadOptions};
+use crate::bill::BillError;
 
-const DELIMITERS: [u8; 4] = [b',', b';', b'\t', b'|'];
-/// The rows among which the header is looked for.
-const HEADER_ROWS_MAX: usize = 50;
-
-/// Known headings as [`key`] returns them, the most telling first.
-const MODEL: &[&str] = &[
-    "model",
-    "modelname",
-    "modelid",
-    "lineitem",
-    "metername",
-    "skuid",
-    "sku",
-    "item",
-    "product",
-    "description",
-    "chargedescription",
-    "service",
-    "servicename",
+/// The first bytes of files that are not CSV.
+const OTHER_FILES: [(&[u8], &str); 5] = [
+    (b"PK\x03\x04", "a workbook or a ZIP archive: unpack it, or save the bill as CSV"),
+    (b"\xd0\xcf\x11\xe0", "a workbook: save the bill as CSV"),
+    (b"%PDF", "a PDF: export the costs as CSV"),
+    (b"PAR1", "a Parquet file: export the costs as CSV"),
+    (b"{", "JSON: export the costs as CSV"),
 ];
-const COST: &[&str] = &[
-    "billedcost",
-    "totalcost",
-    "cost",
-    "costs",
-    "amountvalue",
-    "amount",
-    "totalamount",
-    "costinbillingcurrency",
-    "lineitemunblendedcost",
-    "spend",
-    "total",
-];
-const DATE: &[&str] = &[
-    "chargeperiodstart",
-    "usagedate",
-    "usagedateutc",
-    "date",
-    "dateutc",
-    "day",
-    "starttimeiso",
-    "starttime",
-    "startdate",
-    "usagestartdate",
-    "lineitemusagestartdate",
-    "timestamp",
-    "month",
-];
-const CURRENCY: &[&str] =
-    &["billingcurrency", "currency", "amountcurrency", "currencycode", "lineitemcurrencycode"];
 
-/// The positions of the columns.
-pub(crate) struct Columns {
-    pub(crate) model: usize,
-    pub(crate) cost: usize,
-    pub(crate) date: Option<usize>,
-    pub(crate) currency: Option<usize>,
-    pub(crate) header: csv::StringRecord,
-    pub(crate) delimiter: u8,
-    /// The number of rows up to the header, including it.
-    pub(crate) rows_before: usize,
-}
-
-pub(crate) fn decode(bytes: &[u8]) -> Result<String, BillError> {
-    if bytes.starts_with(b"PK\x03\x04")
-        || bytes.starts_with(b"%PDF")
-        || bytes.starts_with(b"\xd0\xcf\x11\xe0")
-    {
-        return Err(BillError::whole("it is a workbook, an archive or a PDF: save the bill as CSV"));
+pub(crate) fn decode(bytes: &[u8], bytes_max: u64) -> Result<String, BillError> {
+    let (mut bytes, mut unpacked) = (bytes, Vec::new());
+    if bytes.starts_with(b"\x1f\x8b") && bytes.len() as u64 <= bytes_max {
+        flate2::read::MultiGzDecoder::new(bytes)
+            .take(bytes_max.saturating_add(1))
+            .read_to_end(&mut unpacked)
+            .map_err(|error| {
+                BillError::whole(format!("it is a damaged gzip file ({error}): download it again"))
+            })?;
+        bytes = &unpacked;
+    }
+    if bytes.len() as u64 > bytes_max {
+        let problem =
+            format!("it is larger than {} MiB: export it by day, or for one service", bytes_max >> 20);
+        return Err(BillError::whole(problem));
+    }
+    if let Some((_, kind)) = OTHER_FILES.iter().find(|(start, _)| bytes.starts_with(start)) {
+        return Err(BillError::whole(format!("it is {kind}")));
     }
     match only1mcp_text::decode(bytes) {
         Ok(text) => Ok(text.replace('\r', "\n")),
@@ -85,11 +45,16 @@ pub(crate) fn decode(bytes: &[u8]) -> Result<String, BillError> {
     }
 }
 
-pub(crate) fn rows(text: &str, delimiter: u8) -> impl Iterator<Item = csv::StringRecord> + '_ {
+pub(crate) fn rows(text: &str, delimiter: u8) -> impl Iterator<Item = StringRecord> + '_ {
     let mut builder = csv::ReaderBuilder::new();
     builder.delimiter(delimiter).has_headers(false).flexible(true).trim(csv::Trim::All);
     // Reading from valid text in memory, with rows of any length, cannot fail.
     builder.from_reader(text.as_bytes()).into_records().map_while(Result::ok)
+}
+
+/// Returns the text of a cell. It is empty where an export says that there is none.
+pub(crate) fn cell(row: &StringRecord, column: usize) -> &str {
+    row.get(column).filter(|text| !matches!(*text, "NULL" | "null" | "--")).unwrap_or_default()
 }
 
 /// Returns the letters and digits in lower case.
@@ -97,77 +62,19 @@ pub(crate) fn key(text: &str) -> String {
     text.chars().filter(|c| c.is_alphanumeric()).flat_map(char::to_lowercase).collect()
 }
 
-/// Like [`key`], without a currency at the end: `Cost (USD)` and `cost_in_usd` are `cost`.
-fn cost_key(heading: &str) -> String {
-    let key = key(heading);
-    let code = currency_in(heading).unwrap_or_default().to_lowercase();
-    let name = key.strip_suffix(&code).unwrap_or(&key);
-    name.strip_suffix("in").unwrap_or(name).to_owned()
-}
-
-/// Returns the positions of the heading that the user named, or else of the first known one that the row has.
-fn matches(
-    row: &csv::StringRecord,
-    named: Option<&String>,
-    known: &[&str],
-    key_of: fn(&str) -> String,
-) -> Vec<usize> {
-    let positions = |wanted: &str, key_of: fn(&str) -> String| -> Vec<usize> {
-        row.iter()
-            .enumerate()
-            .filter(|(_, cell)| key_of(cell) == wanted)
-            .map(|(position, _)| position)
-            .collect()
-    };
-    match named {
-        Some(name) if name.is_empty() => Vec::new(),
-        Some(name) => positions(&key(name), key),
-        None => known
-            .iter()
-            .map(|name| positions(name, key_of))
-            .find(|found| !found.is_empty())
-            .unwrap_or_default(),
-    }
-}
-
-pub(crate) fn find_columns(text: &str, options: &ReadOptions) -> Result<Columns, BillError> {
-    let mut widest = csv::StringRecord::new();
-    for delimiter in DELIMITERS {
-        for (position, row) in rows(text, delimiter).take(HEADER_ROWS_MAX).enumerate() {
-            let model = matches(&row, options.model_column.as_ref(), MODEL, key);
-            let cost = matches(&row, options.cost_column.as_ref(), COST, cost_key);
-            let (model, cost) = match (model.as_slice(), cost.as_slice()) {
-                ([model], [cost]) => (*model, *cost),
-                ([], _) | (_, []) => {
-                    widest = if row.len() > widest.len() { row } else { widest };
-                    continue;
-                }
-                _ => {
-                    let problem = "several columns could be the model or the amount: name them with --model-column and \
-                                   --cost-column, or rename one";
-                    return Err(BillError::at(&row, problem));
-                }
-            };
-            let date = matches(&row, options.date_column.as_ref(), DATE, key).first().copied();
-            if let Some(name) = options.date_column.as_ref().filter(|name| date.is_none() && !name.is_empty())
-            {
-                return Err(BillError::at(&row, format!("there is no column {name:?}")));
-            }
-            let currency = matches(&row, None, CURRENCY, key).first().copied();
-            return Ok(Columns {
-                model,
-                cost,
-                date,
-                currency,
-                header: row,
-                delimiter,
-                rows_before: position + 1,
-            });
+/// Splits at punctuation, between letters and digits, and in camel case. Returns the words in lower case.
+pub(crate) fn words(text: &str) -> Vec<String> {
+    let (mut spaced, mut last) = (String::new(), ' ');
+    for c in text.chars() {
+        if last.is_numeric() != c.is_numeric() || (last.is_lowercase() && c.is_uppercase()) {
+            spaced.push(' ');
         }
+        spaced.push(if c.is_alphanumeric() { c } else { ' ' });
+        last = c;
     }
-    let cells: Vec<String> = widest.iter().take(20).map(|cell| cell.chars().take(40).collect()).collect();
-    Err(BillError::whole(format!(
-        "no row has headings for the model and the amount: name them with --model-column and --cost-column. The widest row \
-         is {cells:?}"
-    )))
+    spaced.split_whitespace().map(str::to_lowercase).collect()
+}
+
+pub(crate) fn quoted(cell: &str) -> String {
+    format!("{:?}", cell.chars().take(60).collect::<String>())
 }

@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 
 use anyhow::{Context as _, anyhow, bail};
 use clap::{Args, ValueEnum};
-use only1mcp_bills::{Bill, Comparison, DateOrder, ReadOptions, Recorded, Status, compare};
+use only1mcp_bills::{Bill, Comparison, DateOrder, Layout, ReadOptions, Recorded, Status, compare};
 use only1mcp_domain::money::{Exact, PicoUsd};
 use only1mcp_proto::admin as pb;
 use pb::sum_provider_usage_response::Part;
@@ -21,15 +21,15 @@ use crate::output::line;
 use crate::price::text::{count, grouped};
 
 pub(crate) const EXAMPLE: &str = "Examples:
-  A bill with a column for the model and one for the amount:
+  A provider's cost export:
     only1mcp ctl cost reconcile november.csv --provider openai --period 2026-11
-  One with other headings, and another name for a model:
+  A table with other headings, and another name for a model:
     only1mcp ctl cost reconcile bill.csv --provider acme --period 2026-11 --model-column Artikel \\
         --cost-column Betrag --map 'Large model=large-2'
 
 The exit status is 1 unless every model matches.";
 
-const BILL_BYTES_MAX: u64 = 256 << 20;
+const BILL_BYTES_MAX: u64 = 1 << 30;
 
 #[derive(ValueEnum, Clone, Copy, Debug)]
 enum Decimal {
@@ -45,7 +45,7 @@ enum Order {
 
 #[derive(Args, Debug)]
 pub(crate) struct ReconcileArgs {
-    /// The bill, as CSV.
+    /// The bill as CSV, plain or gzipped: FOCUS, AWS CUR, Azure, OpenAI, Anthropic, or a table of models and amounts.
     file: PathBuf,
     /// The provider as meterings name it, or the upstream of tools without a metering.
     #[arg(long)]
@@ -76,6 +76,12 @@ pub(crate) struct ReconcileArgs {
     /// The heading of the column with the date, if it is not recognized; '' to count all rows.
     #[arg(long, value_name = "HEADING")]
     date_column: Option<String>,
+    /// The heading of the column with the currency, if there are several.
+    #[arg(long, value_name = "HEADING")]
+    currency_column: Option<String>,
+    /// The currency of a bill that does not name it, such as USD.
+    #[arg(long, value_name = "CODE")]
+    currency: Option<String>,
     /// The decimal separator, if the amounts are ambiguous.
     #[arg(long, value_enum)]
     decimal: Option<Decimal>,
@@ -104,6 +110,7 @@ pub(crate) async fn run(session: &Session, args: ReconcileArgs) -> anyhow::Resul
         anyhow::Ok(jiff::Timestamp::from_millisecond(ms.try_into()?)?.to_zoned_datetime(zone.clone()).date())
     };
     let bill = read_bill(&args, date(period.from_ms)?..=date(period.to_ms - 1)?)?;
+    eprintln!("{}", describe(&bill.layout, args.usd_per_unit));
     let recorded = read_recorded(session, &args, period).await?;
     let comparison = compare(&bill, &recorded, &args.provider, &args.map, args.tolerance)?;
     print(session, &bill, &comparison)?;
@@ -124,17 +131,14 @@ fn read_bill(
     std::fs::File::open(&args.file)
         .and_then(|file| file.take(BILL_BYTES_MAX + 1).read_to_end(&mut bytes))
         .with_context(|| format!("cannot read {name}"))?;
-    if bytes.len() as u64 > BILL_BYTES_MAX {
-        bail!(
-            "{name} is larger than {} MiB: export it by day, not by request (BILL_UNREADABLE)",
-            BILL_BYTES_MAX >> 20
-        );
-    }
     let options = ReadOptions {
         days,
         model_column: args.model_column.clone(),
         cost_column: args.cost_column.clone(),
         date_column: args.date_column.clone(),
+        currency_column: args.currency_column.clone(),
+        currency: args.currency.clone(),
+        bytes_max: BILL_BYTES_MAX,
         decimal: args.decimal.map(|decimal| match decimal {
             Decimal::Point => '.',
             Decimal::Comma => ',',
@@ -146,6 +150,23 @@ fn read_bill(
         usd_per_unit: args.usd_per_unit,
     };
     Bill::read(&bytes, &options).map_err(|error| anyhow!("{name}: {error} (BILL_UNREADABLE)"))
+}
+
+fn describe(layout: &Layout, usd_per_unit: Option<Exact>) -> String {
+    let Layout { format, model_columns, cost_column, .. } = layout;
+    let date = layout
+        .date_column
+        .as_ref()
+        .map_or("no date, so all rows count".to_owned(), |name| format!("date {name:?}"));
+    let currency = match (layout.currency.as_deref(), usd_per_unit) {
+        (None, None) => "USD (assumed, because the bill names none)".to_owned(),
+        (Some(code), None) => code.to_owned(),
+        (code, Some(rate)) => format!("{} at {rate} USD", code.unwrap_or("unnamed").escape_debug()),
+    };
+    let source = layout.currency_column.as_ref().map(|name| format!(", from {name:?}")).unwrap_or_default();
+    format!(
+        "format: {format}\ncolumns: model {model_columns:?}, amount {cost_column:?}, {date}\ncurrency: {currency}{source}"
+    )
 }
 
 async fn read_recorded(
@@ -224,9 +245,19 @@ fn print(session: &Session, bill: &Bill, comparison: &Comparison) -> anyhow::Res
     let [billed, recorded, difference] =
         [comparison.billed, comparison.recorded, comparison.difference].map(text);
     if !printer.is_table() && !printer.is_csv() {
+        let layout = &bill.layout;
+        let left_out = comparison
+            .left_out
+            .iter()
+            .map(|(name, amount)| json!({"name": name, "billed_usd": text(*amount)}));
         return printer.record(&json!({
             "billed_usd": billed, "recorded_usd": recorded, "difference_usd": difference, "rows_counted": bill.rows,
             "rows_outside_period": bill.rows_outside_period, "models": rows,
+            "format": layout.format, "currency": layout.currency, "left_out": Vec::from_iter(left_out),
+            "columns": {
+                "model": layout.model_columns, "cost": layout.cost_column, "date": layout.date_column,
+                "currency": layout.currency_column,
+            },
         }));
     }
     let columns = [
@@ -240,6 +271,9 @@ fn print(session: &Session, bill: &Bill, comparison: &Comparison) -> anyhow::Res
         ("STATUS", "status"),
     ];
     printer.list(&columns, rows)?;
+    for (name, amount) in &comparison.left_out {
+        eprintln!("note: {} USD for {name:?} were left out, because they are not for a model", text(*amount));
+    }
     if bill.rows_outside_period > 0 {
         eprintln!(
             "note: rows of the bill with a date outside the period were left out: {}",

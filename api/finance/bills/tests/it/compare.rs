@@ -5,7 +5,7 @@ use only1mcp_domain::money::{Exact, PicoUsd};
 
 use crate::read::november;
 
-fn recorded(model: &str, cost: Option<&str>) -> Recorded {
+pub fn recorded(model: &str, cost: Option<&str>) -> Recorded {
     let cost = cost.map(|text| PicoUsd::parse(text).unwrap());
     Recorded {
         model: model.to_owned(),
@@ -31,6 +31,25 @@ fn names_on_a_bill_find_their_model() {
     let rows: Vec<_> =
         comparison.rows.iter().map(|row| (&*row.model, row.billed_as.len(), row.status.name())).collect();
     assert_eq!(rows, [("big-4.1", 5, "matches"), ("big-4.1-mini-20260101", 1, "matches")]);
+}
+
+#[test]
+fn similar_names_do_not_mix_up_models() {
+    let records =
+        ["big-4.1", "big-4o-2026-05-13", "big-4o-2026-11-20"].map(|model| recorded(model, Some("1")));
+    for (name, expected) in [
+        ("big 4.1 cached Inp glbl Tokens", Some("big-4.1")),
+        ("big 4o 1120 Outp DZone 1M Tokens", Some("big-4o-2026-11-20")),
+        ("big 4o 0806 Outp Tokens", None),
+        ("big 4o Outp Tokens", None),
+        ("big 4.1 mini Inp glbl Tokens", None),
+        ("big 1.4 Inp", None),
+        ("ft-big-4.1, input", None),
+        ("Input tokens", None),
+    ] {
+        let rows = compared(&format!("{name};1"), &records).rows;
+        assert_eq!(rows.iter().find(|row| row.billed.is_some()).unwrap().model, expected.unwrap_or(name));
+    }
 }
 
 #[test]

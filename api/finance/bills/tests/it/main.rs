@@ -3,4 +3,5 @@
 
 mod compare;
 mod fuzz;
+mod providers;
 mod read;

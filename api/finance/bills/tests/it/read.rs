@@ -12,6 +12,9 @@ pub fn november() -> ReadOptions {
         model_column: None,
         cost_column: None,
         date_column: None,
+        currency_column: None,
+        currency: None,
+        bytes_max: 1 << 20,
         decimal: None,
         date_order: None,
         usd_per_unit: None,
@@ -19,11 +22,14 @@ pub fn november() -> ReadOptions {
 }
 
 /// Returns the items, or the error.
-fn read(file: impl AsRef<[u8]>, options: &ReadOptions) -> String {
+pub fn read(file: impl AsRef<[u8]>, options: &ReadOptions) -> String {
     match Bill::read(file.as_ref(), options) {
-        Ok(bill) => {
-            bill.items.iter().map(|(name, amount)| format!("{name}={amount}")).collect::<Vec<_>>().join(" ")
-        }
+        Ok(bill) => bill
+            .items
+            .iter()
+            .map(|(item, amount)| format!("{}={amount}", item.name()))
+            .collect::<Vec<_>>()
+            .join(" "),
         Err(error) => error.to_string(),
     }
 }
@@ -37,6 +43,8 @@ fn layouts_and_number_formats_give_the_same_bill() {
         "line_item|amount_value|amount_currency\nbig|1.2345E+3|usd\nsmall|0.25-|usd\nbig Total|1234.5|usd",
         "model;cost_in_usd\nbig;1\u{a0}234,5000000000000004\nsmall;−,25",
         "start_time,end_time,amount_value,line_item\n1793491200,1793577600,,\n1793577600,1793664000,1234.5,big\n,,-0.25,small",
+        "model,cost,total\nbig,1234.500000000000000000000000000000000000000001,\nbig,0E-6176,\nbig,0E+300,\nsmall,-25e-2,-25e-2",
+        "model,cost,Invoice date\nbig,1234.5,2026-12-02\nsmall,-0.25,2026-12-02",
         "model,cost\nbig,1'234.50 USD\nsmall,-$.25\n",
         "model,cost\nbig,\"1,234\"\nbig,0.500\nsmall,-0.250",
     ] {
@@ -88,11 +96,64 @@ fn what_a_file_leaves_open_is_settled_by_an_option() {
 }
 
 #[test]
+fn another_currency_is_never_taken_for_usd() {
+    let converted = ReadOptions { usd_per_unit: Exact::parse("0.75").ok(), ..november() };
+    for (file, expected) in [
+        ("MeterName,CostInBillingCurrency,BillingCurrencyCode\nbig,10,CAD", "it is in \"CAD\""),
+        ("MeterName,CostInBillingCurrency,BillingCurrency,costInUsd\nbig,10,CAD,", "it is in \"CAD\""),
+        ("MeterName,CostInBillingCurrency,PricingCurrency\nbig,10,USD", "currency column is missing"),
+        ("model,cost,currency\nbig,10,", "currency column is missing or empty"),
+        ("model,Cost ($),Invoice Currency\nbig,$10,CAD", "it is in \"CAD\""),
+        ("model,Cost (CZK)\nbig,10", "it is in \"CZK\""),
+        ("model,cost\nbig,A$10", "it is in \"AUD\""),
+        ("model,cost,Währung\nbig,10,eur", "line 2: the bill may be in EUR"),
+        ("All amounts in NZD\nmodel,cost\nbig,$10", "line 1: the bill may be in NZD"),
+        ("model,cost\nbig,10\nPayable in £", "line 3: the bill may be in GBP"),
+    ] {
+        assert!(read(file, &november()).contains(expected), "{file}: {}", read(file, &november()));
+        assert_eq!(read(file, &converted), "big=7.5", "{file}");
+    }
+    let file = "model,cost,List currency,Payment currency\nbig,10,USD,CAD";
+    assert!(read(file, &november()).ends_with("choose with --currency-column"));
+    assert_eq!(
+        read(file, &ReadOptions { currency_column: Some("List currency".into()), ..november() }),
+        "big=10"
+    );
+    let in_usd = ReadOptions { currency: Some("usd".into()), ..november() };
+    assert_eq!(read("MeterName,CostInBillingCurrency\nbig,10", &in_usd), "big=10");
+    assert!(read("model,cost\nbig,€10", &in_usd).contains("but --currency says"));
+    assert!(read("model,cost_usd\nbig,€10", &november()).contains("or cells are in \"USD\""));
+    assert_eq!(
+        Bill::read(b"Try our audit plan\nmodel,cost\nbig,10", &november()).unwrap().layout.currency,
+        None
+    );
+}
+
+#[test]
+fn compressed_parts_are_read_up_to_the_bound() {
+    use std::io::Write as _;
+
+    let part = format!("\u{feff}cost,model\n{}", "1,big\n".repeat(100));
+    let mut encoder = flate2::write::GzEncoder::new(Vec::new(), flate2::Compression::default());
+    encoder.write_all(part.as_bytes()).unwrap();
+    let (file, bytes_max) = (encoder.finish().unwrap().repeat(2), 2 * part.len() as u64);
+    assert_eq!(read(&file, &ReadOptions { bytes_max, ..november() }), "big=200");
+    assert!(read(&file, &ReadOptions { bytes_max: bytes_max - 1, ..november() }).starts_with("it is larger"));
+    assert!(read(&file[..file.len() - 9], &november()).starts_with("it is a damaged gzip file"));
+}
+
+#[test]
 fn faults_are_named_with_their_line() {
     for (file, expected) in [
         ("", "no row has headings"),
         ("what,price\nbig,1", "no row has headings"),
         ("PK\u{3}\u{4}", "it is a workbook"),
+        ("PAR1", "it is a Parquet file"),
+        ("usage_date_utc,model,output_tokens\n2026-11-01,big,7", "no row has a heading for the amount"),
+        ("amount_value,amount_currency,line_item\n1,usd,", "no row names a model"),
+        ("line_item,amount_currency,amount_value,project\nbig,usd,1", "line 2: it has fewer cells"),
+        ("model,cost,total\nbig,1,20", "line 1: several columns could be the amount, \"cost\" and \"total\""),
+        ("model,cost,Datum\nbig,1,30.11.2026\nbig,1,31.10.2026", "line 3: \"Datum\" is outside the period"),
         ("model,cost\n", "it has no rows"),
         ("model,cost,cost\nbig,1,2", "line 1: several columns"),
         ("model,cost\nbig,1\nbig,#N/A", "line 3: \"#N/A\" is not an amount"),
