@@ -19,6 +19,12 @@ pub fn csv_line(cells: impl IntoIterator<Item = impl AsRef<str>>) -> String {
     cells.into_iter().map(|cell| csv_field(cell.as_ref())).collect::<Vec<_>>().join(",") + "\n"
 }
 
+/// Puts a byte order mark before the start of a file that has none. Without it, Excel does not read CSV as UTF-8.
+pub fn csv_for_excel(start: &[u8]) -> Vec<u8> {
+    let mark = "\u{feff}".as_bytes();
+    [mark, start.strip_prefix(mark).unwrap_or(start)].concat()
+}
+
 fn is_formula(text: &str) -> bool {
     let is_number = text.bytes().all(|byte| byte.is_ascii_digit() || matches!(byte, b'-' | b'.'));
     !is_number && text.starts_with(['=', '+', '-', '@', '\t', '\r'])
@@ -27,6 +33,13 @@ fn is_formula(text: &str) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn file_for_excel_has_one_byte_order_mark() {
+        for start in ["Köln", "\u{feff}Köln"] {
+            assert_eq!(csv_for_excel(start.as_bytes()), "\u{feff}Köln".as_bytes());
+        }
+    }
 
     #[test]
     fn formulas_become_text_and_numbers_stay() {

@@ -5,6 +5,7 @@
 //! [`from_yaml_or_json`] for structured content.
 //!
 //! For output, [`visible`] escapes untrusted text so that no character is hidden, and [`time`] formats times.
+//! [`period`] has the grammar of reporting periods.
 
 mod aliases;
 mod csv;
@@ -14,17 +15,20 @@ mod file;
 mod fuzz_tests;
 mod json;
 mod number;
+pub mod period;
 mod structured;
 pub mod time;
+mod time_input;
 mod visible;
 mod yaml;
 
 pub use aliases::{YAML_EXPANSION_BYTES_MAX, YAML_TOO_LARGE, YAML_VALUE_BYTES, check_yaml_aliases};
-pub use csv::{csv_field, csv_line, quoted_csv_field};
+pub use csv::{csv_field, csv_for_excel, csv_line, quoted_csv_field};
 pub use decode::{TextDefect, decode, skip_byte_order_mark};
 pub use file::{LONG_TEXT_BYTES_MAX, TEXT_BYTES_MAX, TextError, read, read_large_file, read_pem};
 pub use json::{looks_like_json, next_json_token, whole_number, with_whole_numbers};
 pub use number::grouped;
 pub use structured::from_yaml_or_json;
+pub use time_input::{DURATIONS, TIMES, duration, time_in_zone};
 pub use visible::{Layout, visible, visible_json};
 pub use yaml::yaml_fault;

@@ -1,7 +1,7 @@
 //! Downloads that are written while their content arrives.
 
 use axum::body::Body;
-use futures_util::Stream;
+use futures_util::{Stream, StreamExt as _, stream};
 use tonic::Status;
 
 use crate::reply::{Outcome, Reply};
@@ -13,12 +13,13 @@ pub(super) fn csv(
     file_name: String,
     chunks: impl Stream<Item = Result<Vec<u8>, Status>> + Send + 'static,
 ) -> Outcome {
+    let chunks = stream::iter([Ok(only1mcp_text::csv_for_excel(&[]))]).chain(chunks);
     Ok(Reply::Download { file_name, content_type: CSV, body: Body::from_stream(chunks) })
 }
 
 #[cfg(test)]
 mod tests {
-    use futures_util::{FutureExt as _, stream};
+    use futures_util::FutureExt as _;
 
     use super::*;
 

@@ -22,7 +22,7 @@ use crate::widgets::ctl_command;
 const PAGE_EVENTS: u32 = 1_000;
 const PAGE_SEARCH_MS: u32 = 2_000;
 const CSV_HEAD: &str = "index,time,kind,severity,actor_tenant,actor,actor_name,via,impersonator,ip_address,action,\
-    resource_kind,item,outcome,reason,call,caller,called_item,hash\r\n";
+    resource_kind,item,outcome,reason,call,caller,called_item,hash,geo_location,diff\r\n";
 
 pub(super) fn button(visit: &Visit, principal: &str) -> Markup {
     let url = |format: &'static str| {
@@ -69,7 +69,7 @@ pub(super) async fn download(visit: &Visit) -> Outcome {
         Box::new(Export { admin: visit.admin.clone(), tenant: visit.tenant.clone(), request, is_csv });
     // An error of the first page can still be shown. A later one aborts the download, so that it never looks complete.
     let (lines, rest) = Box::pin(next_page(export)).await?;
-    let first = if is_csv { format!("{CSV_HEAD}{lines}") } else { lines };
+    let first = if is_csv { format!("\u{feff}{CSV_HEAD}{lines}") } else { lines };
     let rest = stream::try_unfold(rest, |rest: Option<Box<Export>>| async move {
         match rest {
             Some(export) => Box::pin(next_page(export)).await.map(Some),
@@ -115,7 +115,13 @@ fn csv_line(narrator: &Narrator, event: &Event) -> String {
     values.extend(["via", "impersonator"].map(field));
     values.push(event::context(event, "ip_address"));
     values.extend(["action", "resource_kind", "item", "outcome", "reason", "call"].map(field));
-    values.extend([origin.principal, origin.item, hash(event)]);
+    values.extend([
+        origin.principal,
+        origin.item,
+        hash(event),
+        event::context(event, "geo_location"),
+        field("diff"),
+    ]);
     values.iter().map(|value| csv_field(value)).collect::<Vec<_>>().join(",") + "\r\n"
 }
 
@@ -126,6 +132,7 @@ fn json_line(narrator: &Narrator, event: &Event) -> String {
         "time": time_text(content.log_time.0),
         "actor_name": narrator.name(&content.actor.tenant, &content.actor.id),
         "ip_address": event::context(event, "ip_address"),
+        "geo_location": event::context(event, "geo_location"),
         "caller": origin.map(|origin| &origin.principal),
         "called_item": origin.map(|origin| &origin.item),
         "hash": hash(event),

@@ -46,7 +46,6 @@ impl<'d> ReportDelivery<'d> {
     }
 
     pub(crate) async fn add(&mut self, file: &ReportFile) -> AttemptResult {
-        self.bytes = self.bytes.saturating_add(file.content.len());
         match self.link.kind {
             SinkType::S3 => {
                 let bucket = Bucket::of(self.link).await?;
@@ -63,10 +62,22 @@ impl<'d> ReportDelivery<'d> {
                 s3::replace(self.link, &bucket, &key, file.content.clone()).await?;
                 self.keys.push(key);
             }
-            SinkType::Mail if self.bytes <= ATTACHMENTS_BYTES_MAX => self.attachments.push(file.clone()),
-            _ => self.attachments.clear(),
+            SinkType::Mail => self.attach(file.clone()),
+            _ => {}
         }
         Ok(())
+    }
+
+    fn attach(&mut self, mut file: ReportFile) {
+        if file.media_type.starts_with("text/csv") {
+            file.content = only1mcp_text::csv_for_excel(&file.content);
+        }
+        self.bytes = self.bytes.saturating_add(file.content.len());
+        if self.bytes <= ATTACHMENTS_BYTES_MAX {
+            self.attachments.push(file);
+        } else {
+            self.attachments.clear();
+        }
     }
 
     /// Completes the delivery. Returns what was left out, if a retry would not help; otherwise nothing.

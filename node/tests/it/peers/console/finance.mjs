@@ -83,7 +83,7 @@ await press('Run');
 assert.match(await row('demo__echo').innerText(), /=1\+1\s+13\.25$/);
 await check(page, 'sql');
 const csv = await download(main.getByRole('button', { name: 'Download CSV' }));
-assert.equal(csv, await ctlText('sql --tenant globex --output csv --param person=finance-fay', query));
+assert.equal(csv, '\ufeff' + await ctlText('sql --tenant globex --output csv --param person=finance-fay', query));
 assert.match(csv, /,'=1\+1,/);
 await press('Save…');
 await main.getByRole('textbox', { name: 'Name' }).fill('Finance test');

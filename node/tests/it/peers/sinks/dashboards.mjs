@@ -68,12 +68,12 @@ async function deliver(id, period = 'this-month') {
   assert.equal(Object.keys(files).length, 1);
   return { text, file: Object.values(files)[0] };
 }
-assert.match((await deliver('rows')).file, /^cost_center,cost\n'=R&D,3000\.3750*\n$/);
-assert.equal((await deliver('rows', 'last-month')).file, 'cost_center,cost\n');
+assert.match((await deliver('rows')).file, /^\ufeffcost_center,cost\n'=R&D,3000\.3750*\n$/);
+assert.equal((await deliver('rows', 'last-month')).file, '\ufeffcost_center,cost\n');
 const page = await deliver('page');
 assert.match(page.text, /Cost: =R&D, \$3,000\.38/);
 assert.match(page.file, new RegExp(`period_start = ${new Date().toISOString().slice(0, 7)}-01T.*\\$3,000\\.38`, 's'));
-assert.match((await deliver('groups')).file, /^cost_center,team,records,.*\n'=R&D,search,3,3000\.375,.*\nSales,,1,1000\.125,/);
+assert.match((await deliver('groups')).file, /^\ufeffcost_center,team,records,.*\n'=R&D,search,3,3000\.375,.*\nSales,,1,1000\.125,/);
 await assert.rejects(acme('schedule run trail'), (error) => /AuditView/.test(error.stdout));
 
 // A month before a closed one can never be closed, and must not hold up those after it.

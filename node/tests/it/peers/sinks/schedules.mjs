@@ -43,8 +43,8 @@ console.log(await ctlText('schedule show costs --tenant acme'));
 
 const [mail] = await eventually(() => (assert.equal(mails().length, 1), mails()));
 const [[name, csv]] = Object.entries(mail.files), [manifest, file] = await keys('reports/acme/files/costs/');
-assert.match(csv, new RegExp(`^tool,records,cost_usd,.*\ndemo__echo,\\d+,${total},`));
-assert.deepEqual([await read(file), JSON.parse(await read(manifest)).files, file.endsWith(`/${name}`)], [csv, [file], true]);
+assert.match(csv, new RegExp(`^\ufefftool,records,cost_usd,.*\ndemo__echo,\\d+,${total},`));
+assert.deepEqual([await read(file), JSON.parse(await read(manifest)).files, file.endsWith(`/${name}`)], [csv.slice(1), [file], true]);
 for (const text of [mail.text, slack.got[0].text, JSON.stringify(teams.got[0])]) assert.match(text, /demo__echo: \$.*has not ended/s);
 await eventually(async () => assert.equal((await events('--principal', 'reporting', '--where', 'outcome=success')).length, 1));
 

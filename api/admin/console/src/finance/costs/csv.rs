@@ -56,7 +56,11 @@ pub(super) async fn breakdown(visit: &Visit) -> Outcome {
         let _ = writeln!(text, "{},{},{records},{unpriced_calls},{cost}", csv_field(&key), csv_field(&name));
     }
     let file_name = file_name(visit, &scope, &format!("costs-by-{}", by.name()));
-    Ok(Reply::Download { file_name, content_type: CSV, body: text.into() })
+    Ok(Reply::Download {
+        file_name,
+        content_type: CSV,
+        body: only1mcp_text::csv_for_excel(text.as_bytes()).into(),
+    })
 }
 
 /// The columns are those of `ctl cost export`, and `unpriced`.
