@@ -165,6 +165,9 @@ pub fn tenant(id: &TenantId, mode: SealMode) -> Tenant {
         tool_seal_modes: BTreeMap::new(),
         shared_upstreams: None,
         cost_tags: Default::default(),
+        count_tokens: None,
+        reporting_zone: None,
+        fiscal_year_start: None,
         constraints: Constraints::default(),
     }
 }
@@ -204,6 +207,7 @@ pub fn budget(tenant: &TenantId, id: &str, amount: i128, period: PeriodKind) -> 
         description: String::new(),
         created_at: AT,
         created_by: "sim".to_owned(),
+        earlier: None,
     })
 }
 

@@ -46,6 +46,7 @@ mod principals;
 mod privacy;
 mod recordings;
 mod records;
+mod reporting_calendar;
 mod reviews;
 mod roles;
 mod routes;
@@ -67,6 +68,7 @@ mod wire;
 mod write;
 
 pub use backup::{BackupImage, BackupPort, ChunkRead, backup_schedule};
+pub use budgets::earlier::count_earlier_usage;
 pub use controls::job::check_controls;
 pub use costs::maintain::maintain_cost_totals;
 pub use json_transport::openapi_document;

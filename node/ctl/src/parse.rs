@@ -3,10 +3,10 @@
 use std::collections::BTreeMap;
 
 use jiff::tz::TimeZone;
-use only1mcp_client::period::range;
 pub(super) use only1mcp_files::values::{
     DURATIONS, TIMES, duration, duration_or_seconds, time_in_zone, time_ms, time_text, usd, usd_text,
 };
+use only1mcp_text::period::ReportingCalendar;
 use only1mcp_tls::host::HostClock;
 
 /// Parses a duration; a plain number is milliseconds. Units: milliseconds.
@@ -37,13 +37,12 @@ pub(super) fn future_time(text: &str) -> Result<u64, String> {
 /// Parses a time, a duration since then, `today` or `yesterday`.
 pub(super) fn past_time(text: &str) -> Result<u64, String> {
     let now_ms = HostClock.now_ms();
-    day_start(text, &TimeZone::UTC, now_ms)
-        .unwrap_or_else(|| time_or_duration(text, |ms| now_ms.checked_sub(ms)))
-}
-
-/// Returns the start of `today` or `yesterday`, and `None` for any other text.
-pub(super) fn day_start(text: &str, zone: &TimeZone, now_ms: u64) -> Option<Result<u64, String>> {
-    matches!(text, "today" | "yesterday").then(|| range(text, zone, now_ms).map(|day| day.from_ms))
+    match text {
+        "today" | "yesterday" => {
+            ReportingCalendar::UTC.moment(text, now_ms).map_err(|error| error.to_string())
+        }
+        _ => time_or_duration(text, |ms| now_ms.checked_sub(ms)),
+    }
 }
 
 fn time_or_duration(text: &str, from_now: impl Fn(u64) -> Option<u64>) -> Result<u64, String> {

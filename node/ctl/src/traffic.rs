@@ -2,9 +2,11 @@
 
 use clap::{Args, ValueEnum};
 use only1mcp_proto::admin as pb;
+use only1mcp_text::period::{ReportingCalendar, TimeRange};
 use serde_json::{Value, json};
 
 use crate::client::session::Session;
+use crate::conventions::time::ReportPeriod;
 use crate::parse::{duration, time_text};
 
 const DAY_MS: u64 = 86_400_000;
@@ -45,7 +47,7 @@ fn whole_days(text: &str) -> Result<u32, &'static str> {
     let ms = duration(text).or_else(|_| duration(&format!("{text}d")));
     (1..=30)
         .find(|days| ms == Ok(u64::from(*days) * DAY_MS))
-        .ok_or("expected 1 to 30 whole days up to now, such as 7d, or 1d for the last 24 hours")
+        .ok_or("expected 1 to 30 whole days up to now, such as 7d, or 1d for the last 24 hours; for other periods, query the table `calls` with `ctl sql --period`")
 }
 
 fn figures(figures: &pb::CallFigures) -> Value {
@@ -91,6 +93,10 @@ pub(crate) async fn run(session: &Session, args: TrafficArgs) -> anyhow::Result<
         Some(By::Upstream) => list(&[name, calls, errors], &summary.upstreams),
         Some(By::Reason) => list(&[name, refusals, errors], &summary.reasons),
     }?;
+    if let Some(figures) = &summary.period {
+        let range = TimeRange { from_ms: figures.from_ms, to_ms: figures.to_ms };
+        ReportPeriod { range, calendar: ReportingCalendar::UTC }.note();
+    }
     if summary.lists_truncated {
         eprintln!("warning: there are more than 20,000 names, so lists by name lack some calls");
     }

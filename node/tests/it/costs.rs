@@ -69,6 +69,7 @@ async fn prices_reports_and_exports_agree() {
     priced(&cluster).await;
     reports_exports_and_budgets_match_the_charges(&cluster).await;
     invalid_prices_are_refused_with_the_reason(&cluster).await;
+    Box::pin(crate::periods::reports_follow_the_calendar_of_their_tenant(&cluster)).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

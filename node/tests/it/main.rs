@@ -76,6 +76,7 @@ mod logins;
 mod mail_addresses;
 mod mcp;
 mod membership;
+mod metered_run;
 mod monitoring;
 #[path = "../../../storage/keys/tests/it/moto.rs"]
 #[expect(dead_code, reason = "only the tests of the key providers use all of it")]
@@ -88,6 +89,7 @@ mod packs;
 mod pages;
 mod peers;
 mod people;
+mod periods;
 mod permits;
 mod plan;
 mod policy;

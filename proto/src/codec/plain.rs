@@ -116,7 +116,7 @@ plain_records! {
     UpstreamLogin in { tenant, id, principal, upstream } { claimed_at_ms } + secrets
     Schedule in { tenant, id } {
         enabled, frequency, day, at, zone, start_at_ms, period, sinks, run_as, run_as_tenant, report, title, format, by,
-        focus_version, layout, query, params, dashboard, tables
+        focus_version, layout, query, params, dashboard, tables, fiscal_year_start
     }
     ScheduleState in { tenant, id } { request, requested_at_ms, request_from_ms, request_to_ms } [deliveries]
     AccessReview in { tenant, id } {

@@ -148,6 +148,9 @@ impl Gen {
             shared_upstreams: self.option(|g| g.list(Gen::upstream_id)),
             constraints: self.constraints(),
             cost_tags: CostTags::default(),
+            count_tokens: None,
+            reporting_zone: None,
+            fiscal_year_start: None,
             key: None,
         }
     }

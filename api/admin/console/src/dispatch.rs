@@ -17,6 +17,7 @@ use only1mcp_design::format;
 use only1mcp_domain::ids::TenantId;
 use only1mcp_login::{ConsoleLogins, SessionError};
 use only1mcp_proto::admin as pb;
+use only1mcp_text::period::ReportingCalendar;
 use tokio::time::{sleep, timeout};
 use tonic::{Code, Status};
 
@@ -128,7 +129,10 @@ impl Console {
             form = read_form(body, FORM_BYTES_MAX).await?;
             session.check_form(&form)?;
         }
+        let calendar = ReportingCalendar::new(&caller.reporting_zone, caller.fiscal_year_start);
         let mut visit = Visit {
+            // Pages name the zone that they use, and the tenant's form must stay reachable.
+            calendar: calendar.unwrap_or(ReportingCalendar::UTC),
             tenant: if tenant.is_empty() { caller.tenant.clone() } else { tenant.to_owned() },
             kinds: list_kinds(&admin, tenant).await?,
             admin,
@@ -157,7 +161,7 @@ impl Console {
     }
 
     pub(crate) async fn who_am_i(admin: &AdminClient, tenant: &str) -> Result<pb::WhoAmIResponse, Status> {
-        let request = || pb::WhoAmIRequest { tenant: tenant.to_owned() };
+        let request = || pb::WhoAmIRequest { tenant: tenant.to_owned(), consistency: None };
         admin.repeat(|| async { admin.principals().who_am_i(request()).await }).await
     }
 

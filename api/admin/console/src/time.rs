@@ -1,4 +1,4 @@
-//! Units of time, and times that may be absent.
+//! Units of time, periods, and times that may be absent.
 
 use maud::{Markup, html};
 use only1mcp_design::format;
@@ -6,10 +6,30 @@ use only1mcp_proto::admin::GrantUsage;
 use only1mcp_reviews::last_use;
 
 use crate::text::capitalized;
+use crate::visit::Visit;
 
 pub(crate) const MINUTE_MS: u64 = 60_000;
 pub(crate) const HOUR_MS: u64 = 60 * MINUTE_MS;
 pub(crate) const DAY_MS: u64 = 24 * HOUR_MS;
+
+const FISCAL_PERIODS: [(&str, &str); 4] = [
+    ("this-fiscal-quarter", "This fiscal quarter"),
+    ("last-fiscal-quarter", "Last fiscal quarter"),
+    ("this-fiscal-year", "This fiscal year"),
+    ("last-fiscal-year", "Last fiscal year"),
+];
+
+/// Returns the fiscal periods to offer, with their labels.
+pub(crate) fn fiscal_periods(visit: &Visit) -> &'static [(&'static str, &'static str)] {
+    if visit.calendar.has_fiscal_year() { &FISCAL_PERIODS } else { &[] }
+}
+
+/// Says which days a period covers, and which day it names but leaves out. Empty if `text` is not a period.
+pub(crate) fn covered_days(visit: &Visit, text: &str) -> String {
+    let days = visit.calendar.parse(text, visit.now_ms).map(|range| visit.calendar.describe(range));
+    let notice = visit.calendar.exclusion_notice(text, visit.now_ms).map(|notice| format!(". {notice}"));
+    days.map(|days| capitalized(&days) + &notice.unwrap_or_default()).unwrap_or_default()
+}
 
 /// Returns `5 min ago`, `in 3 days` or `Never`.
 pub(crate) fn relative_or_never(ms: Option<u64>, now_ms: u64) -> Markup {

@@ -7,6 +7,7 @@ use http::{HeaderMap, Method};
 use only1mcp_client::AdminClient;
 use only1mcp_domain::model::Permission;
 use only1mcp_proto::{admin as pb, grpc};
+use only1mcp_text::period::ReportingCalendar;
 use sha2::{Digest as _, Sha256};
 
 use crate::dispatch::ROOT;
@@ -28,6 +29,8 @@ pub(crate) struct Visit {
     /// The kinds of records, and what the caller may do with each in `tenant`.
     pub(crate) kinds: Vec<pb::list_kinds_response::Kind>,
     pub(crate) now_ms: u64,
+    /// The reporting zone and the fiscal year of `tenant`.
+    pub(crate) calendar: ReportingCalendar,
     /// The path below the tenant, still encoded.
     pub(crate) path: String,
     /// The decoded values of the route's `{parameters}`.

@@ -1,16 +1,18 @@
 //! Reports the costs of a period by one or more dimensions, and compares them with another period.
 
+use std::collections::BTreeSet;
+
 use only1mcp_domain::activity::AuditReadKind;
+use only1mcp_domain::cost::CostBasis;
 use only1mcp_domain::limits::{REPORT_DIMENSIONS_MAX, REPORT_GROUPS_DEFAULT, REPORT_GROUPS_MAX};
 use only1mcp_domain::model::PeriodKind;
-use only1mcp_domain::money::PicoUsd;
 use only1mcp_domain::time::{TimestampMs, Zones};
 use only1mcp_proto::admin as pb;
-use only1mcp_totals::{Breakdown, CostHistory, Dimension, Groups, Listing, Sums, key_values};
+use only1mcp_totals::{BasisSums, Breakdown, CostHistory, Dimension, Groups, Listing, Sums, key_values};
 
 use super::period;
 use super::scope::{self, Scope};
-use super::source::{PortSource, TOO_LARGE};
+use super::source::PortSource;
 use crate::audit::read_record::record_cost_read;
 use crate::budgets::accounts::optional_limit;
 use crate::call::AdminCall;
@@ -25,6 +27,8 @@ pub(crate) async fn report(
     let scope = Scope::new(call, &message.tenant, message.own, &message.filter)?;
     let view = core.view(call, message.consistency).await?;
     scope.authorize(core, call, &view)?;
+    let message = period::resolved(message.clone(), &view, &scope.tenant)?;
+    let [first_day, last_day] = period::days(&message).unwrap_or_default();
     let (from, to) = (TimestampMs(message.from_ms), TimestampMs(message.to_ms));
     period::check(from, to)?;
     let (by, filter) = (dimensions(&message, &*core.ports.zones, view.now)?, scope.conditions()?);
@@ -52,6 +56,9 @@ pub(crate) async fn report(
         read: core.read_info(&view),
         from_ms: message.from_ms,
         to_ms: message.to_ms,
+        first_day,
+        last_day,
+        zone: period::zone_or_utc(&message.zone).to_owned(),
         provisional: period::is_provisional(&view, to),
         expired_before_ms: history.expired_since(earliest).unwrap_or_default().0,
         ..to_wire(&listing, by.len(), previous.as_ref())?
@@ -125,17 +132,16 @@ fn to_wire(
     dimensions: usize,
     previous: Option<&Groups>,
 ) -> Result<pb::ReportCostsResponse, AdminError> {
-    let previous_total = previous.map(Groups::total_cost).transpose()?;
-    let (mut groups, mut previous_rest, mut too_many_groups) = (Vec::new(), previous_total, listing.too_many);
+    let listed: BTreeSet<&str> = listing.groups.iter().map(|(key, _)| key.as_str()).collect();
+    let previous_total = previous.map(Groups::total).transpose()?;
+    let previous_rest = previous.map(|all| all.total_without(|key| listed.contains(key))).transpose()?;
+    let (mut groups, mut too_many_groups) = (Vec::new(), listing.too_many);
     for (key, sums) in &listing.groups {
-        let cost = previous.and_then(|previous| previous.cost_of(key));
-        too_many_groups |= previous.is_some() && cost.is_none();
-        if let Some((rest, cost)) = previous_rest.zip(cost) {
-            previous_rest = Some(rest.checked_sub(cost).map_err(|_| TOO_LARGE)?);
-        }
+        let before = previous.and_then(|previous| previous.sums_of(key));
+        too_many_groups |= previous.is_some() && before.is_none();
         let mut values = key_values(key, dimensions).map(str::to_owned);
         let key = values.next().unwrap_or_default();
-        groups.push(pb::CostGroup { key, then_keys: values.collect(), ..group(sums, cost) });
+        groups.push(pb::CostGroup { key, then_keys: values.collect(), ..group(sums, before) });
     }
     Ok(pb::ReportCostsResponse {
         groups,
@@ -148,7 +154,16 @@ fn to_wire(
     })
 }
 
-fn group(sums: &Sums, previous: Option<PicoUsd>) -> pb::CostGroup {
+pub(crate) fn shares_to_wire(shares: &BasisSums) -> Vec<pb::CostShare> {
+    let shares = shares.iter().map(|(basis, share)| pb::CostShare {
+        basis: basis.code().to_owned(),
+        calls: share.calls(),
+        cost: share.cost.to_string(),
+    });
+    shares.collect()
+}
+
+fn group(sums: &Sums, previous: Option<Sums>) -> pb::CostGroup {
     let units =
         sums.units.iter().map(|(meter, units)| pb::CostUnits { meter: meter.code().to_owned(), units });
     pb::CostGroup {
@@ -156,8 +171,10 @@ fn group(sums: &Sums, previous: Option<PicoUsd>) -> pb::CostGroup {
         cost: sums.cost.to_string(),
         corrected: sums.corrected.to_string(),
         units: units.collect(),
-        unpriced_calls: sums.unpriced,
-        previous_cost: previous.map(|cost| cost.to_string()).unwrap_or_default(),
+        unpriced_calls: sums.shares.get(CostBasis::Unpriced).calls(),
+        shares: shares_to_wire(&sums.shares),
+        previous_shares: previous.map(|sums| shares_to_wire(&sums.shares)).unwrap_or_default(),
+        previous_cost: previous.map(|sums| sums.cost.to_string()).unwrap_or_default(),
         ..Default::default()
     }
 }

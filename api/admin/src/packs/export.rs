@@ -8,7 +8,7 @@ use only1mcp_domain::activity::AuditReadKind;
 use only1mcp_domain::ids::TenantId;
 use only1mcp_domain::limits;
 use only1mcp_domain::model::{Framework, Permission};
-use only1mcp_packs::{Contents, Manifest, PACK_FORMAT, PackFile, Period, scope_gaps};
+use only1mcp_packs::{Contents, Manifest, PACK_FORMAT, PackFile, scope_gaps};
 use only1mcp_proto::admin as pb;
 use pb::export_evidence_pack_response::{Chunk, Part};
 use tokio::task::spawn_blocking;
@@ -52,31 +52,32 @@ pub(crate) async fn export(
     if view.state.feature_level() < level {
         return Err(AdminError::FeatureLevelLow { feature: "an evidence pack", level });
     }
-    if !view.state.tenants.contains_key(&tenant) {
-        return Err(AdminError::not_found("tenant", &tenant));
-    }
+    let record = view.state.tenants.get(&tenant).ok_or_else(|| AdminError::not_found("tenant", &tenant))?;
+    let calendar = crate::reporting_calendar::of(&record.value)?;
     let framework = standard_named(&view.state, &tenant, &message.framework)?;
     let created_ms = view.state.log_time.0;
     let period =
-        Period::parse(&message.period, created_ms).map_err(|error| AdminError::invalid("period", error))?;
+        calendar.parse(&message.period, created_ms).map_err(|error| AdminError::invalid("period", error))?;
+    let name = calendar.name(period);
     if period.from_ms > created_ms {
-        return Err(AdminError::invalid("period", format!("{} has not begun", period.name)));
+        return Err(AdminError::invalid("period", format!("{name} has not begun")));
     }
     let read = core.long_reads.begin()?;
-    let asked = format!("evidence pack framework={framework} period={}", period.name);
+    let asked = format!("evidence pack framework={framework} period={name}");
     record_read(&core, &call, AuditReadKind::Export, (tenant.clone(), false), asked, 0)?;
     let manifest = Manifest {
         format: PACK_FORMAT.to_owned(),
         tenant: tenant.to_string(),
         framework,
-        period: period.name,
+        period: name,
         from_ms: period.from_ms,
         to_ms: period.to_ms,
         created_ms,
         author: format!("{}/{}", call.identity.tenant, call.identity.principal),
         has_calls: !message.without_calls,
         ..Manifest::default()
-    };
+    }
+    .with_days(&calendar);
     Ok(read.stream(BUFFERED, |outlet| Export { core, call, tenant, view, manifest, outlet }.run()))
 }
 
@@ -102,7 +103,10 @@ impl Export {
     async fn run(mut self) -> Result<(), AdminError> {
         let (core, state) = (self.core.clone(), self.view.state.clone());
         let (tenant, framework) = (self.tenant.clone(), self.manifest.framework.clone());
-        let name = file_name(&format!("{tenant}-{framework}-{}", self.manifest.period.replace("..", "-to-")));
+        let name = file_name(&format!(
+            "{tenant}-{framework}-{}",
+            self.manifest.period.replace("..=", "..").replace("..", "-to-")
+        ));
         self.outlet.send(response(Part::Name(name))).await?;
         let status = Box::pin(report(&core, &self.view, &tenant, &framework)).await?;
         let frameworks: Vec<Framework> = state.frameworks_of(&tenant, &framework).cloned().collect();

@@ -17,7 +17,7 @@ pub(crate) async fn who_am_i(
     request: pb::WhoAmIRequest,
 ) -> Result<pb::WhoAmIResponse, AdminError> {
     let identity = &call.identity;
-    let view = core.read(call, None, &identity.tenant).await?;
+    let view = core.read(call, request.consistency, &identity.tenant).await?;
     let principal = view.state.principals.get(&(identity.tenant.clone(), identity.principal.clone()));
     let grants = view.state.lookup.grants_of(&identity.tenant, &identity.principal);
     let grants =
@@ -39,7 +39,11 @@ pub(crate) async fn who_am_i(
     });
     let sees_reviews = Access::of(core, call, &view, &tenant).is_concerned(&view.state, &tenant);
     let methods = methods.filter(|(name, _)| sees_reviews || !name.starts_with("AccessReviews/"));
+    let has_access = tenant == identity.tenant || !permissions.is_empty();
+    let record = view.state.tenants.get(&tenant).filter(|_| has_access).map(|record| &record.value);
     Ok(pb::WhoAmIResponse {
+        reporting_zone: record.and_then(|record| record.reporting_zone.clone()).unwrap_or_default(),
+        fiscal_year_start: record.and_then(|record| record.fiscal_year_start).unwrap_or_default(),
         tenant: identity.tenant.to_string(),
         principal: identity.principal.to_string(),
         via: if identity.key.is_some() { "api_key" } else { "client_certificate" }.to_owned(),

@@ -96,6 +96,14 @@ impl Complete for Tenant {
     fn complete(&mut self, context: &RecordContext<'_>, stored: Option<&Self>) -> Result<(), AdminError> {
         (self.created_at, self.updated_at) = context.timestamps(stored.map(|old| old.created_at));
         self.status = stored.map_or(self.status, |old| old.status);
+        // Counting can refuse calls, so it is on by default only in a new tenant.
+        let level = only1mcp_domain::limits::FEATURE_LEVEL_COST_BASIS;
+        match (self.count_tokens, stored) {
+            (Some(_), _) => wire::check_level("tenant.count_tokens", level, context.view)?,
+            (None, Some(old)) => self.count_tokens = old.count_tokens,
+            (None, None) => self.count_tokens = (context.view.state.feature_level() >= level).then_some(true),
+        }
+        crate::reporting_calendar::complete(self, stored, context.view)?;
         context.check_constraints("tenant.constraints", &self.constraints)
     }
 }
@@ -152,10 +160,20 @@ impl Complete for Budget {
         (self.created_at, self.created_by) =
             context.creation(stored.map(|old| (old.created_at, &old.created_by)));
         // Checked here, because `apply` has no time zone tables.
-        if self.zone.is_empty() || context.core.ports.zones.local(&self.zone, context.view.now).is_some() {
-            return Ok(());
+        let (zones, now) = (&context.core.ports.zones, context.view.now);
+        let unknown =
+            || AdminError::invalid("budget.zone", format!("{:?} is not a known time zone", self.zone));
+        if !self.zone.is_empty() && zones.local(&self.zone, now).is_none() {
+            return Err(unknown());
         }
-        Err(AdminError::invalid("budget.zone", format!("{:?} is not a known time zone", self.zone)))
+        if self.earlier.is_some() {
+            let level = only1mcp_domain::limits::FEATURE_LEVEL_COST_BASIS;
+            crate::wire::check_level("budget.count_earlier", level, context.view)?;
+            let period = zones.period(&self.zone, self.period, now).ok_or_else(unknown)?;
+            let requested = only1mcp_domain::ledger::EarlierUsage::requested(period);
+            self.earlier = stored.and_then(|old| old.earlier).or(Some(requested));
+        }
+        Ok(())
     }
 }
 

@@ -2,7 +2,7 @@
 
 use only1mcp_domain::State;
 use only1mcp_domain::ids::SYSTEM_TENANT;
-use only1mcp_domain::model::Schedule;
+use only1mcp_domain::model::{ReportKind, Schedule};
 use only1mcp_reports::{Calendar, dimensions};
 
 use crate::call::Identity;
@@ -13,8 +13,21 @@ pub(crate) fn complete(
     caller: &Identity,
     state: &State,
 ) -> Result<Schedule, AdminError> {
+    let stored = state.plain.schedules.get(&(schedule.tenant.clone(), schedule.id.clone()));
+    let reporting_zone =
+        state.tenants.get(&schedule.tenant).and_then(|tenant| tenant.value.reporting_zone.as_ref());
+    if let Some(zone) = reporting_zone.filter(|_| schedule.zone.is_empty()) {
+        // A schedule keeps its zone, because a change would repeat or skip some hours.
+        schedule.zone = match (schedule.report(), stored) {
+            (ReportKind::Tables, _) => String::new(),
+            (_, Some(stored)) => stored.value.zone.clone(),
+            (ReportKind::Statements, None) => {
+                only1mcp_chargeback::zone_of(state, &schedule.tenant).to_owned()
+            }
+            (_, None) => zone.clone(),
+        };
+    }
     if schedule.run_as.is_empty() {
-        let stored = state.plain.schedules.get(&(schedule.tenant.clone(), schedule.id.clone()));
         // A tenant's administrator cannot change a schedule that goes on running as an operator.
         let kept = stored
             .map(|stored| &stored.value)

@@ -65,6 +65,7 @@ pub fn call(index: u64, hours: u64, principal: &str, tool: &str, pico: i128) -> 
         tags: (principal != "bob").then(|| ("team".into(), principal[..1].to_owned())).into_iter().collect(),
         held: PicoUsd(pico * 2),
         at_hold: false,
+        estimated: false,
         month: TimestampMs(START),
     };
     CostRecord {
@@ -79,6 +80,7 @@ pub fn call(index: u64, hours: u64, principal: &str, tool: &str, pico: i128) -> 
         cost: Some(Box::new(cost)),
         charges: vec![charge("budget/b", Measure::Cost, pico), charge("budget/t", Measure::Tokens, 10)],
         corrects: None,
+        adjustment: None,
     }
 }
 
@@ -245,6 +247,8 @@ async fn invalid_report_request_names_its_field() {
     let world = world().await;
     for (field, request) in [
         ("to_ms", pb::ReportCostsRequest { to_ms: START, ..week(By::Tool) }),
+        ("period", pb::ReportCostsRequest { period: "2024".into(), ..week(By::Tool) }),
+        ("period", pb::ReportCostsRequest { period: "2024-Q5".into(), ..Default::default() }),
         ("by", pb::ReportCostsRequest { by: 77, ..week(By::Tool) }),
         ("zone", pb::ReportCostsRequest { zone: "Europe/Atlantis".into(), ..week(By::Day) }),
         ("groups_max", pb::ReportCostsRequest { groups_max: 1_001, ..week(By::Tool) }),
@@ -254,6 +258,10 @@ async fn invalid_report_request_names_its_field() {
         assert_eq!((refused.code(), code(&refused).as_str()), (Code::InvalidArgument, "INVALID"), "{field}");
         assert!(refused.message().starts_with(field), "{field}: {refused}");
     }
+    let named = report(&world, pb::ReportCostsRequest { period: "2024-Q1".into(), ..Default::default() })
+        .await
+        .unwrap();
+    assert_eq!([named.first_day, named.last_day, named.zone], ["2024-01-01", "2024-03-31", "UTC"]);
     report(&world, pb::ReportCostsRequest { groups_max: 1_000, ..week(By::Tool) }).await.unwrap();
     world.memory.cut_off.store(true, std::sync::atomic::Ordering::SeqCst);
     assert_eq!(report(&world, week(By::Tool)).await.unwrap_err().code(), Code::Unavailable);

@@ -13,7 +13,6 @@ mod event_tables;
 mod gaps;
 mod manifest;
 mod oscal;
-mod period;
 mod recompute;
 mod report;
 mod table;
@@ -28,7 +27,6 @@ pub use manifest::{
     is_file_name,
 };
 pub use only1mcp_controls::STANDARDS;
-pub use period::{NotAPeriod, Period};
 pub use recompute::{Recomputation, Recomputed};
 pub use table::TableWriter;
 pub use verify::{Pack, PackFiles};

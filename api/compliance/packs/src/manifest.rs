@@ -1,6 +1,7 @@
 //! The manifest of a pack: what it covers, how each table was selected, what is missing, and the hash of every file.
 
 use only1mcp_proofs::hex;
+use only1mcp_text::period::{ReportingCalendar, TimeRange};
 use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
 
@@ -18,6 +19,13 @@ pub struct Manifest {
     pub from_ms: u64,
     /// Exclusive.
     pub to_ms: u64,
+    /// The days that the pack covers, and their time zone. Empty in packs from before version 0.30.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub first_day: String,
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub last_day: String,
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub zone: String,
     /// The log time of the state that the pack was made from.
     pub created_ms: u64,
     /// As `TENANT/PRINCIPAL`.
@@ -80,6 +88,22 @@ pub struct PackFile {
 }
 
 impl Manifest {
+    /// Sets the days from the times.
+    pub fn with_days(self, calendar: &ReportingCalendar) -> Self {
+        let [first_day, last_day] =
+            calendar.days(TimeRange { from_ms: self.from_ms, to_ms: self.until_ms() });
+        Self { first_day, last_day, zone: calendar.zone_name().to_owned(), ..self }
+    }
+
+    /// Returns `2026-07-01 through 2026-09-30 (UTC)`.
+    pub fn days_text(&self) -> String {
+        if self.zone.is_empty() {
+            return ReportingCalendar::UTC
+                .describe(TimeRange { from_ms: self.from_ms, to_ms: self.until_ms() });
+        }
+        format!("{} through {} ({})", self.first_day, self.last_day, self.zone)
+    }
+
     /// Returns the end of the time that the pack covers, which is earlier than that of a period that had not ended.
     pub fn until_ms(&self) -> u64 {
         self.to_ms.min(self.created_ms)

@@ -1,6 +1,6 @@
 //! The report of a pack, for people. It presents evidence, and draws no conclusion about compliance.
 
-use only1mcp_controls::NOTICE;
+use only1mcp_controls::{Check, NOTICE};
 use only1mcp_documents::{Document, Table};
 use only1mcp_domain::audit::AuditEvent;
 use only1mcp_text::grouped;
@@ -45,6 +45,7 @@ fn introduction(document: &mut Document, contents: &Contents) {
         _ => "None".to_owned(),
     };
     let mut all = vec![
+        ("Covered days", manifest.days_text()),
         ("Covered time", format!("{} to {}", utc_text(manifest.from_ms), utc_text(manifest.until_ms()))),
         ("Exported", format!("{} by {}", utc_text(manifest.created_ms), manifest.author)),
         ("Audit indexes", events),
@@ -64,14 +65,8 @@ fn introduction(document: &mut Document, contents: &Contents) {
 
 fn overview(document: &mut Document, contents: &Contents) {
     let mut table = Table::new(["Control", "Title", "Status at export", "Lapses"]);
-    let period = contents.manifest.from_ms..contents.manifest.until_ms();
-    let was_checked = !contents.summary.timeline.unmonitored.contains(&period);
     for control in &contents.status.controls {
-        let lapses = match contents.lapses_of(&control.id).len() {
-            0 if control.checks.is_empty() => String::new(),
-            0 if !was_checked => "Not checked".to_owned(),
-            lapses => lapses.to_string(),
-        };
+        let lapses = contents.lapse_count_text(&control.id);
         table.row([
             control.id.as_str(),
             control.title.as_str(),
@@ -81,17 +76,15 @@ fn overview(document: &mut Document, contents: &Contents) {
     }
     document.heading("Controls");
     document.table(table);
-    document.note("A lapse is a time in the period in which a check was not met. Times without checks are under Known gaps.");
+    document.note(
+        "A lapse is a time in the period in which a check was not met. A time in which a control was not checked, or had \
+         nothing to examine, is no evidence that it held. Those times are under Known gaps.",
+    );
 }
 
 fn lapses(document: &mut Document, contents: &Contents) {
     let mut table = Table::new(["Check", "Controls", "Not met from", "Finding", "Event"]);
-    let all = contents
-        .summary
-        .timeline
-        .lapses
-        .iter()
-        .map(|lapse| (lapse, lapse.controls_of(&contents.manifest.framework)));
+    let all = contents.summary.timeline.lapses.iter().map(|lapse| (lapse, contents.controls_of(lapse)));
     let own: Vec<_> = all.filter(|(_, controls)| !controls.is_empty()).collect();
     for (lapse, controls) in own.iter().take(REPORT_ROWS_MAX) {
         let check = contents.check_title(&lapse.check).to_owned();
@@ -119,7 +112,7 @@ fn checks(document: &mut Document, contents: &Contents) {
     for check in &contents.status.checks {
         let at_start = contents.summary.timeline.at_start.get(&check.id);
         let at_start = at_start.map_or("Not checked", |status| status_text(status.name()));
-        let is_remedy_due = check.status == "not_met" && !check.remedy.is_empty();
+        let is_remedy_due = check.status != "outside" && !check.remedy.is_empty();
         let finding = if is_remedy_due {
             format!("{}\nRemedy: {}", check.finding, check.remedy)
         } else {
@@ -129,6 +122,9 @@ fn checks(document: &mut Document, contents: &Contents) {
     }
     document.heading("Checks");
     document.table(table);
+    document.subheading("What the checks do not cover");
+    let built_in = contents.status.checks.iter().filter_map(|check| Check::parse(&check.id));
+    facts(document, built_in.map(|check| (check.title(), check.definition().not_covered.to_owned())));
 }
 
 fn controls(document: &mut Document, contents: &Contents) {

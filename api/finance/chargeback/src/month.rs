@@ -3,9 +3,8 @@
 use std::fmt;
 
 use jiff::civil::Date;
-use jiff::tz::TimeZone;
 use only1mcp_domain::time::TimestampMs;
-use only1mcp_text::time;
+use only1mcp_text::period::{CalendarUnit, ReportingCalendar};
 
 use crate::error::ChargebackError;
 
@@ -33,23 +32,22 @@ pub struct Month {
 }
 
 impl Month {
+    /// Parses a month that does not depend on the present.
     pub fn parse(text: &str) -> Result<Self, ChargebackError> {
-        let parts = || {
-            let (year, month) = text.split_once('-')?;
-            let parsed = Self { year: year.parse().ok()?, month: month.parse().ok()? };
-            let is_valid = (1971..9999).contains(&parsed.year) && (1..=12).contains(&parsed.month);
-            is_valid.then_some(parsed)
-        };
-        parts().ok_or_else(|| ChargebackError::NotAMonth { text: text.to_owned() })
+        Self::named(text, "UTC", TimestampMs(0))
     }
 
-    /// Like [`Month::parse`], but also reads `this-month` and `last-month`.
+    /// Parses any period that is exactly one month, from 1971 on.
     pub fn named(text: &str, zone: &str, now: TimestampMs) -> Result<Self, ChargebackError> {
-        match text {
-            "this-month" => Self::containing(now, zone),
-            "last-month" => Self::containing(now, zone).map(Self::previous),
-            _ => Self::parse(text),
-        }
+        let calendar = calendar(zone)?;
+        let range = calendar.parse(text, now.0).ok();
+        range
+            .filter(|range| calendar.containing(CalendarUnit::Month, range.from_ms) == Some(*range))
+            .map(|range| calendar.date(range.from_ms))
+            // Statements know nothing of the fiscal year, so a range cannot name it.
+            .filter(|first| first.year() > 1970 && !text.contains(['f', 'F']))
+            .map(|first| Self { year: first.year(), month: first.month() })
+            .ok_or_else(|| ChargebackError::NotAMonth { text: text.to_owned() })
     }
 
     pub(crate) fn containing(at: TimestampMs, zone: &str) -> Result<Self, ChargebackError> {
@@ -63,18 +61,10 @@ impl Month {
         }
     }
 
-    fn previous(self) -> Self {
-        match self.month {
-            1 => Self { year: self.year - 1, month: 12 },
-            month => Self { month: month - 1, ..self },
-        }
-    }
-
     /// Returns its first moment, even if the clocks changed at midnight.
     pub(crate) fn start(self, zone: &str) -> Result<TimestampMs, ChargebackError> {
-        let zone = time_zone(zone)?;
-        let start = Date::new(self.year, self.month, 1).and_then(|date| date.to_zoned_datetime(zone));
-        let ms = start.ok().and_then(|start| u64::try_from(start.timestamp().as_millisecond()).ok());
+        let calendar = calendar(zone)?;
+        let ms = Date::new(self.year, self.month, 1).ok().and_then(|first| calendar.start_ms(first));
         ms.map(TimestampMs).ok_or_else(|| ChargebackError::NotAMonth { text: self.to_string() })
     }
 
@@ -91,10 +81,10 @@ impl fmt::Display for Month {
     }
 }
 
-fn time_zone(zone: &str) -> Result<TimeZone, ChargebackError> {
-    TimeZone::get(zone).map_err(|_| ChargebackError::UnknownZone { zone: zone.to_owned() })
+pub(crate) fn calendar(zone: &str) -> Result<ReportingCalendar, ChargebackError> {
+    ReportingCalendar::new(zone, 0).map_err(|_| ChargebackError::UnknownZone { zone: zone.to_owned() })
 }
 
 pub(crate) fn date(at: TimestampMs, zone: &str) -> Result<Date, ChargebackError> {
-    Ok(time::clamped(at.0).to_zoned_datetime(time_zone(zone)?).date())
+    Ok(calendar(zone)?.date(at.0))
 }

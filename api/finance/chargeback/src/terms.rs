@@ -7,10 +7,11 @@ use only1mcp_domain::money::Exact;
 use only1mcp_domain::price::{Currency, ExchangeRate};
 use only1mcp_domain::state::State;
 use only1mcp_domain::time::TimestampMs;
+use only1mcp_text::period::TimeRange;
 use serde::{Deserialize, Serialize};
 
 use crate::error::ChargebackError;
-use crate::month::{Month, date};
+use crate::month::{Month, calendar, date};
 use crate::statement::is_default;
 
 const TITLE: &str = "Chargeback statement";
@@ -24,6 +25,10 @@ pub struct Terms {
     /// The period in which the cost records were posted. The end is exclusive.
     pub starts_at_ms: u64,
     pub ends_at_ms: u64,
+    /// The first and the last day of that period in the zone, from feature level 30. They are stored, so that a document
+    /// does not depend on its verifier's time zone database.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub days: Option<[String; 2]>,
     pub issued_at_ms: u64,
     /// The date of `issued_at_ms` in the zone.
     pub issued_on: String,
@@ -44,6 +49,12 @@ pub struct Terms {
     /// closing that one of them began is finished in the same way.
     #[serde(default, skip_serializing_if = "is_default")]
     pub waives_recovery: bool,
+    /// The id of the tenant's billing account. Empty below feature level 30, because older nodes would not render it.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub billing_account: String,
+    /// Whether the statements divide their costs by basis. They do once every node can compute and render that.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub shows_basis: bool,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -55,7 +66,8 @@ pub enum Purpose {
 
 /// Returns the time zone in which the tenant's months begin.
 pub fn zone_of<'a>(state: &'a State, tenant: &'a TenantId) -> &'a str {
-    setting(state.statement_policy(tenant), |policy| &policy.zone, "UTC")
+    let reporting_zone = state.tenants.get(tenant).and_then(|record| record.value.reporting_zone.as_deref());
+    setting(state.statement_policy(tenant), |policy| &policy.zone, reporting_zone.unwrap_or("UTC"))
 }
 
 /// Returns the month that must be closed next, which is never one whose records have expired. `None` if none is closed.
@@ -72,6 +84,12 @@ pub fn next_open_month(state: &State, tenant: &TenantId) -> Option<Month> {
     let oldest = Month::containing(kept_from, zone).ok()?;
     let oldest_complete = if oldest.start(zone).ok()? < kept_from { oldest.next() } else { oldest };
     Some(oldest_complete.max(month.next().next()))
+}
+
+fn billing_account(state: &State, tenant: &TenantId) -> String {
+    let is_supported = state.feature_level() >= only1mcp_domain::limits::FEATURE_LEVEL_COST_BASIS;
+    let record = state.tenants.get(tenant).filter(|_| is_supported);
+    record.map(|record| record.value.billing_account.id.clone()).unwrap_or_default()
 }
 
 fn setting<'a>(
@@ -98,6 +116,7 @@ impl Terms {
             None => (Exact::ONE, String::new()),
         };
         let markup = Exact::parse(setting(policy, |policy| &policy.markup_percent, "0"));
+        let days = calendar(zone)?.days(TimeRange { from_ms: start.0, to_ms: end.0 });
         let name = state.tenants.get(tenant).map_or(tenant.as_str(), |record| &record.value.name);
         Ok(Self {
             tenant: tenant.to_string(),
@@ -105,6 +124,8 @@ impl Terms {
             zone: zone.to_owned(),
             starts_at_ms: start.0,
             ends_at_ms: end.0,
+            days: (state.feature_level() >= only1mcp_domain::limits::FEATURE_LEVEL_COST_BASIS)
+                .then_some(days),
             issued_at_ms: state.log_time.0,
             issued_on: date(state.log_time, zone)?.to_string(),
             currency: currency.to_owned(),
@@ -116,6 +137,8 @@ impl Terms {
             note: setting(policy, |policy| &policy.note, "").trim().to_owned(),
             template_sha3_256: Self::digest_of(setting(policy, |policy| &policy.template, "")),
             waives_recovery: true,
+            billing_account: billing_account(state, tenant),
+            shows_basis: state.feature_level() >= only1mcp_domain::limits::FEATURE_LEVEL_COST_BASIS,
         })
     }
 

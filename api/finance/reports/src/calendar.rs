@@ -3,9 +3,10 @@
 
 use jiff::civil::{Date, Time};
 use jiff::tz::TimeZone;
-use jiff::{Span, ToSpan as _, ZonedDateTime};
+use jiff::{ToSpan as _, ZonedDateTime};
 use only1mcp_cluster::Period;
 use only1mcp_domain::model::{Frequency, Schedule};
+use only1mcp_text::period::{CalendarUnit, ReportingCalendar, TimeRange};
 use only1mcp_text::time;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -16,7 +17,7 @@ pub struct Run {
 
 #[derive(Clone, Debug)]
 pub struct Calendar {
-    zone: TimeZone,
+    reporting: ReportingCalendar,
     frequency: Frequency,
     delay_days: u8,
     time: Time,
@@ -31,14 +32,18 @@ pub(crate) fn start_ms(date: Date, zone: &TimeZone) -> Option<u64> {
     u64::try_from(date.to_zoned_datetime(zone.clone()).ok()?.timestamp().as_millisecond()).ok()
 }
 
+pub(crate) fn range(Period { from_ms, to_ms }: Period) -> TimeRange {
+    TimeRange { from_ms, to_ms }
+}
+
 impl Calendar {
     /// Errors: the schedule's time zone is unknown.
     pub fn of(schedule: &Schedule) -> Result<Self, String> {
-        let zone = TimeZone::get(schedule.zone());
-        let zone = zone.map_err(|_| format!("{:?} is not a known time zone", schedule.zone()))?;
+        // `apply` refuses an invalid month.
+        let calendar = ReportingCalendar::new(schedule.zone(), schedule.fiscal_year_start.min(12));
         let time = schedule.time_of_day().and_then(|(hour, minute)| Time::new(hour, minute, 0, 0).ok());
         Ok(Self {
-            zone,
+            reporting: calendar.map_err(|error| error.to_string())?,
             frequency: schedule.frequency(),
             delay_days: schedule.delay_days().unwrap_or_default(),
             time: time.unwrap_or_default(),
@@ -47,7 +52,7 @@ impl Calendar {
     }
 
     pub fn zone(&self) -> &TimeZone {
-        &self.zone
+        self.reporting.zone()
     }
 
     /// Returns the first run that is due after `since_ms` and whose period ends after `until_ms`. The second condition
@@ -56,15 +61,15 @@ impl Calendar {
         if self.frequency == Frequency::OnDemand {
             return None;
         }
-        let current = self.first_day(local(since_ms.max(until_ms), &self.zone)?.date())?;
-        std::iter::successors(Some(current), |day| day.checked_add(self.length()).ok())
+        let current = self.first_day(local(since_ms.max(until_ms), self.zone())?.date())?;
+        std::iter::successors(Some(current), |day| day.checked_add(self.unit().length()).ok())
             .map_while(|end| self.run_ending(end))
             .find(|run| run.due_ms > since_ms && run.period.to_ms > until_ms)
     }
 
     /// Returns the latest period that has ended.
     pub fn last_period(&self, now_ms: u64) -> Option<Period> {
-        Some(self.run_ending(self.first_day(local(now_ms, &self.zone)?.date())?)?.period)
+        Some(self.run_ending(self.first_day(local(now_ms, self.zone())?.date())?)?.period)
     }
 
     /// Returns what a manual run for `period` covers. A month-to-date file replaces the earlier ones of its month, so it
@@ -74,14 +79,14 @@ impl Calendar {
         if !self.is_month_to_date {
             return Some(period);
         }
-        let end = self.month(period)?.1.min(local(now_ms, &self.zone)?.date());
-        Some(Period { to_ms: period.to_ms.max(start_ms(end, &self.zone)?), ..period })
+        let end = self.month(period)?.1.min(local(now_ms, self.zone())?.date());
+        Some(Period { to_ms: period.to_ms.max(start_ms(end, self.zone())?), ..period })
     }
 
     fn covered(&self, period: Period) -> Option<Period> {
-        let last_day = local(period.to_ms.checked_sub(1)?, &self.zone)?.date();
+        let last_day = local(period.to_ms.checked_sub(1)?, self.zone())?.date();
         let from_ms = if self.is_month_to_date {
-            start_ms(last_day.first_of_month(), &self.zone)?
+            start_ms(last_day.first_of_month(), self.zone())?
         } else {
             period.from_ms
         };
@@ -91,7 +96,7 @@ impl Calendar {
     /// Names a period in subjects and file names: `2026-11-03`, `2026-11`, `2026-Q4`, `2026`, or its first and last day.
     pub fn label(&self, period: Period) -> String {
         self.calendar_label(period).unwrap_or_else(|| {
-            let time = |ms: u64| time::in_zone(ms, &self.zone, "%FT%H%M").unwrap_or_else(|| ms.to_string());
+            let time = |ms: u64| time::in_zone(ms, self.zone(), "%FT%H%M").unwrap_or_else(|| ms.to_string());
             format!("{}_{}", time(period.from_ms), time(period.to_ms))
         })
     }
@@ -104,69 +109,48 @@ impl Calendar {
 
     /// Returns the first day of the month in which the period begins, and that of the following month.
     pub fn month(&self, period: Period) -> Option<(Date, Date)> {
-        let first = local(period.from_ms, &self.zone)?.date().first_of_month();
+        let first = local(period.from_ms, self.zone())?.date().first_of_month();
         Some((first, first.checked_add(1.month()).ok()?))
     }
 
     /// Whether the period is exactly one calendar month.
     pub fn is_month(&self, period: Period) -> bool {
-        let bounds =
-            self.month(period).map(|(first, next)| (start_ms(first, &self.zone), start_ms(next, &self.zone)));
-        bounds == Some((Some(period.from_ms), Some(period.to_ms)))
+        self.reporting.containing(CalendarUnit::Month, period.from_ms) == Some(range(period))
+    }
+
+    /// Returns the first and the last day of a period, and the zone.
+    pub fn describe(&self, period: Period) -> String {
+        self.reporting.describe(range(period))
     }
 
     fn calendar_label(&self, period: Period) -> Option<String> {
-        let day = |ms| {
-            local(ms, &self.zone).map(|at| at.date()).filter(|day| start_ms(*day, &self.zone) == Some(ms))
-        };
-        let (first, end) = (day(period.from_ms)?, day(period.to_ms)?);
-        let has_months = |months: i8| {
-            first.day() == 1
-                && (first.month() - 1) % months == 0
-                && first.checked_add(months.months()).ok() == Some(end)
-        };
-        let last = end.yesterday().ok()?;
-        Some(if last == first {
-            first.to_string()
-        } else if has_months(1) {
-            first.strftime("%Y-%m").to_string()
-        } else if has_months(3) {
-            format!("{}-Q{}", first.year(), (first.month() + 2) / 3)
-        } else if has_months(12) {
-            first.year().to_string()
-        } else {
-            format!("{first}_{last}")
-        })
+        let range = range(period);
+        self.reporting.whole_days(range)?;
+        Some(self.reporting.unit_name(range).unwrap_or_else(|| self.reporting.days(range).join("_")))
     }
 
-    fn length(&self) -> Span {
+    fn unit(&self) -> CalendarUnit {
         match self.frequency {
-            Frequency::Daily => 1.day(),
-            Frequency::Weekly => 7.days(),
-            Frequency::Monthly | Frequency::OnDemand => 1.month(),
-            Frequency::Quarterly => 3.months(),
-            Frequency::Yearly => 1.year(),
+            Frequency::Daily => CalendarUnit::Day,
+            Frequency::Weekly => CalendarUnit::Week,
+            Frequency::Monthly | Frequency::OnDemand => CalendarUnit::Month,
+            Frequency::Quarterly => CalendarUnit::FiscalQuarter,
+            Frequency::Yearly => CalendarUnit::FiscalYear,
         }
     }
 
     /// Returns the first day of the period that contains `day`.
     fn first_day(&self, day: Date) -> Option<Date> {
-        match self.frequency {
-            Frequency::Daily => Some(day),
-            Frequency::Weekly => day.checked_sub(day.weekday().to_monday_zero_offset().days()).ok(),
-            Frequency::Monthly | Frequency::OnDemand => Some(day.first_of_month()),
-            Frequency::Quarterly => Date::new(day.year(), (day.month() - 1) / 3 * 3 + 1, 1).ok(),
-            Frequency::Yearly => Some(day.first_of_year()),
-        }
+        self.reporting.first_day(self.unit(), day)
     }
 
     /// Returns the run of the period that ends when the day `end` begins. A time that the clocks skip moves forward by
     /// the length of the gap, and one that they repeat means its first occurrence.
     fn run_ending(&self, end: Date) -> Option<Run> {
-        let first = end.checked_sub(self.length()).ok()?;
-        let period = Period { from_ms: start_ms(first, &self.zone)?, to_ms: start_ms(end, &self.zone)? };
+        let first = end.checked_sub(self.unit().length()).ok()?;
+        let period = Period { from_ms: start_ms(first, self.zone())?, to_ms: start_ms(end, self.zone())? };
         let due = end.checked_add(i32::from(self.delay_days).days()).ok()?.to_datetime(self.time);
-        let due = due.to_zoned_datetime(self.zone.clone()).ok()?;
+        let due = due.to_zoned_datetime(self.zone().clone()).ok()?;
         Some(Run {
             due_ms: u64::try_from(due.timestamp().as_millisecond()).ok()?,
             period: self.covered(period)?,

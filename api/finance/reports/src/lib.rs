@@ -17,6 +17,7 @@ pub use cost_report::{CostReport, caveats, dimensions, export_summary};
 pub use export::{ExportFormat, ExportWriter};
 pub use focus::FocusVersion;
 pub use only1mcp_cluster::Period;
+pub use only1mcp_text::period::{PeriodError, ReportingCalendar, TimeRange};
 pub use parts::Parts;
 pub use query::{QueryFiles, dashboard_report, query_parameters};
 pub use statements::statements_report;

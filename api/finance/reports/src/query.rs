@@ -5,7 +5,6 @@ use std::collections::BTreeMap;
 use only1mcp_cluster::{FileReceiver, Period, ReportFailure, ReportFile};
 use only1mcp_dashboards::{Column, DashboardView, Row};
 use only1mcp_domain::model::Schedule;
-use only1mcp_files::values::time_text;
 use only1mcp_text::csv_line;
 use serde_json::{Map, Value};
 
@@ -14,12 +13,7 @@ use crate::parts::{Parts, media_type};
 /// Returns the schedule's parameters with `period_start` and `period_end`. Unlike `NOW()`, these also select the right
 /// rows in a run that is caught up.
 pub fn query_parameters(schedule: &Schedule, period: Period) -> BTreeMap<String, String> {
-    let bounds = [("period_start", period.from_ms), ("period_end", period.to_ms)];
-    bounds
-        .map(|(name, ms)| (name.to_owned(), time_text(ms)))
-        .into_iter()
-        .chain(schedule.params.clone())
-        .collect()
+    crate::calendar::range(period).query_parameters().into_iter().chain(schedule.params.clone()).collect()
 }
 
 /// Writes the rows of one query as CSV or JSON Lines. Numbers stay exact, so in JSON they are strings.

@@ -1,6 +1,6 @@
 //! A statement in the words and numbers that people read, the same in HTML and PDF.
 
-use only1mcp_chargeback::{Line, LineKind, Month, Statement};
+use only1mcp_chargeback::{Line, LineKind, Month, Statement, StatementShare};
 use only1mcp_documents::plain;
 use only1mcp_text::grouped;
 use only1mcp_text::time::utc_text;
@@ -32,6 +32,7 @@ named_texts!(Head {
     title,
     issuer,
     tenant,
+    billing_account,
     number,
     cost_center,
     month,
@@ -43,6 +44,7 @@ named_texts!(Head {
     markup,
     total,
     total_caveat,
+    unpriced_caveat,
     cost_usd,
     note,
     audit_index,
@@ -77,11 +79,11 @@ impl View {
         let when = |holds: bool, text: &str| if holds { text.to_owned() } else { String::new() };
         let money =
             |amount: &str| if statement.is_unpriced() { UNPRICED.to_owned() } else { grouped(amount) };
-        let is_partly_unpriced = statement.unpriced_calls() > 0 && !statement.is_unpriced();
         let head = Head {
             title: plain(&terms.title),
             issuer: plain(&terms.issuer),
             tenant: terms.tenant.clone(),
+            billing_account: plain(&terms.billing_account),
             number: if audit_index.is_some() { statement.number.clone() } else { "Draft".to_owned() },
             cost_center: cost_center_text(statement),
             month: month_name(&terms.month),
@@ -92,11 +94,11 @@ impl View {
             markup_percent: terms.markup_percent.clone(),
             markup: when(has_markup(statement), &money(&statement.markup)),
             total: money(&statement.total),
-            total_caveat: match (statement.total.starts_with('-'), is_partly_unpriced) {
-                (true, true) => "Credit; excludes unpriced usage",
-                (true, false) => "Credit to the cost center",
-                (false, true) => "Excludes unpriced usage",
-                (false, false) => "",
+            total_caveat: total_caveat(statement),
+            unpriced_caveat: if charges(statement, UNPRICED) {
+                "its true cost is not in the total"
+            } else {
+                "not included in the total"
             }
             .to_owned(),
             cost_usd: money(&statement.cost_usd),
@@ -209,9 +211,43 @@ fn counted(number: u64, noun: &str) -> String {
     format!("{} {noun}{}", grouped(&number.to_string()), if number == 1 { "" } else { "s" })
 }
 
+fn share_text(StatementShare { basis, calls, cost_usd }: &StatementShare) -> String {
+    let calls = if *calls == 0 { String::new() } else { format!(" ({})", counted(*calls, "call")) };
+    let cost = grouped(cost_usd);
+    match basis.as_str() {
+        UNPRICED if cost_usd == "0" => format!("unpriced{calls}"),
+        UNPRICED => format!("unpriced{calls}, with {cost} USD charged so far and included in the total"),
+        "hold" => format!("charged at the hold {cost} USD{calls}"),
+        _ => format!("{basis} {cost} USD{calls}"),
+    }
+}
+
+fn charges(statement: &Statement, basis: &str) -> bool {
+    statement.shares.iter().any(|share| share.basis == basis && share.cost_usd != "0")
+}
+
+/// Returns what a reader of the total must know about it.
+pub fn total_caveat(statement: &Statement) -> String {
+    let is_partly_unpriced = statement.unpriced_calls() > 0 && !statement.is_unpriced();
+    let is_uncertain = ["estimated", "hold", UNPRICED].into_iter().any(|basis| charges(statement, basis));
+    match (statement.total.starts_with('-'), is_partly_unpriced, is_uncertain) {
+        (true, true, _) => "Credit; excludes unpriced usage",
+        (true, false, _) => "Credit to the cost center",
+        (false, true, true) => "Partly estimated or unpriced",
+        (false, true, false) => "Excludes unpriced usage",
+        (false, false, true) => "Partly estimated",
+        (false, false, false) => "",
+    }
+    .to_owned()
+}
+
 fn remarks(statement: &Statement, audit_index: Option<u64>) -> Vec<String> {
     let Statement { terms, lines, .. } = statement;
     let mut remarks = Vec::new();
+    if !statement.shares.is_empty() {
+        let shares: Vec<String> = statement.shares.iter().map(share_text).collect();
+        remarks.push(format!("Basis of the cost before markup: {}.", shares.join("; ")));
+    }
     if lines.iter().any(|line| line.usage.unpriced_calls > 0 && !line.usage.is_unpriced()) {
         remarks.push("* Part of this usage had no price. It is listed under unpriced usage.".to_owned());
     }
@@ -236,6 +272,9 @@ fn remarks(statement: &Statement, audit_index: Option<u64>) -> Vec<String> {
             "Corrections are credited at the markup and exchange rate of the month that they correct."
                 .to_owned(),
         );
+    }
+    if let Some([first, last]) = &terms.days {
+        remarks.push(format!("Period: {first} through {last} ({}).", terms.zone));
     }
     remarks.push(format!(
         "Covers costs posted from {} until {}. Later corrections appear on a later statement. Calls that are neither priced nor \

@@ -260,10 +260,12 @@ pub(crate) fn failure(error: AuditError) -> anyhow::Error {
 }
 
 async fn query(session: &Session, args: QueryArgs) -> anyhow::Result<()> {
+    let tenant = args.trail.name();
+    let time = args.time.resolve(session, &tenant).await?;
     let mut filter = pb::AuditFilter {
-        tenant: args.trail.name(),
-        from_ms: args.time.start_ms().unwrap_or_default(),
-        to_ms: args.time.end_ms().unwrap_or_default(),
+        tenant,
+        from_ms: time.start_ms().unwrap_or_default(),
+        to_ms: time.end_ms().unwrap_or_default(),
         from_index: args.from_index,
         to_index: args.to_index,
         ..args.about.filter()?

@@ -3,6 +3,7 @@
 use clap::{ArgGroup, Args};
 use only1mcp_client::audit::{Event, Story};
 use only1mcp_proto::admin::AuditFilter;
+use only1mcp_text::period::TimeRange;
 use only1mcp_text::visible;
 use only1mcp_tls::host::HostClock;
 use serde_json::Value;
@@ -37,14 +38,20 @@ pub(crate) struct StoryArgs {
     time: TimeArgs,
 }
 
+/// An open end lies an hour from the other one.
+fn closed(start_ms: Option<u64>, end_ms: Option<u64>) -> TimeRange {
+    let from_ms =
+        start_ms.unwrap_or_else(|| end_ms.unwrap_or_else(|| HostClock.now_ms()).saturating_sub(HOUR_MS));
+    TimeRange { from_ms, to_ms: end_ms.unwrap_or(from_ms.saturating_add(HOUR_MS)) }
+}
+
 pub(crate) async fn run(session: &Session, args: StoryArgs) -> anyhow::Result<()> {
     let mut story = Story::new(session, args.trail.name(), EVENTS_MAX);
     if let Some(principal) = &args.principal {
         let principal = session.id_of(&story.tenant, principal).await?;
-        let (start_ms, end_ms) = (args.time.start_ms(), args.time.end_ms());
-        let from_ms =
-            start_ms.unwrap_or_else(|| end_ms.unwrap_or_else(|| HostClock.now_ms()).saturating_sub(HOUR_MS));
-        let to_ms = end_ms.unwrap_or(from_ms.saturating_add(HOUR_MS));
+        let time =
+            args.time.resolve_with(session, &story.tenant, |start, end| Some(closed(start, end))).await?;
+        let TimeRange { from_ms, to_ms } = closed(time.start_ms(), time.end_ms());
         story.of_person(&principal, from_ms, to_ms).await.map_err(failure)?;
         if story.events.is_empty() {
             let filter = AuditFilter { tenant: story.tenant.clone(), principal, ..Default::default() };

@@ -79,6 +79,7 @@ pub(super) fn describe(
     });
     let mut lines = vec![
         format!("valid: the {framework} pack of tenant {tenant} for {period}, with {files} files"),
+        format!("period: {}", manifest.days_text()),
         format!("covers {} to {}, with {} known gaps", utc_text(*from_ms), utc_text(until_ms), gaps.len()),
         format!("exported as event {} of the audit chain, {}", proven.index, by(&proven.signed)),
     ];

@@ -72,13 +72,14 @@ pub(super) async fn access(session: &Session, args: AccessArgs) -> anyhow::Resul
         Some(id) => (DataClass::Health, id),
         None => (DataClass::Personal, args.customer.unwrap_or_default()),
     };
+    let time = args.time.resolve(session, &args.tenant).await?;
     let mut request = pb::ListDataAccessRequest {
         consistency: session.consistency(),
         tenant: args.tenant.clone(),
         data_class: class.name().to_owned(),
         subject_id: if id == "-" { read_id()? } else { id },
-        from_ms: args.time.start_ms().unwrap_or_default(),
-        to_ms: args.time.end_ms().unwrap_or_default(),
+        from_ms: time.start_ms().unwrap_or_default(),
+        to_ms: time.end_ms().unwrap_or_default(),
         page_size: PAGE_SIZE,
         page_token: String::new(),
         named_only: args.named_only,
@@ -149,11 +150,12 @@ fn progress(found: usize) {
 }
 
 pub(super) async fn undeclared(session: &Session, args: UndeclaredArgs) -> anyhow::Result<()> {
+    let time = args.time.resolve(session, &args.tenant).await?;
     let filter = pb::AuditFilter {
         tenant: args.tenant,
         item: args.tool,
-        from_ms: args.time.start_ms().unwrap_or_default(),
-        to_ms: args.time.end_ms().unwrap_or_default(),
+        from_ms: time.start_ms().unwrap_or_default(),
+        to_ms: time.end_ms().unwrap_or_default(),
         ..Default::default()
     };
     let places = Box::pin(find_undeclared(session, filter, progress)).await.map_err(|error| match error {

@@ -7,7 +7,6 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, bail, ensure};
 use clap::Args;
-use jiff::civil::Date;
 use only1mcp_packs::{MANIFEST_FILE, Manifest, PROOF_FILE, is_file_name};
 use only1mcp_proto::admin as pb;
 use only1mcp_storage::atomic_file;
@@ -18,6 +17,7 @@ use tonic::Streaming;
 use crate::audit::progress::Progress;
 use crate::audit::without_deadline;
 use crate::client::session::Session;
+use crate::conventions::time::{ZonedTimeArgs, calendar};
 use crate::output::printable;
 
 const EXAMPLE: &str = "Examples:
@@ -35,15 +35,11 @@ pub(crate) struct ExportArgs {
     /// soc2, iso27001, hipaa, gdpr, iso42001, eu-ai-act, or one of the tenant's own frameworks.
     #[arg(long)]
     framework: String,
-    /// A year (2026), a quarter (2026-Q4), a month (2026-11), last-quarter and the like, or FIRST..LAST. In UTC.
-    #[arg(long, required_unless_present = "from", conflicts_with_all = ["from", "to"])]
+    /// The period in the tenant's reporting zone, such as 2026, 2026-Q4, FY2027, last-quarter or 2026-04..2027-03.
+    #[arg(long, required_unless_present = "from")]
     period: Option<String>,
-    /// Instead of --period, the start: the first day of a month, such as 2026-04-01.
-    #[arg(long, visible_alias = "since", value_name = "TIME", value_parser = month_start, requires = "to")]
-    from: Option<Date>,
-    /// The end (exclusive): the first day of a later month.
-    #[arg(long, visible_alias = "until", value_name = "TIME", value_parser = month_start)]
-    to: Option<Date>,
+    #[command(flatten)]
+    time: ZonedTimeArgs,
     /// The directory to create. Default: TENANT-FRAMEWORK-PERIOD.
     #[arg(long, value_name = "DIR")]
     dir: Option<PathBuf>,
@@ -55,18 +51,16 @@ pub(crate) struct ExportArgs {
     tenant: String,
 }
 
-fn month_start(text: &str) -> Result<Date, &'static str> {
-    let day = text.parse::<Date>().ok().filter(|day| day.day() == 1 && day.to_string() == text);
-    day.ok_or("a pack covers whole months: use the first day of a month, such as 2026-04-01")
-}
-
 pub(super) async fn run(session: &Session, args: ExportArgs) -> anyhow::Result<()> {
-    let ExportArgs { framework, period, from, to, dir, without_calls, tenant } = args;
-    let month = |day: Date| format!("{}-{:02}", day.year(), day.month());
-    let period = match from.zip(to) {
-        Some((from, to)) => format!("{}..{}", month(from), month(to.yesterday()?)),
-        None => period.unwrap_or_default(),
-    };
+    let ExportArgs { framework, period, time, dir, without_calls, tenant } = args;
+    let (calendar, now_ms) =
+        (calendar(session, &tenant, None).await?, only1mcp_tls::host::HostClock.now_ms());
+    // The node reads --period by its own clock.
+    let period =
+        period.map_or_else(|| time.range_or("", &calendar, now_ms).map(|range| calendar.name(range)), Ok)?;
+    if let Some(notice) = calendar.exclusion_notice(&period, now_ms) {
+        eprintln!("note: {notice}");
+    }
     let mut request =
         tonic::Request::new(pb::ExportEvidencePackRequest { tenant, framework, period, without_calls });
     without_deadline(&mut request);
@@ -98,7 +92,7 @@ pub(super) async fn run(session: &Session, args: ExportArgs) -> anyhow::Result<(
         "wrote the {framework} pack of {tenant} for {period} to {shown}: {} tables, {rows} rows",
         tables.len()
     );
-    text.push_str("\nknown gaps:");
+    text.push_str(&format!("\nperiod: {}\nknown gaps:", manifest.days_text()));
     for gap in gaps {
         text.push_str(&format!("\n  - {}", gap.description));
     }

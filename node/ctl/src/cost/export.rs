@@ -4,17 +4,19 @@ use std::io::{IsTerminal as _, Write as _};
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use anyhow::{Context as _, anyhow, bail, ensure};
+use anyhow::{Context as _, bail, ensure};
 use clap::Args;
 use only1mcp_domain::money::{PicoUsd, PicoUsdError};
 use only1mcp_proto::admin as pb;
+use only1mcp_proto::shares::Shares;
 use only1mcp_reports::{ExportFormat, ExportWriter, FocusVersion, Period};
 use pb::export_costs_response::{Header, Part};
 use serde_json::json;
 
+use super::basis;
 use super::dimension::ScopeArgs;
 use super::export_file::{ExportFile, Position};
-use super::period::{TimeRange, zone};
+use super::period::TimeRange;
 use super::report::warn_of_expired;
 use crate::audit;
 use crate::client::long_operation::showing_progress;
@@ -38,14 +40,15 @@ const BUFFER_BYTES: usize = 256 << 10;
 
 #[derive(Args, Debug)]
 pub(crate) struct ExportArgs {
-    /// this-month, last-month, today, yesterday, this-year, 2026, 2026-11, 2026-11-03, or FROM..TO.
+    /// The period, such as yesterday, last-month, 2026-11, 2026-Q3, FY2027, last-fiscal-quarter, 2026-04..2027-03 or
+    /// 2026-11-01..=2026-11-15.
     #[arg(long, default_value = "this-month")]
     period: String,
     #[command(flatten)]
     time: ZonedTimeArgs,
-    /// Time zone of the period, such as Europe/Berlin.
-    #[arg(long, default_value = "UTC")]
-    zone: String,
+    /// Time zone of the period, such as Europe/Berlin; the tenant's reporting zone by default.
+    #[arg(long)]
+    zone: Option<String>,
     #[command(flatten)]
     scope: ScopeArgs,
     /// File to write; standard output by default.
@@ -63,15 +66,17 @@ pub(crate) struct ExportArgs {
 }
 
 pub(crate) async fn run(session: &Session, args: ExportArgs) -> anyhow::Result<()> {
-    let zone = zone(&args.zone).map_err(|problem| anyhow!(problem))?;
-    let now_ms = only1mcp_tls::host::HostClock.now_ms();
-    let TimeRange { from_ms, to_ms } =
-        args.time.range_or(&args.period, &zone, now_ms).map_err(|problem| anyhow!(problem))?;
+    let mut period = args.time.resolve(session, &args.tenant, &args.period, args.zone.as_deref()).await?;
+    let zone = period.calendar.zone().clone();
+    let TimeRange { from_ms, to_ms } = period.range;
     let start = Position { from_ms, to_ms, records: 0, cost: 0 };
     let plain = if session.printer.is_csv() { ExportFormat::Csv } else { ExportFormat::JsonLines };
     let format = args.focus.map_or(plain, ExportFormat::Focus);
     let export = Export { session, args: &args, format, zone, progress: AtomicU64::new(0) };
-    let Some(path) = &args.file else { return export.to_stdout(start).await };
+    let Some(path) = &args.file else {
+        period.note();
+        return export.to_stdout(start).await;
+    };
 
     // What the options leave open, such as the tenant or the days of `this-month`, must be the same too.
     let caller = session.principals().who_am_i(pb::WhoAmIRequest::default()).await?.into_inner();
@@ -83,11 +88,17 @@ pub(crate) async fn run(session: &Session, args: ExportArgs) -> anyhow::Result<(
         name,
         format!("{}/{}", caller.tenant, caller.principal),
         args.tenant.clone(),
-        format!("{} {} {begins_ms}", flags.as_ref().unwrap_or(&args.period), args.zone),
-        format!("{:?} {format:?}", args.scope),
+        format!("{} {} {begins_ms}", flags.as_ref().unwrap_or(&args.period), period.calendar.zone_name()),
+        format!("{:?} {format:?} with basis", args.scope),
     ];
     let resumed = if args.resume { ExportFile::resume(path, &arguments)? } else { None };
     let mut file = resumed.map_or_else(|| ExportFile::create(path, arguments, start), Ok)?;
+    // A resumed export keeps the bounds that the clock gave it.
+    let moved_ms = to_ms.saturating_sub(file.position().to_ms);
+    let first = flags.as_ref().unwrap_or(&args.period).split("..").next().unwrap_or_default();
+    let from_ms = if duration(first).is_ok() { from_ms.saturating_sub(moved_ms) } else { from_ms };
+    period.range = TimeRange { from_ms, to_ms: file.position().to_ms };
+    period.note();
     let exported = match export.to_file(&mut file).await {
         Ok(exported) => exported,
         Err(error) => {
@@ -104,7 +115,18 @@ pub(crate) async fn run(session: &Session, args: ExportArgs) -> anyhow::Result<(
         "cost_usd": cost,
         "expired_before": (exported.expired_before_ms > 0).then(|| time_text(exported.expired_before_ms)),
     });
-    session.printer.done(&format!("{records} records, {cost} USD, in {}", path.display()), &summary)
+    let summary = period.added_to(summary);
+    let shares = exported.shares.as_deref().and_then(|shares| basis::known(&cost, shares));
+    let note = match shares.map(Shares) {
+        Some(shares) if shares.is_all_reported() => String::new(),
+        Some(shares) => format!("; basis: {}", shares.sentence()),
+        None => "; basis: see `ctl cost report --by basis`".to_owned(),
+    };
+    let total = Shares(shares.unwrap_or_default()).mark(&format!("{cost} USD"));
+    session.printer.done(
+        &format!("{records} records, {total}, in {}{note}", path.display()),
+        &basis::added_to(summary, shares),
+    )
 }
 
 struct Export<'a> {
@@ -121,6 +143,8 @@ struct Exported {
     /// The lines that are not written yet.
     last_lines: Vec<u8>,
     end: Position,
+    /// `None` if it was resumed, because the footer then covers only the rest.
+    shares: Option<Vec<pb::CostShare>>,
     expired_before_ms: u64,
 }
 
@@ -214,7 +238,8 @@ impl Export<'_> {
                     let found = (end.records - start.records, sum.to_string());
                     ensure!(announced == found, "the export holds {found:?} and should hold {announced:?}");
                     writer.finish(&mut lines)?;
-                    return Ok(Exported { last_lines: lines, end, expired_before_ms });
+                    let shares = (start.records == 0).then_some(footer.shares);
+                    return Ok(Exported { last_lines: lines, end, shares, expired_before_ms });
                 }
             }
         }

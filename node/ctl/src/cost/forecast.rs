@@ -1,16 +1,18 @@
 //! `ctl cost forecast`: the expected cost of this month.
 
-use anyhow::{Context as _, anyhow};
+use anyhow::Context as _;
 use clap::Args;
 use only1mcp_proto::admin as pb;
-use only1mcp_text::time;
+use only1mcp_proto::shares::Shares;
 use serde_json::json;
 
+use super::basis;
 use super::dimension::ScopeArgs;
 use super::money::amount;
-use super::period::zone;
+use super::period::TimeRange;
 use crate::audit;
 use crate::client::session::Session;
+use crate::conventions::time::{ReportPeriod, calendar};
 use crate::output::line;
 use crate::parse::time_text;
 use crate::price::text::grouped;
@@ -27,9 +29,9 @@ and the highest of those days instead. `ctl budget forecast` shows when budgets 
 pub(crate) struct ForecastArgs {
     #[command(flatten)]
     scope: ScopeArgs,
-    /// Time zone of the month, such as Europe/Berlin.
-    #[arg(long, default_value = "UTC")]
-    zone: String,
+    /// Time zone of the month, such as Europe/Berlin; the tenant's reporting zone by default.
+    #[arg(long)]
+    zone: Option<String>,
     /// Decimal places of amounts in a table.
     #[arg(long, default_value_t = 2, value_parser = clap::value_parser!(u8).range(0..=12))]
     places: u8,
@@ -39,11 +41,11 @@ pub(crate) struct ForecastArgs {
 }
 
 pub(crate) async fn run(session: &Session, args: ForecastArgs) -> anyhow::Result<()> {
-    let zone = zone(&args.zone).map_err(|problem| anyhow!(problem))?;
+    let calendar = calendar(session, &args.tenant, args.zone.as_deref()).await?;
     let mut request = tonic::Request::new(pb::ForecastCostsRequest {
         consistency: session.consistency(),
         tenant: args.tenant.clone(),
-        zone: args.zone.clone(),
+        zone: calendar.zone_name().to_owned(),
         filter: args.scope.filter.clone(),
         own: args.scope.mine,
     });
@@ -52,10 +54,17 @@ pub(crate) async fn run(session: &Session, args: ForecastArgs) -> anyhow::Result
     let forecast = session.forecasts().forecast_costs(request).await;
     let forecast = forecast.map_err(|status| args.scope.explain(status))?.into_inner();
     let period = forecast.month.context("the server's answer is incomplete")?;
-    let month = time::in_zone(period.from_ms, &zone, "%Y-%m").context("the month is out of range")?;
+    let month = calendar.format(period.from_ms, "%Y-%m");
+    let period = ReportPeriod { range: TimeRange { from_ms: period.from_ms, to_ms: period.to_ms }, calendar };
     let shown = |exact: &String| -> anyhow::Result<String> {
         Ok(if session.printer.is_table() {
-            grouped(&amount(exact)?.rounded(args.places))
+            let (shares, text) = (Shares(&forecast.shares), grouped(&amount(exact)?.rounded(args.places)));
+            // Earlier months can give a forecast although nothing in this one has a price.
+            if shares.is_unknown() && exact != "0" {
+                format!("{text} + unpriced")
+            } else {
+                shares.mark(&text)
+            }
         } else {
             exact.clone()
         })
@@ -63,7 +72,6 @@ pub(crate) async fn run(session: &Session, args: ForecastArgs) -> anyhow::Result
     let projection = forecast.projection.as_ref();
     let record = json!({
         "month": month,
-        "zone": args.zone,
         "at": time_text(forecast.at_ms),
         "spent_usd": shown(&forecast.spent)?,
         "forecast_usd": projection.map(|of| shown(&of.expected)).transpose()?,
@@ -72,17 +80,23 @@ pub(crate) async fn run(session: &Session, args: ForecastArgs) -> anyhow::Result
         "method": forecast.method,
         "history_days": forecast.history_days,
     });
+    let record = basis::added_to(record, basis::known(&forecast.spent, &forecast.shares));
     if !session.printer.is_table() && !session.printer.is_csv() {
-        return session.printer.record(&record);
+        return session.printer.record(&period.added_to(record));
     }
-    let columns = [
+    let mut columns = vec![
         ("MONTH", "month"),
         ("SPENT USD", "spent_usd"),
         ("FORECAST USD", "forecast_usd"),
         ("LOW", "low_usd"),
         ("HIGH", "high_usd"),
     ];
+    columns.extend(basis::names().filter(|_| session.printer.is_csv()).map(|name| (name, name)));
     session.printer.list(&columns, vec![record])?;
+    period.print(session)?;
+    if session.printer.is_table() {
+        basis::print("spent", &forecast.shares)?;
+    }
     if session.printer.is_csv() { Ok(()) } else { line(&basis(&forecast.method, forecast.history_days)) }
 }
 

@@ -12,11 +12,11 @@ use only1mcp_proto::admin as pb;
 use pb::sum_provider_usage_response::Part;
 use serde_json::{Value, json};
 
-use super::period::{TimeRange, zone};
+use super::period::TimeRange;
 use crate::audit;
 use crate::client::long_operation::showing_progress;
 use crate::client::session::Session;
-use crate::conventions::time::ZonedTimeArgs;
+use crate::conventions::time::{ReportPeriod, ZonedTimeArgs};
 use crate::output::line;
 use crate::price::text::{count, grouped};
 
@@ -50,12 +50,12 @@ pub(crate) struct ReconcileArgs {
     /// The provider as meterings name it, or the upstream of tools without a metering.
     #[arg(long)]
     provider: String,
-    /// The period of the bill: last-month, 2026-11, or FROM..TO. Rows with another date are left out.
+    /// The period of the bill: last-month, 2026-Q4, or FIRST..=LAST. Rows with another date are left out.
     #[arg(long, default_value = "last-month")]
     period: String,
     #[command(flatten)]
     time: ZonedTimeArgs,
-    /// Time zone of the period.
+    /// Time zone of the period. Providers bill UTC days, so the tenant's reporting zone does not apply.
     #[arg(long, default_value = "UTC")]
     zone: String,
     /// The difference that still counts as a match, in percent of the billed amount. Less than a cent always does.
@@ -103,17 +103,15 @@ fn mapping(text: &str) -> Result<(String, String), String> {
 }
 
 pub(crate) async fn run(session: &Session, args: ReconcileArgs) -> anyhow::Result<()> {
-    let zone = zone(&args.zone).map_err(|problem| anyhow!(problem))?;
-    let now_ms = only1mcp_tls::host::HostClock.now_ms();
-    let period = args.time.range_or(&args.period, &zone, now_ms).map_err(|problem| anyhow!(problem))?;
-    let date = |ms: u64| {
-        anyhow::Ok(jiff::Timestamp::from_millisecond(ms.try_into()?)?.to_zoned_datetime(zone.clone()).date())
-    };
-    let bill = read_bill(&args, date(period.from_ms)?..=date(period.to_ms - 1)?)?;
+    let tenant = args.tenant.first().map_or("", String::as_str);
+    let covered = args.time.resolve(session, tenant, &args.period, Some(&args.zone)).await?;
+    let (period, calendar) = (covered.range, &covered.calendar);
+    let bill = read_bill(&args, calendar.date(period.from_ms)..=calendar.date(period.to_ms - 1))?;
     eprintln!("{}", describe(&bill.layout, args.usd_per_unit));
     let recorded = read_recorded(session, &args, period).await?;
     let comparison = compare(&bill, &recorded, &args.provider, &args.map, args.tolerance)?;
-    print(session, &bill, &comparison)?;
+    print(session, &covered, &bill, &comparison)?;
+    covered.print(session)?;
     match comparison.rows.iter().filter(|row| row.status != Status::Matches).count() {
         0 => Ok(()),
         different => bail!(
@@ -228,7 +226,12 @@ async fn read_recorded(
     Ok(recorded)
 }
 
-fn print(session: &Session, bill: &Bill, comparison: &Comparison) -> anyhow::Result<()> {
+fn print(
+    session: &Session,
+    period: &ReportPeriod,
+    bill: &Bill,
+    comparison: &Comparison,
+) -> anyhow::Result<()> {
     let printer = &session.printer;
     let text =
         |amount: PicoUsd| if printer.is_table() { grouped(&amount.rounded(2)) } else { amount.to_string() };
@@ -250,7 +253,7 @@ fn print(session: &Session, bill: &Bill, comparison: &Comparison) -> anyhow::Res
             .left_out
             .iter()
             .map(|(name, amount)| json!({"name": name, "billed_usd": text(*amount)}));
-        return printer.record(&json!({
+        return printer.record(&period.added_to(json!({
             "billed_usd": billed, "recorded_usd": recorded, "difference_usd": difference, "rows_counted": bill.rows,
             "rows_outside_period": bill.rows_outside_period, "models": rows,
             "format": layout.format, "currency": layout.currency, "left_out": Vec::from_iter(left_out),
@@ -258,7 +261,7 @@ fn print(session: &Session, bill: &Bill, comparison: &Comparison) -> anyhow::Res
                 "model": layout.model_columns, "cost": layout.cost_column, "date": layout.date_column,
                 "currency": layout.currency_column,
             },
-        }));
+        })));
     }
     let columns = [
         ("MODEL", "model"),

@@ -4,17 +4,17 @@ use std::io::IsTerminal as _;
 
 use anyhow::{Context as _, anyhow, ensure};
 use clap::Args;
-use jiff::tz::TimeZone;
 use only1mcp_domain::money::PicoUsd;
 use only1mcp_proto::admin as pb;
+use only1mcp_proto::shares::Shares;
 use serde_json::{Map, Value, json};
 
-use super::comparison;
 use super::dimension::{Dim, ScopeArgs, dimension};
 use super::money::{amount, bar, column, share_text, shares};
-use super::period::{TimeRange, range, zone};
+use super::period::TimeRange;
+use super::{basis, comparison};
 use crate::client::session::Session;
-use crate::conventions::time::ZonedTimeArgs;
+use crate::conventions::time::{ReportPeriod, ZonedTimeArgs, parse_period};
 use crate::output::line;
 use crate::price::text::{count, grouped};
 use crate::{audit, parse};
@@ -33,8 +33,10 @@ pub(crate) const EXAMPLE: &str = "Examples:
     only1mcp ctl cost report --by tag:team
   The costs that a budget counted:
     only1mcp ctl cost report --by principal --charged-to budget/monthly
+  The tools whose calls were charged their hold (other bases: reported, estimated, unpriced):
+    only1mcp ctl cost report --by tool --where basis=hold
   Day by day:
-    only1mcp ctl cost report --by day --period 2026-11-01..2026-11-15
+    only1mcp ctl cost report --by day --period 2026-11-01..=2026-11-15
 
 Tables round half to even, and their columns add up; JSON and CSV are exact. A record belongs to the moment it was
 posted, when its call ended. A period that is not over, or in which a node may still have an open call, is provisional.";
@@ -42,7 +44,7 @@ posted, when its call ended. A period that is not over, or in which a node may s
 #[derive(Args, Debug)]
 pub(crate) struct ReportArgs {
     /// How to group the costs: by principal, project, tool, upstream, model, provider, cost-center, team, kind, day,
-    /// month, request-type, or tag:KEY. Separate several with commas.
+    /// month, request-type, basis, or tag:KEY. Separate several with commas.
     #[arg(long, default_value = "principal", value_name = "DIM", value_parser = dimension, value_delimiter = ',')]
     by: Vec<Dim>,
     #[command(flatten)]
@@ -51,14 +53,15 @@ pub(crate) struct ReportArgs {
     /// the current one.
     #[arg(long, value_name = "PERIOD", num_args = 0..=1, default_missing_value = "previous")]
     compare: Option<String>,
-    /// this-month, last-month, today, yesterday, this-year, 2026, 2026-11, 2026-11-03, or FROM..TO.
+    /// The period, such as yesterday, last-month, 2026-11, 2026-Q3, FY2027, last-fiscal-quarter, 2026-04..2027-03 or
+    /// 2026-11-01..=2026-11-15.
     #[arg(long, default_value = "this-month")]
     period: String,
     #[command(flatten)]
     time: ZonedTimeArgs,
-    /// Time zone of the period, of days and of months, such as Europe/Berlin.
-    #[arg(long, default_value = "UTC")]
-    zone: String,
+    /// Time zone of the period, of days and of months, such as Europe/Berlin; the tenant's reporting zone by default.
+    #[arg(long)]
+    zone: Option<String>,
     /// Only costs that were posted on the accounts of this limit, such as budget/ID.
     #[arg(long, value_name = "LIMIT", default_value = "")]
     charged_to: String,
@@ -78,11 +81,13 @@ struct Row {
     cost: PicoUsd,
     previous: Option<PicoUsd>,
     fields: Map<String, Value>,
+    group: pb::CostGroup,
 }
 
 pub(crate) async fn run(session: &Session, args: ReportArgs) -> anyhow::Result<()> {
-    let zone = zone(&args.zone).map_err(|problem| anyhow!(problem))?;
-    let request = request(session, &args, &zone)?;
+    let period = args.time.resolve(session, &args.tenant, &args.period, args.zone.as_deref()).await?;
+    let zone = period.calendar.zone().clone();
+    let request = request(session, &args, &period)?;
     let (compared, is_plain) =
         (request.compare_with, request.then_by.is_empty() && args.scope.is_everything());
     let mut request = tonic::Request::new(request);
@@ -95,6 +100,7 @@ pub(crate) async fn run(session: &Session, args: ReportArgs) -> anyhow::Result<(
         "this node is too old for several dimensions, --where, --mine and --compare; upgrade it or use another"
     );
     warn_of_expired(report.expired_before_ms);
+    let compared = compared.map(|pb::CostPeriod { from_ms, to_ms }| TimeRange { from_ms, to_ms });
     let mut rows = Vec::new();
     for group in &report.groups {
         let keys = [&group.key].into_iter().chain(&group.then_keys);
@@ -108,12 +114,22 @@ pub(crate) async fn run(session: &Session, args: ReportArgs) -> anyhow::Result<(
         rows.push(row(&args.by, vec![format!("{} others", count(report.rest_groups))], rest)?);
     }
     let total = report.total.as_ref().context("the server's answer is incomplete")?;
+    if total.unpriced_calls > 0 {
+        eprintln!(
+            "warning: the total is incomplete: usage has no price in {} of the calls; see --by tool,model --where basis=unpriced",
+            count(total.unpriced_calls)
+        );
+    }
     let total = row(&args.by, vec!["total".to_owned()], total)?;
     if session.printer.is_table() {
         table(session, &args, rows, total).await?;
-        return footer(&args, &report, compared);
+        return footer(&period, &report, compared);
     }
     if session.printer.is_csv() {
+        period.note();
+        if let Some(compared) = compared {
+            eprintln!("previous: {}", period.calendar.describe(compared));
+        }
         return csv(session, &args, rows);
     }
     let mut record = json!({
@@ -121,7 +137,6 @@ pub(crate) async fn run(session: &Session, args: ReportArgs) -> anyhow::Result<(
         "by": args.by.iter().map(Dim::text).collect::<Vec<_>>().join(","),
         "from": parse::time_text(report.from_ms),
         "to": parse::time_text(report.to_ms),
-        "zone": args.zone,
         "provisional": report.provisional,
         "expired_before": (report.expired_before_ms > 0).then(|| parse::time_text(report.expired_before_ms)),
         "groups": rows.into_iter().map(|row| row.fields).collect::<Vec<_>>(),
@@ -133,16 +148,23 @@ pub(crate) async fn run(session: &Session, args: ReportArgs) -> anyhow::Result<(
     if let Some((record, compared)) = record.as_object_mut().zip(compared) {
         record.insert("previous_from".to_owned(), json!(parse::time_text(compared.from_ms)));
         record.insert("previous_to".to_owned(), json!(parse::time_text(compared.to_ms)));
+        let [first, last] = period.calendar.days(compared);
+        record.insert("previous_first_day".to_owned(), json!(first));
+        record.insert("previous_last_day".to_owned(), json!(last));
     }
-    session.printer.record(&record)
+    session.printer.record(&period.added_to(record))
 }
 
-fn request(session: &Session, args: &ReportArgs, zone: &TimeZone) -> anyhow::Result<pb::ReportCostsRequest> {
+fn request(
+    session: &Session,
+    args: &ReportArgs,
+    period: &ReportPeriod,
+) -> anyhow::Result<pb::ReportCostsRequest> {
     let now_ms = only1mcp_tls::host::HostClock.now_ms();
-    let period = args.time.range_or(&args.period, zone, now_ms).map_err(|problem| anyhow!(problem))?;
+    let (calendar, period) = (&period.calendar, period.range);
     let compared = args.compare.as_deref().map(|text| match text {
-        "previous" => comparison::previous(period, zone, now_ms),
-        text => range(text, zone, now_ms),
+        "previous" => calendar.previous(period, now_ms),
+        text => parse_period(calendar, text, now_ms),
     });
     let compared = compared.transpose().map_err(|problem| anyhow!("--compare: {problem}"))?;
     for by in &args.by {
@@ -161,8 +183,9 @@ fn request(session: &Session, args: &ReportArgs, zone: &TimeZone) -> anyhow::Res
         filter: args.scope.filter.clone(),
         own: args.scope.mine,
         compare_with: compared.map(|TimeRange { from_ms, to_ms }| pb::CostPeriod { from_ms, to_ms }),
-        zone: args.zone.clone(),
+        zone: calendar.zone_name().to_owned(),
         groups_max: args.groups,
+        period: String::new(),
         limit: args.charged_to.clone(),
     })
 }
@@ -193,13 +216,26 @@ fn row(by: &[Dim], names: Vec<String>, group: &pb::CostGroup) -> anyhow::Result<
     set("corrected_usd", json!(group.corrected));
     set("units", json!(units));
     set("units_text", json!(text.collect::<Vec<_>>().join(", ")));
+    for (name, value) in basis::fields(basis::known(&group.cost, &group.shares)) {
+        set(&name, value);
+    }
+    // Older nodes send only this.
+    set("unpriced_calls", json!(group.unpriced_calls));
     let previous = (!group.previous_cost.is_empty()).then(|| amount(&group.previous_cost)).transpose()?;
     if let Some(previous) = previous {
         set("previous_usd", json!(group.previous_cost));
-        set("change_usd", json!(cost.checked_sub(previous).ok().map(|change| change.to_string())));
-        set("change_percent", json!(comparison::percent(previous, cost)));
+        let change = cost.checked_sub(previous).ok().filter(|_| is_comparable(group));
+        set("change_usd", json!(change.map(|change| change.to_string())));
+        set("change_percent", json!(change.and(comparison::percent(previous, cost))));
+        for (name, value) in basis::fields(basis::known(&group.previous_cost, &group.previous_shares)) {
+            set(&format!("previous_{name}"), value);
+        }
     }
-    Ok(Row { cost, previous, fields })
+    Ok(Row { cost, previous, fields, group: group.clone() })
+}
+
+fn is_comparable(group: &pb::CostGroup) -> bool {
+    !Shares(&group.shares).is_unknown() && !Shares(&group.previous_shares).is_unknown()
 }
 
 /// Returns the heading and the field of each dimension's column.
@@ -214,18 +250,27 @@ async fn table(session: &Session, args: &ReportArgs, rows: Vec<Row>, total: Row)
     let previous = previous.zip(total.previous).map(|(all, total)| column(&all, total, args.places));
     let (texts, previous_texts) = (column(&costs, total.cost, args.places), previous.unwrap_or_default());
     let shares = shares(&costs);
+    let is_all_reported = rows.iter().all(|row| Shares(&row.group.shares).is_all_reported());
     let drawn = std::io::stdout().is_terminal();
     let records = rows.into_iter().chain([total]).enumerate().map(|(place, row)| {
-        let Row { cost, previous, mut fields } = row;
-        let share = shares.as_ref().and_then(|shares| shares.get(place)).copied();
+        let Row { cost, previous, mut fields, group } = row;
+        let (now, before) = (Shares(&group.shares), Shares(&group.previous_shares));
+        let share =
+            shares.as_ref().and_then(|shares| shares.get(place)).copied().filter(|_| !now.is_unknown());
         let shown = |texts: &[String], exact: PicoUsd| {
             grouped(&texts.get(place).cloned().unwrap_or_else(|| exact.rounded(args.places)))
         };
-        fields.insert("cost".to_owned(), json!(shown(&texts, cost)));
+        fields.insert("cost".to_owned(), json!(now.mark(&shown(&texts, cost))));
+        let rounded =
+            |usd: &str| amount(usd).map_or_else(|_| usd.to_owned(), |usd| grouped(&usd.rounded(args.places)));
+        fields.insert("uncertain".to_owned(), json!(now.uncertain().describe(rounded)));
         fields.insert("share".to_owned(), json!(share.map(|share| share_shown(share, drawn))));
         if let Some(previous) = previous {
-            fields.insert("previous".to_owned(), json!(shown(&previous_texts, previous)));
-            fields.insert("change".to_owned(), json!(comparison::change_text(previous, cost)));
+            fields.insert("previous".to_owned(), json!(before.mark(&shown(&previous_texts, previous))));
+            fields.insert(
+                "change".to_owned(),
+                json!(is_comparable(&group).then(|| comparison::change_text(previous, cost))),
+            );
         }
         Value::Object(fields)
     });
@@ -238,20 +283,23 @@ async fn table(session: &Session, args: &ReportArgs, rows: Vec<Row>, total: Row)
         columns.extend([("PREVIOUS USD", "previous"), ("CHANGE", "change")]);
     }
     columns.extend([("SHARE", "share"), ("RECORDS", "records"), ("UNITS", "units_text")]);
+    columns.extend((!is_all_reported).then_some(("OF WHICH", "uncertain")));
     session.list_with_names(&args.tenant, &columns, records).await
 }
 
 fn footer(
-    args: &ReportArgs,
+    ReportPeriod { range, calendar }: &ReportPeriod,
     report: &pb::ReportCostsResponse,
-    compared: Option<pb::CostPeriod>,
+    compared: Option<TimeRange>,
 ) -> anyhow::Result<()> {
-    let period =
-        |from_ms, to_ms| format!("from {} to {}", parse::time_text(from_ms), parse::time_text(to_ms));
     let until = if report.provisional { "; provisional: sums may change" } else { "" };
-    line(&format!("{} ({}){until}", period(report.from_ms, report.to_ms), args.zone))?;
+    line(&format!("period: {}{until}", calendar.describe(*range)))?;
     if let Some(compared) = compared {
-        line(&format!("previous: {}", period(compared.from_ms, compared.to_ms)))?;
+        line(&format!("previous: {}", calendar.describe(compared)))?;
+    }
+    if let Some(total) = &report.total {
+        basis::print("basis", &total.shares)?;
+        basis::print("previous basis", &total.previous_shares)?;
     }
     if report.too_many_groups {
         line("there are more groups than a report can track: a costly one may be among the others")?;
@@ -271,6 +319,11 @@ fn csv(session: &Session, args: &ReportArgs, rows: Vec<Row>) -> anyhow::Result<(
     if args.compare.is_some() {
         fields.extend(["previous_usd", "change_usd", "change_percent"]);
     }
+    let previous: Vec<_> = basis::names().map(|name| format!("previous_{name}")).collect();
+    for name in basis::names() {
+        fields.push(name);
+    }
+    fields.extend(previous.iter().map(String::as_str).filter(|_| args.compare.is_some()));
     let columns: Vec<_> = fields.into_iter().map(|field| (field, field)).collect();
     session.printer.list(&columns, rows.into_iter().map(|row| Value::Object(row.fields)).collect())
 }

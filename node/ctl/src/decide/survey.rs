@@ -40,13 +40,15 @@ pub(crate) struct WhatArgs {
 }
 
 pub(super) async fn who_can(session: &Session, args: WhoArgs) -> anyhow::Result<()> {
+    let question = args.action.add_to(args.circumstances.question())?;
+    let time = args.time.resolve(session, &question.tenant).await?;
     let mut request = pb::WhoCanRequest {
         consistency: session.consistency(),
-        question: Some(args.action.add_to(args.circumstances.question())?),
+        question: Some(question),
         page_size: PAGE_SIZE,
         page_token: String::new(),
-        from_ms: args.time.start_ms().map_or(0, |ms| ms.max(1)),
-        to_ms: args.time.past_end_ms().map_or(0, |ms| ms.max(1)),
+        from_ms: time.start_ms().map_or(0, |ms| ms.max(1)),
+        to_ms: time.past_end_ms().map_or(0, |ms| ms.max(1)),
     };
     let mut rows = Vec::new();
     let mut pager = Pager::new();
@@ -56,7 +58,7 @@ pub(super) async fn who_can(session: &Session, args: WhoArgs) -> anyhow::Result<
         for entry in &page.entries {
             rows.extend(entry.periods.iter().map(|period| {
                 let row = joined(json!({"principal": entry.principal}), ability(period.ability.as_ref()));
-                match args.time.start_ms() {
+                match time.start_ms() {
                     Some(_) => {
                         joined(row, json!({"from": time_text(period.from_ms), "to": time_text(period.to_ms)}))
                     }
@@ -68,7 +70,7 @@ pub(super) async fn who_can(session: &Session, args: WhoArgs) -> anyhow::Result<
             progress(rows.len());
         }
     }
-    let times = [("FROM", "from"), ("TO", "to")].into_iter().filter(|_| args.time.start_ms().is_some());
+    let times = [("FROM", "from"), ("TO", "to")].into_iter().filter(|_| time.start_ms().is_some());
     let columns: Vec<_> = [("PRINCIPAL", "principal")].into_iter().chain(times).chain(ABILITY).collect();
     let tenant = request.question.map(|question| question.tenant).unwrap_or_default();
     session.list_with_names(&tenant, &columns, rows).await

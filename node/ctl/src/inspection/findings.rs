@@ -73,6 +73,7 @@ fn row(found: &RecordedFinding<'_>) -> Value {
 }
 
 pub(super) async fn run(session: &Session, args: FindingsArgs) -> anyhow::Result<()> {
+    let time = args.time.resolve(session, &args.tenant).await?;
     let wanted = FindingFilter {
         rule: &args.rule,
         action: args.action.as_deref().unwrap_or_default(),
@@ -83,8 +84,8 @@ pub(super) async fn run(session: &Session, args: FindingsArgs) -> anyhow::Result
         tenant: args.tenant.clone(),
         principal: args.principal.clone(),
         item: args.tool.clone(),
-        from_ms: args.time.start_ms().unwrap_or_default(),
-        to_ms: args.time.end_ms().unwrap_or_default(),
+        from_ms: time.start_ms().unwrap_or_default(),
+        to_ms: time.end_ms().unwrap_or_default(),
         ..Default::default()
     });
     let limit = if args.limit == 0 { usize::MAX } else { args.limit };

@@ -31,10 +31,10 @@ pub(super) async fn observed(
     session: &Session,
     args: ObservedArgs,
 ) -> anyhow::Result<()> {
-    let mut stream = args.period.open((connection, session), args.tenant, ask).await?;
+    let (mut stream, from_ms) = args.period.open((connection, session), args.tenant, ask).await?;
     while let Some(message) = stream.message().await? {
         match message.part {
-            Some(Part::Progress(progress)) => args.period.show(&progress),
+            Some(Part::Progress(progress)) => PeriodArgs::show(from_ms, &progress),
             Some(Part::Summary(summary)) => return print(session, &summary),
             Some(Part::Reader(_)) | None => {}
         }

@@ -56,10 +56,11 @@ pub(super) async fn rehearse(
             _ => (None, stream),
         })
     };
-    let mut stream = args.period.open((connection, session), args.change.tenant_of(&document)?, ask).await?;
+    let (mut stream, from_ms) =
+        args.period.open((connection, session), args.change.tenant_of(&document)?, ask).await?;
     while let Some(message) = stream.message().await? {
         match message.part {
-            Some(Part::Progress(progress)) => args.period.show(&progress),
+            Some(Part::Progress(progress)) => PeriodArgs::show(from_ms, &progress),
             Some(Part::Decision(one)) if !args.summary => {
                 session.printer.event(|| printable(&line_of(&one)), &to_json(&one))?;
             }

@@ -25,14 +25,15 @@ pub(super) struct PeriodArgs {
 pub(super) type OpenStream<M> = (Option<pb::TrailReader>, Streaming<M>);
 
 impl PeriodArgs {
-    /// Starts a reading on a follower if there is one, and says where.
+    /// Starts a reading on a follower if there is one, and says where. Also returns the start of the period.
     pub(super) async fn open<M>(
         &self,
         (connection, session): (&Connection, &Session),
         tenant: String,
         ask: impl AsyncFn(&Session, pb::TrailPeriod) -> anyhow::Result<OpenStream<M>>,
-    ) -> anyhow::Result<Streaming<M>> {
-        let (from_ms, to_ms) = (self.time.start_ms().unwrap_or_default(), self.time.past_end_ms());
+    ) -> anyhow::Result<(Streaming<M>, u64)> {
+        let time = self.time.resolve(session, &tenant).await?;
+        let (from_ms, to_ms) = (time.start_ms().unwrap_or_default(), time.past_end_ms());
         ensure!(to_ms.is_none_or(|to_ms| to_ms > from_ms), "--to must be after --from");
         let period =
             pb::TrailPeriod { tenant, from_ms, to_ms: to_ms.unwrap_or_default(), spare_leader: false };
@@ -40,17 +41,17 @@ impl PeriodArgs {
             ask(session, pb::TrailPeriod { spare_leader: !self.here, ..period.clone() }).await?;
         let followers = reader.as_ref().map(|reader| reader.followers.clone()).unwrap_or_default();
         if followers.is_empty() {
-            return self.announce((reader, stream));
+            return Ok((self.announce((reader, stream))?, from_ms));
         }
         for follower in followers {
             let endpoint = vec![format!("https://{}", follower.admin_address)];
             let other = Connection { endpoint, ..connection.clone() };
             match async { ask(&Session::open(&other, Output::Table).await?, period.clone()).await }.await {
-                Ok(opened) => return self.announce(opened),
+                Ok(opened) => return Ok((self.announce(opened)?, from_ms)),
                 Err(error) => eprintln!("warning: {}: {error:#}; trying another node", follower.name),
             }
         }
-        self.announce(ask(session, period).await?)
+        Ok((self.announce(ask(session, period).await?)?, from_ms))
     }
 
     fn announce<M>(&self, (reader, stream): OpenStream<M>) -> anyhow::Result<Streaming<M>> {
@@ -64,12 +65,9 @@ impl PeriodArgs {
         Ok(stream)
     }
 
-    pub(super) fn show(&self, progress: &pb::TrailProgress) {
+    pub(super) fn show(from_ms: u64, progress: &pb::TrailProgress) {
         let now = HostClock.now_ms();
-        let (done, all) = (
-            now.saturating_sub(progress.reached_ms),
-            now.saturating_sub(self.time.start_ms().unwrap_or_default()),
-        );
+        let (done, all) = (now.saturating_sub(progress.reached_ms), now.saturating_sub(from_ms));
         let percent = done.saturating_mul(100).checked_div(all).unwrap_or_default().min(99);
         eprintln!("{} events read, back to {} ({percent}%)", progress.events, time_text(progress.reached_ms));
     }

@@ -6,16 +6,19 @@ use std::path::PathBuf;
 use anyhow::{Context as _, bail, ensure};
 use clap::{Args, Subcommand};
 use only1mcp_client::decode_dashboard;
-use only1mcp_dashboards::{DashboardView, parameters};
+use only1mcp_dashboards::{DashboardView, parameters, with_built_in};
 use only1mcp_domain::model::Dashboard;
 use serde_json::{Value, json};
 
 use crate::client::long_operation::showing_progress;
 use crate::client::session::Session;
+use crate::conventions::time::QueryPeriodArgs;
 use crate::output::line;
 use crate::record::{RecordArgs, TenantArgs};
 
-const HELP: &str = "A dashboard is a record, which `ctl apply -f FILE` creates:
+const HELP: &str =
+    "The built-in dashboard `usage` shows what fills the context of models, and what the spend returns.
+Any other is a record, which `ctl apply -f FILE` creates:
   dashboards:
     - id: spend
       widgets:
@@ -24,7 +27,7 @@ const HELP: &str = "A dashboard is a record, which `ctl apply -f FILE` creates:
 Widget types: metric, pie_chart, line_chart, bar_chart, table";
 
 const SHOW_EXAMPLE: &str = "Examples:
-  only1mcp ctl dashboard show executive
+  only1mcp ctl dashboard show usage
   only1mcp ctl dashboard show team_lead --param project_id=alpha --html team.html
 
 The queries run with your permissions. If one fails, the others are still shown, and the exit status is 1.";
@@ -46,6 +49,8 @@ pub(crate) struct ShowArgs {
     /// The value of $NAME in the queries. May be repeated.
     #[arg(long = "param", value_name = "NAME=VALUE", value_parser = parameter)]
     params: Vec<(String, String)>,
+    #[command(flatten)]
+    period: QueryPeriodArgs,
     /// Write a self-contained HTML page to this file.
     #[arg(long, value_name = "FILE")]
     html: Option<PathBuf>,
@@ -60,8 +65,11 @@ pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<(
     match command {
         Command::List(TenantArgs { tenant }) => {
             let mut rows = Vec::new();
-            for known in crate::records::list(session, "dashboard", &tenant).await? {
-                let Dashboard { id, title, widgets, .. } = decode_dashboard(known)?;
+            let own = crate::records::list(session, "dashboard", &tenant).await?;
+            let own = own.into_iter().map(decode_dashboard).collect::<Result<_, _>>()?;
+            for Dashboard { id, title, widgets, .. } in
+                with_built_in(&session.tenant_or_own(&tenant).await?, own)
+            {
                 let widgets: Vec<String> = widgets.into_iter().map(|widget| widget.id).collect();
                 rows.push(json!({"id": id.as_str(), "title": title, "widgets": widgets}));
             }
@@ -78,7 +86,9 @@ async fn show(session: &Session, args: ShowArgs) -> anyhow::Result<()> {
     );
     let RecordArgs { id, tenant } = args.record;
     let dashboard = session.dashboard(&tenant, &id).await?;
-    let given: BTreeMap<String, String> = args.params.into_iter().collect();
+    let mut given: BTreeMap<String, String> = args.params.into_iter().collect();
+    let queries: Vec<&str> = dashboard.widgets.iter().map(|widget| widget.query.as_str()).collect();
+    args.period.bind(session, &tenant, &queries, &mut given).await?;
     let used: Vec<_> =
         dashboard.widgets.iter().flat_map(|widget| parameters(&widget.query, &given).into_keys()).collect();
     if let Some(name) = given.keys().find(|name| !used.contains(name)) {

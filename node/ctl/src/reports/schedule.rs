@@ -11,8 +11,8 @@ use super::schedule_status::{self, period_text};
 use crate::client::long_operation::showing_progress;
 use crate::client::session::Session;
 use crate::client::write::WriteArgs;
-use crate::conventions::time::ZonedTimeArgs;
-use crate::cost::period::{TimeRange, zone};
+use crate::conventions::time::{ReportPeriod, ZonedTimeArgs, calendar_settings};
+use crate::cost::period::{ReportingCalendar, TimeRange};
 use crate::output::{line, printable};
 use crate::record::{RecordArgs, TenantArgs};
 
@@ -95,9 +95,13 @@ async fn run_now(session: &Session, args: RunArgs) -> anyhow::Result<()> {
     let now_ms = only1mcp_tls::host::HostClock.now_ms();
     let is_given = args.period.is_some() || args.time.text().is_some();
     let period = args.period.unwrap_or_default();
-    let period = is_given.then(|| args.time.range_or(&period, &zone(&schedule.zone)?, now_ms)).transpose();
-    let TimeRange { from_ms, to_ms } =
-        period.map_err(|problem| anyhow!(problem))?.unwrap_or(TimeRange { from_ms: 0, to_ms: 0 });
+    let fiscal_year_start = match schedule.fiscal_year_start {
+        0 => calendar_settings(session, &tenant).await?.1,
+        month => month,
+    };
+    let calendar = ReportingCalendar::new(&schedule.zone, fiscal_year_start)?;
+    let period = is_given.then(|| args.time.range_or(&period, &calendar, now_ms)).transpose()?;
+    let TimeRange { from_ms, to_ms } = period.unwrap_or(TimeRange { from_ms: 0, to_ms: 0 });
     let request = pb::RunScheduleRequest {
         options: args.write.options(),
         tenant: tenant.clone(),
@@ -122,6 +126,9 @@ async fn run_now(session: &Session, args: RunArgs) -> anyhow::Result<()> {
     };
     let state = showing_progress(|| "producing and delivering the report".to_owned(), waiting).await?;
     let period = period_text(&schedule, state.request_from_ms, state.request_to_ms);
+    let range = TimeRange { from_ms: state.request_from_ms, to_ms: state.request_to_ms };
+    let covered = ReportPeriod { range, calendar };
+    covered.print(session)?;
     if session.printer.is_table() {
         for delivery in &state.deliveries {
             line(&match (delivery.sink.as_str(), printable(&delivery.request_error).as_str()) {
@@ -133,9 +140,9 @@ async fn run_now(session: &Session, args: RunArgs) -> anyhow::Result<()> {
         }
     } else {
         let sinks = state.deliveries.iter().map(|one| json!({"sink": one.sink, "error": one.request_error}));
-        session
-            .printer
-            .record(&json!({"schedule": id, "period": period, "sinks": sinks.collect::<Vec<_>>()}))?;
+        session.printer.record(
+            &covered.added_to(json!({"schedule": id, "period": period, "sinks": sinks.collect::<Vec<_>>()})),
+        )?;
     }
     let failed = state.deliveries.iter().find(|delivery| !delivery.request_error.is_empty());
     failed.map_or(Ok(()), |_| Err(anyhow!("the run of schedule {id} has failed")))

@@ -10,6 +10,7 @@ use super::schedule::status;
 use super::schedule_status::next_run_text;
 use crate::client::session::Session;
 use crate::client::write::WriteArgs;
+use crate::conventions::time::calendar_settings;
 use crate::cost::period::zone;
 use crate::parse::time_in_zone;
 use crate::record::RecordArgs;
@@ -43,9 +44,12 @@ pub(crate) struct CreateArgs {
     /// The time of the run; 06:00 by default.
     #[arg(long, value_name = "HH:MM")]
     at: Option<String>,
-    /// Time zone of the runs and their periods, such as Europe/Berlin; UTC by default.
+    /// Time zone of the runs and their periods, such as Europe/Berlin; the tenant's reporting zone by default.
     #[arg(long)]
     zone: Option<String>,
+    /// With the frequency quarterly or yearly: follow the tenant's fiscal year, as it is now.
+    #[arg(long)]
+    fiscal: bool,
     /// What a run covers: previous (the default), or month-to-date for a daily schedule.
     #[arg(long, value_parser = choice)]
     period: Option<String>,
@@ -100,7 +104,12 @@ fn choice(text: &str) -> Result<String, std::convert::Infallible> {
 
 pub(super) async fn run(session: &Session, args: CreateArgs) -> anyhow::Result<()> {
     let RecordArgs { id, tenant } = args.record;
-    let zone_name = args.zone.unwrap_or_default();
+    let (reporting_zone, fiscal_year_start) = calendar_settings(session, &tenant).await?;
+    anyhow::ensure!(
+        !args.fiscal || fiscal_year_start > 0,
+        "the tenant has no fiscal year: set one with `ctl tenant update --fiscal-year-start`"
+    );
+    let zone_name = args.zone.clone().unwrap_or(reporting_zone);
     let start_at_ms = args.start_at.map(|time| time_in_zone(&time, &zone(&zone_name)?)).transpose();
     let schedule = m::Schedule {
         tenant: tenant.clone(),
@@ -109,7 +118,8 @@ pub(super) async fn run(session: &Session, args: CreateArgs) -> anyhow::Result<(
         frequency: args.frequency,
         day: args.day.unwrap_or_default(),
         at: args.at.unwrap_or_default(),
-        zone: zone_name,
+        zone: args.zone.unwrap_or_default(),
+        fiscal_year_start: if args.fiscal { fiscal_year_start } else { 0 },
         start_at_ms: start_at_ms.map_err(anyhow::Error::msg)?.unwrap_or_default(),
         period: args.period.unwrap_or_default(),
         sinks: args.sinks,

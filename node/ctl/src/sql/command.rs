@@ -13,6 +13,7 @@ use serde_json::{Value, json};
 use super::result::ResultWriter;
 use crate::client::long_operation::showing_progress;
 use crate::client::session::Session;
+use crate::conventions::time::QueryPeriodArgs;
 use crate::output::line;
 use crate::{audit, parse};
 
@@ -37,13 +38,15 @@ pub(crate) struct SqlArgs {
     /// The value of `$NAME` in the query. It is treated as a string literal, never as SQL. May be repeated.
     #[arg(long = "param", value_name = "NAME=VALUE", value_parser = parse::pair)]
     parameters: Vec<(String, String)>,
+    #[command(flatten)]
+    period: QueryPeriodArgs,
     /// Describe the tables and their columns, or only those of TABLE.
     #[arg(
         long,
         value_name = "TABLE",
         num_args = 0..=1,
         default_missing_value = "",
-        conflicts_with_all = ["query", "file", "parameters"]
+        conflicts_with_all = ["query", "file", "parameters", "period", "from"]
     )]
     tables: Option<String>,
     /// The tenant; your own by default.
@@ -56,7 +59,9 @@ pub(crate) async fn run(session: &Session, args: SqlArgs) -> anyhow::Result<()> 
         return describe(session, only).await;
     }
     let text = read_query(&args)?;
-    print_query(session, args.tenant, text, args.parameters.into_iter().collect()).await
+    let mut parameters = args.parameters.into_iter().collect();
+    args.period.bind(session, &args.tenant, &[text.as_str()], &mut parameters).await?;
+    print_query(session, args.tenant, text, parameters).await
 }
 
 /// Runs a query, and prints its rows in the session's output format.

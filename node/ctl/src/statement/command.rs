@@ -67,7 +67,8 @@ pub(crate) struct CloseArgs {
 
 #[derive(Args, Debug)]
 pub(crate) struct ListArgs {
-    /// The month, such as 2026-11 or last-month. Without it, the months are listed.
+    /// The month, such as 2026-11 or last-month. Without it, or for a longer period such as 2026-Q4 or FY2027, the
+    /// months are listed.
     month: Option<String>,
     /// The tenant; your own by default.
     #[arg(long, default_value = "")]
@@ -151,8 +152,11 @@ pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<(
     let (received, status): (Received, _) = match command {
         Command::Template => return print_template(),
         Command::Configure(args) => return configure::run(session, *args).await,
-        Command::List(ListArgs { month: None, tenant }) => return list_months(session, &tenant).await,
+        Command::List(ListArgs { month: None, tenant }) => return list_months(session, &tenant, None).await,
         Command::List(ListArgs { month: Some(month), tenant }) => {
+            if let Some(months) = several_months(session, &tenant, &month).await? {
+                return list_months(session, &tenant, Some(months)).await;
+            }
             let request = streamed(pb::GetStatementsRequest { tenant, month, ..Default::default() });
             (receive(client.get_statements(request).await?, None).await?, "closed")
         }
@@ -172,7 +176,7 @@ pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<(
             (receive(response, Some(&selection.dir)).await?, "closed")
         }
     };
-    received.print(session, status)
+    received.print(session, status).await
 }
 
 /// Splits the number of a statement. The position of a whole month is 0.
@@ -189,11 +193,25 @@ fn month_and_position(name: &str) -> anyhow::Result<(&str, u32)> {
     }
 }
 
-async fn list_months(session: &Session, tenant: &str) -> anyhow::Result<()> {
+/// Returns the first and the last month of a period that consists of several whole months.
+async fn several_months(session: &Session, tenant: &str, text: &str) -> anyhow::Result<Option<[String; 2]>> {
+    let calendar = crate::conventions::time::calendar(session, tenant, None).await?;
+    let Ok(range) = calendar.parse(text, only1mcp_tls::host::HostClock.now_ms()) else { return Ok(None) };
+    let is_whole = calendar.whole_days(range).is_some_and(|(first, end)| first.day() == 1 && end.day() == 1);
+    let [first, last] = [range.from_ms, range.to_ms - 1].map(|ms| calendar.format(ms, "%Y-%m"));
+    if !is_whole || first == last {
+        return Ok(None);
+    }
+    eprintln!("closed months of {}", calendar.days(range).join(" through "));
+    Ok(Some([first, last]))
+}
+
+async fn list_months(session: &Session, tenant: &str, only: Option<[String; 2]>) -> anyhow::Result<()> {
     let mut months = Vec::new();
     for known in records::list(session, "closed_month", tenant).await? {
         if let Some(pb::record::Kind::Plain(plain)) = known.record.and_then(|record| record.kind)
             && let Some(m::plain_record::Kind::ClosedMonth(month)) = plain.kind
+            && only.as_ref().is_none_or(|[first, last]| (first..=last).contains(&&month.id))
         {
             let is_complete = month.part_sizes.iter().sum::<u32>() == month.statements;
             months.push(json!({

@@ -24,7 +24,7 @@ Settings that you leave out stay as they are, and '' restores a default. Closed 
 
 #[derive(Args, Debug)]
 pub(crate) struct ConfigureArgs {
-    /// The time zone in which months begin, such as Europe/Berlin; UTC by default.
+    /// The time zone in which months begin, such as Europe/Berlin; the tenant's reporting zone by default.
     #[arg(long)]
     zone: Option<String>,
     /// The currency, such as EUR; USD by default. It needs an exchange rate: see `ctl price rate set`.

@@ -4,16 +4,20 @@ use std::path::Path;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 
 use anyhow::{Context as _, ensure};
-use only1mcp_chargeback::Statement;
+use only1mcp_chargeback::{Statement, StatementShare, sum_shares};
+use only1mcp_proto::shares::Shares;
 use only1mcp_proto::{admin as pb, model as m};
 use only1mcp_statements::cost_center_text;
 use only1mcp_storage::atomic_file::{AtomicFile, Temporary};
+use only1mcp_text::period::{ReportingCalendar, TimeRange};
 use pb::statements_response::Part;
 use serde_json::{Value, json};
 use tonic::{Response, Streaming};
 
 use crate::client::long_operation::showing_progress;
 use crate::client::session::Session;
+use crate::conventions::time::{ReportPeriod, calendar_settings};
+use crate::cost::basis;
 use crate::output::line;
 use crate::price::text::{count, grouped};
 
@@ -78,6 +82,11 @@ fn write(directory: &Path, file: &pb::StatementFile) -> anyhow::Result<String> {
     Ok(path.display().to_string())
 }
 
+fn to_wire(shares: &[StatementShare]) -> Vec<pb::CostShare> {
+    let convert = |StatementShare { basis, calls, cost_usd }| pb::CostShare { basis, calls, cost: cost_usd };
+    shares.iter().cloned().map(convert).collect()
+}
+
 impl Entry {
     fn to_json(&self, is_table: bool) -> Value {
         let Self { statement, audit_index, files } = self;
@@ -87,7 +96,8 @@ impl Entry {
             (false, true) => json!(grouped(amount)),
             (false, false) => json!(amount),
         };
-        json!({
+        let shares = to_wire(&statement.shares);
+        let record = json!({
             "number": if *audit_index == 0 { "draft" } else { statement.number.as_str() },
             "cost_center": if is_table { cost_center_text(statement) } else { statement.cost_center.clone() },
             "subtotal": money(&statement.subtotal),
@@ -98,24 +108,51 @@ impl Entry {
             "unpriced_calls": statement.unpriced_calls(),
             "audit_index": (*audit_index > 0).then_some(audit_index),
             "files": files,
-        })
+        });
+        basis::added_to(record, statement.terms.shows_basis.then_some(shares.as_slice()))
     }
+}
+
+/// Returns the zone in which the tenant's months begin now. Only statements record the zone of a closed month.
+async fn current_zone(session: &Session, tenant: &str) -> anyhow::Result<String> {
+    for known in crate::records::list(session, "statement_policy", tenant).await? {
+        if let Some(pb::record::Kind::Plain(plain)) = known.record.and_then(|record| record.kind)
+            && let Some(m::plain_record::Kind::StatementPolicy(policy)) = plain.kind
+            && !policy.zone.is_empty()
+        {
+            return Ok(policy.zone);
+        }
+    }
+    Ok(calendar_settings(session, tenant).await?.0)
 }
 
 impl Received {
     /// `status`: `open` or `closed`.
-    pub(super) fn print(&self, session: &Session, status: &str) -> anyhow::Result<()> {
+    pub(super) async fn print(&self, session: &Session, status: &str) -> anyhow::Result<()> {
         let (month, printer) = (&self.month, &session.printer);
+        let zone = match self.statements.first() {
+            Some(entry) => entry.statement.terms.zone.clone(),
+            None => current_zone(session, &month.tenant).await?,
+        };
+        let range = TimeRange { from_ms: month.starts_at_ms, to_ms: month.ends_at_ms };
+        let period = ReportPeriod { range, calendar: ReportingCalendar::new(&zone, 0)? };
         let rows: Vec<Value> =
             self.statements.iter().map(|entry| entry.to_json(printer.is_table())).collect();
+        // A request can select one statement, whose shares are not those of the month.
+        let is_whole = self.statements.len() == month.statements as usize
+            && self.statements.iter().all(|entry| entry.statement.terms.shows_basis);
+        let shares = to_wire(&sum_shares(self.statements.iter().map(|entry| &entry.statement))?);
+        let month_shares = is_whole.then_some(shares.as_slice());
         if !printer.is_table() && !printer.is_csv() {
-            return printer.record(&json!({
+            let record = json!({
                 "month": month.id, "status": status, "total": month.total, "currency": month.currency,
                 "usd_per_unit": month.usd_per_unit, "markup_percent": month.markup_percent, "cost_usd": month.cost_usd,
                 "statements": rows,
-            }));
+            });
+            return printer.record(&basis::added_to(period.added_to(record), month_shares));
         }
-        let columns = [
+        period.print(session)?;
+        let mut columns = vec![
             ("NUMBER", "number"),
             ("COST CENTER", "cost_center"),
             ("SUBTOTAL", "subtotal"),
@@ -126,10 +163,14 @@ impl Received {
             ("UNPRICED CALLS", "unpriced_calls"),
         ];
         if printer.is_csv() {
+            columns.extend(basis::names().filter(|name| *name != "unpriced_calls").map(|name| (name, name)));
             return printer.list(&columns, rows);
         }
         if month.statements == 0 {
             return line(&format!("{} is {status}, and has no costs", month.id));
+        }
+        if !Shares(&shares).is_all_reported() {
+            columns.extend([("ESTIMATED USD", "estimated_usd"), ("HOLD USD", "hold_usd")]);
         }
         printer.list(&columns, rows)?;
         let (total, cost) = (grouped(&month.total), grouped(&month.cost_usd));
@@ -140,6 +181,7 @@ impl Received {
             count(month.statements.into()),
             month.currency
         ))?;
+        basis::print("basis", month_shares.unwrap_or_default())?;
         let files: Vec<&String> = self.statements.iter().flat_map(|entry| &entry.files).collect();
         match files.as_slice() {
             [first, .., last] if files.len() > 4 => {

@@ -118,6 +118,15 @@ pub(crate) struct TenantFields {
     /// tenants (`keys.tenants` in the nodes' configurations). After a change, the new key wraps the same data key.
     #[arg(long, value_name = "ID")]
     encryption_key: Option<String>,
+    /// Time zone in which the days of reports and statements begin, such as Europe/Berlin; UTC by default.
+    #[arg(long, value_name = "ZONE")]
+    reporting_zone: Option<String>,
+    /// The month in which the fiscal year begins, 1 to 12. With 4, FY2027 is April 2026 to March 2027.
+    #[arg(long, value_name = "MONTH", value_parser = clap::value_parser!(u32).range(1..=12))]
+    fiscal_year_start: Option<u32>,
+    /// Estimate the tokens of arguments, results and tool definitions, for token limits and prices. On in new tenants.
+    #[arg(long, value_name = "BOOL", num_args = 0..=1, default_missing_value = "true")]
+    count_tokens: Option<bool>,
     /// The default cost center.
     #[arg(long)]
     cost_center: Option<String>,
@@ -165,6 +174,10 @@ fn without_empty(values: Vec<String>) -> Vec<String> {
 }
 
 impl TenantFields {
+    fn sets_calendar(&self) -> bool {
+        self.fiscal_year_start.is_some() || self.reporting_zone.as_ref().is_some_and(|zone| !zone.is_empty())
+    }
+
     /// Errors: also a change to an isolation without its nodes or cluster.
     fn set_completely(self, tenant: &mut m::Tenant) -> anyhow::Result<()> {
         let before = missing_flags(tenant);
@@ -204,6 +217,9 @@ impl TenantFields {
         if let Some(cost_center) = self.cost_center {
             tenant.cost_center = cost_center;
         }
+        tenant.reporting_zone = self.reporting_zone.or(tenant.reporting_zone.take());
+        tenant.fiscal_year_start = self.fiscal_year_start.or(tenant.fiscal_year_start);
+        tenant.count_tokens = self.count_tokens.or(tenant.count_tokens);
         let tags = tenant.cost_tags.get_or_insert_default();
         parse::set_pairs(&mut tags.fixed, self.cost_tag);
         for (names, named) in
@@ -264,6 +280,7 @@ pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<(
 
 async fn create(session: &Session, id: String, fields: TenantFields, write: WriteArgs) -> anyhow::Result<()> {
     let mut tenant = m::Tenant { id: id.clone(), name: id.clone(), ..Default::default() };
+    let sets_calendar = fields.sets_calendar();
     if !fields.quota.is_empty() {
         // Quotas that are given change the tier's template; they do not replace it.
         let tier = fields.tier.map_or(m::TenantTier::Starter, Into::into);
@@ -275,8 +292,15 @@ async fn create(session: &Session, id: String, fields: TenantFields, write: Writ
     let request = pb::CreateTenantRequest { options: write.options(), tenant: Some(tenant) };
     let send = || async { session.tenants().create_tenant(request.clone()).await };
     let result = session.send(send).await?.result;
+    if sets_calendar {
+        require_calendar(session, &id).await?;
+    }
     // The tenant exists, whether or not it can be read back.
     let created = get(session, id.clone()).await.ok().and_then(|record| record.tenant);
+    let token_quota = created
+        .as_ref()
+        .filter(|tenant| tenant.count_tokens())
+        .and_then(|tenant| tenant.quotas.as_ref()?.max_tokens_per_day);
     let quotas = created.map(|tenant| quotas::to_json(tenant.quotas.as_ref()));
     session.report_write(
         &format!("tenant {id} is created"),
@@ -288,6 +312,12 @@ async fn create(session: &Session, id: String, fields: TenantFields, write: Writ
     if session.printer.is_table() && !limited.is_empty() {
         eprintln!("its quotas: {}", limited.join(", "));
         eprintln!("`ctl tenant update {id} --quota NAME=NUMBER` changes one, and NAME=unlimited lifts it");
+        if let Some(tokens) = token_quota {
+            eprintln!(
+                "max_tokens_per_day counts arguments, results and tool lists: about {} KB of text a day",
+                tokens.div_ceil(250)
+            );
+        }
     }
     Ok(())
 }
@@ -312,6 +342,7 @@ async fn update(
 ) -> anyhow::Result<()> {
     let present = get(session, id.clone()).await?;
     let mut tenant = present.tenant.context("the server's answer is incomplete")?;
+    let sets_calendar = fields.sets_calendar();
     if clear_conditions {
         tenant.constraints = None;
     }
@@ -320,7 +351,20 @@ async fn update(
     let request = pb::UpdateTenantRequest { options, tenant: Some(tenant) };
     let send = || async { session.tenants().update_tenant(request.clone()).await };
     let result = session.send(send).await?.result;
+    if sets_calendar {
+        require_calendar(session, &id).await?;
+    }
     session.report_write(&format!("tenant {id} is changed"), result, json!({"tenant": id}))
+}
+
+/// An older node drops the fields that it does not know.
+async fn require_calendar(session: &Session, id: &str) -> anyhow::Result<()> {
+    let tenant = get(session, id.to_owned()).await?.tenant.unwrap_or_default();
+    anyhow::ensure!(
+        tenant.reporting_zone.is_some() || tenant.fiscal_year_start.is_some(),
+        "tenant {id} is saved without --reporting-zone and --fiscal-year-start: they need feature level 30"
+    );
+    Ok(())
 }
 
 async fn set_status(
@@ -436,6 +480,9 @@ pub(super) fn to_json(record: &pb::TenantRecord) -> Value {
         "branding": branding.map(|b| json!({"display_name": b.display_name, "logo_url": b.logo_url})),
         "billing": tenant.billing_account.as_ref().map(|b| json!({"id": b.id, "contact": b.contact})),
         "cost_center": tenant.cost_center,
+        "reporting_zone": tenant.reporting_zone.as_deref().unwrap_or("UTC"),
+        "fiscal_year_start": tenant.fiscal_year_start.unwrap_or(1),
+        "count_tokens": tenant.count_tokens.unwrap_or(false),
         "cost_tags": tenant.cost_tags.as_ref().map(|tags| {
             json!({"fixed": tags.fixed, "from_attributes": tags.attributes, "from_calls": tags.call_keys})
         }),

@@ -46,6 +46,9 @@ pub fn tenant(id: &TenantId, name: &str, now: TimestampMs) -> Tenant {
         tool_seal_modes: BTreeMap::new(),
         shared_upstreams: None,
         cost_tags: CostTags::default(),
+        count_tokens: None,
+        reporting_zone: None,
+        fiscal_year_start: None,
         constraints: Constraints::default(),
     }
 }

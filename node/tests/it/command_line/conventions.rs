@@ -149,7 +149,7 @@ async fn time_flags(shell: &Shell<'_>) {
         "cost report --by tool",
         "cost export",
     ] {
-        shell.ok(&format!("{command} --period this-year")).await;
+        shell.ok(&format!("{command} --period last-quarter..=today")).await;
         shell.ok(&format!("{command} --from 2d --to 1d")).await;
         shell.fails(&format!("{command} --period today --to 1d"), "cannot be used with").await;
     }
@@ -157,5 +157,5 @@ async fn time_flags(shell: &Shell<'_>) {
     shell.ok("traffic --period 7d").await;
     shell.fails("traffic --period today", "for '--period").await;
     shell.fails("traffic --from 36h", "whole days").await;
-    shell.fails("compliance export --framework soc2 --from 2026-04-02 --to 2026-06-01", "whole months").await;
+    shell.fails("compliance export --framework soc2 --from 2026-04-02 --to 2026-04-01", "before --to").await;
 }

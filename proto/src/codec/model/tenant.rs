@@ -174,6 +174,9 @@ impl From<&Tenant> for model::Tenant {
             shared_upstreams: shared.map(|list| model::TextList { items: write_list(list) }),
             constraints: Some((&tenant.constraints).into()),
             cost_tags: (!tags.is_empty()).then(|| tags.into()),
+            count_tokens: tenant.count_tokens,
+            reporting_zone: tenant.reporting_zone.clone(),
+            fiscal_year_start: tenant.fiscal_year_start,
             key: tenant.key.as_ref().map(Into::into),
         }
     }
@@ -209,7 +212,10 @@ impl TryFrom<model::Tenant> for Tenant {
             tool_seal_modes: modes.collect::<Result<_, DecodeError>>()?,
             shared_upstreams: shared.transpose()?,
             constraints: record("Tenant.constraints", wire.constraints)?,
+            count_tokens: wire.count_tokens,
             cost_tags: wire.cost_tags.map(Into::into).unwrap_or_default(),
+            reporting_zone: wire.reporting_zone,
+            fiscal_year_start: wire.fiscal_year_start,
             key: wire.key.map(TryInto::try_into).transpose()?,
         })
     }

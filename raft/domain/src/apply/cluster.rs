@@ -94,6 +94,9 @@ fn system_tenant(at: TimestampMs) -> Tenant {
         tool_seal_modes: std::collections::BTreeMap::new(),
         shared_upstreams: None,
         cost_tags: crate::model::CostTags::default(),
+        count_tokens: None,
+        reporting_zone: None,
+        fiscal_year_start: None,
         constraints: Constraints::default(),
     }
 }

@@ -174,6 +174,9 @@ fn clear_tenant(change: &mut Change<'_>, id: &TenantId) {
         shared_upstreams: None,
         constraints: Default::default(),
         cost_tags: Default::default(),
+        count_tokens: None,
+        reporting_zone: None,
+        fiscal_year_start: None,
     };
     change.put(cleared);
     change.policy_changed(Some(id));

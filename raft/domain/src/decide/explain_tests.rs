@@ -52,6 +52,9 @@ fn state() -> State {
         tool_seal_modes: std::collections::BTreeMap::new(),
         shared_upstreams: None,
         cost_tags: Default::default(),
+        count_tokens: None,
+        reporting_zone: None,
+        fiscal_year_start: None,
         constraints: Constraints::default(),
     };
     state.tenants.insert(acme(), stand(tenant));

@@ -54,6 +54,8 @@ pub struct Schedule {
     pub zone: String,
     pub start_at_ms: u64,
     pub period: String,
+    /// The month in which the year of a quarterly or yearly schedule begins. 0: January.
+    pub fiscal_year_start: u32,
     pub sinks: Vec<String>,
     pub run_as: String,
     pub run_as_tenant: String,
@@ -87,6 +89,7 @@ impl Schedule {
             zone: String::new(),
             start_at_ms: 0,
             period: String::new(),
+            fiscal_year_start: 0,
             sinks: Vec::new(),
             run_as: String::new(),
             run_as_tenant: String::new(),

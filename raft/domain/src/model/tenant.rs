@@ -39,7 +39,7 @@ pub enum Quota {
 }
 
 /// A tenant's quotas. `max_requests_per_minute`, `max_concurrent_requests` and `max_connections` are limits of the
-/// ledger. Users and backends are counted when they are created. The others are stored, and listings say so.
+/// ledger. Users and backends are counted when they are created.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct ResourceQuotas {
     pub max_concurrent_requests: Quota,
@@ -103,6 +103,15 @@ pub struct Branding {
     pub logo_url: String,
 }
 
+impl Branding {
+    /// Returns the media type and base64 of a `data:` URL that pages can show as a logo.
+    pub fn image_in(url: &str) -> Option<[&str; 2]> {
+        const IMAGE_TYPES: [&str; 4] = ["image/png", "image/jpeg", "image/webp", "image/svg+xml"];
+        let (media_type, data) = url.strip_prefix("data:")?.split_once(";base64,")?;
+        IMAGE_TYPES.contains(&media_type).then_some([media_type, data])
+    }
+}
+
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct BillingAccount {
     pub id: String,
@@ -142,4 +151,10 @@ pub struct Tenant {
     pub constraints: Constraints,
     /// The sources of the tags on the tenant's cost records.
     pub cost_tags: CostTags,
+    /// Whether [`crate::tokens`] are estimated. `None`, as in tenants from before feature level 30, means that they are not.
+    pub count_tokens: Option<bool>,
+    /// The time zone in which the days of reports begin. `None`: UTC.
+    pub reporting_zone: Option<String>,
+    /// The month in which the fiscal year begins, 1 to 12. `None`: January.
+    pub fiscal_year_start: Option<u32>,
 }

@@ -34,6 +34,9 @@ pub fn tenant(id: &str) -> Tenant {
         tool_seal_modes: BTreeMap::new(),
         shared_upstreams: None,
         cost_tags: Default::default(),
+        count_tokens: None,
+        reporting_zone: None,
+        fiscal_year_start: None,
         constraints: Constraints::default(),
     }
 }

@@ -157,6 +157,19 @@ fn refusals_name_the_field() {
 }
 
 #[test]
+fn fiscal_year_needs_its_level_a_month_and_a_long_period() {
+    let fiscal = |frequency: &str, fiscal_year_start| {
+        put(Schedule { frequency: frequency.into(), fiscal_year_start, ..schedule() })
+    };
+    assert!(world().refused(fiscal("yearly", 12)).to_string().contains("feature level 30"));
+    let mut world = at_level(only1mcp_domain::limits::FEATURE_LEVEL_COST_BASIS);
+    world.must(put(chat("chat")));
+    world.must(fiscal("yearly", 12));
+    assert!(world.refused(fiscal("yearly", 13)).to_string().contains("1 to 12"));
+    assert!(world.refused(fiscal("monthly", 4)).to_string().contains("quarterly or yearly"));
+}
+
+#[test]
 fn bounds_hold_on_both_sides() {
     let mut world = world();
     let names: Vec<String> = (0..=SCHEDULE_LIST_MAX).map(|number| format!("s{number}")).collect();

@@ -338,6 +338,7 @@ impl World {
             request_id: String::new(),
             tags: Default::default(),
             input_bytes: 0,
+            argument_tokens: None,
             arguments: None,
             hints: None,
             inspected: None,
@@ -442,6 +443,9 @@ fn first_state() -> State {
         tool_seal_modes: BTreeMap::new(),
         shared_upstreams: None,
         cost_tags: Default::default(),
+        count_tokens: None,
+        reporting_zone: None,
+        fiscal_year_start: None,
         constraints: Constraints::default(),
     };
     state.tenants.insert(acme(), versioned(tenant));
@@ -531,6 +535,7 @@ pub fn budget(state: &mut State, id: &str, measure: Measure, amount: i128, hard:
         description: String::new(),
         created_at: NOW,
         created_by: "test".to_owned(),
+        earlier: None,
     };
     state.budgets.insert((acme(), budget_id), versioned(budget));
     // Calls find budgets through the lookups, which are built from rows.

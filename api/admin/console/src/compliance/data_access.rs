@@ -77,7 +77,7 @@ fn form(visit: &Visit, class: DataClass) -> Card {
 }
 
 async fn results(visit: &Visit, class: DataClass) -> Result<Markup, ConsoleError> {
-    let (from_ms, to_ms) = period::parse(&visit.form, period::ALL, visit.now_ms)?;
+    let (from_ms, to_ms) = period::parse(&visit.calendar, &visit.form, period::ALL, visit.now_ms)?;
     let named_only = visit.form.get("unknown") == "hide";
     let request = pb::ListDataAccessRequest {
         consistency: visit.admin.consistency(),

@@ -6,7 +6,7 @@ use axum::body::Body;
 use futures_util::stream;
 use maud::html;
 use only1mcp_design::{Card, Field, icon, icons};
-use only1mcp_packs::{Period, STANDARDS, ZipWriter};
+use only1mcp_packs::{STANDARDS, ZipWriter};
 use only1mcp_proto::admin as pb;
 use pb::evidence_packs_methods::EXPORT_EVIDENCE_PACK;
 use pb::export_evidence_pack_response::Part;
@@ -20,8 +20,16 @@ use crate::visit::Visit;
 use crate::widgets::ctl_command;
 
 const DOWNLOAD: &str = "compliance/packs/download";
-const RECENT_PERIODS: [&str; 6] =
-    ["last-quarter", "this-quarter", "last-year", "this-year", "last-month", "this-month"];
+const RECENT_PERIODS: [&str; 8] = [
+    "last-quarter",
+    "this-quarter",
+    "last-year",
+    "this-year",
+    "last-month",
+    "this-month",
+    "last-fiscal-quarter",
+    "last-fiscal-year",
+];
 
 pub(super) fn routes() -> Vec<Route> {
     vec![
@@ -33,11 +41,21 @@ pub(super) fn routes() -> Vec<Route> {
 }
 
 fn show(visit: &Visit) -> Outcome {
-    let periods: Vec<String> =
-        RECENT_PERIODS.iter().filter_map(|name| Some(Period::parse(name, visit.now_ms).ok()?.name)).collect();
+    let calendar = &visit.calendar;
+    let mut periods: Vec<String> = Vec::new();
+    for name in
+        RECENT_PERIODS.iter().filter_map(|text| Some(calendar.name(calendar.named(text, visit.now_ms)?)))
+    {
+        if !periods.contains(&name) {
+            periods.push(name);
+        }
+    }
     let period = Field::text("period", "Period")
         .value(periods.first().map_or("", String::as_str))
-        .hint("A year, a quarter, a month, or a range such as 2026-04..2027-03. Times are in UTC.")
+        .hint(&format!(
+            "Such as 2026, 2026-Q4, FY2027, 2026-04..2027-03 or 2026-04-15..=2026-10-14 ({}).",
+            calendar.zone_name()
+        ))
         .required();
     let fields = html! {
         div.stack {

@@ -1,13 +1,13 @@
 //! What the caller's calls cost, and the limits on them.
 
 use futures_util::future::try_join3;
-use jiff::tz::TimeZone;
 use maud::{Markup, Render as _, html};
-use only1mcp_client::period::range;
+use only1mcp_client::period::{CalendarUnit, TimeRange};
 use only1mcp_dashboards::{Column, QueryResult, WidgetView, money_text};
 use only1mcp_design::{Card, Empty, Stat, Table, Tone, callout, format, icons, stats};
 use only1mcp_domain::model::{Permission, WidgetType};
 use only1mcp_proto::admin as pb;
+use only1mcp_proto::shares::Shares;
 use only1mcp_text::visible;
 use rust_decimal::Decimal;
 
@@ -15,13 +15,12 @@ use super::calls::DESCRIPTION;
 use super::frame::USAGE;
 use super::limits;
 use crate::error::ConsoleError;
-use crate::finance::money::{amount, total_text};
+use crate::finance::money::{above_caveat, amount, total_text, with_caveat};
 use crate::reply::{Outcome, Reply};
-use crate::time::DAY_MS;
 use crate::visit::{FRAGMENT_PARAM, Visit};
 use crate::widgets::deferred;
 
-const CHART_DAYS: u64 = 30;
+const CHART_DAYS: usize = 30;
 const TOOLS_MAX: u32 = 10;
 
 pub(super) async fn show(visit: &Visit) -> Outcome {
@@ -45,31 +44,36 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
 }
 
 async fn spend(visit: &Visit) -> Result<Markup, ConsoleError> {
-    let today = visit.now_ms - visit.now_ms % DAY_MS;
-    let (month, end) = (month_start(today), today + DAY_MS);
-    let (last_month, first_day) =
-        (month_start(month.saturating_sub(DAY_MS)), end.saturating_sub(CHART_DAYS * DAY_MS));
+    let period = |text: &str| {
+        visit.calendar.parse(text, visit.now_ms).map_err(|error| ConsoleError::Invalid(error.to_string()))
+    };
+    let (today, month) = (period("today")?.from_ms, period("this-month")?);
+    let (last_month, days) = (period("last-month")?, period(&format!("last-{CHART_DAYS}-days"))?);
     let (by_tool, by_day, previous) = try_join3(
-        report(visit, (month, end), pb::CostDimension::Tool, TOOLS_MAX),
-        report(visit, (first_day, end), pb::CostDimension::Day, 0),
-        report(visit, (last_month, month), pb::CostDimension::Unspecified, 0),
+        report(visit, month, pb::CostDimension::Tool, TOOLS_MAX),
+        report(visit, days, pb::CostDimension::Day, 0),
+        report(visit, last_month, pb::CostDimension::Unspecified, 0),
     )
     .await?;
     let stat = |label: &str, group: Option<&pb::CostGroup>| {
         let (total, calls) = group.map_or((total_text("0", 0), 0), |group| (cost(group), group.records));
-        Stat::new(label, total).note(Tone::Neutral, format::quantity(calls, "call", "calls"))
+        let shares = group.map(|group| group.shares.as_slice()).unwrap_or_default();
+        Stat::new(label, total)
+            .note(Tone::Neutral, with_caveat(&format::quantity(calls, "call", "calls"), shares))
     };
     let figures = stats([
         stat("Today", day(&by_day, today)),
         stat("This month", by_tool.total.as_ref()),
         stat("Last month", previous.total.as_ref()),
     ]);
-    Ok(html! { (figures) (chart(&by_day, first_day)) (tools(&by_tool)) })
+    Ok(
+        html! { (figures) p.muted { "This month: " (visit.calendar.describe(month)) } (chart(visit, &by_day, days.from_ms)) (tools(&by_tool)) },
+    )
 }
 
 async fn report(
     visit: &Visit,
-    (from_ms, to_ms): (u64, u64),
+    TimeRange { from_ms, to_ms }: TimeRange,
     by: pb::CostDimension,
     groups_max: u32,
 ) -> Result<pb::ReportCostsResponse, ConsoleError> {
@@ -81,13 +85,10 @@ async fn report(
         by: by.into(),
         groups_max,
         own: true,
+        zone: visit.calendar.zone_name().to_owned(),
         ..Default::default()
     };
     Ok(visit.admin.repeat(|| async { visit.admin.costs().report_costs(request.clone()).await }).await?)
-}
-
-fn month_start(ms: u64) -> u64 {
-    range("this-month", &TimeZone::UTC, ms).map_or(ms, |month| month.from_ms)
 }
 
 fn cost(group: &pb::CostGroup) -> String {
@@ -107,15 +108,17 @@ fn day(by_day: &pb::ReportCostsResponse, start_ms: u64) -> Option<&pb::CostGroup
     by_day.groups.iter().find(|group| group.key.parse() == Ok(start_ms))
 }
 
-fn chart(by_day: &pb::ReportCostsResponse, first_day: u64) -> Markup {
+fn chart(visit: &Visit, by_day: &pb::ReportCostsResponse, first_day: u64) -> Markup {
     if by_day.groups.is_empty() {
         return Markup::default();
     }
     let column = |name: &str, kind: &str| Column { name: name.to_owned(), r#type: kind.to_owned() };
     let mut result = QueryResult::new(vec![column("day", "date"), column("cost", "numeric")]);
-    for start in (0..CHART_DAYS).map(|days| first_day + days * DAY_MS) {
-        let cost = day(by_day, start).map_or("0", |group| group.cost.as_str());
-        result.push(vec![Some(format::text(start, "%F")), Some(cost.to_owned())]);
+    let next = |ms: &u64| visit.calendar.containing(CalendarUnit::Day, *ms).map(|day| day.to_ms);
+    for start in std::iter::successors(Some(first_day), next).take(CHART_DAYS) {
+        let known = |group: &pb::CostGroup| (!Shares(&group.shares).is_unknown()).then(|| group.cost.clone());
+        let cost = day(by_day, start).map_or(Some("0".to_owned()), known);
+        result.push(vec![Some(visit.calendar.format(start, "%F")), cost]);
     }
     let title = format!("Daily spend in the last {CHART_DAYS} days");
     let widget =
@@ -136,7 +139,7 @@ fn tools(by_tool: &pb::ReportCostsResponse) -> Markup {
         table.push([
             name,
             html! { (format::count(group.records)) },
-            amount(&group.cost, group.unpriced_calls, &in_cents(&group.cost)),
+            above_caveat(&amount(&group.cost, group.unpriced_calls, &in_cents(&group.cost)), &group.shares),
         ]);
     }
     Card::new("This month by tool").flush(table).render()

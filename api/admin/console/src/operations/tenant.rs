@@ -12,7 +12,7 @@ use only1mcp_proto::model::isolation_mode::Mode;
 use only1mcp_proto::model::{SealMode, Tenant, TenantStatus};
 
 use super::tenants::{console_url, isolation_text, path, status_badge, tier_text};
-use super::{capacity, findings, quotas};
+use super::{capacity, quotas};
 use crate::error::ConsoleError;
 use crate::page::Page;
 use crate::params::segment;
@@ -50,7 +50,7 @@ async fn page(visit: &Visit, notice: Markup) -> Result<Page, ConsoleError> {
             (callout(Tone::Info, "The tenant is purged. Its ID cannot be used again."))
         }
         @for setting in &record.not_enforced {
-            (callout(Tone::Info, html! { "Stored but not enforced: " (findings::sentence(setting)) }))
+            (callout(Tone::Info, html! { "Stored but not enforced: " (setting) }))
         }
     };
     let product_limits = response.capacity.iter().filter(|usage| quotas::label(&usage.bound).is_none());
@@ -98,6 +98,7 @@ fn settings(visit: &Visit, tenant: &Tenant) -> Card {
         .body(facts([
             ("ID", copyable(&tenant.id)),
             ("Tier", html! { (tier_text(tenant.tier())) }),
+            ("Token counting", html! { @if tenant.count_tokens() { "On" } @else { "Off" } }),
             (
                 "Runs on",
                 html! { (isolation_text(tenant)) @if !place.is_empty() { span.subtext { (place) } } },
@@ -110,6 +111,8 @@ fn settings(visit: &Visit, tenant: &Tenant) -> Card {
             ("Domain", html! { (tenant.custom_domain()) }),
             ("Networks", html! { @if networks.is_empty() { "Any" } @else { (networks) } }),
             ("Seal mode", html! { (seal_mode) }),
+            ("Reporting zone", html! { (tenant.reporting_zone.as_deref().unwrap_or("UTC")) }),
+            ("Fiscal year", html! { "Begins in month " (tenant.fiscal_year_start.unwrap_or(1)) }),
             ("Cost center", html! { (tenant.cost_center) }),
             ("Billing account", html! { (billing.id) }),
             ("Billing contact", html! { (billing.contact) }),

@@ -4,10 +4,11 @@ use maud::{Markup, html};
 use only1mcp_dashboards::money_text;
 use only1mcp_design::{Stat, Tone, format, stats};
 use only1mcp_proto::admin as pb;
+use only1mcp_proto::shares::Shares;
 use rust_decimal::Decimal;
 
 use super::period::{Period, audit_link, url_time};
-use crate::finance::money::{is_unknown, total_text};
+use crate::finance::money::{caveat, is_unknown, total_text, with_caveat};
 use crate::time::DAY_MS;
 use crate::visit::{FRAGMENT_PARAM, Visit};
 use crate::widgets::deferred;
@@ -98,7 +99,7 @@ pub(super) async fn spend(visit: &Visit) -> Markup {
         Err(status) => Stat::new("Spend", "–")
             .note(Tone::Danger, format!("Not available ({})", only1mcp_client::error_code(&status))),
     };
-    let period = [from_ms, to_ms].map(url_time).join("..");
+    let period = [from_ms, to_ms].map(|ms| url_time(ms) + "Z").join("..");
     stats([stat.link(visit.link("costs", &[("period", &period)]))])
 }
 
@@ -108,11 +109,14 @@ fn spend_stat(report: pb::ReportCostsResponse) -> Stat {
     let [now, before] =
         [&total.cost, &total.previous_cost].map(|usd| usd.parse::<Decimal>().unwrap_or_default());
     let stat = Stat::new("Spend", total_text(&now.to_string(), total.unpriced_calls));
-    if report.expired_before_ms > 0 || is_unknown(&total.cost, total.unpriced_calls) {
-        return stat;
+    if report.expired_before_ms > 0
+        || is_unknown(&total.cost, total.unpriced_calls)
+        || Shares(&total.previous_shares).is_unknown()
+    {
+        return stat.note(Tone::Neutral, caveat(&total.shares).unwrap_or_default());
     }
     let (tone, note) = change(now, before, &money_text(&before.to_string()), Rise::Neutral);
-    stat.note(tone, note)
+    stat.note(tone, with_caveat(&note, &total.shares))
 }
 
 #[cfg(test)]

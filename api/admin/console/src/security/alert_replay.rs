@@ -26,7 +26,7 @@ const PERIOD_DEFAULT: &str = "7d";
 pub(super) async fn show(visit: &Visit) -> Outcome {
     let alert = visit.query.get("alert");
     let watch = AlertSource::parse(visit.query.get("watch")).unwrap_or(AlertSource::Decoy);
-    let (from_ms, _) = period::parse(&visit.query, PERIOD_DEFAULT, visit.now_ms)?;
+    let (from_ms, _) = period::parse(&visit.calendar, &visit.query, PERIOD_DEFAULT, visit.now_ms)?;
     let from_ms = from_ms.max(1);
     if visit.is_fragment() {
         let result = Box::pin(result(visit, alert, watch, from_ms)).await;
@@ -38,7 +38,7 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
         } @else {
             input type="hidden" name="alert" value=(alert);
         }
-        (period::presets(&visit.query, PERIOD_DEFAULT))
+        (period::recent_presets(&visit.query, PERIOD_DEFAULT))
     });
     let from = format::text(from_ms, "%Y-%m-%dT%H:%M:%SZ");
     let mut command = vec!["alert", "replay"];

@@ -54,7 +54,7 @@ struct Export {
 }
 
 pub(super) async fn download(visit: &Visit) -> Outcome {
-    let (from_ms, to_ms) = period::parse(&visit.query, period::ALL, visit.now_ms)?;
+    let (from_ms, to_ms) = period::parse(&visit.calendar, &visit.query, period::ALL, visit.now_ms)?;
     let filter =
         pb::AuditFilter { from_ms, to_ms, ..filter::parse(visit, visit.query.get("principal")).await? };
     let request = pb::QueryAuditRequest {

@@ -2,7 +2,7 @@
 
 use maud::{Markup, html};
 use only1mcp_design::{Field, tabs};
-use only1mcp_domain::audit::{EventKind, FieldFilter, PERSONAL_FIELDS, Severity};
+use only1mcp_domain::audit::{EventKind, FieldFilter, QUERY_FIELDS, Severity};
 use only1mcp_domain::decide::Reason;
 use only1mcp_domain::secret::without_secret;
 use only1mcp_proto::admin as pb;
@@ -98,7 +98,7 @@ fn of_query(query: &Params) -> Result<pb::AuditFilter, ConsoleError> {
         fields.push((field.trim(), pattern.trim()));
     }
     let fields = fields.into_iter().map(|(field, pattern)| (field.to_owned(), pattern.to_owned())).collect();
-    FieldFilter::parse(&fields, &PERSONAL_FIELDS)
+    FieldFilter::parse(&fields, &QUERY_FIELDS)
         .map_err(|problem| ConsoleError::Invalid(format!("The filter {problem}")))?;
     Ok(pb::AuditFilter {
         kind: query.get("kind").to_owned(),
@@ -160,7 +160,7 @@ pub(super) fn form(visit: &Visit, with_period: bool) -> Markup {
     };
     let is_advanced = ADVANCED.iter().any(|name| !query.get(name).is_empty());
     visit.filters(html! {
-        @if with_period { (period::presets(query, period::ALL)) }
+        @if with_period { (period::presets(visit, period::ALL)) }
         (select("show", "Show", CATEGORIES.iter().map(|(value, text, _)| (*value, *text)).collect()))
         (select("outcome", "Outcome", OUTCOMES.iter().map(|(value, text, _)| (*value, *text)).collect()))
         (person::field(visit))

@@ -40,7 +40,7 @@ fn filters(visit: &Visit) -> Markup {
         Field::select(name, label, [("", "Any".to_owned())].into_iter().chain(options)).value(query.get(name))
     };
     visit.filters(html! {
-        (period::presets(query, DEFAULT_PERIOD))
+        (period::presets(visit, DEFAULT_PERIOD))
         (any_of("action", "Action", InspectionAction::ALL.iter().map(|action| action.name()).collect()))
         (any_of("place", "In", Place::ALL.iter().map(|place| place.name()).collect()))
         (Field::text("rule", "Rule").value(query.get("rule")))
@@ -55,7 +55,7 @@ async fn results(visit: &Visit, principal: &str) -> Result<Markup, ConsoleError>
     // A page token is valid for one filter only, so all pages count their period from the time of the first.
     let (started, page_token) = query.get(PAGE_PARAM).split_once('.').unwrap_or_default();
     let started_ms = started.parse().unwrap_or(visit.now_ms);
-    let (from_ms, to_ms) = period::parse(query, DEFAULT_PERIOD, started_ms)?;
+    let (from_ms, to_ms) = period::parse(&visit.calendar, query, DEFAULT_PERIOD, started_ms)?;
     let [rule, action, place, kind] = ["rule", "action", "place", "kind"].map(|name| query.get(name));
     let wanted = FindingFilter { rule, action, place, kind };
     let (tenant, principal, item) =

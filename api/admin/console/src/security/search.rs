@@ -38,7 +38,7 @@ async fn results(visit: &Visit, principal: &str) -> Result<Markup, ConsoleError>
     // A page token is valid for one filter only, so all pages count their period from the time of the first.
     let (started, page_token) = visit.query.get(PAGE_PARAM).split_once('.').unwrap_or_default();
     let started_ms = started.parse().unwrap_or(visit.now_ms);
-    let (from_ms, to_ms) = period::parse(&visit.query, period::ALL, started_ms)?;
+    let (from_ms, to_ms) = period::parse(&visit.calendar, &visit.query, period::ALL, started_ms)?;
     let request = pb::QueryAuditRequest {
         consistency: visit.admin.consistency(),
         filter: Some(pb::AuditFilter { from_ms, to_ms, ..filter::parse(visit, principal).await? }),

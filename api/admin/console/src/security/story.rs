@@ -133,7 +133,7 @@ async fn around_event(visit: &Visit, story: Story<'_>, ended: Ended) -> Outcome 
 pub(super) async fn of_person(visit: &Visit) -> Outcome {
     let id = visit.params.get("id");
     PrincipalId::new(id).map_err(|_| ConsoleError::NotFound)?;
-    let (from_ms, to_ms) = period::parse(&visit.query, PERIOD_DEFAULT, visit.now_ms)?;
+    let (from_ms, to_ms) = period::parse(&visit.calendar, &visit.query, PERIOD_DEFAULT, visit.now_ms)?;
     if visit.is_fragment() {
         let mut story = Story::new(&visit.admin, visit.tenant.clone(), EVENTS_MAX);
         // Log time may be slightly ahead of this node's clock.
@@ -143,7 +143,7 @@ pub(super) async fn of_person(visit: &Visit) -> Outcome {
     }
     let person = Person::get(visit, id).await;
     let filters = visit.filters(html! {
-        (period::presets(&visit.query, PERIOD_DEFAULT))
+        (period::presets(visit, PERIOD_DEFAULT))
         (period::time_field(&visit.query, "from", "From (UTC)", visit.now_ms))
         (period::time_field(&visit.query, "to", "To (UTC)", visit.now_ms))
     });

@@ -115,8 +115,8 @@ impl<'d> ReportDelivery<'d> {
         let (tenant, id) = (&schedule.tenant, &schedule.id);
         let label = calendar.label(*period).replace('_', " to ");
         let footer = format!(
-            "Period: {label} ({})\nSent by the schedule {id} of the tenant {tenant}.",
-            schedule.zone()
+            "Period: {}\nSent by the schedule {id} of the tenant {tenant}.",
+            calendar.describe(*period)
         );
         Notice {
             step: AlertStep::Raise,

@@ -71,6 +71,19 @@ fn changing_the_time_neither_repeats_nor_loses_a_day() {
 }
 
 #[test]
+fn fiscal_schedules_run_after_fiscal_periods() {
+    for (frequency, label, days) in [
+        (Frequency::Quarterly, "FY2027-Q1", "2026-02-01 through 2026-04-30 (Asia/Tokyo)"),
+        (Frequency::Yearly, "FY2027", "2026-02-01 through 2027-01-31 (Asia/Tokyo)"),
+    ] {
+        let fiscal = Schedule { fiscal_year_start: 2, ..schedule(frequency, "", "", "Asia/Tokyo") };
+        let calendar = Calendar::of(&fiscal).unwrap();
+        let period = calendar.next(ms("2026-03-15T00:00Z"), 0).unwrap().period;
+        assert_eq!([calendar.label(period), calendar.describe(period)], [label, days]);
+    }
+}
+
+#[test]
 fn month_to_date_ends_with_the_whole_month() {
     let schedule =
         Schedule { period: Schedule::MONTH_TO_DATE.into(), ..schedule(Frequency::Daily, "", "", "") };

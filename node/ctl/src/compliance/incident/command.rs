@@ -112,7 +112,7 @@ pub(crate) struct OpenArgs {
     /// One line about the incident; its id by default. It stays in the audit trail, so name no data subjects.
     #[arg(long)]
     title: Option<String>,
-    /// When you became aware of it, in the format of --from; now by default. The deadline is 72 hours later.
+    /// When you became aware of it: a time (UTC) or a duration before now; now by default. The deadline is 72 hours later.
     #[arg(long, value_name = "TIME", value_parser = past_time)]
     aware_at: Option<u64>,
     /// A sink to notify. Jira, ServiceNow and PagerDuty get one ticket, which closes with the incident. May be repeated.
@@ -134,15 +134,16 @@ pub(crate) struct TargetArgs {
 }
 
 impl ScopeArgs {
-    fn in_tenant(self, tenant: &str) -> pb::IncidentScope {
-        pb::IncidentScope {
+    async fn in_tenant(self, session: &Session, tenant: &str) -> anyhow::Result<pb::IncidentScope> {
+        let time = self.time.resolve(session, tenant).await?;
+        Ok(pb::IncidentScope {
             tenant: tenant.to_owned(),
             api_key: secret::without_secret(self.api_key.as_deref().unwrap_or_default()).to_owned(),
             principal: self.principal.unwrap_or_default(),
             upstream: self.upstream.unwrap_or_default(),
-            since_ms: self.time.start_ms().unwrap_or_default(),
-            until_ms: self.time.end_ms().unwrap_or_default(),
-        }
+            since_ms: time.start_ms().unwrap_or_default(),
+            until_ms: time.end_ms().unwrap_or_default(),
+        })
     }
 }
 
@@ -150,7 +151,8 @@ pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<(
     match command {
         Command::Open(args) => Box::pin(open(session, *args)).await,
         Command::Investigate { scope, output } => {
-            let found = Box::pin(investigate(session, scope.in_tenant(&output.tenant), &output)).await?;
+            let scope = scope.in_tenant(session, &output.tenant).await?;
+            let found = Box::pin(investigate(session, scope, &output)).await?;
             Box::pin(present(session, None, &found, &output)).await
         }
         Command::Show { id, output } => {
@@ -221,7 +223,8 @@ async fn present(
 
 async fn open(session: &Session, args: OpenArgs) -> anyhow::Result<()> {
     let OpenArgs { id, scope, title, aware_at, ticket, output } = args;
-    let found = Box::pin(investigate(session, scope.in_tenant(&output.tenant), &output)).await?;
+    let scope = scope.in_tenant(session, &output.tenant).await?;
+    let found = Box::pin(investigate(session, scope, &output)).await?;
     let scope = found.scope.clone().context("the server's answer is incomplete")?;
     let incident = Incident {
         title: title.unwrap_or_else(|| id.clone()),

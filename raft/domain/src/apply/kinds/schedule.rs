@@ -63,6 +63,10 @@ impl Schedule {
         one_of("period", &self.period, &["previous", Self::MONTH_TO_DATE])?;
         let is_daily = self.frequency() == Frequency::Daily;
         ensure(is_daily || !self.is_month_to_date(), "period", "month_to_date needs the frequency daily")?;
+        let (field, month) = ("fiscal_year_start", self.fiscal_year_start);
+        ensure(month <= 12, field, "must be a month from 1 to 12")?;
+        let is_long = matches!(self.frequency(), Frequency::Quarterly | Frequency::Yearly);
+        ensure(month == 0 || is_long, field, "needs the frequency quarterly or yearly")?;
         let is_kept = self.start_at_ms == 0 || old.is_some_and(|old| old.start_at_ms == self.start_at_ms);
         let is_recent = self.start_at_ms >= state.log_time.0.saturating_sub(limits::BACKFILL_MS_MAX);
         ensure(
@@ -103,7 +107,9 @@ impl Schedule {
                 filled("dashboard", &self.dashboard, limits::NAME_BYTES_MAX)?;
                 let key = RecordId::new(&self.dashboard).map(|id| (self.tenant.clone(), id));
                 let exists = key.is_ok_and(|key| state.plain.dashboards.contains_key(&key));
-                if exists { Ok(()) } else { Err(not_found("dashboard", &self.dashboard)) }
+                let is_built_in = self.dashboard == crate::model::Dashboard::BUILT_IN_ID
+                    && state.feature_level() >= limits::FEATURE_LEVEL_COST_BASIS;
+                if exists || is_built_in { Ok(()) } else { Err(not_found("dashboard", &self.dashboard)) }
             }
             Statements => {
                 let is_monthly = matches!(self.frequency(), Frequency::Monthly | Frequency::OnDemand);
@@ -191,6 +197,10 @@ impl Kind for Schedule {
         &self.tenant
     }
 
+    fn since_level(&self) -> u32 {
+        if self.fiscal_year_start == 0 { Self::SINCE_LEVEL } else { limits::FEATURE_LEVEL_COST_BASIS }
+    }
+
     fn size_bytes(&self) -> usize {
         sum([
             texts([self.tenant.as_str(), self.id.as_str()]),
@@ -203,7 +213,12 @@ impl Kind for Schedule {
     fn describe(&self, level: u32) -> String {
         let shown = Self { query: recorded_query(level, &self.query), ..self.clone() };
         let set = shown.text_fields().into_iter().filter(|(_, value)| !value.is_empty());
-        set.fold(Object::new().text("id", &self.id), |object, (name, value)| object.text(name, value))
+        let object = Object::new().text("id", &self.id);
+        let object = match self.fiscal_year_start {
+            0 => object,
+            month => object.number("fiscal_year_start", u64::from(month)),
+        };
+        set.fold(object, |object, (name, value)| object.text(name, value))
             .flag("enabled", self.enabled)
             .number("start_at_ms", self.start_at_ms)
             .texts("sinks", &self.sinks)

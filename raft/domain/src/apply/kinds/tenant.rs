@@ -11,6 +11,7 @@ use crate::apply::records::{
 };
 use crate::apply::validate::{
     Check, constraints, distinct, domain, ensure, filled, invalid, list, list_of, long_list, revision, text,
+    zone,
 };
 use crate::audit::Severity;
 use crate::ids::TenantId;
@@ -77,6 +78,7 @@ impl Kind for Tenant {
             texts(self.cost_tags.fixed.iter().flat_map(|(key, value)| [key, value])),
             texts(&self.cost_tags.attributes),
             texts(&self.cost_tags.call_keys),
+            self.reporting_zone.as_ref().map_or(0, |zone| texts([zone])),
         ])
     }
 
@@ -118,6 +120,14 @@ impl Kind for Tenant {
         };
         let object = match &self.shared_upstreams {
             Some(ids) => object.texts("shared_upstreams", ids),
+            None => object,
+        };
+        let object =
+            self.reporting_zone.iter().fold(object, |object, zone| object.text("reporting_zone", zone));
+        let start = self.fiscal_year_start.map(|month| month.to_string());
+        let object = start.iter().fold(object, |object, month| object.text("fiscal_year_start", month));
+        let object = match self.count_tokens {
+            Some(counts) => object.flag("count_tokens", counts),
             None => object,
         };
         let object = match &self.key {
@@ -236,6 +246,11 @@ fn check_fields(state: &State, tenant: &Tenant) -> Check {
     let tools = tenant.tool_seal_modes.keys();
     tools.into_iter().try_for_each(|tool| filled("tool_seal_modes", tool, limits::TOOL_NAME_BYTES_MAX))?;
     check_cost_tags(&tenant.cost_tags)?;
+    let may_count = state.feature_level() >= limits::FEATURE_LEVEL_COST_BASIS;
+    ensure(may_count || tenant.count_tokens.is_none(), "count_tokens", "needs a higher feature level")?;
+    tenant.reporting_zone.iter().try_for_each(|name| zone("reporting_zone", name))?;
+    let is_month = tenant.fiscal_year_start.is_none_or(|month| (1..=12).contains(&month));
+    ensure(is_month, "fiscal_year_start", "must be a month from 1 to 12")?;
     long_list(state, "shared_upstreams", tenant.shared_upstreams.as_ref().map_or(0, Vec::len))?;
     constraints(state, &tenant.constraints)?;
     // Here, because the first refusal is recorded in the chain.

@@ -69,6 +69,9 @@ impl PolicyRecord for Tenant {
             created_at: NEVER,
             updated_at: NEVER,
             cost_tags: CostTags::default(),
+            count_tokens: None,
+            reporting_zone: None,
+            fiscal_year_start: None,
         })
     }
 }

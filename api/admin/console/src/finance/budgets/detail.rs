@@ -67,6 +67,7 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
     let description = html! {
         (cells::scope_text(&budget, &names)) " · " (amount_text(&budget, &budget.amount)) " " (cells::period_text(&budget))
         @if let Some(zone) = zone { ", by the calendar of " (zone) }
+        " · " (cells::start_text(&budget))
         @if !budget.description.is_empty() { " · " (budget.description) }
     };
     let mut page = Page::new(&budget.id)
@@ -92,8 +93,8 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
 
 /// Returns the URL of the costs that were posted on an account. Cost reports do not cover limits on tokens or calls.
 fn costs_url(visit: &Visit, budget: &pb::Budget, account: &pb::Account) -> Option<String> {
-    let scope = Scope::new(Period::since(start_ms(account), account.period_end_ms, visit.now_ms))
-        .on_budget(&budget.id);
+    let scope =
+        Scope::new(Period::since(visit, start_ms(account), account.period_end_ms)).on_budget(&budget.id);
     let of = |by: By| scope.with(by, subject(account)).report_url(visit, None);
     (budget.measure() == Measure::Cost).then(|| match budget.per() {
         Dimension::Unspecified => scope.report_url(visit, None),
@@ -155,7 +156,9 @@ fn table(
         .empty(Empty::new(icons::LuWallet, "No accounts", text));
     for account in accounts {
         let name = label.map(|_| html! { bdi title=(subject(account)) { (cells::subject_text(budget, subject(account), names)) } });
-        let period = account.period_end_ms.map(|end_ms| Period::between(start_ms(account), end_ms).label());
+        let period = account.period_end_ms.map(|end_ms| {
+            Period::between(&only1mcp_text::period::ReportingCalendar::UTC, start_ms(account), end_ms).label()
+        });
         let used = amount_text(budget, &account.posted);
         let forecast = forecasts.iter().find(|forecast| is_current(account, forecast));
         table.push(name.into_iter().chain([

@@ -6,12 +6,13 @@ use only1mcp_dashboards::MoneyColumn;
 use only1mcp_design::{Card, Table, format, icon, icons};
 use only1mcp_domain::money::PicoUsd;
 use only1mcp_proto::admin as pb;
+use only1mcp_proto::shares::Shares;
 use pb::CostDimension as By;
 
 use super::chart::slot;
 use super::dimension::Dimension;
 use super::scope::Scope;
-use crate::finance::money::{amount, is_unknown, pico, share};
+use crate::finance::money::{above_caveat, amount, is_unknown, pico, share};
 use crate::names::Names;
 use crate::visit::Visit;
 
@@ -21,7 +22,10 @@ const SHARE_SCALE: u32 = 1_000_000;
 
 /// Returns the change since the previous period, as `+12.5%`.
 pub(super) fn change_text(group: &pb::CostGroup) -> Option<String> {
-    if group.previous_cost.is_empty() || is_unknown(&group.cost, group.unpriced_calls) {
+    if group.previous_cost.is_empty()
+        || Shares(&group.previous_shares).is_unknown()
+        || is_unknown(&group.cost, group.unpriced_calls)
+    {
         return None;
     }
     let (previous, cost) = (pico(&group.previous_cost), pico(&group.cost));
@@ -39,7 +43,7 @@ pub(super) async fn names(visit: &Visit, by: &Dimension, report: &pb::ReportCost
 
 /// Returns the scope of one group, and the URL of its breakdown. After the last dimension come the records.
 fn open(visit: &Visit, scope: &Scope, by: &Dimension, key: &str) -> (Scope, String) {
-    if let Some(slot) = key.parse().ok().filter(|_| by.is_calendar()).and_then(|ms| slot(by, ms)) {
+    if let Some(slot) = key.parse().ok().filter(|_| by.is_calendar()).and_then(|ms| slot(visit, by, ms)) {
         let part = scope.during(scope.period.within(slot));
         let url = part.report_url(visit, None);
         return (part, url);
@@ -80,6 +84,7 @@ pub(super) async fn card(
         let change =
             is_compared.then(|| html! { span.muted { (change_text(group).as_deref().unwrap_or("–")) } });
         let cost = link(records, amount(&group.cost, group.unpriced_calls, &money.text(&group.cost)));
+        let cost = above_caveat(&cost, &group.shares);
         table.push([name, share_bar(group, &total), count].into_iter().chain(change).chain([cost]));
     };
     // A comparison also returns the groups that only the previous period has.
@@ -87,7 +92,7 @@ pub(super) async fn card(
         let (part, url) = open(visit, scope, by, &group.key);
         let id = (by.by == By::Principal).then_some(&group.key);
         push(
-            html! { a href=(url) title=[id] { bdi { (by.value_text(&group.key, &names)) } } },
+            html! { a href=(url) title=[id] { bdi { (by.value_text(visit, &group.key, &names)) } } },
             group,
             Some(&part),
         );

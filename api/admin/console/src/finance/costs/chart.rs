@@ -3,15 +3,14 @@
 use std::collections::BTreeMap;
 
 use maud::{Markup, Render as _};
-use only1mcp_client::period::TimeRange;
+use only1mcp_client::period::{CalendarUnit, TimeRange};
 use only1mcp_dashboards::{CostColumn, cost_columns};
-use only1mcp_design::{Card, format};
+use only1mcp_design::Card;
 use only1mcp_proto::admin as pb;
 use pb::CostDimension as By;
 
 use super::breakdown::GROUPS_MAX;
 use super::dimension::Dimension;
-use super::period::month_of;
 use super::scope::Scope;
 use crate::finance::money::total_text;
 use crate::time::DAY_MS;
@@ -28,9 +27,8 @@ pub(super) fn unit(scope: &Scope) -> Dimension {
 }
 
 /// Returns the day or month that contains a time.
-pub(super) fn slot(unit: &Dimension, ms: u64) -> Option<TimeRange> {
-    let from_ms = ms - ms % DAY_MS;
-    if unit.by == By::Day { Some(TimeRange { from_ms, to_ms: from_ms + DAY_MS }) } else { month_of(ms) }
+pub(super) fn slot(visit: &Visit, unit: &Dimension, ms: u64) -> Option<TimeRange> {
+    visit.calendar.containing(if unit.by == By::Day { CalendarUnit::Day } else { CalendarUnit::Month }, ms)
 }
 
 /// Returns nothing for a period of one day or month.
@@ -47,12 +45,12 @@ pub(super) fn card(
         from_ms = groups.keys().next().copied().unwrap_or(from_ms);
         to_ms = groups.keys().next_back().map_or(to_ms, |last| last + 1);
     }
-    let slots = std::iter::successors(slot(unit, from_ms), |before| slot(unit, before.to_ms));
+    let slots = std::iter::successors(slot(visit, unit, from_ms), |before| slot(visit, unit, before.to_ms));
     let by = Dimension::parse(visit.query.get("by")).filter(|by| !by.is_calendar());
     let column = |slot: TimeRange| {
         let group = groups.get(&slot.from_ms);
         CostColumn {
-            label: format::text(slot.from_ms, if unit.by == By::Day { "%b %-d" } else { "%b %Y" }),
+            label: visit.calendar.format(slot.from_ms, if unit.by == By::Day { "%b %-d" } else { "%b %Y" }),
             usd: group.map(|group| group.cost.clone()).unwrap_or_default(),
             text: group.map(|group| total_text(&group.cost, group.unpriced_calls)).unwrap_or_default(),
             url: group.map(|_| scope.during(scope.period.within(slot)).report_url(visit, by.clone())),

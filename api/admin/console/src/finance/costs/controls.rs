@@ -5,13 +5,13 @@ use maud::{Markup, html};
 use only1mcp_design::{Field, format, icon, icons, tabs};
 use only1mcp_proto::admin::CostDimension as By;
 
-use super::period::{CUSTOM, PRESETS, Period, THIS_MONTH, date_text, month_of};
+use super::period::{CUSTOM, PRESETS, Period, THIS_MONTH, month_of};
 use super::scope::Scope;
-use super::{OVERVIEW, RECORDS};
+use super::{OVERVIEW, RECORDS, REPAIR};
 use crate::names::Names;
 use crate::page::Page;
 use crate::reply::Outcome;
-use crate::time::DAY_MS;
+use crate::time::{covered_days, fiscal_periods};
 use crate::visit::Visit;
 
 /// The months before the last one that the list of periods offers.
@@ -25,14 +25,15 @@ pub(crate) fn page(visit: &Visit, scope: Option<&Scope>) -> Page {
         ("Records", url(RECORDS), visit.path == RECORDS),
         ("Dashboards", visit.url("dashboards"), visit.path == "dashboards"),
     ];
+    let repair = visit.link(REPAIR, &[]).map(|_| ("Corrections", url(REPAIR), visit.path == REPAIR));
+    let views = views.into_iter().chain(repair);
     let description = "What calls cost, in US dollars. Select a figure to see what it consists of.";
     Page::new("Costs").menu(OVERVIEW).description(description).add(tabs("Views of costs", views))
 }
 
 /// The page for a request whose period is invalid. `error` says why.
 pub(super) fn invalid_period(visit: &Visit, error: &str) -> Outcome {
-    let scope =
-        Scope::filtered_as(visit, Period::since(visit.now_ms - visit.now_ms % DAY_MS, None, visit.now_ms));
+    let scope = Scope::filtered_as(visit, Period::since(visit, visit.now_ms, None));
     page(visit, None)
         .status(StatusCode::BAD_REQUEST)
         .add(form(visit, &scope, error, Markup::default()))
@@ -45,7 +46,7 @@ pub(super) async fn controls(visit: &Visit, scope: &Scope, more: Markup) -> Mark
         scope.filter.iter().filter(|(dimension, id)| dimension.by == By::Principal && !id.is_empty());
     let names = Names::load(visit, people.map(|(_, id)| id.clone()).collect()).await;
     let chip = |text: String, rest: Scope| {
-        let kept = ["by", "tag", "unpriced"].map(|name| (name, visit.query.get(name)));
+        let kept = ["by", "tag", "unpriced", "repair"].map(|name| (name, visit.query.get(name)));
         html! {
             a.cost-filter href=(rest.url(visit, &visit.path, &kept)) aria-label={ "Remove filter " (text) } {
                 bdi { (text) } (icon(icons::LuX))
@@ -54,11 +55,12 @@ pub(super) async fn controls(visit: &Visit, scope: &Scope, more: Markup) -> Mark
     };
     html! {
         (form(visit, scope, "", more))
+        p.muted { (covered_days(visit, &scope.period.text)) }
         @if !scope.filter_params().is_empty() {
             div.actions role="group" aria-label="Filters" {
                 @if !scope.budget.is_empty() { (chip(format!("Budget: {}", scope.budget), scope.on_budget(""))) }
                 @for (dimension, value) in &scope.filter {
-                    @let text = dimension.value_text(value, &names);
+                    @let text = dimension.value_text(visit, value, &names);
                     (chip(if value.is_empty() { text } else { format!("{}: {text}", dimension.label()) }, scope.without(dimension)))
                 }
             }
@@ -69,23 +71,32 @@ pub(super) async fn controls(visit: &Visit, scope: &Scope, more: Markup) -> Mark
 fn form(visit: &Visit, scope: &Scope, error: &str, more: Markup) -> Markup {
     let (query, range) = (&visit.query, scope.period.range);
     let chosen = if query.get("period").is_empty() { THIS_MONTH } else { query.get("period") };
-    let mut options: Vec<(String, String)> =
-        PRESETS.map(|(value, text)| (value.to_owned(), text.to_owned())).into();
-    let months =
-        std::iter::successors(month_of(visit.now_ms), |month| month_of(month.from_ms.checked_sub(1)?));
-    let months = months.skip(2).take(EARLIER_MONTHS).map(|month| Period::between(month.from_ms, month.to_ms));
+    let mut options: Vec<(String, String)> = PRESETS
+        .iter()
+        .chain(fiscal_periods(visit))
+        .map(|&(value, text)| (value.to_owned(), text.to_owned()))
+        .collect();
+    let months = std::iter::successors(month_of(visit, visit.now_ms), |month| {
+        month_of(visit, month.from_ms.checked_sub(1)?)
+    });
+    let months = months
+        .skip(2)
+        .take(EARLIER_MONTHS)
+        .map(|month| Period::between(&visit.calendar, month.from_ms, month.to_ms));
     options.extend(months.map(|month| (month.text.clone(), month.label())));
     options.push((CUSTOM.to_owned(), "Custom range…".to_owned()));
     if error.is_empty() && options.iter().all(|(value, _)| value != chosen) {
         options.insert(0, (chosen.to_owned(), scope.period.label()));
     }
     let day = |name: &str, label: &str, ms: u64| {
-        let value = if error.is_empty() { date_text(ms) } else { query.get(name).to_owned() };
+        let value =
+            if error.is_empty() { visit.calendar.format(ms, "%F") } else { query.get(name).to_owned() };
         Field::input("date", name, label).value(&value)
     };
+    let label = format!("Period ({})", visit.calendar.zone_name());
     let is_custom = chosen == CUSTOM;
     visit.filters(html! {
-        (Field::select("period", "Period (UTC)", options).value(chosen).error(if is_custom { "" } else { error }))
+        (Field::select("period", &label, options).value(chosen).error(if is_custom { "" } else { error }))
         @if is_custom {
             (day("from", "First day", range.from_ms))
             (day("to", "Last day", range.to_ms - 1).error(error))

@@ -3,11 +3,10 @@
 use std::fmt::Write as _;
 
 use futures_util::stream;
-use jiff::tz::TimeZone;
 use only1mcp_client::period::TimeRange;
-use only1mcp_design::format;
 use only1mcp_domain::money::PicoUsd;
 use only1mcp_proto::admin as pb;
+use only1mcp_proto::shares::Shares;
 use only1mcp_reports::{ExportFormat, ExportWriter};
 use only1mcp_text::csv_field;
 use pb::CostDimension as By;
@@ -26,13 +25,7 @@ use crate::visit::Visit;
 const CHUNK_BYTES: usize = 64 << 10;
 
 fn file_name(visit: &Visit, scope: &Scope, content: &str) -> String {
-    let TimeRange { from_ms, to_ms } = scope.period.range;
-    format!(
-        "{}-{content}-{}_{}.csv",
-        visit.tenant,
-        format::text(from_ms, "%F"),
-        format::text(to_ms - 1, "%F")
-    )
+    format!("{}-{content}-{}.csv", visit.tenant, visit.calendar.days(scope.period.range).join("_"))
 }
 
 /// The rows add up to the total. The cost of a group without any price is empty.
@@ -43,17 +36,24 @@ pub(super) async fn breakdown(visit: &Visit) -> Outcome {
     let names = names(visit, &by, &report).await;
     let groups = report.groups.iter().map(|group| {
         let key = match by.by {
-            By::Day => format::text(group.key.parse().unwrap_or_default(), "%F"),
-            By::Month => format::text(group.key.parse().unwrap_or_default(), "%Y-%m"),
+            By::Day => visit.calendar.format(group.key.parse().unwrap_or_default(), "%F"),
+            By::Month => visit.calendar.format(group.key.parse().unwrap_or_default(), "%Y-%m"),
             _ => group.key.clone(),
         };
-        (key, by.value_text(&group.key, &names), group)
+        (key, by.value_text(visit, &group.key, &names), group)
     });
     let rest = report.rest.iter().map(|rest| (String::new(), "All others".to_owned(), rest));
-    let mut text = format!("{},name,records,unpriced_calls,cost_usd\n", csv_field(&by.name()));
-    for (key, name, pb::CostGroup { records, unpriced_calls, cost, .. }) in groups.chain(rest) {
+    let bases = Shares::COLUMNS.map(|(_, cost, _)| cost).join(",");
+    let mut text = format!("{},name,records,unpriced_calls,cost_usd,{bases}\n", csv_field(&by.name()));
+    for (key, name, pb::CostGroup { records, unpriced_calls, cost, shares, .. }) in groups.chain(rest) {
+        let shares = Shares::COLUMNS.map(|(basis, ..)| Shares(shares).cost(basis)).join(",");
         let cost = if is_unknown(cost, *unpriced_calls) { "" } else { cost.as_str() };
-        let _ = writeln!(text, "{},{},{records},{unpriced_calls},{cost}", csv_field(&key), csv_field(&name));
+        let _ = writeln!(
+            text,
+            "{},{},{records},{unpriced_calls},{cost},{shares}",
+            csv_field(&key),
+            csv_field(&name)
+        );
     }
     let file_name = file_name(visit, &scope, &format!("costs-by-{}", by.name()));
     Ok(Reply::Download {
@@ -63,7 +63,7 @@ pub(super) async fn breakdown(visit: &Visit) -> Outcome {
     })
 }
 
-/// The columns are those of `ctl cost export`, and `unpriced`.
+/// The columns are those of `ctl cost export`, with `unpriced` before the last.
 pub(super) async fn records(visit: &Visit) -> Outcome {
     let scope = Scope::of_request(visit)?;
     let TimeRange { from_ms, to_ms } = scope.period.range;
@@ -74,7 +74,7 @@ pub(super) async fn records(visit: &Visit) -> Outcome {
         parts: Box::pin(visit.admin.repeat(attempt)).await?,
         writer: ExportWriter::new(
             ExportFormat::Csv,
-            &TimeZone::UTC,
+            visit.calendar.zone(),
             only1mcp_reports::Period { from_ms, to_ms },
         ),
         limit: scope.limit(),
@@ -103,7 +103,7 @@ impl Export {
     async fn next_chunk(&mut self) -> Result<Vec<u8>, Status> {
         let mut chunk = Vec::new();
         while chunk.len() < CHUNK_BYTES && !self.has_ended {
-            let last_field = match self.parts.message().await?.and_then(|part| part.part) {
+            let unpriced = match self.parts.message().await?.and_then(|part| part.part) {
                 Some(Part::Header(_)) => self.writer.header(&mut chunk).map(|()| "unpriced")?,
                 Some(Part::Record(record)) => {
                     let Some(record) = self.select(record) else { continue };
@@ -117,8 +117,9 @@ impl Export {
                 }
                 None => return Err(Status::data_loss("the export ended early")),
             };
-            chunk.pop();
-            chunk.extend_from_slice(format!(",{last_field}\n").as_bytes());
+            // The last field is the basis, which has no comma.
+            let last = chunk.split_off(chunk.iter().rposition(|byte| *byte == b',').unwrap_or_default());
+            chunk.extend(format!(",{unpriced}").bytes().chain(last));
         }
         Ok(chunk)
     }

@@ -1,16 +1,16 @@
 //! The dimensions by which costs are grouped and filtered: their names in URLs, and their texts.
 
 use only1mcp_dashboards::heading;
-use only1mcp_design::format;
 use only1mcp_domain::model::is_tag_key;
 use only1mcp_proto::admin as pb;
 use only1mcp_text::visible;
 use pb::CostDimension as By;
 
 use crate::names::Names;
+use crate::visit::Visit;
 
 /// All but tags, with the name and the label of each.
-pub(super) const NAMED: [(By, &str, &str); 12] = [
+pub(super) const NAMED: [(By, &str, &str); 13] = [
     (By::Upstream, "upstream", "Upstream"),
     (By::Tool, "tool", "Tool"),
     (By::Principal, "principal", "Person"),
@@ -21,6 +21,7 @@ pub(super) const NAMED: [(By, &str, &str); 12] = [
     (By::Model, "model", "Model"),
     (By::RequestType, "request_type", "Request type"),
     (By::Kind, "kind", "Record type"),
+    (By::Basis, "basis", "Cost basis"),
     (By::Day, "day", "Day"),
     (By::Month, "month", "Month"),
 ];
@@ -83,13 +84,13 @@ impl Dimension {
     }
 
     /// Returns what people read for the key of a group.
-    pub(super) fn value_text(&self, key: &str, names: &Names) -> String {
+    pub(super) fn value_text(&self, visit: &Visit, key: &str, names: &Names) -> String {
         match self.by {
             _ if key.is_empty() => format!("No {}", self.noun()),
-            By::Day => format::text(key.parse().unwrap_or_default(), "%a, %b %-d, %Y"),
-            By::Month => format::text(key.parse().unwrap_or_default(), "%B %Y"),
+            By::Day => visit.calendar.format(key.parse().unwrap_or_default(), "%a, %b %-d, %Y"),
+            By::Month => visit.calendar.format(key.parse().unwrap_or_default(), "%B %Y"),
             By::Principal => visible(names.text(key)),
-            By::Kind | By::RequestType => heading(key),
+            By::Kind | By::Basis | By::RequestType => heading(key),
             _ => visible(key),
         }
     }

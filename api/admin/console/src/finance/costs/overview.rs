@@ -4,8 +4,10 @@ use futures_util::future::try_join3;
 use maud::{Markup, html};
 use only1mcp_dashboards::money_text;
 use only1mcp_design::{Empty, Field, Stat, Tone, format, icons, stats};
+use only1mcp_domain::cost::CostBasis;
 use only1mcp_domain::money::PicoUsd;
 use only1mcp_proto::admin as pb;
+use only1mcp_proto::shares::Shares;
 use pb::CostDimension as By;
 
 use super::breakdown::{self, GROUPS_MAX, change_text};
@@ -99,21 +101,26 @@ async fn content(visit: &Visit, scope: &Scope, by: &Dimension) -> Result<Markup,
 
 /// Returns the forecast, if the scope is the current month.
 async fn forecast(visit: &Visit, scope: &Scope) -> Result<Option<Stat>, ConsoleError> {
-    if month_of(visit.now_ms) != Some(scope.period.range) || !scope.budget.is_empty() {
+    if month_of(visit, visit.now_ms) != Some(scope.period.range) || !scope.budget.is_empty() {
         return Ok(None);
     }
     let request = pb::ForecastCostsRequest {
         tenant: visit.tenant.clone(),
         filter: scope.conditions(),
+        zone: visit.calendar.zone_name().to_owned(),
         ..Default::default()
     };
     let attempt = || async { visit.admin.forecasts().forecast_costs(request.clone()).await };
-    let (value, note) = match Box::pin(visit.admin.repeat(attempt)).await?.projection {
+    let forecast = Box::pin(visit.admin.repeat(attempt)).await?;
+    let (value, mut note) = match forecast.projection {
         Some(pb::Projection { expected, low, high }) => {
             (money_text(&expected), format!("Between {} and {}", money_text(&low), money_text(&high)))
         }
         None => ("–".to_owned(), "Needs a few days of costs".to_owned()),
     };
+    if Shares(&forecast.shares).calls(CostBasis::Unpriced) > 0 {
+        note += " · Without unpriced usage";
+    }
     Ok(Some(Stat::new("Month-end forecast", value).note(Tone::Neutral, note)))
 }
 
@@ -130,25 +137,47 @@ fn figures(
     let mut figures = vec![cost.link(Some(scope.records_url(visit)))];
     if let Some(previous) = previous {
         let change = change_text(total).unwrap_or_else(|| "–".to_owned());
-        let note = format!("From {} in {}", money_text(&total.previous_cost), previous.short_label());
+        let note = format!(
+            "From {} in {}",
+            Shares(&total.previous_shares).mark(&money_text(&total.previous_cost)),
+            previous.short_label()
+        );
         let url = scope.during(previous).report_url(visit, chosen_dimension(visit));
         figures.push(Stat::new("Change", change).note(Tone::Neutral, note).link(Some(url)));
     }
     figures.extend(forecast);
+    figures.extend(share_figures(visit, scope, Shares(&total.shares)));
     if total.unpriced_calls > 0 {
         let calls = Stat::new("Unpriced calls", format::count(total.unpriced_calls));
         figures.push(
             calls
-                .note(Tone::Warning, "Their usage is not in the total")
+                .note(Tone::Warning, "Their true cost is not in the total")
                 .link(Some(scope.unpriced_url(visit))),
         );
     }
     if pico(&total.corrected) != PicoUsd::ZERO {
-        let refunds =
-            Stat::new("Refunds", money_text(&total.corrected)).note(Tone::Neutral, "Included in the total");
-        figures.push(refunds.link(Some(scope.with(By::Kind, "correction").records_url(visit))));
+        let corrections = Stat::new("Corrections", money_text(&total.corrected))
+            .note(Tone::Neutral, "Included in the total");
+        figures.push(corrections.link(Some(scope.with(By::Kind, "correction").records_url(visit))));
     }
     figures
+}
+
+/// Returns the priced shares of a total, unless all of it is reported.
+fn share_figures(visit: &Visit, scope: &Scope, shares: Shares<'_>) -> Vec<Stat> {
+    let bases = [
+        (CostBasis::Reported, "Reported", Tone::Neutral),
+        (CostBasis::Estimated, "Estimated", Tone::Neutral),
+        (CostBasis::Hold, "Charged at hold", Tone::Warning),
+    ];
+    let shown =
+        bases.into_iter().filter(|(basis, ..)| !shares.is_all_reported() && shares.cost(*basis) != "0");
+    let figures = shown.map(|(basis, label, tone)| {
+        Stat::new(label, money_text(shares.cost(basis)))
+            .note(tone, format::quantity(shares.calls(basis), "call", "calls"))
+            .link(Some(scope.with(By::Basis, basis.code()).records_url(visit)))
+    });
+    figures.collect()
 }
 
 pub(super) fn no_costs(visit: &Visit, scope: &Scope) -> Empty {

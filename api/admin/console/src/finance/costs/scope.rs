@@ -125,6 +125,7 @@ impl Scope {
             by: by.by.into(),
             tag: by.tag.clone(),
             groups_max,
+            zone: visit.calendar.zone_name().to_owned(),
             limit: self.limit(),
             filter: self.conditions(),
             ..Default::default()

@@ -15,14 +15,22 @@ use crate::finance::sql::{self, PARAMETER_PREFIX};
 use crate::page::Page;
 use crate::params::{segment, with_query};
 use crate::reply::{Outcome, Reply};
+use crate::time::covered_days;
 use crate::visit::Visit;
 use crate::widgets::{ctl_command, deferred};
+
+/// Returns `period_start` and `period_end`, if the request names a period.
+fn period_bounds(visit: &Visit) -> Vec<(String, String)> {
+    let range = visit.calendar.parse(visit.query.get("period"), visit.now_ms);
+    range.map(|range| range.query_parameters().to_vec()).unwrap_or_default()
+}
 
 /// Returns the dashboard, and its view with the parameters of the request.
 async fn load(visit: &Visit) -> Result<(Dashboard, DashboardView), ConsoleError> {
     let dashboard = visit.admin.dashboard(&visit.tenant, visit.params.raw("id")).await?;
     let mut given = sql::parameters_in(&visit.query);
     given.retain(|_, value| !value.is_empty());
+    given.extend(period_bounds(visit));
     let view = DashboardView::new(&dashboard, &given, visit.now_ms);
     Ok((dashboard, view))
 }
@@ -30,7 +38,15 @@ async fn load(visit: &Visit) -> Result<(Dashboard, DashboardView), ConsoleError>
 /// Returns `url` with the parameters of the request.
 fn with_parameters(visit: &Visit, url: &str, more: &[(&str, &str)]) -> String {
     let given = visit.query.iter().filter(|(name, _)| name.starts_with(PARAMETER_PREFIX));
-    with_query(url, more.iter().copied().chain(given))
+    let bounds: Vec<_> = period_bounds(visit)
+        .into_iter()
+        .map(|(name, value)| (format!("{PARAMETER_PREFIX}{name}"), value))
+        .collect();
+    let given = given.filter(|(name, _)| bounds.iter().all(|(bound, _)| bound != name));
+    let set = bounds.iter().map(|(name, value)| (name.as_str(), value.as_str()));
+    let mut all: Vec<(&str, &str)> = more.to_vec();
+    all.extend(given.chain(set));
+    with_query(url, all)
 }
 
 fn query_url(visit: &Visit, dashboard: &Dashboard, widget: &Widget) -> String {
@@ -43,8 +59,17 @@ pub(super) async fn page(visit: &Visit) -> Outcome {
     let names: BTreeSet<String> =
         dashboard.widgets.iter().flat_map(|widget| parameter_names(&widget.query)).collect();
     let value = |name: &String| view.params.get(name).map_or("", String::as_str);
+    let has_period = names.contains("period_start") && names.contains("period_end");
+    let (period, bounds) = (visit.query.get("period"), period_bounds(visit));
+    let error = if bounds.is_empty() && !period.is_empty() {
+        "Enter a period such as last-month or 2026-Q3."
+    } else {
+        ""
+    };
+    let open = names.iter().filter(|name| bounds.iter().all(|(bound, _)| bound != *name));
     let fields = html! {
-        @for name in &names { (Field::text(&format!("{PARAMETER_PREFIX}{name}"), &heading(name)).value(value(name))) }
+        @if has_period { (Field::text("period", "Period").value(period).placeholder("last-quarter").error(error)) }
+        @for name in open { (Field::text(&format!("{PARAMETER_PREFIX}{name}"), &heading(name)).value(value(name))) }
     };
     let frame = |widget: &Widget| {
         let shown = WidgetView::new(widget, Ok(QueryResult::default()));
@@ -64,7 +89,9 @@ pub(super) async fn page(visit: &Visit) -> Outcome {
         .collect();
     let command = ["dashboard", "show", dashboard.id.as_str(), "--tenant", visit.tenant.as_str()];
     let command: Vec<&str> = command.into_iter().chain(params.iter().map(String::as_str)).collect();
-    let edit = match visit.has(&Permission::CostBudgetSet) {
+    let is_built_in =
+        only1mcp_dashboards::built_in(&visit.tenant, dashboard.id.as_str()).as_ref() == Some(&dashboard);
+    let edit = match visit.has(&Permission::CostBudgetSet) && !is_built_in {
         true => visit.link_button(&format!("records/dashboard/{id}/edit"), "", "Edit"),
         false => Markup::default(),
     };
@@ -74,6 +101,7 @@ pub(super) async fn page(visit: &Visit) -> Outcome {
         .description("Select a value to see what it consists of. Times are in UTC.")
         .action(edit)
         .add(html! { @if !names.is_empty() { (visit.filters(fields)) } })
+        .add(html! { @if has_period && !bounds.is_empty() { p.muted { (covered_days(visit, period)) } } })
         .add(html! { div.dashboard { div.widgets data-queue { @for widget in &dashboard.widgets { (frame(widget)) } } } })
         .add(ctl_command(&command))
         .reply()
@@ -97,7 +125,7 @@ pub(super) async fn widget(visit: &Visit) -> Outcome {
     let source = CostSource::of(&widget.query, &view.params, visit.now_ms);
     let records_url = |row: &Row| {
         let rows = source.as_ref()?.rows(row)?;
-        let mut scope = Scope::new(Period::since(rows.from_ms, rows.to_ms, visit.now_ms));
+        let mut scope = Scope::new(Period::since(visit, rows.from_ms, rows.to_ms));
         for (name, value) in &rows.filter {
             scope = scope.with(Dimension::parse(name)?, value);
         }

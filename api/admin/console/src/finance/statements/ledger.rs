@@ -2,12 +2,11 @@
 
 use futures_util::future::try_join;
 use only1mcp_chargeback::Month;
-use only1mcp_client::period::{TimeRange, range, zone};
+use only1mcp_client::period::{ReportingCalendar, TimeRange};
 use only1mcp_dashboards::money_text;
 use only1mcp_proto::model::plain_record::Kind;
 use only1mcp_proto::{admin as pb, model as m};
 use only1mcp_text::grouped;
-use only1mcp_text::time;
 use tonic::Streaming;
 
 use crate::error::ConsoleError;
@@ -16,11 +15,13 @@ use crate::visit::Visit;
 
 /// The most open months that are listed.
 const MONTHS_MAX: u32 = 1_000;
+const RECENT_MONTHS: usize = 12;
 
 pub(super) struct Ledger {
     /// Oldest first. The last one may lack statements, if closing it was interrupted.
     pub(super) closed: Vec<m::ClosedMonth>,
     pub(super) policy: Option<m::StatementPolicy>,
+    reporting_zone: String,
 }
 
 pub(super) struct OpenMonth {
@@ -63,7 +64,8 @@ impl Ledger {
     pub(super) async fn load(visit: &Visit) -> Result<Self, ConsoleError> {
         let (months, policies) =
             try_join(records(visit, "closed_month"), records(visit, "statement_policy")).await?;
-        let mut ledger = Self { closed: Vec::new(), policy: None };
+        let mut ledger =
+            Self { closed: Vec::new(), policy: None, reporting_zone: visit.calendar.zone_name().to_owned() };
         for record in months.into_iter().chain(policies) {
             match record {
                 Kind::ClosedMonth(month) => ledger.closed.push(month),
@@ -80,7 +82,7 @@ impl Ledger {
             .as_ref()
             .map(|policy| policy.zone.as_str())
             .filter(|zone| !zone.is_empty())
-            .unwrap_or("UTC")
+            .unwrap_or(&self.reporting_zone)
     }
 
     pub(super) fn find(&self, month: Month) -> Option<&m::ClosedMonth> {
@@ -90,12 +92,14 @@ impl Ledger {
     /// Returns the months after the last closed one, or else from the first one with costs, up to the current one.
     /// Those with expired records are left out, because they cannot be closed.
     pub(super) async fn open_months(&self, visit: &Visit) -> Result<Vec<OpenMonth>, ConsoleError> {
-        let (last, time_zone) = (self.closed.last(), zone(self.zone()).map_err(ConsoleError::Invalid)?);
-        let scope = Scope::new(Period::since(last.map_or(0, |last| last.ends_at_ms), None, visit.now_ms));
+        let calendar = ReportingCalendar::new(self.zone(), 0)
+            .map_err(|error| ConsoleError::Invalid(error.to_string()))?;
+        let last = self.closed.last();
+        let scope = Scope::new(Period::since(visit, last.map_or(0, |last| last.ends_at_ms), None));
         let request = scope.request(visit, &pb::CostDimension::Month.into(), MONTHS_MAX);
         let report =
             report(visit, pb::ReportCostsRequest { zone: self.zone().to_owned(), ..request }).await?;
-        let month_at = |ms: u64| Month::parse(&time::in_zone(ms, &time_zone, "%Y-%m")?).ok();
+        let month_at = |ms: u64| Month::parse(&calendar.format(ms, "%Y-%m")).ok();
         let first = match last {
             Some(last) => Month::parse(&last.id).ok().map(Month::next),
             None => month_at(
@@ -103,7 +107,7 @@ impl Ledger {
             ),
         };
         let months = std::iter::successors(first, |month| Some(month.next())).map_while(|month| {
-            let range = range(&month.to_string(), &time_zone, visit.now_ms).ok()?;
+            let range = calendar.parse(&month.to_string(), visit.now_ms).ok()?;
             let costs = report.groups.iter().find(|group| group.key == range.from_ms.to_string());
             let none = || pb::CostGroup { cost: "0".to_owned(), ..Default::default() };
             (range.from_ms <= visit.now_ms).then(|| OpenMonth {
@@ -113,6 +117,16 @@ impl Ledger {
             })
         });
         Ok(months.filter(|open| open.range.from_ms >= report.expired_before_ms).collect())
+    }
+
+    /// Returns the costs of the latest closed months, or none if their records cannot be read now.
+    pub(super) async fn closed_costs(&self, visit: &Visit) -> Vec<pb::CostGroup> {
+        let first = self.closed.get(self.closed.len().saturating_sub(RECENT_MONTHS));
+        let Some((first, last)) = first.zip(self.closed.last()) else { return Vec::new() };
+        let scope = Scope::new(Period::between(&visit.calendar, first.starts_at_ms, last.ends_at_ms));
+        let request = scope.request(visit, &pb::CostDimension::Month.into(), MONTHS_MAX);
+        let report = report(visit, pb::ReportCostsRequest { zone: self.zone().to_owned(), ..request }).await;
+        report.map(|report| report.groups).unwrap_or_default()
     }
 
     /// Requests the statements of a month: those that were issued, or else drafts.

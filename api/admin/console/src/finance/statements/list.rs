@@ -5,11 +5,11 @@ use only1mcp_chargeback::Month;
 use only1mcp_dashboards::money_text;
 use only1mcp_design::{Table, Tone, badge, format};
 use only1mcp_domain::model::Permission;
-use only1mcp_proto::admin::CostDimension;
+use only1mcp_proto::admin::{CostDimension, CostGroup};
 
 use super::ledger::{Ledger, currency_text, is_complete};
 use crate::finance::costs::{Period, Scope};
-use crate::finance::money::amount;
+use crate::finance::money::{above_caveat, amount};
 use crate::page::Page;
 use crate::params::segment;
 use crate::reply::Outcome;
@@ -19,9 +19,10 @@ use crate::widgets::panel;
 pub(super) async fn show(visit: &Visit) -> Outcome {
     let ledger = Box::pin(Ledger::load(visit)).await?;
     let open = ledger.open_months(visit).await?;
+    let recent = Box::pin(ledger.closed_costs(visit)).await;
     let name = |month: Month| visit.anchor(&format!("statements/{month}"), month.name());
     let cost = |from_ms: u64, to_ms: u64, usd: &str, unpriced_calls: u64| {
-        let url = Scope::new(Period::between(from_ms, to_ms))
+        let url = Scope::new(Period::between(&visit.calendar, from_ms, to_ms))
             .report_url(visit, Some(CostDimension::CostCenter.into()));
         html! { a.figure href=(url) { (amount(usd, unpriced_calls, &money_text(usd))) } }
     };
@@ -42,13 +43,21 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
                 badge(Tone::Info, "Current month")
             },
             html! { span.muted { "–" } },
-            cost(open.range.from_ms, open.range.to_ms, &open.costs.cost, open.costs.unpriced_calls),
+            above_caveat(
+                &cost(open.range.from_ms, open.range.to_ms, &open.costs.cost, open.costs.unpriced_calls),
+                &open.costs.shares,
+            ),
             html! { span.muted { "–" } },
             visit.link_button(&format!("statements/{}", open.month), "small", "Preview"),
         ]);
     }
     for closed in ledger.closed.iter().rev() {
         let Ok(month) = Month::parse(&closed.id) else { continue };
+        // The record of a closed month has no shares. Those of the report apply if it has the same total.
+        let is_same = |group: &&CostGroup| {
+            group.key == closed.starts_at_ms.to_string() && group.cost == closed.cost_usd
+        };
+        let costs = recent.iter().find(is_same).cloned().unwrap_or_default();
         table.push([
             name(month),
             match is_complete(closed) {
@@ -56,7 +65,7 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
                 false => badge(Tone::Danger, "Closing is unfinished"),
             },
             html! { (format::count(closed.statements)) },
-            cost(closed.starts_at_ms, closed.ends_at_ms, &closed.cost_usd, 0),
+            above_caveat(&cost(closed.starts_at_ms, closed.ends_at_ms, &closed.cost_usd, costs.unpriced_calls), &costs.shares),
             html! { (currency_text(&closed.currency, &closed.total)) },
             visit.link_button(&format!("statements/{month}"), "small", "View"),
         ]);

@@ -1,10 +1,11 @@
 //! The statements of one month. Those of an open month are drafts, which the node computes from its records.
 
 use maud::{Markup, html};
-use only1mcp_chargeback::{Month, Statement};
+use only1mcp_chargeback::{Month, Statement, StatementShare, sum_shares};
 use only1mcp_dashboards::money_text;
 use only1mcp_design::{Empty, Stat, Table, Tone, badge, callout, format, icons, stats};
 use only1mcp_proto::{admin as pb, model as m};
+use only1mcp_text::period::{ReportingCalendar, TimeRange};
 use only1mcp_text::visible;
 use pb::CostDimension as By;
 use pb::statements_response::Part;
@@ -14,7 +15,7 @@ use super::actions::DOCUMENTS;
 use super::ledger::{Ledger, currency_text, is_complete, month_of_request};
 use crate::error::ConsoleError;
 use crate::finance::costs::{Period, Scope};
-use crate::finance::money::amount;
+use crate::finance::money::{above_caveat, amount, with_caveat};
 use crate::page::Page;
 use crate::reply::{Outcome, Reply};
 use crate::visit::{FRAGMENT_PARAM, Visit};
@@ -110,16 +111,31 @@ async fn content(visit: &Visit, ledger: &Ledger, month: Month) -> Result<Markup,
         return Ok(html! { (panel(Empty::new(icons::LuReceiptText, "No costs in this month", text))) });
     }
     let next = if position < summary.statements as usize { position.to_string() } else { String::new() };
-    let scope = Scope::new(Period::between(summary.starts_at_ms, summary.ends_at_ms));
+    let scope = Scope::new(Period::between(&visit.calendar, summary.starts_at_ms, summary.ends_at_ms));
+    let zone = statements.first().map_or(ledger.zone(), |first| first.terms.zone.as_str());
+    let range = TimeRange { from_ms: summary.starts_at_ms, to_ms: summary.ends_at_ms };
+    let days = ReportingCalendar::new(zone, 0).unwrap_or(ReportingCalendar::UTC).describe(range);
     let is_unpriced =
         statements.len() == summary.statements as usize && statements.iter().all(Statement::is_unpriced);
+    let all = statements.iter().filter(|_| statements.len() == summary.statements as usize);
+    let shares = to_wire(&sum_shares(all).map_err(|error| Status::internal(error.to_string()))?);
+    let figures = figures(visit, &scope, &summary, is_unpriced, &shares);
     let table = table(visit, month, &scope, &statements, ledger.find(month).is_some());
-    Ok(
-        html! { (figures(visit, &scope, &summary, is_unpriced)) (panel(table).flush(visit.pagination("", &next))) },
-    )
+    Ok(html! { p.muted { (days) } (figures) (panel(table).flush(visit.pagination("", &next))) })
 }
 
-fn figures(visit: &Visit, scope: &Scope, summary: &m::ClosedMonth, is_unpriced: bool) -> Markup {
+fn to_wire(shares: &[StatementShare]) -> Vec<pb::CostShare> {
+    let convert = |StatementShare { basis, calls, cost_usd }| pb::CostShare { basis, calls, cost: cost_usd };
+    shares.iter().cloned().map(convert).collect()
+}
+
+fn figures(
+    visit: &Visit,
+    scope: &Scope,
+    summary: &m::ClosedMonth,
+    is_unpriced: bool,
+    shares: &[pb::CostShare],
+) -> Markup {
     let known = |text: String| if is_unpriced { "Unpriced".to_owned() } else { text };
     let mut terms = match summary.markup_percent.as_str() {
         "" | "0" => "No markup".to_owned(),
@@ -130,7 +146,7 @@ fn figures(visit: &Visit, scope: &Scope, summary: &m::ClosedMonth, is_unpriced: 
     }
     stats([
         Stat::new("Cost", known(money_text(&summary.cost_usd)))
-            .note(Tone::Neutral, "The sum of the cost records")
+            .note(Tone::Neutral, with_caveat("The sum of the cost records", shares))
             .link(Some(scope.report_url(visit, Some(By::CostCenter.into())))),
         Stat::new("Charged", known(currency_text(&summary.currency, &summary.total)))
             .note(Tone::Neutral, terms),
@@ -155,12 +171,13 @@ fn table(visit: &Visit, month: Month, scope: &Scope, statements: &[Statement], i
         let charged = |amount: &str| {
             html! { @if statement.is_unpriced() { "–" } @else { (currency_text(&terms.currency, amount)) } }
         };
+        let cost = amount(cost_usd, unpriced, &money_text(cost_usd));
         let documents = DOCUMENTS.iter().filter(|(format, ..)| is_closed || *format != "proof");
         table.push([
             html! { a href=(part.report_url(visit, None)) { bdi { (name) } } },
             html! { @if is_closed { span.nowrap { (statement.number) } } @else { span.muted { "Draft" } } },
             html! { @if unpriced > 0 { a.figure href=(part.unpriced_url(visit)) { (format::count(unpriced)) } } },
-            html! { a.figure href=(part.records_url(visit)) { (amount(cost_usd, unpriced, &money_text(cost_usd))) } },
+            above_caveat(&html! { a.figure href=(part.records_url(visit)) { (cost) } }, &to_wire(&statement.shares)),
             charged(&statement.markup),
             charged(&statement.total),
             html! {

@@ -1,0 +1,32 @@
+//! A tenant's reporting zone and fiscal year.
+
+use only1mcp_domain::limits::FEATURE_LEVEL_COST_BASIS;
+use only1mcp_domain::model::Tenant;
+use only1mcp_reports::{PeriodError, ReportingCalendar};
+
+use crate::error::AdminError;
+use crate::ports::View;
+use crate::wire;
+
+pub(crate) fn of(tenant: &Tenant) -> Result<ReportingCalendar, AdminError> {
+    let zone = tenant.reporting_zone.as_deref().unwrap_or_default();
+    ReportingCalendar::new(zone, tenant.fiscal_year_start.unwrap_or_default()).map_err(|error| {
+        let is_zone = matches!(error, PeriodError::UnknownZone(_));
+        AdminError::invalid(if is_zone { "reporting_zone" } else { "fiscal_year_start" }, error)
+    })
+}
+
+/// Keeps the stored settings that a request leaves out, as older clients do. An empty value removes one.
+pub(crate) fn complete(tenant: &mut Tenant, stored: Option<&Tenant>, view: &View) -> Result<(), AdminError> {
+    let zone = tenant.reporting_zone.take().or_else(|| stored?.reporting_zone.clone());
+    tenant.reporting_zone = zone.filter(|zone| !zone.is_empty());
+    tenant.fiscal_year_start =
+        tenant.fiscal_year_start.or_else(|| stored?.fiscal_year_start).filter(|month| *month != 0);
+    if tenant.reporting_zone.is_some() {
+        wire::check_level("reporting_zone", FEATURE_LEVEL_COST_BASIS, view)?;
+    }
+    if tenant.fiscal_year_start.is_some() {
+        wire::check_level("fiscal_year_start", FEATURE_LEVEL_COST_BASIS, view)?;
+    }
+    of(tenant).map(drop)
+}
