@@ -87,6 +87,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
         .btree_map(["."])
         .boxed(".only1mcp.log.v1.Record.kind.admission")
         .boxed(".only1mcp.log.v1.Record.kind.refusal")
+        .boxed(".only1mcp.log.v1.Record.kind.delivered")
         .boxed(".only1mcp.log.v1.Provision.what.user")
         .boxed(".only1mcp.model.v1.PlainRecord.kind.provider")
         .boxed(".only1mcp.model.v1.PlainRecord.kind.sink")

@@ -9,7 +9,7 @@ use tokio::time::{Duration, Instant};
 
 use crate::inspection::inspect_arguments;
 use crate::ports::{Admission, CallRequest, Refused, Route};
-use crate::{Admitted, Call, CallHandle, NeedsApproval, Pipeline, Protocol};
+use crate::{Admitted, Call, CallHandle, NeedsApproval, Pipeline, Protocol, estimate_tokens};
 
 /// An admitted call, and what it was decided on.
 pub struct Accepted<'a> {
@@ -88,6 +88,11 @@ impl Pipeline {
             tags: call.tags.clone(),
             purpose: call.purpose.to_owned(),
             input_bytes: arguments.len() as u64,
+            argument_tokens: self
+                .host
+                .state()
+                .counts_tokens(&call.caller.tenant)
+                .then(|| estimate_tokens(arguments)),
             arguments: arguments.clone(),
             hints,
             inspection: inspection.clone(),

@@ -61,7 +61,7 @@ impl Admitted<'_> {
         let mut answer = match format.read(held.message) {
             Ok(answer) => answer,
             Err(error) => {
-                let ending = without_result(CallOutcome::UpstreamFailed, ReportedUsage::default());
+                let ending = self.unanswered(CallOutcome::UpstreamFailed);
                 return Err(self.conclude_failure(ending, error).await);
             }
         };
@@ -85,6 +85,7 @@ impl Admitted<'_> {
         {
             return Err(self.conclude_withheld(ending, refused).await);
         }
+        self.handle.port.count_result(&|| (!answer.is_deferred()).then(|| answer.tokens()));
         self.handle.port.record_content(CallPart::Result, answer.body(), is_masked);
         self.complete(ending).await.map_err(Failure::Refused)?;
         Ok(Released { answer, receipt, handle: self.handle })
@@ -100,7 +101,7 @@ impl Admitted<'_> {
         let _ = self.complete(self.unanswered(outcome)).await;
     }
 
-    /// A request that was never sent cost nothing. The cost of one that was sent and not answered is unknown.
+    /// A request that was never sent, or was rejected, cost nothing. The cost of any other without an answer is unknown.
     fn unanswered(&self, outcome: CallOutcome) -> CallCompletion {
         without_result(
             outcome,
@@ -112,13 +113,7 @@ impl Admitted<'_> {
     async fn meter(&self, answer: &impl Answer, took: Duration) -> CallCompletion {
         let body = answer.body();
         let (result_digest, result_bytes) = (Sha3::digest(body), body.len() as u64);
-        // INVARIANT: P1 (what a deferred result will use is not known, so it costs what was held)
-        let used = if answer.is_deferred() {
-            ReportedUsage::default()
-        } else {
-            let result = has_result(answer).then_some(body);
-            usage::measure(self.handle.port.metering(), result, took, result_bytes).await
-        };
+        let used = usage::of_answer(self.handle.port.metering(), answer, took).await;
         CallCompletion {
             outcome: answer.outcome(),
             result_digest,
@@ -203,10 +198,6 @@ impl Admitted<'_> {
     async fn refuse_unrecorded(&self) -> Refused {
         self.pipeline.policy.refuse(self.caller, self.kind, self.item, Reason::AuditUnavailable).await
     }
-}
-
-fn has_result(answer: &impl Answer) -> bool {
-    answer.outcome() != CallOutcome::UpstreamError
 }
 
 /// Masks are applied together, so one finding stands for all. Its rule is `mask:ID`.

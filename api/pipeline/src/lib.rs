@@ -23,6 +23,7 @@ mod origin;
 mod pipeline;
 pub mod ports;
 mod protocol;
+mod tokens;
 mod usage;
 
 pub use admit::{Accepted, NotAdmitted};
@@ -34,4 +35,5 @@ pub use inspection::{ArgumentChanges, CallInspection, EarlierRules};
 pub use later::{Clearance, FollowUpPermit, NotReleased};
 pub use origin::{Checks, Origin, Origins};
 pub use pipeline::Pipeline;
-pub use protocol::{Answer, AnswerFormat, Call, InterimFormat, Masked, Protocol};
+pub use protocol::{Answer, AnswerFormat, Call, InterimFormat, Masked, Protocol, Work};
+pub use tokens::estimate_tokens;

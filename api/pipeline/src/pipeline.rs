@@ -34,7 +34,7 @@ impl Pipeline {
         }
     }
 
-    /// Decides whether a list may show the item to the caller. A list is not a call: nothing is held or recorded.
+    /// Decides whether a list may show the item to the caller. Nothing is held or recorded.
     pub fn may_list(&self, caller: &CallerInfo, item: &str, hints: Hints) -> Option<Evidence> {
         match self.policy.may_view(caller, item, Some(hints)) {
             Decision::Allow(evidence) => Some(evidence),

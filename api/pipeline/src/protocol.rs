@@ -73,6 +73,17 @@ pub trait Protocol: Sync {
     fn abandoned(&self) -> impl Future<Output = Reason> + Send;
 }
 
+/// What an upstream did for a request. It decides what usage counts where the answer reports none.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Work {
+    /// It ran the item, or may have. Unreported usage is unknown.
+    Ran,
+    /// The request is about the item and does not run it, such as a subscription. Unreported usage is zero.
+    Auxiliary,
+    /// It rejected the request. Unless usage is reported, not even the call counts.
+    Rejected,
+}
+
 /// An upstream's parsed answer.
 pub trait Answer: Sized + Send + Sync {
     /// `UpstreamError` if the body is an error instead of a result.
@@ -81,8 +92,16 @@ pub trait Answer: Sized + Send + Sync {
     /// Whether it only refers to a result that is fetched later.
     fn is_deferred(&self) -> bool;
 
+    fn work(&self) -> Work;
+
+    /// Returns the JSON in which an error can report usage.
+    fn error_data(&self) -> Option<String>;
+
     /// Returns the JSON that is hashed, metered, inspected and recorded.
     fn body(&self) -> &str;
+
+    /// Returns the estimated tokens of the part that a model reads. See [`crate::estimate_tokens`].
+    fn tokens(&self) -> u64;
 
     /// Returns the answer with another body; `None` if that is not valid in the protocol.
     fn with_body(&self, json: String) -> Option<Self>;

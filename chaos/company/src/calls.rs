@@ -91,6 +91,7 @@ impl Calls {
             request_id: String::new(),
             tags: Default::default(),
             input_bytes: 0,
+            argument_tokens: None,
             arguments: None,
             hints: None,
             inspected: None,
@@ -128,7 +129,7 @@ impl Calls {
             result_digest: Digest(random.random()),
             result_bytes,
             outcome: if random.random_ratio(1, 50) { CallOutcome::ToolError } else { CallOutcome::Success },
-            used: ReportedUsage { amounts, model: None },
+            used: ReportedUsage { amounts, model: None, estimated: false },
         };
         Ok((call, random.random_range(0..=gap_ms_max)))
     }

@@ -126,6 +126,7 @@ pub fn money_step(
         cost: None,
         charges: vec![CostCharge { account: key(), measure: Some(Measure::Cost), amount }],
         corrects: None,
+        adjustment: None,
     };
     let rows = recorded.map(|amount| RowValue::Cost(Box::new(record(amount))).into()).into_iter().collect();
     let outcome = Ok(Outcome::BatchApplied { records: Vec::new() });
@@ -180,6 +181,7 @@ pub fn charge(amount: i128) -> Entry {
         charges: vec![Charge { account: key(), end: END, amount, held: true, beyond: 0 }],
         cost: None,
         taken_out: Vec::new(),
+        tokens: None,
         findings: Vec::new(),
         data: None,
     })])

@@ -107,6 +107,7 @@ impl ClientPort {
             request_id: String::new(),
             tags: std::collections::BTreeMap::new(),
             input_bytes: 0,
+            argument_tokens: None,
             arguments: None,
             hints: None,
             inspected: None,

@@ -80,6 +80,7 @@ impl Append {
             request_id: String::new(),
             tags: Default::default(),
             input_bytes: 0,
+            argument_tokens: None,
             arguments: None,
             hints: None,
             inspected: None,

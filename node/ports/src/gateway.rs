@@ -65,6 +65,7 @@ fn facts(caller: &CallerInfo) -> CallFacts {
         request_id: caller.request_id.clone(),
         tags: std::collections::BTreeMap::new(),
         input_bytes: 0,
+        argument_tokens: None,
         arguments: None,
         hints: None,
         inspected: None,

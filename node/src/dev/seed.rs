@@ -1,6 +1,7 @@
 //! The first records of a development cluster: upstreams, two tenants, and a key for each built-in role.
 
 use anyhow::{Context as _, ensure};
+use only1mcp_domain::model::{Quota, ResourceQuotas, TenantTier};
 use only1mcp_proto::admin as pb;
 use only1mcp_proto::admin::cluster_client::ClusterClient;
 use only1mcp_proto::admin::principals_client::PrincipalsClient;
@@ -206,8 +207,14 @@ fn made_or_exists<T>(answer: Result<T, Status>) -> anyhow::Result<()> {
 /// a key is shown only once.
 pub async fn tenant(cluster: &Cluster, id: &str) -> anyhow::Result<DevTenant> {
     let api = &api(cluster, 0).await?;
+    // A few large results would end a day's experiments.
+    let quotas = ResourceQuotas {
+        max_tokens_per_day: Quota::Unlimited,
+        ..ResourceQuotas::template(TenantTier::Professional)
+    };
     let record = model::Tenant {
         id: id.to_owned(),
+        quotas: Some((&quotas).into()),
         name: id.to_owned(),
         tier: model::TenantTier::Professional.into(),
         seal_mode: model::SealMode::Sealed.into(),

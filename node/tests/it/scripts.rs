@@ -78,7 +78,7 @@ async fn catalogue_tokens_and_tasks() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn extended_clients_and_protocol_versions() {
-    run(&start(28).await, "mcp", &["clients", "eras"]).await;
+    run(&start(28).await, "mcp", &["token_counts", "clients", "eras"]).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -138,6 +138,7 @@ impl From<&Record> for log::Record {
                 kind: log::NoticeKind::from(*kind).into(),
                 detail: detail.clone(),
             }),
+            Record::Delivered(delivered) => Kind::Delivered(Box::new((&**delivered).into())),
             Record::AuditRead(read) => Kind::AuditRead((&**read).into()),
         };
         Self { kind: Some(kind) }
@@ -167,6 +168,7 @@ impl TryFrom<log::Record> for Record {
                 kind: enumeration::<log::NoticeKind, _>("NodeNotice.kind", notice.kind)?,
                 detail: notice.detail,
             },
+            Kind::Delivered(delivered) => Self::Delivered(Box::new((*delivered).try_into()?)),
             Kind::AuditRead(read) => Self::AuditRead(Box::new(read.try_into()?)),
         })
     }
@@ -303,6 +305,7 @@ pub(super) fn completion_extras(completion: &Completion) -> log::Completion {
         taken_out: taken_out.map(|(what, count)| log::completion::TakenOut { what, count }).collect(),
         findings: message_list::write(&completion.findings),
         data: completion.data.as_deref().map(Into::into),
+        tokens: completion.tokens.as_ref().map(Into::into),
         ..log::Completion::default()
     }
 }
@@ -322,6 +325,7 @@ impl TryFrom<log::Completion> for Completion {
             charges: message_list::read("Completion.charges", take(&mut wire.charges))?,
             cost: None,
             taken_out: Vec::new(),
+            tokens: None,
             findings: Vec::new(),
             data: None,
         };
@@ -336,6 +340,7 @@ pub(super) fn with_completion_extras(completion: Completion, wire: log::Completi
         findings: message_list::read("Completion.findings", wire.findings)?,
         data: wire.data.map(TryInto::try_into).transpose()?.map(Box::new),
         cost: wire.cost.map(TryInto::try_into).transpose()?.map(Box::new),
+        tokens: wire.tokens.map(TryInto::try_into).transpose()?,
         ..completion
     })
 }

@@ -128,6 +128,7 @@ fn read_completion(bytes: &[u8]) -> Option<Completion> {
         charges: fields.repeated(COMPLETION_LAST_TAG, read_charge)?,
         cost: None,
         taken_out: Vec::new(),
+        tokens: None,
         findings: Vec::new(),
         data: None,
     };

@@ -13,6 +13,7 @@ mod calls;
 mod clock;
 mod command;
 mod controls;
+mod corrections;
 mod cost;
 mod data_protection;
 mod entry;
@@ -40,6 +41,7 @@ mod schedule;
 mod singleton_job;
 mod statements;
 mod subject;
+mod tokens;
 mod upstreams;
 mod wire;
 

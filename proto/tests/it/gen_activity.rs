@@ -87,6 +87,7 @@ impl Gen {
             charges: Vec::new(),
             cost: None,
             taken_out: Vec::new(),
+            tokens: None,
             findings: Vec::new(),
             data: None,
         }

@@ -61,6 +61,7 @@ impl Gen {
             Record::Admission(Box::new(Admission { rules, ..g.admission() })),
             Record::Completion(Completion {
                 taken_out: g.list(|g| (g.text(), g.number())),
+                tokens: None,
                 ..g.completion()
             }),
         ];

@@ -2,10 +2,11 @@
 
 use std::collections::BTreeSet;
 
-use only1mcp_domain::activity::Record;
+use only1mcp_domain::activity::{Completion, Record};
 use only1mcp_domain::audit::AuditEvent;
 use only1mcp_domain::command::{Command, Entry};
 use only1mcp_domain::model::Upstream;
+use only1mcp_domain::tokens::{DeliveredKind, DeliveredTokens, TokenEstimate};
 use only1mcp_proto::codec::{
     append_origin, decode_entry, decode_outcome, decode_records, decode_row, encode_batch_entry,
     encode_entry, encode_outcome, encode_records, encode_row,
@@ -132,6 +133,27 @@ fn redacted_upstreams_get_their_secrets_back() {
     }
 }
 
+fn counted_completion(g: &mut Gen) -> Completion {
+    Completion { tokens: Some(TokenEstimate { arguments: g.number(), result: g.number() }), ..g.completion() }
+}
+
+fn delivered_tokens(g: &mut Gen) -> Record {
+    Record::Delivered(Box::new(DeliveredTokens {
+        caller: g.admission().caller,
+        kind: g.pick(&[DeliveredKind::Definitions, DeliveredKind::TaskResult]),
+        items: g.list(|g| (g.text(), g.number())),
+        settlement: counted_completion(g),
+    }))
+}
+
+#[test]
+fn estimated_tokens() {
+    for mut g in generators() {
+        let records = [Record::Completion(counted_completion(&mut g)), delivered_tokens(&mut g)];
+        assert_eq!(decode_records(&encode_records(&records)).unwrap(), records);
+    }
+}
+
 /// The generators produce every kind that `log.proto`, `outcomes.proto` and `rows.proto` declare, so that the tests above
 /// cover all of them.
 #[test]
@@ -145,8 +167,8 @@ fn every_kind_is_generated() {
     let rows = g.rows().iter().map(|row| first(encode_row(row))).collect();
     assert_eq!(declared("Row"), rows);
     let record = |record: &_| first(prost::Message::encode_to_vec(&log::Record::from(record)));
-    let alone = [only1mcp_domain::activity::Record::Alone { journaled: true }];
-    assert_eq!(declared("Record"), g.records().iter().chain(&alone).map(record).collect());
+    let later = [Record::Alone { journaled: true }, delivered_tokens(&mut g)];
+    assert_eq!(declared("Record"), g.records().iter().chain(&later).map(record).collect());
     let rejection = |rejection: &_| first(prost::Message::encode_to_vec(&log::Rejection::from(rejection)));
     assert_eq!(declared("Rejection"), g.rejections().iter().map(rejection).collect());
     let mut outcomes = g.outcomes();

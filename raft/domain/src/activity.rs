@@ -16,6 +16,7 @@ use crate::model::{CallFlow, EncryptedSlot, RecordingPlan, SealMode, Tags};
 use crate::price::Quote;
 use crate::state::State;
 use crate::time::TimestampMs;
+use crate::tokens::{DeliveredTokens, TokenEstimate};
 
 /// The action of the event that signs an evidence pack, and the kind of its resource. The resource's id is the SHA-256 of
 /// the pack's manifest.
@@ -74,6 +75,8 @@ pub enum Record {
     },
     /// A read of the audit trail or of costs.
     AuditRead(Box<AuditRead>),
+    /// Feature level 30.
+    Delivered(Box<DeliveredTokens>),
     /// Starts a batch of a single-node cluster, whose log replaces its journal: the state tracks the calls that the
     /// batch admits until they complete. Feature level 12.
     Alone {
@@ -272,6 +275,8 @@ pub struct Completion {
     pub cost: Option<Box<Cost>>,
     /// What masks removed from the response, as their rules name it, with counts. Feature level 17.
     pub taken_out: Vec<(String, u64)>,
+    /// `None` if its tenant counts none, or its node stopped during the call. Feature level 30.
+    pub tokens: Option<TokenEstimate>,
     /// What inspection rules found in everything that the upstream sent. Feature level 23.
     pub findings: Vec<Finding>,
     /// As in the admission, with the subjects in the result. Feature level 24.

@@ -38,6 +38,7 @@ pub mod secret;
 pub mod standing;
 pub mod state;
 pub mod time;
+pub mod tokens;
 
 pub use outcome::{Applied, Effect, Outcome, Rejection};
 pub use state::State;

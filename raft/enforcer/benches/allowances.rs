@@ -108,6 +108,7 @@ fn first_state() -> State {
             description: String::new(),
             created_at: START,
             created_by: "bench".to_owned(),
+            earlier: None,
         };
         state.budgets.insert((tenant(), budget_id(number)), Versioned { revision: 1, value });
     }
@@ -181,6 +182,7 @@ fn completion(call: CallId, holds: &[Hold]) -> Record {
         charges: holds.iter().map(charge).collect(),
         cost: None,
         taken_out: Vec::new(),
+        tokens: None,
         findings: Vec::new(),
         data: None,
     })

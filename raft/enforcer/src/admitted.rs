@@ -14,13 +14,17 @@ use only1mcp_domain::limits;
 use only1mcp_domain::model::{Mask, SealMode};
 use only1mcp_domain::price::Metering;
 use only1mcp_domain::time::TimestampMs;
-use tokio::time::Instant;
+use tokio::time::{Duration, Instant, timeout};
 
 use crate::allowance::Held;
 use crate::batcher::{Progress, ProgressReceiver};
 use crate::enforcer::Enforcer;
+use crate::estimates::exhausts_limit;
 use crate::subjects::ReturnedSubjects;
 use crate::truncate::truncate;
+
+/// How long the response that exhausts a limit on tokens waits for its charge to be posted.
+const POSTING_WAIT_MAX: Duration = Duration::from_secs(1);
 
 /// An admitted call. Dropping it without [`Admitted::complete`] records the call as canceled.
 pub struct Admitted {
@@ -124,6 +128,15 @@ impl Admitted {
         let _ = self.findings.set(findings);
     }
 
+    /// Records the tokens of what the client receives. `estimate` runs only if tokens are counted, and returns `None` for a
+    /// result that is fetched later.
+    pub fn count_result(&self, estimate: impl FnOnce() -> Option<u64>) {
+        if let Some(counting) = &mut self.held.lock().unwrap_or_else(PoisonError::into_inner).plan.counting {
+            let tokens = estimate();
+            (counting.tokens.result, counting.is_deferred) = (tokens.unwrap_or(0), tokens.is_none());
+        }
+    }
+
     /// Returns what finds the data subjects in its result, if declarations name any there.
     pub fn subject_finder(&self) -> Option<&Arc<SubjectFinder>> {
         self.finder.as_ref()
@@ -220,12 +233,25 @@ impl Admitted {
         let has_subjects = matches!(&record, Record::Completion(Completion { data: Some(data), .. })
             if data.subject_count() > 0 || !data.incomplete.is_empty());
         if self.admission.mode != SealMode::Completion && !has_subjects {
+            if self.exhausts_limit(&record) {
+                // The caller's next call must see that.
+                let progress = self.enforcer.intake.submit_required_and_follow(record);
+                let _ = Box::pin(timeout(POSTING_WAIT_MAX, progress.applied())).await;
+                return Ok(());
+            }
             // A response does not wait for this record: a restart finds the call open and records it as unknown.
             self.enforcer.intake.submit_required(record, false);
             return Ok(());
         }
         let progress = self.enforcer.intake.submit_required_and_follow(record);
         progress.applied().await.map(drop).ok_or_else(|| self.refuse(Reason::AuditUnavailable))
+    }
+
+    fn exhausts_limit(&self, record: &Record) -> bool {
+        let Record::Completion(Completion { tokens: Some(_), charges, .. }) = record else { return false };
+        charges
+            .iter()
+            .any(|charge| !charge.held && exhausts_limit(&self.enforcer.parts.cluster.state(), charge))
     }
 
     fn completion(
@@ -236,7 +262,9 @@ impl Admitted {
         used: &ReportedUsage,
     ) -> Record {
         let mut held = self.held.lock().unwrap_or_else(PoisonError::into_inner);
+        held.plan.settle_model(&self.enforcer, &self.admission, used);
         let (charges, cost) = held.charge(&self.admission, used);
+        let tokens = held.tokens();
         drop(held);
         let record = Record::Completion(Completion {
             call: self.admission.call,
@@ -251,6 +279,7 @@ impl Admitted {
             observed_at: TimestampMs(self.enforcer.parts.clock.now_ms()),
             charges,
             cost,
+            tokens,
             taken_out: self.taken_out.get().cloned().unwrap_or_default(),
             findings: self.findings.get().cloned().unwrap_or_default(),
             data: self.data_of_result(outcome, result_bytes > 0),

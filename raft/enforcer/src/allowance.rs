@@ -11,6 +11,7 @@ use only1mcp_domain::cost::Cost;
 use only1mcp_domain::decide::Evidence;
 use only1mcp_domain::ids::{CallId, TenantId};
 use only1mcp_domain::ledger::Charge;
+use only1mcp_domain::tokens::TokenEstimate;
 use tokio::time::Instant;
 
 use crate::call::{CallToAdmit, NotAdmitted};
@@ -19,7 +20,7 @@ use crate::local_allowances::{LocalAllowances, Need, QueueGuard, Shortage};
 use crate::needs::{Plan, Terms};
 
 /// The longest that a call waits for allowances that are lent to other nodes.
-const WAIT_MAX: Duration = Duration::from_secs(5);
+pub(crate) const WAIT_MAX: Duration = Duration::from_secs(5);
 
 /// What an admitted call holds on its accounts. Everything is released if this is dropped before the call is charged.
 pub(crate) struct Held {
@@ -40,8 +41,18 @@ impl Held {
         used: &ReportedUsage,
     ) -> (Vec<Charge>, Option<Box<Cost>>) {
         self.charged = true;
-        let Plan { priced, touched, .. } = &self.plan;
-        (priced.taken(&used.amounts).charges(touched), priced.cost(admission, used))
+        let Plan { priced, touched, counting, .. } = &mut self.plan;
+        let estimated = counting.as_mut().and_then(|counting| counting.settle(used, priced.quote.as_deref()));
+        let used = estimated.as_ref().unwrap_or(used);
+        let mut charges = priced.taken(&used.amounts).charges(touched);
+        if let Some(counting) = counting {
+            charges.extend(counting.take_charges());
+        }
+        (charges, priced.cost(admission, used))
+    }
+
+    pub(crate) fn tokens(&self) -> Option<TokenEstimate> {
+        self.plan.counting.as_ref().map(|counting| counting.tokens)
     }
 
     /// Returns the amounts on soft limits, which are counted but not held. A restart charges them if the call's end is

@@ -15,6 +15,7 @@ use only1mcp_domain::model::Tags;
 use only1mcp_domain::price::{CostError, QuoteError};
 use only1mcp_domain::time::TimestampMs;
 
+use crate::estimates::Estimated;
 use crate::local_allowances::Shortage;
 use crate::routes::{CompiledRoute, RouteKey};
 
@@ -38,6 +39,8 @@ pub struct CallFacts {
     pub tags: Tags,
     /// Size of its arguments as received.
     pub input_bytes: u64,
+    /// The estimate for its arguments; `None` if its tenant counts no tokens.
+    pub argument_tokens: Option<u64>,
     /// Its arguments as received; `None` where nothing is called yet.
     pub arguments: Option<ByteString>,
     /// The annotations of its tool; `None` if they were not looked up.
@@ -94,6 +97,7 @@ pub(crate) struct CallToAdmit<'a> {
     pub(crate) upstream: &'a UpstreamId,
     pub(crate) route: &'a CompiledRoute,
     pub(crate) argument_digest: Digest,
+    pub(crate) estimated: Option<Estimated>,
 }
 
 /// Why a call or session was not admitted, and the details returned to the caller.

@@ -22,6 +22,8 @@ use crate::audit_reads::AuditReads;
 use crate::batcher::Intake;
 use crate::call::{CallFacts, CallToAdmit, NotAdmitted};
 use crate::declared::DeclaredCall;
+use crate::delivered_tokens::PendingTokens;
+use crate::estimates::Estimated;
 use crate::freshness::{Freshness, NotFresh, stale_wait, staleness_ms_max};
 use crate::judge::Evaluator;
 use crate::key_use::UsedThisMinute;
@@ -56,6 +58,7 @@ pub struct Enforcer {
     pub(crate) metrics: Arc<Metrics>,
     pub(crate) fold: RefusalAggregator,
     pub(crate) audit_reads: AuditReads,
+    pub(crate) pending_tokens: PendingTokens,
     pub(crate) view: ViewCell,
     pub(crate) freshness: Freshness,
     used: UsedThisMinute,
@@ -84,6 +87,7 @@ impl Enforcer {
             metrics,
             fold: RefusalAggregator::default(),
             audit_reads: AuditReads::default(),
+            pending_tokens: PendingTokens::default(),
             used: UsedThisMinute::default(),
             refused_keys: UsedThisMinute::default(),
             verified_keys: VerifiedKeys::default(),
@@ -241,8 +245,16 @@ impl Enforcer {
             return Err(self.refuse(facts, kind, item, Reason::BrokenRule, None));
         }
         let (argument_digest, digest_key) = self.keyed_digest(facts, item, argument_digest);
-        let call =
-            CallToAdmit { id: CallId(self.random()), facts, kind, item, upstream, route, argument_digest };
+        let call = CallToAdmit {
+            id: CallId(self.random()),
+            facts,
+            kind,
+            item,
+            upstream,
+            route,
+            argument_digest,
+            estimated: facts.argument_tokens.map(Estimated::Arguments),
+        };
         let Allowed { held, evidence, approvals, declared } = match self.allow(&call, deadline).await {
             Ok(allowed) => allowed,
             Err(why) => return Err(Box::pin(self.refuse_admission(facts, kind, item, why)).await),
@@ -294,7 +306,7 @@ impl Enforcer {
         Ok(Allowed { held, evidence, approvals, declared })
     }
 
-    fn admission(
+    pub(crate) fn admission(
         &self,
         call: &CallToAdmit<'_>,
         held: &Held,

@@ -113,7 +113,7 @@ impl Enforcer {
     async fn commit_delivery(&self, mut admission: Box<Admission>) -> Option<bool> {
         // Older nodes know no deliveries, so until all are upgraded it is recorded as a call that ends at once.
         let is_known = self.view().state.feature_level() >= limits::FEATURE_LEVEL_AUTHORITY;
-        let completion = (!is_known).then(|| empty_completion(&admission));
+        let completion = (!is_known).then(|| Record::Completion(empty_completion(&admission)));
         if !is_known {
             admission.argument_digest = Digest::default();
         }
@@ -130,8 +130,8 @@ impl Enforcer {
     }
 }
 
-fn empty_completion(admission: &Admission) -> Record {
-    Record::Completion(Completion {
+pub(crate) fn empty_completion(admission: &Admission) -> Completion {
+    Completion {
         call: admission.call,
         tenant: admission.tenant.clone(),
         outcome: CallOutcome::Success,
@@ -142,7 +142,8 @@ fn empty_completion(admission: &Admission) -> Record {
         charges: Vec::new(),
         cost: None,
         taken_out: Vec::new(),
+        tokens: None,
         findings: Vec::new(),
         data: None,
-    })
+    }
 }

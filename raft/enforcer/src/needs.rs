@@ -7,17 +7,18 @@ use only1mcp_cluster::PersonalPort;
 use only1mcp_domain::State;
 use only1mcp_domain::activity::Hold;
 use only1mcp_domain::cost::{CostOwner, Spender};
-use only1mcp_domain::decide::{Evidence, Reason};
+use only1mcp_domain::decide::{Evidence, Reason, RolePath};
 use only1mcp_domain::free_text::is_free_item;
 use only1mcp_domain::ids::TenantId;
 use only1mcp_domain::ledger::{
     AccountKey, CallUse, Limit, TouchedLimit, limit_of_account, session_limit, uses,
 };
 use only1mcp_domain::limits;
-use only1mcp_domain::model::PeriodKind;
+use only1mcp_domain::model::{Measure, PeriodKind};
 use only1mcp_domain::time::{TimestampMs, Zones};
 
 use crate::call::{CallToAdmit, NotAdmitted};
+use crate::estimates::{Counting, Estimated, check_remainder};
 use crate::local_allowances::Need;
 use crate::priced::{Priced, PricedCall, TagSources, Touched, UTC};
 use crate::routes::{Accounts, RouteKey};
@@ -36,6 +37,9 @@ pub(crate) struct Terms<'a> {
 pub(crate) struct Plan {
     pub(crate) priced: Priced,
     pub(crate) touched: Vec<Touched>,
+    pub(crate) path: Arc<RolePath>,
+    /// `None` if the tenant counts no tokens.
+    pub(crate) counting: Option<Counting>,
     /// See [`only1mcp_domain::activity::Admission::owner`].
     pub(crate) owner: Option<Arc<CostOwner>>,
 }
@@ -49,7 +53,7 @@ impl Terms<'_> {
         // The account of a URI depends on the ledger, which routes do not follow.
         let is_current =
             !is_free_item(call.item) && self.view.routes.have(call.route) && self.view.routes.fit(state);
-        let Accounts { metering, limits: found, .. } =
+        let Accounts { metering, limits: found, models, .. } =
             match is_current.then(|| call.route.accounts.get_or_init(find)) {
                 Some(compiled) if compiled.are_for(&evidence.path, &owner.cost_center) => compiled,
                 _ => &find(),
@@ -76,42 +80,101 @@ impl Terms<'_> {
                 tag_sources: TagSources { attributes, from_call: Some(&facts.tags) },
                 month: month.start,
                 at: self.now,
+                estimated: call.estimated,
             },
             metering.clone(),
             found,
         )?;
+        let mut counting = call.estimated.map(|estimated| Counting::new(estimated, metering.as_deref()));
+        let is_call = !call.estimated.is_some_and(Estimated::is_delivered);
         let mut touched = Vec::with_capacity(found.len());
-        for TouchedLimit { account, limit } in found {
+        for (position, TouchedLimit { account, limit }) in found.iter().enumerate() {
+            if let Some(counting) = counting.as_mut().filter(|_| limit.measure == Measure::Tokens) {
+                let account = self.account_now(account, limit)?;
+                if is_call && limit.hard {
+                    let bound = priced.most(Measure::Tokens)?.filter(|_| !counting.is_charged);
+                    check_remainder(
+                        state,
+                        &account,
+                        limit,
+                        bound.unwrap_or(counting.tokens.arguments.into()),
+                    )?;
+                }
+                if counting.is_charged {
+                    counting.accounts.push(account);
+                    continue;
+                }
+            }
+            if !is_call && limit.measure != Measure::Cost {
+                continue;
+            }
             let Some(amount) = priced.most(limit.measure)? else { continue };
             let (account, end) = self.account_now(account, limit)?;
             let hold = Hold { account, end, amount };
-            touched.push(Touched { hold, measure: limit.measure, hard: limit.hard });
+            touched.push(Touched {
+                hold,
+                model: models.get(position).cloned().flatten(),
+                measure: limit.measure,
+                hard: limit.hard,
+            });
         }
-        if touched.len() > limits::CALL_ACCOUNTS_MAX {
+        if touched.len() + counting.as_ref().map_or(0, |counting| counting.accounts.len())
+            > limits::CALL_ACCOUNTS_MAX
+        {
             return Err(Reason::BrokenRule.into());
         }
         let is_recorded = priced.quote.is_some() && state.feature_level() >= limits::FEATURE_LEVEL_ANALYTICS;
-        Ok(Plan { priced, touched, owner: is_recorded.then(|| Arc::new(owner)) })
+        Ok(Plan {
+            priced,
+            touched,
+            path: evidence.path.clone(),
+            counting,
+            owner: is_recorded.then(|| Arc::new(owner)),
+        })
     }
 
     fn accounts(&self, call: &CallToAdmit<'_>, evidence: &Evidence, cost_center: &str) -> Accounts {
         let (state, facts) = (self.state, call.facts);
         let metering = self.view.prices.metering(&facts.tenant, call.item).cloned();
-        let limits = uses(
-            state,
-            &CallUse {
-                tenant: &facts.tenant,
-                caller_tenant: &facts.caller_tenant,
-                principal: &facts.principal,
-                project: facts.project.as_ref(),
-                item: call.item,
-                upstream: call.upstream,
-                model: metering.as_ref().map_or("", |metering| &metering.model),
-                cost_center,
-                path: &evidence.path,
-            },
-        );
-        Accounts { path: evidence.path.clone(), cost_center: cost_center.to_owned(), metering, limits }
+        let limits_of = |model: &str| {
+            uses(
+                state,
+                &CallUse {
+                    tenant: &facts.tenant,
+                    caller_tenant: &facts.caller_tenant,
+                    principal: &facts.principal,
+                    project: facts.project.as_ref(),
+                    item: call.item,
+                    upstream: call.upstream,
+                    model,
+                    cost_center,
+                    path: &evidence.path,
+                },
+            )
+        };
+        let mut limits = limits_of(metering.as_ref().map_or("", |metering| &metering.model));
+        let mut models = Vec::new();
+        // Any declared model may serve the call, so it is held on the budgets of each. INVARIANT: P1
+        if let Some(metering) = metering.as_ref().filter(|metering| !metering.other_models.is_empty()) {
+            let of_any_model = limits_of("");
+            limits.retain(|limit| of_any_model.contains(limit));
+            models.resize(limits.len(), None);
+            for (_, model) in metering.models() {
+                for limit in limits_of(model) {
+                    if !limits.contains(&limit) {
+                        limits.push(limit);
+                        models.push(Some(model.to_owned()));
+                    }
+                }
+            }
+        }
+        Accounts {
+            path: evidence.path.clone(),
+            cost_center: cost_center.to_owned(),
+            metering,
+            limits,
+            models,
+        }
     }
 
     fn owner(&self, call: &CallToAdmit<'_>) -> CostOwner {
@@ -137,7 +200,11 @@ impl Terms<'_> {
     }
 
     /// Returns the account of the period that contains `now`: an open one, or that of the calendar.
-    fn account_now(&self, account: &AccountKey, limit: &Limit) -> Result<(AccountKey, TimestampMs), Reason> {
+    pub(crate) fn account_now(
+        &self,
+        account: &AccountKey,
+        limit: &Limit,
+    ) -> Result<(AccountKey, TimestampMs), Reason> {
         if let Some((open, found)) = self.state.ledger.account_at(account, self.now) {
             return Ok((open.clone(), found.end));
         }

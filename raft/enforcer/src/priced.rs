@@ -11,9 +11,12 @@ use only1mcp_domain::ledger::{Charge, LimitId, TouchedLimit};
 use only1mcp_domain::limits::{self, NAME_BYTES_MAX};
 use only1mcp_domain::model::{Measure, Tags};
 use only1mcp_domain::price::{
-    Amounts, CostError, Metering, PriceBook, Quote, QuoteError, QuoteLine, QuoteRequest,
+    Amounts, CostError, Meter, Metering, PriceBook, Quote, QuoteError, QuoteLine, QuoteRequest,
 };
 use only1mcp_domain::time::TimestampMs;
+
+use crate::estimates::Estimated;
+use crate::serving_model::{ModelChoice, ServingModel};
 
 /// The time zone whose calendar defines months of usage.
 pub(crate) const UTC: &str = "UTC";
@@ -21,7 +24,7 @@ pub(crate) const UTC: &str = "UTC";
 /// A call to be priced on one state.
 pub(crate) struct PricedCall<'a> {
     pub(crate) state: &'a State,
-    pub(crate) book: &'a PriceBook,
+    pub(crate) book: &'a Arc<PriceBook>,
     /// The tenant that pays.
     pub(crate) tenant: &'a TenantId,
     pub(crate) item: &'a str,
@@ -31,6 +34,7 @@ pub(crate) struct PricedCall<'a> {
     /// Start of the month that contains `at`.
     pub(crate) month: TimestampMs,
     pub(crate) at: TimestampMs,
+    pub(crate) estimated: Option<Estimated>,
 }
 
 /// The sources of a call's tags besides the configuration.
@@ -50,6 +54,11 @@ pub(crate) struct Priced {
     month: TimestampMs,
     /// The tags of its cost record; empty if it has none.
     pub(crate) tags: Tags,
+    choice: Option<Box<ModelChoice>>,
+    /// Set when the call has ended.
+    serving: Option<Box<ServingModel>>,
+    /// Whether all nodes know [`Cost::estimated`].
+    marks_estimates: bool,
 }
 
 impl Priced {
@@ -61,8 +70,14 @@ impl Priced {
         metering: Option<Arc<Metering>>,
         touched: &[TouchedLimit],
     ) -> Result<Self, QuoteError> {
-        let PricedCall { state, book, tenant, item, cost_center, tag_sources, month, at } = call;
+        let PricedCall { state, book, tenant, item, cost_center, tag_sources, month, at, estimated } = call;
         let raised = metering.as_ref().and_then(|of| state.raised.get(&(tenant.clone(), of.id.clone())));
+        let mut raised = raised.copied().unwrap_or_default();
+        let charged_estimate = estimated.filter(|estimated| estimated.is_charged(metering.as_deref()));
+        if let Some(Estimated::Arguments(tokens)) = charged_estimate {
+            raised.set(Meter::UncachedInput, tokens);
+        }
+        let is_call = !estimated.is_some_and(Estimated::is_delivered);
         let touches =
             |measure| touched.iter().any(|found| found.limit.hard && found.limit.measure == measure);
         let refuses = state.feature_level() >= limits::FEATURE_LEVEL_UNPRICED;
@@ -72,17 +87,33 @@ impl Priced {
                 && found.limit.measure == Measure::Cost
                 && matches!(found.account.limit, LimitId::Budget(_))
         };
-        let quote = book.quote(&QuoteRequest {
+        let request = QuoteRequest {
             tenant,
             tool: item,
             used_before: &state.month_usage.of(tenant, month),
-            raised: &raised.copied().unwrap_or_default(),
+            raised: &raised,
             at,
-            hard: touches(Measure::Cost),
+            hard: is_call && touches(Measure::Cost),
             budget: touched.iter().any(budget),
-        })?;
+        };
+        let (mut quote, held) = book.dearest_quote(&request, metering.as_deref())?;
+        if let Some(estimated) = estimated {
+            estimated.adjust(&mut quote, metering.as_deref());
+        }
+        let metering = metering.filter(|_| is_call);
+        let choice = metering.as_ref().filter(|metering| metering.model_pointer.is_some()).map(|metering| {
+            Box::new(ModelChoice {
+                book: book.clone(),
+                metering: metering.clone(),
+                item: item.to_owned(),
+                at,
+                held,
+            })
+        });
+        let marks_estimates = state.feature_level() >= limits::FEATURE_LEVEL_COST_BASIS;
         // A limit on tokens needs no prices.
         if touches(Measure::Tokens)
+            && charged_estimate.is_none()
             && let Some(line) = tokens_of(&quote).find(|line| line.bound.is_none())
         {
             return Err(QuoteError::NoBound { meter: line.meter });
@@ -90,7 +121,15 @@ impl Priced {
         // A free call whose usage is not measured needs no quote and no cost record. Every call is one where nothing
         // was priced.
         let plain = metering.is_none() && quote.lines.iter().all(is_free);
-        let quote = (!plain).then(|| Box::new(quote));
+        if plain {
+            quote.lines.clear();
+        }
+        // Forecasts and reports of a budget read its charges from cost records.
+        let counts_tokens = |found: &TouchedLimit| {
+            found.limit.measure == Measure::Tokens && found.account.limit != LimitId::QuotaTokens
+        };
+        let is_recorded = !plain || (charged_estimate.is_some() && touched.iter().any(counts_tokens));
+        let quote = is_recorded.then(|| Box::new(quote));
         let tags = match (&quote, state.tenants.get(tenant)) {
             (Some(_), Some(tenant)) => {
                 let none = Tags::new();
@@ -104,7 +143,16 @@ impl Priced {
             }
             (None, _) | (_, None) => Tags::new(),
         };
-        Ok(Self { metering, quote, cost_center: cost_center.to_owned(), month, tags })
+        Ok(Self {
+            metering,
+            quote,
+            cost_center: cost_center.to_owned(),
+            choice,
+            serving: None,
+            marks_estimates,
+            month,
+            tags,
+        })
     }
 
     /// Returns the most that the call may take of a limit; `None` if the limit does not concern it.
@@ -114,8 +162,18 @@ impl Priced {
             Measure::Calls => Ok(Some(1)),
             Measure::Cost => Ok(Some(quote.hold()?.0)),
             Measure::Tokens if tokens_of(quote).next().is_none() => Ok(None),
-            Measure::Tokens => Ok(Some(tokens(quote, &Amounts::default(), true))),
+            Measure::Tokens => Ok(Some(tokens(quote, &Amounts::default()))),
         }
+    }
+
+    /// Switches to the prices of the model that served the call.
+    pub(crate) fn settle_model(
+        &mut self,
+        admission: &Admission,
+        used: &ReportedUsage,
+    ) -> Option<&ServingModel> {
+        self.serving = self.choice.take()?.settle(admission, self.quote.as_mut()?, used).map(Box::new);
+        self.serving.as_deref()
     }
 
     /// Returns what the call took by its usage.
@@ -123,7 +181,7 @@ impl Priced {
         let Some(quote) = &self.quote else { return Taken::default() };
         let used = &valid_amounts(quote, used);
         let costed = quote.cost(used).unwrap_or_default();
-        Taken { cost: costed.total.0, tokens: tokens(quote, used, costed.at_hold) }
+        Taken { cost: costed.total.0, tokens: tokens(quote, used) }
     }
 
     /// Returns the cost record of the call.
@@ -137,7 +195,13 @@ impl Priced {
             model_answered: used.model.as_deref().unwrap_or_default(),
             month: self.month,
         };
-        Cost::of(source, &valid_amounts(quote, &used.amounts)).ok().map(Box::new)
+        let mut cost = Cost::of(source, &valid_amounts(quote, &used.amounts)).ok().map(Box::new)?;
+        if let Some(serving) = &self.serving {
+            serving.record_in(&mut cost);
+        }
+        cost.estimated = used.estimated && self.marks_estimates;
+        cost.at_hold |= used.estimated && !self.marks_estimates;
+        Some(cost)
     }
 }
 
@@ -184,20 +248,17 @@ pub(crate) struct Touched {
     pub(crate) measure: Measure,
     /// Whether the amount is held before the call. On a soft limit it is only counted.
     pub(crate) hard: bool,
+    /// The one of several declared models that the account is for.
+    pub(crate) model: Option<String>,
 }
 
 fn tokens_of(quote: &Quote) -> impl Iterator<Item = &QuoteLine> {
     quote.lines.iter().filter(|line| line.meter.is_token())
 }
 
-/// Returns the number of tokens as `Quote::cost` counts them. If `at_hold`, a line counts the larger of bound and
-/// usage.
-fn tokens(quote: &Quote, used: &Amounts, at_hold: bool) -> i128 {
-    let units = |line: &QuoteLine| {
-        let used = used.get(line.meter);
-        i128::from(if at_hold { used.max(line.bound) } else { used }.unwrap_or(0))
-    };
-    tokens_of(quote).map(units).sum()
+/// Returns the number of tokens as `Quote::cost` counts them.
+fn tokens(quote: &Quote, used: &Amounts) -> i128 {
+    tokens_of(quote).map(|line| i128::from(used.get(line.meter).or(line.bound).unwrap_or(0))).sum()
 }
 
 fn is_free(line: &QuoteLine) -> bool {

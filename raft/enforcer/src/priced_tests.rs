@@ -42,6 +42,7 @@ fn metering(bounds: Amounts) -> Arc<Metering> {
         tools: Glob::new("*").unwrap(),
         provider: "maker".to_owned(),
         model: "m1".to_owned(),
+        other_models: Vec::new(),
         model_pointer: None,
         tags: Default::default(),
         total_pointer: None,
@@ -78,8 +79,9 @@ fn priced(book: &PriceBook, touched: &[TouchedLimit]) -> Result<Priced, QuoteErr
 fn priced_on(state: &State, book: &PriceBook, touched: &[TouchedLimit]) -> Result<Priced, QuoteError> {
     let (tenant, month) = (&acme(), TimestampMs(0));
     let call = PricedCall {
+        estimated: None,
         state,
-        book,
+        book: &Arc::new(book.clone()),
         tenant,
         item: "t",
         cost_center: "cc",
@@ -127,8 +129,8 @@ fn calls_are_held_at_bounds_and_charged_by_usage() {
     let used = Amounts::default().with(Meter::Output, 3);
     assert_eq!(taken(used.with(Meter::Reasoning, 4)), (11, 7, 1));
     assert_eq!(taken(used.with(Meter::Reasoning, 40)), (83, 43, 1), "above the bound in full");
-    assert_eq!(taken(used), (50, 30, 1), "half of it known: the bounds");
-    assert_eq!(taken(used.with(Meter::Output, 13)), (53, 33, 1), "or the use where that is more");
+    assert_eq!(taken(used), (43, 23, 1), "only the unknown meter at its bound");
+    assert_eq!(taken(used.with(Meter::Output, 13)), (53, 33, 1), "also beside an overrun");
     assert_eq!(taken(Amounts::default()), (50, 30, 1));
 }
 
@@ -186,7 +188,7 @@ fn accounts_are_charged_by_their_measure() {
     let priced = priced(&book, &[]).unwrap();
     let touched = |measure, hard| {
         let account = touch(measure, hard).account;
-        Touched { hold: Hold { account, end: NOW, amount: 0 }, measure, hard }
+        Touched { hold: Hold { account, end: NOW, amount: 0 }, model: None, measure, hard }
     };
     let all = [touched(Measure::Calls, true), touched(Measure::Cost, true), touched(Measure::Tokens, false)];
     let amounts = |used: Amounts| {

@@ -13,7 +13,7 @@ use only1mcp_domain::cost::{Cost, CostSource};
 use only1mcp_domain::ids::{CallId, Digest, Incarnation};
 use only1mcp_domain::ledger::Charge;
 use only1mcp_domain::model::PeriodKind;
-use only1mcp_domain::price::{Amounts, PriceBook};
+use only1mcp_domain::price::{Amounts, PriceBook, QuoteRequest};
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_domain::{State, limits};
 use only1mcp_proto::codec::{decode_records, encode_records};
@@ -127,7 +127,22 @@ fn cost_of_unknown(state: &State, parts: &Parts, admission: &Admission) -> Optio
     let book = PriceBook::of(state);
     let metering = book.metering(&admission.tenant, &admission.item).map(Arc::as_ref);
     let source = CostSource { admission, quote, metering, cost_center, model_answered: "", month };
-    Cost::of(source, &Amounts::default()).ok().map(Box::new)
+    let mut cost = Cost::of(source, &Amounts::default()).ok().map(Box::new)?;
+    // The quote is that of the dearest declared model.
+    let request = QuoteRequest {
+        tenant: &admission.tenant,
+        tool: &admission.item,
+        used_before: &quote.used_before,
+        raised: &quote.bounds(),
+        at,
+        hard: false,
+        budget: false,
+    };
+    let held = book.dearest_quote(&request, metering).ok().and_then(|(_, held)| metering?.models().nth(held));
+    if let Some((provider, model)) = held {
+        (cost.provider, cost.model) = (provider.to_owned(), model.to_owned());
+    }
+    Some(cost)
 }
 
 /// The journal's content since the last recovery record.
@@ -202,6 +217,7 @@ impl JournalContents {
                     charges: charges_of(&admission.holds, &admission.counts),
                     cost: cost_of_unknown(state, parts, &admission),
                     taken_out: Vec::new(),
+                    tokens: None,
                     findings: Vec::new(),
                     data: admission.rules.data.as_ref().map(|data| Box::new(data.without_subjects())),
                 })
@@ -318,6 +334,7 @@ mod tests {
             tags: only1mcp_domain::model::Tags::new(),
             held: only1mcp_domain::money::PicoUsd(i128::MAX),
             at_hold: true,
+            estimated: false,
             month: TimestampMs(u64::MAX),
         };
         Record::Completion(Completion {
@@ -331,6 +348,7 @@ mod tests {
             charges: vec![charge; 8],
             cost: Some(Box::new(cost)),
             taken_out: Vec::new(),
+            tokens: None,
             findings: Vec::new(),
             data: None,
         })

@@ -28,6 +28,7 @@ pub(crate) fn truncate_texts(record: &mut Record) {
             truncate(&mut event.client_version, text);
             truncate(&mut event.protocol_version, text);
         }
+        Record::Delivered(delivered) => truncate_caller(&mut delivered.caller),
         Record::NodeNotice { detail, .. } => truncate(detail, text),
         // Their names are checked or are digests within the bound.
         Record::Alone { .. }
@@ -59,6 +60,7 @@ pub(crate) fn caller_of(record: &mut Record) -> Option<&mut Caller> {
         | Record::Restarted { .. }
         | Record::SettledThrough(_)
         | Record::Completion(_)
+        | Record::Delivered(_)
         | Record::Unauthenticated(_)
         | Record::KeyUsed { .. } => None,
     }

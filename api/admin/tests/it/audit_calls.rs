@@ -127,6 +127,7 @@ pub fn ended(call: u8, outcome: CallOutcome) -> Record {
         charges: Vec::new(),
         cost: None,
         taken_out: Vec::new(),
+        tokens: None,
         findings: Vec::new(),
         data: None,
     })

@@ -47,16 +47,18 @@ async fn settings_not_enforced_yet_are_listed() {
     let admin = world.key("acme/admin").to_owned();
     let request = pb::GetTenantRequest::default();
     let tenant = world.tenants(&admin).get_tenant(request).await.unwrap().into_inner().record.unwrap();
-    assert!(tenant.not_enforced.is_empty(), "every quota is enforced: {:?}", tenant.not_enforced);
+    let [quota] = &tenant.not_enforced[..] else { panic!("{:?}", tenant.not_enforced) };
+    assert!(quota.starts_with("max_tokens_per_day=100000") && quota.contains("count_tokens"), "{quota}");
     assert!(tenant.storage_bytes > 0);
     let mut regional = tenant.tenant.unwrap();
     regional.data_region = "eu".into();
+    regional.quotas.as_mut().unwrap().max_tokens_per_day = None;
     let root = world.root_key.clone();
     let update = pb::UpdateTenantRequest { options: None, tenant: Some(regional) };
     world.tenants(&root).update_tenant(update).await.unwrap();
     let request = pb::GetTenantRequest::default();
     let tenant = world.tenants(&admin).get_tenant(request).await.unwrap().into_inner().record.unwrap();
-    assert_eq!(tenant.not_enforced, ["data_region=eu (not enforced yet)"]);
+    assert_eq!(tenant.not_enforced, ["data_region=eu (not enforced yet: the tenant has no key of its own)"]);
 }
 
 #[tokio::test]

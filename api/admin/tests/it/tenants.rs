@@ -1,4 +1,4 @@
-//! Searching tenants, and the bound on reading metrics.
+//! Searching tenants, their default for token counting, and the bound on reading metrics.
 
 use only1mcp_proto::admin as pb;
 
@@ -15,6 +15,36 @@ async fn tenants_are_searched_in_any_case() {
         let ids: Vec<String> = page.records.into_iter().map(|record| record.tenant.unwrap().id).collect();
         assert_eq!(ids, expected, "{search}");
     }
+}
+
+#[tokio::test]
+async fn only_new_tenants_count_tokens_by_default() {
+    let world = World::new().await;
+    let tenants = || world.tenants(&world.root_key);
+    let tenant = |id: &str, count_tokens| {
+        Some(only1mcp_proto::model::Tenant {
+            id: id.into(),
+            name: id.into(),
+            count_tokens,
+            ..Default::default()
+        })
+    };
+    let update = |setting| pb::UpdateTenantRequest { options: None, tenant: tenant("acme", setting) };
+    let counts =
+        |id: &str| world.memory.state().counts_tokens(&only1mcp_domain::ids::TenantId::new(id).unwrap());
+    let too_early = tenants().update_tenant(update(Some(true))).await.unwrap_err();
+    assert!(too_early.message().contains("count_tokens"), "{too_early}");
+
+    crate::retention::set_level(&world, only1mcp_domain::limits::FEATURE_LEVEL_COST_BASIS);
+    for (setting, expected) in [(None, false), (Some(true), true), (None, true), (Some(false), false)] {
+        tenants().update_tenant(update(setting)).await.unwrap();
+        assert_eq!(counts("acme"), expected, "{setting:?}");
+    }
+    tenants()
+        .create_tenant(pb::CreateTenantRequest { options: None, tenant: tenant("new", None) })
+        .await
+        .unwrap();
+    assert!(counts("new"));
 }
 
 #[tokio::test]

@@ -30,6 +30,8 @@ pub struct CallRequest {
     pub purpose: String,
     /// Size of the arguments as received.
     pub input_bytes: u64,
+    /// `None` if the tenant counts no tokens.
+    pub argument_tokens: Option<u64>,
     /// The arguments as received; empty if there are none.
     pub arguments: ByteString,
     /// The tool's annotations, if a condition asks for them and the upstream has listed its tools.

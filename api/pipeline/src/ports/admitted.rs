@@ -79,6 +79,10 @@ pub trait AdmittedCall: Send + Sync {
     /// `is_masked`: masks rewrote the text after its digest was taken.
     fn record_content(&self, _part: CallPart, _text: &str, _is_masked: bool) {}
 
+    /// Hands over the tokens of what the client receives. `estimate` runs only if they are counted, and returns `None` for
+    /// a deferred result.
+    fn count_result(&self, _estimate: &dyn Fn() -> Option<u64>) {}
+
     /// Records how the call ended. Only the first call counts. In `completion` mode the future resolves when that
     /// record is committed, otherwise immediately.
     fn complete(&self, ending: CallCompletion) -> BoxFuture<'_, Result<(), Refused>>;

@@ -5,6 +5,7 @@ use only1mcp_domain::activity::ItemKind;
 use only1mcp_domain::decide::{Arguments, Decision, Evidence, Hints, Reason};
 use only1mcp_domain::ids::TenantId;
 use only1mcp_domain::inspection::Finding;
+use only1mcp_domain::tokens::DeliveredKind;
 
 use super::{Approvals, CallerInfo, Refused};
 
@@ -57,6 +58,16 @@ pub trait CallPolicy: Send + Sync + 'static {
         reason: Reason,
         findings: Vec<Finding>,
     ) -> BoxFuture<'a, Refused>;
+
+    /// Counts the tokens, by exposed name, that the caller receives outside a call. It never waits or fails, and reads
+    /// `items` only if the tenant counts tokens.
+    fn count_delivered(
+        &self,
+        _caller: &CallerInfo,
+        _kind: DeliveredKind,
+        _items: &mut dyn Iterator<Item = (&str, u64)>,
+    ) {
+    }
 
     /// Returns where calls that need an approval are parked. Without that they stay refused.
     fn approvals(&self) -> Option<&dyn Approvals> {

@@ -5,3 +5,4 @@ mod node;
 mod protocol;
 mod skipped_steps;
 mod steps;
+mod tokens;

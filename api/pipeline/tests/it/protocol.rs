@@ -157,12 +157,24 @@ impl Answer for Reply {
         if self.verb == "ERROR" { CallOutcome::UpstreamError } else { CallOutcome::Success }
     }
 
+    fn work(&self) -> only1mcp_pipeline::Work {
+        only1mcp_pipeline::Work::Ran
+    }
+
+    fn error_data(&self) -> Option<String> {
+        None
+    }
+
     fn is_deferred(&self) -> bool {
         self.verb == "LATER"
     }
 
     fn body(&self) -> &str {
         &self.json
+    }
+
+    fn tokens(&self) -> u64 {
+        only1mcp_pipeline::estimate_tokens(self.body())
     }
 
     fn with_body(&self, json: String) -> Option<Self> {

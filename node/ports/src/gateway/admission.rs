@@ -71,6 +71,10 @@ impl AdmittedCall for EnforcedCall {
         }
     }
 
+    fn count_result(&self, estimate: &dyn Fn() -> Option<u64>) {
+        self.0.count_result(estimate);
+    }
+
     fn complete(&self, ending: CallCompletion) -> BoxFuture<'_, Result<(), Refused>> {
         Box::pin(async move {
             let CallCompletion {
@@ -125,6 +129,7 @@ impl Admission for GatewayPort {
             tags: request.tags,
             purpose: request.purpose,
             input_bytes: request.input_bytes,
+            argument_tokens: request.argument_tokens,
             arguments: Some(request.arguments),
             hints: request.hints,
             inspected: request.inspection.as_ref().map(|inspection| inspection.report().clone()),

@@ -5,6 +5,7 @@ use only1mcp_domain::activity::ItemKind;
 use only1mcp_domain::decide::{Action, Arguments, Decision, Evidence, Hints, Reason};
 use only1mcp_domain::ids::{TenantId, UpstreamId};
 use only1mcp_domain::inspection::{ArgumentReport, Finding};
+use only1mcp_domain::tokens::DeliveredKind;
 use only1mcp_enforcer::CallFacts;
 use only1mcp_gateway::ports::{Approvals, CallPolicy, CallerInfo, Refused};
 
@@ -54,6 +55,15 @@ impl CallPolicy for GatewayPort {
         item: &'a str,
     ) -> BoxFuture<'a, Result<(), Refused>> {
         Box::pin(async move { self.enforcer.expose(&facts(caller), kind, item).await })
+    }
+
+    fn count_delivered(
+        &self,
+        caller: &CallerInfo,
+        kind: DeliveredKind,
+        items: &mut dyn Iterator<Item = (&str, u64)>,
+    ) {
+        self.enforcer.count_delivered(facts(caller), kind, items);
     }
 
     fn asks_for_hints(&self, caller: &CallerInfo) -> bool {

@@ -168,6 +168,7 @@ fn authorize(
         request_id: String::new(),
         tags: std::collections::BTreeMap::new(),
         input_bytes: 0,
+        argument_tokens: None,
         arguments: None,
         hints: None,
         inspected: None,

@@ -162,9 +162,25 @@ impl World {
             &["upstream", "add", "demo", "--tenant", "system", "--url", &url, "--concurrency", "256"],
         )
         .await;
-        self.ctl(1, &["tenant", "create", TENANT, "--seal-mode", "sealed"]).await;
+        self.ctl(
+            1,
+            &["tenant", "create", TENANT, "--seal-mode", "sealed", "--quota", "max_tokens_per_day=unlimited"],
+        )
+        .await;
         self.ctl(1, &["tenant", "update", TENANT, "--quota", "max_users=unlimited"]).await;
-        self.ctl(1, &["tenant", "create", JOURNALED, "--seal-mode", "journaled"]).await;
+        self.ctl(
+            1,
+            &[
+                "tenant",
+                "create",
+                JOURNALED,
+                "--seal-mode",
+                "journaled",
+                "--quota",
+                "max_tokens_per_day=unlimited",
+            ],
+        )
+        .await;
         let budget =
             ["budget", "set", BUDGET, "--amount", ENOUGH, "--per-period", "total", "--tenant", TENANT];
         self.ctl(1, &[&budget[..], &["--wait"]].concat()).await;

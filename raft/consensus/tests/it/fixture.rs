@@ -40,7 +40,7 @@ use crate::spender::read_costs;
 use crate::world::{PlainConnector, START_MS, World, name, soon};
 
 /// Fixtures are numbered from 1. If retention had dropped payloads, the fourth line of `state.txt` is their number.
-const NEWEST_VERSION: u32 = 26;
+const NEWEST_VERSION: u32 = 27;
 
 fn directory_of(version: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/fixtures").join(version)
@@ -160,6 +160,9 @@ async fn open_fixture(version: &str, with_rows: bool) {
     if handle.state().feature_level() >= limits::FEATURE_LEVEL_CONTENT {
         crate::fixture_content::assert_present(&handle);
     }
+    if handle.state().feature_level() >= limits::FEATURE_LEVEL_COST_BASIS {
+        crate::fixture_costs::assert_present(&handle).await;
+    }
     // The node can go on from there.
     let read = handle.read_index(soon()).await.unwrap();
     assert!(read >= index);
@@ -219,6 +222,7 @@ async fn add_spending(world: &mut World) {
         description: String::new(),
         created_at: TimestampMs(START_MS),
         created_by: "test".to_owned(),
+        earlier: None,
     };
     let limit = LimitId::Budget(budget.id.clone());
     let account = AccountKey { tenant: acme.clone(), limit, subject: "".into(), start: TimestampMs(0) };
@@ -244,6 +248,7 @@ async fn add_spending(world: &mut World) {
         charges: vec![Charge { account: account.clone(), end, amount: 9, held: true, beyond: 2 }],
         cost: None,
         taken_out: Vec::new(),
+        tokens: None,
         findings: Vec::new(),
         data: None,
     };
@@ -656,6 +661,7 @@ async fn write() {
     crate::fixture_delegation::add(&mut world).await;
     crate::fixture_succession::add(&mut world).await;
     crate::fixture_content::add(&mut world).await;
+    crate::fixture_costs::add(&mut world).await;
     let index = world.tick(1).await;
     let handle = world.handle(1);
     handle.wait_applied(index, soon()).await.unwrap();
@@ -664,6 +670,7 @@ async fn write() {
     crate::fixture_protection::assert_present(&handle);
     crate::fixture_compliance::assert_present(&handle);
     crate::fixture_content::assert_present(&handle);
+    crate::fixture_costs::assert_present(&handle).await;
     let (digest, chain) = (handle.state_digest().digest, handle.state().chain);
     drop(handle);
     world.kill(1).await;

@@ -376,6 +376,7 @@ pub fn activity(state: &State) -> Vec<Record> {
         charges: Vec::new(),
         cost: None,
         taken_out: Vec::new(),
+        tokens: None,
         findings: Vec::new(),
         data: in_result,
     };

@@ -342,6 +342,7 @@ fn activity(state: &State) -> Vec<Record> {
         charges: Vec::new(),
         cost: None,
         taken_out: Vec::new(),
+        tokens: None,
         findings: vec![answered],
         data: None,
     };

@@ -58,6 +58,7 @@ fn completion(call: u64, now: TimestampMs) -> Record {
         discounts: Vec::new(),
         held: PicoUsd::ZERO,
         at_hold: false,
+        estimated: false,
         month: TimestampMs(0),
         tags: Default::default(),
     };
@@ -72,6 +73,7 @@ fn completion(call: u64, now: TimestampMs) -> Record {
         charges: Vec::new(),
         cost: Some(Box::new(cost)),
         taken_out: Vec::new(),
+        tokens: None,
         findings: Vec::new(),
         data: None,
     })

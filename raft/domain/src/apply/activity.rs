@@ -7,6 +7,7 @@ use crate::apply::audit::Report;
 use crate::apply::change::Change;
 use crate::apply::cost;
 use crate::apply::data_event::{self, with_data};
+use crate::apply::delivered_tokens;
 use crate::apply::grant_usage;
 use crate::apply::key_event;
 use crate::apply::kinds::exposure;
@@ -182,6 +183,7 @@ fn check(batch: &Batch, level: u32, now: TimestampMs) -> Check {
             data_event::check(completion.data.as_deref())?;
             cost::check(completion, now)
         }
+        Record::Delivered(delivered) => delivered_tokens::check(delivered, level, now),
         Record::Ask(ask) => list_of("parts", ask.parts.len(), limits::ASK_PARTS_MAX),
         Record::Return(parts) => list_of("parts", parts.len(), limits::ASK_PARTS_MAX),
         Record::AuditRead(read) => ensure(read.count > 0, "count", "is zero"),
@@ -228,6 +230,9 @@ fn apply_record(change: &mut Change<'_>, node: NodeId, record: &Record, ordinal:
             cost::record_call(change, node, completion, &posted, sealed.index);
             ledger::report_postings(change, node, completion, &posted);
             return RecordApplied { audit: Some((sealed.index, sealed.hash)), ..silent };
+        }
+        Record::Delivered(delivered) => {
+            return RecordApplied { audit: Some(delivered_tokens::apply(change, node, delivered)), ..silent };
         }
         Record::Ask(ask) => {
             ledger::lend_or_queue(change, node, ask, ordinal);

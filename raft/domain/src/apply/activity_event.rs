@@ -135,7 +135,8 @@ pub(super) fn completion(
         CallOutcome::Withheld => (EventOutcome::Denied, "withheld"),
         CallOutcome::Unknown => (EventOutcome::Unknown, "unknown"),
     };
-    let mut details = Vec::with_capacity(3 + completion.charges.len());
+    let mut details = Vec::with_capacity(5 + completion.charges.len());
+    details.extend(completion.tokens.map(|tokens| call_detail("argument_tokens", decimal(tokens.arguments))));
     let charged = completion.charges.iter().map(|charge| amount("charged", &charge.account, charge.amount));
     details.extend(charged.map(owned));
     details.extend([
@@ -143,9 +144,11 @@ pub(super) fn completion(
         call_detail("result_bytes", decimal(completion.result_bytes)),
         call_detail("result_digest", completion.result_digest.to_hex()),
     ]);
+    details.extend(completion.tokens.map(|tokens| call_detail("result_tokens", decimal(tokens.result))));
     for (meter, units) in over {
         details.push(owned((format!("over_bound {meter}"), decimal(*units))));
     }
+    details.extend(overrun_model(change, completion).map(owned));
     for (what, count) in &completion.taken_out {
         details.push(owned((cut(&format!("taken_out {what}")), decimal(*count))));
     }
@@ -191,7 +194,7 @@ fn joined(name: &str, ids: &[impl AsRef<str>]) -> Option<(String, String)> {
 }
 
 /// A detail with an amount of an account. Units: those of its measure.
-fn amount(what: &str, account: &AccountKey, amount: i128) -> (String, String) {
+pub(super) fn amount(what: &str, account: &AccountKey, amount: i128) -> (String, String) {
     // Called several times per call, so the string is preallocated.
     let mut name = String::with_capacity(128);
     name.extend([what, " "]);
@@ -225,6 +228,11 @@ fn current_amounts(change: &Change<'_>, key: &AccountKey) -> Vec<(String, String
     named.into_iter().filter_map(|(name, amount)| Some(detail(name, amount?.to_string()))).collect()
 }
 
+fn overrun_model(change: &Change<'_>, completion: &Completion) -> Option<(String, String)> {
+    super::cost::undeclared_model(change.state, completion)
+        .map(|model| detail("overrun_model", model.to_owned()))
+}
+
 /// The event of a call that used more than was held for it. `beyond_lent` is the part beyond all that its node was
 /// lent, where that is reported separately.
 pub(super) fn overrun(
@@ -246,6 +254,7 @@ pub(super) fn overrun(
         details: [detail("beyond_the_hold", beyond.to_string())]
             .into_iter()
             .chain(lent)
+            .chain(overrun_model(change, completion))
             .chain(current_amounts(change, key))
             .chain(account_details(change, key))
             .collect(),
@@ -486,7 +495,7 @@ fn rpc(name: &str) -> (&str, &str) {
 }
 
 /// Returns an event with the caller's fields set, and without a resource. `tenant` is the one in which the caller acts.
-fn event_by_caller<'a, T: EventText<'a>>(
+pub(super) fn event_by_caller<'a, T: EventText<'a>>(
     change: &Change<'_>,
     node: NodeId,
     (caller, tenant): (&'a Caller, &TenantId),

@@ -37,6 +37,8 @@ pub(super) struct Change<'a> {
     audit: Vec<ChainedEvent>,
     /// The accounts as they were before the entry. The copy shares all unchanged parts.
     accounts_before: OrdMap<AccountKey, Account>,
+    /// The estimated tokens that a batch posted without a cost record.
+    pub(super) estimated: Vec<(AccountKey, i128)>,
     /// The keys of changed accounts. Their rows are written once, at the end, because an entry may change one account a
     /// thousand times.
     accounts: BTreeSet<AccountKey>,
@@ -72,6 +74,7 @@ impl<'a> Change<'a> {
             effects: Vec::new(),
             audit: Vec::new(),
             accounts_before,
+            estimated: Vec::new(),
             accounts: BTreeSet::new(),
             waiters: BTreeSet::new(),
             months: BTreeSet::new(),
@@ -150,9 +153,13 @@ impl<'a> Change<'a> {
 
     fn write_ledger(&mut self) {
         // INVARIANT: P1
-        for unrecorded in
-            ledger_defect::unrecorded_costs(self.state, &self.accounts_before, &self.accounts, &self.rows)
-        {
+        for unrecorded in ledger_defect::unrecorded_costs(
+            self.state,
+            &self.accounts_before,
+            &self.accounts,
+            &self.rows,
+            &self.estimated,
+        ) {
             unrecorded.report(self);
         }
         for key in std::mem::take(&mut self.accounts) {

@@ -1,5 +1,6 @@
 //! Writes cost records: of calls, of amounts posted without a call, and of corrections.
-//! INVARIANT: P1 (every amount posted on an account of money or tokens has a record in the same entry)
+//! INVARIANT: P1 (every amount posted on an account of money or tokens has a record in the same entry, except
+//! the estimated tokens of a call without a cost, which its event states)
 
 use std::collections::BTreeMap;
 
@@ -60,6 +61,23 @@ pub(super) fn count_usage(change: &mut Change<'_>, completion: &Completion) -> V
     over
 }
 
+/// Returns the model that served a call, if its metering does not declare it.
+pub(super) fn undeclared_model<'a>(state: &State, completion: &'a Completion) -> Option<&'a str> {
+    let cost = completion.cost.as_deref().filter(|cost| !cost.model_answered.is_empty())?;
+    let id = cost.metering.as_ref().filter(|_| state.feature_level() >= limits::FEATURE_LEVEL_COST_BASIS)?;
+    let owners = [completion.tenant.clone(), TenantId::system()];
+    let mut meterings =
+        owners.into_iter().filter_map(|owner| state.meterings.get(&(owner, id.clone()))).peekable();
+    meterings.peek()?;
+    // The upstream chose the text, and nothing can be erased from the event.
+    let is_plain = cost.model.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_.:/".contains(&byte));
+    meterings.all(|metering| metering.value.declared_model(&cost.model).is_none()).then_some(if is_plain {
+        cost.model.as_str()
+    } else {
+        "[model]"
+    })
+}
+
 /// Returns the most that one call of the tool can use: the declared bound, or the highest usage seen in this tenant's
 /// calls. If both the tenant and `system` have a metering of that id, the smaller bound counts: the completion does not
 /// say which of them measured the call, and raising a bound that is high enough changes nothing.
@@ -82,6 +100,11 @@ pub(super) fn record_call(
     posted: &[Posted],
     audit_index: AuditIndex,
 ) {
+    if completion.cost.is_none() && completion.tokens.is_some() {
+        let tokens =
+            posted.iter().filter(|posted| posted.account.limit == crate::ledger::LimitId::QuotaTokens);
+        return change.estimated.extend(tokens.map(|posted| (posted.account.clone(), posted.due)));
+    }
     let charges =
         posted.iter().filter_map(|posted| recorded_charge(change.state, &posted.account, posted.due));
     let charges: Vec<CostCharge> = charges.collect();
@@ -109,6 +132,7 @@ pub(super) fn record_call(
         cost,
         charges,
         corrects: None,
+        adjustment: None,
     });
 }
 
@@ -157,6 +181,7 @@ pub(super) fn record_forfeits(
                 cost: None,
                 charges: charges.to_vec(),
                 corrects: None,
+                adjustment: None,
             });
         }
     }
@@ -181,6 +206,8 @@ pub(super) fn correct(change: &mut Change<'_>, correction: &CorrectCost) -> Resu
     let key = (tenant.clone(), record.index, record.part);
     change.state.ensure_cost_record_kept(tenant, *record)?;
     ensure(!change.state.corrected.contains_key(&key), "record", "was corrected before")?;
+    let is_unbatched = record.index >= change.state.batch_corrected_before(tenant);
+    ensure(is_unbatched, "record", "may have been corrected meanwhile: try again")?;
     let of_tenant = change.state.corrected.range((tenant.clone(), AuditIndex(0), 0)..);
     let count = of_tenant.take_while(|((of, ..), _)| of == tenant).count();
     at_most(count + 1, limits::CORRECTIONS_PER_TENANT_MAX, "corrections in one tenant")?;
@@ -211,7 +238,6 @@ pub(super) fn correct(change: &mut Change<'_>, correction: &CorrectCost) -> Resu
         }
     }
     change.put_corrected(tenant, *record);
-    let audit_index = change.next_audit_index();
     let report = Report::changed(None, None)
         .detail("record", record.index.0.to_string())
         .detail("reason", reason.as_str())
@@ -221,18 +247,13 @@ pub(super) fn correct(change: &mut Change<'_>, correction: &CorrectCost) -> Resu
     let report = taken_back.iter().fold(report, |report, charge| {
         report.detail(&format!("taken_back {}", charge.account), (-charge.amount).to_string())
     });
-    change.put_cost(CostRecord {
-        tenant: tenant.clone(),
-        log_time: change.now(),
-        audit_index,
-        part: 0,
-        kind: CostKind::Correction,
-        node: NodeId(0),
-        call: None,
-        observed_at: change.entry.observed_at,
-        cost: None,
-        charges: taken_back,
-        corrects: Some(*record),
-    });
+    change.put_cost(super::corrections::correction_record(
+        change,
+        tenant,
+        0,
+        Some(*record),
+        None,
+        taken_back,
+    ));
     Ok(report)
 }

@@ -56,11 +56,16 @@ pub(super) fn unrecorded_costs(
     before: &OrdMap<AccountKey, Account>,
     changed: &BTreeSet<AccountKey>,
     rows: &[RowChange],
+    estimated: &[(AccountKey, i128)],
 ) -> Vec<UnrecordedCost> {
     if changed.is_empty() || state.feature_level() < limits::FEATURE_LEVEL_UNRECORDED_COSTS {
         return Vec::new();
     }
     let mut recorded: BTreeMap<&AccountKey, i128> = BTreeMap::new();
+    for (account, amount) in estimated {
+        let sum = recorded.entry(account).or_default();
+        *sum = sum.saturating_add(*amount);
+    }
     for row in rows {
         let Some(RowValue::Cost(record)) = &row.value else { continue };
         for charge in &record.charges {
@@ -188,6 +193,7 @@ mod tests {
             description: String::new(),
             created_at: TimestampMs(0),
             created_by: "test".to_owned(),
+            earlier: None,
         };
         let id = (budget.tenant.clone(), budget.id.clone());
         state.budgets.insert(id, Versioned { revision: 1, value: budget });
@@ -220,6 +226,7 @@ mod tests {
                         amount: *amount,
                     }],
                     corrects: None,
+                    adjustment: None,
                 });
             }
         });

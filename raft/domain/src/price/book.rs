@@ -9,8 +9,8 @@ use crate::price::by_upstream::ByUpstream;
 use crate::price::names::by_any_name;
 use crate::price::quote::ApplicableRecords;
 use crate::price::{
-    Amounts, Currency, Discount, DiscountKind, Discounts, ExchangeRate, HeldDiscount, Meter, Metering,
-    PriceEntry, PriceSubject, Quote, QuoteError,
+    Amounts, Currency, Discount, DiscountKind, Discounts, ExchangeRate, HeldDiscount, Metering, PriceEntry,
+    PriceSubject, Quote, QuoteError,
 };
 use crate::state::State;
 use crate::time::TimestampMs;
@@ -23,7 +23,8 @@ pub struct QuoteRequest<'a> {
     pub tool: &'a str,
     /// What the tenant used this month before the call. An absent meter means none.
     pub used_before: &'a Amounts,
-    /// The usage seen in this tenant's calls above the bounds that the tool's metering declares.
+    /// The usage seen in this tenant's calls above the bounds that the tool's metering declares. Where tokens are
+    /// estimated, `UncachedInput` has those of the call's arguments.
     pub raised: &'a Amounts,
     pub at: TimestampMs,
     /// Whether the call touches a hard limit on cost.
@@ -42,9 +43,9 @@ pub struct PriceBook {
 
 /// The records of one tenant.
 #[derive(Clone, Default, Debug)]
-struct TenantRecords {
+pub(super) struct TenantRecords {
     /// By provider, then model.
-    models: BTreeMap<String, BTreeMap<String, Vec<Arc<PriceEntry>>>>,
+    pub(super) models: BTreeMap<String, BTreeMap<String, Vec<Arc<PriceEntry>>>>,
     tools: ByUpstream<(Glob, Arc<PriceEntry>)>,
     meterings: ByUpstream<Arc<Metering>>,
     discounts: Vec<Arc<Discount>>,
@@ -114,15 +115,26 @@ impl PriceBook {
         })
     }
 
-    /// Returns the price of a call at the requested time.
+    /// Returns the price of a call at the requested time, for the dearest model that its metering declares.
     /// Errors: under a hard limit on cost, `QuoteError` if a meter of the call has no price or no bound. Under any
     /// limit or none, if the readings of a URI have different meterings.
     pub fn quote(&self, request: &QuoteRequest<'_>) -> Result<Quote, QuoteError> {
+        let metering = self.metering(request.tenant, request.tool).map(Arc::as_ref);
+        Ok(self.dearest_quote(request, metering)?.0)
+    }
+
+    /// Returns the price of a call with one provider's model; by default with the first of its metering.
+    /// Errors: those of [`Self::quote`].
+    pub fn quote_for(
+        &self,
+        request: &QuoteRequest<'_>,
+        model: Option<(&str, &str)>,
+    ) -> Result<Quote, QuoteError> {
         let price_by = |matches: fn(&Glob, &str) -> bool| {
             self.own_first(request.tenant, |own| own.tool(request.tool, request.at, matches))
         };
         let of_any_reading = price_by(Glob::prices);
-        let quote = self.quote_with(request, of_any_reading)?;
+        let quote = self.quote_with(request, of_any_reading, model)?;
         let is_certain = of_any_reading.is_none_or(|price| match &price.subject {
             PriceSubject::Tool(glob) => glob.allows(request.tool),
             PriceSubject::Model { .. } => true,
@@ -134,17 +146,15 @@ impl PriceBook {
         let Some(as_written) = price_by(Glob::allows).filter(|price| !price.is_presumed()) else {
             return Ok(quote);
         };
-        let other = self.quote_with(request, Some(as_written))?;
-        let one_of_each =
-            Meter::ALL.into_iter().fold(Amounts::default(), |usage, meter| usage.with(meter, 1));
-        let rank = |quote: &Quote| (quote.hold().ok(), quote.cost(&one_of_each).ok().map(|cost| cost.total));
-        Ok(if rank(&quote) > rank(&other) { quote } else { other })
+        let other = self.quote_with(request, Some(as_written), model)?;
+        Ok(if quote.rank() > other.rank() { quote } else { other })
     }
 
     fn quote_with(
         &self,
         request: &QuoteRequest<'_>,
         price: Option<&PriceEntry>,
+        model: Option<(&str, &str)>,
     ) -> Result<Quote, QuoteError> {
         let QuoteRequest { tenant, tool, at, .. } = *request;
         let metering = self.metering(tenant, tool).map(Arc::as_ref);
@@ -155,8 +165,9 @@ impl PriceBook {
         if metering.is_some_and(|chosen| !chosen.tools.allows(tool) && has_rival(chosen)) {
             return Err(QuoteError::AmbiguousMetering);
         }
+        let model = model.or_else(|| metering?.models().next());
         let model =
-            metering.and_then(|of| self.own_first(tenant, |own| own.model(&of.provider, &of.model, at)));
+            model.and_then(|(provider, model)| self.own_first(tenant, |own| own.model(provider, model, at)));
         let unpriced = |price: &PriceEntry| request.budget && model.is_none() && price.is_presumed();
         let found = ApplicableRecords {
             metering,
@@ -166,12 +177,14 @@ impl PriceBook {
             used_before: *request.used_before,
             raised: *request.raised,
         };
-        let rate_of =
-            |currency| latest(self.rates.get(&currency)?.iter(), at, |rate| (rate.valid_from, rate.version));
-        Quote::resolve(found, rate_of, request.hard)
+        Quote::resolve(found, |currency| self.rate(currency, at), request.hard)
     }
 
-    fn discounts(&self, tenant: &TenantId, at: TimestampMs) -> Discounts {
+    pub(super) fn rate(&self, currency: Currency, at: TimestampMs) -> Option<&ExchangeRate> {
+        latest(self.rates.get(&currency)?.iter(), at, |rate| (rate.valid_from, rate.version))
+    }
+
+    pub(super) fn discounts(&self, tenant: &TenantId, at: TimestampMs) -> Discounts {
         let discounts = |own: &TenantRecords, is: fn(&DiscountKind) -> bool| {
             let of_kind = own.discounts.iter().filter(|discount| is(&discount.kind)).cloned();
             latest(of_kind, at, |discount| (discount.valid_from, discount.version))
@@ -195,7 +208,7 @@ impl PriceBook {
     }
 
     /// Returns what `find` returns for the tenant's own records, or else for those of `system`.
-    fn own_first<'a, T>(
+    pub(super) fn own_first<'a, T>(
         &'a self,
         tenant: &TenantId,
         find: impl Fn(&'a TenantRecords) -> Option<T>,
@@ -207,7 +220,12 @@ impl PriceBook {
 
 impl TenantRecords {
     /// Returns the newest price of the most exact pattern that has a valid one.
-    fn tool(&self, tool: &str, at: TimestampMs, matches: fn(&Glob, &str) -> bool) -> Option<&PriceEntry> {
+    pub(super) fn tool(
+        &self,
+        tool: &str,
+        at: TimestampMs,
+        matches: fn(&Glob, &str) -> bool,
+    ) -> Option<&PriceEntry> {
         let valid =
             self.tools.candidates(tool).filter(|(glob, entry)| entry.valid_from <= at && matches(glob, tool));
         let best = valid
@@ -216,7 +234,7 @@ impl TenantRecords {
     }
 
     /// Returns the price of a model. A price for exactly this name wins over one for another name of the same model.
-    fn model(&self, provider: &str, model: &str, at: TimestampMs) -> Option<&PriceEntry> {
+    pub(super) fn model(&self, provider: &str, model: &str, at: TimestampMs) -> Option<&PriceEntry> {
         by_any_name((provider, model), self.models.keys(), |provider, model| {
             let entries = self.models.get(provider)?.get(model)?;
             latest(entries.iter(), at, |entry| (entry.valid_from, entry.version)).map(Arc::as_ref)
@@ -243,6 +261,7 @@ fn latest<T>(
 mod tests {
     use super::*;
     use crate::ids::{DiscountId, MeteringId};
+    use crate::price::Meter;
     use crate::price::metering::tests::{at, metering};
     use crate::price::samples::{acme, cache, entry, exact, line, model, tool};
     use crate::price::{CommitmentDiscount, PriceLine};

@@ -141,6 +141,9 @@ impl ApplicableRecords<'_> {
         let declared = self.metering.and_then(|metering| metering.bounds.get(meter));
         let counted = matches!(self.source(meter), None | Some(UsageSource::Counted));
         let declared = declared.or((meter == Meter::Call && counted).then_some(1));
+        // Estimated arguments are known before the call.
+        let declared =
+            declared.or(self.raised.get(meter).filter(|_| meter == Meter::UncachedInput && counted));
         declared.map(|bound| bound.max(self.raised.get(meter).unwrap_or(0)))
     }
 }

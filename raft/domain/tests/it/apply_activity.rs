@@ -155,6 +155,7 @@ fn each_record_becomes_its_kind_of_event() {
         charges: vec![],
         cost: None,
         taken_out: Vec::new(),
+        tokens: None,
         findings: Vec::new(),
         data: None,
     };

@@ -231,6 +231,7 @@ fn other_details_make_room_for_the_subjects() {
         charges: Vec::new(),
         cost: None,
         taken_out: (0..TAKEN_OUT_MAX).map(|number| (format!("{number}{long}"), 1)).collect(),
+        tokens: None,
         findings: vec![finding(Place::Results, &long); FINDINGS_MAX],
         data: Some(Box::new(patients(DATA_SUBJECTS_PER_CALL_MAX))),
     };

@@ -30,6 +30,7 @@ pub fn budget(id: &str, amount: i128) -> Budget {
         description: String::new(),
         created_at: TimestampMs(START_MS),
         created_by: "root".to_owned(),
+        earlier: None,
     }
 }
 
@@ -73,6 +74,7 @@ pub fn ended_beyond(call: u8, account: AccountKey, (amount, beyond): (i128, i128
         charges: vec![Charge { account, end: FOREVER, amount, held, beyond }],
         cost: None,
         taken_out: Vec::new(),
+        tokens: None,
         findings: Vec::new(),
         data: None,
     })

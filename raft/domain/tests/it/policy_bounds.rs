@@ -265,6 +265,7 @@ fn approvals_of_an_admission_and_lines_of_a_completion_are_bounded() {
             charges: Vec::new(),
             cost: None,
             taken_out: (0..TAKEN_OUT_MAX + more).map(|n| (format!("/{n}"), 1)).collect(),
+            tokens: None,
             findings: Vec::new(),
             data: None,
         };

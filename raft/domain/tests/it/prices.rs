@@ -45,6 +45,7 @@ pub fn metering(tenant: &str, id: &str, bound: u64) -> Metering {
         tools: glob("*"),
         provider: "maker".to_owned(),
         model: "m1".to_owned(),
+        other_models: Vec::new(),
         model_pointer: None,
         tags: Default::default(),
         total_pointer: None,
@@ -264,6 +265,7 @@ fn cost(output: u64, pico_usd: i128) -> Cost {
         tags: Default::default(),
         held: PicoUsd(pico_usd),
         at_hold: false,
+        estimated: false,
         month: MONTH,
     }
 }
@@ -280,6 +282,7 @@ fn completion(call: u8, charges: Vec<Charge>, cost: Option<Cost>) -> Record {
         charges,
         cost: cost.map(Box::new),
         taken_out: Vec::new(),
+        tokens: None,
         findings: Vec::new(),
         data: None,
     })

@@ -130,6 +130,7 @@ fn the_journal_keeps_what_a_restart_needs() {
         charges: Vec::new(),
         cost: None,
         taken_out: Vec::new(),
+        tokens: None,
         findings: Vec::new(),
         data: None,
     };

@@ -58,6 +58,12 @@ pub(crate) fn approximate_bytes(record: &Record) -> usize {
                     + c.data.as_deref().map_or(0, data_bytes)
                     + c.cost.as_deref().map_or(0, cost_bytes)
             }
+            Record::Delivered(d) => {
+                caller(&d.caller)
+                    + d.items.iter().map(|(item, _)| item.len() + 32).sum::<usize>()
+                    + d.settlement.charges.len() * ACCOUNT_BYTES
+                    + d.settlement.cost.as_deref().map_or(0, cost_bytes)
+            }
             Record::Ask(ask) => ask.parts.len() * ACCOUNT_BYTES,
             Record::Return(parts) => parts.len() * ACCOUNT_BYTES,
             Record::Alone { .. }

@@ -61,6 +61,7 @@ impl Posting {
         for record in records {
             match record {
                 Record::Completion(completion) => posting.over.push(completion.call),
+                Record::Delivered(delivered) => posting.over.push(delivered.settlement.call),
                 Record::Return(parts) => {
                     posting.returned.extend(parts.iter().map(|part| (part.account.clone(), part.amount)));
                 }

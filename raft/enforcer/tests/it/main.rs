@@ -20,4 +20,5 @@ mod other_engines;
 mod restarts;
 mod routes;
 mod session_permits;
+mod tokens;
 mod world;

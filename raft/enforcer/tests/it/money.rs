@@ -51,6 +51,7 @@ pub fn metering(state: &mut State, bound: Option<u64>) {
             tools: Glob::new("demo__*").unwrap(),
             provider: "maker".to_owned(),
             model: "m1".to_owned(),
+            other_models: Vec::new(),
             model_pointer: None,
             tags: Default::default(),
             total_pointer: None,
@@ -80,6 +81,7 @@ pub fn output(tokens: u64) -> ReportedUsage {
     ReportedUsage {
         amounts: amounts.with(Meter::Second, 5).with(Meter::Byte, 9),
         model: Some("m1-x".to_owned()),
+        estimated: false,
     }
 }
 
@@ -105,6 +107,67 @@ async fn wait_until_posted(world: &World, dollars: i128, tokens: i128, calls: i1
     };
     let freed = tokio::time::timeout(std::time::Duration::from_secs(30), free).await;
     assert!(freed.is_ok(), "still held: {:?}", world.enforcer.held());
+}
+
+/// A world whose metering declares `m1` at one dollar a token and `m2` at three. `m3` is not declared and costs five.
+async fn world_of_models() -> World {
+    World::new(|state| {
+        grant(state, "a", Constraints::default());
+        price(state, "1");
+        let first = state.prices[&(acme(), PriceId::new("p").unwrap())].value.clone();
+        for (provider, model, usd) in [("maker", "m2", "3"), ("other", "m3", "5"), ("maker", "m1-0101", "2")]
+        {
+            let mut entry = PriceEntry { id: PriceId::new(model).unwrap(), ..PriceEntry::clone(&first) };
+            entry.subject = PriceSubject::Model { provider: provider.to_owned(), model: model.to_owned() };
+            entry.lines[0].price = Exact::parse(usd).unwrap();
+            put_price(state, entry);
+        }
+        metering(state, Some(10));
+        let mut several = Metering::clone(&state.meterings.values().next().unwrap().value);
+        several.other_models = vec![("maker".to_owned(), "m2".to_owned())];
+        several.model_pointer = Some("/model".to_owned());
+        put_metering(state, several);
+        budget(state, "money", Measure::Cost, 100 * USD, true);
+        for model in ["m1", "m2", "m3"] {
+            budget(state, model, Measure::Cost, 100 * USD, true);
+            let key = (acme(), only1mcp_domain::ids::BudgetId::new(model).unwrap());
+            state.budgets.get_mut(&key).unwrap().value.scope.model = Some(model.to_owned());
+        }
+    })
+    .await
+}
+
+#[tokio::test]
+async fn dearest_model_is_held_and_serving_model_is_charged() {
+    // The amounts are those of the budgets for all models, for `m1` and for `m2`.
+    for (answered, model, basis, dollars) in [
+        (Some("m1"), "maker/m1", "reported", [2, 2, 0]),
+        (Some("maker/m1-2026-01-31"), "maker/m1", "reported", [2, 2, 0]),
+        (Some("m1-0101"), "maker/m1-0101", "reported", [4, 4, 0]),
+        (Some("models/M2"), "maker/m2", "reported", [6, 0, 6]),
+        (Some("other/m3"), "other/m3", "reported", [10, 0, 10]),
+        (Some("m3-20260131"), "other/m3", "reported", [10, 0, 10]),
+        (Some("m1-mini"), "maker/m1-mini", "unpriced", [6, 0, 6]),
+        (None, "maker/m2", "hold", [6, 6, 6]),
+    ] {
+        let world = world_of_models().await;
+        let used = ReportedUsage { model: answered.map(str::to_owned), ..output(2) };
+        end(&world.admit().await.unwrap(), CallOutcome::Success, &used).await;
+        let posted = |state: &State, id: &str| {
+            only_account(state, &format!("budget/{id}"))
+                .map_or(0, |key| state.ledger.accounts[&key].posted / USD)
+        };
+        world.wait_until(model, |state| ["money", "m1", "m2"].map(|id| posted(state, id)) == dollars).await;
+        let of_undeclared = if model == "other/m3" { 10 } else { 0 };
+        world.wait_until("the budget of m3", |state| posted(state, "m3") == of_undeclared).await;
+        let cost = &costs(&world)[0];
+        assert_eq!(
+            (format!("{}/{}", cost.provider, cost.model).as_str(), cost.basis().code()),
+            (model, basis)
+        );
+        assert_eq!((cost.total().unwrap().0, cost.held.0), (dollars[0] * USD, 30 * USD), "{model}");
+        assert_eq!(cost.usage().get(Meter::Output), Some(2));
+    }
 }
 
 #[tokio::test]
@@ -135,7 +198,7 @@ async fn call_is_charged_by_usage() {
 }
 
 /// Returns the cost records of completions, in order.
-fn costs(world: &World) -> Vec<Cost> {
+pub fn costs(world: &World) -> Vec<Cost> {
     let records = world.cluster.records.lock().unwrap();
     let cost = |record: &Record| match record {
         Record::Completion(completion) => completion.cost.as_deref().cloned(),
@@ -209,8 +272,11 @@ async fn unknown_usage_costs_the_hold() {
     let (mut dollars, mut calls) = (0, 0);
     let unknown = ReportedUsage::default();
     // What the gateway reports for an answer without readable usage.
-    let counted =
-        ReportedUsage { amounts: Amounts::default().with(Meter::Call, 1).with(Meter::Byte, 3), model: None };
+    let counted = ReportedUsage {
+        amounts: Amounts::default().with(Meter::Call, 1).with(Meter::Byte, 3),
+        model: None,
+        estimated: false,
+    };
     for (outcome, used) in [
         (CallOutcome::Success, &counted),
         (CallOutcome::UpstreamFailed, &unknown),
@@ -231,7 +297,12 @@ async fn unsent_call_costs_only_the_call_itself() {
     let world = world().await;
     let admitted = world.admit().await.unwrap();
     let nothing = Meter::ALL.into_iter().fold(Amounts::default(), |all, meter| all.with(meter, 0));
-    end(&admitted, CallOutcome::UpstreamFailed, &ReportedUsage { amounts: nothing, model: None }).await;
+    end(
+        &admitted,
+        CallOutcome::UpstreamFailed,
+        &ReportedUsage { amounts: nothing, model: None, estimated: false },
+    )
+    .await;
     wait_until_posted(&world, 0, 0, 1).await;
 }
 

@@ -32,8 +32,13 @@ const VERBS: [(&str, &str, &str); 15] = [
 ];
 
 /// Actions whose sentence needs no object, likewise.
-const PHRASES: [(&str, &str, &str); 15] = [
+const PHRASES: [(&str, &str, &str); 17] = [
     ("api_key.withhold_grant", "withheld a grant from an API key", "withhold a grant from an API key"),
+    (
+        "admin.tokens.count",
+        "received tool definitions or a task result",
+        "receive tool definitions or a task result",
+    ),
     ("session.open", "opened an MCP session", "open an MCP session"),
     ("session.end", "ended an MCP session", "end an MCP session"),
     ("session.close", "closed an MCP session", "close an MCP session"),
@@ -44,6 +49,7 @@ const PHRASES: [(&str, &str, &str); 15] = [
     ("audit.verify", "verified the audit log", "verify the audit log"),
     ("audit.export", "exported the audit log", "export the audit log"),
     ("admin.pack.export", "exported an evidence pack", "export an evidence pack"),
+    ("admin.data.import", "imported data", "import data"),
     ("cost.report", "read costs", "read costs"),
     ("cost.export", "exported costs", "export costs"),
     ("node.start", "started", "start"),

@@ -140,6 +140,7 @@ impl Office {
             charges: Vec::new(),
             cost: None,
             taken_out: Vec::new(),
+            tokens: None,
             findings: Vec::new(),
             data: None,
         })]);

@@ -403,6 +403,7 @@ impl Memory {
             charges: vec![charge],
             cost: None,
             taken_out: Vec::new(),
+            tokens: None,
             findings: Vec::new(),
             data: None,
         };
@@ -442,6 +443,7 @@ pub fn budget(tenant: TenantId) -> Budget {
         description: String::new(),
         created_at: TimestampMs(NOW_MS),
         created_by: "root".to_owned(),
+        earlier: None,
     }
 }
 

@@ -35,6 +35,7 @@ async fn signed_export_without_an_agreement_pauses_and_loses_no_event() {
         charges: Vec::new(),
         cost: None,
         taken_out: Vec::new(),
+        tokens: None,
         findings: Vec::new(),
         data: Some(Box::new(DataAccess { classes, ..DataAccess::default() })),
     })]);

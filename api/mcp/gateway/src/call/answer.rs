@@ -4,14 +4,16 @@ use std::sync::Arc;
 
 use only1mcp_domain::activity::CallOutcome;
 use only1mcp_domain::model::{Mask, Upstream};
-use only1mcp_pipeline::{Answer, AnswerFormat, Masked};
+use only1mcp_pipeline::{Answer, AnswerFormat, Masked, Work, estimate_tokens};
 
+use crate::call::rejection::{is_rejecting_error, is_rejecting_result};
 use crate::call::{GatewayCall, upstream_failure};
 use crate::dispatch::Dispatcher;
 use crate::inspection::{extensions, with_extensions, with_member};
-use crate::json::{Message, RawObject, RpcError};
+use crate::json::{Message, RawObject, RpcError, SendState};
 use crate::mask::{self, mask_answer};
 use crate::protocol::Method;
+use crate::protocol::tokens::result_tokens;
 use crate::upstream::UpstreamError;
 
 /// A response with either a result that is an object, or an error.
@@ -22,6 +24,7 @@ pub(super) struct McpAnswer {
     pub(super) outcome: CallOutcome,
     /// The upstream's id of the task that the call created.
     pub(super) task: Option<String>,
+    work: Work,
 }
 
 impl McpAnswer {
@@ -31,7 +34,7 @@ impl McpAnswer {
 
     fn replaced_by(&self, mut object: RawObject) -> Self {
         let result = object.take_object("result");
-        Self { object, result, outcome: self.outcome, task: self.task.clone() }
+        Self { object, result, outcome: self.outcome, task: self.task.clone(), work: self.work }
     }
 }
 
@@ -44,8 +47,20 @@ impl Answer for McpAnswer {
         self.task.is_some()
     }
 
+    fn work(&self) -> Work {
+        self.work
+    }
+
+    fn error_data(&self) -> Option<String> {
+        Some(self.object.object("error")?.source("data")?.to_owned())
+    }
+
     fn body(&self) -> &str {
         self.object.source(self.member()).unwrap_or_default()
+    }
+
+    fn tokens(&self) -> u64 {
+        self.result.as_ref().map_or_else(|| estimate_tokens(self.body()), result_tokens)
     }
 
     fn with_body(&self, json: String) -> Option<Self> {
@@ -65,6 +80,27 @@ pub(super) struct McpFormat<'a> {
     pub(super) dispatcher: &'a Arc<Dispatcher>,
     pub(super) call: &'a GatewayCall,
     pub(super) upstream: &'a Arc<Upstream>,
+    pub(super) sent: &'a SendState,
+}
+
+impl McpFormat<'_> {
+    fn work(&self, outcome: CallOutcome, object: &RawObject, result: Option<&RawObject>) -> Work {
+        let target = &self.call.target;
+        let rejects = || match result {
+            Some(result) => is_rejecting_result(result, &target.own_name),
+            None => object.object("error").is_some_and(|error| is_rejecting_error(&error, target.method)),
+        };
+        if outcome != CallOutcome::Success
+            && !self.sent.has_started()
+            && (!self.sent.may_have_run() || rejects())
+        {
+            return Work::Rejected;
+        }
+        match target.method {
+            Method::CallTool | Method::GetPrompt | Method::ReadResource => Work::Ran,
+            Method::Subscribe | Method::Unsubscribe | Method::Complete => Work::Auxiliary,
+        }
+    }
 }
 
 impl AnswerFormat for McpFormat<'_> {
@@ -87,7 +123,8 @@ impl AnswerFormat for McpFormat<'_> {
             }
         };
         let task = result.as_ref().and_then(|result| call.created_task(result));
-        Ok(McpAnswer { object, result, outcome, task })
+        let work = self.work(outcome, &object, result.as_ref());
+        Ok(McpAnswer { object, result, outcome, task, work })
     }
 
     async fn mask(&self, masks: &[Arc<Mask>], answer: &McpAnswer) -> Masked<McpAnswer, RpcError> {

@@ -10,6 +10,8 @@ use only1mcp_domain::State;
 use only1mcp_domain::decide::Hints;
 use only1mcp_domain::ids::{TenantId, UpstreamId};
 use only1mcp_domain::model::{PinKind, Upstream};
+use only1mcp_domain::tokens::DeliveredKind;
+use only1mcp_pipeline::estimate_tokens;
 use serde_json::json;
 use serde_json::value::RawValue;
 
@@ -90,9 +92,12 @@ impl Catalogue {
         let (page, next) = match search {
             Some(search) => (search, None),
             None => {
-                let page = shown.by_ref().take(self.config.list_page_items_max).map(|one| one.raw).collect();
+                let page: Vec<_> = shown.by_ref().take(self.config.list_page_items_max).collect();
+                if kind == ListKind::Tools {
+                    self.count_definitions(caller, page.iter());
+                }
                 (
-                    page,
+                    page.into_iter().map(|one| one.raw).collect(),
                     shown.next().map(|one| Cursor { upstream: one.upstream.clone(), ordinal: one.ordinal }),
                 )
             }
@@ -106,6 +111,15 @@ impl Catalogue {
             result.set("_meta", RawObject::default().with(UNAVAILABLE, raw(&unavailable)).to_raw());
         }
         Ok(result.to_raw())
+    }
+
+    pub(super) fn count_definitions<'a>(
+        &self,
+        caller: &CallerInfo,
+        tools: impl Iterator<Item = &'a Shown<'a>>,
+    ) {
+        let mut tokens = tools.filter_map(|tool| Some((tool.item?, estimate_tokens(tool.raw.get()))));
+        self.policy.count_delivered(caller, DeliveredKind::Definitions, &mut tokens);
     }
 
     /// Gets the lists of the caller's upstreams, from the one with the id `from` on.

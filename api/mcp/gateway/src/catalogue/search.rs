@@ -113,6 +113,7 @@ impl Catalogue {
         tools.extend(of_apps);
         // Models cache their context, so the order does not follow every call.
         tools.sort_by_key(|tool| tool.item);
+        self.count_definitions(caller, tools.iter());
         let find = json!({
             "name": FIND_TOOLS,
             "description": format!("Searches {count} tools by keywords, and returns the best with their input schemas."),
@@ -147,14 +148,18 @@ impl Catalogue {
         let limit = arguments.sorted("limit").as_u64().unwrap_or(FOUND_DEFAULT).clamp(1, FOUND_MAX);
         let gathered = self.gather(caller, sender.session.as_ref(), ListKind::Tools, None).await;
         let may_use = |tool: &Shown<'_>| tool.item.is_none_or(|item| self.policy.may_call(caller, item));
-        let tools = self
+        let usable: Vec<_> = self
             .shown(caller, ListKind::Tools, &gathered)
             .filter(|tool| tool.app_role().is_for_model && may_use(tool))
-            .map(|tool| tool.raw.into_owned())
             .collect();
+        let tools = usable.iter().map(|tool| tool.raw.clone().into_owned()).collect();
         let mut found = tokio::task::spawn_blocking(move || ranked(&query, tools)).await.unwrap_or_default();
         let matches = raw(&found.len());
         found.truncate(usize::try_from(limit).unwrap_or(1));
+        self.count_definitions(
+            caller,
+            usable.iter().filter(|tool| found.iter().any(|one| one.get() == tool.raw.get())),
+        );
         tool_text(
             RawObject::default().with("matches", matches).with("tools", raw(&found)).to_raw().get(),
             false,

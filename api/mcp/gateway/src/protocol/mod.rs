@@ -13,6 +13,7 @@ pub(crate) mod modern;
 mod names;
 mod schema;
 mod shape;
+pub(crate) mod tokens;
 mod version;
 
 pub(crate) use cursor::Cursor;

@@ -7,6 +7,7 @@ use only1mcp_domain::decide::Reason;
 use only1mcp_domain::ids::UpstreamId;
 use only1mcp_domain::limits;
 use only1mcp_domain::model::{SessionMode, Upstream};
+use only1mcp_domain::tokens::DeliveredKind;
 use only1mcp_pipeline::held::{Held, Later};
 use only1mcp_pipeline::{Clearance, FollowUpPermit};
 use tokio::time::timeout;
@@ -20,6 +21,7 @@ use crate::json::{Kind, Message, RawObject, RequestId, RpcError, raw, string};
 use crate::pool::{expose_questions, notification_out, request_out};
 use crate::protocol::forwarded;
 use crate::protocol::links::{expose_content, expose_meta};
+use crate::protocol::tokens::result_tokens;
 use crate::session::{EventLog, Flight};
 use crate::upstream::{Connection, InitializeParams, Received, UpstreamError};
 
@@ -130,6 +132,10 @@ impl Dispatcher {
             if caller.sees_prefixes() {
                 expose_uris(&upstream.id, &mut result);
             }
+            // As in `expose_uris`, the tool's result is this one or a member of it.
+            let tokens = || result_tokens(result.object("result").as_ref().unwrap_or(&result));
+            let mut items = std::iter::once_with(|| (&*task.item, tokens()));
+            self.policy.count_delivered(caller, DeliveredKind::TaskResult, &mut items);
             answer.set("result", result.to_raw());
         }
         session.iter().for_each(|session| session.tasks.show_related(&upstream.id, &mut answer, "result"));

@@ -58,6 +58,8 @@ await until(() => fetch(at(2, '/health/live')).then(() => false, () => true));
 assert.deepEqual((await inSession(1, 'tasks/list')).tasks.map((one) => one.taskId), [taskId]);
 await assert.rejects(piped('tasks/get', ofProcess), coded('task_unknown'));
 const result = await inSession(3, 'tasks/result', { taskId });
+const counted = "SELECT tokens FROM delivered_tokens WHERE kind = 'task_result' AND backend_server = 'reference'";
+await until(async () => (await ctl('sql --tenant acme', counted))[0]?.tokens > 50);
 assert.match(said(result), /owls/);
 assert.equal(result._meta[`${IO}related-task`].taskId, taskId);
 assert.equal((await get(3)).status, 'input_required');

@@ -205,6 +205,7 @@ fn budget(account: usize, amount: i128) -> Versioned<Budget> {
         description: String::new(),
         created_at: START,
         created_by: "test".to_owned(),
+        earlier: None,
     };
     Versioned { revision: 1, value }
 }
@@ -599,6 +600,7 @@ fn completion(call: CallId, charges: Vec<only1mcp_domain::ledger::Charge>) -> Re
         charges,
         cost: None,
         taken_out: Vec::new(),
+        tokens: None,
         findings: Vec::new(),
         data: None,
     })

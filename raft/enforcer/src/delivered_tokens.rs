@@ -1,0 +1,195 @@
+//! Records the tokens that clients receive outside calls: tool definitions and results of tasks. No response waits for it.
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+
+use only1mcp_cluster::ReportedUsage;
+use only1mcp_domain::activity::{Caller, Completion, ItemKind, Record};
+use only1mcp_domain::decide::{Action, Decision, split_item};
+use only1mcp_domain::free_text::is_free_item;
+use only1mcp_domain::ids::{ApiKeyId, CallId, Digest, ProjectId, TenantId, UpstreamId};
+use only1mcp_domain::limits;
+use only1mcp_domain::tokens::{DeliveredKind, DeliveredTokens};
+use tokio::time::{Duration, Instant, sleep};
+
+use crate::allowance::WAIT_MAX;
+use crate::call::{CallFacts, CallToAdmit};
+use crate::enforcer::Enforcer;
+use crate::estimates::Estimated;
+use crate::expose::empty_completion;
+
+/// A caller's further responses within this time are combined, so that polling does not fill the trail.
+const INTERVAL: Duration = Duration::from_secs(1);
+/// The largest tools of a response are named. The others are summed up by upstream.
+const NAMED_MAX: usize = 32;
+const NAME_BYTES_MAX: usize = 200;
+/// The tool name under which prices and budgets see an upstream's definitions.
+const DEFINITIONS: &str = "(definitions)";
+
+type Key = (TenantId, Option<ApiKeyId>, Option<ProjectId>, DeliveredKind);
+/// Tokens by exposed name.
+type Items = BTreeMap<String, u64>;
+
+/// What is not recorded yet. Each entry has a task, which removes it.
+#[derive(Default)]
+pub(crate) struct PendingTokens(Mutex<BTreeMap<Key, Items>>);
+
+impl PendingTokens {
+    fn lock(&self) -> MutexGuard<'_, BTreeMap<Key, Items>> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn take(&self, key: &Key) -> Option<Items> {
+        let mut pending = self.lock();
+        let items = pending.remove(key).filter(|items| !items.is_empty())?;
+        pending.insert(key.clone(), Items::new());
+        Some(items)
+    }
+}
+
+async fn record_pending(enforcer: Weak<Enforcer>, facts: CallFacts, key: Key) {
+    loop {
+        let Some(enforcer) = enforcer.upgrade() else { return };
+        let Some(items) = enforcer.pending_tokens.take(&key) else { return };
+        Box::pin(enforcer.record_delivered(&facts, key.3, items)).await;
+        drop(enforcer);
+        sleep(INTERVAL).await;
+    }
+}
+
+/// Items that are priced together.
+struct Group {
+    /// One of them, by which the caller's role is found.
+    example: String,
+    items: Items,
+}
+
+/// Groups the items by the name under which they are priced.
+fn groups(kind: DeliveredKind, items: Items) -> BTreeMap<String, Group> {
+    let mut items: Vec<_> = items.into_iter().collect();
+    items.sort_by_key(|(_, tokens)| Reverse(*tokens));
+    let mut groups = BTreeMap::new();
+    for (rank, (item, tokens)) in items.into_iter().enumerate() {
+        let Some((upstream, _)) = split_item(&item) else { continue };
+        let priced_as = match kind {
+            DeliveredKind::Definitions => format!("{upstream}__{DEFINITIONS}"),
+            DeliveredKind::TaskResult => item.clone(),
+        };
+        let is_named = rank < NAMED_MAX && item.len() <= NAME_BYTES_MAX && !is_free_item(&item);
+        let name = if is_named { item.clone() } else { format!("{upstream}__*") };
+        let group = groups.entry(priced_as).or_insert(Group { example: item, items: Items::new() });
+        *group.items.entry(name).or_default() += tokens;
+    }
+    groups
+}
+
+/// Adds `other` to `record` if it fits. Neither has a cost.
+fn merge(record: &mut DeliveredTokens, other: &DeliveredTokens) -> bool {
+    let (sum, more) = (&mut record.settlement, &other.settlement);
+    let fits = record.kind == DeliveredKind::Definitions
+        && record.items.len() + other.items.len() <= DeliveredTokens::ITEMS_MAX
+        && sum.charges.iter().map(|one| &one.account).eq(more.charges.iter().map(|one| &one.account));
+    if fits {
+        record.items.extend_from_slice(&other.items);
+        sum.charges.iter_mut().zip(&more.charges).for_each(|(sum, more)| sum.amount += more.amount);
+        sum.tokens.iter_mut().zip(more.tokens).for_each(|(sum, more)| sum.result += more.result);
+    }
+    fits
+}
+
+impl Enforcer {
+    /// Records the tokens of each item in the background. `items` is read only if the tenant counts tokens.
+    pub fn count_delivered<'a>(
+        self: &Arc<Self>,
+        facts: CallFacts,
+        kind: DeliveredKind,
+        items: impl Iterator<Item = (&'a str, u64)>,
+    ) {
+        if !self.view().state.counts_tokens(&facts.tenant) {
+            return;
+        }
+        let items: Vec<_> = items.filter(|(_, tokens)| *tokens > 0).collect();
+        let key = (facts.tenant.clone(), facts.key.clone(), facts.project.clone(), kind);
+        let mut pending = self.pending_tokens.lock();
+        let sums = pending.entry(key).or_insert_with_key(|key| {
+            tokio::spawn(record_pending(Arc::downgrade(self), facts, key.clone()));
+            Items::new()
+        });
+        for (item, tokens) in items {
+            match sums.get_mut(item) {
+                Some(sum) => *sum = sum.saturating_add(tokens),
+                None => drop(sums.insert(item.to_owned(), tokens)),
+            }
+        }
+    }
+
+    /// Charges the tokens of each item, and submits their records.
+    pub async fn record_delivered(
+        &self,
+        facts: &CallFacts,
+        kind: DeliveredKind,
+        items: BTreeMap<String, u64>,
+    ) {
+        if self.view().state.feature_level() < limits::FEATURE_LEVEL_COST_BASIS || !self.has_usable_disk() {
+            return;
+        }
+        let caller = Caller { ip: None, user_agent: String::new(), session: None, ..facts.caller() };
+        let mut free: Vec<DeliveredTokens> = Vec::new();
+        for (item, group) in groups(kind, items) {
+            let Some(settlement) = Box::pin(self.settle_group(facts, kind, &item, &group)).await else {
+                continue;
+            };
+            let items = group.items.into_iter().collect();
+            let record = DeliveredTokens { caller: caller.clone(), kind, items, settlement };
+            if record.settlement.cost.is_some() {
+                self.intake.submit_required(Record::Delivered(Box::new(record)), false);
+                continue;
+            }
+            self.local_allowances.release(record.settlement.call, &[]);
+            if !free.last_mut().is_some_and(|last| merge(last, &record)) {
+                free.push(record);
+            }
+        }
+        for record in free {
+            let _ = self.intake.submit(Record::Delivered(Box::new(record)));
+        }
+    }
+
+    async fn settle_group(
+        &self,
+        facts: &CallFacts,
+        kind: DeliveredKind,
+        item: &str,
+        group: &Group,
+    ) -> Option<Completion> {
+        let evidence = match self.decide_delivery(facts, &group.example, None) {
+            Ok(evidence) => evidence,
+            Err(_) => match self.decide(facts, Action::View(&group.example)) {
+                Decision::Allow(evidence) => evidence,
+                Decision::Deny(_) => return None,
+            },
+        };
+        let upstream = &UpstreamId::new(split_item(item)?.0).ok()?;
+        let route = self.view().route(facts.route_key(upstream, item));
+        let tokens = group.items.values().sum();
+        // INVARIANT: P1 (what a limit on money has no room for is counted, but not charged)
+        for is_priced in [true, false] {
+            let call = CallToAdmit {
+                id: CallId(self.random()),
+                facts,
+                kind: ItemKind::Tool,
+                item,
+                upstream,
+                route: &route,
+                argument_digest: Digest::default(),
+                estimated: Some(Estimated::Delivered { kind, tokens, is_priced }),
+            };
+            let Ok(mut held) = self.hold(&call, &evidence, Instant::now() + WAIT_MAX).await else { continue };
+            let admission = self.admission(&call, &held, &evidence, Vec::new(), None);
+            let (charges, cost) = held.charge(&admission, &ReportedUsage::default());
+            return Some(Completion { charges, cost, tokens: held.tokens(), ..empty_completion(&admission) });
+        }
+        None
+    }
+}
