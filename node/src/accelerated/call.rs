@@ -7,6 +7,7 @@ use only1mcp_cluster::{Refused, ReportedUsage};
 use only1mcp_domain::activity::{CallOutcome, ItemKind};
 use only1mcp_domain::decide::Reason;
 use only1mcp_domain::ids::{Digest, UpstreamId};
+use only1mcp_domain::limits::CONTEXT_BYTES_PER_TOKEN;
 use only1mcp_enforcer::{CallFacts, Enforcer};
 
 use crate::accelerated::node::deadline;
@@ -43,6 +44,7 @@ impl Call {
             }
         };
         admitted.sealed().await?;
+        admitted.count_result(|| Some(self.result_bytes / CONTEXT_BYTES_PER_TOKEN));
         admitted.settle(self.outcome, self.result_digest, self.result_bytes, &self.used).await
     }
 }

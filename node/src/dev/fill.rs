@@ -15,6 +15,7 @@ use only1mcp_domain::ids::{AuditIndex, TenantId};
 use only1mcp_domain::limits;
 use only1mcp_domain::model::{ApprovalStep, PeriodKind};
 use only1mcp_domain::time::{TimestampMs, Zones as _};
+use only1mcp_domain::tokens::DeliveredKind;
 use only1mcp_enforcer::{CallFacts, Service, SystemZones};
 use only1mcp_sample::{DAY_MS, DAYS, EarlyRefusal, History, SampleApproval, SampleCall, Step};
 
@@ -24,6 +25,7 @@ use crate::config::NodeConfig;
 use crate::host::HostClock;
 use crate::{print, serve};
 
+const CALLS_PER_LIST: usize = 25;
 const PROGRESS_EVERY_DAYS: u64 = 10;
 /// The corrected record is chosen among the first records of this period before the correction.
 const CORRECTED_WITHIN_MS: u64 = 4 * DAY_MS;
@@ -121,6 +123,12 @@ async fn make_calls(node: &Node, service: &Service, tenant: &TenantId, step: &St
             }
         }
     }
+    for sample in remaining.iter().filter(|sample| sample.is_allowed).step_by(CALLS_PER_LIST) {
+        let facts = CallFacts { arguments: None, inspected: None, ..to_call(tenant, sample).facts };
+        let tools =
+            only1mcp_sample::TOOLS.iter().map(|tool| (tool.name.to_owned(), tool.definition_tokens()));
+        Box::pin(enforcer.record_delivered(&facts, DeliveredKind::Definitions, tools.collect())).await;
+    }
     for chunk in remaining.chunks(Call::AT_ONCE) {
         let calls: Vec<Call> = chunk.iter().map(|sample| to_call(tenant, sample)).collect();
         let results = join_all(calls.iter().map(|call| call.make(&enforcer))).await;
@@ -151,6 +159,7 @@ fn to_call(tenant: &TenantId, sample: &SampleCall) -> Call {
             request_id: sample.request_id.clone(),
             tags: Default::default(),
             input_bytes: sample.input_bytes,
+            argument_tokens: Some(sample.input_bytes / limits::CONTEXT_BYTES_PER_TOKEN),
             arguments: sample.arguments().map(Into::into),
             hints: None,
             inspected: sample.inspected().map(Arc::new),
@@ -162,7 +171,7 @@ fn to_call(tenant: &TenantId, sample: &SampleCall) -> Call {
         result_digest: sample.result_digest,
         result_bytes: sample.result_bytes,
         outcome: sample.outcome,
-        used: ReportedUsage { amounts: sample.used, model: None },
+        used: ReportedUsage { amounts: sample.used, model: None, estimated: false },
     }
 }
 

@@ -32,6 +32,11 @@ async fn extended_sample_data_is_a_history_that_the_cluster_continues() {
     assert_eq!(sql(&cluster, top).await, json!([{"user_id": "sample-agent"}]));
     let unused = "SELECT role FROM user_access_summary GROUP BY 1 HAVING sum(calls) = 0";
     assert_eq!(sql(&cluster, unused).await, json!([{"role": "release-manager"}]));
+    let usage = cluster.ctl(2, &["dashboard", "show", "usage", "--tenant", "sample"]).await;
+    assert!(
+        usage["widgets"].as_array().unwrap().iter().all(|widget| widget["rows"][0][0].is_string()),
+        "{usage}"
+    );
 
     for who in [["--patient", "P-1001"], ["--customer", "C-1001"]] {
         let report =

@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
-use only1mcp_dashboards::{DashboardView, WidgetView, parameters};
+use only1mcp_dashboards::{DashboardView, WidgetView, built_in, parameters};
 use only1mcp_domain::limits::SQL_TIME_MS_MAX;
 use only1mcp_domain::model::{AnyRecord, Dashboard, Widget};
 use only1mcp_proto::admin as pb;
-use tonic::{Request, Status};
+use tonic::{Code, Request, Status};
 
 use crate::AdminClient;
 
@@ -21,11 +21,24 @@ pub fn decode_dashboard(known: pb::KnownRecord) -> Result<Dashboard, Status> {
 }
 
 impl AdminClient {
+    /// Returns `tenant`, or the caller's own if it is empty.
+    pub async fn tenant_or_own(&self, tenant: &str) -> Result<String, Status> {
+        if !tenant.is_empty() {
+            return Ok(tenant.to_owned());
+        }
+        Ok(Box::pin(self.principals().who_am_i(pb::WhoAmIRequest::default())).await?.into_inner().tenant)
+    }
+
     pub async fn dashboard(&self, tenant: &str, id: &str) -> Result<Dashboard, Status> {
         let name =
             pb::RecordName { kind: "dashboard".to_owned(), tenant: tenant.to_owned(), name: id.to_owned() };
         let request = pb::GetRecordRequest { consistency: self.consistency(), name: Some(name) };
-        decode_dashboard(self.records().get_record(request).await?.into_inner().record.unwrap_or_default())
+        match self.records().get_record(request).await {
+            Err(status) if status.code() == Code::NotFound && id == Dashboard::BUILT_IN_ID => {
+                built_in(&self.tenant_or_own(tenant).await?, id).ok_or(status)
+            }
+            response => decode_dashboard(response?.into_inner().record.unwrap_or_default()),
+        }
     }
 
     /// Runs a widget's query in the tenant and with the parameters of `view`. An error is part of the widget.

@@ -51,6 +51,9 @@ impl Run<'_> {
         let key = RecordId::new(&self.schedule.dashboard).ok().map(|id| (self.schedule.tenant.clone(), id));
         let found =
             key.and_then(|key| view.state.plain.dashboards.get(&key)).map(|found| found.value.clone());
+        let found = found.or_else(|| {
+            only1mcp_dashboards::built_in(self.schedule.tenant.as_str(), &self.schedule.dashboard)
+        });
         let dashboard = found.ok_or_else(|| ReportFailure::retryable("the dashboard is deleted"))?;
         let mut page = DashboardView::new(&dashboard, &self.schedule.params, view.now.0);
         let of_run = query_parameters(self.schedule, self.period);

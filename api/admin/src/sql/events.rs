@@ -1,4 +1,4 @@
-//! Reads `audit_log`, `findings` and `calls` from the audit trail. Its indexes skip what the scan's conditions rule out.
+//! Reads the tables that are made of audit events. Its indexes skip what the scan's conditions rule out.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -9,9 +9,12 @@ use only1mcp_domain::ids::{CallId, TenantId};
 use only1mcp_domain::inspection::Finding;
 use only1mcp_domain::limits;
 use only1mcp_domain::model::SlotPart;
+use only1mcp_domain::tokens::DELIVERED_ACTION;
 use only1mcp_index::{Probe, Selector, Span};
 use only1mcp_tables::protocol::Scan;
-use only1mcp_tables::{AUDIT_LOG, AuditRow, Batch, BatchBuilder, CallRow, Completion, FindingRow, Row};
+use only1mcp_tables::{
+    AUDIT_LOG, AuditRow, Batch, BatchBuilder, CallRow, Completion, DeliveredRow, FindingRow, Row,
+};
 
 use super::error::SqlError;
 use crate::audit::admission_search::{AdmissionSearch, PausedSearch, SearchResult};
@@ -74,6 +77,25 @@ impl EventScan {
             FindingRow::of(row.index, &row.event).for_each(|finding| rows.push(&finding));
         };
         self.read(core, columns, has_findings, push).await
+    }
+
+    pub(super) fn of_delivered_tokens(tenant: &TenantId, head: u64, scan: &Scan) -> Self {
+        let selector = Selector::tenants([tenant]).field("action", DELIVERED_ACTION);
+        Self {
+            probe: Probe::from(selector).during(scan.from_ms, scan.to_ms),
+            ..Self::new(tenant, head, scan)
+        }
+    }
+
+    pub(super) async fn next_delivered_tokens(
+        &mut self,
+        core: &Core,
+        columns: &[usize],
+    ) -> Result<Option<Batch>, AdminError> {
+        let push = |rows: &mut BatchBuilder<DeliveredRow>, row: &AuditRow| {
+            DeliveredRow::of(row.index, &row.event).for_each(|item| rows.push(&item));
+        };
+        self.read(core, columns, |event| event.action == DELIVERED_ACTION, push).await
     }
 
     /// Gives `push` the next events that are `wanted`.
@@ -152,6 +174,7 @@ fn open_context(core: &Core, event: &mut AuditEvent) {
         match name.as_str() {
             "ip_address" => event.ip_address = value.parse().ok(),
             "user_agent" => event.user_agent = value,
+            "geo_location" => event.geo_location = Some(value),
             _ => {}
         }
     }

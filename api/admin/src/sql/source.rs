@@ -49,6 +49,7 @@ enum Source {
     Costs(Box<CostScan>),
     Events(Box<EventScan>),
     Findings(Box<EventScan>),
+    DeliveredTokens(Box<EventScan>),
     Calls(Box<CallScan>),
     /// Each of these holds the id of the last record that was read.
     Principals(Option<String>),
@@ -79,6 +80,9 @@ impl TableScan {
                 Source::Events(events)
             }
             ("findings", None) => Source::Findings(Box::new(EventScan::new(tenant, head, &scan))),
+            ("delivered_tokens", None) => {
+                Source::DeliveredTokens(Box::new(EventScan::of_delivered_tokens(tenant, head, &scan)))
+            }
             ("calls", None) => Source::Calls(Box::new(CallScan::new(tenant, head, &scan))),
             ("principals", None) => Source::Principals(None),
             ("grants", None) => Source::Grants(None),
@@ -143,6 +147,7 @@ impl TableScan {
             }
             Source::Events(scan) => scan.next(core, columns).await,
             Source::Findings(scan) => scan.next_findings(core, columns).await,
+            Source::DeliveredTokens(scan) => scan.next_delivered_tokens(core, columns).await,
             Source::Calls(scan) => scan.next(core, columns).await,
             Source::Principals(last) => {
                 let newest = core.ports.cluster.view().state;

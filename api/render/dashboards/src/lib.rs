@@ -5,6 +5,7 @@
 //! shapes. Start at `view.rs`, then `figure.rs`, which decides what both outputs show. `source.rs` finds the cost
 //! records behind a figure.
 
+mod built_in;
 mod columns;
 mod figure;
 mod format;
@@ -17,6 +18,7 @@ mod svg;
 mod text;
 mod view;
 
+pub use built_in::{built_in, with_built_in};
 pub use columns::{CostColumn, cost_columns};
 pub use format::{MoneyColumn, heading, money_text};
 pub use html::STYLES;

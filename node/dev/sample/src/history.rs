@@ -35,7 +35,10 @@ impl History {
         approvals::add_to(&mut steps, &members, now)?;
         intrusion::add_to(&mut steps, &members, now)?;
 
-        let record = Box::new(defaults::tenant(&tenant, "Sample data", start));
+        let record = Box::new(only1mcp_domain::model::Tenant {
+            count_tokens: Some(true),
+            ..defaults::tenant(&tenant, "Sample data", start)
+        });
         let mut records = tools::records(&tenant, upstream_url, start)?;
         records.extend(people::roles_and_projects(&tenant, start)?);
         records.push(people::login_policy(&tenant)?);

@@ -111,6 +111,11 @@ pub static TOOLS: [Tool; 17] = [
 ];
 
 impl Tool {
+    /// Returns a plausible size of its definition.
+    pub fn definition_tokens(&self) -> u64 {
+        60 + 4 * self.description.len() as u64
+    }
+
     pub fn upstream(&self) -> &'static str {
         self.name.split_once("__").map_or(self.name, |(upstream, _)| upstream)
     }
@@ -191,6 +196,7 @@ fn metering(tenant: &TenantId, id: &str, tools: Glob, model: &Model) -> Result<C
         tools,
         provider: model.provider.to_owned(),
         model: model.name.to_owned(),
+        other_models: Vec::new(),
         model_pointer: None,
         total_pointer: None,
         usage: TOKEN_METERS

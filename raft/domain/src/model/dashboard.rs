@@ -27,6 +27,9 @@ pub struct Dashboard {
 }
 
 impl Dashboard {
+    /// The id of the dashboard that every tenant has without a record. Schedules can name it from feature level 30.
+    pub const BUILT_IN_ID: &str = "usage";
+
     /// The id of a saved query's widget.
     pub const QUERY_WIDGET: &'static str = "query";
 

@@ -59,6 +59,8 @@ pub struct Completion {
     reason: String,
     duration_ms: Option<u64>,
     result_bytes: Option<u64>,
+    argument_tokens: Option<u64>,
+    result_tokens: Option<u64>,
 }
 
 impl Completion {
@@ -71,6 +73,8 @@ impl Completion {
             reason: event.reason.clone(),
             duration_ms: number("duration_ms"),
             result_bytes: number("result_bytes"),
+            argument_tokens: number("argument_tokens"),
+            result_tokens: number("result_tokens"),
         })
     }
 
@@ -103,6 +107,10 @@ columns! { row: CallRow;
         => row.completion.as_ref().map(|end| end.reason.as_str());
     duration_ms: Bigint, "How long it took." => row.completion.as_ref().and_then(|end| end.duration_ms);
     result_bytes: Bigint, "The size of its result." => row.completion.as_ref().and_then(|end| end.result_bytes);
+    argument_tokens: Bigint, "The estimated tokens of its arguments. NULL if they were not counted."
+        => row.completion.as_ref().and_then(|end| end.argument_tokens);
+    result_tokens: Bigint, "The same for the result that the client received."
+        => row.completion.as_ref().and_then(|end| end.result_tokens);
 }
 
 /// Source: specification, the report `access_review`.

@@ -3,7 +3,10 @@
 use only1mcp_domain::model::Permission;
 
 use crate::value::Value;
-use crate::{AUDIT_LOG, CALLS, COST_RECORDS, FINDINGS, GRANTS, PRINCIPALS, UPSTREAMS, USER_ACCESS_SUMMARY};
+use crate::{
+    AUDIT_LOG, CALLS, COST_RECORDS, DELIVERED_TOKENS, FINDINGS, GRANTS, PRINCIPALS, UPSTREAMS,
+    USER_ACCESS_SUMMARY,
+};
 
 /// The digits of an amount of money. Ten more fit into a 128-bit sum.
 pub const MONEY_DIGITS: u8 = 28;
@@ -12,8 +15,17 @@ pub const MONEY_SCALE: i8 = 12;
 /// In a table with this column, a scan can be limited to a period.
 pub const TIME_COLUMN: &str = "timestamp";
 
-pub static TABLES: [&Table; 8] =
-    [&COST_RECORDS, &AUDIT_LOG, &CALLS, &USER_ACCESS_SUMMARY, &PRINCIPALS, &GRANTS, &UPSTREAMS, &FINDINGS];
+pub static TABLES: [&Table; 9] = [
+    &COST_RECORDS,
+    &AUDIT_LOG,
+    &CALLS,
+    &USER_ACCESS_SUMMARY,
+    &PRINCIPALS,
+    &GRANTS,
+    &UPSTREAMS,
+    &FINDINGS,
+    &DELIVERED_TOKENS,
+];
 
 pub fn table(name: &str) -> Option<&'static Table> {
     TABLES.into_iter().find(|table| table.name == name)

@@ -10,7 +10,7 @@ const FILE = fileURLToPath(new URL('../../../../../proto/files/tests/it/files/co
 const smtp = await real.smtp(place);
 await acme('apply --wait -f', FILE);
 assert.deepEqual((await acme('apply --wait -f', FILE)).changes, []);
-assert.deepEqual((await acme('dashboard list')).map(({ id }) => id), ['executive', 'team_lead']);
+assert.deepEqual((await acme('dashboard list')).map(({ id }) => id), ['executive', 'team_lead', 'usage']);
 
 await apply({
   principals: [{ id: 'analyst', kind: 'service', projects: ['alpha', 'beta'] }],

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use maud::html;
 use only1mcp_client::decode_dashboard;
-use only1mcp_dashboards::{DashboardView, QueryResult, WidgetView};
-use only1mcp_design::{Empty, Table, icon, icons};
+use only1mcp_dashboards::{DashboardView, QueryResult, WidgetView, with_built_in};
+use only1mcp_design::{Table, icon, icons};
 use only1mcp_domain::model::{Dashboard, Permission};
 use only1mcp_proto::admin as pb;
 
@@ -32,17 +32,11 @@ pub(crate) async fn all(visit: &Visit) -> Result<Vec<Dashboard>, ConsoleError> {
 }
 
 pub(super) async fn show(visit: &Visit) -> Outcome {
-    let dashboards = all(visit).await?;
+    let dashboards = with_built_in(&visit.tenant, all(visit).await?);
     let new = visit
         .link("new/dashboard", &[("return", "dashboards")])
         .filter(|_| visit.has(&Permission::CostBudgetSet));
-    let text = "A dashboard shows the results of SQL queries as figures, charts and tables.";
-    let empty = Empty::new(icons::LuLayoutDashboard, "No dashboards yet", text).action(visit.link_button(
-        "sql",
-        "",
-        "Try a query",
-    ));
-    let mut table = Table::new("Dashboards").column("Dashboard").column("Widgets").empty(empty);
+    let mut table = Table::new("Dashboards").column("Dashboard").column("Widgets");
     for dashboard in dashboards.iter().filter(|dashboard| !sql::is_saved_query(dashboard)) {
         let title = DashboardView::new(dashboard, &BTreeMap::new(), visit.now_ms).title;
         let widgets =
