@@ -4,32 +4,20 @@ use std::sync::Arc;
 
 use datafusion::arrow::array::{
     ArrayRef, BooleanArray, Decimal128Array, Int64Array, RecordBatch, RecordBatchOptions, StringViewArray,
-    TimestampNanosecondArray, UInt32Array,
+    TimestampMicrosecondArray, UInt32Array,
 };
 use datafusion::arrow::buffer::NullBuffer;
 use datafusion::arrow::compute::take;
-use datafusion::arrow::datatypes::{DataType, Field, SchemaRef, TimeUnit};
+use datafusion::arrow::datatypes::{DataType, Field, SchemaRef};
 use datafusion::common::{exec_datafusion_err, exec_err};
 use datafusion::error::{DataFusionError, Result};
-use only1mcp_tables::{Batch, MONEY_DIGITS, MONEY_SCALE, Malformed, Type, Vector};
+use only1mcp_tables::{Batch, MONEY_DIGITS, Malformed, Type, Vector};
 
-use crate::json;
+use crate::values::Kind;
+use crate::values::time::{LAST_US, MILLISECOND_US};
 
-pub(crate) const NANOSECONDS_PER_MS: i64 = 1_000_000;
-
-/// Timestamps are in UTC but carry no zone, because date functions are several times slower with one.
 pub(crate) fn field(name: &str, kind: Type) -> Field {
-    let data_type = match kind {
-        Type::Json => return json::field(name),
-        Type::Text => DataType::Utf8View,
-        Type::Bigint => DataType::Int64,
-        Type::Numeric => DataType::Decimal128(MONEY_DIGITS, MONEY_SCALE),
-        Type::Boolean => DataType::Boolean,
-        Type::Timestamp => DataType::Timestamp(TimeUnit::Nanosecond, None),
-        Type::Double => DataType::Float64,
-        Type::Date => DataType::Date32,
-    };
-    Field::new(name, data_type, true)
+    Field::new(name, Kind::from(kind).data_type(), true)
 }
 
 pub(crate) fn record_batch(schema: &SchemaRef, batch: &Batch) -> Result<RecordBatch> {
@@ -64,10 +52,10 @@ fn array(field: &Field, vector: &Vector, rows: usize) -> Result<ArrayRef> {
             Arc::new(Decimal128Array::new(values.into(), nulls).with_data_type(field.data_type().clone()))
         }
         DataType::Timestamp(..) => {
-            // An expiry may lie after the year 2262, where these timestamps end.
-            let nanoseconds =
-                |ms| Some(i64::try_from(ms).unwrap_or(i64::MAX).saturating_mul(NANOSECONDS_PER_MS));
-            Arc::new(TimestampNanosecondArray::new(numbers(field, vector, rows, nanoseconds)?.into(), nulls))
+            // An expiry may lie after the year 9999, where these timestamps end.
+            let micros =
+                |ms| Some(i64::try_from(ms).unwrap_or(i64::MAX).saturating_mul(MILLISECOND_US).min(LAST_US));
+            Arc::new(TimestampMicrosecondArray::new(numbers(field, vector, rows, micros)?.into(), nulls))
         }
         DataType::Boolean => Arc::new(BooleanArray::new(
             numbers(field, vector, rows, |number| Some(number != 0))?.into(),

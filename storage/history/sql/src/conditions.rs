@@ -4,7 +4,7 @@ use datafusion::logical_expr::{BinaryExpr, Expr, Operator};
 use datafusion::scalar::ScalarValue;
 use only1mcp_tables::TIME_COLUMN;
 
-use crate::arrays::NANOSECONDS_PER_MS;
+use crate::values::time::MILLISECOND_US;
 
 /// The times `from_ms..to_ms`.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -18,14 +18,14 @@ impl Period {
 
     /// Returns exactly the times that meet a condition, if it compares the time column with a constant.
     pub(crate) fn of(condition: &Expr) -> Option<Self> {
-        let (TIME_COLUMN, operator, ScalarValue::TimestampNanosecond(Some(at), None)) =
+        let (TIME_COLUMN, operator, ScalarValue::TimestampMicrosecond(Some(at), None)) =
             comparison(condition)?
         else {
             return None;
         };
-        let floor = at.div_euclid(NANOSECONDS_PER_MS);
+        let floor = at.div_euclid(MILLISECOND_US);
         let first_after = u64::try_from(floor + 1).unwrap_or(0);
-        let first_at = u64::try_from(floor + i64::from(at % NANOSECONDS_PER_MS != 0)).unwrap_or(0);
+        let first_at = u64::try_from(floor + i64::from(at % MILLISECOND_US != 0)).unwrap_or(0);
         Some(match operator {
             Operator::GtEq => Self { from_ms: first_at, ..Self::ALL },
             Operator::Gt => Self { from_ms: first_after, ..Self::ALL },

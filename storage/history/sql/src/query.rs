@@ -4,18 +4,16 @@ use std::io::{self, Read, Write};
 use std::sync::Arc;
 
 use datafusion::arrow::array::RecordBatch;
-use datafusion::common::DFSchema;
+
 use datafusion::error::{DataFusionError, Result};
-use datafusion::execution::context::SQLOptions;
+
 use datafusion::physical_plan::execute_stream;
 use futures_util::TryStreamExt as _;
-use only1mcp_tables::protocol::{
-    Cell, Event, Failure, FailureKind, Header, ROWS_BYTES, ResultColumn, ResultRow, Rows, Start,
-};
+use only1mcp_tables::protocol::{Cell, Event, Failure, FailureKind, ROWS_BYTES, ResultRow, Rows, Start};
 
-use crate::cells::{Cells, result_type};
+use crate::cells::Cells;
 use crate::channel::Channel;
-use crate::{session, statement, summaries};
+use crate::{planner, session, statement, summaries};
 
 /// Reads a query from `input`, runs it, and writes its result or its failure to `output`. Sorts, joins and aggregations
 /// may use `memory_bytes` together, and a row of the result may have `row_bytes_max`.
@@ -41,16 +39,10 @@ async fn execute(
 ) -> Result<(), Failure> {
     let planning = async {
         let statement = statement::parse(&start.query, &start.parameters)?;
-        let state = session::new(start.now_ms, memory_bytes)?;
-        session::add_tables(&state, &statement, channel).await?;
-        let computed = statement::computed_columns(&statement);
-        let plan = state.statement_to_plan(statement).await?;
-        let read_only =
-            SQLOptions::new().with_allow_ddl(false).with_allow_dml(false).with_allow_statements(false);
-        read_only.verify_plan(&plan)?;
-        let header = header(plan.schema(), &computed);
+        let (header, plan) = planner::plan(&statement, start.now_ms, channel)?;
+        let state = session::new(memory_bytes)?;
         let plan = summaries::rewrite(plan, &state, channel)?;
-        Ok((header, state.create_physical_plan(&plan).await?, state.task_ctx()))
+        Ok((header, state.create_physical_plan(&plan).await.or_else(planner::explain)?, state.task_ctx()))
     };
     let (header, plan, context) = planning.await.map_err(|error| failure(FailureKind::Invalid, &error))?;
     let failed = |error| failure(FailureKind::Execution, &error);
@@ -67,25 +59,9 @@ async fn execute(
     Ok(())
 }
 
-/// Describes the result. Columns with the same name get that of their table too.
-fn header(schema: &DFSchema, computed: &[Option<String>]) -> Header {
-    let columns = schema.iter().enumerate().map(|(position, (table, field))| {
-        let is_ambiguous = schema.fields().iter().filter(|other| other.name() == field.name()).count() > 1;
-        let name = match (computed.get(position), table) {
-            (Some(Some(text)), _) => text.clone(),
-            (_, Some(table)) if is_ambiguous => format!("{table}.{}", field.name()),
-            _ => field.name().clone(),
-        };
-        ResultColumn { name, kind: result_type(field).into() }
-    });
-    Header { columns: columns.collect() }
-}
-
 /// Returns false at a row that is too large.
 fn send_rows(channel: &Channel, batch: &RecordBatch, row_bytes_max: usize) -> Result<bool> {
-    let columns = batch.columns().iter().zip(batch.schema_ref().fields());
-    let columns: Vec<Cells<'_>> =
-        columns.map(|(array, field)| Cells::new(array, field)).collect::<Result<_>>()?;
+    let columns: Vec<Cells<'_>> = batch.columns().iter().map(Cells::new).collect::<Result<_>>()?;
     let (mut rows, mut bytes) = (Vec::new(), 0);
     for position in 0..batch.num_rows() {
         let cells = columns.iter().map(|column| Ok(Cell { text: column.text(position)? }));
@@ -110,7 +86,9 @@ fn failure(kind: FailureKind, error: &DataFusionError) -> Failure {
     let (kind, message) = match error.find_root() {
         DataFusionError::ResourcesExhausted(message) => (FailureKind::Memory, message.clone()),
         DataFusionError::ArrowError(error, _) => (kind, error.to_string()),
-        DataFusionError::NotImplemented(message) => (kind, format!("not supported: {message}")),
+        DataFusionError::NotImplemented(message) => {
+            (FailureKind::Invalid, format!("not supported: {message}"))
+        }
         root => (kind, root.message().into_owned()),
     };
     Failure { kind: kind.into(), message: message.chars().take(MESSAGE_CHARS_MAX).collect() }

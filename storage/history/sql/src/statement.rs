@@ -5,42 +5,44 @@ use std::ops::ControlFlow;
 
 use datafusion::common::{plan_datafusion_err, plan_err};
 use datafusion::error::Result;
-use datafusion::sql::parser::Statement;
-use datafusion::sql::sqlparser::ast::{
-    self, Expr, Query, Select, SelectItem, Value, ValueWithSpan, VisitMut as _, VisitorMut,
-};
+
+use datafusion::sql::sqlparser::ast::{self, Query, Select, Value, ValueWithSpan, VisitMut as _, VisitorMut};
 use datafusion::sql::sqlparser::dialect::PostgreSqlDialect;
-use datafusion::sql::sqlparser::parser::Parser;
+use datafusion::sql::sqlparser::parser::{Parser, ParserError};
+use datafusion::sql::sqlparser::tokenizer::{Token, TokenWithSpan, Tokenizer};
 
 const NOT_SELECT: &str = "a query must be exactly one SELECT statement";
 
 /// Parameters that the query does not use are ignored, so that one set can serve several queries.
-pub(crate) fn parse(text: &str, parameters: &BTreeMap<String, String>) -> Result<Statement> {
-    let mut statements = Parser::parse_sql(&PostgreSqlDialect {}, text).map_err(|error| {
+pub(crate) fn parse(text: &str, parameters: &BTreeMap<String, String>) -> Result<Box<Query>> {
+    let mut statements = statements(text).map_err(|error| {
         plan_datafusion_err!("{}", error.to_string().replacen("sql parser error", "syntax error", 1))
     })?;
     let (Some(ast::Statement::Query(mut query)), true) = (statements.pop(), statements.is_empty()) else {
         return plan_err!("{NOT_SELECT}");
     };
     match query.visit(&mut Binder(parameters)) {
-        ControlFlow::Continue(()) => Ok(Statement::Statement(Box::new(ast::Statement::Query(query)))),
+        ControlFlow::Continue(()) => Ok(query),
         ControlFlow::Break(problem) => plan_err!("{problem}"),
     }
 }
 
-/// Returns the text of each computed column that has no alias, by position. DataFusion's own names for them show its
-/// internals, and change with its versions. The list ends at a `*`, after which positions are unknown.
-pub(crate) fn computed_columns(statement: &Statement) -> Vec<Option<String>> {
-    let Statement::Statement(statement) = statement else { return Vec::new() };
-    let ast::Statement::Query(query) = statement.as_ref() else { return Vec::new() };
-    let items = query.body.as_select().into_iter().flat_map(|select| &select.projection);
-    let names = items.map_while(|item| match item {
-        SelectItem::UnnamedExpr(Expr::Identifier(_) | Expr::CompoundIdentifier(_))
-        | SelectItem::ExprWithAlias { .. } => Some(None),
-        SelectItem::UnnamedExpr(expr) => Some(Some(expr.to_string())),
-        _ => None,
-    });
-    names.collect()
+/// Spells out `ISNULL`, which the parser would take for an alias.
+fn statements(text: &str) -> Result<Vec<ast::Statement>, ParserError> {
+    let is_word = |token: &Token, text| matches!(token, Token::Word(word) if word.quote_style.is_none() && word.value.eq_ignore_ascii_case(text));
+    let mut tokens: Vec<TokenWithSpan> = Vec::new();
+    for next in Tokenizer::new(&PostgreSqlDialect {}, text).tokenize_with_location()? {
+        let mut earlier = tokens.iter().filter(|earlier| !matches!(earlier.token, Token::Whitespace(_)));
+        if is_word(&next.token, "ISNULL")
+            && !earlier.next_back().is_some_and(|last| is_word(&last.token, "AS"))
+        {
+            tokens
+                .extend(["IS", "NULL"].map(|word| TokenWithSpan::new(Token::make_keyword(word), next.span)));
+        } else {
+            tokens.push(next);
+        }
+    }
+    Parser::new(&PostgreSqlDialect {}).with_tokens_with_locations(tokens).parse_statements()
 }
 
 /// Replaces placeholders in the syntax tree, so a value is never parsed as SQL.

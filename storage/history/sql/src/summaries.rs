@@ -146,8 +146,7 @@ fn period_of(filter: &Filter, state: &SessionState) -> Option<Period> {
     let schema = filter.input.schema();
     let context = SimplifyContext::builder()
         .with_schema(schema.clone())
-        .with_config_options(state.config_options().clone())
-        .with_query_execution_start_time(state.execution_props().query_execution_start_time);
+        .with_config_options(state.config_options().clone());
     let simplifier = ExprSimplifier::new(context.build());
     let mut period = Period::ALL;
     for condition in

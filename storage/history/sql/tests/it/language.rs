@@ -119,7 +119,7 @@ fn overflow_is_an_error_or_impossible() {
     for query in [
         "SELECT 9223372036854775807 + 1".to_owned(),
         "SELECT total_tokens * 9223372036854775807 FROM cost_records".to_owned(),
-        format!("SELECT total_cost * 1{} FROM cost_records", "0".repeat(30)),
+        format!("SELECT total_cost * 1{} FROM cost_records", "0".repeat(60)),
         twice(&"9".repeat(70)),
     ] {
         let failure = node.try_query(&query, &[]).map(|answer| answer.lines()).expect_err(&query);

@@ -9,6 +9,9 @@
 )]
 
 mod cost_files;
+mod differential;
+mod extensions;
+mod generator;
 mod language;
 mod node;
 mod postgres;

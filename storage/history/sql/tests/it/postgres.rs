@@ -20,9 +20,8 @@ const ACCESS_SUMMARY: &str = "CREATE VIEW user_access_summary AS
     LEFT JOIN calls c ON (c.user_id, c.role) = (g.user_id, g.role) AND c.timestamp > now() - days * INTERVAL '1 day'
     WHERE coalesce(g.expires_at > now(), true) GROUP BY 1, 2, 3";
 
-#[test]
-fn extended_queries_of_the_specification_match_postgresql() {
-    let node = Node { part_rows: 30, ..Node::new(3_000) };
+/// Returns the statements that copy the clock and the tables of a node.
+pub fn copy_of(node: &Node) -> Vec<String> {
     let mut statements: Vec<String> = [
         "SET timezone = 'UTC'",
         "SET search_path = public, pg_catalog",
@@ -37,6 +36,13 @@ fn extended_queries_of_the_specification_match_postgresql() {
         statements.push(insert(table.name, &node.query(&format!("SELECT * FROM {}", table.name))));
     }
     statements.push(ACCESS_SUMMARY.to_owned());
+    statements
+}
+
+#[test]
+fn extended_queries_of_the_specification_match_postgresql() {
+    let node = Node { part_rows: 30, ..Node::new(3_000) };
+    let mut statements = copy_of(&node);
     for (name, query) in QUERIES {
         let mut answer = node.query(query);
         assert!(!answer.rows.is_empty(), "{name}");
@@ -76,6 +82,7 @@ fn postgres_type(kind: Type) -> &'static str {
     match kind {
         Type::Timestamp => "timestamptz",
         Type::Json => "jsonb",
+        Type::Numeric => "numeric(28, 12)",
         other => other.name(),
     }
 }
@@ -95,7 +102,7 @@ fn insert(table: &str, answer: &Answer) -> String {
 }
 
 /// Runs statements in a new database, and returns what they printed.
-fn run_postgres(statements: &[String]) -> String {
+pub fn run_postgres(statements: &[String]) -> String {
     let home = tempfile::tempdir().unwrap();
     let script = home.path().join("script.sql");
     std::fs::write(&script, statements.iter().map(|text| text.replace('\n', " ") + "\n").collect::<String>())
@@ -117,7 +124,11 @@ fn run_postgres(statements: &[String]) -> String {
         assert!(output.status.success(), "{program}: {errors}");
         String::from_utf8(output.stdout).unwrap()
     };
-    run("initdb", &["--no-sync", "--no-locale", "--encoding=UTF8", "--wal-segsize=1", "data"], Stdio::null());
+    run(
+        "initdb",
+        &["--no-sync", "--no-locale", "--lc-ctype=C.UTF-8", "--encoding=UTF8", "--wal-segsize=1", "data"],
+        Stdio::null(),
+    );
     let single = ["--single", "-F", "-D", "data", "-c", "exit_on_error=on", "-c", "jit=off", "postgres"];
     run("postgres", &single, std::fs::File::open(script).unwrap().into())
 }

@@ -13,7 +13,7 @@ use datafusion::logical_expr::{
     Accumulator, AggregateUDF, AggregateUDFImpl, GroupsAccumulator, ReversedUDAF, Signature, Volatility,
 };
 
-const SPARE_DIGITS: u8 = 10;
+pub(super) const SPARE_DIGITS: u8 = 10;
 /// The digits of the largest 64-bit integer.
 const INTEGER_DIGITS: u8 = 20;
 
@@ -39,15 +39,14 @@ impl AggregateUDFImpl for WideningSum {
     fn coerce_types(&self, arguments: &[DataType]) -> Result<Vec<DataType>> {
         let [argument] = arguments else { return plan_err!("sum takes one argument") };
         Ok(vec![match *argument {
-            DataType::Decimal32(digits, scale)
-            | DataType::Decimal64(digits, scale)
-            | DataType::Decimal128(digits, scale)
-            | DataType::Decimal256(digits, scale) => match digits + SPARE_DIGITS {
+            DataType::Decimal128(digits, scale) | DataType::Decimal256(digits, scale) => match digits
+                + SPARE_DIGITS
+            {
                 ..=DECIMAL128_MAX_PRECISION => DataType::Decimal128(digits, scale),
                 needed if needed <= DECIMAL256_MAX_PRECISION => DataType::Decimal256(digits, scale),
                 _ => return plan_err!("a sum of {argument} could overflow: cast the values to fewer digits"),
             },
-            DataType::Duration(_) | DataType::Interval(_) => argument.clone(),
+
             _ if argument.is_integer() || argument.is_null() => DataType::Decimal128(INTEGER_DIGITS, 0),
             _ if argument.is_floating() => DataType::Float64,
             _ => return plan_err!("sum takes numbers or intervals, not {argument}"),
