@@ -98,6 +98,8 @@ pub enum AdminError {
     CostsUnreadable,
     #[error("cost records expired while they were being read: repeat the request")]
     CostsExpired,
+    #[error("prices, budgets or corrections have changed since the preview: preview again")]
+    PreviewOutdated,
     #[error(
         "the report did not finish in time; this node keeps the daily totals computed so far: repeat the request"
     )]
@@ -196,6 +198,7 @@ impl AdminError {
             Self::CostsUnreadable => "COSTS_UNREADABLE",
             Self::PastNotKept { .. } => "PAST_NOT_KEPT",
             Self::CostsExpired => "COSTS_EXPIRED",
+            Self::PreviewOutdated => "PREVIEW_OUTDATED",
             Self::PeriodTooLong | Self::ReportUnfinished => "PERIOD_TOO_LONG",
             Self::Sql(error) => error.code(),
             Self::Chargeback(error) => error.code(),
@@ -234,6 +237,7 @@ impl AdminError {
             Self::PageTokenStale
             | Self::NotRead { .. }
             | Self::SegmentReplaced { .. }
+            | Self::PreviewOutdated
             | Self::CostsExpired => Code::Aborted,
             Self::Overloaded
             | Self::PeriodTooLong
@@ -244,7 +248,7 @@ impl AdminError {
     }
 
     /// Returns when to repeat the same request, if that can help.
-    fn retry_after(&self) -> Option<Duration> {
+    pub(crate) fn retry_after(&self) -> Option<Duration> {
         match self {
             Self::Unavailable | Self::Stale | Self::Overloaded | Self::Stopped => {
                 Some(Duration::from_millis(500))
@@ -256,6 +260,7 @@ impl AdminError {
             // An operator has to free disk space first.
             Self::InRecord { error, .. } => error.retry_after(),
             Self::DiskLow
+            | Self::PreviewOutdated
             | Self::RetentionShortened { .. }
             | Self::ChangesTooLarge { .. }
             | Self::TooOld

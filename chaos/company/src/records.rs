@@ -115,6 +115,7 @@ pub fn budgets(tenant: &TenantId, now: TimestampMs) -> Result<[Command; 2]> {
             description: String::new(),
             created_at: now,
             created_by: "system/root".to_owned(),
+            earlier: None,
         }))
     };
     Ok([
@@ -152,6 +153,7 @@ pub fn prices(tenant: &TenantId) -> Result<Vec<Command>> {
         tools: Glob::new("*")?,
         provider: "internal".to_owned(),
         model: "assistant-large".to_owned(),
+        other_models: Vec::new(),
         model_pointer: None,
         total_pointer: None,
         usage: vec![pointer(Meter::UncachedInput, "/usage/input"), pointer(Meter::Output, "/usage/output")],

@@ -324,6 +324,8 @@ impl Joined {
         readiness.watch(enforcer.clone());
         let low_disk = disk_watch::start(config, self.handle.clone(), enforcer.clone(), &mut self.tasks);
         network::enforce(guard, &enforcer, &mut self.tasks);
+        let locator = guard.clone();
+        self.personal.locate_with(move |ip| locator.country_code(ip));
 
         let outside = only1mcp_gateway::Outbound::new(OUTBOUND_CONNECT_TIMEOUT, &authorities.webhooks);
         let (issuers, own) = (Arc::new(IssuerClient(outside.clone())), Arc::new(OwnTokens::default()));
@@ -455,6 +457,7 @@ impl Joined {
         let reports = Arc::new(only1mcp_admin::ScheduledReports::new(ports.clone()));
         self.tasks.restarting("run_jobs", runner.with_reports(reports), only1mcp_sinks::Runner::run);
         self.tasks.restarting("cost_totals", ports.clone(), only1mcp_admin::maintain_cost_totals);
+        self.tasks.restarting("earlier_usage", ports.clone(), only1mcp_admin::count_earlier_usage);
         self.tasks.restarting("call_summaries", ports.clone(), only1mcp_admin::maintain_call_summaries);
         self.tasks.restarting("check_controls", ports.clone(), only1mcp_admin::check_controls);
         let routes = only1mcp_admin::routes(ports)?;

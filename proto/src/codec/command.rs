@@ -228,8 +228,16 @@ fn write(command: &Command) -> Kind {
         Command::Record(RecordCommand::DeleteBudget { tenant, budget }) => {
             Kind::DeleteBudget(log::DeleteBudget { tenant: tenant.to_wire(), budget: budget.to_wire() })
         }
-        Command::Record(RecordCommand::PutPrice { price, if_revision }) => {
-            Kind::PutPrice(log::PutPrice { price: Some((&**price).into()), if_revision: *if_revision })
+        Command::Record(
+            put @ (RecordCommand::PutPrice { price, if_revision }
+            | RecordCommand::ImportPrice { price, if_revision }),
+        ) => {
+            let imported = matches!(put, RecordCommand::ImportPrice { .. });
+            Kind::PutPrice(log::PutPrice {
+                price: Some((&**price).into()),
+                if_revision: *if_revision,
+                imported,
+            })
         }
         Command::Record(RecordCommand::DeletePrice { tenant, price }) => {
             Kind::DeletePrice(log::DeletePriceRecord { tenant: tenant.to_wire(), id: price.to_wire() })
@@ -260,6 +268,8 @@ fn write(command: &Command) -> Kind {
             })
         }
         Command::CorrectCost(correction) => Kind::CorrectCost((&**correction).into()),
+        Command::CorrectCosts(batch) => Kind::CorrectCosts((&**batch).into()),
+        Command::PostOpeningBalances(balances) => Kind::PostOpeningBalances((&**balances).into()),
         Command::CloseMonth(close) => Kind::CloseMonth((&**close).into()),
         Command::ForceClose { node, account } => {
             Kind::ForceClose(log::ForceClose { node: node.0, account: account.as_ref().map(Into::into) })
@@ -346,6 +356,10 @@ impl TryFrom<log::Command> for Command {
                 tenant: text("DeleteBudget.tenant", &c.tenant)?,
                 budget: text("DeleteBudget.budget", &c.budget)?,
             }),
+            Kind::PutPrice(c) if c.imported => Self::Record(RecordCommand::ImportPrice {
+                price: boxed("PutPrice.price", c.price)?,
+                if_revision: c.if_revision,
+            }),
             Kind::PutPrice(c) => Self::Record(RecordCommand::PutPrice {
                 price: boxed("PutPrice.price", c.price)?,
                 if_revision: c.if_revision,
@@ -376,6 +390,8 @@ impl TryFrom<log::Command> for Command {
                 valid_from: TimestampMs(c.valid_from_ms),
             }),
             Kind::CorrectCost(c) => Self::CorrectCost(Box::new(c.try_into()?)),
+            Kind::CorrectCosts(c) => Self::CorrectCosts(Box::new(c.try_into()?)),
+            Kind::PostOpeningBalances(c) => Self::PostOpeningBalances(Box::new(c.try_into()?)),
             Kind::CloseMonth(c) => Self::CloseMonth(Box::new(c.try_into()?)),
             Kind::ForceClose(c) => Self::ForceClose {
                 node: NodeId(c.node),

@@ -2,7 +2,7 @@
 
 use only1mcp_domain::command::CorrectCost;
 use only1mcp_domain::cost::{Cost, CostCharge, CostKind, CostPosition, CostRecord, PricedLine};
-use only1mcp_domain::ids::{AuditIndex, NodeId};
+use only1mcp_domain::ids::{AuditIndex, DiscountId, NodeId};
 use only1mcp_domain::model::Measure;
 use only1mcp_domain::money::PicoUsd;
 use only1mcp_domain::price::Amounts;
@@ -26,15 +26,6 @@ wire_enum!(
 
 impl From<&Cost> for log::Cost {
     fn from(cost: &Cost) -> Self {
-        let line = |line: &PricedLine| log::PricedLine {
-            meter: write_meter(line.meter),
-            units: line.units,
-            price: write_text(line.price.as_ref()),
-            price_version: line.price_version,
-            exchange_version: line.exchange_version,
-            amount: write_money(line.pico_usd.0),
-        };
-        let discounts = cost.discounts.iter();
         Self {
             caller_tenant: cost.caller_tenant.to_wire(),
             principal: cost.principal.to_wire(),
@@ -48,12 +39,11 @@ impl From<&Cost> for log::Cost {
             model: cost.model.clone(),
             model_answered: cost.model_answered.clone(),
             metering: write_text(cost.metering.as_ref()),
-            lines: cost.lines.iter().map(line).collect(),
-            discounts: discounts
-                .map(|(id, version)| log::TakenDiscount { id: id.to_wire(), version: *version })
-                .collect(),
+            lines: cost.lines.iter().map(Into::into).collect(),
+            discounts: write_discounts(&cost.discounts),
             held: write_money(cost.held.0),
             at_hold: cost.at_hold,
+            estimated: cost.estimated,
             month_ms: cost.month.0,
             tags: cost.tags.clone(),
         }
@@ -64,17 +54,6 @@ impl TryFrom<log::Cost> for Cost {
     type Error = DecodeError;
 
     fn try_from(wire: log::Cost) -> Result<Self, DecodeError> {
-        let line = |line: log::PricedLine| {
-            Ok(PricedLine {
-                meter: meter("PricedLine.meter", line.meter)?,
-                units: line.units,
-                price: optional_text("PricedLine.price", line.price.as_deref())?,
-                price_version: line.price_version,
-                exchange_version: line.exchange_version,
-                pico_usd: PicoUsd(money("PricedLine.amount", &line.amount)?),
-            })
-        };
-        let discount = |taken: log::TakenDiscount| Ok((text("TakenDiscount.id", &taken.id)?, taken.version));
         Ok(Self {
             caller_tenant: text("Cost.caller_tenant", &wire.caller_tenant)?,
             principal: text("Cost.principal", &wire.principal)?,
@@ -88,32 +67,92 @@ impl TryFrom<log::Cost> for Cost {
             model: wire.model,
             model_answered: wire.model_answered,
             metering: optional_text("Cost.metering", wire.metering.as_deref())?,
-            lines: wire.lines.into_iter().map(line).collect::<Decoded<_>>()?,
-            discounts: wire.discounts.into_iter().map(discount).collect::<Decoded<_>>()?,
+            lines: wire.lines.into_iter().map(TryInto::try_into).collect::<Decoded<_>>()?,
+            discounts: read_discounts(&wire.discounts)?,
             held: PicoUsd(money("Cost.held", &wire.held)?),
             at_hold: wire.at_hold,
+            estimated: wire.estimated,
             month: TimestampMs(wire.month_ms),
             tags: wire.tags,
         })
     }
 }
 
-fn write_place(CostPosition { at, index, part }: CostPosition) -> log::CorrectedRecord {
+impl From<&PricedLine> for log::PricedLine {
+    fn from(line: &PricedLine) -> Self {
+        Self {
+            meter: write_meter(line.meter),
+            units: line.units,
+            price: write_text(line.price.as_ref()),
+            price_version: line.price_version,
+            exchange_version: line.exchange_version,
+            amount: write_money(line.pico_usd.0),
+        }
+    }
+}
+
+impl TryFrom<log::PricedLine> for PricedLine {
+    type Error = DecodeError;
+
+    fn try_from(line: log::PricedLine) -> Decoded<Self> {
+        Ok(Self {
+            meter: meter("PricedLine.meter", line.meter)?,
+            units: line.units,
+            price: optional_text("PricedLine.price", line.price.as_deref())?,
+            price_version: line.price_version,
+            exchange_version: line.exchange_version,
+            pico_usd: PicoUsd(money("PricedLine.amount", &line.amount)?),
+        })
+    }
+}
+
+impl From<&CostCharge> for log::CostCharge {
+    fn from(charge: &CostCharge) -> Self {
+        Self {
+            account: Some((&charge.account).into()),
+            measure: charge.measure.map_or(model::Measure::Unspecified, Into::into).into(),
+            amount: write_money(charge.amount),
+        }
+    }
+}
+
+impl TryFrom<log::CostCharge> for CostCharge {
+    type Error = DecodeError;
+
+    fn try_from(charge: log::CostCharge) -> Decoded<Self> {
+        let measure = |number: i32| -> Decoded<Option<Measure>> {
+            if number == i32::from(model::Measure::Unspecified) {
+                return Ok(None);
+            }
+            enumeration::<model::Measure, _>("CostCharge.measure", number).map(Some)
+        };
+        Ok(Self {
+            account: record("CostCharge.account", charge.account)?,
+            measure: measure(charge.measure)?,
+            amount: money("CostCharge.amount", &charge.amount)?,
+        })
+    }
+}
+
+pub(super) fn write_discounts(discounts: &[(DiscountId, u64)]) -> Vec<log::TakenDiscount> {
+    discounts.iter().map(|(id, version)| log::TakenDiscount { id: id.to_wire(), version: *version }).collect()
+}
+
+pub(super) fn read_discounts(wire: &[log::TakenDiscount]) -> Decoded<Vec<(DiscountId, u64)>> {
+    wire.iter().map(|taken| Ok((text("TakenDiscount.id", &taken.id)?, taken.version))).collect()
+}
+
+pub(super) fn write_place(CostPosition { at, index, part }: CostPosition) -> log::CorrectedRecord {
     log::CorrectedRecord { log_time_ms: at.0, audit_index: index.0, part }
 }
 
-fn read_place(wire: log::CorrectedRecord) -> CostPosition {
+pub(super) fn read_place(wire: log::CorrectedRecord) -> CostPosition {
     let (at, index) = (TimestampMs(wire.log_time_ms), AuditIndex(wire.audit_index));
     CostPosition { at, index, part: wire.part }
 }
 
 impl From<&CostRecord> for log::CostRecord {
     fn from(of: &CostRecord) -> Self {
-        let charge = |charge: &CostCharge| log::CostCharge {
-            account: Some((&charge.account).into()),
-            measure: charge.measure.map_or(model::Measure::Unspecified, Into::into).into(),
-            amount: write_money(charge.amount),
-        };
         Self {
             tenant: of.tenant.to_wire(),
             log_time_ms: of.log_time.0,
@@ -124,7 +163,8 @@ impl From<&CostRecord> for log::CostRecord {
             call: of.call.map(|call| call.to_wire()),
             observed_at_ms: of.observed_at.0,
             cost: of.cost.as_deref().map(Into::into),
-            charges: of.charges.iter().map(charge).collect(),
+            charges: of.charges.iter().map(Into::into).collect(),
+            adjustment: of.adjustment.as_deref().map(Into::into),
             corrects: of.corrects.map(write_place),
         }
     }
@@ -134,19 +174,6 @@ impl TryFrom<log::CostRecord> for CostRecord {
     type Error = DecodeError;
 
     fn try_from(wire: log::CostRecord) -> Result<Self, DecodeError> {
-        let measure = |number: i32| -> Decoded<Option<Measure>> {
-            if number == i32::from(model::Measure::Unspecified) {
-                return Ok(None);
-            }
-            enumeration::<model::Measure, _>("CostCharge.measure", number).map(Some)
-        };
-        let charge = |charge: log::CostCharge| {
-            Ok(CostCharge {
-                account: record("CostCharge.account", charge.account)?,
-                measure: measure(charge.measure)?,
-                amount: money("CostCharge.amount", &charge.amount)?,
-            })
-        };
         Ok(Self {
             tenant: text("CostRecord.tenant", &wire.tenant)?,
             log_time: TimestampMs(wire.log_time_ms),
@@ -157,7 +184,8 @@ impl TryFrom<log::CostRecord> for CostRecord {
             call: optional_raw("CostRecord.call", wire.call.as_deref())?,
             observed_at: TimestampMs(wire.observed_at_ms),
             cost: wire.cost.map(TryInto::try_into).transpose()?.map(Box::new),
-            charges: wire.charges.into_iter().map(charge).collect::<Decoded<_>>()?,
+            charges: wire.charges.into_iter().map(TryInto::try_into).collect::<Decoded<_>>()?,
+            adjustment: wire.adjustment.map(TryInto::try_into).transpose()?.map(Box::new),
             corrects: wire.corrects.map(read_place),
         })
     }

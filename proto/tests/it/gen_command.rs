@@ -111,6 +111,7 @@ impl Gen {
         let (tenant, principal) = (separate.tenant_id(), separate.principal_id());
         entries.push(separate.entry(Command::EndSessions { tenant, principal }));
         entries.extend(self.clock_entries());
+        entries.extend(self.correction_entries());
         entries
     }
 

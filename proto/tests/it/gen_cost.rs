@@ -84,6 +84,7 @@ impl Gen {
             tools: self.glob(),
             provider: self.text(),
             model: self.text(),
+            other_models: Vec::new(),
             model_pointer: self.option(Gen::text),
             total_pointer: self.option(Gen::text),
             usage: self.list(|g| {
@@ -184,6 +185,7 @@ impl Gen {
             discounts: self.list(|g| (g.discount_id(), g.number())),
             held: PicoUsd(self.money()),
             at_hold: self.flag(),
+            estimated: false,
             month: self.time(),
             tags: Tags::new(),
         }
@@ -206,6 +208,7 @@ impl Gen {
                 amount: g.money(),
             }),
             corrects: self.option(|g| CostPosition { at: g.time(), index: AuditIndex(g.number()), part: 0 }),
+            adjustment: None,
         }
     }
 

@@ -32,6 +32,7 @@ impl Gen {
             description: self.text(),
             created_at: self.time(),
             created_by: self.text(),
+            earlier: None,
         }
     }
 

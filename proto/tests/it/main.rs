@@ -21,6 +21,7 @@ mod gen_backup;
 mod gen_catalogue;
 mod gen_command;
 mod gen_controls;
+mod gen_corrections;
 mod gen_cost;
 mod gen_epoch;
 mod gen_handling;

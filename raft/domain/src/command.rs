@@ -255,6 +255,13 @@ pub enum Command {
     /// Takes back what a cost record posted, once for each record.
     CorrectCost(Box<CorrectCost>),
 
+    // apply/corrections.rs
+    /// Refunds, reprices or restores cost records.
+    CorrectCosts(Box<crate::cost::CorrectCosts>),
+
+    // apply/earlier_usage.rs
+    PostOpeningBalances(Box<crate::ledger::OpeningBalances>),
+
     // apply/kinds/closed_month.rs
     CloseMonth(Box<crate::model::CloseMonth>),
 
@@ -410,6 +417,11 @@ pub enum RecordCommand {
         budget: BudgetId,
     },
     PutPrice {
+        price: Box<PriceEntry>,
+        if_revision: Option<u64>,
+    },
+    /// Like `PutPrice`, for a price from a provider's price list. Feature level 30.
+    ImportPrice {
         price: Box<PriceEntry>,
         if_revision: Option<u64>,
     },

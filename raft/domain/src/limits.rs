@@ -411,6 +411,8 @@ pub const EXCHANGE_RATE_MAX: u64 = 1_000_000;
 pub const UNITS_MAX: u64 = 1_000_000_000_000_000;
 /// Cost records of one tenant that were corrected.
 pub const CORRECTIONS_PER_TENANT_MAX: usize = 10_000;
+/// Corrections, or opening balances of a budget, in one log entry. More are posted in further entries.
+pub const CORRECTIONS_PER_ENTRY_MAX: usize = 500;
 /// Bytes of a call's input that count as one token of `max_context_size`.
 pub const CONTEXT_BYTES_PER_TOKEN: u64 = 4;
 /// The shortest retention of cost records, in days. A report of the last month stays complete.
@@ -447,6 +449,8 @@ pub const DISCOUNTS_PER_TENANT_MAX: usize = 32;
 pub const POINTER_BYTES_MAX: usize = 512;
 /// Numbers subtracted from another one, so that no unit is counted on two meters.
 pub const POINTERS_MAX: usize = 8;
+/// The models that a metering declares besides its first.
+pub const OTHER_MODELS_MAX: usize = 31;
 /// Records that one request can name to apply or delete.
 pub const APPLIED_RECORDS_MAX: usize = 200_000;
 /// Changes of records in one entry.

@@ -66,6 +66,12 @@ pub struct Lookup {
     pub(crate) rated: OrdSet<(TenantId, RuleId)>,
     /// Budgets by [`crate::model::BudgetScope::index_key`].
     pub(crate) budgets_by_scope: OrdSet<(TenantId, String, BudgetId)>,
+    /// Budgets that count earlier usage, all under the empty text.
+    pub(crate) budgets_with_earlier: OrdSet<(TenantId, String, BudgetId)>,
+    /// Those of them whose opening balances remain to be posted.
+    pub(crate) counting_budgets: OrdSet<(TenantId, BudgetId)>,
+    /// Hard budgets by the cost center of their scope. Those with an account for each have the empty name.
+    pub(crate) hard_budgets_by_cost_center: OrdSet<(TenantId, String, BudgetId)>,
     /// SCIM groups by their names in lower case.
     pub(crate) groups_named: OrdSet<(TenantId, String, RecordId)>,
     pub(crate) upstream_logins_of: OrdSet<(TenantId, PrincipalId, RecordId)>,
@@ -227,6 +233,15 @@ where
     set.range((Bound::Included(First(tenant.as_str(), middle.as_ref())), Bound::Unbounded))
         .take_while(move |(t, m, _)| t == tenant && m == middle)
         .map(|(_, _, id)| id)
+}
+
+/// Returns the members of a set that belong to one tenant.
+pub(crate) fn members_of_tenant<'a, I: Ord + AsRef<str>>(
+    set: &'a OrdSet<(TenantId, String, I)>,
+    tenant: &'a TenantId,
+) -> impl Iterator<Item = &'a (TenantId, String, I)> {
+    set.range((Bound::Included(First(tenant.as_str(), "")), Bound::Unbounded))
+        .take_while(move |(of, ..)| of == tenant)
 }
 
 /// Returns the records of one tenant, in the order of their ids.

@@ -131,6 +131,15 @@ fn parse_key(tenant: &TenantId, text: &str) -> Result<AccountKey, AdminError> {
     parsed().ok_or(AdminError::PageTokenInvalid)
 }
 
+fn earlier_usage(view: &View, key: &AccountKey, account: &Account) -> Option<&'static str> {
+    let LimitId::Budget(id) = &key.limit else { return None };
+    let budget = &view.state.budgets.get(&(key.tenant.clone(), id.clone()))?.value;
+    match budget.earlier.filter(|earlier| earlier.period.start == key.start) {
+        Some(earlier) => Some(if earlier.is_counted { "counted" } else { "counting" }),
+        None => (key.start..account.end).contains(&budget.created_at).then_some("not_counted"),
+    }
+}
+
 fn to_wire(
     view: &View,
     key: &AccountKey,
@@ -151,6 +160,7 @@ fn to_wire(
         reachable: is_reachable(observed, *node),
     });
     pb::Account {
+        earlier_usage: earlier_usage(view, key, account).unwrap_or_default().to_owned(),
         name: Some(pb::AccountName {
             tenant: key.tenant.to_string(),
             limit: key.limit.to_string(),

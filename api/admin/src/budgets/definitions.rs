@@ -40,6 +40,7 @@ pub(crate) fn from_wire(call: &AdminCall, message: Option<pb::Budget>) -> Result
         description: message.description,
         created_at_ms: 0,
         created_by: String::new(),
+        earlier: message.count_earlier.then(m::EarlierUsage::default),
     };
     let mut budget: Budget = wire::record("budget", Some(wire))?;
     if has_calendar(budget.period) && budget.zone.is_empty() {
@@ -74,6 +75,8 @@ pub(crate) fn to_wire(record: &Versioned<Budget>) -> pb::BudgetRecord {
         zone: wire.zone,
         amount: amount::text(record.value.measure, record.value.amount),
         soft: !wire.hard,
+        count_earlier: wire.earlier.is_some(),
+        status: if record.value.is_counting() { "counting" } else { "" }.to_owned(),
         description: wire.description,
         created_at_ms: wire.created_at_ms,
         created_by: wire.created_by,

@@ -3,5 +3,6 @@
 pub(crate) mod accounts;
 pub(crate) mod amount;
 pub(crate) mod definitions;
+pub(crate) mod earlier;
 pub(crate) mod force_close;
 pub(crate) mod recall;

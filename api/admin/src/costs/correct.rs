@@ -1,21 +1,50 @@
 //! Refunds what a cost record charged. The record is read here, because the state in memory holds no cost records.
 //! `apply` ensures that each record is corrected once and that no account falls below zero.
 
+use only1mcp_domain::State;
 use only1mcp_domain::command::{Command, CorrectCost};
-use only1mcp_domain::cost::{CostCharge, CostKind, CostRecord};
+use only1mcp_domain::cost::{AdjustmentKind, CorrectCosts, CostCharge, CostKind, CostRecord};
+use only1mcp_domain::hash::Sha3;
 use only1mcp_domain::ledger::AccountKey;
+use only1mcp_domain::limits::FEATURE_LEVEL_COST_BASIS;
 use only1mcp_domain::money::PicoUsd;
+use only1mcp_domain::outcome::Rejection;
 use only1mcp_proto::admin as pb;
 use only1mcp_totals::CostHistory;
 use pb::correct_cost_request::Refund;
 
 use super::id;
+use super::repair::balance::{Balance, Corrections};
+use super::repair::difference::Difference;
 use super::source::PortSource;
 use crate::call::AdminCall;
 use crate::core::Core;
 use crate::error::AdminError;
 
+const NOTHING_CHARGED: &str = "charged no account: there is nothing to refund";
+
+/// How many other corrections may come first.
+const ATTEMPTS_MAX: usize = 256;
+
 pub(crate) async fn correct(
+    core: &Core,
+    call: &AdminCall,
+    mut message: pb::CorrectCostRequest,
+) -> Result<pb::CorrectCostResponse, AdminError> {
+    for _ in 1..ATTEMPTS_MAX {
+        match Box::pin(attempt(core, call, message.clone())).await {
+            Err(AdminError::Rejected(Rejection::RevisionMismatch { .. })) => {}
+            result => return result,
+        }
+        // The rejection is remembered under its id. A repeated request derives the same ids, and so finds its outcome.
+        if let Some(options) = message.options.as_mut().filter(|options| !options.command_id.is_empty()) {
+            options.command_id = Sha3::digest(&options.command_id).0.split_at(16).0.to_vec().into();
+        }
+    }
+    Box::pin(attempt(core, call, message)).await
+}
+
+async fn attempt(
     core: &Core,
     call: &AdminCall,
     message: pb::CorrectCostRequest,
@@ -27,8 +56,20 @@ pub(crate) async fn correct(
     let place = place.ok_or_else(|| AdminError::invalid("record", "is not a valid cost record id"))?;
     view.state.ensure_cost_record_kept(&tenant, place)?;
     let source = PortSource { ports: &core.ports, deadline: None };
-    let found = CostHistory::new(&source, &view.state, &tenant).find(place).await?;
+    let history = CostHistory::new(&source, &view.state, &tenant);
+    let found = history.find(place).await?;
     let record = found.ok_or_else(|| AdminError::not_found_in("cost record", (&tenant, &message.record)))?;
+    let is_uncharged =
+        record.usd_charges().next().is_none() && record.amount().is_ok_and(|amount| amount.0 > 0);
+    if view.state.feature_level() >= FEATURE_LEVEL_COST_BASIS
+        && record.kind != CostKind::Correction
+        && (is_uncharged || place.index < view.state.batch_corrected_before(&tenant))
+    {
+        let earlier = Box::pin(Corrections::read(&history, (place.at, place.at.plus_ms(1)))).await?;
+        let command = refund_balance(core, &view.state, &record, &earlier, &message);
+        let result = core.write(call, &message, tenant.clone(), |_, _| command).await?;
+        return Ok(pb::CorrectCostResponse { result });
+    }
     let charges = refund_by_account(&record, message.refund.as_ref())?;
     let command = Command::CorrectCost(Box::new(CorrectCost {
         tenant: tenant.clone(),
@@ -38,6 +79,50 @@ pub(crate) async fn correct(
     }));
     let result = core.write(call, &message, tenant, |_, _| Ok(command)).await?;
     Ok(pb::CorrectCostResponse { result })
+}
+
+/// Refunds a record whose charges do not say what it costs: it has none, or it may have been corrected in bulk.
+fn refund_balance(
+    core: &Core,
+    state: &State,
+    record: &CostRecord,
+    earlier: &Corrections,
+    message: &pb::CorrectCostRequest,
+) -> Result<Command, AdminError> {
+    let (before, posted) = &earlier.applied_to(record)?;
+    if before.is_refunded {
+        return Err(AdminError::invalid("record", "was corrected before"));
+    }
+    let after = &match &message.refund {
+        None | Some(Refund::Full(false)) => return Err(AdminError::invalid("refund", "is missing")),
+        Some(Refund::Full(true)) => Balance::refunded(),
+        Some(Refund::Amount(text)) => {
+            let amount = PicoUsd((before.amount.0 - partial_amount(text, before.amount.0)?).max(0));
+            Balance { amount, ..before.clone() }
+        }
+    };
+    let corrections = Difference { state, zones: &*core.ports.zones, record, posted, before, after }
+        .corrections(AdjustmentKind::Refund);
+    if corrections.is_empty() {
+        return Err(AdminError::invalid("record", NOTHING_CHARGED));
+    }
+    let (tenant, reason) = (record.tenant.clone(), message.reason.clone());
+    let if_revision = state.corrections_revision(&tenant);
+    Ok(Command::CorrectCosts(Box::new(CorrectCosts { tenant, if_revision, corrections, reason })))
+}
+
+fn partial_amount(text: &str, charged: i128) -> Result<i128, AdminError> {
+    let PicoUsd(requested) = PicoUsd::parse(text).map_err(|error| AdminError::invalid("amount", error))?;
+    if requested <= 0 {
+        return Err(AdminError::invalid("amount", "must be greater than zero"));
+    }
+    if requested > charged && charged > 0 {
+        return Err(AdminError::invalid(
+            "amount",
+            format!("is more than the {} USD that it charged", PicoUsd(charged)),
+        ));
+    }
+    Ok(requested)
 }
 
 /// Returns the amount to refund to each account.
@@ -56,35 +141,27 @@ fn refund_by_account(
             record.charges.iter().filter(|charge| charge.amount > 0).map(full).collect()
         }
         Some(Refund::Amount(text)) => {
-            let invalid = |problem: &str| AdminError::invalid("amount", problem);
-            let PicoUsd(requested) =
-                PicoUsd::parse(text).map_err(|error| AdminError::invalid("amount", error))?;
-            if requested <= 0 {
-                return Err(invalid("must be greater than zero"));
-            }
             let highest = record.usd_charges().map(|charge| charge.amount).max().unwrap_or_default();
-            if requested > highest && highest > 0 {
-                return Err(invalid(&format!("is more than the {} USD that it charged", PicoUsd(highest))));
-            }
+            let requested = partial_amount(text, highest)?;
             let charges = record.usd_charges().filter(|charge| charge.amount > 0);
             charges.map(|charge| (charge.account.clone(), charge.amount.min(requested))).collect()
         }
     };
     if charges.is_empty() {
-        return Err(AdminError::invalid("record", "charged no account: there is nothing to refund"));
+        return Err(AdminError::invalid("record", NOTHING_CHARGED));
     }
     Ok(charges)
 }
 
 #[cfg(test)]
-mod tests {
+pub(super) mod tests {
     use only1mcp_domain::ids::{AuditIndex, NodeId, TenantId};
     use only1mcp_domain::model::Measure;
     use only1mcp_domain::time::TimestampMs;
 
     use super::*;
 
-    fn record(kind: CostKind, charges: &[(&str, Option<Measure>, i128)]) -> CostRecord {
+    pub(crate) fn record(kind: CostKind, charges: &[(&str, Option<Measure>, i128)]) -> CostRecord {
         let tenant = TenantId::new("acme").unwrap();
         let charge = |(limit, measure, amount): &(&str, Option<Measure>, i128)| CostCharge {
             account: AccountKey {
@@ -108,6 +185,7 @@ mod tests {
             cost: None,
             charges: charges.iter().map(charge).collect(),
             corrects: None,
+            adjustment: None,
         }
     }
 

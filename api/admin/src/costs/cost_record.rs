@@ -1,32 +1,29 @@
 //! Converts a cost record to its API message.
 
-use only1mcp_domain::cost::{CostCharge, CostRecord};
+use only1mcp_domain::cost::{CostBasis, CostCharge, CostKind, CostRecord};
 use only1mcp_domain::model::Measure;
 use only1mcp_domain::money::{Overflow, PicoUsd};
 use only1mcp_domain::price::CostClass;
 use only1mcp_proto::admin as pb;
-use only1mcp_totals::{CostHistory, is_unpriced, request_type};
+use only1mcp_totals::{Posting, request_type};
 
 use super::id;
-use super::source::{PortSource, TOO_LARGE};
+use super::source::TOO_LARGE;
 use crate::error::AdminError;
 
 /// Converts a record that counts with `amount`, and adds the record that it corrects.
-pub(super) async fn with_corrected(
-    history: &CostHistory<'_, PortSource<'_>>,
-    record: &CostRecord,
-    amount: PicoUsd,
-) -> Result<pb::CostRecord, AdminError> {
-    let mut message = to_wire(record, amount).map_err(|_| TOO_LARGE)?;
-    if let Some(original) = history.original(record).await? {
-        let corrected = original.amount().and_then(|cost| to_wire(&original, cost));
+pub(crate) fn with_corrected(posting: Posting<'_>, amount: PicoUsd) -> Result<pb::CostRecord, AdminError> {
+    let mut message = to_wire(posting.record, amount).map_err(|_| TOO_LARGE)?;
+    posting.basis().code().clone_into(&mut message.basis);
+    if let Some(original) = posting.original {
+        let corrected = original.amount().and_then(|cost| to_wire(original, cost));
         message.corrected = Some(Box::new(corrected.map_err(|_| TOO_LARGE)?));
     }
     Ok(message)
 }
 
 /// `amount` is the record's cost, see `CostRecord::amount`.
-pub(crate) fn to_wire(record: &CostRecord, amount: PicoUsd) -> Result<pb::CostRecord, Overflow> {
+fn to_wire(record: &CostRecord, amount: PicoUsd) -> Result<pb::CostRecord, Overflow> {
     let mut message = pb::CostRecord {
         id: id::of_record(record),
         tenant: record.tenant.to_string(),
@@ -42,8 +39,14 @@ pub(crate) fn to_wire(record: &CostRecord, amount: PicoUsd) -> Result<pb::CostRe
         storage_cost: PicoUsd::ZERO.to_string(),
         cost: amount.to_string(),
         charges: record.charges.iter().map(charge).collect(),
+        correction: match &record.adjustment {
+            Some(adjustment) => adjustment.action.code(),
+            None => record.corrects.map_or("", |_| "refund"),
+        }
+        .to_owned(),
         corrects: record.corrects.map(id::format).unwrap_or_default(),
-        unpriced: is_unpriced(record),
+        unpriced: record.kind == CostKind::Call && record.basis() == CostBasis::Unpriced,
+        basis: record.basis().code().to_owned(),
         ..Default::default()
     };
     let Some(cost) = &record.cost else { return Ok(message) };

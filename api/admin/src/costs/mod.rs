@@ -12,6 +12,7 @@ pub(crate) mod list;
 pub(crate) mod maintain;
 mod page_token;
 pub(crate) mod period;
+pub(crate) mod repair;
 pub(crate) mod report;
 mod scope;
 pub(crate) mod source;

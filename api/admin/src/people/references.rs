@@ -58,7 +58,7 @@ pub(super) fn visit(message: &mut dyn Any, to: &mut dyn Visitor) {
         InvestigateRequest: |request| request.scope.iter_mut().for_each(|one| to.name(&one.tenant, &mut one.principal, Lookup));
         QueryAuditRequest: |request| request.filter.iter_mut().for_each(|one| audit_filter(&one.tenant.clone(), one, to));
         WatchAuditRequest: |request| request.filter.iter_mut().for_each(|one| audit_filter(&request.tenant, one, to));
-        ReportCostsRequest | ExportCostsRequest | ListCostRecordsRequest | ForecastCostsRequest:
+        ReportCostsRequest | ExportCostsRequest | ListCostRecordsRequest | RepairCostsRequest | ForecastCostsRequest:
             |request| cost_filter(&request.tenant, &mut request.filter, to);
         GetRecordRequest: |request| request.name.iter_mut().for_each(|one| record_name(one, to, Lookup));
         DeleteRecordRequest: |request| request.name.iter_mut().for_each(|one| record_name(one, to, Existing));

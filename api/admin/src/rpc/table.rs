@@ -247,6 +247,7 @@ services! {
         stream EXPORT_COSTS: InTenant(CostView) => costs::export::export;
         unary LIST_COST_RECORDS: InTenant(CostView) => costs::list::list;
         unary CORRECT_COST: InTenant(CostBudgetSet) => costs::correct::correct, write(CorrectCostRequest);
+        stream REPAIR_COSTS: InTenant(CostBudgetSet) => costs::repair::run::repair;
     }
 
     Forecasts in forecasts_methods {

@@ -20,11 +20,11 @@ use crate::ports::{Consistency, View};
 /// The time for one step that waits for other nodes. The whole work has no deadline, because it grows with the month.
 const STEP_TIME: Duration = Duration::from_secs(30);
 
-pub(super) fn step_deadline() -> Instant {
+pub(crate) fn step_deadline() -> Instant {
     Instant::now() + STEP_TIME
 }
 
-pub(super) async fn newest(core: &Core) -> Result<View, AdminError> {
+pub(crate) async fn newest(core: &Core) -> Result<View, AdminError> {
     Ok(core.ports.cluster.consistent(Consistency::Linearizable, step_deadline()).await?)
 }
 

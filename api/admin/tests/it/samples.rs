@@ -284,6 +284,9 @@ pub fn sample(method: &str, tenant: &str) -> Vec<u8> {
         "Costs/ListCostRecords" => pb::ListCostRecordsRequest { tenant: t(), to_ms: 1_000, ..Default::default() },
         "Sql/RunQuery" => pb::RunQueryRequest { tenant: t(), query: "SELECT 1".into(), ..Default::default() },
         "Sql/DescribeTables" => pb::DescribeTablesRequest {},
+        "Costs/RepairCosts" => pb::RepairCostsRequest {
+            tenant: t(), action: pb::CostRepair::Refund.into(), to_ms: 1_000, ..Default::default()
+        },
         "Costs/CorrectCost" => pb::CorrectCostRequest {
             tenant: t(),
             record: "5-6".into(),
@@ -374,6 +377,7 @@ pub fn metering(tenant: &str, id: &str) -> pb::Metering {
         provider: "maker".into(),
         model: "big/1".into(),
         tags: [("kind".to_owned(), "llm".to_owned())].into(),
+        other_models: Vec::new(),
         model_pointer: Some("/model".into()),
         total_pointer: None,
         usage: usage.into(),

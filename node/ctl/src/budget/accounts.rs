@@ -71,6 +71,13 @@ pub(crate) async fn show(session: &Session, args: ShowArgs) -> anyhow::Result<()
         ..Default::default()
     };
     let accounts = all(session, request).await?;
+    if accounts.is_empty()
+        && let Some(id) = &args.limit
+        && let Some(budget) =
+            super::earlier::find(session, &args.tenant, id.trim_start_matches("budget/")).await
+    {
+        super::earlier::note(&budget);
+    }
     // It can also be a project or a cost center.
     if args.of.contains('@') {
         session.require_match(&accounts, &args.tenant, &args.of).await?;
@@ -88,6 +95,7 @@ pub(crate) async fn show(session: &Session, args: ShowArgs) -> anyhow::Result<()
         ("USED", "used"),
         ("LENT", "lent_text"),
         ("NEXT RESET", "next_reset"),
+        ("EARLIER USAGE", "earlier_usage"),
     ];
     session.list_with_names(&args.tenant, &columns, records).await
 }
@@ -137,6 +145,7 @@ fn to_json(account: &pb::Account, drawn: bool) -> Value {
         "lent": lent.collect::<Vec<_>>(),
         "lent_text": lent_text.collect::<Vec<_>>(),
         "hard": account.hard,
+        "earlier_usage": Some(&account.earlier_usage).filter(|text| !text.is_empty()),
         "provisional": account.provisional,
         "closed": account.closed,
         "next_reset": account.period_end_ms.map(|ms| local_text(ms, &account.zone)),

@@ -133,6 +133,9 @@ pub(crate) struct SetArgs {
     /// Only count and report usage: never refuse a call.
     #[arg(long)]
     soft: bool,
+    /// Also count what was already spent in the current period. By default only later calls count. For USD and tokens.
+    #[arg(long)]
+    count_earlier: bool,
     /// A free-text description.
     #[arg(long, default_value = "")]
     description: String,
@@ -160,10 +163,12 @@ pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<(
 }
 
 async fn set(session: &Session, args: SetArgs) -> anyhow::Result<()> {
-    let id = args.id.clone();
+    let (id, tenant) = (args.id.clone(), args.tenant.clone());
     let request = pb::PutBudgetRequest { options: args.write.options(), budget: Some(to_message(args)) };
     let send = || async { session.budgets().put_budget(request.clone()).await };
-    session.write_record(("budget", &id), "set", send).await
+    session.write_record(("budget", &id), "set", send).await?;
+    Box::pin(super::earlier::report_after_set(session, &tenant, &id)).await;
+    Ok(())
 }
 
 fn to_message(args: SetArgs) -> pb::Budget {
@@ -202,6 +207,7 @@ fn to_message(args: SetArgs) -> pb::Budget {
         zone: args.zone,
         amount: args.amount.text,
         soft: args.soft,
+        count_earlier: args.count_earlier,
         description: args.description,
         ..pb::Budget::default()
     }
@@ -224,6 +230,7 @@ async fn list(session: &Session, tenant: String) -> anyhow::Result<()> {
         ("EACH", "each"),
         ("KIND", "kind"),
         ("DESCRIPTION", "description"),
+        ("EARLIER USAGE", "earlier_usage"),
     ];
     session.printer.list(&columns, records)
 }
@@ -242,6 +249,8 @@ fn to_json(record: &pb::BudgetRecord) -> Value {
         "scope": scope(budget.scope.as_ref()),
         "each": budget.per.map(|_| each_name(budget.per())),
         "kind": if budget.soft { "soft" } else { "hard" },
+        "count_earlier": budget.count_earlier,
+        "earlier_usage": super::earlier::status(budget),
         "description": budget.description,
         "created_at": parse::time_text(budget.created_at_ms),
         "created_by": budget.created_by,

@@ -2,6 +2,7 @@
 
 mod accounts;
 mod command;
+mod earlier;
 mod forecast;
 mod recall;
 

@@ -9,6 +9,7 @@ use super::attribution;
 use super::export::{self, ExportArgs};
 use super::forecast::{self, ForecastArgs};
 use super::reconcile::{self, ReconcileArgs};
+use super::repair::{self, RepairArgs};
 use super::report::{self, ReportArgs};
 use crate::client::session::Session;
 use crate::client::write::WriteArgs;
@@ -21,7 +22,7 @@ const CORRECT_EXAMPLE: &str = "Examples:
     only1mcp ctl cost correct 1796047413083-97 --refund 0.02 --reason 'cached input'
 
 The record stays as it is; the correction is a separate record, and every account that was charged is refunded its share. A
-record is corrected once.";
+record is refunded once. For many records, see `cost refund` and `cost reprice`.";
 
 #[derive(Subcommand, Debug)]
 pub(crate) enum Command {
@@ -40,6 +41,15 @@ pub(crate) enum Command {
     /// Refunds the charge of one record, or a part of it.
     #[command(after_help = CORRECT_EXAMPLE)]
     Correct(CorrectArgs),
+    /// Refunds all records that match a filter, after a preview.
+    #[command(after_help = repair::REFUND_EXAMPLE)]
+    Refund(RepairArgs),
+    /// Charges earlier calls by backdated or corrected prices, after a preview.
+    #[command(after_help = repair::REPRICE_EXAMPLE)]
+    Reprice(RepairArgs),
+    /// Undoes the refunds and repricings of all records that match a filter, after a preview.
+    #[command(after_help = repair::RESTORE_EXAMPLE)]
+    Restore(RepairArgs),
     /// Compares a provider's bill with the cost records, model by model.
     #[command(after_help = reconcile::EXAMPLE)]
     Reconcile(ReconcileArgs),
@@ -73,6 +83,9 @@ pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<(
         Command::Attribution(command) => attribution::run(session, command).await,
         Command::Export(args) => export::run(session, args).await,
         Command::Correct(args) => correct(session, args).await,
+        Command::Refund(args) => repair::run(session, pb::CostRepair::Refund, args).await,
+        Command::Reprice(args) => repair::run(session, pb::CostRepair::Reprice, args).await,
+        Command::Restore(args) => repair::run(session, pb::CostRepair::Restore, args).await,
         Command::Reconcile(args) => reconcile::run(session, args).await,
     }
 }

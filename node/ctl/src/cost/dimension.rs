@@ -19,6 +19,7 @@ enum GroupBy {
     CostCenter,
     Team,
     Kind,
+    Basis,
     Day,
     Month,
     RequestType,
@@ -59,6 +60,7 @@ impl GroupBy {
             Self::CostCenter => Wire::CostCenter,
             Self::Team => Wire::Team,
             Self::Kind => Wire::Kind,
+            Self::Basis => Wire::Basis,
             Self::Day => Wire::Day,
             Self::Month => Wire::Month,
             Self::RequestType => Wire::RequestType,
@@ -77,6 +79,7 @@ impl GroupBy {
             Self::CostCenter => "COST CENTER",
             Self::Team => "TEAM",
             Self::Kind => "KIND",
+            Self::Basis => "BASIS",
             Self::Day => "DAY",
             Self::Month => "MONTH",
             Self::RequestType => "REQUEST TYPE",
@@ -149,7 +152,7 @@ impl ScopeArgs {
     }
 }
 
-fn condition(text: &str) -> Result<pb::CostCondition, String> {
+pub(super) fn condition(text: &str) -> Result<pb::CostCondition, String> {
     let (name, value) = text.split_once('=').ok_or_else(|| format!("{text:?} is not DIM=VALUE"))?;
     let dimension = dimension(name)?;
     if matches!(dimension.by, GroupBy::Day | GroupBy::Month) {

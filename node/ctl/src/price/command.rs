@@ -178,9 +178,13 @@ async fn set(session: &Session, args: SetArgs) -> anyhow::Result<()> {
         args.write.options()
     };
     let price = to_message(args, before.and_then(|record| record.price))?;
-    let request = pb::PutPriceRequest { options, price: Some(price) };
+    let request = pb::PutPriceRequest { options, price: Some(price), imported: false };
     let send = || async { session.prices().put_price(request.clone()).await };
-    session.write_record(("price", &id), "set", send).await
+    session.write_record(("price", &id), "set", send).await?;
+    if let Some(price) = &request.price {
+        crate::cost::note_if_backdated(price.valid_from_ms, &price.tenant);
+    }
+    Ok(())
 }
 
 /// Builds the price to store. Errors: neither the arguments nor an earlier price say what the price is for.

@@ -118,7 +118,11 @@ async fn set(session: &Session, args: SetArgs) -> anyhow::Result<()> {
     };
     let request = pb::PutDiscountRequest { options: args.write.options(), discount: Some(discount) };
     let send = || async { session.prices().put_discount(request.clone()).await };
-    session.write_record(("discount", &id), "set", send).await
+    session.write_record(("discount", &id), "set", send).await?;
+    if let Some(discount) = &request.discount {
+        crate::cost::note_if_backdated(discount.valid_from_ms, &discount.tenant);
+    }
+    Ok(())
 }
 
 async fn list(session: &Session, tenant: String) -> anyhow::Result<()> {

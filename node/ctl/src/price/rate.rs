@@ -74,6 +74,7 @@ pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<(
             let request = pb::PutExchangeRateRequest { options: write.options(), rate: Some(rate) };
             let send = || async { session.prices().put_exchange_rate(request.clone()).await };
             let result = session.send(send).await?.result;
+            crate::cost::note_if_backdated(valid_from, "system");
             session.report_write(&format!("rate of {currency} is set"), result, json!({"currency": currency}))
         }
         Command::List => list(session, String::new()).await,

@@ -41,6 +41,7 @@ pub fn records(
             description: "Sample data".to_owned(),
             created_at: start,
             created_by: CREATOR.to_owned(),
+            earlier: None,
         }))
     };
     let cost_center =

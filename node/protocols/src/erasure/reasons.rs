@@ -73,6 +73,7 @@ fn reason_of<'c>(
             Some((&review.tenant, &mut review.reason, holder))
         }
         Command::CorrectCost(correction) => Some((&correction.tenant, &mut correction.reason, None)),
+        Command::CorrectCosts(batch) => Some((&batch.tenant, &mut batch.reason, None)),
         _ => None,
     }
 }

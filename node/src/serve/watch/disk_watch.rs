@@ -140,6 +140,7 @@ pub fn is_allowed_when_disk_low(command: &Command) -> bool {
         Command::Review(review) => review.step == ReviewStep::Revoke,
         Command::CloseMonth(_)
         | Command::CorrectCost(_)
+        | Command::CorrectCosts(_)
         | Command::RequestRun(_)
         | Command::RecordChecks(_) => false,
         _ => true,
@@ -158,6 +159,7 @@ fn is_urgent_command(command: &RecordCommand) -> bool {
         RecordCommand::CreateTenant(_)
         | RecordCommand::PutBudget { .. }
         | RecordCommand::PutPrice { .. }
+        | RecordCommand::ImportPrice { .. }
         | RecordCommand::PutMetering { .. }
         | RecordCommand::PutDiscount { .. }
         | RecordCommand::PutExchangeRate(_)

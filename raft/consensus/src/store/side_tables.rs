@@ -128,6 +128,7 @@ mod tests {
                 cost: None,
                 charges: Vec::new(),
                 corrects: None,
+                adjustment: None,
             };
             let key = RowKey::cost(&record.tenant, record.log_time, record.audit_index, part);
             row(key, RowValue::Cost(Box::new(record)))

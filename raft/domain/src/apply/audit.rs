@@ -4,7 +4,7 @@ use crate::apply::change::Change;
 use crate::apply::event_text::EventText;
 use crate::apply::people::run_as;
 use crate::apply::records::{self, ChangeVisitor, Key as _, Kind, WriteConditions, WriteMode};
-use crate::apply::{member, retention};
+use crate::apply::{import, member, retention};
 use crate::audit::{
     AuditEvent, DROP_ACTION, EventActor, EventKind, EventOutcome, EventResource, OriginStatement, Proposed,
     Severity, Statement, carries_entry_signature,
@@ -105,6 +105,9 @@ pub(super) fn record(change: &mut Change<'_>, result: Result<&Report, &Rejection
     if leaves_no_event(command) || is_repeated || result.is_ok_and(|report| report.silent) {
         return;
     }
+    if result.is_ok() {
+        import::record(change);
+    }
     let mut event = event(change, target_of(command), result);
     if let Some(signed) = change.entry.signature.as_ref().filter(|_| member::is_signing_enabled(change)) {
         event.signature = Some(signature(signed.node, &signed.signature));
@@ -201,7 +204,7 @@ fn leaves_no_event(command: &Command) -> bool {
     )
 }
 
-fn event(change: &Change<'_>, target: Target, result: Result<&Report, &Rejection>) -> AuditEvent {
+pub(super) fn event(change: &Change<'_>, target: Target, result: Result<&Report, &Rejection>) -> AuditEvent {
     let actor = change.actor();
     let level = change.state.feature_level();
     let Target { kind, action, tenant, resource } = target;
@@ -244,6 +247,7 @@ fn event(change: &Change<'_>, target: Target, result: Result<&Report, &Rejection
             reason: report.failure.unwrap_or_default().to_owned(),
             before_state: report.before.clone(),
             after_state: report.after.clone(),
+            diff: diff_of(level, report, &event.resource),
             details: report
                 .details
                 .iter()
@@ -254,6 +258,14 @@ fn event(change: &Change<'_>, target: Target, result: Result<&Report, &Rejection
         },
         Err(rejection) => rejected(level, event, actor, rejection),
     }
+}
+
+fn diff_of(level: u32, report: &Report, resource: &EventResource) -> Option<String> {
+    let states = report.before.as_deref().zip(report.after.as_deref());
+    let (before, after) = states.filter(|_| level >= limits::FEATURE_LEVEL_COST_BASIS)?;
+    // A principal that predates the encryption of personal data has these in its description.
+    let personal: &[&str] = if resource.kind == "principal" { &["display_name", "email"] } else { &[] };
+    crate::audit::diff(before, after, personal)
 }
 
 fn rejected(level: u32, event: AuditEvent, actor: &Actor, rejection: &Rejection) -> AuditEvent {
@@ -315,10 +327,10 @@ fn cut_detail(level: u32, text: &str) -> String {
 
 /// What a command acts on. It follows from the command alone, so a rejected command has it too.
 pub(super) struct Target {
-    kind: EventKind,
-    action: String,
-    tenant: TenantId,
-    resource: EventResource,
+    pub(super) kind: EventKind,
+    pub(super) action: String,
+    pub(super) tenant: TenantId,
+    pub(super) resource: EventResource,
 }
 
 /// Finds the target of a record change.
@@ -481,6 +493,13 @@ fn target_of(command: &Command) -> Target {
         Command::ForceClose { node, account: Some(key) } => {
             let id = cut(&format!("{key} on node {node}"));
             of(ConfigurationChange, "budget.force_close", &key.tenant, "account", &id)
+        }
+        Command::CorrectCosts(batch) => {
+            let index = batch.corrections.first().map_or(0, |first| first.record.index.0);
+            of(DataModification, "cost.correct", &batch.tenant, "cost_record", &index)
+        }
+        Command::PostOpeningBalances(balances) => {
+            of(DataModification, "cost.opening_balance", &balances.tenant, "budget", &balances.budget)
         }
         Command::CorrectCost(correction) => {
             let index = &correction.record.index;

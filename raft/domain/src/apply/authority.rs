@@ -4,7 +4,7 @@
 
 use crate::apply::change::Change;
 use crate::apply::holdings::Holdings;
-use crate::apply::records::{self, ChangeVisitor, Key as _, Kind, WriteConditions};
+use crate::apply::records::{self, ChangeVisitor, Kind, WriteConditions};
 use crate::command::{Actor, Command, RecordWrite, Via};
 use crate::ids::{ApiKeyId, NodeId, TenantId};
 use crate::limits;
@@ -18,6 +18,8 @@ use crate::state::State;
 pub enum Required {
     /// The permission in `tenant`, or `GlobalAdmin` in `system`.
     Permission { tenant: TenantId, permission: Permission },
+    /// Like `Permission`, with one of the two.
+    Either { tenant: TenantId, permissions: [Permission; 2] },
     /// Any enabled principal of `tenant`. Such a command concerns nobody but that principal.
     Member { tenant: TenantId },
     /// A member of the cluster that acts for itself: `node`, if that is set.
@@ -51,7 +53,7 @@ impl ChangeVisitor for AuthorityVisitor<'_> {
     }
 
     fn delete<T: Kind>(self, key: &T::Key, _if_revision: Option<u64>) -> Required {
-        T::needed_to_delete(key.tenant().unwrap_or(&TenantId::system()))
+        T::needed_to_delete_key(self.0, key)
     }
 }
 
@@ -93,6 +95,7 @@ pub fn required(state: &State, command: &Command, actor: &Actor) -> Required {
         Command::AdjustClock(crate::model::ClockAdjustment::Return) => Node { node: None },
         Command::ForceClose { .. } | Command::AdjustClock(_) => operator(),
         Command::CorrectCost(correction) => within(&correction.tenant, CostBudgetSet),
+        Command::CorrectCosts(batch) => within(&batch.tenant, CostBudgetSet),
         Command::CloseMonth(close) => match actor.via {
             Via::Node(_) => Node { node: None },
             Via::ApiKey | Via::ClientCertificate | Via::LocalSocket => {
@@ -110,6 +113,7 @@ pub fn required(state: &State, command: &Command, actor: &Actor) -> Required {
         | Command::ReportAlertEvaluation(_)
         | Command::RecordRun(_)
         | Command::RecordChecks(_)
+        | Command::PostOpeningBalances(_)
         | Command::RecordBackup(_)
         | Command::RecordTools(_)
         | Command::KeepTokens(_)
@@ -204,6 +208,9 @@ pub(super) fn check(state: &State, command: &Command, actor: &Actor) -> Result<(
 pub(super) fn check_needed(state: &State, need: &Required, actor: &Actor) -> Result<(), Rejection> {
     let granted = match need {
         Required::Permission { tenant, permission } => may_administer(state, actor, tenant, permission),
+        Required::Either { tenant, permissions } => {
+            permissions.iter().any(|one| may_administer(state, actor, tenant, one))
+        }
         Member { tenant } => {
             has_valid_identity(state, actor) && (actor.tenant == *tenant || is_operator(state, actor))
         }
@@ -225,6 +232,9 @@ pub(super) fn check_needed(state: &State, need: &Required, actor: &Actor) -> Res
 fn describe(need: &Required) -> String {
     match need {
         Required::Permission { tenant, permission } => format!("{} in {tenant}", permission.text()),
+        Required::Either { tenant, permissions: [one, other] } => {
+            format!("{} or {} in {tenant}", one.text(), other.text())
+        }
         Member { tenant } => format!("member of {tenant}"),
         Node { .. } => "cluster member".to_owned(),
         Host => "cluster member or local socket".to_owned(),

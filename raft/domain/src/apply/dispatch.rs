@@ -182,6 +182,8 @@ fn run(change: &mut Change<'_>, command: &Command) -> Result<Report, Rejection> 
         Command::Provision(request) => provision::provision(change, request),
         Command::ForceClose { node, account } => force_close::force_close(change, *node, account.as_ref()),
         Command::CorrectCost(correction) => cost::correct(change, correction),
+        Command::CorrectCosts(batch) => super::corrections::post(change, batch),
+        Command::PostOpeningBalances(balances) => super::earlier_usage::post_balances(change, balances),
         Command::CloseMonth(close) => closed_month::close(change, close),
         Command::SetUpstreamEnabled { tenant, upstream, enabled } => {
             upstream::set_enabled(change, tenant, upstream, *enabled)

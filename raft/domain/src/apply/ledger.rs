@@ -9,7 +9,7 @@ use crate::apply::audit::Report;
 use crate::apply::change::Change;
 use crate::apply::cost;
 use crate::ids::NodeId;
-use crate::ledger::{AccountKey, Ask, Forfeit, ForfeitReason, Posted, ReachedLevel};
+use crate::ledger::{AccountKey, Ask, Forfeit, ForfeitReason, LimitId, Posted, ReachedLevel};
 use crate::limits;
 use crate::model::Measure;
 use crate::outcome::Effect;
@@ -24,6 +24,7 @@ pub(super) fn charge(change: &mut Change<'_>, node: NodeId, completion: &Complet
         change.touch(&charge.account);
         all.push(posted);
     }
+    all.extend(super::earlier_usage::charge_unheld(change, node, completion));
     all
 }
 
@@ -34,11 +35,18 @@ pub(super) fn report_postings(
     completion: &Completion,
     posted: &[Posted],
 ) {
+    let is_undeclared = cost::undeclared_model(change.state, completion).is_some();
     for posted in posted {
         let every = change.state.feature_level() >= limits::FEATURE_LEVEL_OVERRUNS;
         // An amount beyond all that was lent is also beyond the hold.
         let beyond = if every { posted.beyond.max(posted.overrun) } else { posted.overrun };
-        if beyond > 0 {
+        // Nothing was held for an undeclared model, even if this call happened to cost less than its hold.
+        let is_money_budget = || {
+            matches!(posted.account.limit, LimitId::Budget(_))
+                && crate::ledger::limit_of_account(change.state, &posted.account)
+                    .is_some_and(|limit| limit.measure == Measure::Cost)
+        };
+        if beyond > 0 || (is_undeclared && is_money_budget()) {
             let lent = every.then_some(posted.overrun);
             let event = event::overrun(change, node, completion, (&posted.account, beyond, lent));
             change.seal(&event);

@@ -37,6 +37,7 @@ pub struct Cost {
     pub upstream: UpstreamId,
     /// Empty without a metering, like `model`.
     pub provider: String,
+    /// The model that served the call; the dearest declared one if that is unknown.
     pub model: String,
     /// The model that the response names; empty if it names none.
     pub model_answered: String,
@@ -47,8 +48,10 @@ pub struct Cost {
     pub discounts: Vec<(DiscountId, u64)>,
     /// What was held for the call.
     pub held: PicoUsd,
-    /// True if the usage is unknown, so that the call costs its hold.
+    /// True if a meter or the model is unknown, and is charged as it was held.
     pub at_hold: bool,
+    /// True if token counts are estimates. False below feature level 30.
+    pub estimated: bool,
     /// The beginning of the admission's month, in UTC.
     pub month: TimestampMs,
     pub tags: Tags,
@@ -87,12 +90,6 @@ impl Cost {
                 pico_usd: priced.map_or(PicoUsd::ZERO, |priced| priced.pico_usd),
             });
         }
-        let discounts = &quote.discounts;
-        let taken = [
-            discounts.cache.as_ref().map(|taken| (taken.id.clone(), taken.version)),
-            discounts.volume.as_ref().map(|taken| (taken.id.clone(), taken.version)),
-            discounts.commitment.as_ref().map(|taken| (taken.id.clone(), taken.version)),
-        ];
         let owner = admission.owner.as_deref();
         Ok(Self {
             caller_tenant: admission.caller.tenant.clone(),
@@ -108,9 +105,10 @@ impl Cost {
             model_answered: cut(model_answered),
             metering: metering.map(|of| of.id.clone()),
             lines,
-            discounts: taken.into_iter().flatten().collect(),
+            discounts: quote.discounts.versions(),
             held,
             at_hold: costed.at_hold,
+            estimated: false,
             month,
             tags: admission.tags.clone(),
         })

@@ -5,12 +5,16 @@
 //! `attributed.rs` is the cost of a call as its node computed it, `owner.rs` who pays for it, `record.rs` the record
 //! that `apply` writes, and `month.rs` the usage of each tenant in a month, which price tiers need.
 
+mod adjustment;
 mod attributed;
+mod basis;
 mod month;
 mod owner;
 mod record;
 
+pub use adjustment::{Adjustment, AdjustmentKind, ChargeChange, CorrectCosts, Correction};
 pub use attributed::{Cost, CostSource, PricedLine};
+pub use basis::CostBasis;
 pub use month::MonthUsage;
 pub use owner::{CostOwner, Spender};
 pub use record::{CostCharge, CostKind, CostPosition, CostRecord};

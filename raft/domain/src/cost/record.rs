@@ -15,7 +15,7 @@ pub enum CostKind {
     UnattributedRestart,
     NodeRemoved,
     ForceClosed,
-    /// Takes back what an earlier record posted.
+    /// Changes what an earlier record posted.
     Correction,
 }
 
@@ -102,6 +102,8 @@ pub struct CostRecord {
     pub charges: Vec<CostCharge>,
     /// The record that is corrected.
     pub corrects: Option<CostPosition>,
+    /// What a correction changes. Without it, a correction refunds its charges. Feature level 30.
+    pub adjustment: Option<Box<super::Adjustment>>,
 }
 
 impl CostRecord {
@@ -111,7 +113,9 @@ impl CostRecord {
         let charges = || self.usd_charges().map(|charge| charge.amount);
         let amount = match self.kind {
             CostKind::Call => return self.cost.as_ref().map_or(Ok(PicoUsd::ZERO), |cost| cost.total()),
-            CostKind::Correction => charges().min(),
+            CostKind::Correction => {
+                self.adjustment.as_ref().map(|of| of.amount.0).or_else(|| charges().min())
+            }
             CostKind::UnattributedRestart | CostKind::NodeRemoved | CostKind::ForceClosed => charges().max(),
         };
         Ok(PicoUsd(amount.unwrap_or_default()))

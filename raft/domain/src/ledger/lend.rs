@@ -61,7 +61,7 @@ impl State {
         for part in &ask.parts {
             let Some(limit) = self.open_account(part, &mut changed) else { continue };
             let members = self.nodes.keys().filter(|id| self.is_member(**id)).count().max(1);
-            if self.ledger.is_waited_for(&part.account) {
+            if self.ledger.is_waited_for(&part.account) || self.awaits_opening_balance(&part.account) {
                 continue;
             }
             let Some(account) = self.ledger.accounts.get_mut(&part.account) else { continue };
@@ -114,7 +114,10 @@ impl State {
                 removed.push(place);
                 continue;
             }
-            let free = waiter.parts.iter().all(|(key, _)| !blocked.contains(key));
+            let free = waiter
+                .parts
+                .iter()
+                .all(|(key, _)| !blocked.contains(key) && !self.awaits_opening_balance(key));
             if free && self.can_be_served_now(&waiter) {
                 for (key, amount) in &waiter.parts {
                     let Some(limit) = limit_of_account(self, key) else { continue };

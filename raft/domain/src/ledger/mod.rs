@@ -12,6 +12,7 @@
 //!   its turn.
 //! - `post.rs`: a call ends, and its charges are posted.
 //! - `settle.rs`: an allowance ends without a call: returned, given up by a restarted node, or forfeited by a lost one.
+//! - `earlier.rs`: a budget counts the usage from before it was set.
 //! - `level.rs`: which shares of a budget its use has reached.
 //! - `lifecycle.rs`: when accounts are opened and forgotten, and how many there may be.
 //! - `surplus.rs`: which closed accounts are forgotten early in a tenant that has many.
@@ -27,6 +28,7 @@
 //! node can have an open call in it ([`Ledger::settled_through`]) and it is old enough.
 
 mod account;
+mod earlier;
 mod holder;
 mod item_subject;
 mod key;
@@ -40,6 +42,7 @@ mod surplus;
 mod uses;
 
 pub use account::{Account, Lent};
+pub use earlier::{EarlierUsage, OpeningBalances};
 pub use holder::principal_of;
 pub use item_subject::item_pseudonym;
 pub use key::{AccountKey, LimitId, LimitIdError, Period, subject};
@@ -48,7 +51,7 @@ pub use level::{Level, ReachedLevel};
 pub use limit::{Limit, limit_of_account};
 pub use post::{Charge, Posted};
 pub use settle::{Forfeit, ForfeitReason};
-pub use uses::{CallUse, TouchedLimit, session_limit, uses};
+pub use uses::{CallUse, TouchedLimit, budgets_of_cost, session_limit, uses};
 
 use imbl::{OrdMap, OrdSet};
 

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use crate::cost::Cost;
 use crate::decide::RolePath;
 use crate::ids::{BudgetId, PrincipalId, ProjectId, TenantId, UpstreamId};
 use crate::ledger::key::subject;
@@ -15,7 +16,7 @@ use crate::time::TimestampMs;
 
 /// The properties of a call on which limits depend.
 #[derive(Clone, Copy, Debug)]
-pub struct CallUse<'a> {
+pub struct CallUse<'a, Path = &'a RolePath> {
     /// The tenant whose item is called.
     pub tenant: &'a TenantId,
     /// The tenant of the principal, its grants and its roles.
@@ -29,7 +30,7 @@ pub struct CallUse<'a> {
     pub model: &'a str,
     pub cost_center: &'a str,
     /// The path by which the call was allowed. The limits of its roles and its grant count.
-    pub path: &'a RolePath,
+    pub path: Path,
 }
 
 /// A limit that a call touches. `start` of the key is zero: the period is not set yet.
@@ -75,6 +76,47 @@ pub fn uses(state: &State, call: &CallUse<'_>) -> Vec<TouchedLimit> {
     found
 }
 
+/// Returns the budgets whose scope includes a call that ended at `at`, each with the subject under which it counts.
+pub fn budgets_of_cost<'s>(
+    state: &'s State,
+    tenant: &TenantId,
+    cost: &Cost,
+    at: TimestampMs,
+) -> Vec<(&'s Budget, Arc<str>)> {
+    let metering = cost.metering.as_ref().filter(|_| !cost.model_answered.is_empty()).and_then(|id| {
+        [tenant.clone(), TenantId::system()].into_iter().find_map(|of| state.meterings.get(&(of, id.clone())))
+    });
+    let metering = metering.map(|record| &record.value);
+    let declared = metering.and_then(|metering| metering.declared_model(&cost.model)).map(|(_, model)| model);
+    // An undeclared model also counts as the one that was held, which is known only if there was no choice.
+    let held = metering.filter(|metering| declared.is_none() && metering.other_models.is_empty());
+    let call = CallUse {
+        tenant,
+        caller_tenant: &cost.caller_tenant,
+        principal: &cost.principal,
+        project: cost.project.as_ref(),
+        item: &cost.item,
+        upstream: &cost.upstream,
+        model: declared.unwrap_or(&cost.model),
+        cost_center: &cost.cost_center,
+        path: (),
+    };
+    let holder = state.account_subject(&cost.caller_tenant, &cost.principal);
+    let is_of_holder = at >= state.held_since(&cost.caller_tenant, &cost.principal);
+    let is_shared =
+        |budget: &Budget| budget.scope.principal.is_none() && budget.per != Some(Dimension::Principal);
+    let budgets = budgets_for(state, &call).into_iter().filter(|budget| is_of_holder || is_shared(budget));
+    let mut found = Vec::new();
+    for budget in budgets {
+        let own = budget_subject(state, budget, &call, &holder);
+        let as_held = held.map(|metering| CallUse { model: &metering.model, ..call });
+        let other = as_held.and_then(|call| budget_subject(state, budget, &call, &holder));
+        let other = other.filter(|subject| Some(subject) != own.as_ref());
+        found.extend(own.into_iter().chain(other).map(|subject| (budget, subject)));
+    }
+    found
+}
+
 /// Returns the limit that opening an MCP session in `tenant` touches.
 pub fn session_limit(state: &State, tenant: &TenantId) -> Option<TouchedLimit> {
     let id = LimitId::QuotaConnections;
@@ -84,7 +126,7 @@ pub fn session_limit(state: &State, tenant: &TenantId) -> Option<TouchedLimit> {
 }
 
 /// Returns a superset of the budgets that apply to the call, in the order of their ids.
-fn budgets_for<'s>(state: &'s State, call: &CallUse<'_>) -> Vec<&'s Budget> {
+fn budgets_for<'s, P>(state: &'s State, call: &CallUse<'_, P>) -> Vec<&'s Budget> {
     let project = call.project.map_or("", ProjectId::as_str);
     let keys = ["", call.principal.as_str(), project, call.upstream.as_str()].map(str::to_owned);
     let ids: BTreeSet<&BudgetId> =
@@ -94,7 +136,12 @@ fn budgets_for<'s>(state: &'s State, call: &CallUse<'_>) -> Vec<&'s Budget> {
 }
 
 /// Returns the subject under which `budget` counts the call; `None` if the budget does not apply to it.
-fn budget_subject(state: &State, budget: &Budget, call: &CallUse<'_>, holder: &Arc<str>) -> Option<Arc<str>> {
+fn budget_subject<P>(
+    state: &State,
+    budget: &Budget,
+    call: &CallUse<'_, P>,
+    holder: &Arc<str>,
+) -> Option<Arc<str>> {
     let scope = &budget.scope;
     let fits = scope.project.as_ref().is_none_or(|project| call.project == Some(project))
         && scope.principal.as_ref().is_none_or(|principal| {

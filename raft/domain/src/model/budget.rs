@@ -151,6 +151,8 @@ pub struct Budget {
     pub amount: i128,
     /// A hard budget refuses calls that would exceed it. A soft one only counts and reports.
     pub hard: bool,
+    /// `None`: the budget counts only the calls that begin after it is created.
+    pub earlier: Option<crate::ledger::EarlierUsage>,
     pub description: String,
     pub created_at: TimestampMs,
     pub created_by: String,

@@ -125,6 +125,16 @@ pub struct Discounts {
 }
 
 impl Discounts {
+    /// Returns the ids and versions, as a cost record states them.
+    pub fn versions(&self) -> Vec<(DiscountId, u64)> {
+        let taken = [
+            self.cache.as_ref().map(|taken| (taken.id.clone(), taken.version)),
+            self.volume.as_ref().map(|taken| (taken.id.clone(), taken.version)),
+            self.commitment.as_ref().map(|taken| (taken.id.clone(), taken.version)),
+        ];
+        taken.into_iter().flatten().collect()
+    }
+
     /// Returns the largest factor that any usage can get after `used_tokens` of the month.
     pub(super) fn for_hold(&self, used_tokens: u64) -> Result<Multiplier, Overflow> {
         let volume = self.volume.as_ref().map_or(Exact::ONE, |taken| taken.terms.largest_after(used_tokens));

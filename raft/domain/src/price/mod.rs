@@ -23,7 +23,8 @@
 //! splitting are for presentation (`crate::money`).
 //!
 //! INVARIANT: P1. For usage within the bounds, `cost(usage) <= hold()`: in each line the units are no more, the prices
-//! are the same, and the factors of the hold are the largest that the call can get. Unknown usage costs the hold.
+//! are the same, and the factors of the hold are the largest that the call can get. An unknown meter costs its bound.
+//! Of several declared models the dearest is held, and the one that served the call is charged (`models.rs`).
 
 mod book;
 mod by_upstream;
@@ -33,10 +34,12 @@ mod discount;
 mod entry;
 mod meter;
 mod metering;
+mod models;
 mod names;
 mod quote;
 #[cfg(test)]
 mod quote_tests;
+mod recorded;
 #[cfg(test)]
 mod samples;
 mod tier;
@@ -53,7 +56,8 @@ pub use discount::{
 pub use entry::{FREE_CALLS, PriceEntry, PriceLine, PriceSubject};
 pub use meter::{Amounts, CostClass, Meter};
 pub use metering::{Metering, UsageSource};
+pub use models::ModelQuote;
 pub use names::model_of;
 pub use quote::{Quote, QuoteError, QuoteLine, QuoteRate, Step};
-pub use usage::{Counted, UsageError, read_usage};
+pub use usage::{Counted, Usage, read_usage};
 pub use validation::{Problem, ValidationError};

@@ -158,6 +158,7 @@ impl NodePort for Memory {
             cost: None,
             charges: charges.clone(),
             corrects: None,
+            adjustment: None,
         });
         Box::pin(async move {
             let own = self.cost_records.lock().unwrap().clone();

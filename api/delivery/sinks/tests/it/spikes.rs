@@ -43,6 +43,7 @@ fn spend(memory: &Memory, days_ago: u64, [team, principal, tool]: [&str; 3], usd
         discounts: Vec::new(),
         held: PicoUsd::ZERO,
         at_hold: false,
+        estimated: false,
         month: TimestampMs(0),
         tags: Default::default(),
     };
@@ -60,6 +61,7 @@ fn spend(memory: &Memory, days_ago: u64, [team, principal, tool]: [&str; 3], usd
         cost: Some(Box::new(cost)),
         charges: Vec::new(),
         corrects: None,
+        adjustment: None,
     });
 }
 

@@ -43,6 +43,7 @@ pub struct World {
     lost_members: Vec<AuditIndex>,
     /// Whether months are closed with the terms of an older version.
     pub bills_recovery: bool,
+    pub shows_basis: bool,
     issued_terms: BTreeMap<String, Terms>,
     totals: Mutex<BTreeMap<TotalsKey, Vec<u8>>>,
 }
@@ -162,6 +163,7 @@ impl World {
             cost: None,
             charges: vec![CostCharge { account, measure: Some(Measure::Cost), amount: pico }],
             corrects: None,
+            adjustment: None,
         });
         self.records.last_mut().unwrap()
     }
@@ -190,6 +192,7 @@ impl World {
             discounts: Vec::new(),
             held: PicoUsd(pico),
             at_hold: false,
+            estimated: false,
             month: TimestampMs(0),
             tags: Default::default(),
         }))
@@ -204,6 +207,7 @@ impl World {
     pub fn terms(&self, name: &str) -> Result<Terms, ChargebackError> {
         let mut terms = Terms::new(&self.state, &acme(), month(name), Purpose::Close)?;
         terms.waives_recovery &= !self.bills_recovery;
+        terms.shows_basis |= self.shows_basis;
         Ok(terms)
     }
 

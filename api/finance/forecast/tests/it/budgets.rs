@@ -40,6 +40,7 @@ impl World {
             description: String::new(),
             created_at: at(0, 0),
             created_by: String::new(),
+            earlier: None,
         };
         &mut self.state.budgets.entry(key).or_insert(Versioned { revision: 1, value }).value
     }

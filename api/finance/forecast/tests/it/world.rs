@@ -96,6 +96,7 @@ impl World {
             discounts: Vec::new(),
             held: PicoUsd::ZERO,
             at_hold: false,
+            estimated: false,
             month: TimestampMs(0),
             tags: BTreeMap::new(),
         };
@@ -111,6 +112,7 @@ impl World {
             cost: Some(Box::new(cost)),
             charges: Vec::new(),
             corrects: None,
+            adjustment: None,
         };
         self.records.entry(CostPosition::of(&record)).or_insert(record)
     }

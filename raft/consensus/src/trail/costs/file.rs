@@ -101,6 +101,7 @@ mod tests {
             cost: None,
             charges: Vec::new(),
             corrects: None,
+            adjustment: None,
         }
     }
 

@@ -168,6 +168,7 @@ mod tests {
             cost: None,
             charges: Vec::new(),
             corrects: None,
+            adjustment: None,
         }
     }
 

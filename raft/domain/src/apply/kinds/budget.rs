@@ -6,7 +6,7 @@ use crate::apply::json::Object;
 use crate::apply::records::{CountBound, Kind, sum, texts};
 use crate::apply::validate::{Check, description, ensure, filled, zone};
 use crate::ids::{BudgetId, TenantId};
-use crate::ledger::{AccountKey, LimitId};
+use crate::ledger::AccountKey;
 use crate::limits;
 use crate::lookup::{Lookup, set_member};
 use crate::model::{Budget, Dimension, KindGroup, KindInfo, PeriodKind, Permission, ReplayImpact};
@@ -18,8 +18,8 @@ impl Kind for Budget {
     const INFO: KindInfo = KindInfo::new("budget", "budget")
         .summary("Limits cost, tokens or calls in each period.")
         .listed(KindGroup::Costs, 10)
-        .columns("amount measure period scope per soft")
-        .main("id description measure amount period per soft scope")
+        .columns("amount measure period scope per soft count_earlier")
+        .main("id description measure amount period per soft count_earlier scope")
         .presets("measure=cost period=month")
         .page("budgets")
         .impact(ReplayImpact::None)
@@ -35,6 +35,10 @@ impl Kind for Budget {
 
     fn tenant(&self) -> &TenantId {
         &self.tenant
+    }
+
+    fn since_level(&self) -> u32 {
+        if self.earlier.is_some() { limits::FEATURE_LEVEL_COST_BASIS } else { Self::SINCE_LEVEL }
     }
 
     fn size_bytes(&self) -> usize {
@@ -59,7 +63,7 @@ impl Kind for Budget {
             .optional("upstream", scope.upstream.as_ref())
             .optional("model", scope.model.as_ref())
             .optional("cost_center", scope.cost_center.as_ref());
-        Object::new()
+        let object = Object::new()
             .text("id", &self.id)
             .object("scope", scope)
             .optional("per", self.per.map(|per| per.text()))
@@ -71,8 +75,8 @@ impl Kind for Budget {
             .text(
                 "description",
                 crate::free_text::recorded_description(level, is_personal, &self.description),
-            )
-            .bounded()
+            );
+        if self.earlier.is_some() { object.flag("count_earlier", true) } else { object }.bounded()
     }
 
     /// Scope, measure and kind of period cannot change, because the budget's accounts were opened for them.
@@ -97,8 +101,9 @@ impl Kind for Budget {
 
     /// Creator and time of creation stay.
     fn accept(&self, change: &mut Change<'_>, old: Option<&Self>, (): &()) -> Result<Self, Rejection> {
-        let Some(old) = old else { return check_no_earlier_usage(change.state, self).map(|()| self.clone()) };
-        Ok(Self { created_at: old.created_at, created_by: old.created_by.clone(), ..self.clone() })
+        let new = Self { earlier: crate::apply::earlier_usage::accept(change, self, old)?, ..self.clone() };
+        let Some(old) = old else { return check_no_earlier_usage(change.state, self).map(|()| new) };
+        Ok(Self { created_at: old.created_at, created_by: old.created_by.clone(), ..new })
     }
 
     fn after_put(
@@ -116,14 +121,21 @@ impl Kind for Budget {
             let Some(budget) = budget else { continue };
             let member = (budget.tenant.clone(), budget.scope.index_key(), budget.id.clone());
             set_member(&mut lookup.budgets_by_scope, member, is_stored);
+            let member = (budget.tenant.clone(), String::new(), budget.id.clone());
+            set_member(&mut lookup.budgets_with_earlier, member, is_stored && budget.earlier.is_some());
+            set_member(&mut lookup.counting_budgets, budget.key(), is_stored && budget.is_counting());
+            let each = (budget.per == Some(Dimension::CostCenter)).then(String::new);
+            if let Some(center) = budget.scope.cost_center.clone().or(each).filter(|_| budget.hard) {
+                let member = (budget.tenant.clone(), center, budget.id.clone());
+                set_member(&mut lookup.hard_budgets_by_cost_center, member, is_stored);
+            }
         }
     }
 }
 
 /// Returns the first key that an account of the budget could have.
 fn first_account(budget: &Budget) -> AccountKey {
-    let limit = LimitId::Budget(budget.id.clone());
-    AccountKey { tenant: budget.tenant.clone(), limit, subject: "".into(), start: TimestampMs(0) }
+    budget.account("".into(), TimestampMs(0))
 }
 
 /// Accounts outlast their budget, so a new one for a reused principal id could continue the earlier holder's.

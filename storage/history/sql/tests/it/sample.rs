@@ -73,6 +73,7 @@ fn call(number: u64, at: TimestampMs) -> CostRecord {
         tags: [("ticket".to_owned(), pick(21, &["t1", "t2"]).to_owned())].into(),
         held: PicoUsd::ZERO,
         at_hold: false,
+        estimated: false,
         month: at,
     };
     CostRecord {
@@ -87,6 +88,7 @@ fn call(number: u64, at: TimestampMs) -> CostRecord {
         cost: Some(Box::new(cost)),
         charges: Vec::new(),
         corrects: None,
+        adjustment: None,
     }
 }
 

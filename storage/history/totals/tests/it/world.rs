@@ -8,7 +8,7 @@ use std::sync::atomic::Ordering::SeqCst;
 use futures_util::FutureExt as _;
 use only1mcp_domain::activity::ItemKind;
 use only1mcp_domain::cost::{Cost, CostCharge, CostKind, CostPosition, CostRecord, PricedLine};
-use only1mcp_domain::ids::{AuditIndex, NodeId, PrincipalId, ProjectId, TenantId, UpstreamId};
+use only1mcp_domain::ids::{AuditIndex, NodeId, PriceId, PrincipalId, ProjectId, TenantId, UpstreamId};
 use only1mcp_domain::ledger::AccountKey;
 use only1mcp_domain::model::Measure;
 use only1mcp_domain::money::PicoUsd;
@@ -184,7 +184,7 @@ pub fn call(at: u64, index: u64, mut seed: u64) -> CostRecord {
     let line = PricedLine {
         meter: [Meter::Output, Meter::Call, Meter::StoredByte][pick(3)],
         units: pick(3) as u64,
-        price: None,
+        price: (!index.is_multiple_of(3)).then(|| PriceId::new("list").unwrap()),
         price_version: 0,
         exchange_version: 0,
         pico_usd: PicoUsd(pico),
@@ -207,7 +207,8 @@ pub fn call(at: u64, index: u64, mut seed: u64) -> CostRecord {
         discounts: Vec::new(),
         tags: tags.map(|(key, value)| (key.to_owned(), format!("v{value}"))).collect(),
         held: PicoUsd(pico),
-        at_hold: false,
+        at_hold: index % 5 == 1,
+        estimated: index % 4 == 2,
         month: TimestampMs(0),
     };
     let charges = [
@@ -228,5 +229,6 @@ pub fn call(at: u64, index: u64, mut seed: u64) -> CostRecord {
         cost: Some(Box::new(cost)),
         charges: charges.into_iter().filter(|_| pick(2) == 0).collect(),
         corrects: None,
+        adjustment: None,
     }
 }

@@ -94,6 +94,18 @@ pub(super) fn scope_text(budget: &pb::Budget, names: &Names) -> String {
     if parts.is_empty() { "All calls".to_owned() } else { parts.join(" · ") }
 }
 
+/// Returns whether the budget counts the usage from before it was created.
+pub(super) fn start_text(budget: &pb::Budget) -> String {
+    match (budget.count_earlier, budget.status.is_empty()) {
+        (false, _) => format!("Counts since {}", format::text(budget.created_at_ms, "%b %-d, %Y")),
+        (true, true) if budget.measure() == Measure::Tokens => {
+            "Includes earlier metered or priced tokens".to_owned()
+        }
+        (true, true) => "Includes earlier usage".to_owned(),
+        (true, false) => "Still counting earlier usage".to_owned(),
+    }
+}
+
 pub(super) fn enforcement(budget: &pb::Budget) -> Markup {
     if budget.soft { badge(Tone::Neutral, "Reports only") } else { badge(Tone::Info, "Refuses calls") }
 }

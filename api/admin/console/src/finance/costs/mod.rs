@@ -8,12 +8,13 @@ mod dimension;
 mod overview;
 mod period;
 mod records;
+mod repair;
 mod scope;
 
 pub(super) use controls::page;
 pub(super) use dimension::Dimension;
 use only1mcp_design::icons;
-use only1mcp_proto::admin::costs_methods::{EXPORT_COSTS, LIST_COST_RECORDS, REPORT_COSTS};
+use only1mcp_proto::admin::costs_methods::{EXPORT_COSTS, LIST_COST_RECORDS, REPAIR_COSTS, REPORT_COSTS};
 pub(super) use period::Period;
 pub(super) use scope::{Scope, report};
 
@@ -21,6 +22,7 @@ use crate::route::{Route, Section};
 
 pub(super) const OVERVIEW: &str = "costs";
 pub(super) const RECORDS: &str = "costs/records";
+const REPAIR: &str = "costs/corrections";
 
 pub(super) fn routes() -> Vec<Route> {
     vec![
@@ -30,6 +32,8 @@ pub(super) fn routes() -> Vec<Route> {
             icons::LuCoins,
         ),
         Route::get(RECORDS, |visit| Box::pin(records::show(visit))).needs(&LIST_COST_RECORDS),
+        Route::get(REPAIR, |visit| Box::pin(repair::show(visit))).needs(&REPAIR_COSTS),
+        Route::post(REPAIR, |visit| Box::pin(repair::post(visit))).needs(&REPAIR_COSTS),
         Route::get("costs/breakdown.csv", |visit| Box::pin(csv::breakdown(visit))).needs(&REPORT_COSTS),
         Route::get("costs/records.csv", |visit| Box::pin(csv::records(visit))).needs(&EXPORT_COSTS),
     ]

@@ -1,0 +1,181 @@
+//! The background task that posts the opening balances of budgets that count earlier usage. Every node may do it,
+//! because `apply` accepts each balance once.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use only1mcp_domain::command::{Command, Entry};
+use only1mcp_domain::cost::{CostKind, CostRecord};
+use only1mcp_domain::ids::{BudgetId, TenantId};
+use only1mcp_domain::ledger::{EarlierUsage, LimitId, OpeningBalances, Period, budgets_of_cost};
+use only1mcp_domain::model::{Budget, Measure, NodeRole};
+use only1mcp_domain::time::TimestampMs;
+use only1mcp_domain::{State, limits};
+use only1mcp_totals::CostHistory;
+use tokio::task::{AbortHandle, JoinSet};
+use tokio::time::{Duration, sleep};
+
+use crate::costs::source::{PortSource, TOO_LARGE};
+use crate::error::AdminError;
+use crate::ports::Ports;
+use crate::statements::step_deadline;
+
+const POLL_INTERVAL: Duration = Duration::from_millis(200);
+/// A node leaves the work to each member with a lower id for this long.
+const TURN: Duration = Duration::from_secs(2);
+const RETRY_INTERVAL: Duration = Duration::from_secs(5);
+const TENANTS_AT_ONCE: usize = 8;
+
+/// What to add to the account of each subject.
+type Balances = BTreeMap<Arc<str>, i128>;
+
+/// Runs as long as the node.
+pub async fn count_earlier_usage(ports: Ports) {
+    let mut tasks = JoinSet::new();
+    let mut running: BTreeMap<TenantId, AbortHandle> = BTreeMap::new();
+    loop {
+        sleep(POLL_INTERVAL).await;
+        while tasks.try_join_next().is_some() {}
+        running.retain(|_, task| !task.is_finished());
+        for Budget { tenant, .. } in ports.cluster.view().state.counting_budgets() {
+            if running.len() < TENANTS_AT_ONCE {
+                running
+                    .entry(tenant.clone())
+                    .or_insert_with(|| tasks.spawn(take_turn(ports.clone(), tenant.clone())));
+            }
+        }
+    }
+}
+
+async fn take_turn(ports: Ports, tenant: TenantId) {
+    let nodes = ports.cluster.view().state.nodes.clone();
+    let ahead = nodes
+        .iter()
+        .filter(|(id, node)| **id < ports.cluster.node() && node.value.role != NodeRole::Removed)
+        .count();
+    sleep(TURN.saturating_mul(u32::try_from(ahead).unwrap_or(0))).await;
+    if let Err(error) = Box::pin(count(&ports, &tenant)).await {
+        tracing::warn!(code = "BUDGET_NOT_COUNTED", %tenant, error, "the earlier usage of a budget is not counted yet");
+        sleep(RETRY_INTERVAL).await;
+    }
+}
+
+async fn count(ports: &Ports, tenant: &TenantId) -> Result<(), String> {
+    let state = ports.cluster.view().state;
+    for (id, (mut earlier, balances)) in
+        add_up(ports, &state, tenant).await.map_err(|error| error.to_string())?
+    {
+        let posted = usize::try_from(earlier.balances_posted).unwrap_or(usize::MAX);
+        let mut left: Vec<_> = balances.into_iter().filter(|(_, amount)| *amount != 0).skip(posted).collect();
+        let stored = ports
+            .cluster
+            .view()
+            .state
+            .budgets
+            .get(&(tenant.clone(), id.clone()))
+            .and_then(|one| one.value.earlier);
+        let mut is_last = stored != Some(earlier);
+        while !is_last {
+            let balances: Vec<_> = left.drain(..left.len().min(limits::CORRECTIONS_PER_ENTRY_MAX)).collect();
+            is_last = left.is_empty();
+            let command =
+                OpeningBalances { tenant: tenant.clone(), budget: id.clone(), earlier, balances, is_last };
+            earlier.balances_posted += command.balances.len() as u64;
+            let entry = Entry::of_node(
+                ports.cluster.node(),
+                TimestampMs(ports.host.now_ms()),
+                Command::PostOpeningBalances(Box::new(command)),
+            );
+            let committed =
+                ports.cluster.propose(entry, step_deadline()).await.map_err(|error| error.to_string())?;
+            // Another node was faster, or the budget has changed.
+            is_last |= committed.outcome.is_err();
+        }
+    }
+    Ok(())
+}
+
+/// Returns the period whose opening balance includes a call, provided that the call is in the budget's scope.
+pub(crate) fn opening_period(budget: &Budget, call: &CostRecord) -> Option<Period> {
+    let EarlierUsage { period, through, .. } = budget.earlier?;
+    let limit = LimitId::Budget(budget.id.clone());
+    let is_charged_elsewhere = call
+        .charges
+        .iter()
+        .any(|charge| charge.account.limit == limit && charge.account.start != period.start);
+    (call.kind == CostKind::Call
+        && call.audit_index <= through
+        && period.contains(call.log_time)
+        && !is_charged_elsewhere)
+        .then_some(period)
+}
+
+/// Reads the tenant's records once for all its budgets that are counting.
+async fn add_up(
+    ports: &Ports,
+    state: &State,
+    tenant: &TenantId,
+) -> Result<BTreeMap<BudgetId, (EarlierUsage, Balances)>, AdminError> {
+    let mut all: BTreeMap<_, _> = state
+        .counting_budgets()
+        .filter(|budget| budget.tenant == *tenant)
+        .filter_map(|budget| Some((budget.id.clone(), (budget.earlier?, Balances::new()))))
+        .collect();
+    let Some(from) = all.values().map(|(earlier, _)| earlier.period.start).min() else { return Ok(all) };
+    let source = PortSource { ports, deadline: None };
+    let history = CostHistory::new(&source, state, tenant);
+    let mut scan = history.scan(from, state.log_time.plus_ms(1));
+    while let Some(page) = scan.page().await? {
+        for record in &page {
+            let original = history.original(record).await?;
+            for (id, subject, amount) in contributions(state, record, original.as_ref().unwrap_or(record))? {
+                if let Some((_, balances)) =
+                    all.get_mut(id).filter(|(earlier, _)| record.audit_index <= earlier.through)
+                {
+                    let sum = balances.entry(subject).or_default();
+                    *sum = sum.saturating_add(amount);
+                }
+            }
+        }
+    }
+    Ok(all)
+}
+
+type Contribution<'a> = (&'a BudgetId, Arc<str>, i128);
+
+/// Returns what a record adds to opening balances. `call` is the record itself, or the one that it corrects.
+fn contributions<'a>(
+    state: &'a State,
+    record: &CostRecord,
+    call: &CostRecord,
+) -> Result<Vec<Contribution<'a>>, AdminError> {
+    let (mut all, cost) = (Vec::new(), record.amount().map_err(|_| TOO_LARGE)?.0);
+    for (budget, subject) in
+        call.cost.iter().flat_map(|cost| budgets_of_cost(state, &call.tenant, cost, call.log_time))
+    {
+        if opening_period(budget, call).is_some() {
+            all.push((
+                &budget.id,
+                subject,
+                if budget.measure == Measure::Cost { cost } else { record.counted_tokens() },
+            ));
+        }
+    }
+    // What this budget, or a deleted one with its id, has already counted must not count again.
+    for charge in &record.charges {
+        let LimitId::Budget(id) = &charge.account.limit else { continue };
+        let Some(budget) = state.budgets.get(&(record.tenant.clone(), id.clone())).map(|one| &one.value)
+        else {
+            continue;
+        };
+        let period = if record.is_opening_balance() {
+            budget.earlier.map(|of| of.period)
+        } else {
+            opening_period(budget, call)
+        };
+        if period.is_some_and(|period| period.start == charge.account.start) {
+            all.push((&budget.id, charge.account.subject.clone(), charge.amount.saturating_neg()));
+        }
+    }
+    Ok(all)
+}

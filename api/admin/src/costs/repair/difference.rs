@@ -1,0 +1,124 @@
+//! The corrections that take a record from one balance to another, with their effect on each account. INVARIANT: P1
+
+use std::collections::BTreeMap;
+
+use only1mcp_domain::State;
+use only1mcp_domain::cost::{
+    Adjustment, AdjustmentKind, ChargeChange, Correction, CostCharge, CostPosition, CostRecord,
+};
+use only1mcp_domain::ledger::{AccountKey, LimitId, Period, budgets_of_cost, limit_of_account};
+use only1mcp_domain::limits;
+use only1mcp_domain::model::Measure;
+use only1mcp_domain::money::PicoUsd;
+use only1mcp_domain::time::{TimestampMs, Zones};
+
+use super::balance::Balance;
+use crate::budgets::earlier::opening_period;
+
+pub(crate) struct Difference<'a> {
+    pub(crate) state: &'a State,
+    pub(crate) zones: &'a dyn Zones,
+    pub(crate) record: &'a CostRecord,
+    /// What the record and its corrections have posted.
+    pub(crate) posted: &'a [CostCharge],
+    pub(crate) before: &'a Balance,
+    pub(crate) after: &'a Balance,
+}
+
+impl Difference<'_> {
+    /// Returns one correction, two if the basis changes, and none if nothing does.
+    pub(crate) fn corrections(&self, action: AdjustmentKind) -> Vec<Correction> {
+        let Self { before, after, .. } = *self;
+        let (record, charges) = (CostPosition::of(self.record), self.charges());
+        let amount = PicoUsd(after.amount.0.saturating_sub(before.amount.0));
+        let tokens = after.tokens.saturating_sub(before.tokens);
+        let keeps_basis = before.basis == after.basis || action == AdjustmentKind::Refund;
+        if amount.0 == 0 && tokens == 0 && charges.is_empty() && keeps_basis {
+            return Vec::new();
+        }
+        let basis = after.basis.or(before.basis).unwrap_or_else(|| self.record.basis());
+        let calls = i8::from(after.basis.is_some()) - i8::from(before.basis.is_some());
+        let (lines, discounts) = after.prices.clone().map(|of| (of.lines, of.discounts)).unwrap_or_default();
+        let adjustment = Adjustment { action, amount, tokens, basis, calls, lines, discounts };
+        let Some(old) = before.basis.filter(|old| *old != basis) else {
+            return vec![Correction { record, adjustment, charges }];
+        };
+        let amount = PicoUsd(before.amount.0.saturating_neg());
+        let reversal = Adjustment { amount, calls: -1, ..Adjustment::new(action, old) };
+        vec![
+            Correction { record, adjustment: reversal, charges: Vec::new() },
+            Correction {
+                record,
+                adjustment: Adjustment { amount: after.amount, calls: 1, ..adjustment },
+                charges,
+            },
+        ]
+    }
+
+    fn charges(&self) -> Vec<ChargeChange> {
+        let Self { state, record, before, after, .. } = *self;
+        let original = record.amount().unwrap_or_default().0;
+        let mut changes: BTreeMap<AccountKey, ChargeChange> = BTreeMap::new();
+        let mut add = |account: &AccountKey, measure, amount: i128, end: TimestampMs| {
+            let charge = CostCharge { account: account.clone(), measure, amount: 0 };
+            let sum = changes.entry(account.clone()).or_insert(ChargeChange { charge, end });
+            (sum.charge.amount, sum.end) = (sum.charge.amount.saturating_add(amount), sum.end.max(end));
+        };
+        for charge in self.posted.iter().filter(|charge| self.is_own_charge(charge)) {
+            add(&charge.account, charge.measure, charge.amount.max(0).saturating_neg(), TimestampMs(0));
+        }
+        for charge in
+            record.charges.iter().filter(|charge| after.basis.is_some() && self.is_own_charge(charge))
+        {
+            let change = if charge.measure == Some(Measure::Cost) {
+                after.amount.0.saturating_sub(original)
+            } else {
+                0
+            };
+            add(&charge.account, charge.measure, charge.amount.saturating_add(change).max(0), TimestampMs(0));
+        }
+        // A call that cost nothing has no charge on the limits that applied to it.
+        let (tenant, start) = (record.tenant.clone(), TimestampMs(0));
+        let mut applied = vec![AccountKey { tenant, limit: LimitId::TenantCost, subject: "".into(), start }];
+        let budgets =
+            record.cost.iter().flat_map(|cost| budgets_of_cost(state, &record.tenant, cost, record.log_time));
+        for (budget, subject) in budgets {
+            if let Some(period) = opening_period(budget, record) {
+                let counted =
+                    |of: &Balance| if budget.measure == Measure::Cost { of.amount.0 } else { of.tokens };
+                let amount = counted(after).saturating_sub(counted(before));
+                add(&budget.account(subject, period.start), Some(budget.measure), amount, period.end);
+            } else if budget.measure == Measure::Cost && budget.created_at <= record.log_time {
+                applied.push(budget.account(subject, start));
+            }
+        }
+        for account in applied.into_iter().filter(|_| original == 0 && after.amount.0 > 0) {
+            if let Some(Period { start, end }) = self.period_of(&account) {
+                add(&AccountKey { start, ..account }, Some(Measure::Cost), after.amount.0, end);
+            }
+        }
+        changes
+            .into_values()
+            .filter(|change| change.charge.amount != 0)
+            .take(limits::COST_CHARGES_MAX)
+            .collect()
+    }
+
+    /// False for a guest's limits in its own tenant, and for a charge that an opening balance has replaced.
+    fn is_own_charge(&self, CostCharge { account, .. }: &CostCharge) -> bool {
+        let is_replaced = || {
+            let LimitId::Budget(id) = &account.limit else { return false };
+            let budget = self.state.budgets.get(&(account.tenant.clone(), id.clone()));
+            budget.is_some_and(|budget| opening_period(&budget.value, self.record).is_some())
+        };
+        account.tenant == self.record.tenant && !is_replaced()
+    }
+
+    fn period_of(&self, account: &AccountKey) -> Option<Period> {
+        let (limit, at) = (limit_of_account(self.state, account)?, self.record.log_time);
+        match self.state.ledger.account_at(account, at) {
+            Some((key, open)) => Some(Period { start: key.start, end: open.end }),
+            None => self.zones.period(&limit.zone, limit.period, at),
+        }
+    }
+}

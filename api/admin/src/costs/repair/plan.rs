@@ -1,0 +1,131 @@
+//! Computes the corrections of a repair, a page of records at a time. The same state gives the same corrections.
+
+use only1mcp_domain::State;
+use only1mcp_domain::cost::{AdjustmentKind, Correction, CostKind, CostPosition, CostRecord};
+use only1mcp_domain::ids::{AuditIndex, TenantId};
+use only1mcp_domain::model::PeriodKind;
+use only1mcp_domain::money::PicoUsd;
+use only1mcp_domain::time::TimestampMs;
+use only1mcp_proto::log;
+use only1mcp_totals::{Condition, CostHistory, Scan};
+use prost::Message as _;
+
+use super::balance::{Balance, Corrections};
+use super::difference::Difference;
+use super::reprice::Repricer;
+use super::summary::{Skip, Summary};
+use crate::core::Core;
+use crate::costs::period;
+use crate::costs::source::PortSource;
+use crate::error::AdminError;
+
+pub(super) struct Repair<'a> {
+    pub(super) core: &'a Core,
+    pub(super) state: &'a State,
+    pub(super) tenant: &'a TenantId,
+    pub(super) history: &'a CostHistory<'a, PortSource<'a>>,
+    pub(super) earlier: &'a Corrections,
+    pub(super) action: AdjustmentKind,
+    pub(super) period: (TimestampMs, TimestampMs),
+    pub(super) filter: &'a [Condition<'a>],
+    /// Records of later events are left out.
+    pub(super) through: AuditIndex,
+}
+
+/// The corrections of one record, which are posted together.
+pub(super) struct Planned {
+    pub(super) record: CostPosition,
+    pub(super) before: PicoUsd,
+    pub(super) corrections: Vec<Correction>,
+}
+
+impl Planned {
+    pub(super) fn encode(&self) -> Vec<u8> {
+        self.corrections
+            .iter()
+            .flat_map(|one| log::Correction::from(one).encode_length_delimited_to_vec())
+            .collect()
+    }
+}
+
+pub(super) struct Planner<'a> {
+    repair: &'a Repair<'a>,
+    scan: Scan<'a, PortSource<'a>>,
+    repricer: Option<Repricer<'a>>,
+    pub(super) records_read: u64,
+}
+
+impl<'a> Planner<'a> {
+    pub(super) fn new(repair: &'a Repair<'a>) -> Result<Self, AdminError> {
+        let Repair { core, state, tenant, period: (mut from, to), .. } = *repair;
+        let repricer = (repair.action == AdjustmentKind::Reprice).then(|| Repricer::new(core, state, tenant));
+        if repricer.is_some() && from <= state.log_time {
+            from = period::containing(&*core.ports.zones, "UTC", PeriodKind::Month, from)?.start;
+        }
+        Ok(Self { repair, scan: repair.history.scan(from, to), repricer, records_read: 0 })
+    }
+
+    /// Returns the corrections for the next page, and `None` at the end. Skipped records are added to `summary`.
+    pub(super) async fn next(&mut self, summary: &mut Summary) -> Result<Option<Vec<Planned>>, AdminError> {
+        let Some(page) = self.scan.page().await? else { return Ok(None) };
+        let mut planned = Vec::new();
+        for record in &page {
+            self.records_read += 1;
+            if record.kind == CostKind::Correction || record.audit_index > self.repair.through {
+                continue;
+            }
+            if record.log_time >= self.repair.period.0 {
+                planned.extend(self.plan(record, summary).await?);
+            }
+            if let (Some(repricer), Some(cost)) = (&mut self.repricer, &record.cost) {
+                repricer.count(cost);
+            }
+        }
+        Ok(Some(planned))
+    }
+
+    async fn plan(
+        &mut self,
+        record: &CostRecord,
+        summary: &mut Summary,
+    ) -> Result<Option<Planned>, AdminError> {
+        let Repair { core, state, action, earlier, .. } = *self.repair;
+        let (before, posted) = earlier.applied_to(record)?;
+        if !self.is_selected(record, &before).await? {
+            return Ok(None);
+        }
+        let after = match &mut self.repricer {
+            Some(repricer) => repricer.reprice(record, &before).await?,
+            None if action == AdjustmentKind::Refund => Ok(Balance::refunded()),
+            None => Ok(Balance::as_posted(record)?),
+        };
+        let (zones, position) = (&*core.ports.zones, CostPosition::of(record));
+        let corrections = after.map(|after| {
+            Difference { state, zones, record, posted: &posted, before: &before, after: &after }
+                .corrections(action)
+        });
+        let reason = match corrections {
+            Ok(corrections) if !corrections.is_empty() => {
+                return Ok(Some(Planned { record: position, before: before.amount, corrections }));
+            }
+            Ok(_) if before.is_refunded && action == AdjustmentKind::Refund => Skip::Refunded,
+            Ok(_) => Skip::Unchanged,
+            Err(reason) => reason,
+        };
+        summary.skip(reason, position);
+        Ok(None)
+    }
+
+    /// A repriced call is selected by its present basis. Except for a refund its first one counts too, so that the
+    /// filter of a mistaken repair finds the same calls again.
+    async fn is_selected(&self, record: &CostRecord, balance: &Balance) -> Result<bool, AdminError> {
+        let Repair { history, filter, action, .. } = *self.repair;
+        let as_posted = history.matches(record, filter).await?;
+        let Some(prices) = &balance.prices else { return Ok(as_posted) };
+        let mut repriced = record.clone();
+        if let Some(cost) = &mut repriced.cost {
+            cost.lines.clone_from(&prices.lines);
+        }
+        Ok((as_posted && action != AdjustmentKind::Refund) || history.matches(&repriced, filter).await?)
+    }
+}

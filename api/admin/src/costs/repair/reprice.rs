@@ -1,0 +1,204 @@
+//! Prices a recorded call by the prices that are now known to have been valid when it began.
+
+use std::collections::BTreeMap;
+
+use only1mcp_domain::State;
+use only1mcp_domain::cost::{Cost, CostBasis, CostRecord, PricedLine};
+use only1mcp_domain::ids::{DiscountId, PriceId, TenantId};
+use only1mcp_domain::money::PicoUsd;
+use only1mcp_domain::price::{Amounts, FREE_CALLS, Meter, PriceBook, PriceEntry, Quote, QuoteLine};
+use only1mcp_domain::time::TimestampMs;
+
+use super::balance::{Balance, Prices};
+use super::summary::Skip;
+use crate::audit::scan;
+use crate::audit_event::decode_event;
+use crate::core::Core;
+use crate::error::AdminError;
+
+/// A record has only the end of its call. The start is looked up if prices changed within this time before it.
+const CALL_MS_MAX: u64 = 3_600_000;
+/// The audit events that one lookup reads, because the next records need them too.
+const EVENTS_AHEAD: u64 = 255;
+
+pub(super) struct Repricer<'a> {
+    core: &'a Core,
+    state: &'a State,
+    tenant: &'a TenantId,
+    book: PriceBook,
+    /// The usage of the calls so far, by month, for tiers and volume discounts.
+    used: BTreeMap<TimestampMs, Amounts>,
+    /// By audit index; 0 if the event has expired.
+    durations_ms: BTreeMap<u64, u64>,
+}
+
+impl<'a> Repricer<'a> {
+    pub(super) fn new(core: &'a Core, state: &'a State, tenant: &'a TenantId) -> Self {
+        Self {
+            core,
+            state,
+            tenant,
+            book: PriceBook::of(state),
+            used: BTreeMap::new(),
+            durations_ms: BTreeMap::new(),
+        }
+    }
+
+    /// Must see every call from the start of the month, each after it was repriced.
+    pub(super) fn count(&mut self, cost: &Cost) {
+        let used = self.used.entry(cost.month).or_default();
+        for line in &cost.lines {
+            used.set(line.meter, used.get(line.meter).unwrap_or(0).saturating_add(line.units));
+        }
+    }
+
+    pub(super) async fn reprice(
+        &mut self,
+        record: &CostRecord,
+        now: &Balance,
+    ) -> Result<Result<Balance, Skip>, AdminError> {
+        let Some(cost) = record.cost.as_deref() else { return Ok(Err(Skip::NoCall)) };
+        if now.is_refunded {
+            return Ok(Err(Skip::Refunded));
+        }
+        let before = |ms: u64| TimestampMs(record.observed_at.0.saturating_sub(ms));
+        let (mut at, mut quote) = (before(0), self.quote(cost, before(0)));
+        if quote != self.quote(cost, before(CALL_MS_MAX)) {
+            at = before(self.duration_ms(record.audit_index.0).await?);
+            quote = self.quote(cost, at);
+        }
+        Ok(quote.ok_or(Skip::NoPrice).and_then(|quote| self.balance(cost, now, &quote, at)))
+    }
+
+    fn quote(&self, cost: &Cost, at: TimestampMs) -> Option<Quote> {
+        self.book.quote_recorded(
+            self.tenant,
+            cost,
+            &self.used.get(&cost.month).copied().unwrap_or_default(),
+            at,
+        )
+    }
+
+    async fn duration_ms(&mut self, index: u64) -> Result<u64, AdminError> {
+        if !self.durations_ms.contains_key(&index) {
+            let last = index.saturating_add(EVENTS_AHEAD).min(self.state.chain.index.0);
+            self.durations_ms.clear();
+            for event in scan(self.core, index, last, false).await? {
+                let details = decode_event(&event).map(|decoded| decoded.details).unwrap_or_default();
+                let found = details.iter().find(|(name, _)| name == "duration_ms");
+                self.durations_ms
+                    .insert(event.index.0, found.and_then(|(_, ms)| ms.parse().ok()).unwrap_or(0));
+            }
+        }
+        Ok(self.durations_ms.get(&index).copied().unwrap_or(0))
+    }
+
+    fn balance(&self, cost: &Cost, now: &Balance, quote: &Quote, at: TimestampMs) -> Result<Balance, Skip> {
+        let original = Prices { lines: cost.lines.clone(), discounts: cost.discounts.clone() };
+        let (current, mut new) = (now.prices.as_ref().unwrap_or(&original), prices_of(cost, quote)?);
+        // Nodes knew the month's usage with a delay, so the same prices could give another amount near a tier.
+        if have_same_versions(&new, current) {
+            let lacks_price = now.basis == Some(CostBasis::Unpriced);
+            return Err(if lacks_price { Skip::NoPrice } else { Skip::Unchanged });
+        }
+        if self.was_overwritten(current, &new, at) {
+            return Err(Skip::PriceOverwritten);
+        }
+        if have_same_versions(&new, &original) {
+            new = original;
+        } else if cost.lines.iter().any(|line| has_lost_its_price(line, &new)) {
+            return Err(Skip::NoPrice);
+        }
+        let repriced = Cost { lines: new.lines.clone(), ..cost.clone() };
+        let amount = repriced.total().map_err(|_| Skip::NoPrice)?;
+        Ok(Balance { amount, basis: Some(repriced.basis()), prices: Some(new), ..now.clone() })
+    }
+
+    /// Whether a price or discount of the call now begins after it and has no predecessor. Setting one again does that,
+    /// and does not mean that the call was charged wrongly.
+    fn was_overwritten(&self, current: &Prices, new: &Prices, at: TimestampMs) -> bool {
+        let owners = || [self.tenant.clone(), TenantId::system()].into_iter();
+        let price = |id: &PriceId| {
+            owners().find_map(|of| self.state.prices.get(&(of, id.clone()))).map(|one| &*one.value)
+        };
+        let discount = |id: &DiscountId| {
+            owners().find_map(|of| self.state.discounts.get(&(of, id.clone()))).map(|one| &*one.value)
+        };
+        let has_lost_price = current.lines.iter().any(|line| {
+            let successor = price_of(new, line.meter).and_then(price);
+            let is_continued = |old: &PriceEntry| {
+                successor.is_some_and(|new| (&new.tenant, &new.subject) == (&old.tenant, &old.subject))
+            };
+            line.price.as_ref().and_then(price).is_some_and(|old| old.valid_from > at && !is_continued(old))
+        });
+        has_lost_price
+            || current.discounts.iter().filter_map(|(id, _)| discount(id)).any(|old| {
+                let mut others = new.discounts.iter().filter_map(|(id, _)| discount(id));
+                let kind = std::mem::discriminant(&old.kind);
+                old.valid_from > at
+                    && !others
+                        .any(|new| new.tenant == old.tenant && std::mem::discriminant(&new.kind) == kind)
+            })
+    }
+}
+
+/// The built-in price of free calls only stands for a missing one.
+fn set_price(line: &PricedLine) -> Option<&PriceId> {
+    line.price.as_ref().filter(|id| id.as_str() != FREE_CALLS || line.pico_usd.0 > 0)
+}
+
+fn price_of(prices: &Prices, meter: Meter) -> Option<&PriceId> {
+    prices.lines.iter().find(|line| line.meter == meter).and_then(set_price)
+}
+
+/// Whether a charge would be dropped for lack of a price, and not because its own price was corrected.
+fn has_lost_its_price(line: &PricedLine, new: &Prices) -> bool {
+    let is_corrected = new.lines.iter().any(|other| other.price.is_some() && other.price == line.price)
+        && new.lines.iter().all(|other| other.meter != line.meter || other.price.is_some());
+    line.pico_usd.0 > 0 && price_of(new, line.meter).is_none() && !is_corrected
+}
+
+fn have_same_versions(one: &Prices, other: &Prices) -> bool {
+    let version = |line: &PricedLine| {
+        Some((line.meter, set_price(line)?.clone(), line.price_version, line.exchange_version))
+    };
+    one.discounts == other.discounts
+        && one.lines.iter().filter_map(version).eq(other.lines.iter().filter_map(version))
+}
+
+fn prices_of(cost: &Cost, quote: &Quote) -> Result<Prices, Skip> {
+    let (recorded, mut quote) = (cost.usage(), quote.clone());
+    let has_run = recorded.iter().any(|(_, units)| units > 0);
+    quote.lines.retain(|line| line.rate.is_some() || !is_from_price(cost, line.meter));
+    for line in quote.lines.iter_mut().filter(|line| recorded.get(line.meter).is_none()) {
+        if has_run
+            && line.meter != Meter::Call
+            && line.rate.as_ref().is_none_or(|rate| !rate.steps.is_empty())
+        {
+            return Err(Skip::UsageUnknown);
+        }
+        line.bound = Some(u64::from(has_run && line.meter == Meter::Call));
+    }
+    // Without usage, a quote charges its bounds with the discounts of a hold.
+    let usage = if cost.at_hold { Amounts::default() } else { quote.bounds() };
+    let costed = quote.cost(&usage).map_err(|_| Skip::NoPrice)?;
+    let line = |QuoteLine { meter, bound, rate }: &QuoteLine| PricedLine {
+        meter: *meter,
+        units: bound.unwrap_or(0),
+        price: rate.as_ref().map(|rate| rate.price.clone()),
+        price_version: rate.as_ref().map_or(0, |rate| rate.price_version),
+        exchange_version: rate.as_ref().map_or(0, |rate| rate.exchange_version),
+        pico_usd: costed
+            .lines
+            .iter()
+            .find(|line| line.meter == *meter)
+            .map_or(PicoUsd::ZERO, |line| line.pico_usd),
+    };
+    Ok(Prices { lines: quote.lines.iter().map(line).collect(), discounts: quote.discounts.versions() })
+}
+
+/// Whether a meter was recorded because a price named it. If none does any more, it leaves nothing unpriced.
+fn is_from_price(cost: &Cost, meter: Meter) -> bool {
+    (meter.is_counted() || cost.metering.is_none())
+        && cost.lines.iter().any(|line| line.meter == meter && line.price.is_some())
+}

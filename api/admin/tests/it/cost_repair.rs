@@ -1,0 +1,137 @@
+//! Refunding, repricing and restoring cost records in bulk.
+
+use std::sync::atomic::Ordering;
+
+use only1mcp_proto::admin as pb;
+use only1mcp_proto::model::Measure;
+use pb::CostDimension::{Basis, Principal};
+use pb::CostRepair::{Refund, Reprice, Restore};
+
+use crate::cost_repair_world::{Books, USD, budget, call, request};
+use crate::memory::NOW_MS;
+use crate::world::code;
+
+#[tokio::test]
+async fn refund_gives_back_what_is_left_once_and_can_be_undone() {
+    let books = Books::new().await;
+    books.set(budget("usd", Measure::Cost)).await.unwrap();
+    books.set(budget("tokens", Measure::Tokens)).await.unwrap();
+    let ids = [true, true, false].map(|at_hold| {
+        let mut call = call("ann", 2, &[("usd", 2 * USD), ("tokens", 10)]);
+        call.cost.as_mut().unwrap().at_hold = at_hold;
+        books.end(call)
+    });
+    books.refund_one(&ids[0], "0.5").await.unwrap();
+    assert_eq!(books.repair(Refund, &[(Basis, "hold")]).await, "2 by -3.5");
+    assert_eq!((books.posted("usd"), books.posted("tokens")), (2 * USD, 10));
+    assert_eq!(books.repair(Refund, &[(Basis, "hold")]).await, "0 by 0, 2 refunded");
+    assert_eq!(books.repair(Reprice, &[]).await, "0 by 0, 2 refunded, 1 no_price");
+    assert!(books.refund_one(&ids[1], "1").await.unwrap_err().message().contains("corrected before"));
+    assert!(books.refund_one(&ids[2], "2.1").await.unwrap_err().message().contains("more than"));
+    books.refund_one(&ids[2], "1").await.unwrap();
+    assert_eq!(books.total("").await.0, "1");
+    assert_eq!(books.repair(Restore, &[]).await, "3 by 5");
+    assert_eq!((books.posted("usd"), books.posted("tokens")), (6 * USD, 30));
+    assert_eq!(books.repair(Restore, &[]).await, "0 by 0, 3 unchanged");
+}
+
+#[tokio::test]
+async fn unpriced_calls_get_their_tiers_and_a_mistaken_price_is_repaired() {
+    let books = Books::new().await;
+    books.set(pb::Budget { soft: true, ..budget("usd", Measure::Cost) }).await.unwrap();
+    for principal in ["ann", "bob", "ann"] {
+        books.end(call(principal, 0, &[]));
+    }
+    assert_eq!(books.repair(Reprice, &[]).await, "0 by 0, 3 no_price");
+    books.price(("p", "big"), 1, &[(0, "2"), (15, "1")]).await;
+    assert_eq!(books.repair(Reprice, &[(Principal, "bob")]).await, "1 by 15");
+    assert_eq!(books.repair(Reprice, &[]).await, "2 by 30, 1 unchanged");
+    assert_eq!((books.total("").await, books.posted("usd")), (("45".into(), 0), 45 * USD));
+    assert_eq!(books.repair(Refund, &[(Basis, "unpriced")]).await, "0 by 0");
+
+    books.price(("p", "big"), 1, &[(0, "0.1")]).await;
+    assert_eq!(books.repair(Reprice, &[(Basis, "unpriced")]).await, "3 by -42");
+    books.price(("p", "big"), NOW_MS + 1, &[(0, "9")]).await;
+    assert_eq!(books.repair(Reprice, &[]).await, "0 by 0, 3 price_overwritten");
+    assert_eq!(books.repair(Restore, &[]).await, "3 by -3");
+    assert_eq!((books.total("").await, books.posted("usd")), (("0".into(), 3), 0));
+}
+
+#[tokio::test]
+async fn call_is_repriced_for_its_serving_model_as_of_its_start() {
+    let books = Books::new().await;
+    books.set(pb::Budget { amount: "5".into(), ..budget("usd", Measure::Cost) }).await.unwrap();
+    let mut served = call("ann", 1, &[("usd", USD)]);
+    served.cost.as_mut().unwrap().model_answered = "huge".into();
+    books.end(served);
+    books.price(("p", "big"), 1, &[(0, "0.1")]).await;
+    books.price(("then", "huge"), 1, &[(0, "2")]).await;
+    books.price(("meanwhile", "huge"), NOW_MS - 500, &[(0, "3")]).await;
+    assert_eq!(books.repair(Reprice, &[]).await, "1 by 19");
+    assert_eq!((books.posted("usd"), books.events("budget.exceeded")), (20 * USD, 1));
+
+    let kind = Some(pb::discount::Kind::Commitment(pb::CommitmentDiscount { factor: "0.5".into() }));
+    let discount = Some(pb::Discount { id: "d".into(), kind, valid_from_ms: Some(1), ..Default::default() });
+    books
+        .0
+        .prices(books.key())
+        .put_discount(pb::PutDiscountRequest { options: None, discount })
+        .await
+        .unwrap();
+    assert_eq!(books.repair(Reprice, &[]).await, "1 by -10");
+    assert_eq!(books.repair(Refund, &[]).await, "1 by -10");
+    assert_eq!(books.posted("usd"), 0);
+}
+
+#[tokio::test]
+async fn nothing_is_proposed_that_older_nodes_cannot_apply() {
+    let books = Books(crate::world::World::new().await);
+    let before = books.0.memory.state().last_applied;
+    assert_eq!(code(&books.send(request(Refund, &[])).await.unwrap_err()), "FEATURE_LEVEL_LOW");
+    let counting = pb::Budget { count_earlier: true, ..budget("usd", Measure::Cost) };
+    assert!(books.set(counting).await.unwrap_err().message().contains("feature level 30"));
+    assert_eq!(books.0.memory.state().last_applied, before);
+}
+
+#[tokio::test]
+async fn only_an_unchanged_preview_is_posted() {
+    let books = Books::new().await;
+    books.end(call("ann", 1, &[]));
+    let preview = || books.send(pb::RepairCostsRequest { post: false, ..request(Reprice, &[]) });
+    let post = |preview_token| books.send(pb::RepairCostsRequest { preview_token, ..request(Reprice, &[]) });
+    books.price(("p", "big"), 1, &[(0, "2")]).await;
+    let outdated = preview().await.unwrap();
+    books.price(("p", "big"), 1, &[(0, "3")]).await;
+    assert_eq!(code(&post(outdated.preview_token).await.unwrap_err()), "PREVIEW_OUTDATED");
+    let current = preview().await.unwrap();
+    books.end(call("bob", 1, &[]));
+    assert_eq!(post(current.preview_token).await.unwrap().posted, current.preview);
+    assert_eq!(books.total("").await.0, "31");
+}
+
+#[tokio::test]
+async fn concurrent_repairs_and_a_lost_answer_refund_nothing_twice() {
+    let books = Books::new().await;
+    let ids: Vec<_> = (0..1_203).map(|_| books.end(call("ann", 1, &[]))).collect();
+    futures_util::future::try_join_all(ids[..3].iter().map(|id| books.refund_one(id, "0.5"))).await.unwrap();
+    books.0.memory.lose_answer.store(true, Ordering::SeqCst);
+    let (one, other) = tokio::join!(books.send(request(Refund, &[])), books.send(request(Refund, &[])));
+    assert_eq!(one.unwrap().posted.unwrap().records + other.unwrap().posted.unwrap().records, 1_203);
+    assert_eq!(books.total("").await.0, "0");
+    assert_eq!(books.0.memory.state().corrected.len(), 1, "the state does not grow with corrections");
+}
+
+#[tokio::test]
+async fn extended_hundred_thousand_records_take_two_hundred_entries() {
+    let books = Books::new().await;
+    let mut record = crate::costs::call(1, 0, "ann", "llm__ask", USD);
+    record.log_time.0 = NOW_MS;
+    for part in 0..100_000 {
+        record.part = part;
+        books.0.memory.put_cost(record.clone());
+    }
+    books.price(("p", "big"), 1, &[(0, "0.3")]).await;
+    let before = books.0.memory.state().last_applied;
+    assert_eq!(books.repair(Reprice, &[]).await, "100000 by 200000");
+    assert_eq!(books.0.memory.state().last_applied - before, 200);
+}

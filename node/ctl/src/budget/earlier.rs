@@ -1,0 +1,69 @@
+//! Says whether a budget counts the usage from before it was set.
+
+use only1mcp_proto::admin as pb;
+use tokio::time::{Duration, sleep, timeout};
+
+use crate::client::long_operation::showing_progress;
+use crate::client::session::Session;
+use crate::parse::time_text;
+
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
+const WAIT_MAX: Duration = Duration::from_secs(60);
+
+/// Returns the same words as `Account.earlier_usage`.
+pub(super) fn status(budget: &pb::Budget) -> &str {
+    match (budget.count_earlier, budget.status.as_str()) {
+        (false, _) => "not_counted",
+        (true, "") => "counted",
+        (true, status) => status,
+    }
+}
+
+/// Returns `None` if the caller cannot read the budget.
+pub(super) async fn find(session: &Session, tenant: &str, id: &str) -> Option<pb::Budget> {
+    let request = pb::GetBudgetRequest {
+        consistency: session.consistency(),
+        tenant: tenant.to_owned(),
+        budget: id.to_owned(),
+    };
+    session.budgets().get_budget(request).await.ok()?.into_inner().record?.budget
+}
+
+/// Waits until earlier usage is counted, if it is to be, and prints a note.
+pub(super) async fn report_after_set(session: &Session, tenant: &str, id: &str) {
+    let mut latest = None;
+    let wait = async {
+        loop {
+            latest = find(session, tenant, id).await;
+            if latest.as_ref().is_none_or(|budget| budget.status.is_empty()) {
+                break;
+            }
+            sleep(POLL_INTERVAL).await;
+        }
+    };
+    showing_progress(|| "counting earlier usage".to_owned(), timeout(WAIT_MAX, wait))
+        .await
+        .unwrap_or_default();
+    if let Some(budget) = latest {
+        note(&budget);
+    }
+}
+
+pub(super) fn note(budget: &pb::Budget) {
+    let (id, since) = (&budget.id, time_text(budget.created_at_ms));
+    let has_option = budget.measure() != only1mcp_proto::model::Measure::Calls;
+    let option =
+        if has_option { "; `budget set --count-earlier` also counts the period's earlier usage" } else { "" };
+    match status(budget) {
+        "not_counted" => eprintln!("note: budget {id} counts calls since it was created, at {since}{option}"),
+        "counted" if budget.measure() == only1mcp_proto::model::Measure::Tokens => eprintln!(
+            "note: budget {id} includes the period's earlier tokens, except those of free calls without a cost record"
+        ),
+        "counted" => {
+            eprintln!("note: budget {id} counts the whole period, including what was spent before it was set")
+        }
+        _ => eprintln!(
+            "note: budget {id} is still counting earlier usage; unless it is soft, its calls wait or are refused"
+        ),
+    }
+}

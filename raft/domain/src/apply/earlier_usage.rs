@@ -1,0 +1,104 @@
+//! Posts the usage from before a budget was set: see `ledger/earlier.rs`. INVARIANT: P1
+
+use crate::activity::Completion;
+use crate::apply::audit::Report;
+use crate::apply::change::Change;
+use crate::apply::corrections::{advance_revision, correction_record};
+use crate::apply::validate::{ensure, invalid, list_of};
+use crate::cost::{Adjustment, AdjustmentKind, CostBasis, CostCharge};
+use crate::ids::NodeId;
+use crate::ledger::{Charge, EarlierUsage, OpeningBalances, Period, Posted, budgets_of_cost};
+use crate::model::{Budget, Measure};
+use crate::outcome::Rejection;
+use crate::time::TimestampMs;
+use crate::{limits, lookup};
+
+const FIELD: &str = "count_earlier";
+
+/// Returns what to store in a budget that replaces `old`.
+pub(super) fn accept(
+    change: &mut Change<'_>,
+    new: &Budget,
+    old: Option<&Budget>,
+) -> Result<Option<EarlierUsage>, Rejection> {
+    let now = change.now();
+    match (old.and_then(|old| old.earlier), new.earlier) {
+        (None, None) => Ok(None),
+        (Some(stored), Some(_)) => Ok(Some(stored)),
+        (Some(stored), None) => {
+            let problem = "cannot be turned off in a period whose earlier usage is counted: keep it \
+                (--count-earlier), or create a budget with another id";
+            ensure(stored.balances_posted == 0 || stored.period.end <= now, FIELD, problem).map(|()| None)
+        }
+        (None, Some(EarlierUsage { period, .. })) => {
+            let problem = "needs a budget of money or tokens, because free calls have no cost record";
+            ensure(new.measure != Measure::Calls, FIELD, problem)?;
+            let first = new.account("".into(), TimestampMs(0));
+            let accounts = change.state.ledger.accounts.range(first.clone()..);
+            let fits = accounts
+                .take_while(|(key, _)| key.tenant == first.tenant && key.limit == first.limit)
+                .map(|(key, account)| Period { start: key.start, end: account.end })
+                .all(|other| other == period || other.end <= period.start || other.start >= period.end);
+            let problem =
+                "cannot continue accounts of another period or zone: choose another id for the budget";
+            ensure(fits, FIELD, problem)?;
+            // Corrections of earlier records must now reach this budget too.
+            advance_revision(change, &new.tenant);
+            Ok(Some(EarlierUsage { through: change.state.chain.index, ..EarlierUsage::requested(period) }))
+        }
+    }
+}
+
+pub(super) fn post_balances(change: &mut Change<'_>, command: &OpeningBalances) -> Result<Report, Rejection> {
+    let OpeningBalances { tenant, budget, earlier, balances, is_last } = command;
+    list_of("balances", balances.len(), limits::CORRECTIONS_PER_ENTRY_MAX)?;
+    let stored = change.state.budgets.get(&(tenant.clone(), budget.clone()));
+    let stored = stored.filter(|stored| stored.value.earlier == Some(*earlier) && !earlier.is_counted);
+    let mut stored = stored.cloned().ok_or_else(|| invalid("budget", "does not await these balances"))?;
+    let mut charges = Vec::new();
+    for (subject, amount) in balances {
+        let account = stored.value.account(crate::ledger::subject(subject), earlier.period.start);
+        if let Some(amount) = change.state.adjust_posted(&account, earlier.period.end, *amount) {
+            change.touch(&account);
+            charges.push(CostCharge { account, measure: Some(stored.value.measure), amount });
+        }
+    }
+    for (part, charges) in (0..).zip(charges.chunks(limits::COST_CHARGES_MAX)) {
+        let adjustment = Adjustment::new(AdjustmentKind::OpeningBalance, CostBasis::Reported);
+        change.put_cost(correction_record(change, tenant, part, None, Some(adjustment), charges.to_vec()));
+    }
+    let balances_posted = earlier.balances_posted.saturating_add(balances.len() as u64);
+    stored.value.earlier = Some(EarlierUsage { balances_posted, is_counted: *is_last, ..*earlier });
+    change.put_unchanged(stored);
+    let sum = charges.iter().fold(0, |sum: i128, charge| sum.saturating_add(charge.amount));
+    Ok(Report::changed(None, None)
+        .detail("accounts", charges.len().to_string())
+        .detail("posted", sum.to_string()))
+}
+
+/// Posts a call on the budgets that were set while it ran.
+pub(super) fn charge_unheld(change: &mut Change<'_>, node: NodeId, completion: &Completion) -> Vec<Posted> {
+    let (state, tenant) = (&*change.state, &completion.tenant);
+    let has_any = || lookup::of(&state.lookup.budgets_with_earlier, tenant, &String::new()).next().is_some();
+    let Some(cost) = completion.cost.as_deref().filter(|_| has_any()) else { return Vec::new() };
+    let mut due = Vec::new();
+    for (budget, subject) in budgets_of_cost(state, tenant, cost, completion.observed_at) {
+        let period = budget.earlier.map(|earlier| earlier.period);
+        let Some(period) = period.filter(|period| period.contains(state.log_time)) else { continue };
+        let (account, amount) = (budget.account(subject, period.start), cost.counted_as(budget.measure));
+        if amount > 0 && completion.charges.iter().all(|charge| charge.account.limit != account.limit) {
+            let charge = Charge { account, end: period.end, amount, held: false, beyond: 0 };
+            due.push((charge, budget.hard.then_some(budget.amount)));
+        }
+    }
+    due.truncate(limits::COST_CHARGES_MAX.saturating_sub(completion.charges.len()));
+    let post = |(charge, limit): (Charge, Option<i128>)| {
+        let posted = change.state.post(node, &charge)?;
+        change.touch(&charge.account);
+        // Nothing was held, so whatever passes a hard limit is reported as an overrun.
+        let account = change.state.ledger.accounts.get(&charge.account)?;
+        let overrun = limit.map_or(0, |limit| account.excess(limit).min(posted.due));
+        Some(Posted { overrun, ..posted })
+    };
+    due.into_iter().filter_map(post).collect()
+}
