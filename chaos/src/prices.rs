@@ -86,7 +86,7 @@ pub fn draw(rng: &mut Rng) -> Option<u64> {
 pub fn reported_usage(tokens: Option<u64>) -> ReportedUsage {
     let counted = Counted { duration: Duration::ZERO, result_bytes: RESULT_BYTES }.amounts();
     let amounts = tokens.map_or(counted, |tokens| counted.with(Meter::Output, tokens));
-    ReportedUsage { amounts, model: None }
+    ReportedUsage { amounts, model: None, estimated: false }
 }
 
 /// Returns the commands that store the price and the metering.
@@ -114,6 +114,7 @@ pub fn put() -> Result<[Command; 2], String> {
         tools,
         provider: "sim".to_owned(),
         model: "m".to_owned(),
+        other_models: Vec::new(),
         model_pointer: None,
         total_pointer: None,
         usage: vec![(Meter::Output, UsageSource::Pointer("/tokens".to_owned()))],

@@ -3,17 +3,74 @@
 use std::time::Duration;
 
 use only1mcp_content::pointer::{Reported, reported};
+use only1mcp_domain::activity::CallOutcome;
 use only1mcp_domain::limits::NAME_BYTES_MAX;
-use only1mcp_domain::price::{Amounts, Counted, Meter, Metering, UsageSource, read_usage};
+use only1mcp_domain::price::{Amounts, Counted, Meter, Metering, Usage, UsageSource, read_usage};
+use serde_json::{Map, Value};
 
 use crate::inspection::on_other_thread;
 use crate::ports::ReportedUsage;
+use crate::{Answer, Work};
 
 /// Pointers can lead into text, and reading more of it than this would delay other calls.
 const IN_PLACE_BYTES_MAX: usize = 32 << 10;
 
+/// Returns the usage of an answered call. What it leaves unknown is charged its bound. INVARIANT: P1
+pub(crate) async fn of_answer(
+    metering: Option<&Metering>,
+    answer: &impl Answer,
+    took: Duration,
+) -> ReportedUsage {
+    let read_meters = || {
+        let sources = metering.map(|metering| metering.usage.as_slice()).unwrap_or_default();
+        sources.iter().filter(|(_, source)| *source != UsageSource::Counted).map(|(meter, _)| *meter)
+    };
+    if answer.is_deferred() {
+        // Of a result that is fetched later, only the call itself is known.
+        let is_counted = read_meters().all(|meter| meter != Meter::Call);
+        let amounts = if is_counted { Amounts::default().with(Meter::Call, 1) } else { Amounts::default() };
+        return ReportedUsage { amounts, ..ReportedUsage::default() };
+    }
+    let is_error = answer.outcome() == CallOutcome::UpstreamError;
+    let of_error = metering.filter(|_| is_error).and_then(|_| error_as_result(&answer.error_data()?));
+    let result = if is_error { of_error.as_deref() } else { Some(answer.body()) };
+    let mut used = measure(metering, result, took, answer.body().len() as u64).await;
+    let reported = used.amounts;
+    let mut absent = read_meters().filter(|meter| reported.get(*meter).is_none());
+    match answer.work() {
+        Work::Rejected if read_meters().all(|meter| reported.get(meter).unwrap_or(0) == 0) => {
+            used = ReportedUsage::nothing()
+        }
+        Work::Rejected | Work::Auxiliary => absent.for_each(|meter| used.amounts.set(meter, 0)),
+        Work::Ran => {
+            if let Some((metering, meter)) = metering.zip(absent.next()) {
+                tracing::warn!(
+                    metering = metering.id.as_str(),
+                    "usage is not known: the answer does not report {meter}"
+                );
+            }
+        }
+    }
+    used
+}
+
+/// Returns an error's data in the form of a result, so that the pointers for results apply. It is marked as an error,
+/// whose texts are not searched.
+fn error_as_result(data: &str) -> Option<String> {
+    if data.len() > IN_PLACE_BYTES_MAX {
+        return None;
+    }
+    let mut result: Map<String, Value> = serde_json::from_str(data).ok()?;
+    let data = Value::Object(result.clone());
+    for part in ["structuredContent", "_meta"] {
+        result.entry(part).or_insert_with(|| data.clone());
+    }
+    result.insert("isError".to_owned(), Value::Bool(true));
+    Some(Value::Object(result).to_string())
+}
+
 /// Runs [`from_answer`], on another thread if the result is large.
-pub(crate) async fn measure(
+async fn measure(
     metering: Option<&Metering>,
     result: Option<&str>,
     took: Duration,
@@ -29,10 +86,7 @@ pub(crate) async fn measure(
     }
 }
 
-/// Reads the usage from an answer. `result` is absent if the upstream answered with an error. A value that the metering
-/// expects in the answer and that is missing stays unknown. The gateway's own count does not replace it, so that an
-/// upstream cannot lower the charge below its bound by leaving the value out.
-/// INVARIANT: P1
+/// Reads the usage from an answer. `result` is absent for an error without data.
 fn from_answer(
     metering: Option<&Metering>,
     result: Option<&str>,
@@ -45,27 +99,13 @@ fn from_answer(
         result.filter(|_| !wanted.is_empty()).map(|result| reported(result, &wanted)).unwrap_or_default();
     let value_at = |pointer: &str| found.get(wanted.iter().position(|one| *one == pointer)?);
     let number_at = |pointer: &str| value_at(pointer).and_then(Reported::count);
-    let amounts = read_usage(metering, counted, number_at).unwrap_or_else(|why| {
-        tracing::warn!(metering = metering.map(|metering| metering.id.as_str()), "usage is not known: {why}");
-        counted_amounts(metering, counted)
-    });
+    let Usage { amounts, estimated } = read_usage(metering, counted, number_at);
     let model = metering.and_then(|metering| metering.model_pointer.as_deref()).and_then(value_at);
     let model = match model {
         Some(Reported::Text(text)) if is_model_name(text) => Some(text.clone()),
         _ => None,
     };
-    ReportedUsage { amounts, model }
-}
-
-/// The amounts that the gateway counts because the metering names no other source for them.
-fn counted_amounts(metering: Option<&Metering>, counted: Counted) -> Amounts {
-    let elsewhere = |meter: Meter| {
-        let source = metering.and_then(|metering| metering.source(meter));
-        source.is_some_and(|source| *source != UsageSource::Counted)
-    };
-    let here = counted.amounts();
-    let here = here.iter().filter(|(meter, _)| !elsewhere(*meter));
-    here.fold(Amounts::default(), |all, (meter, units)| all.with(meter, units))
+    ReportedUsage { amounts, model, estimated }
 }
 
 fn pointers(metering: &Metering) -> Vec<&str> {
@@ -101,6 +141,7 @@ mod tests {
             tools: Glob::new("*").unwrap(),
             provider: "maker".to_owned(),
             model: "m1".to_owned(),
+            other_models: Vec::new(),
             model_pointer: Some("/_meta/model".to_owned()),
             tags: Default::default(),
             total_pointer: None,

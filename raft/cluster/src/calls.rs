@@ -41,13 +41,15 @@ pub struct ReportedUsage {
     pub amounts: Amounts,
     /// The model that served the call, according to its answer.
     pub model: Option<String>,
+    /// Whether token counts were derived from incomplete or contradictory numbers.
+    pub estimated: bool,
 }
 
 impl ReportedUsage {
-    /// Returns the usage of a call that was certainly not sent.
+    /// Returns the usage of a call that was not sent, or was rejected.
     pub fn nothing() -> Self {
         let amounts = Meter::ALL.into_iter().fold(Amounts::default(), |all, meter| all.with(meter, 0));
-        Self { amounts, model: None }
+        Self { amounts, ..Self::default() }
     }
 }
 

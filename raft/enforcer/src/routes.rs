@@ -54,6 +54,8 @@ pub(crate) struct Accounts {
     pub(crate) cost_center: String,
     pub(crate) metering: Option<Arc<Metering>>,
     pub(crate) limits: Vec<TouchedLimit>,
+    /// For each of `limits`, the one of several declared models that it counts. Empty with a single model.
+    pub(crate) models: Vec<Option<String>>,
 }
 
 impl Accounts {
@@ -162,7 +164,8 @@ mod tests {
     fn accounts_are_reused_for_an_equal_path_and_cost_center_only() {
         let path = |grant| RolePath { grant: GrantId::new(grant).unwrap(), roles: Vec::new() };
         let (cost_center, limits) = ("research".to_owned(), Vec::new());
-        let accounts = Accounts { path: Arc::new(path("a")), cost_center, metering: None, limits };
+        let accounts =
+            Accounts { path: Arc::new(path("a")), cost_center, metering: None, limits, models: Vec::new() };
         assert!(accounts.are_for(&path("a"), "research"));
         assert!(!accounts.are_for(&path("b"), "research"));
         assert!(!accounts.are_for(&path("a"), "sales"));

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use only1mcp_domain::command::{Command, RecordCommand};
-use only1mcp_domain::limits::POINTERS_MAX;
+use only1mcp_domain::limits::{FEATURE_LEVEL_COST_BASIS, POINTERS_MAX};
 use only1mcp_domain::model::Glob;
 use only1mcp_domain::price::{Amounts, Meter, Metering, UsageSource};
 use only1mcp_domain::state::Versioned;
@@ -39,6 +39,7 @@ pub(crate) fn from_wire(call: &AdminCall, message: Option<pb::Metering>) -> Resu
         tools,
         provider: message.provider,
         model: message.model,
+        other_models: message.other_models.into_iter().map(|name| (name.provider, name.model)).collect(),
         model_pointer: message.model_pointer,
         total_pointer: message.total_pointer,
         usage: usage.collect::<Result<_, _>>()?,
@@ -68,7 +69,10 @@ pub(crate) async fn put(
     message: pb::PutMeteringRequest,
 ) -> Result<pb::PutMeteringResponse, AdminError> {
     let metering = from_wire(call, message.metering.clone())?;
-    let write = core.write(call, &message, metering.tenant.clone(), |draft, _| {
+    let write = core.write(call, &message, metering.tenant.clone(), |draft, view| {
+        if !metering.other_models.is_empty() {
+            wire::check_level("metering.other_models", FEATURE_LEVEL_COST_BASIS, view)?;
+        }
         Ok(Command::Record(RecordCommand::PutMetering {
             metering: Box::new(metering),
             if_revision: draft.if_revision,
@@ -97,6 +101,12 @@ pub(crate) fn to_wire(record: &Versioned<Arc<Metering>>) -> pb::MeteringRecord {
         tools: metering.tools.as_str().to_owned(),
         provider: metering.provider.clone(),
         model: metering.model.clone(),
+        other_models: metering
+            .other_models
+            .iter()
+            .cloned()
+            .map(|(provider, model)| pb::ModelName { provider, model })
+            .collect(),
         model_pointer: metering.model_pointer.clone(),
         total_pointer: metering.total_pointer.clone(),
         usage: usage.collect(),

@@ -153,6 +153,7 @@ async fn usage_is_read_from_results_only() {
         tools: Glob::new("*").unwrap(),
         provider: String::new(),
         model: String::new(),
+        other_models: Vec::new(),
         model_pointer: None,
         tags: Default::default(),
         total_pointer: None,

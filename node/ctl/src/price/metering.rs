@@ -21,11 +21,14 @@ const SET_EXAMPLE: &str = "Examples:
       --usage cache_read=/structuredContent/usage/cached --usage output=/structuredContent/usage/output \\
       --total /structuredContent/usage/total \\
       --bound uncached_input=200k --bound cache_read=200k --bound output=4000
+  Tools whose callers choose the model. The dearest is held, and the one that the answer names is charged:
+    only1mcp ctl price metering set ask --tools 'advisor__*' --model maker/small-1 --model maker/big-1 \\
+      --model-pointer /structuredContent/model --usage output=/structuredContent/output --bound output=4000
   Tools that cost by the call and by the second. The gateway counts both:
     only1mcp ctl price metering set search --tools 'search__*' --model search/v1 \\
       --usage call --usage second --bound call=1 --bound second=30s
 
-A call is charged at its bounds if its answer reports no usage, or usage that does not add up.";
+A meter is charged its bound only if its usage is unknown. Calls that were not sent or were rejected cost nothing.";
 const LIST_EXAMPLE: &str = "Example:
   only1mcp ctl price metering list";
 const SHOW_EXAMPLE: &str = "Example:
@@ -59,9 +62,10 @@ pub(crate) struct SetArgs {
     /// The tools to measure, such as maker__*.
     #[arg(long, value_name = "GLOB")]
     tools: String,
-    /// The model whose prices apply, as a price map names it, optionally prefixed with its provider.
-    #[arg(long, value_name = "PROVIDER/MODEL")]
-    model: String,
+    /// The model whose prices apply, as a price map names it, optionally prefixed with its provider. With
+    /// --model-pointer, repeat it for each model that may serve a call.
+    #[arg(long, value_name = "PROVIDER/MODEL", required = true)]
+    model: Vec<String>,
     /// The model's provider, if --model is the model's name alone.
     #[arg(long)]
     provider: Option<String>,
@@ -73,10 +77,10 @@ pub(crate) struct SetArgs {
     /// The maximum number of units that one call can use, such as output=4000 or second=30s. May be repeated.
     #[arg(long, value_name = "METER=UNITS", value_parser = bound)]
     bound: Vec<pb::MeterUnits>,
-    /// A JSON pointer to the total number of tokens, to which all token meters must add up.
+    /// A JSON pointer to the total number of tokens, which settles the token meters that a result leaves out.
     #[arg(long, value_name = "POINTER")]
     total: Option<String>,
-    /// A JSON pointer to the name of the model that responded.
+    /// A JSON pointer to the name of the model that responded, which sets the price.
     #[arg(long, value_name = "POINTER")]
     model_pointer: Option<String>,
     /// Tag KEY=VALUE for the cost records of these calls. May be repeated.
@@ -135,13 +139,16 @@ pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<(
 
 async fn set(session: &Session, args: SetArgs) -> anyhow::Result<()> {
     let id = args.id.clone();
-    let pb::ModelName { provider, model } = model_name(args.provider, &args.model)?;
+    let mut models = args.model.iter().map(|name| model_name(args.provider.clone(), name));
+    let pb::ModelName { provider, model } = models.next().transpose()?.unwrap_or_default();
+    let other_models = models.collect::<anyhow::Result<_>>()?;
     let metering = pb::Metering {
         tenant: args.tenant,
         id: args.id,
         tools: args.tools,
         provider,
         model,
+        other_models,
         model_pointer: args.model_pointer,
         total_pointer: args.total,
         usage: args.usage,
@@ -189,13 +196,19 @@ fn to_json(record: &pb::MeteringRecord) -> Value {
     let bounds: serde_json::Map<String, Value> =
         bounds.map(|bound| (bound.meter.clone(), json!(bound.units))).collect();
     let bounds_text = metering.bounds.iter().map(|bound| format!("{} {}", bound.meter, count(bound.units)));
+    let others = || metering.other_models.iter().map(|name| (&name.provider, &name.model));
+    let models = std::iter::once((&metering.provider, &metering.model)).chain(others());
+    let models: Vec<String> = models.map(|(provider, model)| format!("{provider}/{model}")).collect();
+    let others: Vec<Value> =
+        others().map(|(provider, model)| json!({"provider": provider, "model": model})).collect();
     json!({
         "tenant": metering.tenant,
         "id": metering.id,
         "tools": metering.tools,
-        "priced_as": format!("{}/{}", metering.provider, metering.model),
+        "priced_as": models.join("\n"),
         "provider": metering.provider,
         "model": metering.model,
+        "other_models": others,
         "model_pointer": metering.model_pointer,
         "total_pointer": metering.total_pointer,
         "usage_text": metering.usage.iter().map(usage_text).collect::<Vec<_>>().join("\n"),

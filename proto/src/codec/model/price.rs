@@ -136,6 +136,12 @@ impl From<&Metering> for model::Metering {
             tools: metering.tools.to_wire(),
             provider: metering.provider.clone(),
             model: metering.model.clone(),
+            other_models: metering
+                .other_models
+                .iter()
+                .cloned()
+                .map(|(provider, model)| model::MeteredModel { provider, model })
+                .collect(),
             model_pointer: metering.model_pointer.clone(),
             total_pointer: metering.total_pointer.clone(),
             usage: metering.usage.iter().map(usage).collect(),
@@ -164,6 +170,7 @@ impl TryFrom<model::Metering> for Metering {
             tools: text("Metering.tools", &wire.tools)?,
             provider: wire.provider,
             model: wire.model,
+            other_models: wire.other_models.into_iter().map(|name| (name.provider, name.model)).collect(),
             model_pointer: wire.model_pointer,
             total_pointer: wire.total_pointer,
             usage: wire.usage.into_iter().map(usage).collect::<Decoded<_>>()?,

@@ -38,26 +38,29 @@ pub struct Costed {
     pub over_bound: Vec<Meter>,
     /// Meters that the call uses and that have no price. Never under a hard limit on cost.
     pub unpriced: Vec<Meter>,
-    /// True if some usage is unknown, so that the call costs its hold.
+    /// True if the usage of a meter is unknown, so that it costs its bound.
     pub at_hold: bool,
 }
 
 impl Quote {
+    /// Orders quotes from cheap to dear: by their holds, and without bounds by their unit prices.
+    pub(super) fn rank(&self) -> (Option<PicoUsd>, Option<PicoUsd>) {
+        let one_of_each =
+            Meter::ALL.into_iter().fold(Amounts::default(), |usage, meter| usage.with(meter, 1));
+        (self.hold().ok(), self.cost(&one_of_each).ok().map(|cost| cost.total))
+    }
+
     /// Returns the most that usage within the bounds can cost.
     /// INVARIANT: P1
     pub fn hold(&self) -> Result<PicoUsd, CostError> {
         Ok(self.cost(&Amounts::default())?.total)
     }
 
-    /// Returns the cost of `usage`. If it lacks a meter of the quote, every line counts the larger of bound and usage,
-    /// and the discounts are those of the hold.
+    /// Returns the cost of `usage`. A meter that it lacks counts its bound, and the discounts are then those of the hold.
     pub fn cost(&self, usage: &Amounts) -> Result<Costed, CostError> {
         let at_hold = self.lines.iter().any(|line| usage.get(line.meter).is_none());
         let mut costed = Costed { at_hold, ..Costed::default() };
-        let units = |line: &QuoteLine| {
-            let used = usage.get(line.meter);
-            if at_hold { used.max(line.bound).unwrap_or(0) } else { used.unwrap_or(0) }
-        };
+        let units = |line: &QuoteLine| usage.get(line.meter).or(line.bound).unwrap_or(0);
         let counted =
             self.lines.iter().fold(Amounts::default(), |all, line| all.with(line.meter, units(line)));
         let used_tokens = self.used_before.tokens()?;

@@ -3,10 +3,11 @@
 
 use crate::ids::{MeteringId, TenantId};
 use crate::limits::{
-    NAME_BYTES_MAX, POINTER_BYTES_MAX, POINTERS_MAX, TAG_KEY_BYTES_MAX, TAG_VALUE_BYTES_MAX, TAGS_MAX,
-    UNITS_MAX,
+    NAME_BYTES_MAX, OTHER_MODELS_MAX, POINTER_BYTES_MAX, POINTERS_MAX, TAG_KEY_BYTES_MAX,
+    TAG_VALUE_BYTES_MAX, TAGS_MAX, UNITS_MAX,
 };
 use crate::model::{Glob, Tags, is_tag_key};
+use crate::price::names::is_same_model;
 use crate::price::validation::{check_text, ensure};
 use crate::price::{Amounts, Meter, Problem, ValidationError};
 
@@ -46,12 +47,14 @@ pub struct Metering {
     pub tenant: TenantId,
     /// By exposed name.
     pub tools: Glob,
-    /// The provider and the model whose prices apply.
+    /// The provider and the model whose prices apply, unless the response names another.
     pub provider: String,
     pub model: String,
-    /// Where the response names the model that served it. That name is recorded but does not affect the price.
+    /// Further models that may serve a call, as provider and model. Empty below feature level 30.
+    pub other_models: Vec<(String, String)>,
+    /// Where the response names the model that served it, which sets the price.
     pub model_pointer: Option<String>,
-    /// Where the response has the total of all tokens. If the meters do not add up to it, the usage counts as unknown.
+    /// Where the response has the total of all tokens. It settles the meters that the response leaves out.
     pub total_pointer: Option<String>,
     /// The source of every meter that a call uses, each once.
     pub usage: Vec<(Meter, UsageSource)>,
@@ -67,6 +70,7 @@ impl Metering {
     pub fn validate(&self) -> Result<(), ValidationError> {
         check_text("provider", &self.provider, NAME_BYTES_MAX)?;
         check_text("model", &self.model, NAME_BYTES_MAX)?;
+        self.validate_other_models()?;
         for (field, pointer) in
             [("model_pointer", &self.model_pointer), ("total_pointer", &self.total_pointer)]
         {
@@ -104,6 +108,35 @@ impl Metering {
         Ok(())
     }
 
+    fn validate_other_models(&self) -> Result<(), ValidationError> {
+        let (count, max) = (self.other_models.len(), OTHER_MODELS_MAX);
+        ensure(count <= max, || "other_models".to_owned(), Problem::TooMany { count, max })?;
+        for (position, name) in self.models().skip(1).enumerate() {
+            let field = format!("other_models[{position}]");
+            check_text(&format!("{field}.provider"), name.0, NAME_BYTES_MAX)?;
+            check_text(&format!("{field}.model"), name.1, NAME_BYTES_MAX)?;
+            let is_new = self.models().take(position + 1).all(|earlier| earlier != name);
+            ensure(is_new, || field.clone(), Problem::ModelTwice)?;
+        }
+        ensure(
+            count == 0 || self.model_pointer.is_some(),
+            || "model_pointer".to_owned(),
+            Problem::NoModelPointer,
+        )
+    }
+
+    /// Returns every declared model, as provider and model.
+    pub fn models(&self) -> impl Iterator<Item = (&str, &str)> {
+        let others = self.other_models.iter().map(|(provider, model)| (provider.as_str(), model.as_str()));
+        std::iter::once((self.provider.as_str(), self.model.as_str())).chain(others)
+    }
+
+    /// Returns the declared model that `name` refers to, perhaps with a prefix or a release date.
+    pub fn declared_model(&self, name: &str) -> Option<(&str, &str)> {
+        let exact = self.models().find(|(_, model)| *model == name);
+        exact.or_else(|| self.models().find(|(_, model)| is_same_model(model, name)))
+    }
+
     pub fn source(&self, meter: Meter) -> Option<&UsageSource> {
         self.usage.iter().find(|(of, _)| *of == meter).map(|(_, source)| source)
     }
@@ -127,6 +160,7 @@ pub(super) mod tests {
             tools: Glob::new("*").unwrap(),
             provider: "maker".to_owned(),
             model: "m1".to_owned(),
+            other_models: Vec::new(),
             model_pointer: None,
             total_pointer: None,
             usage: usage.to_vec(),
@@ -189,6 +223,20 @@ pub(super) mod tests {
         let long = |len: usize| one(at(&format!("/{}", "x".repeat(len - 1))));
         assert_eq!(long(max).validate(), Ok(()));
         refused(long(max + 1), "usage[0].pointer", Problem::TooLong { len: max + 1, max });
+    }
+
+    #[test]
+    fn other_models_are_bounded_distinct_and_need_a_pointer() {
+        let several = |count: usize| Metering {
+            other_models: (0..count).map(|n| ("maker".to_owned(), format!("other{n}"))).collect(),
+            model_pointer: Some("/model".into()),
+            ..one(at("/a"))
+        };
+        let max = OTHER_MODELS_MAX;
+        assert_eq!(several(max).validate(), Ok(()));
+        refused(several(max + 1), "other_models", Problem::TooMany { count: max + 1, max });
+        refused(Metering { model: "other1".into(), ..several(2) }, "other_models[1]", Problem::ModelTwice);
+        refused(Metering { model_pointer: None, ..several(1) }, "model_pointer", Problem::NoModelPointer);
     }
 
     #[test]

@@ -49,9 +49,66 @@ pub(super) fn by_any_name<'a, T>(
     })
 }
 
+/// Splits a name into the model and its release, such as `2026-01-31`, `20260131`, `0131` or `001`. The release is empty
+/// if the name has none, or ends in `latest`.
+pub(super) fn split_release(name: &str) -> (&str, &str) {
+    let split = |shape: &str| {
+        let (model, release) = name.split_at_checked(name.len().checked_sub(shape.len())?)?;
+        let fits =
+            |(byte, wanted): (u8, u8)| if wanted == b'#' { byte.is_ascii_digit() } else { byte == wanted };
+        let model = model.strip_suffix(['-', '@'])?;
+        release.bytes().zip(shape.bytes()).all(fits).then_some((model, release))
+    };
+    let dated = ["20##-##-##", "20######", "##-20##", "####", "0##"].into_iter().find_map(split);
+    dated.unwrap_or((name.strip_suffix("-latest").unwrap_or(name), ""))
+}
+
+/// Removes what hosts add to a model's name: a path, and the `us.maker.` and `-v1:0` of Amazon Bedrock.
+fn without_host(name: &str) -> &str {
+    let name = name.rsplit('/').next().unwrap_or(name);
+    let is_revision = |text: &str| matches!(text.as_bytes(), [b'0'..=b'9', b':', b'0'..=b'9']);
+    let mut name =
+        name.rsplit_once("-v").filter(|(_, rest)| is_revision(rest)).map_or(name, |(model, _)| model);
+    while let Some((prefix, rest)) = name.split_once('.')
+        && prefix.bytes().all(|byte| byte.is_ascii_alphabetic())
+        && rest.starts_with(|first: char| first.is_ascii_alphabetic())
+    {
+        name = rest;
+    }
+    name
+}
+
+/// Whether two names refer to one model. Different releases are different models.
+/// `apply` depends on the result, so a change needs a feature level.
+pub(super) fn is_same_model(one: &str, other: &str) -> bool {
+    let [one, other] = [one, other].map(|name| split_release(without_host(name)));
+    one.0.eq_ignore_ascii_case(other.0) && (one.1 == other.1 || one.1.is_empty() || other.1.is_empty())
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn prefixes_and_release_dates_name_the_same_model() {
+        for name in [
+            "Big-4.1",
+            "maker/big-4.1",
+            "models/big-4.1-001",
+            "big-4.1-2026-01-31",
+            "big-4.1@20260131",
+            "big-4.1-0131",
+            "big-4.1-01-2026",
+            "big-4.1-latest",
+            "us.maker.big-4.1-20260131-v1:0",
+        ] {
+            assert!(is_same_model("big-4.1", name) && is_same_model(name, "big-4.1-latest"), "{name}");
+        }
+        for name in ["big-4", "big-5.1", "big-4.1-mini", "big-4.1-405", "big-4.1-v2", "äää", ""] {
+            assert!(!is_same_model("big-4.1", name), "{name}");
+        }
+        assert!(!is_same_model("big-20260131", "big-20250131"));
+    }
 
     #[test]
     fn provider_prefix_is_removed_from_model_name() {

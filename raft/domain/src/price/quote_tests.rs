@@ -68,12 +68,13 @@ fn usage_above_bound_is_charged_and_reported() {
 }
 
 #[test]
-fn unknown_usage_costs_the_hold() {
+fn only_unknown_meters_cost_their_bound() {
     let quote = resolve(&book(bounds()), "demo__echo", true).unwrap();
     let counted = Amounts::default().with(Meter::Call, 1).with(Meter::Second, 10);
     let costed = quote.cost(&counted).unwrap();
     assert!(costed.at_hold);
-    assert_eq!(costed.total, quote.hold().unwrap());
+    assert_eq!(costed.total.to_string(), "0.01351");
+    assert_eq!(quote.cost(&counted.with(Meter::Output, 10)).unwrap().total.to_string(), "0.01261");
     let over = quote.cost(&counted.with(Meter::Second, 70_000)).unwrap();
     assert_eq!((over.total.to_string(), over.over_bound), ("0.0835".to_owned(), vec![Meter::Second]));
 }
@@ -262,7 +263,7 @@ proptest! {
         prop_assert!(costed.total <= hold, "{:?} > {:?}", costed.total, hold);
         prop_assert!(costed.over_bound.is_empty());
         prop_assert_eq!(costed.at_hold, unknown.is_some());
-        prop_assert!(unknown.is_none() || costed.total == hold);
+        prop_assert!(costed.lines.iter().all(|line| usage.get(line.meter).is_none_or(|used| used == line.units)));
     }
 
     #[test]

@@ -61,6 +61,10 @@ pub enum Problem {
     Twice { meter: Meter },
     #[error("cannot be counted: tokens and what is stored are read from an answer")]
     NotCounted,
+    #[error("is required with several models: set where the response names the one that served it")]
+    NoModelPointer,
+    #[error("is declared twice")]
+    ModelTwice,
     #[error("is no key of a tag: letters, digits and _ . - / only, at most {max} bytes")]
     NotATagKey { max: usize },
 }

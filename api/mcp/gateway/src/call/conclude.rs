@@ -31,18 +31,19 @@ impl GatewayCall {
         sent: &SentTo,
     ) -> Concluded {
         let note = ChangeNote::of(self, admitted.handle());
+        if !sent.state.may_have_run() {
+            admitted.mark_unsent();
+        }
         let failure = match end {
             End::Answered { message, connection, took } => {
-                let format = McpFormat { dispatcher, call: self, upstream: &connection.upstream };
+                let format =
+                    McpFormat { dispatcher, call: self, upstream: &connection.upstream, sent: &sent.state };
                 match admitted.release(&format, message, took).await {
                     Ok(released) => return self.write_answer(dispatcher, released, &connection, note),
                     Err(failure) => failure,
                 }
             }
             End::Failed(mut error) => {
-                if matches!(error, UpstreamError::LoginRequired { .. }) {
-                    admitted.mark_unsent();
-                }
                 if let UpstreamError::Refused { message, .. } = &mut error {
                     Box::pin(check_error_text(admitted.handle(), message)).await;
                 }
@@ -103,7 +104,8 @@ impl GatewayCall {
         connection: &Connection,
         note: Option<ChangeNote>,
     ) -> Concluded {
-        let Released { answer: McpAnswer { object, result, outcome, task }, receipt, handle, .. } = released;
+        let Released { answer: McpAnswer { object, result, outcome, task, .. }, receipt, handle, .. } =
+            released;
         let mut object = object.with("id", self.id.raw.clone());
         let Some(mut result) = result else {
             if self.caller.sees_prefixes() {
@@ -164,7 +166,7 @@ impl GatewayCall {
 
     /// Notifies the upstream in the background that the request was cancelled.
     fn cancel_at_upstream(&self, dispatcher: &Dispatcher, sent: &SentTo, reason: Option<Box<RawValue>>) {
-        let sent = sent.lock().unwrap_or_else(PoisonError::into_inner).take();
+        let sent = sent.request.lock().unwrap_or_else(PoisonError::into_inner).take();
         let Some((connection, id)) = sent else { return };
         let params = RawObject::default().with("requestId", number(id));
         let params = match reason {

@@ -7,6 +7,7 @@ mod host;
 mod idle_timeout;
 mod interim;
 mod receipt;
+mod rejection;
 mod run;
 mod running;
 mod target;

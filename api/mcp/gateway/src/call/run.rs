@@ -17,7 +17,7 @@ use crate::call::interim::forward_interim;
 use crate::call::target::Target;
 use crate::config::ms;
 use crate::dispatch::Dispatcher;
-use crate::json::{Line, Message, RawObject, RequestId, RpcError, code, request_line};
+use crate::json::{Line, Message, RawObject, RequestId, RpcError, SendState, code, request_line};
 use crate::metrics::Names;
 use crate::pool::{ActiveCall, Slot};
 use crate::ports::{CallInspection, CallerInfo, Refused};
@@ -100,8 +100,12 @@ pub(super) enum End {
     },
 }
 
-/// The connection and id under which the request was sent. A cancellation must name them.
-pub(super) type SentTo = Mutex<Option<(Arc<Connection>, u64)>>;
+/// Where the request was sent, and how far it got.
+pub(super) struct SentTo {
+    /// Its connection and id, which a cancellation must name.
+    pub(super) request: Mutex<Option<(Arc<Connection>, u64)>>,
+    pub(super) state: SendState,
+}
 
 pub(crate) async fn run(dispatcher: Arc<Dispatcher>, mut call: GatewayCall) {
     let (answer, _) = answer(&dispatcher, &mut call).await;
@@ -147,7 +151,7 @@ pub(crate) async fn attempt(dispatcher: &Arc<Dispatcher>, call: &GatewayCall) ->
     let input =
         dispatcher.pipeline.input_of(&call.as_received(), admitted.handle(), hints, KEPT_ARGUMENTS_BYTES_MAX);
     call.sink.add_origin(Origin::of_call(&admitted, input));
-    let sent = SentTo::default();
+    let sent = SentTo { request: Mutex::default(), state: SendState::tracked() };
     let end = tokio::select! {
         // Checked first: a closed session closes its connections too, which is not the upstream's failure.
         biased;
@@ -285,9 +289,9 @@ async fn exchange(
     if let Err(error) = dispatcher.pool.add_caller_headers(&call.caller, &connection.upstream, &mut headers) {
         return End::Failed(error);
     }
-    let message = request_line(id, call.target.method.name(), &params);
+    let message = request_line(id, call.target.method.name(), &params).tracked_by(sent.state.clone());
     let permit = dispatchable.permit(message.len() as u64).await;
-    *sent.lock().unwrap_or_else(PoisonError::into_inner) = Some((connection.clone(), id));
+    *sent.request.lock().unwrap_or_else(PoisonError::into_inner) = Some((connection.clone(), id));
     let sent_at = Instant::now();
     let mut exchange = connection.call(permit, id, message, headers).await;
     if call.is_sessionless && asks_for_task {

@@ -9,6 +9,8 @@ use bytes::Bytes;
 use bytestring::ByteString;
 use hyper::body::{Body, Frame, SizeHint};
 
+use super::SendState;
+
 /// Copying a shorter value costs less than a piece of its own. Units: bytes.
 pub(super) const SHARED_BYTES_MIN: usize = 4 << 10;
 
@@ -19,9 +21,14 @@ pub(crate) struct Line {
     last: Bytes,
     /// Whether it is a result in the form of 2026-07-28, which need not be parsed to convert it.
     pub(crate) is_sessionless_result: bool,
+    pub(crate) send_state: SendState,
 }
 
 impl Line {
+    pub(crate) fn tracked_by(self, send_state: SendState) -> Self {
+        Self { send_state, ..self }
+    }
+
     pub(crate) fn len(&self) -> usize {
         self.before.iter().map(Bytes::len).sum::<usize>() + self.last.len()
     }
@@ -94,7 +101,7 @@ impl LineWriter {
     }
 
     pub(super) fn finish(mut self) -> Line {
-        Line { last: self.take_text(), before: self.before, is_sessionless_result: false }
+        Line { last: self.take_text(), before: self.before, ..Line::default() }
     }
 }
 

@@ -8,6 +8,7 @@ mod line;
 mod members;
 mod message;
 mod object;
+mod send_state;
 
 pub(crate) use depth::too_deep;
 pub(crate) use error::{RpcError, code, is_temporary};
@@ -16,3 +17,4 @@ pub(crate) use message::{
     BadMessage, CANCELLED, Kind, Message, RequestId, notification, request, request_line, response, tool_text,
 };
 pub(crate) use object::{RawObject, number, raw, string, string_of};
+pub(crate) use send_state::SendState;

@@ -6,10 +6,12 @@ use std::sync::{Arc, Mutex, OnceLock, Weak};
 use std::time::Duration;
 
 use foldhash::HashMap;
+use futures_util::FutureExt as _;
 use http::header::{Entry, HOST};
 use http::uri::{Authority, Scheme};
 use http::{HeaderValue, Request, Response, Uri};
 use hyper::body::Incoming;
+use hyper::client::conn::TrySendError;
 use hyper_util::client::legacy::connect::HttpConnector;
 use rustls::crypto::aws_lc_rs::default_provider;
 use rustls::pki_types::CertificateDer;
@@ -107,8 +109,15 @@ impl HttpClient {
         }
         let broken = |error: hyper::Error| failure(&error, "the connection broke");
         let pool = pools.keeps_connections.then(|| pools.current().pool_of(&uri)).flatten();
+        let state = request.body().send_state.clone();
+        let record = |sent: &Result<Response<Incoming>, TrySendError<Request<Line>>>| match sent {
+            Ok(response) => state.responded(response.status()),
+            Err(error) if error.message().is_some() => state.not_run(),
+            Err(_) => {}
+        };
         while let Some(connection) = pool.as_deref().and_then(IdlePool::take) {
-            match connection.send(request).await {
+            state.sending();
+            match connection.send(request).inspect(record).await {
                 Ok(response) => return Ok(response),
                 Err(mut error) => request = error.take_message().ok_or_else(|| broken(error.into_error()))?,
             }
@@ -116,7 +125,8 @@ impl HttpClient {
         let pool = pool.as_ref().map_or_else(Weak::new, Arc::downgrade);
         let connection = Box::pin(pools.connect(uri, pool)).await;
         let connection = connection.map_err(|error| failure(&*error, "no connection"))?;
-        connection.send(request).await.map_err(|error| broken(error.into_error()))
+        state.sending();
+        connection.send(request).inspect(record).await.map_err(|error| broken(error.into_error()))
     }
 }
 

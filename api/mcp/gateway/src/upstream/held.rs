@@ -10,11 +10,11 @@ use only1mcp_pipeline::held::{Final, Held, Interim, Later};
 use only1mcp_pipeline::{FollowUpPermit, SendPermit};
 use tokio_util::task::TaskTracker;
 
-use crate::json::{Line, Message, RawObject};
+use crate::json::{Kind, Line, Message, RawObject, SendState};
 use crate::upstream::{Connection, Exchange, Inbound, UpstreamError};
 
 /// `I` and `A` are the kinds of [`Held`] for its interim messages and its answer.
-pub(crate) struct HeldExchange<I, A>(Exchange, PhantomData<(I, A)>);
+pub(crate) struct HeldExchange<I, A>(Exchange, SendState, PhantomData<(I, A)>);
 
 pub(crate) enum Received<I, A> {
     Interim(Held<Message, I>),
@@ -31,7 +31,8 @@ impl Connection {
         line: Line,
         headers: HeaderMap,
     ) -> impl Future<Output = HeldExchange<Interim, Final>> {
-        self.exchange(id, line, headers).map(HeldExchange::new)
+        let state = line.send_state.clone();
+        self.exchange(id, line, headers).map(|exchange| HeldExchange::new(exchange, state))
     }
 
     /// Sends a request about an earlier call.
@@ -41,23 +42,31 @@ impl Connection {
         method: &str,
         params: &RawObject,
     ) -> HeldExchange<Later, Later> {
-        HeldExchange::new(self.request(method, params).await)
+        HeldExchange::new(self.request(method, params).await, SendState::default())
     }
 }
 
 impl<I, A> HeldExchange<I, A> {
-    fn new(exchange: Exchange) -> Self {
-        Self(exchange, PhantomData)
+    fn new(exchange: Exchange, state: SendState) -> Self {
+        Self(exchange, state, PhantomData)
     }
 
     /// If the answer is a task, waits for its result.
     pub(crate) fn through_task(self, connection: Arc<Connection>, tasks: TaskTracker) -> Self {
-        Self::new(self.0.through_task(connection, tasks))
+        Self::new(self.0.through_task(connection, tasks, self.1.clone()), self.1)
     }
 
     pub(crate) async fn next(&mut self) -> Received<I, A> {
         match self.0.next().await {
-            Inbound::Interim(message) => Received::Interim(Held::new(message)),
+            Inbound::Interim(message) => {
+                // A log message is no evidence of work: servers log rejections too.
+                if matches!(message.kind, Kind::Request { .. })
+                    || message.method() == "notifications/progress"
+                {
+                    self.1.started();
+                }
+                Received::Interim(Held::new(message))
+            }
             Inbound::Answer(message) => {
                 let has_result = message.object.source("result").is_some();
                 Received::Answer { message: Held::new(message), has_result }

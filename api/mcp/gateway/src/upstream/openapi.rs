@@ -9,7 +9,7 @@ use only1mcp_openapi::{Api, DOCUMENT_BYTES_MAX, Response};
 use serde_json::json;
 use tokio::time::{Duration, Instant};
 
-use crate::json::{Line, Message, RawObject, raw, tool_text};
+use crate::json::{Line, Message, RawObject, SendState, raw, tool_text};
 use crate::upstream::handshake::Offers;
 use crate::upstream::link::LinkContext;
 use crate::upstream::wire::{Wire, status_error, whole_body};
@@ -96,10 +96,11 @@ impl ApiLink {
     pub(super) fn exchange(&self, line: Line, headers: HeaderMap) -> Exchange {
         let link = self.clone();
         let answer = self.1.closed.clone().run_until_cancelled_owned(async move {
+            let send_state = line.send_state.clone();
             let asked = Message::of_line(line).ok_or(UpstreamError::Closed)?;
             match (asked.method(), link.known()) {
                 ("tools/call", Some((_, api))) => {
-                    link.call(&api, &asked.params().unwrap_or_default(), headers).await
+                    link.call(&api, &asked.params().unwrap_or_default(), headers, send_state).await
                 }
                 _ => Ok(Message::with_result(raw(&json!({"tools": link.current().await?.tools()})))),
             }
@@ -112,11 +113,12 @@ impl ApiLink {
         api: &Api,
         params: &RawObject,
         headers: HeaderMap,
+        send_state: SendState,
     ) -> Result<Message, UpstreamError> {
         let (wire, tool) = (&self.0, params.text("name").unwrap_or_default());
         let built = api.request(&wire.uri.to_string(), &tool, params.source("arguments").unwrap_or("{}"));
         let mut request = match built {
-            Ok(request) => request.map(Line::from),
+            Ok(request) => request.map(|body| Line::from(body).tracked_by(send_state.clone())),
             Err(why) => return Ok(Message::with_result(tool_text(&why.to_string(), true))),
         };
         request.headers_mut().insert(USER_AGENT, HeaderValue::from_static("only1mcp"));
@@ -134,6 +136,7 @@ impl ApiLink {
         }
         let (headers, body_bytes_max) = (response.headers().clone(), wire.message_bytes_max);
         let body = whole_body(response, body_bytes_max).await?;
+        send_state.explained(status, &body);
         let response = Response { status, headers: &headers, body: &body, body_bytes_max };
         Ok(Message::with_result(api.result(&tool, response, &wire.secrets)))
     }

@@ -6,11 +6,11 @@ use http::{HeaderMap, StatusCode};
 use hyper::Response;
 use hyper::body::Incoming;
 
-use crate::json::{Kind, Line, Message};
+use crate::json::{Kind, Line, Message, SendState};
 use crate::upstream::exchange::Inbox;
 use crate::upstream::ids::number_of;
 use crate::upstream::wire::{
-    SESSION, SseBody, Wire, is_event_stream, is_json, media_type, parse_messages, status_error,
+    SESSION, SseBody, Wire, is_event_stream, is_json, media_type, parse_messages, status_error, whole_body,
 };
 use crate::upstream::{Inbound, UpstreamError};
 
@@ -24,6 +24,9 @@ const RESUME_AFTER_MIN: Duration = Duration::from_millis(10);
 const RESUME_AFTER_MAX: Duration = Duration::from_secs(600);
 /// The longest media type that an error shows in full.
 const KIND_CHARS_MAX: usize = 64;
+/// A proxy explains a 503 in one line, which it sends with the headers.
+const EXPLANATION_BYTES_MAX: usize = 4 << 10;
+const EXPLANATION_WITHIN: Duration = Duration::from_secs(1);
 
 /// Sends the request and forwards all messages for it to `to`, the answer last.
 /// Errors: there is no answer. After `SessionLost` the request may be sent again, because the upstream has not read it.
@@ -36,13 +39,19 @@ pub(super) async fn post(
 ) -> Result<(), UpstreamError> {
     // Only requests of 2026-07-28 bring a version of their own.
     let has_sessions = !headers.contains_key(super::wire::VERSION);
+    let state = body.send_state.clone();
     let response = wire.post_with(body, headers).await?;
     let status = response.status();
     if !status.is_success() {
         let error = status_error(&response);
         // The body of a 401 is not forwarded. It concerns the operator's key, and clients would take it for their own.
         let readable = is_json(&response) && status != StatusCode::UNAUTHORIZED;
-        let messages = if readable { wire.messages(response).await.unwrap_or_default() } else { Vec::new() };
+        let messages = if readable {
+            wire.messages(response).await.unwrap_or_default()
+        } else {
+            read_explanation(response, &state).await;
+            Vec::new()
+        };
         return settle(wire, id, status, messages, error, to).await;
     }
     if let Some(session) = response.headers().get(SESSION).filter(|_| has_sessions) {
@@ -57,6 +66,18 @@ pub(super) async fn post(
     let messages = wire.messages(response).await?;
     let error = UpstreamError::Protocol { why: "no answer to the request" };
     settle(wire, id, status, messages, error, to).await
+}
+
+/// Reads the body of a 503, which may say that the server got the request.
+pub(super) async fn read_explanation(response: Response<Incoming>, state: &SendState) {
+    let status = response.status();
+    if status == StatusCode::SERVICE_UNAVAILABLE
+        && let Ok(Ok(body)) =
+            Box::pin(tokio::time::timeout(EXPLANATION_WITHIN, whole_body(response, EXPLANATION_BYTES_MAX)))
+                .await
+    {
+        state.explained(status, &body);
+    }
 }
 
 fn kind_of(response: &Response<Incoming>) -> String {

@@ -10,6 +10,7 @@ use crate::json::{Line, RawObject};
 use crate::upstream::exchange::{PendingExchanges, route};
 use crate::upstream::http::NOTIFY_WITHIN;
 use crate::upstream::link::LinkContext;
+use crate::upstream::post::read_explanation;
 use crate::upstream::wire::{SseBody, Wire, is_event_stream, parse_messages, status_error};
 use crate::upstream::{Exchange, UpstreamError};
 
@@ -56,13 +57,16 @@ impl SseLink {
     }
 
     async fn post(&self, line: Line, headers: HeaderMap) -> Result<(), UpstreamError> {
+        let state = line.send_state.clone();
         let response = self.endpoint.post_with(line, headers).await?;
         // The stream of a server that was restarted may still look open.
         if response.status() == StatusCode::NOT_FOUND {
             self.closed.cancel();
             return Err(UpstreamError::SessionLost { status: response.status().as_u16() });
         }
-        if response.status().is_success() { Ok(()) } else { Err(status_error(&response)) }
+        let result = if response.status().is_success() { Ok(()) } else { Err(status_error(&response)) };
+        read_explanation(response, &state).await;
+        result
     }
 }
 

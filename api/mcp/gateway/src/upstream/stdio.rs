@@ -98,7 +98,10 @@ impl StdioLink {
     pub(crate) async fn exchange(&self, id: u64, line: json::Line) -> Exchange {
         let exchange = self.pending.enter(id);
         // If the process has ended, the exchange gets the error from the task that owns the process.
-        let _ = self.outbound.send(line).await;
+        if let Ok(place) = self.outbound.reserve().await {
+            line.send_state.sending();
+            place.send(line);
+        }
         exchange
     }
 

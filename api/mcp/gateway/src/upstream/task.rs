@@ -5,7 +5,7 @@ use std::sync::Arc;
 use tokio::time::timeout;
 use tokio_util::task::TaskTracker;
 
-use crate::json::RawObject;
+use crate::json::{RawObject, SendState};
 use crate::upstream::http::NOTIFY_WITHIN;
 use crate::upstream::{Connection, Exchange};
 
@@ -25,11 +25,17 @@ pub(super) fn unless_done(
 
 impl Exchange {
     /// If the answer is a task, waits for its result.
-    pub(crate) fn through_task(mut self, connection: Arc<Connection>, tasks: TaskTracker) -> Self {
+    pub(crate) fn through_task(
+        mut self,
+        connection: Arc<Connection>,
+        tasks: TaskTracker,
+        state: SendState,
+    ) -> Self {
         Self::of(|to| async move {
             let answer = self.relay_until_answer(&to).await?;
             let task = answer.object.inner("result").and_then(|result| result.object("task"));
             let Some(id) = task.as_ref().and_then(|task| task.get("taskId")) else { return Ok(answer) };
+            state.started();
             let named = RawObject::default().with("taskId", id.to_owned());
             let mut result = connection.request("tasks/result", &named).await;
             let done =

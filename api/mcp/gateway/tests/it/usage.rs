@@ -10,7 +10,7 @@ use only1mcp_domain::price::{Amounts, Meter, Metering, UsageSource};
 use only1mcp_gateway::ports::ReportedUsage;
 use serde_json::{Value, json};
 
-use crate::scripted::{Scripted, always, json_body, status};
+use crate::scripted::{Scripted, always, json_body, sse_body, status};
 use crate::world::{World, http, until};
 
 fn metering() -> Metering {
@@ -20,6 +20,7 @@ fn metering() -> Metering {
         tools: Glob::new("up__*").unwrap(),
         provider: "maker".to_owned(),
         model: "m1".to_owned(),
+        other_models: Vec::new(),
         model_pointer: Some("/_meta/usage/model".to_owned()),
         tags: Default::default(),
         total_pointer: None,
@@ -119,6 +120,89 @@ async fn usage_of_an_unanswered_call_is_unknown() {
     let completed = world_of_silent.fake.completed_once().await;
     assert_eq!((completed.outcome, completed.used), (CallOutcome::TimedOut, ReportedUsage::default()));
     world_of_silent.shutdown().await;
+}
+
+/// Returns the output tokens and calls that are reported if the upstream responds with this status and these members,
+/// optionally after progress.
+async fn used_by(code: u16, members: Value, has_progress: bool) -> (Option<u64>, Option<u64>) {
+    let upstream = Scripted::new(move |message| {
+        let mut response = if members.is_null() {
+            status(code)
+        } else if let Some(text) = members.as_str() {
+            status(code).map(|_| text.to_owned().into())
+        } else {
+            let mut answer = members.clone();
+            answer["jsonrpc"] = json!("2.0");
+            answer["id"] = message["id"].clone();
+            let params = json!({"progressToken": message["id"], "progress": 1});
+            let progress = json!({"jsonrpc": "2.0", "method": "notifications/progress", "params": params});
+            if has_progress {
+                sse_body(format!("data: {progress}\n\ndata: {answer}\n\n").into())
+            } else {
+                json_body(answer.to_string())
+            }
+        };
+        *response.status_mut() = code.try_into().unwrap();
+        Box::pin(async { response })
+    })
+    .await;
+    let world = world(&upstream).await;
+    world.ann().await.call(1, "up__t", json!({})).await;
+    let used = world.fake.completed_once().await.used.amounts;
+    world.shutdown().await;
+    (used.get(Meter::Output), used.get(Meter::Call))
+}
+
+const NOTHING: (Option<u64>, Option<u64>) = (Some(0), Some(0));
+const UNKNOWN: (Option<u64>, Option<u64>) = (None, Some(1));
+
+#[tokio::test]
+async fn rejecting_statuses_have_no_usage() {
+    for code in [302, 400, 401, 403, 404, 413, 429, 503] {
+        assert_eq!(used_by(code, Value::Null, false).await, NOTHING, "{code}");
+    }
+    for (reason, expected) in
+        [("remote connection failure", NOTHING), ("connection termination", (None, None))]
+    {
+        assert_eq!(used_by(503, json!(format!("reset reason: {reason}")), false).await, expected, "{reason}");
+    }
+    for code in [408, 502, 504] {
+        assert_eq!(used_by(code, Value::Null, false).await, (None, None), "{code}");
+    }
+}
+
+#[tokio::test]
+async fn errors_are_rejections_only_without_evidence_of_work() {
+    let (usage, reported) = (json!({"usage": {"out": 4}}), (Some(4), Some(1)));
+    for (code, error, has_progress, expected) in [
+        (200, json!({"code": -32602, "message": "no"}), false, NOTHING),
+        (200, json!({"code": -32601, "message": "no"}), false, NOTHING),
+        (429, json!({"code": -32000, "message": "no"}), false, NOTHING),
+        (200, json!({"code": -32603, "message": "no"}), false, UNKNOWN),
+        (200, json!({"code": -32602, "message": "no"}), true, UNKNOWN),
+        (200, json!({"code": -32602, "message": "Output validation error: no"}), false, UNKNOWN),
+        (200, json!({"code": -32602, "message": "no", "data": usage}), false, reported),
+        (500, json!({"code": -32603, "message": "no", "data": {"_meta": usage}}), false, reported),
+    ] {
+        assert_eq!(used_by(code, json!({"error": error}), has_progress).await, expected, "{error}");
+    }
+}
+
+#[tokio::test]
+async fn argument_errors_of_the_sdks_have_no_usage() {
+    for (text, expected) in [
+        ("MCP error -32602: Input validation error: Invalid arguments for tool t: x", NOTHING),
+        ("MCP error -32602: Tool t not found", NOTHING),
+        ("Error executing tool t: 2 validation errors for tArguments\nx", NOTHING),
+        ("1 validation error for call[t]\nx", NOTHING),
+        ("Unknown tool: t", NOTHING),
+        ("MCP error -32602: Output validation error: x", UNKNOWN),
+        ("Error executing tool t: 1 validation error for tOutput\nx", UNKNOWN),
+        ("Error executing tool t: Input validation error: x", UNKNOWN),
+    ] {
+        let result = json!({"isError": true, "content": [{"type": "text", "text": text}]});
+        assert_eq!(used_by(200, json!({"result": result}), false).await, expected, "{text}");
+    }
 }
 
 #[tokio::test]

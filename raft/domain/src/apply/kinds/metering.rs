@@ -49,6 +49,7 @@ impl Kind for Arc<Metering> {
         sum([
             texts(own),
             texts(self.model_pointer.iter().chain(&self.total_pointer)),
+            texts(self.other_models.iter().flat_map(|(provider, model)| [provider, model])),
             sum(usage),
             self.bounds.iter().count().saturating_mul(LINE_BYTES),
             texts(self.tags.iter().flat_map(|(key, value)| [key, value])),
@@ -74,7 +75,13 @@ impl Kind for Arc<Metering> {
             .object("bounds", bounds);
         let tags = &self.tags;
         let object = if tags.is_empty() { object } else { object.object("tags", texts_by_name(tags)) };
+        let others = self.other_models.iter().map(|(provider, model)| format!("{provider}/{model}"));
+        let object = if self.other_models.is_empty() { object } else { object.texts("other_models", others) };
         object.bounded()
+    }
+
+    fn since_level(&self) -> u32 {
+        if self.other_models.is_empty() { Self::SINCE_LEVEL } else { limits::FEATURE_LEVEL_COST_BASIS }
     }
 
     fn check(&self, _state: &State, _old: Option<&Self>, (): &()) -> Check {

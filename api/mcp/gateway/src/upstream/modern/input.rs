@@ -33,6 +33,7 @@ impl ModernLink {
             let needs_input =
                 |result: &RawObject| result.text("resultType").as_deref() == Some("input_required");
             let Some(result) = answer.object.object("result").filter(needs_input) else { return Ok(answer) };
+            to.send_state.started();
             let responses = self.ask_all(&result.object("inputRequests").unwrap_or_default(), to).await?;
             params = first.clone();
             if responses.names().next().is_some() {

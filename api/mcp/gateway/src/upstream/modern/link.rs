@@ -10,7 +10,9 @@ use tokio::sync::oneshot;
 use tokio_util::sync::DropGuard;
 
 use crate::json::code::{HEADER_MISMATCH, UNSUPPORTED_VERSION};
-use crate::json::{CANCELLED, Line, Message, RawObject, notification, number, raw, request, string};
+use crate::json::{
+    CANCELLED, Line, Message, RawObject, SendState, notification, number, raw, request, string,
+};
 use crate::protocol::headers::{self, Mirrored};
 use crate::protocol::modern::{CAPABILITIES, CLIENT_INFO, LOG_LEVEL, PROTOCOL_VERSION};
 use crate::protocol::{ListKind, PAGES_MAX, Version, is_end_of_list};
@@ -44,6 +46,7 @@ pub(super) struct CallContext<'a> {
     pub(super) inbox: &'a Inbox,
     /// Every round of the call carries them.
     headers: HeaderMap,
+    pub(super) send_state: SendState,
 }
 
 /// A request that is cancelled if it is dropped before its answer. Over HTTP the end of its stream does that.
@@ -109,7 +112,7 @@ impl ModernLink {
     pub(in crate::upstream) fn exchange(self: &Arc<Self>, line: Line, headers: HeaderMap) -> Exchange {
         let link = self.clone();
         Exchange::of(|to| async move {
-            let origin = CallContext { inbox: &to, headers };
+            let origin = CallContext { inbox: &to, headers, send_state: line.send_state.clone() };
             let answer =
                 link.link_context.closed.run_until_cancelled(Box::pin(link.answer(line, &origin))).await;
             answer.unwrap_or(Err(UpstreamError::Closed))
@@ -146,7 +149,8 @@ impl ModernLink {
             if must_list {
                 self.learn_headers().await?;
             }
-            let mut sent = self.send_with(method, params.clone(), to.headers.clone()).await;
+            let mut sent =
+                self.send_with(method, params.clone(), to.headers.clone(), to.send_state.clone()).await;
             let answer = sent.exchange.relay_until_answer(to.inbox).await?;
             sent.unanswered = None;
             if must_list
@@ -191,10 +195,16 @@ impl ModernLink {
     }
 
     pub(super) async fn send(&self, method: &str, params: RawObject) -> SentRequest<'_> {
-        self.send_with(method, params, HeaderMap::new()).await
+        self.send_with(method, params, HeaderMap::new(), SendState::default()).await
     }
 
-    async fn send_with(&self, method: &str, params: RawObject, more: HeaderMap) -> SentRequest<'_> {
+    async fn send_with(
+        &self,
+        method: &str,
+        params: RawObject,
+        more: HeaderMap,
+        send_state: SendState,
+    ) -> SentRequest<'_> {
         let id = self.next_id();
         let mut meta = params
             .object("_meta")
@@ -212,6 +222,7 @@ impl ModernLink {
         }
         let params = params.with("_meta", meta.to_raw());
         let line = request(number(id), method, RawValue::NULL.to_owned()).to_line_with("params", &params);
+        let line = line.tracked_by(send_state);
         let exchange = match &self.carrier {
             Channel::Http(http) => {
                 let (kept, tool) = (self.kept(), params.text("name").filter(|_| method == "tools/call"));

@@ -42,6 +42,7 @@ impl ModernLink {
         }
         let task = answer.object.inner("result").filter(|result| result.sorted("resultType") == "task");
         let Some(id) = task.and_then(|task| task.get("taskId")) else { return Ok(answer) };
+        to.send_state.started();
         let named = with_tasks(RawObject::default().with("taskId", id.to_owned()));
         let (link, cancelled) = (self.clone(), named.clone());
         let done =

@@ -1,0 +1,61 @@
+//! Recognizes answers with which a server rejects a request before it runs it. The manual lists them in `guides/meterings.md`.
+
+use crate::json::{RawObject, code};
+use crate::protocol::Method;
+
+/// The TypeScript SDK also reports these failures as invalid params, although the tool has run.
+const AFTER_RUNNING: [&str; 4] = [
+    "Output validation error",
+    "Invalid structured content",
+    "has an output schema",
+    "Invalid tools/call result",
+];
+const CODES: [i64; 7] = [
+    code::PARSE,
+    code::INVALID_REQUEST,
+    code::METHOD_NOT_FOUND,
+    code::INVALID_PARAMS,
+    code::HEADER_MISMATCH,
+    code::MISSING_CAPABILITY,
+    code::UNSUPPORTED_VERSION,
+];
+
+pub(super) fn is_rejecting_error(error: &RawObject, method: Method) -> bool {
+    let Some(code) = error.sorted("code").as_i64() else { return false };
+    let message = error.text("message").unwrap_or_default();
+    let is_unknown_item = match method {
+        // The Python SDK has no code for these.
+        Method::GetPrompt => {
+            message.starts_with("Unknown prompt: ") || message.starts_with("Missing required arguments: ")
+        }
+        Method::ReadResource => code == code::RESOURCE_NOT_FOUND || message.starts_with("Unknown resource: "),
+        Method::CallTool | Method::Subscribe | Method::Unsubscribe | Method::Complete => false,
+    };
+    is_unknown_item || (CODES.contains(&code) && !AFTER_RUNNING.iter().any(|text| message.contains(text)))
+}
+
+/// Whether an `isError` result is an SDK's report of invalid arguments or an unknown tool.
+pub(super) fn is_rejecting_result(result: &RawObject, tool: &str) -> bool {
+    let blocks = result.array("content").unwrap_or_default();
+    let [block] = blocks.as_slice() else { return false };
+    let text = RawObject::of(block).and_then(|block| block.text("text")).unwrap_or_default();
+    // Only the beginning counts, because the rest of a tool's error can quote its caller.
+    let line = text.lines().next().unwrap_or_default();
+    let line = line.strip_prefix("MCP error -32602: ").unwrap_or(line);
+    let line = line
+        .strip_prefix(&format!("Error executing tool {tool}: "))
+        .filter(|rest| is_pydantic(rest))
+        .unwrap_or(line);
+    ["Input validation error: ", "Invalid arguments for tool ", "Unknown tool: "]
+        .iter()
+        .any(|start| line.starts_with(start))
+        || matches!(line.strip_prefix(&format!("Tool {tool} ")), Some("not found" | "disabled"))
+        || is_pydantic(line)
+}
+
+/// Whether `line` is Pydantic's heading for errors in a function's arguments, and not in a model that the tool built.
+fn is_pydantic(line: &str) -> bool {
+    let words: Vec<&str> = line.splitn(6, ' ').collect();
+    matches!(words.as_slice(), [count, "validation", "error" | "errors", "for", model]
+        if count.parse::<u32>().is_ok() && (model.ends_with("Arguments") || model.starts_with("call[")))
+}

@@ -1,0 +1,78 @@
+//! Tracks whether an upstream may have run a request. The state travels with the request's [`super::Line`], so that token
+//! requests, pings and list requests on its behalf do not count. INVARIANT: P1
+
+use std::sync::Arc;
+use std::sync::atomic::Ordering::Relaxed;
+use std::sync::atomic::{AtomicBool, AtomicU32};
+
+use http::StatusCode;
+
+/// Shared by all attempts and rounds of a call. The default tracks nothing.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct SendState(Option<Arc<Attempts>>);
+
+#[derive(Debug, Default)]
+struct Attempts {
+    /// How many were sent and not rejected.
+    open: AtomicU32,
+    has_started: AtomicBool,
+}
+
+impl SendState {
+    pub(crate) fn tracked() -> Self {
+        Self(Some(Arc::default()))
+    }
+
+    /// Records that an open connection or a running process is given the request.
+    pub(crate) fn sending(&self) {
+        if let Some(attempts) = &self.0 {
+            attempts.open.fetch_add(1, Relaxed);
+        }
+    }
+
+    /// Records that the last attempt certainly did not run.
+    pub(crate) fn not_run(&self) {
+        if let Some(attempts) = &self.0 {
+            attempts.open.fetch_sub(1, Relaxed);
+        }
+    }
+
+    /// Records the HTTP status of the last attempt.
+    pub(crate) fn responded(&self, status: StatusCode) {
+        match status.as_u16() {
+            // A timeout, a failed dependency or a cancellation can follow work.
+            408 | 424 | 499 => {}
+            301 | 302 | 307 | 308 | 400..=498 | 501 | 503 | 529 => self.not_run(),
+            _ => {}
+        }
+    }
+
+    /// Records the body of an unsuccessful response. Envoy also answers 503 if the server failed after it got the request.
+    pub(crate) fn explained(&self, status: StatusCode, body: &[u8]) {
+        if status != StatusCode::SERVICE_UNAVAILABLE {
+            return;
+        }
+        let text = String::from_utf8_lossy(body);
+        let Some((before, reason)) = text.split_once("reset reason: ") else { return };
+        let reason = reason.trim_start_matches("local ").trim_start_matches("remote ");
+        let unsent = ["connection failure", "connection timeout", "overflow", "refused stream"];
+        if before.contains("retried") || !unsent.iter().any(|start| reason.starts_with(start)) {
+            self.started();
+        }
+    }
+
+    /// Records evidence of work: progress, a question or a task. No later error is a rejection.
+    pub(crate) fn started(&self) {
+        if let Some(attempts) = &self.0 {
+            attempts.has_started.store(true, Relaxed);
+        }
+    }
+
+    pub(crate) fn has_started(&self) -> bool {
+        self.0.as_ref().is_some_and(|attempts| attempts.has_started.load(Relaxed))
+    }
+
+    pub(crate) fn may_have_run(&self) -> bool {
+        self.has_started() || self.0.as_ref().is_none_or(|attempts| attempts.open.load(Relaxed) > 0)
+    }
+}
