@@ -6,9 +6,10 @@ use only1mcp_domain::activity::AuditReadKind;
 use only1mcp_domain::money::PicoUsd;
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_proto::admin as pb;
-use only1mcp_totals::CostHistory;
+use only1mcp_totals::{BasisSums, CostHistory, Posting};
 use pb::export_costs_response::{Footer, Header, Part};
 
+use super::report::shares_to_wire;
 use super::scope::Scope;
 use super::source::{PortSource, TOO_LARGE};
 use super::{cost_record, period};
@@ -65,8 +66,10 @@ async fn send(
         supports_filter: true,
     };
     outlet.send(part(Part::Header(header))).await?;
-    let mut scan = history.scan(from.max(scope.since(call, view)), to);
-    let (mut records, mut sum) = (0, PicoUsd::ZERO);
+    let billing_account = view.state.tenants.get(tenant).map_or("", |one| &one.value.billing_account.id);
+    let start = from.max(scope.since(call, view));
+    let mut scan = history.scan(start, to);
+    let (mut records, mut sum, mut shares) = (0, PicoUsd::ZERO, BasisSums::default());
     while let Some(page) = scan.page().await? {
         // The export stops when the caller loses permission to view costs.
         scope.authorize(core, call, &core.ports.cluster.view())?;
@@ -77,9 +80,15 @@ async fn send(
             let cost = record.amount().map_err(|_| TOO_LARGE)?;
             sum = sum.checked_add(cost).map_err(|_| TOO_LARGE)?;
             records += 1;
-            let message = cost_record::with_corrected(&history, record, cost).await?;
+            let original = history.original(record).await?;
+            let posting = Posting { record, original: original.as_ref() };
+            shares.add(&BasisSums::of(posting, cost, start)).map_err(|_| TOO_LARGE)?;
+            let message = cost_record::with_corrected(posting, cost)?;
+            let message = pb::CostRecord { billing_account: billing_account.to_owned(), ..message };
             outlet.send(part(Part::Record(message))).await?;
         }
     }
-    outlet.send(part(Part::Footer(Footer { records, cost: sum.to_string() }))).await
+    outlet
+        .send(part(Part::Footer(Footer { records, cost: sum.to_string(), shares: shares_to_wire(&shares) })))
+        .await
 }

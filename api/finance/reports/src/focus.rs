@@ -9,7 +9,7 @@ use std::str::FromStr;
 use jiff::ToSpan as _;
 use jiff::tz::TimeZone;
 use only1mcp_cluster::Period;
-use only1mcp_domain::cost::CostKind;
+use only1mcp_domain::cost::{AdjustmentKind, CostKind};
 use only1mcp_domain::money::PicoUsd;
 use only1mcp_domain::price::Meter;
 use only1mcp_proto::admin as pb;
@@ -48,6 +48,7 @@ impl FromStr for FocusVersion {
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Default)]
 struct Key {
     tenant: String,
+    billing_account: String,
     kind: String,
     upstream: String,
     tool: String,
@@ -59,6 +60,9 @@ struct Key {
     tags: String,
     meter: Option<Meter>,
     is_unpriced: bool,
+    basis: String,
+    /// Whether it is a correction other than a refund.
+    is_revision: bool,
     corrects_earlier_month: bool,
 }
 
@@ -97,6 +101,9 @@ impl FocusWriter {
     }
 
     pub(crate) fn record(&mut self, out: &mut impl Write, record: &pb::CostRecord) -> io::Result<()> {
+        if record.correction == AdjustmentKind::OpeningBalance.code() {
+            return Ok(());
+        }
         if record.at_ms >= self.day.end_ms || self.rows.len() >= ROWS_HELD_MAX {
             self.flush(out)?;
             self.day = self
@@ -155,6 +162,7 @@ impl FocusWriter {
         let corrected_ms = record.corrects.split('-').next().and_then(|ms| ms.parse::<u64>().ok());
         Key {
             tenant: record.tenant.clone(),
+            billing_account: record.billing_account.clone(),
             kind: record.kind.clone(),
             upstream: call.upstream.clone(),
             tool: call.tool.clone(),
@@ -165,6 +173,8 @@ impl FocusWriter {
             tags: if tags.is_empty() { String::new() } else { serde_json::json!(tags).to_string() },
             meter: None,
             is_unpriced: false,
+            basis: record.basis.clone(),
+            is_revision: !["", AdjustmentKind::Refund.code()].contains(&record.correction.as_str()),
             corrects_earlier_month: corrected_ms.is_some_and(|ms| ms < self.day.month_start_ms),
         }
     }
@@ -192,6 +202,7 @@ impl FocusWriter {
         let (category, description) = match key.meter {
             Some(_) if key.is_unpriced => ("Usage", format!("{} {meter} (unpriced)", key.tool)),
             Some(_) => ("Usage", format!("{} {meter}", key.tool)),
+            None if key.is_revision => ("Adjustment", "Revised charge for earlier usage".to_owned()),
             None if key.kind == CostKind::Correction.text() => {
                 ("Credit", "Refund of earlier usage".to_owned())
             }
@@ -235,6 +246,9 @@ impl FocusWriter {
             ("x_Model", &key.model),
             ("x_Meter", meter),
             ("x_Unpriced", if key.is_unpriced { "true" } else { "false" }),
+            ("x_CostBasis", &key.basis),
+            // `BillingAccountId` must not change within a billing period, and this one can.
+            ("x_BillingAccount", &key.billing_account),
         ];
         let is_known = |name: &str| match name {
             "ServiceSubcategory" => self.version >= FocusVersion::V1_1,

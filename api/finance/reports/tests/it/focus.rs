@@ -97,13 +97,19 @@ fn refunds_and_amounts_without_a_call_keep_their_cost() {
         other("correction", "-1", "2026-12-01T00:00Z"),
         other("correction", "-0.5", "2026-11-30T22:00Z"),
         other("node_removed", "3", ""),
+        pb::CostRecord {
+            correction: "reprice".into(),
+            basis: "reported".into(),
+            ..other("correction", "2", "2026-12-01T00:00Z")
+        },
+        pb::CostRecord { correction: "opening_balance".into(), ..other("correction", "0", "") },
     ];
     assert_eq!(
         columns(
             &export(FocusVersion::V1_2, &records),
-            &["ChargeCategory", "ChargeClass", "BilledCost", "PricingQuantity"]
+            &["ChargeCategory", "ChargeClass", "BilledCost", "PricingQuantity", "x_CostBasis"]
         ),
-        ["Credit||-1.0|", "Credit|Correction|-0.5|", "Adjustment||3.0|"]
+        ["Credit||-1.0||", "Credit|Correction|-0.5||", "Adjustment||2.0||reported", "Adjustment||3.0||"]
     );
 }
 
@@ -114,6 +120,13 @@ fn text_never_becomes_a_formula() {
     let csv = export(FocusVersion::V1_2, &[record]);
     assert_eq!(columns(&csv, &["x_CostCenter", "x_Model"]), ["'=1+1|'@x"]);
     assert!(csv.contains(r#","{""only1mcp/cost_center"":""=1+1""}","#), "{csv}");
+}
+
+#[test]
+fn billing_account_has_its_own_column() {
+    let record = pb::CostRecord { billing_account: "BA-7731".into(), ..call("2026-11-04T00:00Z", &[]) };
+    let csv = export(FocusVersion::V1_0, &[record]);
+    assert_eq!(columns(&csv, &["BillingAccountId", "x_BillingAccount"]), ["acme|BA-7731"]);
 }
 
 #[test]

@@ -29,9 +29,13 @@ pub(crate) fn render(view: &View) -> Result<Vec<u8>, RenderError> {
     table(&mut flow, "Corrections", &columns, &view.corrections, |row| [&row.corrected_month, &row.amount]);
     totals(&mut flow, head);
     let columns = [(QUANTITY, "Usage without a price")];
-    table(&mut flow, "Unpriced usage (not included in the total)", &columns, &view.unpriced, |row| {
-        [&row.quantity]
-    });
+    table(
+        &mut flow,
+        &format!("Unpriced usage ({})", view.head.unpriced_caveat),
+        &columns,
+        &view.unpriced,
+        |row| [&row.quantity],
+    );
     paragraphs(&mut flow, [head.note.as_str()], BODY);
     paragraphs(&mut flow, view.remarks.iter().map(|remark| remark.text.as_str()), SMALL);
     if flow.pages.has_replaced {
@@ -60,13 +64,16 @@ fn heading(flow: &mut Flow, head: &Head) {
     flow.draw(&total);
     flow.top = top;
     let period = format!("{} ({})", head.month, head.zone);
-    for (label, value, style) in [
+    let facts = [
         ("Cost center", &head.cost_center, STRONG),
         ("Statement no.", &head.number, BODY),
         ("Period", &period, BODY),
         ("Date of issue", &head.issued_on, BODY),
         ("Tenant", &head.tenant, BODY),
-    ] {
+    ];
+    let account =
+        (!head.billing_account.is_empty()).then_some(("Billing account", &head.billing_account, BODY));
+    for (label, value, style) in facts.into_iter().chain(account) {
         flow.place(vec![cell(PROJECT, label, LABEL), cell((SERVICE.0, 235.0), value, style)]);
         flow.top += 2.0;
     }

@@ -5,7 +5,7 @@ use only1mcp_statements::FORMATS;
 use only1mcp_statements::StatementFormat::{Csv, Html, Pdf};
 
 use crate::golden_file::golden;
-use crate::samples::{crowded, render, text, typical, unpriced};
+use crate::samples::{crowded, render, text, typical, unpriced, with_basis};
 
 /// A document that was handed out is verified by rendering it again, in every later version. The documents stay in
 /// `target/tmp`, to be looked at.
@@ -24,6 +24,26 @@ fn documents_keep_their_bytes() {
 }
 
 #[test]
+fn documents_with_shares_show_them_and_keep_their_bytes() {
+    let statement = with_basis();
+    assert!(text(&statement, "", Html).contains(
+        "estimated 206 USD (41,200 calls); charged at the hold 26.5 USD (12 calls); unpriced (387 calls)"
+    ));
+    let csv = text(&statement, "", Csv);
+    for end in [
+        ",reported_usd,estimated_usd,hold_usd,unpriced_charged_usd",
+        ",15396.5531,0,24,0",
+        ",-125,0,0,0",
+        "624.00,EUR,,,,",
+    ] {
+        assert!(csv.lines().any(|row| row.ends_with(end)), "{end} in {csv}");
+    }
+    let digests = FORMATS
+        .map(|format| format!("{} {format:?}\n", Sha3::digest(render(&statement, Some(4_711), "", format))));
+    golden("documents-with-basis.v1.txt", digests.concat().as_bytes());
+}
+
+#[test]
 fn csv_amounts_add_up_to_the_total_and_unpriced_ones_are_empty() {
     let csv = text(&typical(), "", Csv);
     let rows: Vec<Vec<&str>> = csv.lines().map(|row| row.split(',').collect()).collect();
@@ -39,6 +59,17 @@ fn csv_amounts_add_up_to_the_total_and_unpriced_ones_are_empty() {
             .zip(column("amount"))
             .all(|(pricing, amount)| (pricing == "unpriced") == amount.is_empty())
     );
+}
+
+#[test]
+fn billing_account_is_in_every_format() {
+    let mut statement = typical();
+    statement.terms.billing_account = "=BA<1>".into();
+    assert!(text(&statement, "", Html).contains("=BA&lt;1&gt;"));
+    let csv = text(&statement, "", Csv);
+    assert!(csv.lines().next().unwrap().ends_with(",billing_account"));
+    assert!(csv.lines().skip(1).all(|row| row.ends_with(",'=BA<1>")), "{csv}");
+    assert_ne!(render(&statement, Some(1), "", Pdf), render(&typical(), Some(1), "", Pdf));
 }
 
 #[test]
