@@ -18,6 +18,8 @@ pub enum RequiredAuthority {
     InTenant(Permission),
     /// `GlobalRead`, or the permission to change what the method returns, because a change begins by reading.
     ReadOr(Permission),
+    /// One of two permissions in the tenant that the request is about. A refusal names the first.
+    Either(Permission, Permission),
     /// The permission in the operators' tenant, whatever the request is about.
     InSystem(Permission),
     /// The permission that the domain's table requires for the request's command. If no command can be built, the
@@ -73,9 +75,12 @@ impl RequiredAuthority {
     pub(crate) fn admits_scoped_keys(&self) -> bool {
         match self {
             Self::Authenticated | Self::OfGateway | Self::OwnKeyOr(_) => true,
-            Self::Member | Self::InTenant(_) | Self::ReadOr(_) | Self::InSystem(_) | Self::OfCommand(_) => {
-                false
-            }
+            Self::Member
+            | Self::InTenant(_)
+            | Self::ReadOr(_)
+            | Self::Either(..)
+            | Self::InSystem(_)
+            | Self::OfCommand(_) => false,
         }
     }
 
@@ -84,9 +89,10 @@ impl RequiredAuthority {
     pub fn resolve(&self, target: &TenantId) -> Option<(&Permission, TenantId)> {
         match self {
             Self::Authenticated | Self::OfGateway | Self::Member => None,
-            Self::InTenant(permission) | Self::OfCommand(permission) | Self::OwnKeyOr(permission) => {
-                Some((permission, target.clone()))
-            }
+            Self::InTenant(permission)
+            | Self::Either(permission, _)
+            | Self::OfCommand(permission)
+            | Self::OwnKeyOr(permission) => Some((permission, target.clone())),
             Self::ReadOr(_) => Some((&Permission::GlobalRead, target.clone())),
             Self::InSystem(permission) => Some((permission, TenantId::system())),
         }

@@ -233,7 +233,8 @@ impl Core {
     }
 
     fn may_change(&self, call: &AdminCall, view: &View, tenant: &TenantId, need: &RequiredAuthority) -> bool {
-        matches!(need, RequiredAuthority::ReadOr(permission) if self.decide(call, view, tenant, permission).is_allow())
+        matches!(need, RequiredAuthority::ReadOr(permission) | RequiredAuthority::Either(_, permission)
+            if self.decide(call, view, tenant, permission).is_allow())
     }
 
     /// Authorizes the call in `tenant` by `need`.
@@ -345,6 +346,9 @@ impl Core {
 fn place_of(call: &AdminCall, needed: Required) -> (TenantId, RequiredAuthority) {
     match needed {
         Required::Permission { tenant, permission } => (tenant, RequiredAuthority::InTenant(permission)),
+        Required::Either { tenant, permissions: [one, other] } => {
+            (tenant, RequiredAuthority::Either(one, other))
+        }
         Required::Member { tenant } if tenant == call.identity.tenant => {
             (tenant, RequiredAuthority::Authenticated)
         }

@@ -43,6 +43,9 @@ fn describe_authority(method: &str) -> String {
         Some(RequiredAuthority::InSystem(permission)) => {
             format!("Permission: `{}` in the tenant `system`.", permission.text())
         }
+        Some(RequiredAuthority::Either(one, other)) => {
+            format!("Permission: `{}` or `{}`.", one.name(), other.name())
+        }
         Some(RequiredAuthority::ReadOr(permission)) => {
             format!("Permission: `GlobalRead` or `{}`.", permission.name())
         }

@@ -114,7 +114,11 @@ impl RecordBuilder<'_> {
             Required::Permission { tenant, permission } => {
                 self.core.decide(self.call, self.view, &tenant, &permission).is_allow()
             }
-            Required::Member { .. } | Required::Node { .. } | Required::Host | Required::LocalSocket => false,
+            Required::Either { .. }
+            | Required::Member { .. }
+            | Required::Node { .. }
+            | Required::Host
+            | Required::LocalSocket => false,
         }
     }
 }

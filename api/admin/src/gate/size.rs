@@ -27,9 +27,10 @@ const OPEN_PER_NODE_MAX: usize = 16;
 const OPEN_PER_TENANT_MAX: usize = 4;
 const OPEN_VALUES_MAX: usize = 50_000;
 /// Where the permission depends on the request's content, a large request needs one of these.
-const BULK_PERMISSIONS: [Permission; 9] = [
+const BULK_PERMISSIONS: [Permission; 10] = [
     Permission::GlobalRead,
     Permission::RoleAssign,
+    Permission::CostAllocate,
     Permission::CostBudgetSet,
     Permission::UserCreate,
     Permission::UserModify,
@@ -90,13 +91,13 @@ impl Core {
         view: &View,
     ) -> Result<Option<RequiredAuthority>, AdminError> {
         use RequiredAuthority::{
-            Authenticated, InSystem, InTenant, Member, OfCommand, OfGateway, OwnKeyOr, ReadOr,
+            Authenticated, Either, InSystem, InTenant, Member, OfCommand, OfGateway, OwnKeyOr, ReadOr,
         };
         let has = |need: &RequiredAuthority| self.may(call, view, &call.identity.tenant, need);
         Ok(match self.need(call)? {
             // The arguments of anybody's tool call can be large.
             Authenticated | OfGateway => (!has(&Authenticated)).then_some(Authenticated),
-            need @ (InTenant(_) | InSystem(_) | OwnKeyOr(_) | ReadOr(_)) => {
+            need @ (InTenant(_) | InSystem(_) | OwnKeyOr(_) | ReadOr(_) | Either(..)) => {
                 (!has(need)).then(|| need.clone())
             }
             Member | OfCommand(_) => {

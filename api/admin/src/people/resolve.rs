@@ -23,12 +23,13 @@ use crate::write::request_digest;
 /// How long a read waits for the newest state to look for an address in. Then it uses this node's.
 const READ_WAIT: Duration = Duration::from_secs(1);
 /// For methods that check permissions record by record, any of these allows to look a person up.
-const MAY_LOOK_UP: [Permission; 6] = [
+const MAY_LOOK_UP: [Permission; 7] = [
     Permission::GlobalRead,
     Permission::RoleAssign,
     Permission::UserCreate,
     Permission::UserModify,
     Permission::UserDelete,
+    Permission::CostAllocate,
     Permission::CostBudgetSet,
 ];
 

@@ -10,12 +10,13 @@ pub(super) fn needed_to_read(kind: &str) -> RequiredAuthority {
         "upstream" | "virtual_server" | "tool_pin" | "catalogue" => {
             RequiredAuthority::InTenant(Permission::ServerView)
         }
-        "budget" | "price" | "metering" | "discount" | "exchange_rate" | "webhook" | "attribution" => {
+        "budget" | "price" | "metering" | "discount" | "exchange_rate" | "webhook" => {
             RequiredAuthority::InTenant(Permission::CostView)
         }
         "dashboard" | "statement_policy" | "closed_month" => {
             RequiredAuthority::InTenant(Permission::CostView)
         }
+        "attribution" => RequiredAuthority::Either(Permission::CostView, Permission::CostAllocate),
         "incident" => RequiredAuthority::InTenant(Permission::AuditView),
         // Alert instances and baselines reveal audit events.
         "matter" | "baseline" => RequiredAuthority::InTenant(Permission::AuditView),

@@ -21,7 +21,9 @@ const SET_EXAMPLE: &str = "Examples:
     only1mcp ctl cost attribution set tenant --cost-center-attribute cost_center --team-attribute team
 
 For cost center and team separately, a call uses the first value found in: its key, its project, its principal, the
-principal's attribute, the tenant's cost center. Earlier cost records do not change.";
+principal's attribute, the tenant's cost center. Earlier cost records do not change.
+
+Needs CostAllocate or CostBudgetSet. A change that can take calls out of a hard budget needs CostBudgetSet.";
 
 #[derive(Subcommand, Debug)]
 pub(crate) enum Command {

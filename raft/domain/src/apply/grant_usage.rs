@@ -105,10 +105,11 @@ pub(super) fn needed_by(state: &State, entry: &Entry) -> BTreeSet<Permission> {
         command => vec![required(state, command, &entry.actor)],
     };
     let permission = |needed| match needed {
-        Required::Permission { permission, .. } => Some(permission),
-        _ => None,
+        Required::Permission { permission, .. } => vec![permission],
+        Required::Either { permissions, .. } => permissions.into(),
+        _ => Vec::new(),
     };
-    needed.into_iter().filter_map(permission).collect()
+    needed.into_iter().flat_map(permission).collect()
 }
 
 /// Runs after every accepted entry, and begins the recording once the feature level allows it.

@@ -115,6 +115,7 @@ pub enum Permission {
     /// Runs retention; nothing deletes single events.
     AuditDelete,
     CostView,
+    /// Sets attributions, unless calls could leave a hard budget. Feature level 30.
     CostAllocate,
     CostBudgetSet,
     UserCreate,

@@ -1,11 +1,12 @@
 //! Who pays for a call, what attributions and spike alerts refuse, and how attributions end.
 
-use only1mcp_domain::command::{Command, RecordCommand};
+use only1mcp_domain::command::{Changes, Command, RecordChange, RecordCommand, RecordWrite};
 use only1mcp_domain::cost::{CostOwner, Spender};
 use only1mcp_domain::ids::{ProjectId, RecordId};
 use only1mcp_domain::limits::*;
 use only1mcp_domain::model::{
-    Alert, AlertSource, ApiKey, Attribution, AttributionTarget, LoginPolicy, Tags, Tenant,
+    Alert, AlertSource, ApiKey, Attribution, AttributionTarget, Budget, BudgetScope, Dimension, LoginPolicy,
+    Tags, Tenant,
 };
 use only1mcp_domain::time::TimestampMs;
 
@@ -101,6 +102,64 @@ fn self_service_key_takes_the_attribution_of_the_key_that_created_it() {
     world.submit(&by_key("acme", "dev"), Command::Record(RecordCommand::CreateApiKey(own))).outcome.unwrap();
     assert_eq!(owner(&world, "acme", "own", ""), "build/ci");
     world.assert_mirrored();
+}
+
+/// Whether a holder of `permission` may make the change, while `apollo` is in `moon` and `gemini` in `earth`.
+fn may(level: u32, permission: &str, budget: &Budget, command: Command) -> bool {
+    let mut world = at_level(level);
+    world.must(put_role("acme", "finance", &[permission], &[]));
+    world.must(put(grant("acme", "g-finance", "dev", "finance")));
+    world.must(put(attribution("project/apollo", "moon", "")));
+    world.must(put(attribution("project/gemini", "earth", "")));
+    world.must(put(budget.clone()));
+    world.assert_mirrored();
+    world.submit(&by_key("acme", "dev"), command).outcome.is_ok()
+}
+
+#[test]
+fn cost_allocate_takes_no_call_out_of_a_hard_budget() {
+    let whole = crate::ledger::budget("b", 10);
+    let scope = BudgetScope { cost_center: Some("moon".into()), ..BudgetScope::default() };
+    let moon = Budget { scope, ..whole.clone() };
+    let each = Budget { per: Some(Dimension::CostCenter), ..whole.clone() };
+    let soft = Budget { hard: false, ..each.clone() };
+    let delete = |name: &str| {
+        let write = RecordWrite::Delete {
+            kind: "attribution".into(),
+            tenant: tenant_id("acme"),
+            name: name.into(),
+            if_revision: None,
+        };
+        Command::Change(Changes {
+            source: None,
+            take_over: false,
+            list: vec![RecordChange { write, signature: None }],
+        })
+    };
+    for (command, under_moon, under_each) in [
+        (put(attribution("project/apollo", "moon", "crew")), true, true),
+        (put(attribution("key/key-dev", "", "crew")), true, true),
+        (put(attribution("project/gemini", "mars", "")), true, false),
+        (put(attribution("key/key-dev", "moon", "")), true, false),
+        (delete("project/gemini"), true, false),
+        (put(attribution("project/apollo", "mars", "")), false, false),
+        (put(attribution("project/apollo", "", "crew")), false, false),
+        (put(attribution("key/key-dev", "mars", "")), false, false),
+        (put(from_attributes()), false, false),
+        (delete("project/apollo"), false, false),
+    ] {
+        let level = FEATURE_LEVEL_COST_BASIS;
+        for (budget, expected) in [(&whole, true), (&soft, true), (&moon, under_moon), (&each, under_each)] {
+            assert_eq!(
+                may(level, "CostAllocate", budget, command.clone()),
+                expected,
+                "{command:?} {budget:?}"
+            );
+            assert!(may(level, "CostBudgetSet", budget, command.clone()));
+        }
+        assert!(!may(level, "CostView", &whole, command.clone()));
+        assert!(!may(level - 1, "CostAllocate", &whole, command));
+    }
 }
 
 #[test]

@@ -1,10 +1,11 @@
 //! Validation and event descriptions of attributions, and how they follow their principals and keys.
 
+use crate::apply::authority::Required;
 use crate::apply::change::Change;
 use crate::apply::json::Object;
-use crate::apply::kinds::principal;
 use crate::apply::kinds::tenant::not_found;
-use crate::apply::records::{CountBound, Kind, texts};
+use crate::apply::kinds::{attribution_authority, principal};
+use crate::apply::records::{CountBound, Kind, WriteMode, texts};
 use crate::apply::validate::{Check, ensure, invalid, text};
 use crate::ids::{ApiKeyId, PrincipalId, ProjectId, RecordId, TenantId};
 use crate::limits;
@@ -99,6 +100,18 @@ impl Kind for Attribution {
         let set = fields.filter(|(_, value)| !value.is_empty());
         set.fold(Object::new().text("id", &self.id), |object, (name, value)| object.text(name, value))
             .bounded()
+    }
+
+    fn needed_to_put(&self, state: &State, _must: WriteMode) -> Required {
+        attribution_authority::needed(state, &self.key(), Some(self))
+    }
+
+    fn needed_to_create(tenant: &TenantId) -> Required {
+        attribution_authority::least(tenant)
+    }
+
+    fn needed_to_delete_key(state: &State, key: &(TenantId, RecordId)) -> Required {
+        attribution_authority::needed(state, key, None)
     }
 
     fn check(&self, state: &State, _old: Option<&Self>, (): &()) -> Check {

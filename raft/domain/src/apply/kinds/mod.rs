@@ -11,6 +11,7 @@ mod alert_revocation;
 pub(in crate::apply) mod api_key;
 mod approval;
 mod attribution;
+mod attribution_authority;
 mod baseline;
 mod budget;
 mod caller_headers;

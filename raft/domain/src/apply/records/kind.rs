@@ -143,6 +143,11 @@ pub(in crate::apply) trait Kind:
         Required::within(tenant, Self::PERMISSION)
     }
 
+    /// The authority to delete one record, for kinds in which it depends on the record.
+    fn needed_to_delete_key(_state: &State, key: &Self::Key) -> Required {
+        Self::needed_to_delete(key.tenant().unwrap_or(&TenantId::system()))
+    }
+
     /// Checks what must hold before the stored record is looked at.
     fn check_place(&self, state: &State, _options: &Self::Options) -> Check {
         ensure_open(state, self.tenant())
