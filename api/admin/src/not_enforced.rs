@@ -1,30 +1,136 @@
-//! Describes the settings of a tenant that are stored but not enforced yet, so that listings promise nothing that the
-//! product does not do. All quotas are enforced.
+//! Lists the settings of a tenant that are stored without their effect, each as `NAME=VALUE (REASON)`.
 
-use only1mcp_domain::State;
-use only1mcp_domain::model::{IsolationMode, Tenant};
+use std::fmt::Display;
+
+use only1mcp_domain::model::{
+    Branding, IsolationMode, Quota, ResourceQuotas, Tenant, TenantStatus, TenantTier,
+};
+use only1mcp_domain::placement::TenantPlacement;
+use only1mcp_domain::{State, limits};
 
 pub(crate) fn tenant(state: &State, tenant: &Tenant) -> Vec<String> {
-    let mut out = Vec::new();
-    match &tenant.isolation_mode {
-        IsolationMode::Logical { .. } => {}
-        _ if state.own_place(tenant).is_some() => {}
-        IsolationMode::Hybrid { .. } => out.push(setting("isolation_mode", "hybrid")),
-        IsolationMode::Physical { .. } => out.push(setting("isolation_mode", "physical")),
+    let mut out = Settings::default();
+    out.placement(state, tenant);
+    out.isolation(tenant);
+    if tenant.key.is_none() {
+        let reason = "not enforced yet: the tenant has no key of its own";
+        out.text("data_region", &tenant.data_region, reason);
+        out.text("encryption_key_id", &tenant.encryption_key_id, reason);
     }
-    // With a key of its own, the tenant's region and key id are enforced.
-    if tenant.key.is_some() {
-        return out;
+    out.quotas(state, tenant);
+    let logo_url = tenant.branding.as_ref().map_or("", |branding| &branding.logo_url);
+    if Branding::image_in(logo_url).is_none() {
+        let reason =
+            "pages load nothing from other hosts; use a base64 data: URL of a PNG, JPEG, WebP or SVG image";
+        out.text("branding.logo_url", logo_url, reason);
     }
-    if !tenant.data_region.is_empty() {
-        out.push(setting("data_region", &tenant.data_region));
-    }
-    if !tenant.encryption_key_id.is_empty() {
-        out.push(setting("encryption_key_id", &tenant.encryption_key_id));
-    }
-    out
+    let reason = "for reference only; a schedule delivers statements to its sinks";
+    out.text("billing_account.contact", &tenant.billing_account.contact, reason);
+    out.0
 }
 
-fn setting(name: &str, value: impl std::fmt::Display) -> String {
-    format!("{name}={value} (not enforced yet)")
+#[derive(Default)]
+struct Settings(Vec<String>);
+
+impl Settings {
+    fn add(&mut self, name: &str, value: impl Display, reason: &str) {
+        self.0.push(format!("{name}={value} ({reason})"));
+    }
+
+    fn text(&mut self, name: &str, value: &str, reason: &str) {
+        if !value.is_empty() {
+            self.add(name, value, reason);
+        }
+    }
+
+    fn quota(&mut self, name: &str, quota: Quota, reason: &str) {
+        if let Quota::AtMost(max) = quota {
+            self.add(name, max, reason);
+        }
+    }
+
+    fn placement(&mut self, state: &State, tenant: &Tenant) {
+        let (mode, missing, wanted) = match &tenant.isolation_mode {
+            IsolationMode::Logical { .. } => return,
+            IsolationMode::Hybrid { dedicated_nodes, .. } => {
+                ("hybrid", "dedicated_nodes is empty", dedicated_nodes.as_slice())
+            }
+            IsolationMode::Physical { .. } => {
+                ("physical", "dedicated_cluster is not an https:// URL", [].as_slice())
+            }
+        };
+        match state.own_place(tenant) {
+            None if tenant.status == TenantStatus::Closed => {
+                self.add("isolation_mode", mode, "the tenant is closed")
+            }
+            None if state.feature_level() < limits::FEATURE_LEVEL_LISTED => {
+                self.add("isolation_mode", mode, "not enforced yet: finish the cluster's upgrade");
+            }
+            None => self.add("isolation_mode", mode, &format!("not enforced yet: {missing}")),
+            Some(TenantPlacement::Nodes(nodes)) if nodes.len() < wanted.len() => {
+                let reason = format!(
+                    "{} of them can serve the tenant; the others are not members, or outside its region",
+                    nodes.len()
+                );
+                self.add("dedicated_nodes", joined(wanted), &reason);
+            }
+            Some(TenantPlacement::Nodes(_)) => {}
+            Some(TenantPlacement::Cluster(_)) => {
+                let reason = "the dedicated cluster authorizes calls; set it there too";
+                self.text("ip_allowlist", &joined(&tenant.network_config.ip_allowlist), reason);
+                self.text("allowed_origins", &joined(&tenant.network_config.allowed_origins), reason);
+                if !tenant.constraints.is_unrestricted() {
+                    self.add("constraints", "set", reason);
+                }
+            }
+        }
+    }
+
+    fn isolation(&mut self, tenant: &Tenant) {
+        match &tenant.isolation_mode {
+            IsolationMode::Logical { namespace, database_schema } => {
+                if namespace != tenant.id.as_str() {
+                    self.text("namespace", namespace, "the tenant's id is its namespace");
+                }
+                let reason = "there is no external database; records are separated by the tenant's id";
+                self.text("database_schema", database_schema, reason);
+            }
+            IsolationMode::Hybrid { shared_storage: true, .. } => {}
+            IsolationMode::Hybrid { shared_storage: false, .. } => {
+                let reason = "every node stores every tenant's state and audit trail; use physical isolation";
+                self.add("shared_storage", false, reason);
+            }
+            IsolationMode::Physical { dedicated_database, dedicated_network, .. } => {
+                let reason = "there is no external database; the dedicated cluster uses its own disks";
+                self.text("dedicated_database", dedicated_database, reason);
+                let reason = "no network is created or checked; deploy the dedicated cluster in it";
+                self.text("dedicated_network", dedicated_network, reason);
+            }
+        }
+    }
+
+    fn quotas(&mut self, state: &State, Tenant { id, quotas, .. }: &Tenant) {
+        if !state.counts_tokens(id) {
+            let reason = "counts only tokens that a metering reports; set count_tokens to count all";
+            self.quota("max_tokens_per_day", quotas.max_tokens_per_day, reason);
+        }
+        if id.is_system() {
+            let initial = ResourceQuotas::template(TenantTier::Enterprise);
+            for (name, quota, initial) in [
+                ("cpu_millicores", quotas.cpu_millicores, initial.cpu_millicores),
+                ("memory_mib", quotas.memory_mib, initial.memory_mib),
+                ("storage_mib", quotas.storage_mib, initial.storage_mib),
+                ("max_backends", quotas.max_backends, initial.max_backends),
+                ("max_users", quotas.max_users, initial.max_users),
+            ] {
+                if quota != initial {
+                    self.quota(name, quota, "the operators' tenant is exempt");
+                }
+            }
+        }
+    }
+}
+
+fn joined(values: &[impl ToString]) -> String {
+    values.iter().map(ToString::to_string).collect::<Vec<_>>().join(",")
 }

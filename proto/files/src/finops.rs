@@ -21,8 +21,13 @@ pub(crate) fn apptio(reader: &mut Reader<'_>, mut sink: Draft, tenant: &str) {
 pub(crate) fn cloudhealth(reader: &mut Reader<'_>, mut sink: Draft, tenant: &str) {
     let is_api = sink.take_text(reader, "type").is_some_and(|kind| kind == "api");
     if is_api {
-        sink.take("endpoint");
-        sink.take("api_key");
+        let unused = [sink.take("endpoint"), sink.take("api_key")].into_iter().flatten().next();
+        if let Some(unused) = unused.filter(|_| sink.has("s3_bucket") || sink.has("url")) {
+            reader.remark(
+                unused.at,
+                "CloudHealth imports costs from the bucket: endpoint and api_key are not used",
+            );
+        }
     }
     sink.turn(reader, "s3_bucket", "url", |bucket| with_scheme(bucket, "s3"));
     sink.turn(reader, "s3_endpoint", "endpoint", str::to_owned);

@@ -23,7 +23,6 @@ use crate::store::LoginStore;
 
 const PAGE_STYLES: &str = include_str!("page.css");
 const FOREVER: &str = "public, max-age=31536000, immutable";
-const IMAGE_TYPES: [&str; 4] = ["image/png", "image/jpeg", "image/webp", "image/svg+xml"];
 /// A tenant's SVG is served from the console's origin, so it must not run scripts if it is opened as a page.
 const IMAGE_POLICY: &str = "sandbox; default-src 'none'; style-src 'unsafe-inline'; img-src data:";
 
@@ -72,10 +71,12 @@ fn color<'s>(state: &'s state::State, id: &'s TenantId) -> &'s str {
 /// Returns the logo's media type and base64. Other URLs are ignored, because pages make no request to another host.
 fn logo_parts<'s>(state: &'s state::State, id: &'s TenantId) -> Option<[&'s str; 2]> {
     let of_tenant = state.tenants.get(id)?.value.branding.as_ref().map(|branding| &branding.logo_url);
-    state.login_policy(id).map(|policy| &policy.logo).into_iter().chain(of_tenant).find_map(|url| {
-        let (media_type, data) = url.strip_prefix("data:")?.split_once(";base64,")?;
-        IMAGE_TYPES.contains(&media_type).then_some([media_type, data])
-    })
+    state
+        .login_policy(id)
+        .map(|policy| &policy.logo)
+        .into_iter()
+        .chain(of_tenant)
+        .find_map(|url| only1mcp_domain::model::Branding::image_in(url))
 }
 
 /// Only the current version is served, so the URL cannot be used to test whether a tenant exists.
