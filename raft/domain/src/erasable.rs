@@ -95,6 +95,7 @@ impl AuditEvent {
             ("item", Some(self.resource.id.as_str())),
             ("before_state", self.before_state.as_deref()),
             ("after_state", self.after_state.as_deref()),
+            ("diff", self.diff.as_deref()),
         ];
         others.into_iter().filter_map(|(name, text)| Some((["", name], text?))).chain(details)
     }
@@ -130,7 +131,7 @@ impl AuditEvent {
         for (_, value) in &mut event.details {
             *value = replace(value, &show);
         }
-        for json in event.before_state.iter_mut().chain(&mut event.after_state) {
+        for json in event.before_state.iter_mut().chain(&mut event.after_state).chain(&mut event.diff) {
             *json = replace(json, |found| {
                 show(found).replace(char::is_control, " ").replace('\\', "\\\\").replace('"', "\\\"")
             });

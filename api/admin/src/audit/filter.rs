@@ -1,6 +1,8 @@
 //! The filter of an audit query, which decides for each event whether it matches.
 
-use only1mcp_domain::audit::{AuditEvent, EventKind, EventOutcome, FieldFilter, PERSONAL_FIELDS};
+use only1mcp_domain::audit::{
+    AuditEvent, CONTEXT_FIELDS, EventKind, EventOutcome, FieldFilter, PERSONAL_FIELDS, QUERY_FIELDS,
+};
 use only1mcp_domain::ids::{CallId, PrincipalId, TenantId};
 use only1mcp_domain::{State, erasable, limits};
 use only1mcp_index::Probe;
@@ -39,7 +41,7 @@ pub(super) struct Filter {
     /// In lower case.
     words: Vec<String>,
     join_calls: bool,
-    /// A condition is on the address or the user agent.
+    /// A condition is on the address, its country or the user agent.
     searches_context: bool,
 }
 
@@ -67,7 +69,7 @@ impl Filter {
         }
         let mut fields = filter.fields.clone();
         fields.entry("email".to_owned()).and_modify(|pattern| *pattern = pattern.to_lowercase());
-        let conditions = FieldFilter::parse(&fields, &PERSONAL_FIELDS)
+        let conditions = FieldFilter::parse(&fields, &QUERY_FIELDS)
             .map_err(|problem| AdminError::invalid("filter.fields", problem))?;
         let trail = Trail::parse(call, &filter.tenant)?;
         let to_ms = if filter.to_ms == 0 { u64::MAX } else { filter.to_ms };
@@ -85,7 +87,7 @@ impl Filter {
         Ok(Self {
             probe: Probe::from(selector).during(filter.from_ms, to_ms),
             fields: conditions,
-            searches_context: fields.contains_key("ip_address") || fields.contains_key("user_agent"),
+            searches_context: CONTEXT_FIELDS.iter().any(|name| fields.contains_key(*name)),
             words: filter.text.split_whitespace().map(str::to_lowercase).collect(),
             trail,
             principal: filter.principal.clone(),

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use only1mcp_domain::command::{Command, RecordCommand};
-use only1mcp_domain::limits::PRICE_LINES_MAX;
+use only1mcp_domain::limits::{FEATURE_LEVEL_COST_BASIS, PRICE_LINES_MAX};
 use only1mcp_domain::model::Glob;
 use only1mcp_domain::price::{Meter, PriceEntry, PriceLine, PriceSubject};
 use only1mcp_domain::state::Versioned;
@@ -63,11 +63,13 @@ pub(crate) async fn put(
 ) -> Result<pb::PutPriceResponse, AdminError> {
     let mut price = from_wire(call, message.price.clone())?;
     let valid_from = message.price.as_ref().and_then(|price| price.valid_from_ms);
-    let write = core.write(call, &message, price.tenant.clone(), |draft, _| {
+    let write = core.write(call, &message, price.tenant.clone(), |draft, view| {
         price.valid_from = values::valid_from(valid_from, draft);
-        Ok(Command::Record(RecordCommand::PutPrice {
-            price: Box::new(price),
-            if_revision: draft.if_revision,
+        let (price, if_revision) = (Box::new(price), draft.if_revision);
+        Ok(Command::Record(if message.imported && view.state.feature_level() >= FEATURE_LEVEL_COST_BASIS {
+            RecordCommand::ImportPrice { price, if_revision }
+        } else {
+            RecordCommand::PutPrice { price, if_revision }
         }))
     });
     Ok(pb::PutPriceResponse { result: write.await? })

@@ -11,7 +11,7 @@ use crate::samples::{discount, metering, price, rate};
 use crate::world::{World, code};
 
 fn put(price: pb::Price) -> pb::PutPriceRequest {
-    pb::PutPriceRequest { options: None, price: Some(price) }
+    pb::PutPriceRequest { options: None, price: Some(price), imported: false }
 }
 
 fn line(meter: &str, price: &str) -> pb::PriceLine {
@@ -59,7 +59,8 @@ async fn price_is_put_read_changed_and_deleted() {
     assert_eq!(stored.free, ["byte"]);
     // The first change with this revision succeeds. The second one fails, because the revision is outdated.
     let options = || Some(pb::WriteOptions { if_revision: Some(record.revision), ..Default::default() });
-    let changed = pb::PutPriceRequest { options: options(), price: Some(price("acme", "p")) };
+    let changed =
+        pb::PutPriceRequest { options: options(), price: Some(price("acme", "p")), imported: false };
     world.prices(&admin).put_price(changed.clone()).await.unwrap();
     let after = get(&world, &admin, "p").await.unwrap().price.unwrap();
     assert_eq!(after.subject, Some(Subject::Tools("files__*".into())));

@@ -66,6 +66,14 @@ impl Guard {
         let _ = self.state.set(Box::new(state));
     }
 
+    /// Returns the ISO 3166 code of an address; `None` without a database, or if it does not list the address.
+    pub fn country_code(&self, ip: IpAddr) -> Option<String> {
+        match self.countries.as_ref()?.of(ip.to_canonical()) {
+            Country::Code(code) => String::from_utf8(code.to_vec()).ok(),
+            Country::Unlisted | Country::Unknown => None,
+        }
+    }
+
     pub fn status(&self) -> Status {
         let set = self.rules();
         let counts = set.rules.iter().flat_map(|rule| {

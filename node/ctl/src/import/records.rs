@@ -114,7 +114,7 @@ impl Records {
         let roles = self.roles.iter().map(|(id, permissions)| json!({"id": id, "permissions": permissions}));
         let file = filled(json!({
             "tenant": tenant.map(TenantId::as_str),
-            "source": format!("import-{product}"),
+            "source": format!("{}{product}", only1mcp_domain::audit::IMPORT_SOURCE_PREFIX),
             "upstreams": self.upstreams,
             "virtual_servers": self.virtual_servers,
             "roles": roles.collect::<Vec<_>>(),

@@ -183,7 +183,7 @@ fn change(wanted: &pb::Price, known: Option<&pb::PriceRecord>) -> Change {
 fn request(price: pb::Price, if_revision: u64) -> pb::PutPriceRequest {
     let command_id = only1mcp_tls::host::HostEntropy.bytes::<16>().to_vec().into();
     let options = pb::WriteOptions { command_id, if_revision: Some(if_revision), wait: false };
-    pb::PutPriceRequest { options: Some(options), price: Some(price) }
+    pb::PutPriceRequest { options: Some(options), price: Some(price), imported: true }
 }
 
 /// Sends all writes, and returns the prices that were refused and why. Errors: a failure that would affect every price.

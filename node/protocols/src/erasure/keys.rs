@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
-use std::sync::{Arc, Mutex, PoisonError, RwLock};
+use std::sync::{Arc, Mutex, OnceLock, PoisonError, RwLock};
 
 use only1mcp_consensus::Handle;
 use only1mcp_domain::State;
@@ -71,10 +71,20 @@ fn no_generation_yet() -> KeyError {
     KeyError::Unavailable { provider: "the source of keys", detail: detail.to_owned() }
 }
 
-/// Encrypts an address and a user agent under a person's key.
-fn context((id, key): &(SubjectKeyId, Key32), ip: Option<IpAddr>, user_agent: &str) -> Option<EncryptedSlot> {
+/// Returns the ISO 3166 code of an address's country, if it is known.
+type Locate = Box<dyn Fn(IpAddr) -> Option<String> + Send + Sync>;
+
+/// Encrypts an address, its country and a user agent under a person's key.
+fn context(
+    (id, key): &(SubjectKeyId, Key32),
+    ip: Option<IpAddr>,
+    user_agent: &str,
+    locate: Option<&Locate>,
+) -> Option<EncryptedSlot> {
+    let country = ip.zip(locate).and_then(|(ip, locate)| locate(ip));
     let ip = ip.map(|ip| ip.to_string()).unwrap_or_default();
-    let fields = [("ip_address", ip.as_str()), ("user_agent", user_agent)];
+    let mut fields = vec![("ip_address", ip.as_str()), ("user_agent", user_agent)];
+    fields.extend(country.as_deref().map(|code| ("geo_location", code)));
     seal_slot((*id, key), SlotPart::Context, &fields)
         .inspect_err(|error| tracing::error!(%error, "cannot encrypt an address; omitting it"))
         .ok()
@@ -93,6 +103,7 @@ pub struct PersonalKeys {
     subject_keys: Mutex<BTreeMap<SubjectKeyId, UnwrappedKey>>,
     residents: Residents,
     contexts: SessionContexts,
+    locate: OnceLock<Locate>,
 }
 
 impl PersonalKeys {
@@ -111,7 +122,13 @@ impl PersonalKeys {
             subject_keys: Mutex::default(),
             residents,
             contexts: SessionContexts::default(),
+            locate: OnceLock::new(),
         })
+    }
+
+    /// Records the country with each address from now on.
+    pub fn locate_with(&self, locate: impl Fn(IpAddr) -> Option<String> + Send + Sync + 'static) {
+        self.locate.get_or_init(|| Box::new(locate));
     }
 
     pub(super) fn residents(&self) -> &Residents {
@@ -300,7 +317,7 @@ impl PersonalKeys {
     pub(super) fn context(&self, state: &State, caller: &Caller) -> Option<EncryptedSlot> {
         let Caller { tenant, principal, session, ip, user_agent, .. } = caller;
         let key = self.of(state, tenant, principal)?;
-        let encrypt = || context(&key, *ip, user_agent);
+        let encrypt = || context(&key, *ip, user_agent, self.locate.get());
         match session {
             Some(session) => self.contexts.reuse_or(*session, (&key.1, *ip, user_agent), encrypt),
             None => encrypt(),
@@ -371,7 +388,8 @@ impl PersonalKeys {
             confidential.slot = Some(seal_slot((id, &key), SlotPart::Secrets, &[("text", &text)])?);
         }
         if actor.ip.is_some() || !actor.user_agent.is_empty() {
-            actor.personal = own.and_then(|own| context(&own, actor.ip, &actor.user_agent));
+            actor.personal =
+                own.and_then(|own| context(&own, actor.ip, &actor.user_agent, self.locate.get()));
             actor.ip = None;
             actor.user_agent.clear();
         }

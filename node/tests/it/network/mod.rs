@@ -3,6 +3,7 @@
 
 mod addresses;
 mod client;
+mod countries;
 #[path = "../../../../api/protection/network/tests/it/country_database.rs"]
 mod country_database;
 mod proxies;
@@ -46,6 +47,7 @@ async fn extended_clients_are_known_and_limited_behind_haproxy_and_nginx() {
     let proxies = Proxies::start(&cluster, 3).await;
     addresses::conditions_and_the_trail_see_the_client(&cluster, &proxies).await;
     addresses::admin_port_sees_the_client(&cluster, &proxies).await;
+    countries::trail_has_the_country_until_erasure(&cluster).await;
     rules::specification_has_its_effects(&cluster, &proxies).await;
     rules::flood_leaves_one_event(&cluster).await;
 }

@@ -7,6 +7,11 @@ use crate::ids::{CallId, DecisionId, NodeId, Revision, TenantId};
 use crate::model::{EncryptedSlot, SlotPart};
 use crate::time::TimestampMs;
 
+/// The action of `DataImport` events. Released verifiers expect no signature of an action that begins with `admin.`.
+pub const IMPORT_ACTION: &str = "admin.data.import";
+/// Records that are applied under a source whose name begins with this are an import.
+pub const IMPORT_SOURCE_PREFIX: &str = "import-";
+
 macro_rules! event_kinds {
     ($($(#[$doc:meta])* $name:ident = $number:literal;)*) => {
         /// Source: specification, `AuditEventType`. Numbers are persisted: append only.
@@ -191,10 +196,12 @@ pub struct AuditEvent<T = String> {
     pub session_id: T,
     pub ip_address: Option<IpAddr>,
     pub user_agent: T,
+    /// The country of the address. Nodes store it encrypted, in `personal`.
     pub geo_location: Option<T>,
     /// The record before the change, as JSON text of bounded size.
     pub before_state: Option<T>,
     pub after_state: Option<T>,
+    /// The fields in which the two states differ, as JSON text. Feature level 30.
     pub diff: Option<T>,
     /// Further facts (digests, durations, role path), sorted and without duplicates.
     pub details: Vec<(T, T)>,

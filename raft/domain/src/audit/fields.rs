@@ -32,7 +32,12 @@ pub const FIELDS: [&str; 20] = [
     "after_state",
 ];
 /// Fields that are encrypted for a user.
-pub const PERSONAL_FIELDS: [&str; 4] = ["ip_address", "user_agent", "email", "display_name"];
+pub const PERSONAL_FIELDS: [&str; 5] = ["ip_address", "user_agent", "geo_location", "email", "display_name"];
+/// The personal fields that say where a request came from.
+pub const CONTEXT_FIELDS: [&str; 3] = ["ip_address", "user_agent", "geo_location"];
+/// Fields that only queries can match.
+pub const QUERY_FIELDS: [&str; 6] =
+    ["ip_address", "user_agent", "geo_location", "email", "display_name", "diff"];
 
 pub fn is_field(name: &str) -> bool {
     FIELDS.contains(&name)
@@ -70,6 +75,8 @@ impl<T: Deref<Target = str>> AuditEvent<T> {
             "session_id" => &self.session_id,
             "before_state" => self.before_state.as_deref().unwrap_or_default(),
             "after_state" => self.after_state.as_deref().unwrap_or_default(),
+            "diff" => self.diff.as_deref().unwrap_or_default(),
+            "geo_location" => self.geo_location.as_deref().unwrap_or_default(),
             "ip_address" => return written(self.ip_address.map(|ip| ip.to_string())),
             "user_agent" => &self.user_agent,
             other => other.strip_prefix("details.").and_then(|name| self.detail(name)).unwrap_or_default(),

@@ -2,6 +2,7 @@
 
 mod canonical;
 mod chain;
+mod diff;
 mod digest_key;
 mod event;
 mod fields;
@@ -15,9 +16,13 @@ mod statement;
 pub(crate) use canonical::encode_any;
 pub use canonical::{CanonicalError, decode, decode_borrowed, encode};
 pub use chain::{ChainError, ChainHead, ChainedEvent, Verifier, event_digest, link};
+pub(crate) use diff::diff;
 pub use digest_key::{DigestKey, Digested};
-pub use event::{AuditEvent, EventActor, EventKind, EventOutcome, EventResource, Severity};
-pub use fields::{FIELDS, FieldFilter, PERSONAL_FIELDS, is_field};
+pub use event::{
+    AuditEvent, EventActor, EventKind, EventOutcome, EventResource, IMPORT_ACTION, IMPORT_SOURCE_PREFIX,
+    Severity,
+};
+pub use fields::{CONTEXT_FIELDS, FIELDS, FieldFilter, PERSONAL_FIELDS, QUERY_FIELDS, is_field};
 pub use retention::{
     DROP_ACTION, DROP_COUNT, DROP_DIGEST, DROP_FIRST, DROP_LAST, DROP_NUMBER, DropRule, Expired,
     RetentionClass, stays,

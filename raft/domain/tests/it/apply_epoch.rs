@@ -92,6 +92,14 @@ fn restored_cluster_remembers_node_names_from_level_18() {
 }
 
 #[test]
+fn restore_is_also_an_import() {
+    let mut world = crate::logins::at_level(limits::FEATURE_LEVEL_COST_BASIS);
+    world.submit(&local(), begin(2, restored("n9"))).outcome.unwrap();
+    let newest: Vec<_> = world.events.iter().rev().take(2).map(|event| event.kind).collect();
+    assert_eq!(newest, [EventKind::BackupRestored, EventKind::DataImport]);
+}
+
+#[test]
 fn new_epoch_must_be_the_next_number() {
     let mut world = World::formed();
     for wrong in [0, 1, 3, u64::MAX] {

@@ -38,7 +38,7 @@ mod tests {
         });
         assert_eq!(
             left_out.collect::<Vec<_>>(),
-            ["ip_address", "user_agent", "display_name", "email", "attributes"]
+            ["ip_address", "user_agent", "geo_location", "display_name", "email", "attributes"]
         );
     }
 }

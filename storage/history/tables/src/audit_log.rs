@@ -14,7 +14,11 @@ pub static AUDIT_LOG: Table = Table {
     description: "One row per audit event. The completion of a call has the actor and resource of its admission.",
     permissions: &[Permission::AuditView],
     columns: AuditRow::COLUMNS,
-    restricted: &[("ip_address", CONTEXT_PERMISSION), ("user_agent", CONTEXT_PERMISSION)],
+    restricted: &[
+        ("ip_address", CONTEXT_PERMISSION),
+        ("user_agent", CONTEXT_PERMISSION),
+        ("geo_location", CONTEXT_PERMISSION),
+    ],
     view: None,
 };
 
@@ -52,7 +56,10 @@ columns! { row: AuditRow;
     details: Json, "Further facts, as an object of strings."
         => Value::object(row.event.details.iter().map(|detail| (&detail.0, &detail.1)));
     hash: Text, "The event's hash in the chain." => row.hash.to_string();
+    geo_location: Text, "The country of the caller's address, if it is known. NULL after erasure."
+        => row.event.geo_location.as_deref();
+    diff: Text, "The fields that a change altered, with their old and new values." => row.event.diff.as_deref();
 }
 
-/// The permission to read callers' addresses and user agents.
+/// The permission to read callers' addresses, countries and user agents.
 pub const CONTEXT_PERMISSION: Permission = Permission::AuditExport;

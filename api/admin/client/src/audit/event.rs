@@ -44,6 +44,7 @@ fn copy_decrypted(content: &mut AuditEvent, opened: &only1mcp_proto::model::Audi
         content.details.iter_mut().zip(&opened.details).map(|((_, own), shown)| (own, &shown.value));
     let before = content.before_state.iter_mut().zip(&opened.before_state);
     let after = content.after_state.iter_mut().zip(&opened.after_state);
+    let after = after.chain(content.diff.iter_mut().zip(&opened.diff));
     let item = std::iter::once(&mut content.resource.id).zip(opened.resource.as_ref().map(|shown| &shown.id));
     for (own, shown) in details.chain(before).chain(item).chain(after).filter(|(own, _)| erasable::is_in(own))
     {

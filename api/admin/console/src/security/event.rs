@@ -75,7 +75,7 @@ fn id(value: &str) -> Markup {
     if value.is_empty() { Markup::default() } else { copyable(&visible(value)) }
 }
 
-/// Returns the actor's `ip_address` or `user_agent`, which is encrypted if the actor is a person.
+/// Returns the actor's `ip_address`, `geo_location` or `user_agent`, which is encrypted if the actor is a person.
 pub(super) fn context(event: &Event, name: &str) -> String {
     let mut parts = event.record.event.iter().flat_map(|event| &event.personal);
     let Some(part) = parts.find(|part| part.part == u32::from(SlotPart::Context.number())) else {
@@ -146,6 +146,7 @@ fn summary(visit: &Visit, event: &Event) -> Card {
         ("Decision", id(&content.field("decision"))),
         ("Request", id(&content.request_id)),
         ("MCP session", id(&content.session_id)),
+        ("Diff", text(&content.field("diff"))),
     ];
     let details: Vec<_> = content.details.iter().map(|(name, value)| (visible(name), value)).collect();
     let details = details.iter().map(|(name, value)| (name.as_str(), html! { code { (visible(value)) } }));
@@ -183,8 +184,14 @@ pub(super) async fn actor_card(visit: &Visit, event: &Event) -> Markup {
         None if actor.via.starts_with("node:") => return Markup::default(),
         None => (actor.tenant.as_str(), actor.id.as_str()),
     };
-    let origin =
-        [("Address", text(&context(event, "ip_address"))), ("Client", text(&context(event, "user_agent")))];
+    // The address says why nothing of the context is shown.
+    let country =
+        Some(context(event, "geo_location")).filter(|text| !text.starts_with('(')).unwrap_or_default();
+    let origin = [
+        ("Address", text(&context(event, "ip_address"))),
+        ("Country", text(&country)),
+        ("Client", text(&context(event, "user_agent"))),
+    ];
     if tenant != visit.tenant {
         let who = [("Account", text(principal)), ("Tenant", text(tenant)), ("Credential", text(&actor.via))];
         return Card::new("Who did it").body(facts(who.into_iter().chain(origin))).render();

@@ -134,7 +134,7 @@ impl<'a> Inventory<'a> {
         let account = "Name, email address, attributes, roles, keys, second factors and SCIM profile";
         let mut rows = vec![row("Accounts", account, "until the account is deleted")];
         for class in RetentionClass::ALL {
-            let content = "Who did what and when, with IP address and user agent";
+            let content = "Who did what and when, with IP address, its country if known, and user agent";
             let data = format!("Audit events: {}", class.name());
             rows.push(row(&data, content, &format!("{} days", days.of(class))));
         }

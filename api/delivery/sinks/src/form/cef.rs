@@ -9,7 +9,7 @@ use serde_json::Value;
 use super::{Json as _, cut};
 
 /// Key, label, our field, and the longest value.
-const EXTENSIONS: [(&str, &str, &str, usize); 12] = [
+const EXTENSIONS: [(&str, &str, &str, usize); 13] = [
     ("suser", "", "/actor", 1_023),
     ("act", "", "/action", 63),
     ("outcome", "", "/outcome", 63),
@@ -21,6 +21,7 @@ const EXTENSIONS: [(&str, &str, &str, usize); 12] = [
     ("cs4", "call", "/call", 4_000),
     ("cs5", "impersonator", "/impersonator", 4_000),
     ("flexString1", "finding", "/details/finding 1", 1_023),
+    ("flexString2", "geo_location", "/personal/geo_location", 1_023),
     ("requestClientApplication", "", "/personal/user_agent", 1_023),
 ];
 

@@ -23,6 +23,9 @@ pub(crate) fn document(link: &Connector, Item { sealed, event }: &Item) -> Value
         let is_person = event.resource.kind == "principal" && name.ends_with("_state");
         put(name, if is_person { person(link, &value).into() } else { value.into() });
     }
+    if let Some(diff) = &event.diff {
+        put("diff", diff.as_str().into());
+    }
     // Keys that contain an account or an address have high cardinality, and each would become a column downstream.
     let (mut details, mut amounts) = (Map::new(), Vec::new());
     for (name, value) in &event.details {

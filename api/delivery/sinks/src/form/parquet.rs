@@ -28,7 +28,7 @@ fn shape() -> Value {
         "unmapped": {
             "kind": "", "actor_tenant": "", "via": "", "impersonator": "", "item": "", "outcome": "", "decision": "",
             "revision": "", "node": "", "request_id": "", "before_state": "", "after_state": "", "details": "",
-            "amounts": "", "personal": "",
+            "amounts": "", "personal": "", "diff": "",
         },
     })
 }

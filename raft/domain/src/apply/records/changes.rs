@@ -5,6 +5,7 @@ use crate::apply::audit::{self, Report};
 use crate::apply::authority;
 use crate::apply::change::Change;
 use crate::apply::holdings::has_administrator;
+use crate::apply::import;
 use crate::apply::kinds::inspection_rule;
 use crate::apply::kinds::tenant::not_found;
 use crate::apply::kinds::visit_kind;
@@ -27,6 +28,7 @@ pub(in crate::apply) fn apply_all(change: &mut Change<'_>, changes: &Changes) ->
     let mut reports = Vec::with_capacity(changes.list.len());
     match run_all(change, changes, &mut reports) {
         Ok(()) => {
+            import::record(change);
             for (one, report) in changes.list.iter().zip(&reports) {
                 audit::record_change(change, one, Ok(report));
             }

@@ -62,7 +62,8 @@ pub(in crate::apply) fn visit_command<V: ChangeVisitor>(command: &RecordCommand,
         RecordCommand::DeleteBudget { tenant, budget } => {
             visitor.delete::<Budget>(&(tenant.clone(), budget.clone()), None)
         }
-        RecordCommand::PutPrice { price, if_revision } => {
+        RecordCommand::PutPrice { price, if_revision }
+        | RecordCommand::ImportPrice { price, if_revision } => {
             visitor.put(&Arc::new((**price).clone()), either(if_revision), ())
         }
         RecordCommand::DeletePrice { tenant, price } => {
