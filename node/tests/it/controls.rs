@@ -49,13 +49,15 @@ async fn recorded(cluster: &Cluster, check: &str, wanted: &str) {
 async fn controls_are_checked_remedied_and_supported_by_evidence() {
     let cluster = Cluster::start_with(68, &["--nodes", "1"]).await;
     let before = status(&cluster).await;
-    assert_eq!((&before["monitored"], before["checks"].as_array().unwrap().len()), (&json!(false), 11));
+    assert_eq!((&before["monitored"], before["checks"].as_array().unwrap().len()), (&json!(false), 15));
     assert!(cluster.try_ctl(1, &cluster.key("developer"), &["compliance", "status"]).await.is_err());
 
     apply(&cluster, FRAMEWORK).await;
     for (check, wanted) in [
         ("idle_timeout", "not_met"),
         ("backups", "not_met"),
+        ("security_alerts", "not_met"),
+        ("access_reviews", "not_met"),
         ("encryption", "met"),
         ("verified_chain", "met"),
     ] {

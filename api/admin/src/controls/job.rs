@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use only1mcp_controls::{Nodes, check_report};
+use only1mcp_controls::{Directory, Nodes, check_report};
 use only1mcp_domain::State;
 use only1mcp_domain::command::{Command, Entry, JobProgress};
 use only1mcp_domain::ids::{AuditIndex, TenantId};
@@ -89,7 +89,8 @@ async fn run_round(
             let state = current_state(core).await?;
             let is_verified = verify_chain(core, &state, fence).await?;
             let nodes = Arc::new(nodes::read(core).await);
-            let interval = if is_verified && nodes.is_complete { FULL_INTERVAL } else { RETRY_INTERVAL };
+            let is_known = is_verified && nodes.is_complete && nodes.directory != Directory::Unknown;
+            let interval = if is_known { FULL_INTERVAL } else { RETRY_INTERVAL };
             Round { fence, configuration, nodes, next_full: Instant::now() + interval }
         }
     };

@@ -14,6 +14,8 @@ const READ_TIMEOUT: Duration = Duration::from_secs(2);
 const DATA_KEY_AGE: &str = "data_key_age_seconds";
 const LAST_BACKUP: &str = "backup_timestamp_seconds";
 const CHECKPOINT_AGE: &str = "audit_checkpoint_age_seconds";
+const SCRUB_FAULTS: &str = "scrub_faults_total";
+const SEGMENTS_LACKING: &str = "audit_segments_lacking";
 const LEADER: &str = "raft_leader";
 const DIRECTORY_FAILED: &str = "folder_failed";
 const DIRECTORY_PENDING: &str = "folder_pending";
@@ -24,6 +26,8 @@ pub(super) async fn read(core: &Core) -> Nodes {
         DATA_KEY_AGE,
         LAST_BACKUP,
         CHECKPOINT_AGE,
+        SCRUB_FAULTS,
+        SEGMENTS_LACKING,
         LEADER,
         DIRECTORY_FAILED,
         DIRECTORY_PENDING,
@@ -46,6 +50,8 @@ fn parse(state: &State, members: Vec<MemberMetrics>) -> Nodes {
             data_key_age_ms: metrics.value(DATA_KEY_AGE).map(milliseconds),
             last_backup_ms: metrics.value(LAST_BACKUP).map_or(0, milliseconds),
             checkpoint_age_ms: metrics.value(CHECKPOINT_AGE).map_or(0, milliseconds),
+            has_damaged_data: is_set(&metrics, SCRUB_FAULTS),
+            lacks_segments: is_set(&metrics, SEGMENTS_LACKING),
         });
         if is_set(&metrics, LEADER) {
             nodes.directory = directory(&metrics);
@@ -76,6 +82,17 @@ mod tests {
 
     fn member(node: u64, samples: &str) -> MemberMetrics {
         MemberMetrics { node, samples: samples.to_owned(), ..Default::default() }
+    }
+
+    #[test]
+    fn damaged_and_lacking_data_are_read() {
+        let members = vec![
+            member(1, "only1mcp_scrub_faults_total 1\n"),
+            member(2, "only1mcp_audit_segments_lacking 2.0\n"),
+        ];
+        let nodes = parse(&State::default(), members).answered;
+        let facts: Vec<_> = nodes.iter().map(|node| (node.has_damaged_data, node.lacks_segments)).collect();
+        assert_eq!(facts, [(true, false), (false, true)]);
     }
 
     #[test]

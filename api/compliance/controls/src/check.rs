@@ -1,5 +1,10 @@
 //! The list of built-in checks.
 
+use crate::checks::{
+    Definition, accounts, alerts, incidents, logins, processing, reviews, second_factors, sinks, storage,
+    trail, upstreams,
+};
+
 /// A property of the gateway's configuration or audit trail that controls depend on.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Check {
@@ -7,51 +12,70 @@ pub enum Check {
     IdleTimeout,
     Lockout,
     DormantAccounts,
+    AccessReviews,
     Encryption,
+    Transport,
     KeyRotation,
     Backups,
     VerifiedChain,
     Drift,
     Sinks,
+    SecurityAlerts,
+    Incidents,
     Retention,
     HipaaRetention,
     ProcessingRecord,
+    BreachNotification,
 }
 
 impl Check {
-    pub const ALL: [Self; 13] = [
+    pub const ALL: [Self; 18] = [
         Self::SecondFactors,
         Self::IdleTimeout,
         Self::Lockout,
         Self::DormantAccounts,
+        Self::AccessReviews,
         Self::Encryption,
+        Self::Transport,
         Self::KeyRotation,
         Self::Backups,
         Self::VerifiedChain,
         Self::Drift,
         Self::Sinks,
+        Self::SecurityAlerts,
+        Self::Incidents,
         Self::Retention,
         Self::HipaaRetention,
         Self::ProcessingRecord,
+        Self::BreachNotification,
     ];
+
+    pub fn definition(self) -> &'static Definition {
+        match self {
+            Self::SecondFactors => &second_factors::SECOND_FACTORS,
+            Self::IdleTimeout => &logins::IDLE_TIMEOUT,
+            Self::Lockout => &logins::LOCKOUT,
+            Self::DormantAccounts => &accounts::DORMANT_ACCOUNTS,
+            Self::AccessReviews => &reviews::ACCESS_REVIEWS,
+            Self::Encryption => &storage::ENCRYPTION,
+            Self::Transport => &upstreams::TRANSPORT,
+            Self::KeyRotation => &storage::KEY_ROTATION,
+            Self::Backups => &storage::BACKUPS,
+            Self::VerifiedChain => &trail::VERIFIED_CHAIN,
+            Self::Drift => &upstreams::DRIFT,
+            Self::Sinks => &sinks::SINKS,
+            Self::SecurityAlerts => &alerts::SECURITY_ALERTS,
+            Self::Incidents => &incidents::INCIDENTS,
+            Self::Retention => &trail::RETENTION,
+            Self::HipaaRetention => &trail::HIPAA_RETENTION,
+            Self::ProcessingRecord => &processing::PROCESSING_RECORD,
+            Self::BreachNotification => &incidents::BREACH_NOTIFICATION,
+        }
+    }
 
     /// The id in results and events. It is persisted.
     pub fn name(self) -> &'static str {
-        match self {
-            Self::SecondFactors => "second_factors",
-            Self::IdleTimeout => "idle_timeout",
-            Self::Lockout => "lockout",
-            Self::DormantAccounts => "dormant_accounts",
-            Self::Encryption => "encryption",
-            Self::KeyRotation => "key_rotation",
-            Self::Backups => "backups",
-            Self::VerifiedChain => "verified_chain",
-            Self::Drift => "drift",
-            Self::Sinks => "sinks",
-            Self::Retention => "retention",
-            Self::HipaaRetention => "hipaa_retention",
-            Self::ProcessingRecord => "processing_record",
-        }
+        self.definition().name
     }
 
     pub fn parse(name: &str) -> Option<Self> {
@@ -59,28 +83,14 @@ impl Check {
     }
 
     pub fn title(self) -> &'static str {
-        match self {
-            Self::SecondFactors => "Second factors",
-            Self::IdleTimeout => "Idle timeout",
-            Self::Lockout => "Account lockout",
-            Self::DormantAccounts => "Dormant accounts",
-            Self::Encryption => "Encryption at rest",
-            Self::KeyRotation => "Key rotation",
-            Self::Backups => "Backups",
-            Self::VerifiedChain => "Verified audit chain",
-            Self::Drift => "Configuration drift",
-            Self::Sinks => "Audit sinks",
-            Self::Retention => "Audit retention",
-            Self::HipaaRetention => "Six-year retention",
-            Self::ProcessingRecord => "Record of processing",
-        }
+        self.definition().title
     }
 
     /// The only standard that needs the check; `None` if it runs for every standard.
     pub(crate) fn only_for(self) -> Option<&'static str> {
         match self {
             Self::HipaaRetention => Some("hipaa"),
-            Self::ProcessingRecord => Some("gdpr"),
+            Self::ProcessingRecord | Self::BreachNotification => Some("gdpr"),
             _ => None,
         }
     }

@@ -6,7 +6,8 @@ use only1mcp_domain::lookup::of_tenant;
 use only1mcp_domain::model::{CheckReport, CheckResult, CheckStatus, EvidenceDocument, TenantStatus};
 
 use crate::check::Check;
-use crate::checks::{Subject, Verdict, access, configuration, storage, trail};
+use crate::checks::storage::newest_backup_ms;
+use crate::checks::{SILENT_NODE, Subject, Verdict};
 use crate::mapping::controls_with;
 use crate::nodes::Nodes;
 
@@ -24,14 +25,13 @@ pub fn is_monitored(state: &State, tenant: &TenantId) -> bool {
         && of_tenant(&state.plain.frameworks, tenant).next().is_some()
 }
 
-/// Runs the built-in checks that `standards` need, and one for each evidence document. A check that lacks the facts of a
-/// node keeps its recorded result. `since_ms` is 0 in a result whose status is not the recorded one.
+/// Runs the built-in checks that `standards` need, and one for each evidence document. `since_ms` is 0 in a result
+/// whose status is not the recorded one.
 pub fn evaluate(state: &State, tenant: &TenantId, standards: &[&str], nodes: &Nodes) -> Vec<CheckResult> {
-    let subject = Subject { state, tenant, nodes };
+    let subject = Subject::new(state, tenant, nodes);
     let needed =
         Check::ALL.into_iter().filter(|check| check.only_for().is_none_or(|id| standards.contains(&id)));
-    let built_in =
-        needed.filter_map(|check| result(&subject, check.name(), controls_with(check), run(check, &subject)));
+    let built_in = needed.filter_map(|check| run(check, &subject));
     let evidence = state.evidence_documents(tenant).filter_map(|document| {
         result(&subject, &document.check_id(), document.controls.clone(), expiry(state, document))
     });
@@ -43,6 +43,7 @@ pub fn check_report(state: &State, tenant: &TenantId, nodes: &Nodes, fence: u64)
     let mut results = Vec::new();
     if is_monitored(state, tenant) {
         results = evaluate(state, tenant, &standards_of(state, tenant), nodes);
+        // The history then shows the check as not checked.
         results.retain(|result| result.status() != CheckStatus::Unknown);
         results.sort_by(|a, b| a.id.cmp(&b.id));
     }
@@ -56,41 +57,38 @@ fn summary(result: &CheckResult) -> (&str, &str, u64) {
     (result.id.as_str(), result.status.as_str(), result.observed_at_ms)
 }
 
-fn run(check: Check, subject: &Subject<'_>) -> Verdict {
-    match check {
-        Check::SecondFactors => access::second_factors(subject),
-        Check::IdleTimeout => access::idle_timeout(subject),
-        Check::Lockout => access::lockout(subject),
-        Check::DormantAccounts => access::dormant_accounts(subject),
-        Check::Encryption => storage::encryption(subject),
-        Check::KeyRotation => storage::key_rotation(subject),
-        Check::Backups => storage::backups(subject),
-        Check::VerifiedChain => trail::verified_chain(subject),
-        Check::Drift => configuration::drift(subject),
-        Check::Sinks => trail::sinks(subject),
-        Check::Retention => trail::retention(subject),
-        Check::HipaaRetention => trail::hipaa_retention(subject),
-        Check::ProcessingRecord => configuration::processing_record(subject),
+fn run(check: Check, subject: &Subject<'_>) -> Option<CheckResult> {
+    let mut verdict = check.definition().judge(subject);
+    // The node that caused a lapse must not end it by falling silent.
+    if verdict.finding.contains(SILENT_NODE.finding)
+        && let Some(recorded) =
+            subject.recorded(check.name()).filter(|one| one.status() == CheckStatus::NotMet)
+    {
+        verdict = Verdict {
+            status: CheckStatus::NotMet,
+            finding: recorded.finding.clone(),
+            remedy: recorded.remedy.clone(),
+        };
     }
+    let observed_at_ms = if check == Check::Backups { newest_backup_ms(subject) } else { 0 };
+    Some(CheckResult { observed_at_ms, ..result(subject, check.name(), controls_with(check), verdict)? })
 }
 
 fn expiry(state: &State, document: &EvidenceDocument) -> Verdict {
     if state.log_time.0 < document.expires_at_ms {
-        return Verdict::met(format!("The evidence is current: {}.", document.title));
+        let finding = format!("The evidence is current: {}.", document.title);
+        return Verdict { status: CheckStatus::Met, finding, remedy: String::new() };
     }
-    Verdict::not_met(
-        format!("The evidence has expired: {}.", document.title),
-        format!("Replace it with `ctl compliance evidence add {}`.", document.id),
-    )
+    Verdict {
+        status: CheckStatus::NotMet,
+        finding: format!("The evidence has expired: {}.", document.title),
+        remedy: format!("Replace it with `ctl compliance evidence set {}`.", document.id),
+    }
 }
 
 /// `None` if `id` is no record id, which `apply` rules out for evidence documents.
 fn result(subject: &Subject<'_>, id: &str, controls: Vec<String>, verdict: Verdict) -> Option<CheckResult> {
-    let recorded = subject.recorded(id);
-    if verdict.status == CheckStatus::Unknown && recorded.is_some() {
-        return recorded.cloned();
-    }
-    let unchanged = recorded.filter(|recorded| recorded.status() == verdict.status);
+    let unchanged = subject.recorded(id).filter(|recorded| recorded.status() == verdict.status);
     Some(CheckResult {
         tenant: subject.tenant.clone(),
         id: RecordId::new(id).ok()?,
@@ -98,7 +96,7 @@ fn result(subject: &Subject<'_>, id: &str, controls: Vec<String>, verdict: Verdi
         finding: verdict.finding,
         remedy: verdict.remedy,
         controls,
-        observed_at_ms: verdict.observed_at_ms,
+        observed_at_ms: 0,
         since_ms: unchanged.map_or(0, |recorded| recorded.since_ms),
         summarized_at_ms: 0,
     })

@@ -44,12 +44,14 @@ pub struct Timeline {
     pub unmonitored: Vec<Range<u64>>,
     /// The status at the period's start, of each check that ran then.
     pub at_start: BTreeMap<String, CheckStatus>,
+    pub(crate) period: Range<u64>,
+    /// For each check, the times from which it had a status, or none. Before the first, it had none.
+    pub(crate) statuses: BTreeMap<String, BTreeMap<u64, Option<CheckStatus>>>,
 }
 
 /// Collects a [`Timeline`].
 #[derive(Clone, Debug)]
 pub struct History {
-    period: Range<u64>,
     timeline: Timeline,
     /// The lapses that have not ended, by check.
     open: BTreeMap<String, Lapse>,
@@ -66,8 +68,7 @@ impl History {
     /// `to_ms` is exclusive. It must not be in the future, which would count as unmonitored.
     pub fn new(from_ms: u64, to_ms: u64) -> Self {
         Self {
-            period: from_ms..to_ms,
-            timeline: Timeline::default(),
+            timeline: Timeline { period: from_ms..to_ms, ..Timeline::default() },
             open: BTreeMap::new(),
             first_statuses: BTreeMap::new(),
             has_summary: false,
@@ -79,7 +80,7 @@ impl History {
     /// Adds the tenant's next event. Events of other actions or times are ignored.
     pub fn push(&mut self, index: u64, event: &AuditEvent) {
         let at_ms = event.log_time.0;
-        if !self.period.contains(&at_ms) {
+        if !self.timeline.period.contains(&at_ms) {
             return;
         }
         match event.action.as_str() {
@@ -117,6 +118,12 @@ impl History {
     fn push_result(&mut self, index: u64, event: &AuditEvent) {
         if let Some(previous) = event.detail("previous") {
             self.note_previous_status(&event.resource.id, previous);
+            let status = event.detail("status").and_then(CheckStatus::parse);
+            self.timeline
+                .statuses
+                .entry(event.resource.id.clone())
+                .or_default()
+                .insert(event.log_time.0, status);
         }
         let (check, not_met) = (&event.resource.id, Some(CheckStatus::NotMet.name()));
         let controls = event.detail("controls").unwrap_or_default();
@@ -151,7 +158,7 @@ impl History {
     }
 
     fn add_unmonitored(&mut self, time: Range<u64>) {
-        let time = time.start.max(self.period.start)..time.end;
+        let time = time.start.max(self.timeline.period.start)..time.end;
         if !time.is_empty() {
             self.timeline.unmonitored.push(time);
         }
@@ -159,11 +166,19 @@ impl History {
 
     pub fn finish(mut self) -> Timeline {
         match self.last_event_ms {
-            Some(at_ms) if self.is_stopped => self.add_unmonitored(at_ms..self.period.end),
-            Some(at_ms) => self.add_missed_days(at_ms, self.period.end),
-            None => self.add_unmonitored(self.period.clone()),
+            Some(at_ms) if self.is_stopped => self.add_unmonitored(at_ms..self.timeline.period.end),
+            Some(at_ms) => self.add_missed_days(at_ms, self.timeline.period.end),
+            None => self.add_unmonitored(self.timeline.period.clone()),
         }
-        if !self.timeline.unmonitored.iter().any(|time| time.contains(&self.period.start)) {
+        for (check, status) in &self.first_statuses {
+            self.timeline
+                .statuses
+                .entry(check.clone())
+                .or_default()
+                .entry(self.timeline.period.start)
+                .or_insert(*status);
+        }
+        if !self.timeline.unmonitored.iter().any(|time| time.contains(&self.timeline.period.start)) {
             let statuses = self.first_statuses.into_iter();
             self.timeline.at_start = statuses.filter_map(|(check, status)| Some((check, status?))).collect();
         }

@@ -12,6 +12,10 @@ pub struct NodeFacts {
     pub last_backup_ms: u64,
     /// How long the oldest audit event has waited for a signed checkpoint.
     pub checkpoint_age_ms: u64,
+    /// Whether its scrubber has found a corruption since the node started.
+    pub has_damaged_data: bool,
+    /// Whether it still has to fetch closed segments of the audit trail.
+    pub lacks_segments: bool,
 }
 
 /// The leader's comparison of the records with the directory that it follows.

@@ -2,8 +2,9 @@
 
 use only1mcp_domain::State;
 use only1mcp_domain::ids::TenantId;
-use only1mcp_domain::model::{CheckResult, CheckStatus, EvidenceDocument, FrameworkControl};
+use only1mcp_domain::model::{CheckResult, CheckStatus, FrameworkControl};
 
+use crate::check::Check;
 use crate::mapping::{qualified, standard};
 
 /// The status of one control.
@@ -30,7 +31,7 @@ pub fn control_statuses(
 ) -> Vec<ControlStatus> {
     let frameworks = state.frameworks_of(tenant, standard_id);
     let declared: Vec<&FrameworkControl> = frameworks.flat_map(|framework| &framework.controls).collect();
-    let status = |id: &str, title: &str, evidence: String| {
+    let status = |id: &str, title: &str, deciding: &[Check], evidence: String| {
         let name = qualified(standard_id, id);
         let own: Vec<&CheckResult> =
             results.iter().filter(|result| result.controls.contains(&name)).collect();
@@ -44,34 +45,38 @@ pub fn control_statuses(
         ControlStatus {
             id: id.to_owned(),
             title: title.to_owned(),
-            status: worst(&own),
+            status: worst(&own, deciding),
             checks: own.iter().map(|result| result.id.to_string()).collect(),
             also_known_as,
             evidence,
         }
     };
     let mapped = standard(standard_id).map(|standard| standard.controls).unwrap_or_default();
-    let mut all: Vec<ControlStatus> =
-        mapped.iter().map(|control| status(control.id, control.title, control.evidence.to_owned())).collect();
+    let mut all: Vec<ControlStatus> = mapped
+        .iter()
+        .map(|control| status(control.id, control.title, control.deciding, control.evidence.to_owned()))
+        .collect();
     for control in &declared {
         for id in control.ids_in_standard() {
             if all.iter().all(|known| known.id != *id) {
-                all.push(status(id, &control.description, control.evidence.join("; ")));
+                all.push(status(id, &control.description, &[], control.evidence.join("; ")));
             }
         }
     }
     all
 }
 
-/// Current evidence does not make a control met, because the gateway has not read the document.
-fn worst(results: &[&CheckResult]) -> CheckStatus {
+/// Only the deciding checks make a control met. Current evidence does not, because the gateway has not read the document.
+fn worst(results: &[&CheckResult], deciding: &[Check]) -> CheckStatus {
     let has = |status: CheckStatus| results.iter().any(|result| result.status() == status);
-    let is_evidence = |result: &CheckResult| result.id.as_str().starts_with(EvidenceDocument::CHECK_PREFIX);
+    let is_met = |check: &Check| {
+        results.iter().any(|result| result.id.as_str() == check.name() && result.status() == CheckStatus::Met)
+    };
     if has(CheckStatus::NotMet) {
         CheckStatus::NotMet
     } else if has(CheckStatus::Unknown) {
         CheckStatus::Unknown
-    } else if results.iter().any(|result| result.status() == CheckStatus::Met && !is_evidence(result)) {
+    } else if !deciding.is_empty() && deciding.iter().all(is_met) {
         CheckStatus::Met
     } else {
         CheckStatus::Outside

@@ -13,9 +13,9 @@ named! {
     CheckStatus {
         Met = "met",
         NotMet = "not_met",
-        /// Something other than the gateway is responsible.
+        /// Something other than the gateway is responsible, or there is nothing to examine.
         Outside = "outside",
-        /// The facts could not be read. This status is never recorded.
+        /// Evidence is still missing. This status is never recorded.
         Unknown = "unknown",
     }
 }
@@ -28,7 +28,7 @@ pub struct CheckResult {
     /// The name of a [`CheckStatus`].
     pub status: String,
     pub finding: String,
-    /// Empty unless the check is not met.
+    /// Empty if the check is met.
     pub remedy: String,
     /// The controls that depend on the check, each as `STANDARD:ID`.
     pub controls: Vec<String>,

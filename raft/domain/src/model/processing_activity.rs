@@ -45,6 +45,22 @@ impl ProcessingActivity {
         }
     }
 
+    /// Returns the fields that article 30 asks for, and that are blank.
+    pub fn missing_fields(&self) -> Vec<&'static str> {
+        let is_blank = |text: &String| text.trim().is_empty();
+        let fields = [
+            ("legal_basis", is_blank(&self.legal_basis)),
+            ("controller", is_blank(&self.controller)),
+            ("contact", is_blank(&self.contact)),
+            ("data_subjects", self.data_subjects.iter().all(is_blank)),
+            ("data_categories", self.data_categories.iter().all(is_blank)),
+            ("transfers", is_blank(&self.transfers)),
+            // The gateway knows its own retention.
+            ("retention", is_blank(&self.retention) && !self.upstreams.is_empty()),
+        ];
+        fields.into_iter().filter(|(_, is_missing)| *is_missing).map(|(name, _)| name).collect()
+    }
+
     pub fn covers(&self, upstream: &UpstreamId) -> bool {
         self.upstreams.iter().any(|id| id == upstream.as_str())
     }

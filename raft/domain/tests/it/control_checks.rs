@@ -1,17 +1,15 @@
-//! The built-in checks of `only1mcp-controls`, on states that `apply` has built.
+//! What the checks of `only1mcp-controls` name, and how they depend on recorded results and on evidence.
 
-use only1mcp_controls::{Directory, NodeFacts, Nodes, control_statuses, evaluate};
-use only1mcp_domain::command::{Command, JobProgress, RecordCommand};
+use only1mcp_controls::{NodeFacts, Nodes, control_statuses, evaluate};
+use only1mcp_domain::command::{Command, JobProgress};
 use only1mcp_domain::ids::{NodeId, RecordId};
 use only1mcp_domain::limits::*;
 use only1mcp_domain::model::CheckStatus::{Met, NotMet, Outside, Unknown};
-use only1mcp_domain::model::{
-    CheckResult, CheckStatus, Framework, FrameworkControl, JobId, LoginPolicy, Provider, Sink, SinkType,
-};
+use only1mcp_domain::model::{CheckResult, CheckStatus, Framework, FrameworkControl, JobId, Sink, SinkType};
 
 use crate::apply_world::*;
 use crate::control_results::{DAY_MS, advance, document, healthy, monitored, run_job};
-use crate::logins::{provider, put};
+use crate::logins::put;
 
 fn id(text: &str) -> RecordId {
     RecordId::new(text).unwrap()
@@ -31,49 +29,19 @@ fn status(world: &World, check: &str) -> CheckStatus {
 }
 
 #[test]
-fn privileged_roles_of_people_need_a_second_factor_on_every_path() {
-    let mut world = monitored();
-    assert!(result(&world, "second_factors").finding.ends_with(": admin."));
-    let revoke = RecordCommand::RevokeGrant {
-        tenant: tenant_id("acme"),
-        grant: grant("acme", "g-ann", "ann", "admin").id,
-    };
-    world.must(Command::Record(revoke));
-    world.must(put(grant("acme", "g-bot", "bot", "admin")));
-    world.must(put(role("acme", "reviewer", &[], &["auditor"])));
-    world.must(put(grant("acme", "g-review", "ann", "reviewer")));
-    assert_eq!(status(&world, "second_factors"), Met);
-    world.must(put(role("acme", "reviewer", &["AuditView"], &["auditor"])));
-    assert!(result(&world, "second_factors").finding.ends_with(": reviewer."));
-}
-
-#[test]
-fn idle_timeout_and_lockout_follow_the_policy_and_the_providers() {
-    let mut world = monitored();
-    let policy = |idle_ms| put(LoginPolicy { idle_ms, ..LoginPolicy::new(tenant_id("acme"), id("default")) });
-    assert_eq!((status(&world, "idle_timeout"), status(&world, "lockout")), (NotMet, Met));
-    world.must(policy(16 * 60_000));
-    assert_eq!(status(&world, "idle_timeout"), NotMet);
-    world.must(policy(15 * 60_000));
-    assert_eq!(status(&world, "idle_timeout"), Met);
-    world.must(put(Provider { idle_ms: 3_600_000, ..provider() }));
-    assert_eq!((status(&world, "idle_timeout"), status(&world, "lockout")), (NotMet, Outside));
-}
-
-#[test]
 fn accounts_become_dormant_and_keys_old() {
     let mut world = monitored();
     advance(&mut world, 90 * DAY_MS);
     assert_eq!(status(&world, "dormant_accounts"), Met);
     advance(&mut world, 1);
-    assert!(result(&world, "dormant_accounts").finding.ends_with(": ann, dev."), "bot has no role");
+    assert!(result(&world, "dormant_accounts").finding.contains(": ann, dev."), "bot has no role");
     assert_eq!(status(&world, "key_rotation"), Met);
     advance(&mut world, 276 * DAY_MS);
-    assert!(result(&world, "key_rotation").finding.ends_with(": key-ann, key-bot, key-dev."));
+    assert!(result(&world, "key_rotation").finding.contains(": key-ann, key-bot, key-dev."));
 }
 
 #[test]
-fn silent_node_changes_no_result() {
+fn silent_node_ends_no_lapse_and_loses_no_backup() {
     let mut world = monitored();
     assert_eq!(result_of(&world, "acme", &Nodes::default(), "encryption").status(), Unknown);
     let mut nodes = healthy(&world);
@@ -97,17 +65,6 @@ fn silent_node_changes_no_result() {
     assert_eq!(result_of(&world, "acme", &Nodes::default(), "backups").status(), NotMet);
 }
 
-#[test]
-fn drift_of_one_tenant_does_not_show_in_another() {
-    let world = monitored();
-    assert!(result(&world, "drift").finding.starts_with("No upstream is pinned"));
-    let differing =
-        |tenant: &str| Nodes { directory: Directory::Differs([tenant.to_owned()].into()), ..healthy(&world) };
-    assert_eq!(result_of(&world, "system", &differing("acme"), "drift").status(), Met);
-    assert_eq!(result_of(&world, "system", &differing("system"), "drift").status(), NotMet);
-    assert_eq!(result_of(&world, "system", &Nodes::default(), "drift").status(), Unknown);
-}
-
 fn report_failures(world: &mut World, job: JobId, attempts: u32) {
     let after = world.state.singleton_jobs[&job].assigned_at;
     world.submit(&node(1), Command::AssignJob { job: job.clone(), node: NodeId(1), after }).outcome.unwrap();
@@ -126,14 +83,8 @@ fn sink_that_keeps_failing_recovers_only_by_delivering() {
         tenants: vec!["*".into()],
         ..Sink::new(tenant_id("system"), id("operators-siem"), SinkType::Splunk)
     };
-    let filter = [("action".to_owned(), "role.*".to_owned())].into();
-    for partial in [Sink { filter, ..sink.clone() }, Sink { severity_min: "warning".into(), ..sink.clone() }]
-    {
-        world.must(put(partial));
-        assert_eq!(status(&world, "sinks"), NotMet);
-    }
     world.must(put(sink.clone()));
-    for (attempts, expected) in [(0, Met), (7, Met), (8, NotMet), (1, NotMet), (0, Met)] {
+    for (attempts, expected) in [(0, Met), (7, Unknown), (8, NotMet), (1, NotMet), (0, Met)] {
         report_failures(&mut world, sink.job(), attempts);
         let sinks = result(&world, "sinks");
         assert_eq!(sinks.status(), expected, "{attempts}");
@@ -141,30 +92,6 @@ fn sink_that_keeps_failing_recovers_only_by_delivering() {
         let nodes = healthy(&world);
         run_job(&mut world, &nodes);
     }
-}
-
-#[test]
-fn chain_needs_verification_and_checkpoints() {
-    let mut world = monitored();
-    assert_eq!(status(&world, "verified_chain"), Met);
-    let mut late = healthy(&world);
-    late.answered[0].checkpoint_age_ms = 300_001;
-    assert_eq!(result_of(&world, "acme", &late, "verified_chain").status(), NotMet);
-    report_failures(&mut world, JobId::Controls, 1);
-    assert_eq!(status(&world, "verified_chain"), NotMet);
-}
-
-#[test]
-fn verification_that_has_stalled_is_not_met() {
-    let mut world = monitored();
-    let (job, cursor) = (JobId::Controls, world.state.chain.index);
-    let fence = world.state.singleton_jobs[&job].assigned_at;
-    let progress = JobProgress { job, fence, cursor, attempts: 0, last_error: String::new() };
-    world.submit(&node(1), Command::AdvanceJob(progress)).outcome.unwrap();
-    advance(&mut world, 3_600_000);
-    assert_eq!(status(&world, "verified_chain"), Met);
-    advance(&mut world, 1);
-    assert_eq!(status(&world, "verified_chain"), NotMet);
 }
 
 #[test]

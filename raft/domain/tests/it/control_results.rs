@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use only1mcp_controls::{Directory, History, NodeFacts, Nodes, Timeline, check_report};
+use only1mcp_controls::{Coverage, Directory, History, NodeFacts, Nodes, Timeline, check_report, standard};
 use only1mcp_domain::Rejection;
 use only1mcp_domain::command::{Changes, Command, RecordChange, RecordWrite};
 use only1mcp_domain::ids::{NodeId, RecordId};
@@ -74,7 +74,7 @@ pub fn document(id: &str, expires_at_ms: u64) -> EvidenceDocument {
     }
 }
 
-fn delete(kind: &str, name: &str) -> Command {
+pub fn delete(kind: &str, name: &str) -> Command {
     let write = RecordWrite::Delete {
         kind: kind.into(),
         tenant: tenant_id("acme"),
@@ -178,7 +178,11 @@ fn only_the_holder_of_the_job_records_results_and_only_once() {
     let fenced = world.submit(&node(1), record(report.fence - 1));
     assert!(matches!(fenced.outcome, Err(Rejection::JobFenced { .. })) && fenced.audit.is_empty());
 
-    assert_eq!(world.submit(&node(1), record(report.fence)).audit.len(), 12, "a summary and eleven checks");
+    assert_eq!(
+        world.submit(&node(1), record(report.fence)).audit.len(),
+        15,
+        "a summary and each known check"
+    );
     assert!(world.submit(&node(1), record(report.fence)).audit.is_empty());
     assert_eq!(due_report(&world, &healthy(&world)), None);
     world.refused(delete("check_result", "backups"));
@@ -222,7 +226,42 @@ fn check_without_a_lapse_was_not_necessarily_met() {
         run_after(&mut world, after_ms);
     }
     let at_start = timeline(&world, START_MS + 1, world.now_ms + 1).at_start;
-    assert_eq!((at_start["lockout"], at_start.len()), (Outside, 11), "{at_start:?}");
+    assert_eq!((at_start["lockout"], at_start.len()), (Outside, 14), "{at_start:?}");
+}
+
+#[test]
+fn time_before_a_new_check_and_time_with_a_silent_node_are_not_met() {
+    let mut world = monitored();
+    // An older node holds the job, and does not know one check.
+    let mut report = due_report(&world, &healthy(&world)).unwrap();
+    report.results.retain(|result| result.id.as_str() != "transport");
+    world.submit(&node(1), Command::RecordChecks(Box::new(report))).outcome.unwrap();
+    run_after(&mut world, 10);
+    advance(&mut world, 10);
+    let silent = Nodes { is_complete: false, ..healthy(&world) };
+    run_job(&mut world, &silent);
+    run_after(&mut world, 10);
+    run_after(&mut world, DAY_MS);
+
+    let coverage = |timeline: &Timeline, id: &str| {
+        timeline
+            .coverage(standard("iso27001").unwrap().controls.iter().find(|control| control.id == id).unwrap())
+    };
+    let whole = timeline(&world, START_MS, START_MS + 40);
+    let times = |check, status| -> Vec<(u64, u64)> {
+        whole
+            .times_with(check, status)
+            .iter()
+            .map(|time| (time.start - START_MS, time.end - START_MS))
+            .collect()
+    };
+    assert_eq!(times("transport", None), [(0, 10)]);
+    assert_eq!(times("encryption", Some(Met)), [(0, 20), (30, 40)]);
+    assert_eq!(times("verified_chain", None), [(0, 40)], "nothing was verified");
+    let expected = [Coverage::Whole, Coverage::Part, Coverage::None, Coverage::None];
+    assert_eq!(["8.13", "8.24", "5.25", "7.1"].map(|id| coverage(&whole, id)), expected);
+    assert_eq!(coverage(&timeline(&world, START_MS - 1, START_MS + 40), "8.13"), Coverage::Part);
+    assert_eq!(coverage(&timeline(&world, START_MS + 31, world.now_ms + 1), "8.24"), Coverage::Whole);
 }
 
 #[test]

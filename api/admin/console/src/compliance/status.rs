@@ -75,6 +75,7 @@ fn figures(status: &pb::GetControlStatusResponse) -> Markup {
     let figures = [
         figure("Controls met", CheckStatus::Met),
         figure("Controls not met", CheckStatus::NotMet),
+        figure("Unknown", CheckStatus::Unknown),
         figure("Outside the gateway", CheckStatus::Outside),
     ];
     html! { @if !status.controls.is_empty() { (stats(figures)) } }
@@ -84,7 +85,9 @@ fn checks(visit: &Visit, status: &pb::GetControlStatusResponse) -> Card {
     let mut table =
         Table::new("Checks").column("Check").column("Status").column("Finding and remedy").column("Since");
     let mut checks: Vec<&pb::ControlCheck> = status.checks.iter().collect();
-    checks.sort_by_key(|check| check.status != CheckStatus::NotMet.name());
+    checks.sort_by_key(|check| {
+        [CheckStatus::NotMet, CheckStatus::Unknown].map(|first| check.status != first.name())
+    });
     for check in checks {
         table.push([
             html! { (check.title) },
@@ -113,7 +116,9 @@ fn controls(status: &pb::GetControlStatusResponse, standard: &pb::ComplianceStan
             html! {
                 @for (position, check) in checks.enumerate() {
                     @if position > 0 { ", " }
-                    @if check.status == CheckStatus::NotMet.name() { strong { (check.title) " (not met)" } } @else { (check.title) }
+                    @if check.status == CheckStatus::NotMet.name() { strong { (check.title) " (not met)" } }
+                    @else if check.status == CheckStatus::Met.name() { (check.title) }
+                    @else { (check.title) " (" (check.status) ")" }
                 }
             },
             html! { span.muted { (control.evidence) } },

@@ -1,111 +1,161 @@
-//! Checks of the audit trail: its integrity, its copies and its retention.
+//! Checks of the audit trail's integrity and retention.
 
-use only1mcp_domain::audit::{RetentionClass, Severity};
-use only1mcp_domain::ids::TenantId;
-use only1mcp_domain::lookup::of_tenant;
-use only1mcp_domain::model::{CheckStatus, JobId, RetentionDays, Sink};
+use only1mcp_domain::model::CheckStatus::{NotMet, Unknown};
+use only1mcp_domain::model::{JobId, RetentionDays, SingletonJob};
 
-use super::{MINUTE_MS, Subject, Verdict, names};
-use crate::check::Check;
+use super::{DAY_MS, Definition, Exception, HOUR_MS, MINUTE_MS, SILENT_NODE, Subject, when};
 
 /// Longer than an election or a restart takes.
-const CHECKPOINT_MINUTES_MAX: u64 = 5;
-/// The job reports every minute, unless its node lacks a segment of the trail.
-const VERIFICATION_MINUTES_MAX: u64 = 60;
-/// A receiver that restarts causes fewer failures in a row.
-const SINK_FAILURES_MIN: u32 = 8;
+const CHECKPOINT_AGE_MS_MAX: u64 = 5 * MINUTE_MS;
+/// More than a busy cluster records between two rounds of the job.
+const UNVERIFIED_EVENTS_MAX: u64 = 10_000_000;
 /// An audit covers a year. This includes the six months of the EU AI Act.
 const RETENTION_DAYS_MIN: u32 = 365;
 
-/// The job of the checks verifies new events, and reports a fault as its error.
-pub(crate) fn verified_chain(subject: &Subject<'_>) -> Verdict {
-    let state = subject.state;
-    if !crate::is_monitored(state, subject.tenant) {
-        let finding = "The chain is verified continuously only for tenants that have a framework.";
-        return Verdict::not_met(finding, "Apply a framework record with `ctl apply`.");
-    }
-    let job = state.singleton_jobs.get(&JobId::Controls);
-    if let Some(job) = job.filter(|job| job.attempts > 0) {
-        return Verdict::not_met(
-            format!("The audit chain does not verify after event {}.", job.cursor),
-            "Run `ctl audit verify` against each node. An operator must replace a node on which it fails.",
-        );
-    }
-    let max_ms = VERIFICATION_MINUTES_MAX * MINUTE_MS;
-    if job.is_some_and(|job| job.cursor.0 > 0 && state.log_time.since_ms(job.reported_at) > max_ms) {
-        return Verdict::not_met(
-            format!("No new event has been verified for {VERIFICATION_MINUTES_MAX} minutes."),
-            "An operator must run `only1mcp doctor`, and look for CONTROLS_NOT_CHECKED in the nodes' logs.",
-        );
-    }
-    match subject.failing_nodes(|node| node.checkpoint_age_ms > CHECKPOINT_MINUTES_MAX * MINUTE_MS) {
-        Some(nodes) => Verdict::not_met(
-            format!("Events have had no signed checkpoint for {CHECKPOINT_MINUTES_MAX} minutes on {nodes}."),
-            "An operator must run `only1mcp doctor`, and follow the runbook CheckpointsLate.",
-        ),
-        None => subject.met_on_all_nodes("New events verify, and signed checkpoints cover them."),
-    }
+pub(crate) const VERIFIED_CHAIN: Definition = Definition {
+    name: "verified_chain",
+    title: "Verified audit chain",
+    claim: "New events verify, and signed checkpoints cover them.",
+    not_covered: "One node verifies each event once, starting with the newest million; `ctl audit verify` \
+                  covers the rest. Calls in the seal mode `journaled` can be lost before they reach the \
+                  chain.",
+    exceptions: &[
+        Exception {
+            id: "no_framework",
+            status: NotMet,
+            finding: "The chain is verified continuously only for tenants that have a framework.",
+            remedy: "Apply a framework record with `ctl apply`.",
+            find: |subject| when(!crate::is_monitored(subject.state, subject.tenant)),
+        },
+        Exception {
+            id: "broken",
+            status: NotMet,
+            finding: "The audit chain does not verify after event {}.",
+            remedy: "Run `ctl audit verify` against each node. An operator must replace a node on which it \
+                     fails.",
+            find: |subject| job(subject).filter(|job| job.attempts > 0).map(|job| job.cursor.to_string()),
+        },
+        Exception {
+            id: "stalled",
+            status: NotMet,
+            finding: "No new event has been verified for 60 minutes.",
+            remedy: "An operator must run `only1mcp doctor`, and look for CONTROLS_NOT_CHECKED in the \
+                     nodes' logs.",
+            find: |subject| {
+                when(
+                    job(subject)
+                        .is_some_and(|job| subject.age_ms(job.reported_at.0) > HOUR_MS && job.cursor.0 > 0),
+                )
+            },
+        },
+        Exception {
+            id: "unsigned",
+            status: NotMet,
+            finding: "Events have had no signed checkpoint for 5 minutes on {}.",
+            remedy: "An operator must run `only1mcp doctor`, and follow the runbook CheckpointsLate.",
+            find: |subject| subject.failing_nodes(|node| node.checkpoint_age_ms > CHECKPOINT_AGE_MS_MAX),
+        },
+        Exception {
+            id: "damaged",
+            status: NotMet,
+            finding: "The scrubber has found damaged data on {}.",
+            remedy: "An operator must follow the advice of `only1mcp doctor`, and then restart or replace \
+                     that node.",
+            find: |subject| subject.failing_nodes(|node| node.has_damaged_data),
+        },
+        Exception {
+            id: "behind",
+            status: Unknown,
+            finding: "Verification has not begun, or is more than ten million events behind.",
+            remedy: "Wait a minute. If this lasts, an operator must look for CONTROLS_NOT_CHECKED in the \
+                     nodes' logs.",
+            find: |subject| {
+                let verified = job(subject).map_or(0, |job| job.cursor.0);
+                when(
+                    verified == 0
+                        || subject.state.chain.index.0.saturating_sub(verified) > UNVERIFIED_EVENTS_MAX,
+                )
+            },
+        },
+        Exception {
+            id: "lacking",
+            status: Unknown,
+            finding: "Parts of the audit trail are missing on {}.",
+            remedy: "Wait until they are fetched. If this lasts, an operator must look for \
+                     AUDIT_SEGMENT_LACKING in the nodes' logs.",
+            find: |subject| subject.failing_nodes(|node| node.lacks_segments),
+        },
+        SILENT_NODE,
+    ],
+};
+
+pub(crate) const RETENTION: Definition = Definition {
+    name: "retention",
+    title: "Audit retention",
+    claim: "Audit events of every class are kept for at least 365 days.",
+    not_covered: "Events that a restore or a lost node has cost, which evidence packs list, and your other \
+                  documents.",
+    exceptions: &[
+        Exception {
+            id: "short",
+            status: NotMet,
+            finding: "Some classes of audit events are kept for less than 365 days.",
+            remedy: "An operator must run `ctl audit retention set {}`.",
+            find: |subject| missing_settings(subject, RETENTION_DAYS_MIN),
+        },
+        Exception {
+            id: "dropped",
+            status: NotMet,
+            finding: "A shorter retention has already dropped events that are less than 365 days old.",
+            remedy: "Keep the exports, sinks or backups that have them. This exception ends in {} days.",
+            find: |subject| days_of_loss(subject, RETENTION_DAYS_MIN),
+        },
+    ],
+};
+
+pub(crate) const HIPAA_RETENTION: Definition = Definition {
+    name: "hipaa_retention",
+    title: "Six-year retention",
+    claim: "Audit events of every class are kept for at least 2192 days.",
+    not_covered: "Events that a restore or a lost node has cost, which evidence packs list, and your other \
+                  documents.",
+    exceptions: &[
+        Exception {
+            id: "short",
+            status: NotMet,
+            finding: "Some classes of audit events are kept for less than 2192 days.",
+            remedy: "An operator must run `ctl audit retention set {}`.",
+            find: |subject| missing_settings(subject, RetentionDays::HIPAA_MIN),
+        },
+        Exception {
+            id: "dropped",
+            status: NotMet,
+            finding: "A shorter retention has already dropped events that are less than 2192 days old.",
+            remedy: "Keep the exports, sinks or backups that have them. This exception ends in {} days.",
+            find: |subject| days_of_loss(subject, RetentionDays::HIPAA_MIN),
+        },
+    ],
+};
+
+/// The job of the checks verifies new events every minute, and reports a fault as its error.
+fn job<'s>(subject: &Subject<'s>) -> Option<&'s SingletonJob> {
+    subject.state.singleton_jobs.get(&JobId::Controls)
 }
 
-fn receives_trail(sink: &Sink, tenant: &TenantId) -> bool {
-    let covers_tenant = if sink.tenants.is_empty() {
-        sink.tenant == *tenant
-    } else {
-        sink.tenants.iter().any(|named| named == "*" || named == tenant.as_str())
-    };
-    let is_unfiltered = sink.filter.is_empty()
-        && Severity::parse(&sink.severity_min).is_none_or(|severity| severity == Severity::Info);
-    let takes_events = sink.kind().takes_trail() && !matches!(sink.form(), "costs" | "reports");
-    sink.enabled && takes_events && is_unfiltered && covers_tenant
+fn missing_settings(subject: &Subject<'_>, days: u32) -> Option<String> {
+    let short = subject.state.retention.days.classes_below(days);
+    let settings: Vec<String> = short.iter().map(|class| format!("{}={days}", class.name())).collect();
+    (!settings.is_empty()).then(|| settings.join(" "))
 }
 
-pub(crate) fn sinks(subject: &Subject<'_>) -> Verdict {
-    let (state, tenant, system) = (subject.state, subject.tenant, TenantId::system());
-    let of_operators = of_tenant(&state.plain.sinks, &system).filter(|_| !tenant.is_system());
-    let all = of_tenant(&state.plain.sinks, tenant).chain(of_operators);
-    let receivers: Vec<&Sink> = all.filter(|sink| receives_trail(sink, tenant)).collect();
-    if receivers.is_empty() {
-        let remedy =
-            "Add a sink without a filter, such as a SIEM or a bucket: see Audit sinks in the manual.";
-        return Verdict::not_met("No enabled sink receives the whole audit trail.", remedy);
-    }
-    // A node that takes over a sink counts its failures from one again. That must not look like a recovery.
-    let was_failing =
-        subject.recorded(Check::Sinks.name()).is_some_and(|result| result.status() == CheckStatus::NotMet);
-    let failures_min = if was_failing { 1 } else { SINK_FAILURES_MIN };
-    let is_failing =
-        |sink: &&Sink| state.singleton_jobs.get(&sink.job()).is_some_and(|job| job.attempts >= failures_min);
-    let failing: Vec<&Sink> = receivers.into_iter().filter(is_failing).collect();
-    match names(failing.iter().filter(|sink| sink.tenant == *tenant).map(|sink| &sink.id)) {
-        Some(own) => Verdict::not_met(
-            format!("These sinks keep failing: {own}."),
-            "Fix the errors that `ctl sink list` shows. Delivery continues where it stopped.",
-        ),
-        None if failing.is_empty() => Verdict::met("The audit trail is delivered to a sink."),
-        None => Verdict::not_met(
-            "A sink of the operators keeps failing.",
-            "An operator must fix the errors that `ctl sink list --tenant system` shows.",
-        ),
-    }
-}
-
-pub(crate) fn retention(subject: &Subject<'_>) -> Verdict {
-    kept_for(subject, RETENTION_DAYS_MIN)
-}
-
-pub(crate) fn hipaa_retention(subject: &Subject<'_>) -> Verdict {
-    kept_for(subject, RetentionDays::HIPAA_MIN)
-}
-
-fn kept_for(subject: &Subject<'_>, days: u32) -> Verdict {
-    let short: Vec<&str> =
-        subject.state.retention.days.classes_below(days).into_iter().map(RetentionClass::name).collect();
-    if short.is_empty() {
-        return Verdict::met(format!("Audit events of every class are kept for at least {days} days."));
-    }
-    let settings: Vec<String> = short.iter().map(|class| format!("{class}={days}")).collect();
-    Verdict::not_met(
-        format!("These classes of audit events are kept for less than {days} days: {}.", short.join(", ")),
-        format!("An operator must run `ctl audit retention set {}`.", settings.join(" ")),
-    )
+/// Returns for how many more days the events that were dropped during the tenant's life should have been kept.
+fn days_of_loss(subject: &Subject<'_>, days: u32) -> Option<String> {
+    let created_at = subject.state.tenants.get(subject.tenant)?.value.created_at;
+    let drops = subject.state.dropped.values().map(|applied| &applied.drop);
+    let newest = drops
+        .filter(|drop| drop.dropped > 0 && !drop.rule.classes.is_empty())
+        .map(|drop| drop.newest)
+        .max()?;
+    let left_ms = (u64::from(days) * DAY_MS).saturating_sub(subject.age_ms(newest.0));
+    (newest >= created_at && left_ms > 0).then(|| left_ms.div_ceil(DAY_MS).to_string())
 }

@@ -37,17 +37,7 @@ pub(super) fn gaps(inventory: &Inventory<'_>) -> Vec<String> {
         gaps.push(format!("No processing activity gives a purpose for these upstreams: {uncovered}."));
     }
     for activity in &activities {
-        let fields = [
-            ("legal_basis", activity.legal_basis.is_empty()),
-            ("controller", activity.controller.is_empty()),
-            ("contact", activity.contact.is_empty()),
-            ("data_subjects", activity.data_subjects.is_empty()),
-            ("data_categories", activity.data_categories.is_empty()),
-            ("transfers", activity.transfers.is_empty()),
-            // The gateway knows its own retention.
-            ("retention", activity.retention.is_empty() && !activity.upstreams.is_empty()),
-        ];
-        let missing = joined(fields.into_iter().filter(|(_, is_empty)| *is_empty).map(|(name, _)| name));
+        let missing = joined(activity.missing_fields());
         if !missing.is_empty() {
             gaps.push(format!("The activity {} lacks {missing}.", activity.id));
         }

@@ -75,6 +75,11 @@ impl State {
             .collect()
     }
 
+    /// Returns the `first_index` of the campaigns that last kept the grant, or an earlier version of it.
+    pub fn grant_kept_in(&self, grant: &Grant) -> &[u64] {
+        self.grant_activity.of(grant).map(|activity| activity.reviewed_in.as_slice()).unwrap_or_default()
+    }
+
     /// Whether an enabled principal may decide on the grants of `holder`, a member of `team`.
     pub fn has_reviewer(&self, review: &AccessReview, holder: &PrincipalId, team: &str) -> bool {
         let mut ids =

@@ -36,6 +36,12 @@ impl Sink {
             && is_on_loopback(&self.url.replacen("postgres", "http", 1))
     }
 
+    /// Whether its deliveries use TLS, or do not leave the node's host. Only sockets can have another address.
+    pub fn is_encrypted_in_transit(&self) -> bool {
+        let plain = self.url.strip_prefix("tcp://").or_else(|| self.url.strip_prefix("udp://"));
+        plain.is_none_or(|host| is_on_loopback(&format!("http://{host}")))
+    }
+
     /// Returns the fields that a sink of this type must leave empty at any feature level, named as in files.
     pub fn unsupported_fields(&self) -> Vec<&'static str> {
         let unsupported = self
