@@ -6,7 +6,7 @@ use only1mcp_domain::model::{Incident, REVIEW_CLOSE_ACTION};
 use only1mcp_text::csv_line;
 
 use crate::event_tables::{is_covered, tables};
-use crate::gaps::{Losses, is_loss};
+use crate::gaps::{Losses, check_gaps, is_loss};
 use crate::manifest::{Manifest, PackFile, TableSource};
 use crate::table::TableWriter;
 
@@ -169,6 +169,7 @@ impl Collector {
     pub fn finish(self, manifest: &mut Manifest) -> (Summary, Vec<PackFile>) {
         let (timeline, mut files) = (self.history.finish(), Vec::new());
         manifest.gaps.extend(self.losses.gaps(&timeline));
+        manifest.gaps.extend(check_gaps(manifest, &timeline));
         let texts = Some(self.texts).filter(|texts| texts.entry.rows > 0);
         for writer in self.writers.into_iter().chain(texts) {
             let (entry, rest) = writer.finish();

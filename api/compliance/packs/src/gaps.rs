@@ -2,12 +2,14 @@
 
 use std::collections::BTreeSet;
 
-use only1mcp_controls::Timeline;
+use only1mcp_controls::{Check, Timeline};
 use only1mcp_domain::audit::{AuditEvent, EventOutcome};
+use only1mcp_domain::model::CheckStatus;
 use only1mcp_domain::state::State;
 use only1mcp_text::time::utc_text;
 
 use crate::collect::REPORT_ROWS_MAX;
+use crate::contents::{mapped_controls, times_text};
 use crate::manifest::{Gap, Manifest};
 
 /// The operators' events after which events of any tenant can be missing.
@@ -83,6 +85,24 @@ pub fn scope_gaps(manifest: &Manifest, state: &State) -> Vec<Gap> {
         gaps.push(Gap::new("calls_omitted", "The table of admitted calls was left out on request."));
     }
     gaps.extend(GENERAL.map(|(kind, text)| Gap::new(kind, text)));
+    gaps
+}
+
+/// Returns the times in which the tenant was monitored, but a check of the framework gave no evidence.
+pub(crate) fn check_gaps(manifest: &Manifest, timeline: &Timeline) -> Vec<Gap> {
+    let is_mapped = |check: &Check| {
+        mapped_controls(manifest).iter().any(|control| control.checks().any(|one| one == *check))
+    };
+    let mut gaps = Vec::new();
+    for check in Check::ALL.into_iter().filter(is_mapped) {
+        for (status, what) in
+            [(None, "had no result"), (Some(CheckStatus::Outside), "had nothing to examine")]
+        {
+            if let Some(times) = times_text(&timeline.times_with(check.name(), status)) {
+                gaps.push(Gap::new("unchecked", format!("The check \"{}\" {what} {times}.", check.title())));
+            }
+        }
+    }
     gaps
 }
 

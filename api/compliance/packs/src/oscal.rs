@@ -1,13 +1,14 @@
 //! The mapping as an OSCAL component definition, and the period as assessment results. The results have observations and
 //! hashed evidence but no findings, which only an auditor makes. Source: NIST OSCAL 1.2.1, JSON format reference.
 
-use only1mcp_controls::NOTICE;
+use only1mcp_controls::{Check, NOTICE};
+use only1mcp_domain::model::CheckStatus;
 use only1mcp_files::values::time_text;
 use only1mcp_text::time::utc_text;
 use serde_json::{Value, json};
 
 use crate::collect::REPORT_ROWS_MAX;
-use crate::contents::{Contents, lapse_text, status_text};
+use crate::contents::{Contents, lapse_text, status_text, times_text};
 use crate::manifest::{Manifest, sha256};
 
 const OSCAL_VERSION: &str = "1.2.1";
@@ -121,6 +122,15 @@ fn observations(contents: &Contents) -> Vec<Value> {
             utc_text(manifest.created_ms),
             check.finding
         )];
+        lines.push(
+            match times_text(&contents.summary.timeline.times_with(&check.id, Some(CheckStatus::Met))) {
+                Some(times) => format!("In the period, recorded as met {times}."),
+                None => "In the period, never recorded as met.".to_owned(),
+            },
+        );
+        lines.extend(
+            Check::parse(&check.id).map(|one| format!("Not covered: {}", one.definition().not_covered)),
+        );
         let lapses = contents.summary.timeline.lapses.iter().filter(|lapse| lapse.check == check.id);
         lines.extend(
             lapses

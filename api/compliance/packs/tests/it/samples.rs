@@ -19,7 +19,7 @@ use only1mcp_proofs::{
 const ORIGIN: Origin = Origin { cluster: Digest([7; 32]), epoch: 1 };
 pub const CLUSTER_KEY: u8 = 1;
 
-fn event(at_ms: u64, tenant: &str, kind: EventKind, action: &str, resource: (&str, &str)) -> AuditEvent {
+pub fn event(at_ms: u64, tenant: &str, kind: EventKind, action: &str, resource: (&str, &str)) -> AuditEvent {
     AuditEvent {
         kind,
         severity: Severity::Info,
