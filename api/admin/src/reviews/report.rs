@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use only1mcp_domain::activity::AuditReadKind;
 use only1mcp_domain::audit::{AuditEvent, EventKind, Expired, RetentionClass};
-use only1mcp_domain::ids::{GrantId, PrincipalId, RecordId, TenantId};
-use only1mcp_domain::model::{REVIEW_OUTCOME_ACTION, ReviewCampaign};
+use only1mcp_domain::ids::{PrincipalId, RecordId, RoleId, TenantId};
+use only1mcp_domain::model::{Grant, REVIEW_OUTCOME_ACTION, ReviewCampaign};
 use only1mcp_domain::state::State;
 use only1mcp_index::{Probe, Selector, Span};
 use only1mcp_proto::admin as pb;
@@ -86,8 +86,9 @@ impl Reader {
         let rendered = tokio::task::spawn_blocking(move || {
             add_names(&core, &view.state, &tenant, tally.items_mut());
             for item in tally.items_mut() {
-                item.holds_role_now = holds_role(&view.state, &tenant, item);
-                item.used_again = is_used_again(&view.state, &tenant, item);
+                let grants = grants_of_role(&view.state, &tenant, item);
+                item.holds_role_now = grants.iter().any(|grant| grant.is_in_force(view.state.log_time));
+                item.used_again = grants.iter().any(|grant| is_used_again(&view.state, grant, item));
             }
             let report = tally.finish(author, view.now.0, head);
             render(&report, &format).map(|file| (file, report.summary))
@@ -148,18 +149,20 @@ fn calls_probe(tenant: &TenantId, tally: &Tally) -> Option<(u64, Probe)> {
     Some((first, Probe::from(calls).with_dropped_admissions()))
 }
 
-fn holds_role(state: &State, tenant: &TenantId, item: &pb::ReviewItem) -> bool {
-    let Ok(principal) = PrincipalId::new(&item.principal) else { return false };
-    let ids = state.lookup.grants_of(tenant, &principal);
-    ids.filter_map(|id| state.grants.get(&(tenant.clone(), id.clone())))
-        .any(|record| record.value.role.as_str() == item.role && record.value.is_in_force(state.log_time))
+/// Returns the grants that give the item's role to its holder, directly or by inheritance.
+fn grants_of_role<'s>(state: &'s State, tenant: &TenantId, item: &pb::ReviewItem) -> Vec<&'s Grant> {
+    let (Ok(principal), Ok(role)) = (PrincipalId::new(&item.principal), RoleId::new(&item.role)) else {
+        return Vec::new();
+    };
+    let (ids, roles) = (state.lookup.grants_of(tenant, &principal), [role].into());
+    let records = ids.filter_map(|id| state.grants.get(&(tenant.clone(), id.clone())));
+    records.map(|record| &record.value).filter(|grant| state.grant_gives_any(grant, &roles)).collect()
 }
 
 /// Only the events of calls name their grant, so other use is found in the state.
-fn is_used_again(state: &State, tenant: &TenantId, item: &pb::ReviewItem) -> bool {
-    let record = GrantId::new(&item.grant).ok().and_then(|id| state.grants.get(&(tenant.clone(), id)));
-    let own = record.map(|record| &record.value).filter(|grant| grant.principal.as_str() == item.principal);
-    own.and_then(|grant| state.grant_last_used(grant)).is_some_and(|at| at.0 >= item.decided_at_ms)
+fn is_used_again(state: &State, grant: &Grant, item: &pb::ReviewItem) -> bool {
+    (grant.id.as_str() == item.grant || grant.created_at.0 >= item.decided_at_ms)
+        && state.grant_last_used(grant).is_some_and(|at| at.0 >= item.decided_at_ms)
 }
 
 fn render(report: &Report, format: &str) -> Result<Vec<u8>, AdminError> {

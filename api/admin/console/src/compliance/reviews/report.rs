@@ -5,7 +5,7 @@ use maud::html;
 use only1mcp_design::{Card, Empty, Stat, Table, Tone, badge, callout, format, icon, icons, stats};
 use only1mcp_domain::model::ReviewOutcome;
 use only1mcp_proto::admin as pb;
-use only1mcp_reviews::{outcome_label, remedy};
+use only1mcp_reviews::{is_conclusive, outcome_label, remedy};
 use only1mcp_text::visible;
 
 use super::{PATH, TITLE, path_of};
@@ -37,7 +37,7 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
     let count = |outcome: ReviewOutcome| campaign.outcomes.get(outcome.name()).copied().unwrap_or(0);
     let outcomes = ReviewOutcome::ALL.iter().copied().filter(|outcome| count(*outcome) > 0);
     let figures = outcomes.map(|outcome| Stat::new(outcome_label(outcome), format::count(count(outcome))));
-    let tone = match (report.used_grants, report.gaps.is_empty()) {
+    let tone = match (report.used_grants, is_conclusive(&report)) {
         (0, true) => Tone::Success,
         (0, false) => Tone::Warning,
         _ => Tone::Danger,
