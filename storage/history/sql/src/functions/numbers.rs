@@ -139,8 +139,9 @@ pub(super) fn decimal(name: &str, mut arguments: Vec<Typed>, compute: Compute) -
     };
     let result = Kind::numeric(whole, scale, is_fixed);
     let by_rows = scalar::strict(name, arguments.clone(), result, compute);
-    // Arrow is much faster, and exact if the result has room for all digits.
-    let has_room = result.digits().is_some_and(|digits| (digits.whole, digits.scale) == (whole, scale));
+    // Arrow is much faster, and exact if the result has room for all decimals.
+    let has_room =
+        result.digits().is_some_and(|digits| digits.scale == scale && (digits.whole == whole || !is_fixed));
     let kernel: Kernel = match (name, arguments.len(), has_room) {
         ("+", 2, true) => numeric::add,
         ("-", 2, true) => numeric::sub,

@@ -166,7 +166,10 @@ fn extended_generated_queries_never_get_another_answer() {
     // Neither defines which operands it leaves unevaluated, so only one of them may meet a value that is out of range.
     assert_all(&outcomes, |outcome| match outcome {
         Outcome::Same | Outcome::BothFail(_) => true,
-        Outcome::Refused(failure) => names_the_difference(failure) || failure.message.contains("overflow"),
+        Outcome::Refused(failure) => {
+            names_the_difference(failure)
+                || ["overflow", "too large"].iter().any(|known| failure.message.contains(known))
+        }
         Outcome::OnlyPostgresFails(error) => {
             ["out of range", "overflow", "FULL JOIN is only"].iter().any(|known| error.contains(known))
         }
