@@ -9,6 +9,7 @@ mod generated;
 pub mod grpc;
 pub mod image;
 mod redacted;
+pub mod shares;
 
 pub use generated::admin::v1 as admin;
 pub use generated::envoy;

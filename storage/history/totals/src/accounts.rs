@@ -19,9 +19,9 @@ pub fn account_key(budget: &BudgetId, measure: Measure, subject: &str) -> String
     key
 }
 
-/// Returns the key and the sums of each charge of the record on a budget.
+/// Returns the key and the sums of each charge of the record on a budget. An opening balance is not usage of its day.
 pub(crate) fn charges(record: &CostRecord) -> impl Iterator<Item = (String, Sums)> {
-    record.charges.iter().filter_map(|charge| {
+    record.charges.iter().filter(|_| !record.is_opening_balance()).filter_map(|charge| {
         let LimitId::Budget(budget) = &charge.account.limit else { return None };
         let sums = Sums { records: 1, cost: PicoUsd(charge.amount), ..Sums::default() };
         Some((account_key(budget, charge.measure?, &charge.account.subject), sums))

@@ -1,11 +1,12 @@
 //! Reports by several dimensions, or of the records that meet conditions. A group is one combination of values.
 
-use only1mcp_domain::cost::{Cost, CostRecord};
+use only1mcp_domain::cost::CostRecord;
 use only1mcp_domain::ledger::LimitId;
 use only1mcp_domain::time::TimestampMs;
 
 use crate::dimension::{Calendar, Dimension};
 use crate::history::{CostHistory, Source};
+use crate::posting::Posting;
 use crate::report::{Grouping, Report};
 use crate::sums::TotalsError;
 
@@ -71,17 +72,13 @@ impl<S: Source> CostHistory<'_, S> {
             return Ok(true);
         }
         let original = self.original(record).await?;
-        Ok(holds(filter, record, original.as_ref().unwrap_or(record).cost.as_deref())?)
+        Ok(holds(filter, Posting { record, original: original.as_ref() })?)
     }
 }
 
-pub(crate) fn holds(
-    filter: &[Condition<'_>],
-    record: &CostRecord,
-    cost: Option<&Cost>,
-) -> Result<bool, TotalsError> {
+pub(crate) fn holds(filter: &[Condition<'_>], posting: Posting<'_>) -> Result<bool, TotalsError> {
     for condition in filter {
-        if condition.dimension.key(record, cost, &mut Calendar::default())? != condition.value {
+        if condition.dimension.key(posting, &mut Calendar::default())? != condition.value {
             return Ok(false);
         }
     }

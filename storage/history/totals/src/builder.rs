@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use indexmap::{IndexMap, IndexSet};
-use only1mcp_domain::cost::{Cost, CostPosition, CostRecord};
+use only1mcp_domain::cost::{CostPosition, CostRecord};
 use only1mcp_domain::ledger::LimitId;
 use only1mcp_domain::money::PicoUsd;
 use only1mcp_domain::time::TimestampMs;
@@ -12,7 +12,10 @@ use crate::accounts;
 use crate::dimension::Attribute;
 use crate::history::{CostHistory, Source};
 use crate::joint::JointRows;
-use crate::part::{ACCOUNT_TABLE, Class, KIND_TABLE, Layer, Part, Row, TIME_TABLE, Table, tag_table};
+use crate::part::{
+    ACCOUNT_TABLE, BASIS_TABLE, Class, KIND_TABLE, Layer, Part, Row, TIME_TABLE, Table, tag_table,
+};
+use crate::posting::Posting;
 use crate::span::{DAY_MS, QUARTER_HOUR_MS, Span, first_position, round_down};
 use crate::sums::{Sums, TotalsError, amount};
 
@@ -64,7 +67,7 @@ impl<S: Source> CostHistory<'_, S> {
         while let Some(records) = scan.page().await? {
             for record in &records {
                 let original = self.original(record).await?;
-                builder.add(record, original.as_ref().unwrap_or(record).cost.as_deref())?;
+                builder.add(Posting { record, original: original.as_ref() })?;
                 if builder.bytes >= self.bounds.part_bytes_max
                     || builder.records >= self.bounds.part_records_max
                 {
@@ -106,8 +109,8 @@ struct Builder {
 }
 
 impl Builder {
-    /// Adds a record. `cost` is the cost of the call that the record is about.
-    fn add(&mut self, record: &CostRecord, cost: Option<&Cost>) -> Result<(), TotalsError> {
+    fn add(&mut self, posting: Posting<'_>) -> Result<(), TotalsError> {
+        let (record, cost) = (posting.record, posting.call());
         self.records += 1;
         let tags = || cost.into_iter().flat_map(|cost| &cost.tags);
         let quarter_hour = round_down(record.log_time, QUARTER_HOUR_MS).0.to_string();
@@ -115,14 +118,16 @@ impl Builder {
             let class = self.class_index(Class {
                 limits,
                 tags: tags().map(|(key, _)| key.clone()).collect(),
-                corrected_day_ms: record.corrects.map(|position| round_down(position.at, DAY_MS).0),
+                has_own_basis: record.adjustment.is_some(),
+                corrected_ms: record.corrects.map(|position| round_down(position.at, QUARTER_HOUR_MS).0),
             });
-            let sums = Sums::of(record, amount)?;
+            let sums = Sums::of(posting, amount)?;
             if self.layer == Layer::Joint {
-                self.bytes += self.joint.add(class, record, cost, &sums)?;
+                self.bytes += self.joint.add(class, posting, &sums)?;
                 continue;
             }
             self.add_to_row(KIND_TABLE, class, record.kind.text(), &sums)?;
+            self.add_to_row(BASIS_TABLE, class, posting.basis().code(), &sums)?;
             self.add_to_row(TIME_TABLE, class, &quarter_hour, &sums)?;
             for attribute in Attribute::ALL {
                 self.add_to_row(attribute.name(), class, &attribute.key(&record.tenant, cost), &sums)?;

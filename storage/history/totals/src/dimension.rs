@@ -3,12 +3,13 @@
 use std::borrow::Cow;
 
 use only1mcp_domain::activity::ItemKind;
-use only1mcp_domain::cost::{Cost, CostRecord};
+use only1mcp_domain::cost::Cost;
 use only1mcp_domain::ids::{PrincipalId, TenantId};
 use only1mcp_domain::ledger::Period;
 use only1mcp_domain::model::PeriodKind;
 use only1mcp_domain::time::{TimestampMs, Zones};
 
+use crate::posting::Posting;
 use crate::sums::TotalsError;
 
 /// Records without a value in the dimension form the group with the empty key.
@@ -17,6 +18,7 @@ pub enum Dimension<'a> {
     /// One group for all records.
     None,
     Kind,
+    Basis,
     /// Days or months in a time zone. The key of a group is its start, in milliseconds since the Unix epoch.
     Period {
         zones: &'a dyn Zones,
@@ -34,22 +36,24 @@ impl Dimension<'_> {
         match self {
             Self::None => "none".to_owned(),
             Self::Kind => "kind".to_owned(),
+            Self::Basis => "basis".to_owned(),
             Self::Period { zone, kind, .. } => format!("{kind:?} in {zone}"),
             Self::Attribute(attribute) => attribute.name().to_owned(),
             Self::Tag(tag) => format!("tag {tag}"),
         }
     }
 
-    /// Returns the key of the record's group. `cost` is the cost of the call that the record is about.
+    /// Returns the key of the record's group.
     pub(crate) fn key<'r>(
         self,
-        record: &'r CostRecord,
-        cost: Option<&'r Cost>,
+        posting: Posting<'r>,
         calendar: &mut Calendar,
     ) -> Result<Cow<'r, str>, TotalsError> {
+        let (record, cost) = (posting.record, posting.call());
         Ok(match self {
             Self::None => "".into(),
             Self::Kind => record.kind.text().into(),
+            Self::Basis => posting.basis().code().into(),
             Self::Period { zones, zone, kind } => calendar.key(zones, zone, kind, record.log_time)?.into(),
             Self::Attribute(attribute) => attribute.key(&record.tenant, cost),
             Self::Tag(tag) => cost.and_then(|cost| cost.tags.get(tag)).map_or("", String::as_str).into(),

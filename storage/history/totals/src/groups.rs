@@ -4,6 +4,7 @@ use indexmap::IndexMap;
 use only1mcp_domain::money::PicoUsd;
 
 use crate::history::Bounds;
+use crate::shares::BasisSums;
 use crate::sums::{Sums, TotalsError};
 
 /// The sums of one report. The groups that appear first are kept apart, so each of them is exact. The group with the
@@ -17,6 +18,8 @@ pub struct Groups {
     has_empty_key: bool,
     /// All further groups in one sum.
     merged: Sums,
+    /// The calls of corrections that are in another group than what they correct. Only the total includes both.
+    pub(crate) corrected_across: BasisSums,
 }
 
 /// The groups as a report lists them.
@@ -33,8 +36,16 @@ pub struct Listing {
 
 impl Groups {
     pub(crate) fn new(bounds: Bounds) -> Self {
-        let (without_key, merged) = Default::default();
-        Self { bounds, separate: IndexMap::new(), key_bytes: 0, without_key, has_empty_key: false, merged }
+        let (without_key, merged, corrected_across) = Default::default();
+        Self {
+            bounds,
+            separate: IndexMap::new(),
+            key_bytes: 0,
+            without_key,
+            has_empty_key: false,
+            merged,
+            corrected_across,
+        }
     }
 
     pub(crate) fn add(&mut self, key: &str, sums: &Sums) -> Result<(), TotalsError> {
@@ -58,10 +69,15 @@ impl Groups {
         self.separate.len() * (size_of::<(String, Sums)>() + 24) + self.key_bytes
     }
 
-    /// Returns the cost of a group; `None` if it may be among those that were not kept apart.
-    pub fn cost_of(&self, key: &str) -> Option<PicoUsd> {
+    /// Returns the sums of a group; `None` if it may be among those that were not kept apart.
+    pub fn sums_of(&self, key: &str) -> Option<Sums> {
         let group = if key.is_empty() { Some(&self.without_key) } else { self.separate.get(key) };
-        group.map(|sums| sums.cost).or(self.is_complete().then_some(PicoUsd::ZERO))
+        group.copied().or_else(|| self.is_complete().then(Sums::default))
+    }
+
+    /// Returns the cost in [`Self::sums_of`].
+    pub fn cost_of(&self, key: &str) -> Option<PicoUsd> {
+        self.sums_of(key).map(|sums| sums.cost)
     }
 
     /// Whether all groups are kept apart.
@@ -69,11 +85,25 @@ impl Groups {
         self.merged.records == 0
     }
 
-    /// Returns the cost of all groups.
+    /// Returns the sums of all groups.
     /// Errors: `Overflow`.
+    pub fn total(&self) -> Result<Sums, TotalsError> {
+        let mut total = self.total_without(|_| false)?;
+        total.shares.add(&self.corrected_across)?;
+        Ok(total)
+    }
+
+    /// Returns the sums of the groups that are not listed.
+    /// Errors: `Overflow`.
+    pub fn total_without(&self, is_listed: impl Fn(&str) -> bool) -> Result<Sums, TotalsError> {
+        let mut total = self.merged;
+        self.iter().filter(|(key, _)| !is_listed(key)).try_for_each(|(_, sums)| total.add(sums))?;
+        Ok(total)
+    }
+
+    /// Returns the cost in [`Self::total`].
     pub fn total_cost(&self) -> Result<PicoUsd, TotalsError> {
-        let all = self.separate.values().chain([&self.without_key, &self.merged]);
-        Ok(all.map(|sums| sums.cost).try_fold(PicoUsd::ZERO, PicoUsd::checked_add)?)
+        Ok(self.total()?.cost)
     }
 
     /// Returns the groups that are kept apart.
@@ -90,6 +120,7 @@ impl Groups {
     /// Lists the first `max` groups, by key if `in_key_order` and else by cost, the highest first.
     /// Errors: `Overflow`.
     pub fn list(self, max: usize, in_key_order: bool) -> Result<Listing, TotalsError> {
+        let total = self.total()?;
         let Self { separate, without_key, has_empty_key, merged, .. } = self;
         let mut groups: Vec<(String, Sums)> = separate.into_iter().collect();
         groups.extend(has_empty_key.then(|| (String::new(), without_key)));
@@ -103,8 +134,6 @@ impl Groups {
         let mut rest = merged;
         groups.iter().skip(max).try_for_each(|(_, sums)| rest.add(sums))?;
         groups.truncate(max);
-        let mut total = rest;
-        groups.iter().try_for_each(|(_, sums)| total.add(sums))?;
         Ok(Listing { groups, rest: (rest_groups > 0).then_some(rest), rest_groups, too_many, total })
     }
 }

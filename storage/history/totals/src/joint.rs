@@ -1,18 +1,18 @@
-//! Joint totals: one row for each combination of kind, attributes and tags that occurs in a span. A row names its values
-//! by their indexes in the part's dictionary.
+//! Joint totals: one row for each combination of kind, basis, attributes and tags that occurs in a span. A row names its
+//! values by their indexes in the part's dictionary.
 
 use indexmap::{IndexMap, IndexSet};
-use only1mcp_domain::cost::{Cost, CostRecord};
 use only1mcp_domain::time::TimestampMs;
 
 use crate::breakdown::{Condition, write_key};
 use crate::dimension::{Attribute, Calendar, Dimension};
-use crate::part::{Class, Part, Row, Table};
+use crate::part::{Class, EXPIRED_BASIS, Part, Row, Selected, Table};
+use crate::posting::Posting;
 use crate::sums::{Sums, TotalsError};
 
 const TABLE: &str = "joint";
 
-/// The index of a class, and the codes of the kind, of [`Attribute::ALL`] and of the tags that the class names.
+/// The index of a class, and the codes of the kind, the basis, [`Attribute::ALL`] and the tags that the class names.
 type RowKey = (usize, Vec<u64>);
 
 /// The joint totals of a part that is being computed.
@@ -29,16 +29,20 @@ impl JointRows {
     pub(crate) fn add(
         &mut self,
         class: usize,
-        record: &CostRecord,
-        cost: Option<&Cost>,
+        posting: Posting<'_>,
         sums: &Sums,
     ) -> Result<usize, TotalsError> {
+        let (record, cost) = (posting.record, posting.call());
         let attributes = Attribute::ALL.map(|attribute| attribute.key(&record.tenant, cost));
         let tags = cost.into_iter().flat_map(|cost| cost.tags.values()).map(String::as_str);
         let mut bytes = 0;
         self.probe.0 = class;
         self.probe.1.clear();
-        for value in [record.kind.text()].into_iter().chain(attributes.iter().map(|key| &**key)).chain(tags) {
+        for value in [record.kind.text(), posting.basis().code()]
+            .into_iter()
+            .chain(attributes.iter().map(|key| &**key))
+            .chain(tags)
+        {
             let code = self.values.get_index_of(value).unwrap_or_else(|| {
                 bytes += size_of::<String>() + 24 + value.len();
                 self.values.insert_full(value.to_owned()).0
@@ -68,6 +72,7 @@ enum Column<'a> {
     /// All rows have this value.
     Fixed(String),
     Kind,
+    Basis,
     /// A position in [`Attribute::ALL`].
     Attribute(usize),
     Tag(&'a str),
@@ -79,6 +84,7 @@ impl<'a> Column<'a> {
         Ok(match dimension {
             Dimension::None => Self::Fixed(String::new()),
             Dimension::Kind => Self::Kind,
+            Dimension::Basis => Self::Basis,
             Dimension::Period { zones, zone, kind } => {
                 Self::Fixed(Calendar::default().key(zones, zone, kind, at)?)
             }
@@ -101,10 +107,12 @@ impl<'a> Column<'a> {
         let position = match self {
             Self::Fixed(value) => return Some(value),
             Self::Kind => 0,
+            Self::Basis if !class.has_basis(expired) => return Some(EXPIRED_BASIS.code()),
+            Self::Basis => 1,
             Self::Attribute(_) | Self::Tag(_) if !class.is_attributed(expired) => return Some(""),
-            Self::Attribute(position) => 1 + position,
+            Self::Attribute(position) => 2 + position,
             Self::Tag(tag) => match class.tags.iter().position(|key| key == tag) {
-                Some(position) => 1 + Attribute::ALL.len() + position,
+                Some(position) => 2 + Attribute::ALL.len() + position,
                 None => return Some(""),
             },
         };
@@ -140,7 +148,7 @@ impl<'a> Columns<'a> {
         }
         let values = self.by.iter().map(|column| match column {
             Column::Fixed(value) => Some(value.as_str()),
-            Column::Kind | Column::Attribute(_) | Column::Tag(_) => None,
+            Column::Kind | Column::Basis | Column::Attribute(_) | Column::Tag(_) => None,
         });
         let mut key = String::new();
         write_key(&mut key, values.collect::<Option<Vec<_>>>()?.into_iter());
@@ -148,14 +156,9 @@ impl<'a> Columns<'a> {
     }
 
     /// Returns the keys and sums that count in a report; `None` if a row is malformed.
-    pub(crate) fn select(
-        &self,
-        part: &Part,
-        limit: &str,
-        expired: TimestampMs,
-    ) -> Option<Vec<(String, Sums)>> {
-        let mut groups: IndexMap<String, Sums> = IndexMap::new();
-        let (mut key, mut values) = (String::new(), Vec::new());
+    pub(crate) fn select(&self, part: &Part, limit: &str, expired: TimestampMs) -> Option<Vec<Selected>> {
+        let mut groups: IndexMap<(String, Option<u64>), Sums> = IndexMap::new();
+        let (mut key, mut values) = ((String::new(), None), Vec::new());
         part.visit_rows(TABLE, limit, |class, row| {
             for (column, wanted) in &self.filter {
                 if column.value(part, class, &row, expired)? != *wanted {
@@ -166,13 +169,20 @@ impl<'a> Columns<'a> {
             for column in &self.by {
                 values.push(column.value(part, class, &row, expired)?);
             }
-            write_key(&mut key, values.iter());
+            write_key(&mut key.0, values.iter());
+            key.1 = class.corrected_ms;
+            let sums = class.sums(&row, expired)?;
             if let Some(group) = groups.get_mut(&key) {
-                return group.add(&row.sums()?).ok();
+                return group.add(&sums).ok();
             }
-            groups.insert(key.clone(), row.sums()?);
+            groups.insert(key.clone(), sums);
             Some(())
         })?;
-        Some(groups.into_iter().collect())
+        Some(
+            groups
+                .into_iter()
+                .map(|((key, corrected_ms), sums)| Selected { key, sums, corrected_ms })
+                .collect(),
+        )
     }
 }

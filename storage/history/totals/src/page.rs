@@ -1,6 +1,6 @@
 //! Lists the records behind a report, a page at a time. The totals show which days have none, and those are not read.
 
-use only1mcp_domain::cost::{CostPosition, CostRecord};
+use only1mcp_domain::cost::{CostBasis, CostKind, CostPosition, CostRecord};
 use only1mcp_domain::ledger::LimitId;
 use only1mcp_domain::money::PicoUsd;
 use only1mcp_domain::time::TimestampMs;
@@ -8,7 +8,7 @@ use only1mcp_domain::time::TimestampMs;
 use crate::breakdown::{Breakdown, Condition};
 use crate::history::{CostHistory, Source};
 use crate::span::{DAY_MS, first_position, round_down};
-use crate::sums::{Sums, amount, is_unpriced};
+use crate::sums::{Sums, amount};
 
 /// The records that a [`Breakdown`] with the same period, filter and limit adds up.
 pub struct Selection<'a> {
@@ -69,7 +69,9 @@ impl<S: Source> CostHistory<'_, S> {
     ) -> Result<bool, S::Error> {
         let query = Breakdown { from, to, by: &[], filter: selection.filter, limit: selection.limit.clone() };
         let groups = self.breakdown(&query).await?.groups;
-        let count = |sums: &Sums| if selection.unpriced_only { sums.unpriced } else { sums.records };
+        let count = |sums: &Sums| {
+            if selection.unpriced_only { sums.shares.get(CostBasis::Unpriced).added } else { sums.records }
+        };
         Ok(groups.iter().any(|(_, sums)| count(sums) > 0))
     }
 
@@ -79,9 +81,8 @@ impl<S: Source> CostHistory<'_, S> {
         selection: &Selection<'_>,
         record: &CostRecord,
     ) -> Result<Option<PicoUsd>, S::Error> {
-        if (selection.unpriced_only && !is_unpriced(record))
-            || !self.matches(record, selection.filter).await?
-        {
+        let is_unpriced = record.kind == CostKind::Call && record.basis() == CostBasis::Unpriced;
+        if (selection.unpriced_only && !is_unpriced) || !self.matches(record, selection.filter).await? {
             return Ok(None);
         }
         Ok(amount(record, selection.limit.as_ref())?)

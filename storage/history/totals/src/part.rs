@@ -6,7 +6,7 @@
 //! in the records, and keeps the same ones apart.
 
 use bytes::Bytes;
-use only1mcp_domain::cost::CostPosition;
+use only1mcp_domain::cost::{CostBasis, CostPosition};
 use only1mcp_domain::ids::AuditIndex;
 use only1mcp_domain::money::PicoUsd;
 use only1mcp_domain::price::{Amounts, Meter};
@@ -14,10 +14,12 @@ use only1mcp_domain::time::TimestampMs;
 use prost::Message;
 
 use crate::dimension::Dimension;
+use crate::shares::{BasisSums, Share};
+use crate::span::{DAY_MS, round_down};
 use crate::sums::Sums;
 
 /// Totals of any other version are computed again, so a change of format or meaning only has to raise it.
-const VERSION: u8 = 3;
+const VERSION: u8 = 4;
 
 /// The two sets of totals of a span. They are stored apart, so that a report by one dimension reads only the small one.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
@@ -31,6 +33,8 @@ pub(crate) enum Layer {
 
 /// The table whose keys are the kinds of records.
 pub(crate) const KIND_TABLE: &str = "kind";
+/// The table whose keys are the codes of bases.
+pub(crate) const BASIS_TABLE: &str = "basis";
 /// The table whose keys are the starts of quarter hours.
 pub(crate) const TIME_TABLE: &str = "time";
 /// The table whose keys are the accounts of budgets, see `accounts.rs`.
@@ -70,16 +74,43 @@ pub(crate) struct Class {
     /// The keys of the records' tags.
     #[prost(string, repeated, tag = "2")]
     pub tags: Vec<String>,
-    /// For corrections, the start of the day of the corrected records. Their attributes and tags expire with that day.
+    /// For corrections, the start of the quarter hour of the corrected records. Their attributes and tags expire with
+    /// that day, and so does the basis, unless they have their own.
     #[prost(uint64, optional, tag = "3")]
-    pub corrected_day_ms: Option<u64>,
+    pub corrected_ms: Option<u64>,
+    #[prost(bool, tag = "4")]
+    pub has_own_basis: bool,
 }
 
 impl Class {
+    pub(crate) fn has_basis(&self, expired_before: TimestampMs) -> bool {
+        self.has_own_basis || self.is_attributed(expired_before)
+    }
+
     /// Whether the records still have their attributes and tags.
     pub(crate) fn is_attributed(&self, expired_before: TimestampMs) -> bool {
-        self.corrected_day_ms.is_none_or(|day| day >= expired_before.0)
+        self.corrected_ms.is_none_or(|ms| round_down(TimestampMs(ms), DAY_MS) >= expired_before)
     }
+
+    /// Returns the sums with which one of its rows counts; `None` if the row is malformed.
+    pub(crate) fn sums(&self, row: &Row, expired_before: TimestampMs) -> Option<Sums> {
+        let mut sums = row.sums()?;
+        if !self.has_basis(expired_before) {
+            sums.shares = BasisSums::only(EXPIRED_BASIS, Share { cost: sums.cost, ..Share::default() });
+        }
+        Some(sums)
+    }
+}
+
+/// The basis of a refund whose corrected record has expired.
+pub(crate) const EXPIRED_BASIS: CostBasis = CostBasis::Reported;
+
+/// Sums that count in one group of a report.
+pub(crate) struct Selected {
+    pub key: String,
+    pub sums: Sums,
+    /// As in [`Class`].
+    pub corrected_ms: Option<u64>,
 }
 
 #[derive(Clone, PartialEq, Message)]
@@ -115,8 +146,28 @@ pub(crate) struct Row {
     /// In joint totals, instead of a key.
     #[prost(uint64, repeated, tag = "9")]
     pub codes: Vec<u64>,
-    #[prost(uint64, tag = "10")]
-    unpriced: u64,
+    /// Five numbers for each basis that occurs: its position, the added and withdrawn calls, and the halves of the cost.
+    /// Empty if all records are reported calls.
+    #[prost(uint64, repeated, tag = "10")]
+    shares: Vec<u64>,
+}
+
+fn all_reported(records: u64, cost: PicoUsd) -> BasisSums {
+    BasisSums::only(CostBasis::Reported, Share { cost, added: records, withdrawn: 0 })
+}
+
+fn encode_shares(sums: &Sums) -> Vec<u64> {
+    if sums.shares == all_reported(sums.records, sums.cost) {
+        return Vec::new();
+    }
+    // The first is always written, so that the list is not empty.
+    let occurring =
+        (0..).zip(sums.shares.0).filter(|(position, share)| *position == 0 || *share != Share::default());
+    let encode = |(position, share): (u64, Share)| {
+        let (low, high) = split(share.cost);
+        [position, share.added, share.withdrawn, low, high.cast_unsigned()]
+    };
+    occurring.flat_map(encode).collect()
 }
 
 #[expect(clippy::cast_possible_truncation, reason = "splits the bits into two halves")]
@@ -133,29 +184,24 @@ impl Row {
         let ((cost_low, cost_high), (corrected_low, corrected_high)) =
             (split(sums.cost), split(sums.corrected));
         let units = sums.units.iter().flat_map(|(meter, units)| [meter.number().into(), units]).collect();
-        let (class, records, unpriced) = (class as u64, sums.records, sums.unpriced);
-        Self {
-            class,
-            key,
-            records,
-            cost_low,
-            cost_high,
-            corrected_low,
-            corrected_high,
-            units,
-            codes,
-            unpriced,
-        }
+        let (class, records, shares) = (class as u64, sums.records, encode_shares(sums));
+        Self { class, key, records, cost_low, cost_high, corrected_low, corrected_high, units, codes, shares }
     }
 
-    pub(crate) fn sums(&self) -> Option<Sums> {
+    fn sums(&self) -> Option<Sums> {
         let mut units = Amounts::default();
         for [meter, count] in self.units.as_chunks::<2>().0 {
             units.set(Meter::from_number(u32::try_from(*meter).ok()?)?, *count);
         }
         let (cost, corrected) =
             (join(self.cost_low, self.cost_high), join(self.corrected_low, self.corrected_high));
-        Some(Sums { records: self.records, cost, corrected, units, unpriced: self.unpriced })
+        let mut shares =
+            if self.shares.is_empty() { all_reported(self.records, cost) } else { BasisSums::default() };
+        for &[position, added, withdrawn, low, high] in self.shares.as_chunks::<5>().0 {
+            *shares.0.get_mut(usize::try_from(position).ok()?)? =
+                Share { cost: join(low, high.cast_signed()), added, withdrawn };
+        }
+        Some(Sums { records: self.records, cost, corrected, units, shares })
     }
 }
 
@@ -200,12 +246,12 @@ impl Part {
         by: Dimension<'_>,
         limit: &str,
         expired_before: TimestampMs,
-    ) -> Option<Vec<(String, Sums)>> {
+    ) -> Option<Vec<Selected>> {
         let mut selected = Vec::new();
         let mut take = |table: &str, key_of: &dyn Fn(&Class, String) -> Option<String>| {
             self.visit_rows(table, limit, |class, row| {
-                let sums = row.sums()?;
-                selected.extend(key_of(class, row.key).map(|key| (key, sums)));
+                let (sums, corrected_ms) = (class.sums(&row, expired_before)?, class.corrected_ms);
+                selected.extend(key_of(class, row.key).map(|key| Selected { key, sums, corrected_ms }));
                 Some(())
             })
         };
@@ -215,6 +261,9 @@ impl Part {
         match by {
             Dimension::None => take(KIND_TABLE, &|_, _| Some(String::new()))?,
             Dimension::Kind => take(KIND_TABLE, &|_, key| Some(key))?,
+            Dimension::Basis => take(BASIS_TABLE, &|class, key| {
+                Some(if class.has_basis(expired_before) { key } else { EXPIRED_BASIS.code().to_owned() })
+            })?,
             Dimension::Period { .. } => take(TIME_TABLE, &|_, key| Some(key))?,
             Dimension::Attribute(attribute) => take(attribute.name(), &attributed)?,
             Dimension::Tag(tag) => {
@@ -226,9 +275,11 @@ impl Part {
     }
 
     /// Returns the keys and sums of [`ACCOUNT_TABLE`]; `None` if a row is malformed.
-    pub(crate) fn accounts(&self) -> Option<Vec<(String, Sums)>> {
+    pub(crate) fn accounts(&self) -> Option<Vec<Selected>> {
         let mut selected = Vec::new();
-        self.visit_rows(ACCOUNT_TABLE, "", |_, row| row.sums().map(|sums| selected.push((row.key, sums))))?;
+        self.visit_rows(ACCOUNT_TABLE, "", |_, row| {
+            row.sums().map(|sums| selected.push(Selected { key: row.key, sums, corrected_ms: None }))
+        })?;
         Some(selected)
     }
 

@@ -1,6 +1,6 @@
 //! Adds up the costs of a period: whole days and hours from their totals, and the rest from the records.
 
-use only1mcp_domain::cost::{Cost, CostRecord};
+use only1mcp_domain::cost::CostPosition;
 use only1mcp_domain::ledger::LimitId;
 use only1mcp_domain::time::TimestampMs;
 
@@ -10,8 +10,9 @@ use crate::dimension::{Calendar, Dimension};
 use crate::groups::Groups;
 use crate::history::{CostHistory, Source};
 use crate::joint::Columns;
-use crate::part::{Layer, Part};
-use crate::span::{DAY_MS, HOUR_MS, Span, first_position, has_hourly_totals, round_down};
+use crate::part::{Layer, Part, Selected};
+use crate::posting::Posting;
+use crate::span::{DAY_MS, HOUR_MS, QUARTER_HOUR_MS, Span, first_position, has_hourly_totals, round_down};
 use crate::sums::{Sums, TotalsError, amount};
 
 #[derive(Clone)]
@@ -43,6 +44,8 @@ pub struct Report {
 struct Tally<'a> {
     grouping: Grouping<'a>,
     limit: Option<&'a LimitId>,
+    /// The start of the period.
+    start: TimestampMs,
     report: Report,
     /// One for each dimension.
     calendars: Vec<Calendar>,
@@ -76,6 +79,7 @@ impl<S: Source> CostHistory<'_, S> {
         let mut tally = Tally {
             grouping,
             limit,
+            start,
             report: match earlier {
                 Some(earlier) => Report::clone(&earlier.report),
                 None => Report { groups: Groups::new(self.bounds), records: 0 },
@@ -87,7 +91,7 @@ impl<S: Source> CostHistory<'_, S> {
             cache.keep(key, ended, &tally.report);
         }
         // More records may still be posted at the current log time, so these are not cached.
-        self.add_records(&mut tally, at, to).await?;
+        self.add_records(&mut tally, first_position(at), to).await?;
         Ok(tally.report)
     }
 
@@ -112,7 +116,7 @@ impl<S: Source> CostHistory<'_, S> {
                 continue;
             }
             let until = round_down(at, HOUR_MS).plus_ms(HOUR_MS).min(ended);
-            self.add_records(tally, at, until).await?;
+            self.add_records(tally, first_position(at), until).await?;
             at = until;
         }
         Ok(at)
@@ -121,14 +125,14 @@ impl<S: Source> CostHistory<'_, S> {
     async fn add_records(
         &self,
         tally: &mut Tally<'_>,
-        from: TimestampMs,
+        from: CostPosition,
         to: TimestampMs,
     ) -> Result<(), S::Error> {
-        let mut scan = self.scan(from, to);
+        let mut scan = self.scan_from(from, to);
         while let Some(records) = scan.page().await? {
             for record in &records {
                 let original = self.original(record).await?;
-                tally.add_record(record, original.as_ref().unwrap_or(record).cost.as_deref())?;
+                tally.add_record(Posting { record, original: original.as_ref() })?;
             }
         }
         Ok(())
@@ -168,8 +172,8 @@ impl<S: Source> CostHistory<'_, S> {
                 Grouping::Joint { .. } => match &single_group {
                     Some((condition, key)) => {
                         let rows = part.select(condition.dimension, &limit, self.expired_before)?;
-                        let matching = rows.into_iter().filter(|(value, _)| value == condition.value);
-                        Some(matching.map(|(_, sums)| (key.clone(), sums)).collect())
+                        let matching = rows.into_iter().filter(|row| row.key == condition.value);
+                        Some(matching.map(|row| Selected { key: key.clone(), ..row }).collect())
                     }
                     None => columns.as_ref()?.select(&part, &limit, self.expired_before),
                 },
@@ -185,14 +189,27 @@ impl<S: Source> CostHistory<'_, S> {
                 None => select(self.build_part(layer, span, from, ended, true).await?)
                     .ok_or(TotalsError::Malformed)?,
             };
-            tally.add_rows(rows, records)?;
+            if tally.needs_records(&rows) {
+                self.add_records(tally, from, span.end()).await?;
+                return Ok(span.end());
+            }
+            tally.add_rows(rows, records, span.start())?;
             from = next;
         }
         Ok(from.at)
     }
 }
 
-impl Grouping<'_> {
+impl<'a> Grouping<'a> {
+    /// Returns its dimensions and conditions.
+    fn parts(&self) -> (&[Dimension<'a>], &[Condition<'a>]) {
+        match self {
+            Self::Single(by) => (std::slice::from_ref(by), &[]),
+            Self::Joint { by, filter } => (by, filter),
+            Self::Accounts => (&[], &[]),
+        }
+    }
+
     /// Returns a text that no other grouping has.
     fn describe(self) -> String {
         match self {
@@ -220,38 +237,78 @@ impl Grouping<'_> {
 }
 
 impl Tally<'_> {
-    fn add_rows(&mut self, rows: Vec<(String, Sums)>, records: u64) -> Result<(), TotalsError> {
+    /// Whether a row cannot tell if the calls that it corrects are before or after the start of the period.
+    fn needs_records(&self, rows: &[Selected]) -> bool {
+        let quarter_hour = round_down(self.start, QUARTER_HOUR_MS);
+        quarter_hour < self.start && rows.iter().any(|row| row.corrected_ms == Some(quarter_hour.0))
+    }
+
+    /// `at` is the start of the rows' span.
+    fn add_rows(
+        &mut self,
+        rows: Vec<Selected>,
+        records: u64,
+        mut at: TimestampMs,
+    ) -> Result<(), TotalsError> {
         self.report.records += records;
-        for (mut key, sums) in rows {
+        for Selected { mut key, sums, corrected_ms } in rows {
             if let Grouping::Single(Dimension::Period { zones, zone, kind }) = self.grouping
                 && let Some(calendar) = self.calendars.first_mut()
             {
-                let quarter_hour = TimestampMs(key.parse().map_err(|_| TotalsError::OutsideCalendar)?);
-                key = calendar.key(zones, zone, kind, quarter_hour)?;
+                at = TimestampMs(key.parse().map_err(|_| TotalsError::OutsideCalendar)?);
+                key = calendar.key(zones, zone, kind, at)?;
             }
-            self.report.groups.add(&key, &sums)?;
+            self.add(&key, sums, at, corrected_ms.map(TimestampMs))?;
         }
         Ok(())
     }
 
-    /// Adds a record. `cost` is the cost of the call that the record is about.
-    fn add_record(&mut self, record: &CostRecord, cost: Option<&Cost>) -> Result<(), TotalsError> {
+    fn add_record(&mut self, posting: Posting<'_>) -> Result<(), TotalsError> {
+        let record = posting.record;
         self.report.records += 1;
-        let groups = &mut self.report.groups;
-        let (by, filter) = match &self.grouping {
-            Grouping::Single(by) => (std::slice::from_ref(by), &[][..]),
-            Grouping::Joint { by, filter } => (*by, *filter),
-            Grouping::Accounts => {
-                return accounts::charges(record).try_for_each(|(key, sums)| groups.add(&key, &sums));
-            }
-        };
+        if matches!(self.grouping, Grouping::Accounts) {
+            return accounts::charges(record).try_for_each(|(key, sums)| self.report.groups.add(&key, &sums));
+        }
+        let (by, filter) = self.grouping.parts();
         let Some(amount) = amount(record, self.limit)? else { return Ok(()) };
-        if !holds(filter, record, cost)? {
+        if !holds(filter, posting)? {
             return Ok(());
         }
-        let values = by.iter().zip(&mut self.calendars).map(|(by, calendar)| by.key(record, cost, calendar));
+        let values = by.iter().zip(&mut self.calendars).map(|(by, calendar)| by.key(posting, calendar));
         let mut key = String::new();
         write_key(&mut key, values.collect::<Result<Vec<_>, _>>()?.into_iter());
-        groups.add(&key, &Sums::of(record, amount)?)
+        self.add(
+            &key,
+            Sums::of(posting, amount)?,
+            record.log_time,
+            record.corrects.map(|corrected| corrected.at),
+        )
+    }
+
+    /// Adds sums that were posted at `at`. If they correct calls of the time `corrected`, their numbers of calls count only
+    /// together with those.
+    fn add(
+        &mut self,
+        key: &str,
+        mut sums: Sums,
+        at: TimestampMs,
+        corrected: Option<TimestampMs>,
+    ) -> Result<(), TotalsError> {
+        if let Some(corrected) = corrected {
+            let (by, filter) = self.grouping.parts();
+            let separates = |dimension: &Dimension<'_>| match *dimension {
+                Dimension::Kind => true,
+                Dimension::Period { zones, zone, kind } => {
+                    zones.period(zone, kind, at).is_none_or(|period| !period.contains(corrected))
+                }
+                Dimension::None | Dimension::Basis | Dimension::Attribute(_) | Dimension::Tag(_) => false,
+            };
+            if corrected < self.start || filter.iter().any(|condition| separates(&condition.dimension)) {
+                sums.shares.take_calls();
+            } else if by.iter().any(separates) {
+                self.report.groups.corrected_across.add(&sums.shares.take_calls())?;
+            }
+        }
+        self.report.groups.add(key, &sums)
     }
 }

@@ -4,6 +4,10 @@ use only1mcp_domain::cost::{Cost, CostKind, CostRecord};
 use only1mcp_domain::ledger::LimitId;
 use only1mcp_domain::money::{Overflow, PicoUsd};
 use only1mcp_domain::price::{Amounts, FREE_CALLS, Meter};
+use only1mcp_domain::time::TimestampMs;
+
+use crate::posting::Posting;
+use crate::shares::BasisSums;
 
 /// Why costs cannot be added up. None of these is expected with records that `apply` wrote.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
@@ -30,16 +34,16 @@ pub struct Sums {
     /// The sum of the corrections.
     pub corrected: PicoUsd,
     pub units: Amounts,
-    /// The calls with usage that had no price.
-    pub unpriced: u64,
+    pub shares: BasisSums,
 }
 
 impl Sums {
     /// Returns the sums of one record that counts with `cost`.
-    pub(crate) fn of(record: &CostRecord, cost: PicoUsd) -> Result<Self, TotalsError> {
+    pub(crate) fn of(posting: Posting<'_>, cost: PicoUsd) -> Result<Self, TotalsError> {
+        let record = posting.record;
         let corrected = if record.kind == CostKind::Correction { cost } else { PicoUsd::ZERO };
-        let unpriced = is_unpriced(record).into();
-        let mut sums = Self { records: 1, cost, corrected, units: Amounts::default(), unpriced };
+        let shares = BasisSums::of(posting, cost, TimestampMs(0));
+        let mut sums = Self { records: 1, cost, corrected, units: Amounts::default(), shares };
         for line in record.cost.iter().flat_map(|cost| &cost.lines) {
             sums.add_units(line.meter, line.units)?;
         }
@@ -50,7 +54,7 @@ impl Sums {
         self.records = self.records.checked_add(other.records).ok_or(Overflow)?;
         self.cost = self.cost.checked_add(other.cost)?;
         self.corrected = self.corrected.checked_add(other.corrected)?;
-        self.unpriced = self.unpriced.checked_add(other.unpriced).ok_or(Overflow)?;
+        self.shares.add(&other.shares)?;
         other.units.iter().try_for_each(|(meter, units)| self.add_units(meter, units))
     }
 
@@ -69,18 +73,12 @@ pub fn has_price(cost: &Cost) -> bool {
     })
 }
 
-/// Whether the record is of a call with usage that had no price.
-pub fn is_unpriced(record: &CostRecord) -> bool {
-    let lacks_price = |cost: &Cost| {
-        !has_price(cost) || cost.lines.iter().any(|line| line.units > 0 && line.price.is_none())
-    };
-    record.kind == CostKind::Call && record.cost.as_deref().is_none_or(lacks_price)
-}
-
 /// Returns what the record posted in USD on the accounts of `limit`, or `None` if it posted nothing there. Without a
-/// limit, returns the record's cost.
+/// limit, returns the record's cost; a budget's opening balance has none.
 pub(crate) fn amount(record: &CostRecord, limit: Option<&LimitId>) -> Result<Option<PicoUsd>, TotalsError> {
-    let Some(limit) = limit else { return Ok(Some(record.amount()?)) };
+    let Some(limit) = limit else {
+        return Ok(Some(record.amount()?).filter(|_| !record.is_opening_balance()));
+    };
     let mut sum = None;
     for charge in record.usd_charges().filter(|charge| charge.account.limit == *limit) {
         sum = Some(PicoUsd(charge.amount).checked_add(sum.unwrap_or_default())?);

@@ -18,6 +18,8 @@ fn summaries_give_the_result_of_the_records() {
         "SELECT user_id, sum(total_cost) FROM cost_records WHERE team = 'search' GROUP BY 1",
         "SELECT team, project_id, model_name, sum(output_tokens) FROM cost_records GROUP BY 1, 2, 3",
         "SELECT backend_server, sum(total_cost) FROM cost_records GROUP BY 1",
+        "SELECT cost_basis, sum(net_calls), sum(total_cost) FROM cost_records GROUP BY 1",
+        "SELECT user_id, sum(total_cost) FILTER (WHERE cost_basis <> 'reported') FROM cost_records GROUP BY 1",
         "SELECT count(DISTINCT user_id), sum(total_cost), sum(total_tokens) FROM cost_records",
         "SELECT c.timestamp::date, count(DISTINCT user_id), count(*) FILTER (WHERE kind = 'correction')
          FROM cost_records c GROUP BY 1 HAVING count(*) > 50",

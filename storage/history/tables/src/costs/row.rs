@@ -1,11 +1,11 @@
 //! The columns of `cost_records`.
 //! Source: specification, "Cost Tracking & Chargeback", `CostRecord`.
 
-use only1mcp_domain::cost::{Cost, CostPosition, CostRecord};
+use only1mcp_domain::cost::{Cost, CostBasis, CostPosition, CostRecord};
 use only1mcp_domain::model::Permission;
 use only1mcp_domain::money::{Overflow, PicoUsd};
 use only1mcp_domain::price::{CostClass, Meter};
-use only1mcp_totals::request_type;
+use only1mcp_totals::{Posting, request_type};
 
 use crate::calls::user_id;
 use crate::schema::{Row as _, Table, columns};
@@ -13,7 +13,7 @@ use crate::value::Value;
 
 pub static COST_RECORDS: Table = Table {
     name: "cost_records",
-    description: "One row per cost record. A correction has a negative cost and the attributes of what it corrects. \
+    description: "One row per cost record. A correction has the change in cost, and the attributes of what it corrects. \
                   With only CostViewOwn, it holds your own calls.",
     permissions: &[Permission::CostView],
     columns: CostRow::COLUMNS,
@@ -30,6 +30,8 @@ pub(super) struct CostRow {
     record: CostRecord,
     /// The cost of the corrected record.
     original: Option<Box<Cost>>,
+    basis: CostBasis,
+    net_calls: i128,
     total: PicoUsd,
     token: PicoUsd,
     compute: PicoUsd,
@@ -40,7 +42,10 @@ pub(super) struct CostRow {
 impl CostRow {
     pub(super) fn new(record: CostRecord, original: Option<CostRecord>) -> Result<Self, Overflow> {
         let part = |class| record.cost.as_ref().map_or(Ok(PicoUsd::ZERO), |cost| cost.part(class));
+        let posting = Posting { record: &record, original: original.as_ref() };
         Ok(Self {
+            basis: posting.basis(),
+            net_calls: posting.calls().into(),
             original: original.and_then(|original| original.cost),
             total: record.amount()?,
             token: part(CostClass::Token)?,
@@ -99,4 +104,7 @@ columns! { row: CostRow;
     unpriced: Boolean, "True if some usage had no price, so the cost is incomplete." => row.is_unpriced();
     call_id: Text, "The call." => row.record.call.as_ref().map(ToString::to_string);
     corrects: Text, "The id of the record that a correction refunds." => row.record.corrects.map(record_id);
+    cost_basis: Text, "What the cost rests on: reported, estimated, hold or unpriced." => row.basis.code();
+    net_calls: Bigint, "1 if the record charges a call under its cost_basis, -1 if it takes one back whole, else 0."
+        => Value::Number(row.net_calls);
 }

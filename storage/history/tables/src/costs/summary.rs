@@ -12,7 +12,7 @@ use crate::schema::TIME_COLUMN;
 pub const COUNT_COLUMN: &str = "$records";
 
 /// The columns that are added up. None of them is ever NULL.
-pub const MEASURES: [&str; 9] = [
+pub const MEASURES: [&str; 10] = [
     "input_tokens",
     "output_tokens",
     "cached_tokens",
@@ -22,17 +22,21 @@ pub const MEASURES: [&str; 9] = [
     "storage_cost",
     "network_cost",
     "total_cost",
+    "net_calls",
 ];
 
-const TOTALS: [&str; 2] = ["total_tokens", "total_cost"];
+const TOTALS: [&str; 3] = ["total_tokens", "total_cost", "net_calls"];
 
 /// A scan reads the first that has its columns. The first three are subsets of later ones: in a large company, the
 /// combinations of projects, teams and models are too many for a dashboard to read them all.
 pub(super) const SUMMARIES: [Summary; 6] = [
-    Summary { keys: &["tenant_id", "cost_center", "team", "kind", "unpriced"], sums: &MEASURES },
-    Summary { keys: &["project_id", "model_provider", "model_name", "kind"], sums: &MEASURES },
-    Summary { keys: &["request_type", "backend_server", "tool_name", "kind"], sums: &TOTALS },
-    Summary { keys: &["project_id", "cost_center", "team", "user_id", "kind"], sums: &TOTALS },
+    Summary {
+        keys: &["tenant_id", "cost_center", "team", "kind", "cost_basis", "unpriced"],
+        sums: &MEASURES,
+    },
+    Summary { keys: &["project_id", "model_provider", "model_name", "kind", "cost_basis"], sums: &MEASURES },
+    Summary { keys: &["request_type", "backend_server", "tool_name", "kind", "cost_basis"], sums: &TOTALS },
+    Summary { keys: &["project_id", "cost_center", "team", "user_id", "kind", "cost_basis"], sums: &TOTALS },
     Summary {
         keys: &[
             "tenant_id",
@@ -42,11 +46,15 @@ pub(super) const SUMMARIES: [Summary; 6] = [
             "model_provider",
             "model_name",
             "kind",
+            "cost_basis",
             "unpriced",
         ],
         sums: &MEASURES,
     },
-    Summary { keys: &["project_id", "request_type", "backend_server", "tool_name", "kind"], sums: &TOTALS },
+    Summary {
+        keys: &["project_id", "request_type", "backend_server", "tool_name", "kind", "cost_basis"],
+        sums: &TOTALS,
+    },
 ];
 
 pub(super) struct Summary {

@@ -5,9 +5,10 @@ use std::collections::BTreeMap;
 use jiff::tz::TimeZone;
 use jiff::{Span, Timestamp};
 use only1mcp_domain::activity::ItemKind;
-use only1mcp_domain::cost::{CostKind, CostPosition, CostRecord};
+use only1mcp_domain::cost::{Adjustment, AdjustmentKind, CostBasis, CostKind, CostPosition, CostRecord};
 use only1mcp_domain::ledger::Period;
 use only1mcp_domain::model::{Measure, PeriodKind};
+use only1mcp_domain::money::PicoUsd;
 use only1mcp_domain::time::{LocalTime, TimestampMs, Zones};
 use only1mcp_totals::{
     Attribute, Bounds, Breakdown, Condition, DAY_MS, Dimension, HOUR_MS, Lane, Listing, Query, ReportCache,
@@ -50,7 +51,7 @@ impl Zones for Iana {
 }
 
 fn dimensions(zone: &str) -> Vec<Dimension<'_>> {
-    let mut all = vec![Dimension::None, Dimension::Kind];
+    let mut all = vec![Dimension::None, Dimension::Kind, Dimension::Basis];
     all.extend([PeriodKind::Day, PeriodKind::Month].map(|kind| Dimension::Period {
         zones: &Iana,
         zone,
@@ -74,11 +75,18 @@ fn records() -> impl Strategy<Value = Vec<CostRecord>> {
         let mut records: Vec<CostRecord> = Vec::new();
         for (index, (at, seed, kind)) in (1..).zip(drawn) {
             let mut record = call(at, index, seed);
-            if kind == 0 && !records.is_empty() {
+            if kind % 4 == 0 && !records.is_empty() {
                 record.corrects = Some(CostPosition::of(&records[seed as usize % records.len()]));
                 record.charges =
                     vec![charge("budget/a", Measure::Cost, -5), charge("budget/b", Measure::Cost, -3)];
                 (record.kind, record.cost) = (CostKind::Correction, None);
+                record.adjustment = (kind == 4).then(|| {
+                    Box::new(Adjustment {
+                        amount: PicoUsd(i128::from(seed % 7) - 3),
+                        calls: [-1, 0, 1][seed as usize % 3],
+                        ..Adjustment::new(AdjustmentKind::Reprice, CostBasis::ALL[(seed >> 32) as usize % 4])
+                    })
+                });
             } else if kind == 1 {
                 (record.kind, record.cost) = (CostKind::ForceClosed, None);
                 records.push(record.clone());
@@ -93,6 +101,8 @@ fn records() -> impl Strategy<Value = Vec<CostRecord>> {
 fn naive_key(kept: &[&CostRecord], record: &CostRecord, by: Dimension<'_>) -> String {
     let original = kept.iter().find(|other| Some(CostPosition::of(other)) == record.corrects);
     match (by, original.copied().unwrap_or(record).cost.as_deref()) {
+        (Dimension::Basis, _) if record.adjustment.is_some() => record.basis().code().to_owned(),
+        (Dimension::Basis, _) => original.copied().unwrap_or(record).basis().code().to_owned(),
         (Dimension::Kind, _) => record.kind.text().to_owned(),
         (Dimension::Period { zone, kind, .. }, _) => {
             Iana.period(zone, kind, record.log_time).unwrap().start.0.to_string()
@@ -112,6 +122,21 @@ fn naive_key(kept: &[&CostRecord], record: &CostRecord, by: Dimension<'_>) -> St
             Attribute::Team => cost.team.clone(),
             Attribute::RequestType => if cost.kind == ItemKind::Tool { "tool" } else { "prompt" }.to_owned(),
         },
+    }
+}
+
+/// Returns by how much the record changes the calls of its group.
+fn naive_calls(kept: &[&CostRecord], record: &CostRecord, from: TimestampMs, by: &[Dimension<'_>]) -> i8 {
+    let Some(call) = kept.iter().find(|other| Some(CostPosition::of(other)) == record.corrects) else {
+        return (record.kind == CostKind::Call).into();
+    };
+    let is_apart = |by: &Dimension<'_>| {
+        !matches!(by, Dimension::Basis) && naive_key(kept, call, *by) != naive_key(kept, record, *by)
+    };
+    match &record.adjustment {
+        _ if call.kind != CostKind::Call || call.log_time < from || by.iter().any(is_apart) => 0,
+        Some(adjustment) => adjustment.calls,
+        None => -i8::from(call.amount().unwrap().0 <= 5),
     }
 }
 
@@ -138,13 +163,17 @@ fn naive_report(world: &World, query: &Breakdown<'_>) -> (Listing, u64) {
             true => groups.entry(key).or_default(),
             false => rest.get_or_insert_with(Sums::default),
         };
-        for sums in [group, &mut total] {
+        let basis = naive_key(&kept, record, Dimension::Basis);
+        let basis = CostBasis::ALL.iter().position(|known| known.code() == basis).unwrap();
+        for (sums, by) in [(group, query.by), (&mut total, &[][..])] {
+            let (share, calls) = (&mut sums.shares.0[basis], naive_calls(&kept, record, query.from, by));
+            share.cost.0 += amount;
+            share.added += u64::from(calls > 0);
+            share.withdrawn += u64::from(calls < 0);
             sums.records += 1;
             sums.cost.0 += amount;
             sums.corrected.0 += if record.kind == CostKind::Correction { amount } else { 0 };
             for line in record.cost.iter().flat_map(|cost| &cost.lines) {
-                // No line of these records names a price.
-                sums.unpriced += u64::from(line.units > 0 || line.pico_usd.0 == 0);
                 sums.units.set(line.meter, sums.units.get(line.meter).unwrap_or(0) + line.units);
             }
         }
@@ -206,15 +235,43 @@ proptest! {
             let by: Vec<_> = combination.iter().map(|index| *index.get(&all)).collect();
             let team = Condition { dimension: Dimension::Attribute(Attribute::Team), value: "ads" };
             let untagged = Condition { dimension: Dimension::Tag("team"), value: "" };
-            for filter in [&[][..], &[team], &[untagged], &[untagged, team]] {
+            let held = Condition { dimension: Dimension::Basis, value: "hold" };
+            for filter in [&[][..], &[held], &[team], &[untagged], &[untagged, team]] {
                 let query = Breakdown { by: &by, filter, ..whole.clone() };
                 let expected = naive_report(&world, &query);
                 let (listed, total) = (world.list(&query, false), expected.0.total);
                 prop_assert_eq!((listed.len() as u64, listed.iter().sum::<i128>()), (total.records, total.cost.0));
-                prop_assert_eq!(world.list(&query, true).len() as u64, total.unpriced);
+                let calls = [filter, &[Condition { dimension: Dimension::Kind, value: "call" }]].concat();
+                let calls = naive_report(&world, &Breakdown { filter: &calls, ..query.clone() }).0.total;
+                prop_assert_eq!(world.list(&query, true).len() as u64, calls.shares.get(CostBasis::Unpriced).calls());
                 prop_assert_eq!(world.breakdown(&query), expected);
             }
         }
+    }
+}
+
+#[test]
+fn repair_of_an_earlier_call_does_not_hide_an_unpriced_one() {
+    let unpriced = |at, index| CostRecord { cost: None, ..call(at, index, 0) };
+    let mut records = vec![unpriced(APRIL + 10, 1), unpriced(APRIL + 20, 2)];
+    for (index, basis, calls, pico) in [(3, CostBasis::Unpriced, -1, 0), (4, CostBasis::Reported, 1, 9)] {
+        let adjustment =
+            Adjustment { calls, amount: PicoUsd(pico), ..Adjustment::new(AdjustmentKind::Reprice, basis) };
+        records.push(CostRecord {
+            kind: CostKind::Correction,
+            corrects: Some(CostPosition::of(&records[0])),
+            adjustment: Some(Box::new(adjustment)),
+            ..unpriced(APRIL + 2 * DAY_MS, index)
+        });
+    }
+    let world = World::new(records, APRIL + 9 * DAY_MS);
+    for (from, reported_calls) in [(APRIL, 1), (APRIL + 10, 1), (APRIL + 11, 0)] {
+        let query =
+            Query { from: TimestampMs(from), to: TimestampMs(u64::MAX), by: Dimension::None, limit: None };
+        let shares = world.report(&query).unwrap().0.total.shares;
+        let shares: Vec<_> =
+            shares.iter().map(|(basis, share)| (basis.code(), share.calls(), share.cost.0)).collect();
+        assert_eq!(shares, [("reported", reported_calls, 9), ("unpriced", 1, 0)]);
     }
 }
 
