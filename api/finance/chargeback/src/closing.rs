@@ -6,15 +6,17 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
+use only1mcp_domain::cost::CostBasis;
 use only1mcp_domain::ids::{RecordId, TenantId};
 use only1mcp_domain::limits;
 use only1mcp_domain::model::{CloseMonth, ClosedMonth, IssuedStatement, statement_number};
 use only1mcp_domain::money::PicoUsd;
+use only1mcp_totals::BasisSums;
 
 use crate::amounts::{MinorUnit, Rates, sum};
 use crate::error::ChargebackError;
-use crate::statement::{Item, Line, STATEMENT_FORMAT, Statement};
-use crate::tally::Tally;
+use crate::statement::{Item, Line, STATEMENT_FORMAT, Statement, StatementShare};
+use crate::tally::{ItemSums, Tally};
 use crate::terms::Terms;
 use crate::usage::Usage;
 
@@ -33,6 +35,17 @@ struct ExactLine {
     usage: Usage,
     cost: PicoUsd,
     amount: i128,
+    shares: BasisSums,
+}
+
+impl ExactLine {
+    fn basis_usd(&self) -> BTreeMap<String, String> {
+        let costs = || self.shares.iter().filter(|(_, share)| share.cost != PicoUsd::ZERO);
+        if costs().all(|(basis, _)| basis == CostBasis::Reported) {
+            return BTreeMap::new();
+        }
+        costs().map(|(basis, share)| (basis.code().to_owned(), share.cost.to_string())).collect()
+    }
 }
 
 /// A statement before rounding.
@@ -44,6 +57,7 @@ struct ExactStatement<'a> {
     subtotal: i128,
     markup: i128,
     has_earlier_terms: bool,
+    shares: BasisSums,
 }
 
 impl Closing {
@@ -68,6 +82,7 @@ impl Closing {
                 subtotal: unit.text(*subtotal),
                 markup: unit.text(*markup),
                 total: unit.text(sum([*subtotal, *markup])?),
+                shares: StatementShare::list(&one.shares),
             };
             statements
                 .push(IssuedStatement { cost: one.cost.0, content: fit(statement, one, *subtotal, unit)? });
@@ -108,14 +123,15 @@ impl Closing {
 
 fn price<'a>(
     cost_center: &'a str,
-    items: &'a BTreeMap<Item, (Usage, PicoUsd)>,
+    items: &'a BTreeMap<Item, ItemSums>,
     terms: &Terms,
     earlier: &[ClosedMonth],
 ) -> Result<ExactStatement<'a>, ChargebackError> {
     let own = Rates::parse(&terms.usd_per_unit, &terms.markup_percent)?;
-    let (lines, cost, subtotal, markup, has_earlier_terms) = Default::default();
-    let mut statement = ExactStatement { cost_center, lines, cost, subtotal, markup, has_earlier_terms };
-    for (item, (usage, cost)) in items {
+    let (lines, cost, subtotal, markup, has_earlier_terms, shares) = Default::default();
+    let mut statement =
+        ExactStatement { cost_center, lines, cost, subtotal, markup, has_earlier_terms, shares };
+    for (item, ItemSums { usage, cost, shares }) in items {
         // A correction gives back what was charged, whatever the rates are now.
         let charged_in = earlier
             .iter()
@@ -123,7 +139,10 @@ fn price<'a>(
         let rates =
             charged_in.map_or(Ok(own), |month| Rates::parse(&month.usd_per_unit, &month.markup_percent))?;
         let (amount, markup) = rates.apply(*cost)?;
-        statement.lines.push((item, ExactLine { usage: usage.clone(), cost: *cost, amount }));
+        statement
+            .lines
+            .push((item, ExactLine { usage: usage.clone(), cost: *cost, amount, shares: *shares }));
+        statement.shares.add(shares)?;
         statement.cost = statement.cost.checked_add(*cost)?;
         statement.subtotal = sum([statement.subtotal, amount])?;
         statement.markup = sum([statement.markup, markup])?;
@@ -147,6 +166,7 @@ fn fit(
             let item = if rank < kept && !item.is_rest { (*item).clone() } else { Item::rest(item.kind) };
             let merged = lines.entry(item).or_default();
             merged.usage.add(line.usage.clone());
+            merged.shares.add(&line.shares)?;
             merged.cost = merged.cost.checked_add(line.cost)?;
             merged.amount = sum([merged.amount, line.amount])?;
         }
@@ -154,6 +174,7 @@ fn fit(
             unit.apportion(&lines.values().map(|line| line.amount).collect::<Vec<_>>(), subtotal)?;
         let rounded = |((item, line), amount): ((Item, ExactLine), i128)| Line {
             item,
+            basis_usd: line.basis_usd(),
             usage: line.usage,
             cost_usd: line.cost.to_string(),
             amount: unit.text(amount),

@@ -24,7 +24,7 @@ pub use error::ChargebackError;
 pub use month::Month;
 pub use previews::PreviewCache;
 pub use provider::{ModelUsage, usage_by_model};
-pub use statement::{Item, Line, LineKind, STATEMENT_FORMAT, Statement};
+pub use statement::{Item, Line, LineKind, STATEMENT_FORMAT, Statement, StatementShare, sum_shares};
 pub use tally::Tally;
 pub use terms::{Purpose, Terms, next_open_month, zone_of};
 pub use usage::{Progress, Usage};

@@ -20,6 +20,7 @@ const ITEMS_MAX: usize = 2 * limits::REPORT_GROUPS_HELD_MAX;
 pub(crate) struct PreviewKey {
     tenant: String,
     zone: String,
+    shows_basis: bool,
     period: (TimestampMs, TimestampMs),
     /// The ends of the closed months, to which corrections are attributed.
     earlier_ends_ms: Vec<u64>,
@@ -31,6 +32,7 @@ impl PreviewKey {
         Self {
             tenant: terms.tenant.clone(),
             zone: terms.zone.clone(),
+            shows_basis: terms.shows_basis,
             period: terms.period(),
             earlier_ends_ms: earlier.iter().map(|month| month.ends_at_ms).collect(),
             expired_before,
@@ -83,6 +85,7 @@ mod tests {
 
     fn key(number: usize) -> PreviewKey {
         PreviewKey {
+            shows_basis: true,
             tenant: number.to_string(),
             zone: String::new(),
             period: Default::default(),

@@ -7,7 +7,7 @@ use only1mcp_domain::cost::{Cost, CostKind};
 use only1mcp_domain::limits;
 use only1mcp_domain::money::PicoUsd;
 use only1mcp_domain::time::TimestampMs;
-use only1mcp_totals::{CostHistory, Source, request_type};
+use only1mcp_totals::{BasisSums, CostHistory, Source, request_type};
 
 use crate::error::ChargebackError;
 use crate::usage::{Progress, Usage, each_record};
@@ -19,6 +19,7 @@ pub struct ModelUsage {
     pub usage: Usage,
     /// Includes corrections.
     pub cost: PicoUsd,
+    pub shares: BasisSums,
 }
 
 /// Returns the usage of `period` by provider and model. Calls without a metering count by upstream and tool, and amounts
@@ -29,15 +30,19 @@ pub async fn usage_by_model<S: Source<Error: From<ChargebackError>>>(
     progress: Progress<'_>,
 ) -> Result<BTreeMap<(String, String), ModelUsage>, S::Error> {
     let mut models: BTreeMap<(String, String), ModelUsage> = BTreeMap::new();
-    each_record(history, period, progress, |record, cost, amount| {
+    each_record(history, period, progress, |posting, amount| {
+        let (record, cost) = (posting.record, posting.call());
         let mut key = cost.map(names).unwrap_or_default();
         if models.len() >= limits::REPORT_GROUPS_HELD_MAX && !models.contains_key(&key) {
             key.1.clear();
         }
         let model = models.entry(key).or_default();
         model.cost = model.cost.checked_add(amount)?;
+        model.shares.add(&BasisSums::of(posting, amount, period.0))?;
         if record.kind == CostKind::Call {
-            model.usage.add(Usage::of_call(cost));
+            model.usage.add(Usage::with_basis(cost, posting.basis()));
+        } else if record.corrects.is_some_and(|corrected| corrected.at >= period.0) {
+            model.usage.correct(posting);
         }
         if let Some(answered) = cost.map(|cost| &cost.model_answered).filter(|name| !name.is_empty())
             && model.answered_models.len() < limits::LIST_MAX

@@ -1,7 +1,12 @@
 //! The stored form of a statement: JSON text in an audit event. Fields are never removed or renamed.
 
+use std::collections::BTreeMap;
+
 use only1mcp_domain::audit::{AuditEvent, EventOutcome};
+use only1mcp_domain::cost::CostBasis;
 use only1mcp_domain::model::STATEMENT_ACTION;
+use only1mcp_domain::money::PicoUsd;
+use only1mcp_totals::{BasisSums, Share};
 use serde::{Deserialize, Serialize};
 
 use crate::error::ChargebackError;
@@ -30,6 +35,42 @@ pub struct Statement {
     pub subtotal: String,
     pub markup: String,
     pub total: String,
+    /// The parts of `cost_usd`, if the terms show them.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub shares: Vec<StatementShare>,
+}
+
+/// The part of a statement's cost that has one basis.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct StatementShare {
+    pub basis: String,
+    pub calls: u64,
+    pub cost_usd: String,
+}
+
+impl StatementShare {
+    pub(crate) fn list(sums: &BasisSums) -> Vec<Self> {
+        let of = |(basis, share): (CostBasis, Share)| Self {
+            basis: basis.code().to_owned(),
+            calls: share.calls(),
+            cost_usd: share.cost.to_string(),
+        };
+        sums.iter().map(of).collect()
+    }
+}
+
+/// Adds up the shares of several statements.
+pub fn sum_shares<'a>(
+    statements: impl IntoIterator<Item = &'a Statement>,
+) -> Result<Vec<StatementShare>, ChargebackError> {
+    let mut sums = BasisSums::default();
+    for share in statements.into_iter().flat_map(|statement| &statement.shares) {
+        let basis =
+            CostBasis::parse(&share.basis).ok_or_else(|| ChargebackError::malformed("a basis is unknown"))?;
+        let cost = PicoUsd::parse(&share.cost_usd).map_err(ChargebackError::malformed)?;
+        sums.add(&BasisSums::only(basis, Share { cost, added: share.calls, withdrawn: 0 }))?;
+    }
+    Ok(StatementShare::list(&sums))
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default, Serialize, Deserialize)]
@@ -73,6 +114,9 @@ pub struct Line {
     pub cost_usd: String,
     /// In the currency, before markup.
     pub amount: String,
+    /// The parts of `cost_usd` by basis, if the terms show them. Empty if all of it is reported.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub basis_usd: BTreeMap<String, String>,
 }
 
 pub(crate) fn is_default<T: Default + PartialEq>(value: &T) -> bool {

@@ -3,12 +3,12 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use only1mcp_domain::cost::{Cost, CostKind, CostRecord};
+use only1mcp_domain::cost::{CostKind, CostRecord};
 use only1mcp_domain::limits;
 use only1mcp_domain::model::ClosedMonth;
 use only1mcp_domain::money::PicoUsd;
 use only1mcp_domain::time::TimestampMs;
-use only1mcp_totals::{CostHistory, Dimension, Query, Source};
+use only1mcp_totals::{BasisSums, CostHistory, Dimension, Posting, Query, Source};
 
 use crate::error::ChargebackError;
 use crate::month::Month;
@@ -18,10 +18,18 @@ use crate::terms::Terms;
 use crate::usage::{Progress, Usage, each_record};
 use crate::waiver::{AuditSource, is_waived};
 
+#[derive(Clone, Default)]
+pub(crate) struct ItemSums {
+    pub(crate) usage: Usage,
+    pub(crate) cost: PicoUsd,
+    /// Empty unless the terms show them.
+    pub(crate) shares: BasisSums,
+}
+
 /// The exact sums of a month.
 #[derive(Clone, Default)]
 pub struct Tally {
-    pub(crate) centers: BTreeMap<String, BTreeMap<Item, (Usage, PicoUsd)>>,
+    pub(crate) centers: BTreeMap<String, BTreeMap<Item, ItemSums>>,
     pub(crate) cost: PicoUsd,
     /// The sum of the records that are on no statement.
     pub(crate) waived: PicoUsd,
@@ -81,20 +89,25 @@ impl Tally {
         };
         // These are few: each stems from a node's failure or an operator's command.
         let mut without_call = Vec::new();
-        each_record(history, period, progress, |record, cost, amount| {
-            if terms.waives_recovery && record.kind != CostKind::Call && cost.is_none() {
-                without_call.push((CostRecord { charges: Vec::new(), ..record.clone() }, amount));
+        each_record(history, period, progress, |posting, amount| {
+            let (record, cost) = (posting.record, posting.call());
+            if !terms.shows_basis && record.kind != CostKind::Call && amount == PicoUsd::ZERO {
                 return Ok(());
             }
-            Arc::make_mut(tally).add(record, cost, amount, corrected_month(record)?)
+            if terms.waives_recovery && record.kind != CostKind::Call && cost.is_none() {
+                without_call.push((record.clone(), posting.original.cloned(), amount));
+                return Ok(());
+            }
+            Arc::make_mut(tally).add(posting, terms, amount, corrected_month(record)?)
         })
         .await?;
-        for (record, amount) in without_call {
+        for (record, original, amount) in without_call {
             let tally = Arc::make_mut(tally);
             if is_waived(audit, &record, earlier).await? {
                 tally.waived = tally.waived.checked_add(amount).map_err(ChargebackError::from)?;
             } else {
-                tally.add(&record, None, amount, corrected_month(&record)?)?;
+                let posting = Posting { record: &record, original: original.as_ref() };
+                tally.add(posting, terms, amount, corrected_month(&record)?)?;
             }
         }
         Ok(())
@@ -117,12 +130,14 @@ impl Tally {
 
     fn add(
         &mut self,
-        record: &CostRecord,
-        cost: Option<&Cost>,
+        posting: Posting<'_>,
+        terms: &Terms,
         amount: PicoUsd,
         corrects: String,
     ) -> Result<(), ChargebackError> {
-        let of_call = |kind| Item {
+        let (record, cost) = (posting.record, posting.call());
+        let is_of_this_month = corrects == terms.month;
+        let of_call = |kind, corrects| Item {
             kind,
             is_rest: false,
             corrects,
@@ -134,8 +149,15 @@ impl Tally {
                 .unwrap_or_default(),
         };
         let (mut item, usage) = match record.kind {
-            CostKind::Call => (of_call(LineKind::Usage), Usage::of_call(cost)),
-            CostKind::Correction => (of_call(LineKind::Correction), Usage { calls: 1, ..Usage::default() }),
+            CostKind::Call if terms.shows_basis => {
+                (of_call(LineKind::Usage, corrects), Usage::with_basis(cost, posting.basis()))
+            }
+            CostKind::Call => (of_call(LineKind::Usage, corrects), Usage::of_call(cost)),
+            CostKind::Correction => {
+                // A call that is charged again was counted when it was taken back.
+                let calls = u64::from(posting.calls() <= 0);
+                (of_call(LineKind::Correction, corrects), Usage { calls, ..Usage::default() })
+            }
             CostKind::UnattributedRestart | CostKind::NodeRemoved | CostKind::ForceClosed => {
                 let service = record.kind.text().to_owned();
                 (Item { kind: LineKind::Unattributed, service, ..Item::default() }, Usage::default())
@@ -150,9 +172,17 @@ impl Tally {
             item = Item { corrects: item.corrects, ..Item::rest(item.kind) };
         }
         let before = items.len();
-        let (sum, sum_cost) = items.entry(item).or_default();
-        sum.add(usage);
-        *sum_cost = sum_cost.checked_add(amount)?;
+        let sums = items.entry(item).or_default();
+        sums.usage.add(usage);
+        sums.cost = sums.cost.checked_add(amount)?;
+        if terms.shows_basis {
+            sums.shares.add(&BasisSums::of(posting, amount, terms.period().0))?;
+        }
+        if terms.shows_basis && is_of_this_month {
+            let charged = of_call(LineKind::Usage, String::new());
+            let charged = if items.contains_key(&charged) { charged } else { Item::rest(LineKind::Usage) };
+            items.entry(charged).and_modify(|sums| sums.usage.correct(posting));
+        }
         self.items += items.len() - before;
         self.cost = self.cost.checked_add(amount)?;
         Ok(())

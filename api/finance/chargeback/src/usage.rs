@@ -2,10 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use only1mcp_domain::cost::{Cost, CostKind, CostRecord};
+use only1mcp_domain::cost::{Cost, CostBasis};
 use only1mcp_domain::money::PicoUsd;
 use only1mcp_domain::time::TimestampMs;
-use only1mcp_totals::{CostHistory, Source, has_price};
+use only1mcp_totals::{CostHistory, Posting, Source, has_price};
 use serde::{Deserialize, Serialize};
 
 use crate::error::ChargebackError;
@@ -62,8 +62,34 @@ impl Usage {
         usage
     }
 
+    /// Like [`Self::of_call`], but only a call whose basis is `unpriced` counts as such.
+    pub(crate) fn with_basis(cost: Option<&Cost>, basis: CostBasis) -> Self {
+        let usage = Self { estimated_calls: u64::from(basis == CostBasis::Hold), ..Self::of_call(cost) };
+        match basis {
+            CostBasis::Unpriced => usage,
+            CostBasis::Reported | CostBasis::Estimated | CostBasis::Hold => {
+                Self { unpriced_calls: 0, wholly_unpriced_calls: 0, unpriced: BTreeMap::new(), ..usage }
+            }
+        }
+    }
+
+    /// Updates which calls count as unpriced or held, after a correction of one of them.
+    pub(crate) fn correct(&mut self, correction: Posting<'_>) {
+        let call = Self { calls: 0, tokens: 0, ..Self::with_basis(correction.call(), correction.basis()) };
+        if correction.calls() > 0 {
+            self.add(call);
+        } else if correction.calls() < 0 {
+            self.combine(call, u64::saturating_sub);
+            self.unpriced.retain(|_, units| *units > 0);
+        }
+    }
+
     pub(crate) fn add(&mut self, other: Self) {
-        let add = |sum: &mut u64, more: u64| *sum = sum.saturating_add(more);
+        self.combine(other, u64::saturating_add);
+    }
+
+    fn combine(&mut self, other: Self, operation: fn(u64, u64) -> u64) {
+        let add = |sum: &mut u64, more: u64| *sum = operation(*sum, more);
         add(&mut self.calls, other.calls);
         add(&mut self.tokens, other.tokens);
         add(&mut self.estimated_calls, other.estimated_calls);
@@ -75,24 +101,21 @@ impl Usage {
     }
 }
 
-/// Visits the calls of `from..to`, and its other records with an amount of money. `visit` also gets the cost of the call
-/// that the record is about, and the record's amount.
+/// Visits the records of `from..to` that change a cost or a number of calls, each with its amount.
 pub(crate) async fn each_record<S: Source<Error: From<ChargebackError>>>(
     history: &CostHistory<'_, S>,
     (from, to): (TimestampMs, TimestampMs),
     progress: Progress<'_>,
-    mut visit: impl FnMut(&CostRecord, Option<&Cost>, PicoUsd) -> Result<(), ChargebackError>,
+    mut visit: impl FnMut(Posting<'_>, PicoUsd) -> Result<(), ChargebackError>,
 ) -> Result<(), S::Error> {
     let (mut scan, mut read) = (history.scan(from, to), 0_u64);
     while let Some(records) = scan.page().await? {
         for record in &records {
-            let original = match record.corrects {
-                Some(position) => history.find(position).await?,
-                None => None,
-            };
+            let original = history.original(record).await?;
+            let posting = Posting { record, original: original.as_ref() };
             let amount = record.amount().map_err(ChargebackError::from)?;
-            if record.kind == CostKind::Call || amount != PicoUsd::ZERO {
-                visit(record, original.as_ref().unwrap_or(record).cost.as_deref(), amount)?;
+            if posting.calls() != 0 || amount != PicoUsd::ZERO {
+                visit(posting, amount)?;
             }
             read += 1;
             if read.is_multiple_of(PROGRESS_RECORDS) {

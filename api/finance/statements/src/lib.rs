@@ -19,4 +19,4 @@ pub use only1mcp_cluster::StatementFormat;
 pub use proof::{PROOF_EXTENSION, StatementProof, Verified};
 pub use template::{BUILT_IN_TEMPLATE, Template};
 pub use template_syntax::TemplateError;
-pub use view::{cost_center_text, total_text};
+pub use view::{cost_center_text, total_caveat, total_text};

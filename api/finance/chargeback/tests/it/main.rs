@@ -9,6 +9,7 @@
 
 mod lines;
 mod previews;
+mod shares;
 mod sums;
 mod terms;
 mod world;

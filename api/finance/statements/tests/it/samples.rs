@@ -47,6 +47,23 @@ pub fn unpriced() -> Statement {
     Statement { lines, has_earlier_terms: false, cost_usd, subtotal, markup, total, ..statement }
 }
 
+/// The typical statement, with shares by basis.
+pub fn with_basis() -> Statement {
+    let shares = r#""shares":[{"basis":"reported","calls":192088,"cost_usd":"15364.5031"},
+{"basis":"estimated","calls":41200,"cost_usd":"206"},{"basis":"hold","calls":12,"cost_usd":"26.5"},
+{"basis":"unpriced","calls":387,"cost_usd":"3"}]"#;
+    let additions = [
+        (r#""total":"#, shares),
+        (r#""title":"#, r#""shows_basis":true"#),
+        (r#""amount":"164.80""#, r#""basis_usd":{"estimated":"206"}"#),
+        (r#""amount":"12336.44""#, r#""basis_usd":{"hold":"24","reported":"15396.5531"}"#),
+        (r#""amount":"72.96""#, r#""basis_usd":{"reported":"88.2","unpriced":"3"}"#),
+        (r#""amount":"2.00""#, r#""basis_usd":{"hold":"2.5"}"#),
+    ];
+    let insert = |text: String, (next, field): (&str, &str)| text.replace(next, &format!("{field},{next}"));
+    Statement::parse(&additions.into_iter().fold(TYPICAL.to_owned(), insert)).unwrap()
+}
+
 pub fn render(
     statement: &Statement,
     audit_index: Option<u64>,
