@@ -12,7 +12,7 @@ use only1mcp_proto::admin as pb;
 use only1mcp_totals::CostHistory;
 
 use super::period;
-use super::report::rows_max;
+use super::report::{rows_max, shares_to_wire};
 use super::scope::Scope;
 use super::source::PortSource;
 use crate::audit::read_record::record_cost_read;
@@ -46,6 +46,7 @@ pub(crate) async fn costs(
         month: Some(pb::CostPeriod { from_ms: month.start.0, to_ms: month.end.0 }),
         at_ms: now.0,
         spent: forecast.spent.to_string(),
+        shares: shares_to_wire(&forecast.shares),
         projection: estimate.map(|estimate| projection(Measure::Cost, estimate.map(|cost| cost.0), true)),
         method: method_name(method),
         history_days: u32::try_from(forecast.history_days).unwrap_or(u32::MAX),

@@ -3,7 +3,7 @@
 use only1mcp_domain::activity::AuditReadKind;
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_proto::admin as pb;
-use only1mcp_totals::{CostHistory, Selection, first_position};
+use only1mcp_totals::{CostHistory, Posting, Selection, first_position};
 
 use super::scope::Scope;
 use super::source::PortSource;
@@ -43,7 +43,8 @@ pub(crate) async fn list(
     record_cost_read(core, call, AuditReadKind::CostExport, &scope.tenant, text, page.records.len() as u64)?;
     let mut records = Vec::with_capacity(page.records.len());
     for (record, amount) in &page.records {
-        records.push(cost_record::with_corrected(&history, record, *amount).await?);
+        let original = history.original(record).await?;
+        records.push(cost_record::with_corrected(Posting { record, original: original.as_ref() }, *amount)?);
     }
     let next_page_token = page.next.and_then(|next| page_token::seal(&view, next)).unwrap_or_default();
     Ok(pb::ListCostRecordsResponse { read: core.read_info(&view), records, next_page_token })

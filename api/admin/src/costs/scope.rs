@@ -1,5 +1,6 @@
 //! The cost records that a request selects, and the authority that it needs for them.
 
+use only1mcp_domain::cost::CostBasis;
 use only1mcp_domain::ids::TenantId;
 use only1mcp_domain::limits::{REPORT_DIMENSIONS_MAX, RESOURCE_URI_BYTES_MAX};
 use only1mcp_domain::model::{Permission, is_tag_key};
@@ -83,6 +84,10 @@ fn condition(message: &pb::CostCondition) -> Result<Condition<'_>, AdminError> {
     if message.value.len() > RESOURCE_URI_BYTES_MAX {
         return Err(AdminError::invalid("filter", "has a value that is too long"));
     }
+    if matches!(dimension, Dimension::Basis) && CostBasis::parse(&message.value).is_none() {
+        let known = CostBasis::ALL.map(CostBasis::code).join(", ");
+        return Err(AdminError::invalid("filter", format!("needs a basis that is one of {known}")));
+    }
     Ok(Condition { dimension, value: &message.value })
 }
 
@@ -96,6 +101,7 @@ pub(super) fn dimension(by: i32, tag: &str) -> Result<Option<Dimension<'_>>, Adm
         By::Day | By::Month => return Ok(None),
         By::Unspecified => Dimension::None,
         By::Kind => Dimension::Kind,
+        By::Basis => Dimension::Basis,
         By::Tag => Dimension::Tag(tag),
         By::Principal => Dimension::Attribute(Attribute::Principal),
         By::Project => Dimension::Attribute(Attribute::Project),

@@ -12,7 +12,7 @@ use only1mcp_index::{Probe, Selector, Span};
 use only1mcp_privacy::export::{Encrypted, EventSelection, ExportWriter, Person, sections, write_records};
 use only1mcp_privacy::json;
 use only1mcp_proto::admin as pb;
-use only1mcp_totals::{Attribute, Condition, CostHistory, Dimension};
+use only1mcp_totals::{Attribute, Condition, CostHistory, Dimension, Posting};
 use tokio::time::{Duration, Instant};
 
 use super::output::{Forms, Output};
@@ -226,8 +226,11 @@ impl Export {
             self.authorized_view()?;
             for record in &page {
                 if history.matches(record, &filter).await? {
-                    let message = record.amount().and_then(|amount| cost_record::to_wire(record, amount));
-                    out.writer.push(&mut list, &json::cost(&message.map_err(|_| TOO_LARGE)?));
+                    let original = history.original(record).await?;
+                    let posting = Posting { record, original: original.as_ref() };
+                    let message =
+                        cost_record::with_corrected(posting, record.amount().map_err(|_| TOO_LARGE)?)?;
+                    out.writer.push(&mut list, &json::cost(&message));
                 }
             }
             out.flush().await?;

@@ -143,7 +143,7 @@ impl Run<'_> {
                 Some(Part::Footer(footer)) => {
                     writer.finish(parts.content()).map_err(ReportFailure::retryable)?;
                     parts.finish().await?;
-                    return Ok(export_summary(&footer.cost, footer.records) + &caveats);
+                    return Ok(export_summary(&footer.cost, footer.records, &footer.shares) + &caveats);
                 }
                 None => {}
             }

@@ -5,7 +5,7 @@ use only1mcp_cluster::{
     ClosedStatements, StatementAnswer, StatementDocument, StatementFailure, StatementFormat, StatementsPort,
 };
 use only1mcp_domain::ids::TenantId;
-use only1mcp_statements::total_text;
+use only1mcp_statements::{total_caveat, total_text};
 
 use super::close::{close, closed, newest};
 use super::render::{parse_template, render};
@@ -50,7 +50,10 @@ impl NodeStatements {
         let file =
             rendered.files.pop().ok_or(AdminError::Internal { detail: "a format was not rendered" })?;
         Ok(StatementDocument {
-            total: total_text(&rendered.statement),
+            total: match total_caveat(&rendered.statement).to_lowercase().as_str() {
+                "" => total_text(&rendered.statement),
+                caveat => format!("{} ({caveat})", total_text(&rendered.statement)),
+            },
             number: rendered.statement.number,
             cost_center: rendered.statement.cost_center,
             file_name: file.name,

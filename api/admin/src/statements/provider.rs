@@ -13,6 +13,7 @@ use crate::audit::read_record::record_cost_read;
 use crate::call::AdminCall;
 use crate::core::Core;
 use crate::costs::period;
+use crate::costs::report::shares_to_wire;
 use crate::costs::source::PortSource;
 use crate::error::AdminError;
 use crate::long_read::ResponseStream;
@@ -52,8 +53,9 @@ pub(crate) async fn sum_usage(
                 calls: sums.usage.calls,
                 unpriced_calls: sums.usage.unpriced_calls,
                 estimated_calls: sums.usage.estimated_calls,
-                is_priced: !sums.usage.is_unpriced(),
+                is_priced: !sums.usage.is_unpriced() || sums.cost.0 != 0,
                 cost_usd: sums.cost.to_string(),
+                shares: shares_to_wire(&sums.shares),
             };
             outlet.send(response(Part::Usage(usage))).await?;
         }

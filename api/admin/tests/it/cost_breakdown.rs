@@ -178,6 +178,11 @@ async fn pages_hold_the_records_behind_a_report() {
     }
     let total = report(&world, week(By::Tool)).await.unwrap().total.unwrap();
     assert_eq!(total.unpriced_calls, 1);
+    assert_eq!(total.shares.iter().map(|share| pico(&share.cost)).sum::<i128>(), pico(&total.cost));
+    let with_basis = |basis| pb::ReportCostsRequest { filter: only(By::Basis, basis), ..week(By::Basis) };
+    let groups = report(&world, with_basis("unpriced")).await.unwrap().groups;
+    assert_eq!(groups[0].shares, [pb::CostShare { basis: "unpriced".into(), calls: 1, cost: "0".into() }]);
+    assert_eq!(report(&world, with_basis("held")).await.unwrap_err().code(), Code::InvalidArgument);
 }
 
 #[tokio::test]

@@ -143,5 +143,6 @@ pub fn cost(record: &pb::CostRecord) -> Value {
         "tags": record.tags,
         "usage": usage,
         "cost_usd": record.cost,
+        "basis": record.basis,
     })
 }

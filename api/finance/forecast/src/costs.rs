@@ -3,7 +3,7 @@
 use only1mcp_domain::ledger::Period;
 use only1mcp_domain::money::PicoUsd;
 use only1mcp_domain::time::TimestampMs;
-use only1mcp_totals::{Breakdown, Condition, CostHistory, Source};
+use only1mcp_totals::{BasisSums, Breakdown, Condition, CostHistory, Source, Sums};
 
 use crate::history::History;
 use crate::profile::{Estimate, Method, Profile};
@@ -12,6 +12,7 @@ use crate::profile::{Estimate, Method, Profile};
 pub struct CostForecast {
     /// The cost of the period so far.
     pub spent: PicoUsd,
+    pub shares: BasisSums,
     /// The number of the period's records.
     pub records: u64,
     pub history_days: usize,
@@ -29,8 +30,14 @@ pub async fn forecast_costs<S: Source>(
     let history = History::read(costs, filter, now).await?;
     let query = Breakdown { from: period.start, to: period.end, by: &[], filter, limit: None };
     let report = costs.breakdown(&query).await?;
-    let spent = report.groups.total_cost()?;
+    let Sums { cost: spent, shares, .. } = report.groups.total()?;
     let projection = Profile::of(&history, now)
         .map(|profile| (profile.method, profile.project(spent.0, now, period.end).map(PicoUsd)));
-    Ok(CostForecast { spent, records: report.records, history_days: history.days().len(), projection })
+    Ok(CostForecast {
+        spent,
+        shares,
+        records: report.records,
+        history_days: history.days().len(),
+        projection,
+    })
 }

@@ -10,6 +10,7 @@ use only1mcp_domain::model::is_tag_key;
 use only1mcp_domain::price::Meter;
 use only1mcp_files::values::time_text;
 use only1mcp_proto::admin as pb;
+use only1mcp_proto::shares::Shares;
 use only1mcp_text::time;
 use only1mcp_text::{csv_field, visible};
 use pb::CostDimension;
@@ -54,8 +55,13 @@ fn dimension(name: &str) -> Result<(CostDimension, &str), String> {
         .ok_or_else(|| format!("{name:?} is not one of {}, tag:KEY", names.join(", ")))
 }
 
-pub fn export_summary(total_usd: &str, records: u64) -> String {
-    format!("Total: {}\nCost records: {records}\n", money_text(total_usd))
+pub fn export_summary(total_usd: &str, records: u64, shares: &[pb::CostShare]) -> String {
+    let mut text =
+        format!("Total: {}\nCost records: {records}\n", Shares(shares).mark(&money_text(total_usd)));
+    if !shares.is_empty() {
+        let _ = writeln!(text, "Basis: {}", Shares(shares).describe(money_text));
+    }
+    text
 }
 
 /// Returns the sentences that say why the sums of a period are incomplete, if they are.
@@ -81,8 +87,9 @@ impl CostReport<'_> {
     /// Returns the exact amounts. They add up to the total, which has no row of its own.
     pub fn file(&self, name: &str) -> ReportFile {
         let meters = Meter::ALL.map(Meter::code);
+        let shares = Shares::COLUMNS.map(|(_, cost, calls)| format!("{cost},{calls}")).join(",");
         let heading = csv_cells(self.by.iter().map(|by| heading(by, "_")).collect());
-        let mut text = format!("{heading},records,cost_usd,corrected_usd,{}\n", meters.join(","));
+        let mut text = format!("{heading},records,cost_usd,corrected_usd,{},{shares}\n", meters.join(","));
         let groups = self.response.groups.iter().map(|group| (self.names(group), group));
         let rest = self.response.rest.iter().map(|rest| {
             let mut names = vec![format!("{} others", self.response.rest_groups)];
@@ -98,15 +105,23 @@ impl CostReport<'_> {
                     .map_or(0, |units| units.units)
                     .to_string()
             });
+            let shares = Shares(&group.shares);
+            let shares = Shares::COLUMNS
+                .map(|(basis, ..)| format!("{},{}", shares.cost(basis), shares.calls(basis)))
+                .join(",");
             let (names, units) = (csv_cells(names), units.join(","));
-            let _ = writeln!(text, "{names},{},{},{},{units}", group.records, group.cost, group.corrected);
+            let _ = writeln!(
+                text,
+                "{names},{},{},{},{units},{shares}",
+                group.records, group.cost, group.corrected
+            );
         }
         ReportFile { name: format!("{name}.csv"), media_type: media_type("csv"), content: text.into_bytes() }
     }
 
     pub fn summary(&self) -> String {
         let total = self.response.total.clone().unwrap_or_default();
-        let mut text = export_summary(&total.cost, total.records);
+        let mut text = export_summary(&total.cost, total.records, &total.shares);
         if !self.response.groups.is_empty() {
             let by: Vec<String> = self.by.iter().map(|by| heading(by, " ")).collect();
             let _ = writeln!(text, "\nBy {}:", by.join(" / "));
@@ -114,7 +129,12 @@ impl CostReport<'_> {
         for group in self.response.groups.iter().take(SUMMARY_GROUPS) {
             let shown = |name: &String| if name.is_empty() { "(none)".to_owned() } else { visible(name) };
             let names: Vec<String> = self.names(group).iter().map(shown).collect();
-            let _ = writeln!(text, "  {}: {}", names.join(" / "), money_text(&group.cost));
+            let _ = writeln!(
+                text,
+                "  {}: {}",
+                names.join(" / "),
+                Shares(&group.shares).mark(&money_text(&group.cost))
+            );
         }
         let unlisted =
             self.response.groups.len().saturating_sub(SUMMARY_GROUPS) as u64 + self.response.rest_groups;

@@ -16,7 +16,7 @@ use crate::view::Row;
 const HOUR_MS: i64 = 3_600_000;
 const DAY_MS: i64 = 24 * HOUR_MS;
 /// Columns of `cost_records`, and their dimensions in cost reports.
-const DIMENSIONS: [(&str, &str); 10] = [
+const DIMENSIONS: [(&str, &str); 11] = [
     ("user_id", "principal"),
     ("project_id", "project"),
     ("cost_center", "cost_center"),
@@ -27,6 +27,7 @@ const DIMENSIONS: [(&str, &str); 10] = [
     ("model_provider", "provider"),
     ("model_name", "model"),
     ("kind", "kind"),
+    ("cost_basis", "basis"),
 ];
 const AGGREGATES: [&str; 5] = ["sum", "count", "avg", "min", "max"];
 /// With these words, a value may come from other rows than those of its group.

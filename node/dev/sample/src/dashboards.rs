@@ -22,6 +22,11 @@ fn widget(id: &str, kind: WidgetType, title: &str, [columns, condition, rest]: [
     Widget { id: id.to_owned(), r#type: kind.name().to_owned(), title: title.to_owned(), query }
 }
 
+fn basis(condition: &str) -> Widget {
+    let columns = "cost_basis AS basis, sum(net_calls) AS calls, nullif(sum(total_cost), 0) AS spend";
+    widget("basis", Table, "Basis of this month's spend", [columns, condition, "GROUP BY 1\nORDER BY 2 DESC"])
+}
+
 fn company() -> Vec<Widget> {
     let (ranked, top) = ("GROUP BY 1\nORDER BY 2 DESC", "GROUP BY 1\nORDER BY 2 DESC\nLIMIT 7");
     let usage = "project_id AS project, count(DISTINCT user_id) AS people, count(*) AS records, \
@@ -44,6 +49,7 @@ fn company() -> Vec<Widget> {
             [&format!("tool_name AS tool, {SPEND}"), THIS_MONTH, top],
         ),
         widget("projects", Table, "Projects this month", [usage, THIS_MONTH, "GROUP BY 1\nORDER BY 5 DESC"]),
+        basis(THIS_MONTH),
     ]
 }
 
@@ -65,6 +71,7 @@ fn project() -> Vec<Widget> {
             "Top tools this month",
             [&format!("tool_name AS tool, {SPEND}"), &month, top],
         ),
+        basis(&month),
     ]
 }
 

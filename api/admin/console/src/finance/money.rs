@@ -3,6 +3,8 @@
 use maud::{Markup, html};
 use only1mcp_dashboards::money_text;
 use only1mcp_domain::money::PicoUsd;
+use only1mcp_proto::admin as pb;
+use only1mcp_proto::shares::Shares;
 
 const UNPRICED: &str = "Unpriced";
 
@@ -26,6 +28,23 @@ pub(crate) fn amount(usd: &str, unpriced_calls: u64, shown: &str) -> Markup {
     html! {
         @if is_unknown(usd, unpriced_calls) { (UNPRICED) } @else { data value=(usd) title={ (usd) " USD" } { (shown) } }
     }
+}
+
+/// Names the shares of a total that are not reported; `None` if there are none.
+pub(crate) fn caveat(shares: &[pb::CostShare]) -> Option<String> {
+    let shares = Shares(shares);
+    (!shares.is_all_reported()).then(|| format!("Of which {}", shares.uncertain().describe(money_text)))
+}
+
+/// Appends the [`caveat`] to the note of a figure.
+pub(crate) fn with_caveat(note: &str, shares: &[pb::CostShare]) -> String {
+    caveat(shares).map_or_else(|| note.to_owned(), |caveat| format!("{note} · {caveat}"))
+}
+
+/// Puts the [`caveat`] below an amount in a table.
+pub(crate) fn above_caveat(amount: &Markup, shares: &[pb::CostShare]) -> Markup {
+    let caveat = caveat(shares).filter(|_| !Shares(shares).is_unknown());
+    html! { (amount) @if let Some(caveat) = caveat { span.subtext { (caveat) } } }
 }
 
 /// Returns `part` of `whole` in units of `1 / scale`, rounded down. `None` unless `whole` is positive.

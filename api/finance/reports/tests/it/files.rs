@@ -58,13 +58,44 @@ fn cost_report_is_exact_in_the_file_and_rounded_in_the_summary() {
     let (header, rows) = text.split_once('\n').unwrap();
     assert!(header.starts_with("cost_center,records,cost_usd,corrected_usd,uncached_input,"), "{header}");
     assert_eq!(
-        rows.replace(",0,0,0,0,0,0,2,0,0,0", ""),
+        rows.replace(",0,0,0,0,0,0,2,0,0,0,0,0,0,0,0,0,0,0", ""),
         "\"'=cmd()\nx\",2,1234.567\n,2,0.000000000001\n7 others,2,1\n"
     );
     assert_eq!(
         report.summary(),
         "Total: $1,235.57\nCost records: 2\n\nBy cost center:\n  =cmd()\\u000ax: $1,234.57\n  (none): <$0.000001\n  and 7 more\n"
     );
+}
+
+#[test]
+fn cost_report_shows_shares_and_never_a_plain_zero_for_unpriced_usage() {
+    let share =
+        |basis: &str, calls, cost: &str| pb::CostShare { basis: basis.into(), calls, cost: cost.into() };
+    let shares = [share("reported", 1, "1"), share("hold", 2, "4"), share("unpriced", 3, "0")];
+    let group = |key: &str, cost: &str, shares: &[pb::CostShare]| pb::CostGroup {
+        key: key.into(),
+        cost: cost.into(),
+        shares: shares.to_vec(),
+        ..Default::default()
+    };
+    let response = pb::ReportCostsResponse {
+        groups: vec![group("old", "5", &shares[..2]), group("new", "0", &shares[2..])],
+        total: Some(group("", "5", &shares)),
+        ..Default::default()
+    };
+    let by = ["model".to_owned()];
+    let report = CostReport { by: &by, zone: &TimeZone::UTC, response: &response };
+    let summary = report.summary();
+    for line in [
+        "Total: $5.00 + unpriced",
+        "Basis: reported $1.00 (1 call), hold $4.00 (2 calls), unpriced (3 calls)",
+        "  new: unpriced",
+    ] {
+        assert!(summary.lines().any(|found| found == line), "{summary}");
+    }
+    let text = String::from_utf8(report.file("r").content).unwrap();
+    let ends = [",hold_usd,hold_calls,unpriced_charged_usd,unpriced_calls", ",1,1,0,0,4,2,0,0", ",0,0,0,3"];
+    assert!(text.lines().zip(ends).all(|(line, end)| line.ends_with(end)), "{text}");
 }
 
 #[test]

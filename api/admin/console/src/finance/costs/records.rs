@@ -14,7 +14,7 @@ use super::overview::no_costs;
 use super::period::Period;
 use super::scope::{Scope, report};
 use crate::error::ConsoleError;
-use crate::finance::money::{amount, is_unknown, pico};
+use crate::finance::money::{amount, is_unknown, pico, with_caveat};
 use crate::names::Names;
 use crate::params::segment;
 use crate::reply::{Outcome, Reply};
@@ -84,7 +84,7 @@ async fn content(visit: &Visit, scope: &Scope) -> Result<Markup, ConsoleError> {
     let url = scope.url(visit, "costs/records.csv", &[("unpriced", visit.query.get("unpriced"))]);
     let table = table(visit, &listed.records).await;
     let card = Card::new(&title)
-        .note(&format!("{}, oldest first", scope.period.label()))
+        .note(&with_caveat(&format!("{}, oldest first", scope.period.label()), &total.shares))
         .action(html! { a.button.small href=(url) { (icon(icons::LuDownload)) "Download CSV" } })
         .flush(table)
         .flush(visit.pagination(&summary, &listed.next_page_token));
@@ -137,10 +137,14 @@ async fn table(visit: &Visit, records: &[pb::CostRecord]) -> Table {
 /// Marks a record whose cost is not simply the price of a call.
 fn remark(record: &pb::CostRecord) -> Markup {
     match record.kind.as_str() {
-        "correction" => badge(Tone::Info, "Refund"),
+        "correction" => badge(
+            Tone::Info,
+            &heading(if record.correction.is_empty() { "refund" } else { &record.correction }),
+        ),
         "call" if is_unknown(&record.cost, record.unpriced.into()) => Markup::default(),
         "call" if record.unpriced => badge(Tone::Warning, "Partly unpriced"),
         "call" if record.at_hold => badge(Tone::Neutral, "Usage unknown, charged its maximum"),
+        "call" if record.basis == "estimated" => badge(Tone::Neutral, "Estimated"),
         "call" => Markup::default(),
         kind => badge(Tone::Neutral, &heading(kind)),
     }

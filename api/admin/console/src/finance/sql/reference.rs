@@ -11,8 +11,8 @@ use crate::visit::Visit;
 const EXAMPLES: [(&str, &str); 6] = [
     (
         "Cost by cost center and month",
-        "SELECT to_char(timestamp, '%Y-%m') AS month, cost_center, sum(total_cost) AS cost\nFROM cost_records\n\
-         GROUP BY 1, 2\nORDER BY 1 DESC, 3 DESC",
+        "SELECT to_char(timestamp, '%Y-%m') AS month, cost_center, cost_basis, sum(total_cost) AS cost\n\
+         FROM cost_records\nGROUP BY 1, 2, 3\nORDER BY 1 DESC, 4 DESC",
     ),
     (
         "Top spenders this month",
