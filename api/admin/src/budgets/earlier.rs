@@ -110,6 +110,15 @@ pub(crate) fn opening_period(budget: &Budget, call: &CostRecord) -> Option<Perio
         .then_some(period)
 }
 
+/// Returns the record's tokens, including estimates without a price, which only a call's charges state.
+pub(crate) fn charged_tokens(record: &CostRecord) -> i128 {
+    let charges = record
+        .charges
+        .iter()
+        .filter(|charge| record.cost.is_some() && charge.measure == Some(Measure::Tokens));
+    charges.map(|charge| charge.amount).fold(record.counted_tokens(), i128::max)
+}
+
 /// Reads the tenant's records once for all its budgets that are counting.
 async fn add_up(
     ports: &Ports,
@@ -157,7 +166,7 @@ fn contributions<'a>(
             all.push((
                 &budget.id,
                 subject,
-                if budget.measure == Measure::Cost { cost } else { record.counted_tokens() },
+                if budget.measure == Measure::Cost { cost } else { charged_tokens(record) },
             ));
         }
     }

@@ -9,7 +9,7 @@ use only1mcp_proto::admin as pb;
 use only1mcp_proto::model::{BudgetScope, Dimension, Measure};
 use pb::CostRepair::Refund;
 
-use crate::cost_repair_world::{Books, FOREVER, USD, account, budget, call, request};
+use crate::cost_repair_world::{Books, FOREVER, USD, account, budget, call, estimated_call, request};
 
 fn counting(id: &str, measure: Measure, principal: Option<&str>) -> pb::Budget {
     let scope = Some(BudgetScope { principal: principal.map(Into::into), ..Default::default() });
@@ -132,4 +132,19 @@ async fn interrupted_count_continues_with_the_next_balance() {
     let posted: Vec<_> =
         books.0.memory.state().ledger.accounts.values().map(|account| account.posted).collect();
     assert_eq!(posted, [USD; CORRECTIONS_PER_ENTRY_MAX + 2]);
+}
+
+#[tokio::test]
+async fn estimated_tokens_without_a_price_stay_counted() {
+    let books = Books::new().await;
+    books.set(budget("old", Measure::Tokens)).await.unwrap();
+    books.end(estimated_call(0, &[("old", 300)]));
+    books.end(estimated_call(1, &[("old", 14)]));
+    for id in ["old", "new"] {
+        books.set(counting(id, Measure::Tokens, None)).await.unwrap();
+    }
+    count(&books).await;
+    assert_eq!(["old", "new"].map(|id| books.posted(id)), [314, 314]);
+    assert_eq!(books.send(request(Refund, &[])).await.unwrap().posted.unwrap().tokens, "-314");
+    assert_eq!(["old", "new"].map(|id| books.posted(id)), [0, 0]);
 }

@@ -52,6 +52,16 @@ pub fn call(principal: &str, usd: i128, charges: &[(&str, i128)]) -> Completion 
     }
 }
 
+/// Like [`call`], for a tool without a metering. A free call has no lines.
+pub fn estimated_call(usd: i128, charges: &[(&str, i128)]) -> Completion {
+    let mut completion = call("ann", usd, charges);
+    let cost = completion.cost.as_mut().unwrap();
+    cost.metering = None;
+    cost.estimated = true;
+    cost.lines.retain(|_| usd > 0);
+    completion
+}
+
 pub fn budget(id: &str, measure: m::Measure) -> pb::Budget {
     pb::Budget { measure: measure.into(), period: m::PeriodKind::Total.into(), ..samples::budget("acme", id) }
 }

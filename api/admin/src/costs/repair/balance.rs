@@ -11,6 +11,7 @@ use only1mcp_domain::time::TimestampMs;
 use only1mcp_totals::{Condition, CostHistory, Dimension, Selection, first_position};
 
 use super::pace::Pace;
+use crate::budgets::earlier::charged_tokens;
 use crate::costs::source::{PortSource, TOO_LARGE};
 use crate::error::AdminError;
 
@@ -44,7 +45,7 @@ pub(crate) struct Balance {
 
 impl Balance {
     pub(super) fn as_posted(record: &CostRecord) -> Result<Self, AdminError> {
-        let (amount, tokens) = (record.amount().map_err(|_| TOO_LARGE)?, record.counted_tokens());
+        let (amount, tokens) = (record.amount().map_err(|_| TOO_LARGE)?, charged_tokens(record));
         Ok(Self { amount, tokens, basis: Some(record.basis()), ..Self::default() })
     }
 
