@@ -2,12 +2,15 @@
 
 use std::sync::atomic::Ordering;
 
+use only1mcp_domain::activity::{Caller, Record};
+use only1mcp_domain::ids::PrincipalId;
+use only1mcp_domain::tokens::{DeliveredKind, DeliveredTokens};
 use only1mcp_proto::admin as pb;
 use only1mcp_proto::model::Measure;
 use pb::CostDimension::{Basis, Principal};
 use pb::CostRepair::{Refund, Reprice, Restore};
 
-use crate::cost_repair_world::{Books, USD, budget, call, request};
+use crate::cost_repair_world::{Books, USD, budget, call, estimated_call, request};
 use crate::memory::NOW_MS;
 use crate::world::code;
 
@@ -81,6 +84,43 @@ async fn call_is_repriced_for_its_serving_model_as_of_its_start() {
     assert_eq!(books.repair(Reprice, &[]).await, "1 by -10");
     assert_eq!(books.repair(Refund, &[]).await, "1 by -10");
     assert_eq!(books.posted("usd"), 0);
+}
+
+#[tokio::test]
+async fn price_per_call_applies_to_free_calls_and_not_to_delivered_content() {
+    for (usd, meters, expected) in
+        [(1, &["output", "call"][..], "3 by 28"), (0, &["call"][..], "1 by 1, 2 unchanged")]
+    {
+        let books = Books::new().await;
+        books.end(estimated_call(usd, &[]));
+        for kind in [DeliveredKind::Definitions, DeliveredKind::TaskResult] {
+            let settlement = estimated_call(usd, &[]);
+            let caller = Caller {
+                tenant: settlement.tenant.clone(),
+                principal: PrincipalId::new("ann").unwrap(),
+                key: None,
+                session: None,
+                project: None,
+                ip: None,
+                user_agent: String::new(),
+                personal: None,
+                request_id: String::new(),
+            };
+            let items = vec![("llm__ask".to_owned(), 10)];
+            books.report(Record::Delivered(Box::new(DeliveredTokens { caller, kind, items, settlement })));
+        }
+        let line =
+            |meter: &&str| pb::PriceLine { meter: (*meter).into(), tier_from: 0, unit: 1, price: "1".into() };
+        let price = pb::Price {
+            subject: Some(pb::price::Subject::Tools("llm__*".into())),
+            lines: meters.iter().map(line).collect(),
+            valid_from_ms: Some(1),
+            ..crate::samples::price("acme", "tools")
+        };
+        let put = pb::PutPriceRequest { price: Some(price), ..Default::default() };
+        books.0.prices(books.key()).put_price(put).await.unwrap();
+        assert_eq!(books.repair(Reprice, &[]).await, expected);
+    }
 }
 
 #[tokio::test]
