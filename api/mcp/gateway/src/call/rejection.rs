@@ -46,11 +46,20 @@ pub(super) fn is_rejecting_result(result: &RawObject, tool: &str) -> bool {
         .strip_prefix(&format!("Error executing tool {tool}: "))
         .filter(|rest| is_pydantic(rest))
         .unwrap_or(line);
-    ["Input validation error: ", "Invalid arguments for tool ", "Unknown tool: "]
-        .iter()
-        .any(|start| line.starts_with(start))
+    let invalid_input = line.strip_prefix("Input validation error: ");
+    let named = ["Invalid arguments for tool ", "Unknown tool: "]
+        .into_iter()
+        .find_map(|start| invalid_input.unwrap_or(line).strip_prefix(start));
+    named.map_or(invalid_input.is_some(), |rest| names_tool(rest, tool))
         || matches!(line.strip_prefix(&format!("Tool {tool} ")), Some("not found" | "disabled"))
         || is_pydantic(line)
+}
+
+/// Whether `text` begins with the tool's name, which a proxy may have prefixed. A tool that passes on the error of
+/// another one has run.
+fn names_tool(text: &str, tool: &str) -> bool {
+    let name = text.split(' ').next().unwrap_or_default().trim_matches(['\'', '"', ':', '.', ',']);
+    tool.strip_suffix(name).is_some_and(|prefix| !prefix.ends_with(char::is_alphanumeric))
 }
 
 /// Whether `line` is Pydantic's heading for errors in a function's arguments, and not in a model that the tool built.
