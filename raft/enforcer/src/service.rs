@@ -115,6 +115,9 @@ fn log_budget(metrics: &Metrics, effect: &Effect) {
         Effect::BudgetLevel { account, level, posted, limit } => {
             tracing::warn!(%account, level = level.text(), posted, limit, "budget threshold reached");
         }
+        Effect::Overrun { account, amount: 0 } => {
+            tracing::warn!(%account, "a call was served by a model that its metering does not declare");
+        }
         Effect::Overrun { account, amount } => {
             tracing::warn!(%account, amount, "a call used more than was held for it");
         }
