@@ -8,7 +8,9 @@ use only1mcp_cluster::{StatementFormat, StatementsPort as _};
 use only1mcp_domain::audit::{Signers, decode};
 use only1mcp_domain::cost::CostRecord;
 use only1mcp_domain::ids::{Digest, NodeId, TenantId};
-use only1mcp_domain::limits::{FEATURE_LEVEL_ANALYTICS, STATEMENT_TEMPLATE_BYTES_MAX};
+use only1mcp_domain::limits::{
+    FEATURE_LEVEL_ANALYTICS, FEATURE_LEVEL_COST_BASIS, STATEMENT_TEMPLATE_BYTES_MAX,
+};
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_proofs::{Origin, Pinned, hex};
 use only1mcp_proto::{admin as pb, model as m};
@@ -17,6 +19,7 @@ use pb::statements_client::StatementsClient;
 use pb::statements_response::Part;
 use tonic::{Response, Status, Streaming};
 
+use crate::cost_repair_world::{self, Books};
 use crate::costs::{DAY_MS, call};
 use crate::retention::set_level;
 use crate::world::{Api, World, code};
@@ -130,6 +133,25 @@ async fn closed_month_keeps_its_documents_whatever_changes_later() {
         let missing = get(&world, pb::GetStatementsRequest { cost_center, position, ..december(&[]) }).await;
         assert_eq!(code(&missing.unwrap_err()), "NOT_FOUND");
     }
+}
+
+#[tokio::test]
+async fn refund_of_a_closed_month_is_credited_once_in_the_open_one() {
+    let books = Books(world(&["research", "sales"]).await);
+    let policy = m::StatementPolicy { markup_percent: "50".into(), ..Default::default() };
+    configure(&books.0, policy).await.unwrap();
+    let closed = close(&books.0, "2026-12").await.unwrap();
+    configure(&books.0, m::StatementPolicy::default()).await.unwrap();
+    set_level(&books.0, FEATURE_LEVEL_COST_BASIS);
+    for records in [2, 0] {
+        let refund = cost_repair_world::request(pb::CostRepair::Refund, &[]);
+        let refund = pb::RepairCostsRequest { from_ms: DECEMBER, to_ms: DECEMBER + DAY_MS, ..refund };
+        assert_eq!(books.send(refund).await.unwrap().posted.unwrap().records, records);
+    }
+    assert_eq!(get(&books.0, december(&[])).await.unwrap(), closed);
+    let january = pb::GetStatementsRequest { month: "2027-01".into(), ..Default::default() };
+    let (open, _) = collect(client(&books.0).preview_month(january).await).await.unwrap();
+    assert_eq!((&*open.total, &*open.cost_usd), ("-3.00", "-2"));
 }
 
 #[tokio::test]
