@@ -118,15 +118,10 @@ impl RecordContext<'_> {
             wire::check_level("detectors", levels.max().unwrap_or(0), self.view)?;
         }
         if let AnyRecord::StatementPolicy(policy) = &record {
-            crate::statements::check_policy(policy, &*self.core.ports.zones, self.view.now)?;
+            crate::statements::check_policy(policy, &*self.core.ports.zones, self.view)?;
         }
         if let AnyRecord::Schedule(schedule) = record {
-            return Ok(crate::schedules::defaults::complete(
-                schedule,
-                &self.call.identity,
-                &self.view.state,
-            )?
-            .into());
+            return Ok(crate::schedules::defaults::complete(schedule, &self.call.identity, self.view)?.into());
         }
         if let AnyRecord::RetentionPolicy(policy) = record {
             return Ok(super::retention::complete(policy, &self.view.state).into());

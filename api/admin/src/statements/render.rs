@@ -3,11 +3,17 @@
 use std::sync::Arc;
 
 use only1mcp_chargeback::{ChargebackError, Statement};
+use only1mcp_domain::limits::FEATURE_LEVEL_COST_BASIS;
 use only1mcp_domain::model::StatementPolicy;
-use only1mcp_domain::time::{TimestampMs, Zones};
+use only1mcp_domain::time::Zones;
 use only1mcp_statements::{Document, PROOF_EXTENSION, StatementFormat, Template};
 
 use crate::error::AdminError;
+use crate::ports::View;
+use crate::wire;
+
+/// Older nodes cannot parse a template with these, so they could not render its month.
+const NEWER_PLACEHOLDERS: [&str; 2] = ["billing_account", "unpriced_caveat"];
 
 pub(super) struct File {
     pub(super) name: String,
@@ -30,12 +36,16 @@ pub(super) fn parse_template(source: &str) -> Result<Arc<Template>, AdminError> 
 pub(crate) fn check_policy(
     policy: &StatementPolicy,
     zones: &dyn Zones,
-    now: TimestampMs,
+    view: &View,
 ) -> Result<(), AdminError> {
-    if !policy.zone.is_empty() && zones.local(&policy.zone, now).is_none() {
+    if !policy.zone.is_empty() && zones.local(&policy.zone, view.now).is_none() {
         return Err(AdminError::invalid("zone", format!("{:?} is not a known time zone", policy.zone)));
     }
-    parse_template(&policy.template).map(drop)
+    let template = parse_template(&policy.template)?;
+    match NEWER_PLACEHOLDERS.into_iter().find(|name| !policy.template.is_empty() && template.uses(name)) {
+        Some(name) => wire::check_level(&format!("template.{name}"), FEATURE_LEVEL_COST_BASIS, view),
+        None => Ok(()),
+    }
 }
 
 /// `text`: the stored form. Without an audit index the documents are drafts.

@@ -1,6 +1,6 @@
 //! The defaults of schedules, and what happens below their feature level.
 
-use only1mcp_domain::limits::FEATURE_LEVEL_ANALYTICS;
+use only1mcp_domain::limits::{FEATURE_LEVEL_ANALYTICS, FEATURE_LEVEL_COST_BASIS};
 use only1mcp_files::read;
 use only1mcp_proto::admin as pb;
 use tonic::Status;
@@ -67,4 +67,45 @@ async fn integrations_still_apply_during_an_upgrade() {
 
     set_level(&world, FEATURE_LEVEL_ANALYTICS);
     assert_eq!(apply(&world, &world.root_key, text).await.unwrap().differences.len(), 2);
+}
+
+#[tokio::test]
+async fn fiscal_year_stays_if_an_update_leaves_it_out() {
+    let world = World::new().await;
+    set_level(&world, FEATURE_LEVEL_COST_BASIS);
+    for (frequency, fields, expected) in [
+        ("yearly", "fiscal_year_start: 4", 4),
+        ("yearly", "title: renamed", 4),
+        ("yearly", "fiscal_year_start: 1", 1),
+        ("monthly", "title: renamed", 0),
+    ] {
+        apply(&world, &world.root_key, &file(fields).replace("daily", frequency)).await.unwrap();
+        let state = world.memory.state();
+        assert_eq!(state.plain.schedules.values().next().unwrap().value.fiscal_year_start, expected);
+    }
+}
+
+#[tokio::test]
+async fn reports_that_older_nodes_cannot_produce_wait_for_the_upgrade() {
+    let world = World::new().await;
+    let policy = |template: &str| format!("statement_policies: [{{id: default, template: '{template}'}}]");
+    let newer = [
+        file("by: [basis]"),
+        "schedules: [{id: t, report: tables, frequency: daily, enabled: false, tables: [delivered_tokens]}]"
+            .to_owned(),
+        policy("{{#lines}}{{ unpriced_caveat }}{{/lines}}"),
+        policy("{{^billing_account}}none{{/billing_account}}"),
+    ];
+    set_level(&world, FEATURE_LEVEL_COST_BASIS - 1);
+    for template in ["", "billing_account {{total}}"] {
+        apply(&world, &world.root_key, &policy(template)).await.unwrap();
+    }
+    for text in &newer {
+        let refusal = apply(&world, &world.root_key, text).await.unwrap_err();
+        assert!(refusal.message().contains("needs feature level 30"), "{refusal}");
+    }
+    set_level(&world, FEATURE_LEVEL_COST_BASIS);
+    for text in &newer {
+        apply(&world, &world.root_key, text).await.unwrap();
+    }
 }
