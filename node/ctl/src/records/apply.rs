@@ -14,6 +14,7 @@ use tonic_types::StatusExt as _;
 
 use super::differences::{summary, text, to_json};
 use super::files::{FilesArgs, other_tenants};
+use crate::client::newer_fields::newer_field;
 use crate::client::session::Session;
 use crate::client::write::WriteArgs;
 use crate::error::code;
@@ -125,6 +126,12 @@ pub(super) async fn rehearse(
     document: &Document,
     request: &pb::ApplyRequest,
 ) -> anyhow::Result<pb::ApplyResponse> {
+    let newer = request.records.iter().chain(&request.optional_records).find_map(|wanted| {
+        wanted.record.as_ref()?.kind.as_ref().filter(|record| newer_field(record).is_some())
+    });
+    if let Some(record) = newer {
+        session.require_known_fields(record).await?;
+    }
     let request = pb::ApplyRequest { dry_run: true, ..request.clone() };
     let send = || async { session.records().apply(request.clone()).await };
     let mut planned = session.repeat(send).await.map_err(|status| with_place(document, status))?;

@@ -174,10 +174,6 @@ fn without_empty(values: Vec<String>) -> Vec<String> {
 }
 
 impl TenantFields {
-    fn sets_calendar(&self) -> bool {
-        self.fiscal_year_start.is_some() || self.reporting_zone.as_ref().is_some_and(|zone| !zone.is_empty())
-    }
-
     /// Errors: also a change to an isolation without its nodes or cluster.
     fn set_completely(self, tenant: &mut m::Tenant) -> anyhow::Result<()> {
         let before = missing_flags(tenant);
@@ -280,7 +276,6 @@ pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<(
 
 async fn create(session: &Session, id: String, fields: TenantFields, write: WriteArgs) -> anyhow::Result<()> {
     let mut tenant = m::Tenant { id: id.clone(), name: id.clone(), ..Default::default() };
-    let sets_calendar = fields.sets_calendar();
     if !fields.quota.is_empty() {
         // Quotas that are given change the tier's template; they do not replace it.
         let tier = fields.tier.map_or(m::TenantTier::Starter, Into::into);
@@ -289,12 +284,10 @@ async fn create(session: &Session, id: String, fields: TenantFields, write: Writ
         tenant.quotas = templates.into_iter().find(|template| template.tier() == tier).and_then(|t| t.quotas);
     }
     fields.set_completely(&mut tenant)?;
+    session.require_known_fields(&pb::record::Kind::Tenant(tenant.clone())).await?;
     let request = pb::CreateTenantRequest { options: write.options(), tenant: Some(tenant) };
     let send = || async { session.tenants().create_tenant(request.clone()).await };
     let result = session.send(send).await?.result;
-    if sets_calendar {
-        require_calendar(session, &id).await?;
-    }
     // The tenant exists, whether or not it can be read back.
     let created = get(session, id.clone()).await.ok().and_then(|record| record.tenant);
     let token_quota = created
@@ -342,29 +335,16 @@ async fn update(
 ) -> anyhow::Result<()> {
     let present = get(session, id.clone()).await?;
     let mut tenant = present.tenant.context("the server's answer is incomplete")?;
-    let sets_calendar = fields.sets_calendar();
     if clear_conditions {
         tenant.constraints = None;
     }
     fields.set_completely(&mut tenant)?;
     let options = write.options_or(present.revision);
+    session.require_known_fields(&pb::record::Kind::Tenant(tenant.clone())).await?;
     let request = pb::UpdateTenantRequest { options, tenant: Some(tenant) };
     let send = || async { session.tenants().update_tenant(request.clone()).await };
     let result = session.send(send).await?.result;
-    if sets_calendar {
-        require_calendar(session, &id).await?;
-    }
     session.report_write(&format!("tenant {id} is changed"), result, json!({"tenant": id}))
-}
-
-/// An older node drops the fields that it does not know.
-async fn require_calendar(session: &Session, id: &str) -> anyhow::Result<()> {
-    let tenant = get(session, id.to_owned()).await?.tenant.unwrap_or_default();
-    anyhow::ensure!(
-        tenant.reporting_zone.is_some() || tenant.fiscal_year_start.is_some(),
-        "tenant {id} is saved without --reporting-zone and --fiscal-year-start: they need feature level 30"
-    );
-    Ok(())
 }
 
 async fn set_status(
