@@ -13,11 +13,8 @@ use crate::columns::Columns;
 use crate::currency::Converter;
 use crate::date::{self, DateOrder};
 use crate::item::Item;
-use crate::table::{cell, decode, key, quoted};
-
-/// The labels of rows that repeat other rows, as [`key`] returns them.
-const TOTALS: [&str; 9] =
-    ["total", "totals", "subtotal", "grandtotal", "totaldue", "totalamount", "sum", "summe", "gesamt"];
+use crate::table::{cell, decode, quoted};
+use crate::total::{check_totals, is_total};
 
 #[derive(Clone, Debug)]
 pub struct ReadOptions {
@@ -99,6 +96,7 @@ impl Bill {
             }
         }
         let (mut bill, mut converter) = (Self::default(), Converter::new(&columns, options));
+        let mut of_all_rows = 0_i128;
         for row in charges() {
             check_shape(&row, &columns)?;
             let cost = cell(&row, columns.cost);
@@ -110,6 +108,7 @@ impl Bill {
                     };
                     BillError::at(&row, format!("{} {problem}", quoted(cost)))
                 })?;
+            of_all_rows = of_all_rows.saturating_add(amount);
             if !is_in_period(&row, &columns, &orders, options)? {
                 bill.rows_outside_period += 1;
                 continue;
@@ -119,6 +118,7 @@ impl Bill {
             *sum = sum.checked_add(amount).map_err(|error| BillError::at(&row, error.to_string()))?;
             bill.rows += 1;
         }
+        check_totals(&columns, &decimals, of_all_rows, bill.rows + bill.rows_outside_period)?;
         match (bill.rows, bill.rows_outside_period) {
             (0, 0) => Err(BillError::whole("it has no rows below its header")),
             (0, _) => {
@@ -147,23 +147,14 @@ fn layout(columns: &Columns<'_>, currency: Option<String>) -> Layout {
 
 /// Whether the row is neither empty, a remark nor a total.
 fn is_charge(row: &StringRecord, columns: &Columns<'_>) -> bool {
-    let is_total = |text: &str| TOTALS.contains(&key(text).as_str());
-    let model = columns.names.iter().map(|column| cell(row, *column)).find(|name| !name.is_empty());
-    let (model, cost) = (model.unwrap_or_default(), cell(row, columns.cost));
+    let (model, cost) = (columns.name_in(row), cell(row, columns.cost));
     let filled = row.iter().filter(|cell| !cell.is_empty()).count();
-    // A spreadsheet labels a subtotal "NAME Total".
-    let is_sum =
-        is_total(model) || model.ends_with(" Total") || (model.is_empty() && row.iter().any(is_total));
-    // A provider's dated row is a charge, whatever its name.
-    let is_dated =
-        columns.date.is_some_and(|column| cell(row, column).contains(|c: char| c.is_ascii_digit()));
-    let is_sum = is_sum && !(is_dated && columns.format.is_of_provider());
     // Some providers write a row with only a date for a day without usage. A name beside an empty cell may be a charge
     // whose amount is missing, unless it is a sentence.
     let is_remark =
         cost.is_empty() && (model.is_empty() || (filled == 1 && (row.len() == 1 || model.contains(' '))));
     let is_remark = is_remark && !has_open_quote(row, columns);
-    !is_remark && !is_sum
+    !is_remark && !is_total(row, columns)
 }
 
 /// Whether the last cell has swallowed the rows after it. Tags in JSON can have several lines.

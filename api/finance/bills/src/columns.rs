@@ -70,6 +70,10 @@ impl<'t> Columns<'t> {
         cell(&self.header, column)
     }
 
+    pub(crate) fn name_in<'r>(&self, row: &'r StringRecord) -> &'r str {
+        self.names.iter().map(|column| cell(row, *column)).find(|name| !name.is_empty()).unwrap_or_default()
+    }
+
     /// The rows below the header, without repetitions of it.
     pub(crate) fn body(&self) -> impl Iterator<Item = StringRecord> + '_ {
         let heading = self.heading(self.cost);
@@ -241,7 +245,7 @@ fn cost_columns(header: &StringRecord, options: &ReadOptions) -> Vec<usize> {
 }
 
 /// `Cost (USD)` and `cost_in_usd` are `cost`.
-fn without_currency(heading: &str) -> String {
+pub(crate) fn without_currency(heading: &str) -> String {
     let key = key(heading);
     let code = currency_in(heading).unwrap_or_default().to_lowercase();
     let name = key.strip_suffix(&code).unwrap_or(&key);

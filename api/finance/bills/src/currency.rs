@@ -6,6 +6,7 @@ use only1mcp_domain::money::PicoUsd;
 use crate::bill::{BillError, ReadOptions, times};
 use crate::columns::Columns;
 use crate::table::{cell, key, quoted, words};
+use crate::total::is_total;
 
 /// The codes that are recognized in headings, titles and amounts. A currency column can have any.
 const CODES: &str = "USD EUR GBP JPY CHF CAD AUD INR CNY BRL SEK NOK DKK PLN SGD KRW NZD HKD TWD MXN ZAR CZK HUF RON BGN \
@@ -42,6 +43,27 @@ pub(crate) fn currency_in(text: &str) -> Option<&'static str> {
     };
     let sign = || SIGNS.iter().find(|(sign, _)| text.contains(sign)).map(|(_, code)| *code);
     words(text).iter().filter(|word| word.starts_with(char::is_alphabetic)).find_map(code).or_else(sign)
+}
+
+/// Returns a currency other than USD that a text mentions by code, sign or name.
+fn foreign_currency_in(text: &str) -> Option<String> {
+    const NAMES: &str = "euro pound sterling yen yuan renminbi rupee franc franken krona kronor krone kroner peso reais zloty";
+    const DOLLARS: &str = "canadian australian zealand singapore kong taiwan";
+    // In a longer text, `Try` and `Ron` are not currencies.
+    let is_meant =
+        |code: &&str| text.len() == 3 || text.contains(code) || !text.to_uppercase().contains(code);
+    if let Some(code) = currency_in(text).filter(is_meant).filter(|code| *code != "USD") {
+        return Some(code.to_owned());
+    }
+    let words = words(text);
+    let among = |list: &str| {
+        words
+            .iter()
+            .find(|word| list.split(' ').any(|name| matches!(word.strip_prefix(name), Some("" | "s"))))
+    };
+    among(NAMES)
+        .cloned()
+        .or_else(|| among("dollar").and(among(DOLLARS)).map(|_| "other dollars than USD".to_owned()))
 }
 
 /// Returns an amount in upper case, without its currency.
@@ -116,18 +138,11 @@ impl<'a> Converter<'a> {
             return Ok(self.known());
         }
         for row in columns.titles().chain([columns.header.clone()]).chain(columns.body()) {
-            // In a longer text, `Try` and `Ron` are not currencies.
-            let named = |text: &str| {
-                currency_in(text).filter(|code| {
-                    text.len() == 3 || text.contains(code) || !text.to_uppercase().contains(code)
-                })
-            };
-            let texts = row
-                .iter()
-                .enumerate()
-                .filter(|(column, _)| !columns.names.contains(column) || cell(&row, columns.cost).is_empty());
-            if let Some(code) = texts.filter_map(|(_, text)| named(text)).find(|code| *code != "USD") {
-                return Err(BillError::at(&row, format!("the bill may be in {code}: {REMEDY}")));
+            let is_label = cell(&row, columns.cost).is_empty() || is_total(&row, columns);
+            let mut texts =
+                row.iter().enumerate().filter(|(column, _)| is_label || !columns.names.contains(column));
+            if let Some(name) = texts.find_map(|(_, text)| foreign_currency_in(text)) {
+                return Err(BillError::at(&row, format!("the bill may be in {name}: {REMEDY}")));
             }
         }
         let is_expected = columns.format.is_of_provider()

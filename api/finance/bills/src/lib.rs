@@ -13,6 +13,7 @@ mod format;
 mod item;
 mod names;
 mod table;
+mod total;
 
 pub use bill::{Bill, BillError, Layout, ReadOptions};
 pub use compare::{Comparison, Recorded, Row, Status, compare};
