@@ -104,9 +104,11 @@ pub(crate) struct TimeArgs {
     zone: Option<String>,
 }
 
-/// A plain number is milliseconds since the Unix epoch.
+/// A plain number is milliseconds since the Unix epoch, unless it is a year.
 fn moment(calendar: &ReportingCalendar, text: &str, now_ms: u64) -> Result<u64, PeriodError> {
-    whole_number(text).map_or_else(|| calendar.moment(text, now_ms), Ok)
+    whole_number(text)
+        .filter(|number| !(1_970..3_000).contains(number))
+        .map_or_else(|| calendar.moment(text, now_ms), Ok)
 }
 
 fn valid_time(text: &str) -> Result<String, PeriodError> {
@@ -273,6 +275,12 @@ impl QueryPeriodArgs {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn number_is_a_year_or_milliseconds() {
+        let read = |text| moment(&ReportingCalendar::UTC, text, 1_798_675_200_000).unwrap();
+        assert_eq!(["2026", "1767225600000", "1"].map(read), [1_767_225_600_000, 1_767_225_600_000, 1]);
+    }
 
     #[test]
     fn time_flags_are_read_in_the_calendar_of_the_period() {
