@@ -54,6 +54,11 @@ impl RawObject {
         self.members.iter().map(|member| &*member.name)
     }
 
+    /// The name and JSON text of each member.
+    pub(crate) fn sources(&self) -> impl Iterator<Item = (&str, &str)> {
+        self.members.iter().map(|member| (&*member.name, &*member.text))
+    }
+
     /// The values that are strings.
     pub(crate) fn texts(&self) -> impl Iterator<Item = String> {
         self.members.iter().filter_map(|member| unquote(&member.text))

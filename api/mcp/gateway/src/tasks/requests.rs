@@ -21,7 +21,7 @@ use crate::json::{Kind, Message, RawObject, RequestId, RpcError, raw, string};
 use crate::pool::{expose_questions, notification_out, request_out};
 use crate::protocol::forwarded;
 use crate::protocol::links::{expose_content, expose_meta};
-use crate::protocol::tokens::result_tokens;
+use crate::protocol::tokens::task_tokens;
 use crate::session::{EventLog, Flight};
 use crate::upstream::{Connection, InitializeParams, Received, UpstreamError};
 
@@ -132,11 +132,12 @@ impl Dispatcher {
             if caller.sees_prefixes() {
                 expose_uris(&upstream.id, &mut result);
             }
-            // As in `expose_uris`, the tool's result is this one or a member of it.
-            let tokens = || result_tokens(result.object("result").as_ref().unwrap_or(&result));
-            let mut items = std::iter::once_with(|| (&*task.item, tokens()));
+            let mut items = std::iter::once_with(|| (&*task.item, task_tokens(&result)));
             self.policy.count_delivered(caller, DeliveredKind::TaskResult, &mut items);
             answer.set("result", result.to_raw());
+        } else if let Some(error) = answer.source("error") {
+            let mut items = std::iter::once_with(|| (&*task.item, only1mcp_pipeline::estimate_tokens(error)));
+            self.policy.count_delivered(caller, DeliveredKind::TaskResult, &mut items);
         }
         session.iter().for_each(|session| session.tasks.show_related(&upstream.id, &mut answer, "result"));
         Ok(answer)
