@@ -148,3 +148,17 @@ async fn estimated_tokens_without_a_price_stay_counted() {
     assert_eq!(books.send(request(Refund, &[])).await.unwrap().posted.unwrap().tokens, "-314");
     assert_eq!(["old", "new"].map(|id| books.posted(id)), [0, 0]);
 }
+
+#[tokio::test]
+async fn running_call_adds_its_estimate_unless_tokens_are_reported() {
+    let books = Books::new().await;
+    books.set(counting("new", Measure::Tokens, None)).await.unwrap();
+    count(&books).await;
+    for (mut running, total) in
+        [(estimated_call(0, &[]), 300), (estimated_call(1, &[]), 600), (call("ann", 1, &[]), 610)]
+    {
+        running.tokens = Some(only1mcp_domain::tokens::TokenEstimate { arguments: 290, result: 10 });
+        books.end(running);
+        assert_eq!(books.posted("new"), total);
+    }
+}

@@ -5,11 +5,12 @@ use crate::apply::audit::Report;
 use crate::apply::change::Change;
 use crate::apply::corrections::{advance_revision, correction_record};
 use crate::apply::validate::{ensure, invalid, list_of};
-use crate::cost::{Adjustment, AdjustmentKind, CostBasis, CostCharge};
-use crate::ids::NodeId;
+use crate::cost::{Adjustment, AdjustmentKind, Cost, CostBasis, CostCharge};
+use crate::ids::{NodeId, TenantId};
 use crate::ledger::{Charge, EarlierUsage, OpeningBalances, Period, Posted, budgets_of_cost};
 use crate::model::{Budget, Measure};
 use crate::outcome::Rejection;
+use crate::state::State;
 use crate::time::TimestampMs;
 use crate::{limits, lookup};
 
@@ -76,6 +77,16 @@ pub(super) fn post_balances(change: &mut Change<'_>, command: &OpeningBalances) 
         .detail("posted", sum.to_string()))
 }
 
+/// Whether the cost's lines have all tokens of the call. Of an estimate they have only the priced part.
+fn has_reported_tokens(state: &State, tenant: &TenantId, cost: &Cost) -> bool {
+    let Some(id) = &cost.metering else { return false };
+    let metering = [tenant.clone(), TenantId::system()]
+        .into_iter()
+        .find_map(|of| state.meterings.get(&(of, id.clone())));
+    cost.lines.iter().any(|line| line.meter.is_token())
+        && (!cost.estimated || metering.is_none_or(|record| record.value.reports_tokens()))
+}
+
 /// Posts a call on the budgets that were set while it ran.
 pub(super) fn charge_unheld(change: &mut Change<'_>, node: NodeId, completion: &Completion) -> Vec<Posted> {
     let (state, tenant) = (&*change.state, &completion.tenant);
@@ -85,7 +96,15 @@ pub(super) fn charge_unheld(change: &mut Change<'_>, node: NodeId, completion: &
     for (budget, subject) in budgets_of_cost(state, tenant, cost, completion.observed_at) {
         let period = budget.earlier.map(|earlier| earlier.period);
         let Some(period) = period.filter(|period| period.contains(state.log_time)) else { continue };
-        let (account, amount) = (budget.account(subject, period.start), cost.counted_as(budget.measure));
+        let account = budget.account(subject, period.start);
+        let amount = match completion.tokens {
+            Some(tokens)
+                if budget.measure == Measure::Tokens && !has_reported_tokens(state, tenant, cost) =>
+            {
+                i128::from(tokens.total())
+            }
+            _ => cost.counted_as(budget.measure),
+        };
         if amount > 0 && completion.charges.iter().all(|charge| charge.account.limit != account.limit) {
             let charge = Charge { account, end: period.end, amount, held: false, beyond: 0 };
             due.push((charge, budget.hard.then_some(budget.amount)));

@@ -65,6 +65,11 @@ pub struct Metering {
 }
 
 impl Metering {
+    /// Whether tokens are read from responses, so that limits and prices use no estimate.
+    pub fn reports_tokens(&self) -> bool {
+        self.usage.iter().any(|(meter, _)| meter.is_token())
+    }
+
     /// Checks the metering.
     /// Errors: the first validation error, with its field.
     pub fn validate(&self) -> Result<(), ValidationError> {
