@@ -29,9 +29,13 @@ impl Estimated {
         matches!(self, Self::Delivered { .. })
     }
 
+    pub(crate) fn is_definitions(self) -> bool {
+        matches!(self, Self::Delivered { kind: DeliveredKind::Definitions, .. })
+    }
+
     /// Whether limits and prices use the estimate. They do not where the upstream reports the tokens of the call.
     pub(crate) fn is_charged(self, metering: Option<&Metering>) -> bool {
-        matches!(self, Self::Delivered { kind: DeliveredKind::Definitions, .. }) || !reports_tokens(metering)
+        self.is_definitions() || !reports_tokens(metering)
     }
 
     /// Sets the bounds that are known exactly. Content outside a call costs only its tokens.
@@ -54,7 +58,7 @@ impl Estimated {
 }
 
 fn reports_tokens(metering: Option<&Metering>) -> bool {
-    metering.is_some_and(|metering| metering.usage.iter().any(|(meter, _)| meter.is_token()))
+    metering.is_some_and(Metering::reports_tokens)
 }
 
 /// The estimate of one call, and where it counts.
@@ -79,7 +83,7 @@ impl Counting {
 
     /// Ends the call. Returns `used` with the estimate, if the quote has a price for that.
     pub(crate) fn settle(&mut self, used: &ReportedUsage, quote: Option<&Quote>) -> Option<ReportedUsage> {
-        if Meter::ALL.into_iter().all(|meter| used.amounts.get(meter) == Some(0)) {
+        if Meter::ALL.into_iter().all(|meter| !meter.is_token() || used.amounts.get(meter) == Some(0)) {
             self.tokens = TokenEstimate::default();
             return None;
         }

@@ -50,9 +50,12 @@ impl Terms<'_> {
         let (state, facts) = (self.state, call.facts);
         let owner = self.owner(call);
         let find = || self.accounts(call, evidence, &owner.cost_center);
-        // The account of a URI depends on the ledger, which routes do not follow.
-        let is_current =
-            !is_free_item(call.item) && self.view.routes.have(call.route) && self.view.routes.fit(state);
+        // The account of a URI depends on the ledger, which routes do not follow. Definitions must not share the
+        // accounts of a tool that has their name.
+        let is_current = !is_free_item(call.item)
+            && !call.estimated.is_some_and(Estimated::is_definitions)
+            && self.view.routes.have(call.route)
+            && self.view.routes.fit(state);
         let Accounts { metering, limits: found, models, .. } =
             match is_current.then(|| call.route.accounts.get_or_init(find)) {
                 Some(compiled) if compiled.are_for(&evidence.path, &owner.cost_center) => compiled,
@@ -152,10 +155,12 @@ impl Terms<'_> {
                 },
             )
         };
-        let mut limits = limits_of(metering.as_ref().map_or("", |metering| &metering.model));
+        // No model of the upstream serves its definitions.
+        let serving = metering.as_ref().filter(|_| !call.estimated.is_some_and(Estimated::is_definitions));
+        let mut limits = limits_of(serving.map_or("", |metering| &metering.model));
         let mut models = Vec::new();
         // Any declared model may serve the call, so it is held on the budgets of each. INVARIANT: P1
-        if let Some(metering) = metering.as_ref().filter(|metering| !metering.other_models.is_empty()) {
+        if let Some(metering) = serving.filter(|metering| !metering.other_models.is_empty()) {
             let of_any_model = limits_of("");
             limits.retain(|limit| of_any_model.contains(limit));
             models.resize(limits.len(), None);

@@ -102,6 +102,7 @@ fn exceeded_bound_raises_later_holds() {
     let priced = priced_on(&state, &book, &[touch(Measure::Cost, true)]).unwrap();
     assert_eq!(priced.most(Measure::Cost), Ok(Some(54 * USD)));
     assert_eq!(priced.most(Measure::Tokens), Ok(Some(34)));
+    assert_eq!(priced.taken(&Amounts::default()).of(Measure::Cost), 54 * USD, "unknown usage costs the hold");
 }
 
 fn bounds() -> Amounts {

@@ -20,6 +20,7 @@
 
 mod asking;
 mod next_period;
+mod overdrawn;
 mod table;
 
 use std::collections::BTreeMap;

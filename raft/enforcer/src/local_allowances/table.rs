@@ -129,6 +129,7 @@ pub(super) struct AllowanceTable {
     pub(super) slices: BTreeMap<AccountKey, Slice>,
     /// When to renew a slice for its next period, and when to drop it. Units: log time.
     pub(super) due: BTreeSet<(TimestampMs, AccountKey)>,
+    pub(super) token_accounts: super::overdrawn::TokenAccounts,
 }
 
 impl AllowanceTable {
@@ -145,6 +146,7 @@ impl AllowanceTable {
             asked: BTreeSet::new(),
             direct: BTreeMap::new(),
             slices: BTreeMap::new(),
+            token_accounts: Default::default(),
             due: BTreeSet::new(),
         }
     }
@@ -243,6 +245,7 @@ impl AllowanceTable {
         }
         for account in &posting.asked {
             self.asked.remove(account);
+            self.token_accounts.watch(now.state, account);
         }
         for call in &posting.direct {
             self.direct.remove(call);
@@ -250,10 +253,12 @@ impl AllowanceTable {
         for call in &posting.over {
             self.end(*call);
         }
+        self.return_overdrawn(now.state, turn);
         self.serve_queue(now, turn);
     }
 
     pub(super) fn state_changed(&mut self, now: StateAt<'_>, turn: &mut Decisions) {
+        self.return_overdrawn(now.state, turn);
         if !self.line.is_empty() || !now.state.ledger.waiters.is_empty() {
             self.serve_queue(now, turn);
         }

@@ -104,7 +104,10 @@ async fn reported_tokens_replace_the_estimate_and_share_its_quota() {
         world.enforcer.record_delivered(&World::facts(), kind, [(TOOL.to_owned(), tokens)].into()).await;
     }
     wait_for(&world, QUOTA, 993).await;
-    assert_eq!(refusal(&world, 1).await, Reason::BudgetExceeded, "although the node has an allowance");
+    assert_eq!(refusal(&world, 1).await, Reason::BudgetExceeded);
+    let available =
+        |state: &State| only_account(state, QUOTA).map(|key| state.ledger.accounts[&key].available(1_000));
+    world.wait_until("the allowance is returned", |state| available(state) == Some(7)).await;
 }
 
 #[tokio::test]
@@ -156,4 +159,33 @@ async fn lists_are_combined_and_name_their_largest_tools() {
     };
     assert_eq!((list.items.len(), &list.items[0]), (33, &("demo__*".to_owned(), 6)));
     assert_eq!(list.settlement.cost.as_ref().unwrap().basis(), CostBasis::Estimated);
+}
+
+#[tokio::test]
+async fn definitions_count_toward_no_model() {
+    let world = world(|state| {
+        metering(state, Some(10));
+        budget(state, "model", Measure::Tokens, 500, true);
+        let key = state.budgets.keys().next().unwrap().clone();
+        state.budgets.get_mut(&key).unwrap().value.scope.model = Some("m1".to_owned());
+    });
+    let world = world.await;
+    let tools = [(TOOL.to_owned(), 90)].into();
+    world.enforcer.record_delivered(&World::facts(), DeliveredKind::Definitions, tools).await;
+    end(admit(&world, 1).await.unwrap(), 1, &output(3)).await;
+    wait_for(&world, QUOTA, 93).await;
+    wait_for(&world, "budget/model", 3).await;
+}
+
+#[tokio::test]
+async fn call_without_tokens_costs_only_its_price_per_call() {
+    let world = world(|state| {
+        price(state, &[Meter::UncachedInput, Meter::Call]);
+        budget(state, "money", Measure::Cost, 100 * USD, true);
+    });
+    let world = world.await;
+    let mut used = ReportedUsage::nothing();
+    used.amounts.set(Meter::Call, 1);
+    end(admit(&world, 4).await.unwrap(), 30, &used).await;
+    wait_for(&world, "budget/money", USD).await;
 }
