@@ -82,6 +82,8 @@ pub enum Work {
     Auxiliary,
     /// It rejected the request. Unless usage is reported, not even the call counts.
     Rejected,
+    /// The tool could not read its arguments. The call counts, but unreported usage is zero and no tokens are estimated.
+    UnreadableArguments,
 }
 
 /// An upstream's parsed answer.

@@ -42,6 +42,11 @@ pub(crate) async fn of_answer(
             used = ReportedUsage::nothing()
         }
         Work::Rejected | Work::Auxiliary => absent.for_each(|meter| used.amounts.set(meter, 0)),
+        Work::UnreadableArguments => {
+            for meter in Meter::ALL {
+                used.amounts.set(meter, reported.get(meter).unwrap_or(u64::from(meter == Meter::Call)));
+            }
+        }
         Work::Ran => {
             if let Some((metering, meter)) = metering.zip(absent.next()) {
                 tracing::warn!(

@@ -6,7 +6,7 @@ use only1mcp_domain::activity::CallOutcome;
 use only1mcp_domain::model::{Mask, Upstream};
 use only1mcp_pipeline::{Answer, AnswerFormat, Masked, Work, estimate_tokens};
 
-use crate::call::rejection::{is_rejecting_error, is_rejecting_result};
+use crate::call::rejection::{has_unreadable_arguments, is_rejecting_error, is_rejecting_result};
 use crate::call::{GatewayCall, upstream_failure};
 use crate::dispatch::Dispatcher;
 use crate::inspection::{extensions, with_extensions, with_member};
@@ -95,6 +95,12 @@ impl McpFormat<'_> {
             && (!self.sent.may_have_run() || rejects())
         {
             return Work::Rejected;
+        }
+        if outcome == CallOutcome::ToolError
+            && !self.sent.has_started()
+            && result.is_some_and(has_unreadable_arguments)
+        {
+            return Work::UnreadableArguments;
         }
         match target.method {
             Method::CallTool | Method::GetPrompt | Method::ReadResource => Work::Ran,

@@ -36,9 +36,7 @@ pub(super) fn is_rejecting_error(error: &RawObject, method: Method) -> bool {
 
 /// Whether an `isError` result is an SDK's report of invalid arguments or an unknown tool.
 pub(super) fn is_rejecting_result(result: &RawObject, tool: &str) -> bool {
-    let blocks = result.array("content").unwrap_or_default();
-    let [block] = blocks.as_slice() else { return false };
-    let text = RawObject::of(block).and_then(|block| block.text("text")).unwrap_or_default();
+    let text = only_text(result).unwrap_or_default();
     // Only the beginning counts, because the rest of a tool's error can quote its caller.
     let line = text.lines().next().unwrap_or_default();
     let line = line.strip_prefix("MCP error -32602: ").unwrap_or(line);
@@ -53,6 +51,18 @@ pub(super) fn is_rejecting_result(result: &RawObject, tool: &str) -> bool {
     named.map_or(invalid_input.is_some(), |rest| names_tool(rest, tool))
         || matches!(line.strip_prefix(&format!("Tool {tool} ")), Some("not found" | "disabled"))
         || is_pydantic(line)
+        || line.starts_with("validating \"arguments\": ")
+}
+
+/// Whether an `isError` result is the Rust SDK's report of invalid arguments.
+pub(super) fn has_unreadable_arguments(result: &RawObject) -> bool {
+    only_text(result).is_some_and(|text| text.starts_with("failed to deserialize parameters:"))
+}
+
+fn only_text(result: &RawObject) -> Option<String> {
+    let blocks = result.array("content")?;
+    let [block] = blocks.as_slice() else { return None };
+    RawObject::of(block)?.text("text")
 }
 
 /// Whether `text` begins with the tool's name, which a proxy may have prefixed. A tool that passes on the error of
