@@ -23,7 +23,7 @@ const SET_EXAMPLE: &str = "Examples:
 For cost center and team separately, a call uses the first value found in: its key, its project, its principal, the
 principal's attribute, the tenant's cost center. Earlier cost records do not change.
 
-Needs CostAllocate or CostBudgetSet. A change that can take calls out of a hard budget needs CostBudgetSet.";
+Needs CostAllocate or CostBudgetSet. Naming a new attribute, or taking calls out of a hard budget, needs CostBudgetSet.";
 
 #[derive(Subcommand, Debug)]
 pub(crate) enum Command {

@@ -145,7 +145,6 @@ fn cost_allocate_takes_no_call_out_of_a_hard_budget() {
         (put(attribution("project/apollo", "mars", "")), false, false),
         (put(attribution("project/apollo", "", "crew")), false, false),
         (put(attribution("key/key-dev", "mars", "")), false, false),
-        (put(from_attributes()), false, false),
         (delete("project/apollo"), false, false),
     ] {
         let level = FEATURE_LEVEL_COST_BASIS;
@@ -254,5 +253,17 @@ fn spike_alerts_name_dimensions_of_costs() {
     ] {
         let refusal = world.refused(put(alert)).to_string();
         assert!(refusal.contains(field), "{refusal}");
+    }
+}
+
+#[test]
+fn cost_allocate_reveals_no_attribute() {
+    let (empty, budget) = (attribution("tenant", "", ""), crate::ledger::budget("b", 10));
+    for named in [
+        Attribution { team_attribute: "home".into(), ..empty.clone() },
+        Attribution { cost_center_attribute: "home".into(), ..empty },
+    ] {
+        assert!(!may(FEATURE_LEVEL_COST_BASIS, "CostAllocate", &budget, put(named.clone())));
+        assert!(may(FEATURE_LEVEL_COST_BASIS, "CostBudgetSet", &budget, put(named)));
     }
 }

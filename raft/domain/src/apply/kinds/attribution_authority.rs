@@ -1,4 +1,5 @@
-//! Who may change an attribution: `CostAllocate` suffices unless calls could leave a hard budget. INVARIANT: P1
+//! Who may change an attribution: `CostAllocate` suffices unless calls could leave a hard budget, or personal
+//! attributes would reach cost records. INVARIANT: P1
 
 use crate::apply::authority::Required;
 use crate::ids::{BudgetId, RecordId, TenantId};
@@ -14,11 +15,23 @@ pub(super) fn least(tenant: &TenantId) -> Required {
 
 /// Returns the authority to replace the attribution at `key` with `new`, or to delete it.
 pub(super) fn needed(state: &State, key: &(TenantId, RecordId), new: Option<&Attribution>) -> Required {
-    if state.feature_level() < limits::FEATURE_LEVEL_COST_BASIS || can_leave_budget(state, key, new) {
+    if state.feature_level() < limits::FEATURE_LEVEL_COST_BASIS
+        || reveals_attribute(state, key, new)
+        || can_leave_budget(state, key, new)
+    {
         Required::within(&key.0, Permission::CostBudgetSet)
     } else {
         least(&key.0)
     }
+}
+
+/// Whether `new` names an attribute whose values are not yet copied into cost records.
+fn reveals_attribute(state: &State, key: &(TenantId, RecordId), new: Option<&Attribution>) -> bool {
+    fn names(one: Option<&Attribution>) -> [&str; 2] {
+        one.map_or(["", ""], |one| [one.cost_center_attribute.as_str(), one.team_attribute.as_str()])
+    }
+    let old = names(state.plain.attributions.get(key).map(|old| &old.value));
+    names(new).iter().any(|name| !name.is_empty() && !old.contains(name))
 }
 
 /// Returns the cost center and the name of its attribute.
