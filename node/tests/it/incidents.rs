@@ -71,6 +71,21 @@ async fn leaked_key_is_investigated_held_proven_and_closed() {
     assert_eq!(hold(&cluster).await, "");
 
     Box::pin(console_opens_and_closes_an_incident(&cluster)).await;
+    Box::pin(encrypted_texts_hide_no_blank_and_show_no_false_change(&cluster)).await;
+}
+
+async fn encrypted_texts_hide_no_blank_and_show_no_false_change(cluster: &Cluster) {
+    incident(cluster, &["open", "personal", "--principal", "developer", "--aware-at", "1h"]).await.unwrap();
+    incident(cluster, &["close", "personal", "--resolution", " "]).await.unwrap();
+    let refusal = try_as_admin(cluster, &["delete", "incident", "personal"]).await.unwrap_err();
+    assert!(refusal.contains("has no resolution"), "{refusal}");
+    eventually("the closing is in the trail", async || {
+        let events = try_as_admin(cluster, &["audit", "query", "--where", "item=personal"]).await.unwrap();
+        let events = events.to_string().replace('\\', "");
+        assert!(!events.contains(r#""title":{"#), "{events}");
+        events.contains(r#""closed_at_ms":{"#)
+    })
+    .await;
 }
 
 async fn console_opens_and_closes_an_incident(cluster: &Cluster) {

@@ -139,7 +139,7 @@ async fn verify_chain(core: &Core, state: &State, fence: u64) -> Result<bool, St
     Ok(cursor == head)
 }
 
-async fn propose(core: &Core, command: Command) -> Result<(), String> {
+pub(crate) async fn propose(core: &Core, command: Command) -> Result<(), String> {
     let Ports { cluster, host, .. } = &core.ports;
     let entry = Entry::of_node(cluster.node(), TimestampMs(host.now_ms()), command);
     let committed =

@@ -19,6 +19,7 @@ pub fn records(tenant: &TenantId) -> Result<Vec<Command>> {
         gateway: true,
         data_subjects: texts(&["employees"]),
         data_categories: texts(&["account data", "usage data"]),
+        recipients: texts(&["none"]),
         transfers: "none".to_owned(),
         ..ProcessingActivity::new(
             tenant.clone(),

@@ -372,7 +372,9 @@ impl PersonalKeys {
                     one.tenant == principal.tenant && one.principal == principal.id.as_str()
                 };
                 for incident in incidents.extract_if(.., is_about) {
+                    let plain = incident.clone();
                     encrypt_texts_of(incident, (*id, key))?;
+                    self.keep_unchanged_texts(&state, &plain, incident);
                 }
             }
             // A command with a confidential text holds no other record than that of its person.

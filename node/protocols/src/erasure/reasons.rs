@@ -41,7 +41,8 @@ pub(super) fn encrypt_texts_of(incident: &mut Incident, key: (SubjectKeyId, &Key
         if text.contains(|c: char| c.is_control() && !allowed.contains(c)) {
             // `apply` refuses it for these.
             text.retain(char::is_control);
-        } else if !text.is_empty() {
+        } else if !text.trim().is_empty() {
+            // Blank text stays readable, so that checks see that it says nothing.
             *text = encrypt(key, tenant, text)?;
         }
     }
@@ -124,7 +125,26 @@ impl PersonalKeys {
         self.residents().of(state, tenant).key()?;
         let (id, key) =
             self.of(state, tenant, &person).ok_or(EncryptError::NoGeneration(state.erasure.generation))?;
-        Ok(encrypt_texts_of(incident, (id, &key))?)
+        let plain = incident.clone();
+        encrypt_texts_of(incident, (id, &key))?;
+        self.keep_unchanged_texts(state, &plain, incident);
+        Ok(())
+    }
+
+    /// Keeps the stored ciphertext of each unchanged text, which the event's `diff` would otherwise list.
+    pub(super) fn keep_unchanged_texts(&self, state: &State, plain: &Incident, encrypted: &mut Incident) {
+        let old = state.plain.incidents.get(&(plain.tenant.clone(), plain.id.clone())).map(|old| &old.value);
+        let Some(old) = old.filter(|old| old.principal == plain.principal) else { return };
+        for (stored, text, new) in [
+            (&old.title, &plain.title, &mut encrypted.title),
+            (&old.description, &plain.description, &mut encrypted.description),
+            (&old.resolution, &plain.resolution, &mut encrypted.resolution),
+        ] {
+            let opened = Erasable::parse(stored).and_then(|one| self.open_reason(state, &plain.tenant, one));
+            if opened.as_ref() == Some(text) && !text.trim().is_empty() {
+                new.clone_from(stored);
+            }
+        }
     }
 
     /// `None` if the text was not encrypted for this tenant.

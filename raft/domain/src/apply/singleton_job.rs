@@ -54,6 +54,13 @@ pub(super) fn assign(
 /// Stores the progress of a singleton job. Only its current holder may report it.
 pub(super) fn advance(change: &mut Change<'_>, progress: &JobProgress) -> Result<Report, Rejection> {
     let old = find(change, &progress.job)?;
+    if progress.fence == SingletonJob::TEST_FENCE
+        && matches!(progress.job, JobId::Sink { .. })
+        && change.state.feature_level() >= limits::FEATURE_LEVEL_COST_BASIS
+    {
+        record_test(change, progress, old);
+        return Ok(Report::silent());
+    }
     check_fence(&old, progress.fence)?;
     ensure_assigned_to_actor(change, &old)?;
     ensure(progress.cursor >= old.cursor, "cursor", "goes back")?;
@@ -71,6 +78,14 @@ pub(super) fn advance(change: &mut Change<'_>, progress: &JobProgress) -> Result
         retention::finish_run(change);
     }
     Ok(Report::silent())
+}
+
+/// A test neither moves the cursor nor hides the error of a delivery.
+fn record_test(change: &mut Change<'_>, result: &JobProgress, old: SingletonJob) {
+    if old.last_error.is_empty() || old.last_error == SingletonJob::TEST_FAILED {
+        let last_error = if result.attempts == 0 { "" } else { SingletonJob::TEST_FAILED };
+        change.put_job(result.job.clone(), SingletonJob { last_error: last_error.to_owned(), ..old });
+    }
 }
 
 /// Checks that the actor holds the job by the assignment `fence`.

@@ -74,6 +74,17 @@ impl Incident {
         self.closed_at_ms == 0
     }
 
+    /// Whether it was notified, or closed without a notification, after its deadline.
+    pub fn was_late(&self) -> bool {
+        let decided_at_ms = if self.notified_at_ms == 0 { self.closed_at_ms } else { self.notified_at_ms };
+        decided_at_ms > Self::deadline_ms(self.aware_at_ms)
+    }
+
+    /// Whether it was closed with neither a notification nor a resolution.
+    pub fn is_unexplained(&self) -> bool {
+        !self.is_open() && self.notified_at_ms == 0 && self.resolution.trim().is_empty()
+    }
+
     /// Returns the notification deadline of an incident that became known at `aware_at_ms`.
     pub fn deadline_ms(aware_at_ms: u64) -> u64 {
         aware_at_ms.saturating_add(Self::NOTIFY_WITHIN_MS)

@@ -54,6 +54,7 @@ impl ProcessingActivity {
             ("contact", is_blank(&self.contact)),
             ("data_subjects", self.data_subjects.iter().all(is_blank)),
             ("data_categories", self.data_categories.iter().all(is_blank)),
+            ("recipients", self.recipients.iter().all(is_blank)),
             ("transfers", is_blank(&self.transfers)),
             // The gateway knows its own retention.
             ("retention", is_blank(&self.retention) && !self.upstreams.is_empty()),

@@ -56,6 +56,11 @@ pub struct SingletonJob {
 }
 
 impl SingletonJob {
+    /// In place of a fence, this marks progress as the result of a sink's test, which any node can report. Feature level 30.
+    pub const TEST_FENCE: u64 = 0;
+    /// The `last_error` of a sink from a failed test until the next delivery or passed test.
+    pub const TEST_FAILED: &'static str = "the last test failed: `ctl sink test` shows why";
+
     /// Returns a singleton job that was never assigned.
     pub fn unassigned() -> Self {
         Self {

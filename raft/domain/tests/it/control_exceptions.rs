@@ -127,6 +127,12 @@ const MONITORING: &[Scenario] = &[
         it.put(Sink { to: vec!["security@acme.example".into()], ..Sink::new(acme(), id("mail"), SinkType::Mail) });
         it.put(Alert { sinks: vec!["mail".into()], ..alert() })
     }),
+    ("security_alerts.muted", |it| it.put(Alert { quiet_hours: vec![daily(0, 720), TimeWindow { zone: "Asia/Tokyo".into(), ..daily(1_260, 540) }], ..alert() })),
+    ("security_alerts.split", |it| it.put(Alert { threshold: 2, group_by: vec!["decision".into()], ..alert() })),
+    ("security_alerts.none", |it| it.delete("alert", "refusals").put(Alert { filter: alert_on("kind", "LoginFailure").filter, ..watching("other", AlertSource::RefusedTools) })),
+    ("security_alerts.undelivered", |it| it.test_sink(&pager(), false)),
+    ("security_alerts.undelivered", |it| it.report(pager().job(), 0, "a notification was dropped").test_sink(&pager(), true)),
+    ("sinks.warning", |it| it.test_sink(&siem(), false)),
     ("security_alerts.failing", |it| it.report(pager().job(), 8, "refused")),
     ("security_alerts.not_evaluated", |it| only_watch(it, AlertSource::RefusedTools)),
     ("security_alerts.undelivered", |it| it.report(pager().job(), 1, "refused")),
@@ -161,6 +167,7 @@ const CONFIGURATION: &[Scenario] = &[
     ("processing_record.gateway", |it| it.delete("processing_activity", "work").delete("upstream", "files")),
     ("processing_record.blank_fields", |it| it.put(ProcessingActivity { contact: " ".into(), ..activity() })),
     ("processing_record.blank_fields", |it| it.put(ProcessingActivity { gateway: true, ..ProcessingActivity::new(acme(), id("bare"), "Work") })),
+    ("processing_record.blank_fields", |it| it.put(ProcessingActivity { recipients: Vec::new(), ..activity() })),
     ("processing_record.outdated", |it| it.delete("upstream", "files")),
 ];
 
@@ -181,6 +188,8 @@ const HARMLESS: &[Scenario] = &[
     ("transport", |it| it.put(Sink { url: "udp://127.0.0.1:514".into(), ..siem() })),
     ("security_alerts", |it| it.put(Alert { quiet_hours: vec![daily(1_200, 480)], ..alert() })),
     ("security_alerts", |it| it.put(Alert { enabled: false, ..watching("spare", AlertSource::RevokedKey) })),
+    ("security_alerts", |it| it.test_sink(&pager(), false).test_sink(&pager(), true)),
+    ("security_alerts", |it| it.put(Alert { group_by: vec!["decision".into()], ..alert() })),
     ("incidents", |it| it.put(dismissed(START_MS, "No risk"))),
     ("drift", |it| it.with(|it| it.nodes.directory = Directory::Differs(["other".into()].into()))),
 ];

@@ -102,6 +102,16 @@ impl Audited {
         }))
     }
 
+    pub fn test_sink(&mut self, sink: &Sink, passes: bool) -> &mut Self {
+        self.by_node(Command::AdvanceJob(JobProgress {
+            job: sink.job(),
+            fence: SingletonJob::TEST_FENCE,
+            cursor: self.world.state.chain.index,
+            attempts: u32::from(!passes),
+            last_error: String::new(),
+        }))
+    }
+
     pub fn list_tools(
         &mut self,
         tenant: TenantId,
@@ -184,6 +194,7 @@ pub fn activity() -> ProcessingActivity {
         gateway: true,
         data_subjects: vec!["Staff".into()],
         data_categories: vec!["Documents".into()],
+        recipients: vec!["none".into()],
         transfers: "none".into(),
         retention: "One year".into(),
         ..ProcessingActivity::new(acme(), id("work"), "Editing documents")

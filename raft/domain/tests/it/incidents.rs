@@ -154,3 +154,17 @@ fn incident_sinks_max() {
         put(Incident { sinks: (0..count).map(|n| format!("s{n}")).collect(), ..incident("leak", &[]) })
     });
 }
+
+#[test]
+fn incident_that_fails_a_control_cannot_be_deleted() {
+    let aware_at_ms = START_MS - Incident::NOTIFY_WITHIN_MS - 1;
+    let late = Incident { aware_at_ms, resolution: "No risk".into(), ..closed("leak", &[]) };
+    for (failed, problem) in [(late, "missed its deadline"), (closed("leak", &[]), "no resolution")] {
+        let mut world = at_level(FEATURE_LEVEL_COST_BASIS);
+        world.must(put(failed.clone()));
+        assert!(world.refused(delete("leak")).to_string().contains(problem));
+        let mut older = at_level(FEATURE_LEVEL_COST_BASIS - 1);
+        older.must(put(failed));
+        older.must(delete("leak"));
+    }
+}

@@ -1,6 +1,7 @@
 //! Checks that a security event would reach somebody.
 
 use std::borrow::Cow;
+use std::collections::BTreeSet;
 
 use only1mcp_domain::audit::{EventKind, FieldFilter};
 use only1mcp_domain::lookup::of_tenant;
@@ -21,6 +22,8 @@ const SECURITY_EVENTS: [(EventKind, &str, &str); 6] = [
     (EventKind::PolicyViolation, ANY, "denied"),
     (EventKind::AnomalyDetected, ANY, ANY),
 ];
+/// Fields that differ from one request to the next.
+const UNIQUE_FIELDS: [&str; 3] = ["call", "decision", "request_id"];
 /// A value that only a pattern for almost everything matches.
 const ANY: &str = "?";
 
@@ -63,10 +66,17 @@ pub(crate) const SECURITY_ALERTS: Definition = Definition {
             find: |subject| blocked_by(subject, Obstacle::Learning),
         },
         Exception {
+            id: "split",
+            status: NotMet,
+            finding: "These security alerts count each request separately, so they miss their threshold: {}.",
+            remedy: "Remove `call`, `decision` and `request_id` from their `group_by`.",
+            find: |subject| blocked_by(subject, Obstacle::Split),
+        },
+        Exception {
             id: "muted",
             status: NotMet,
-            finding: "The quiet hours of these security alerts cover the whole week: {}.",
-            remedy: "Shorten their `quiet_hours`.",
+            finding: "The quiet hours of these security alerts can cover the whole week: {}.",
+            remedy: "Shorten their `quiet_hours`, and write them in one zone.",
             find: |subject| blocked_by(subject, Obstacle::Muted),
         },
         Exception {
@@ -112,6 +122,7 @@ enum Obstacle {
     Disabled,
     NoDecoy,
     Learning,
+    Split,
     Muted,
     NoRecipient,
 }
@@ -128,7 +139,15 @@ fn alerts<'a>(subject: &'a Subject<'_>) -> impl Iterator<Item = &'a Alert> {
 
 fn matches_security_events(subject: &Subject<'_>, alert: &Alert) -> bool {
     let Ok(filter) = FieldFilter::parse(&alert.filter, &[]) else { return false };
-    SECURITY_EVENTS.into_iter().any(|(kind, action, outcome)| {
+    // An intrusion watch selects its own events, which a filter can only narrow.
+    let is_narrowed =
+        alert.filter.keys().any(|field| ["kind", "action", "outcome"].contains(&field.as_str()));
+    let is_watched = |kind: EventKind| match alert.watch() {
+        AlertSource::Events => true,
+        AlertSource::RefusedTools => kind == EventKind::AccessDenied,
+        _ => !is_narrowed,
+    };
+    SECURITY_EVENTS.into_iter().filter(|(kind, ..)| is_watched(*kind)).any(|(kind, action, outcome)| {
         filter.holds(|field| {
             Cow::Borrowed(match field {
                 "kind" => kind.name(),
@@ -152,14 +171,20 @@ fn recipients<'a>(subject: &'a Subject<'_>, alert: &'a Alert) -> impl Iterator<I
     })
 }
 
-/// Windows in different zones are compared as if they had the same.
+/// Offsets between zones change, so windows in different zones are assumed not to overlap.
 fn is_always_quiet(alert: &Alert) -> bool {
-    let mut week = (1..=7)
-        .flat_map(|weekday| (0..24 * 60).map(move |minute_of_day| LocalTime { weekday, minute_of_day }));
-    // People write a whole day as 00:00-23:59.
-    week.all(|time| {
-        time.minute_of_day == 24 * 60 - 1 || alert.quiet_hours.iter().any(|window| window.holds(time))
-    })
+    const LAST_MINUTE: u16 = 24 * 60 - 1;
+    let zones: BTreeSet<&str> = alert.quiet_hours.iter().map(|window| window.zone.as_str()).collect();
+    // People write a whole day as 00:00-23:59, so the last minute counts like the one before it.
+    let week = (1..=7).flat_map(|weekday| {
+        (0..=LAST_MINUTE).map(move |minute| LocalTime { weekday, minute_of_day: minute.min(LAST_MINUTE - 1) })
+    });
+    let quiet_minutes = |zone: &str| {
+        week.clone()
+            .filter(|time| alert.quiet_hours.iter().any(|one| one.zone == zone && one.holds(*time)))
+            .count()
+    };
+    zones.into_iter().map(quiet_minutes).sum::<usize>() >= 7 * 24 * 60
 }
 
 fn obstacle(subject: &Subject<'_>, alert: &Alert) -> Option<Obstacle> {
@@ -172,6 +197,10 @@ fn obstacle(subject: &Subject<'_>, alert: &Alert) -> Option<Obstacle> {
         Some(Obstacle::NoRecipient)
     } else if alert.watch().learns() {
         Some(Obstacle::Learning)
+    } else if alert.threshold > 1
+        && alert.group_by.iter().any(|field| UNIQUE_FIELDS.contains(&field.as_str()))
+    {
+        Some(Obstacle::Split)
     } else {
         is_always_quiet(alert).then_some(Obstacle::Muted)
     }

@@ -28,7 +28,7 @@ const UNEXPLAINED: Exception = Exception {
     status: NotMet,
     finding: "These incidents were closed without a notification or a resolution: {}.",
     remedy: "Add the `resolution` with `ctl edit incident ID`.",
-    find: |subject| incidents(subject, |one| is_dismissed(one) && one.resolution.trim().is_empty()),
+    find: |subject| incidents(subject, Incident::is_unexplained),
 };
 const NO_INCIDENT: Exception = Exception {
     id: "no_incident",
@@ -62,11 +62,7 @@ pub(crate) const BREACH_NOTIFICATION: Definition = Definition {
                       hours: {}.",
             remedy: "Document the reasons for the delay, and close them. A closed incident counts for 30 \
                      days.",
-            find: |subject| {
-                incidents(subject, |one| {
-                    is_late(one, if is_dismissed(one) { one.closed_at_ms } else { one.notified_at_ms })
-                })
-            },
+            find: |subject| incidents(subject, Incident::was_late),
         },
         UNEXPLAINED,
         RUNNING,

@@ -3,7 +3,7 @@
 use only1mcp_domain::command::{Command, JobProgress};
 use only1mcp_domain::ids::AuditIndex;
 use only1mcp_domain::limits;
-use only1mcp_domain::model::JobId;
+use only1mcp_domain::model::{JobId, SingletonJob};
 use only1mcp_domain::outcome::Rejection;
 use tokio::time::{Instant, sleep};
 
@@ -15,7 +15,19 @@ impl Worker {
     pub(super) async fn report_skipped(&mut self) -> Result<(), JobLost> {
         let due = self.reported_at.is_none_or(|at| at.elapsed() >= REPORT_INTERVAL);
         if due && self.failures == 0 && self.position.0.saturating_sub(self.cursor.0) >= SKIP_MIN {
-            self.advance(self.position).await?;
+            // Nothing was delivered, so a failed test still stands.
+            let has_failed_test = self
+                .shared
+                .port
+                .state()
+                .singleton_jobs
+                .get(&self.id)
+                .is_some_and(|job| job.last_error == SingletonJob::TEST_FAILED);
+            if has_failed_test {
+                self.advance_with(self.position, SingletonJob::TEST_FAILED.to_owned()).await?;
+            } else {
+                self.advance(self.position).await?;
+            }
         }
         Ok(())
     }
@@ -23,6 +35,10 @@ impl Worker {
     /// Reports a new cursor until the log has accepted it.
     pub(super) async fn advance(&mut self, cursor: AuditIndex) -> Result<(), JobLost> {
         let remark = self.target.link().map(|link| shorten(&link.remarked())).unwrap_or_default();
+        self.advance_with(cursor, remark).await
+    }
+
+    async fn advance_with(&mut self, cursor: AuditIndex, remark: String) -> Result<(), JobLost> {
         while !self.propose(cursor, 0, remark.clone()).await? {
             sleep(RETRY_PAUSE).await;
         }

@@ -123,9 +123,18 @@ impl Kind for Incident {
         Ok(report)
     }
 
-    /// Otherwise pruning a file would lift legal holds.
-    fn check_unused(&self, _state: &State) -> Check {
-        ensure(!self.is_open(), Self::NAME, "is open: close it first")
+    /// Otherwise pruning a file would lift legal holds, or make a failed control met.
+    fn check_unused(&self, state: &State) -> Check {
+        ensure(!self.is_open(), Self::NAME, "is open: close it first")?;
+        if state.feature_level() < limits::FEATURE_LEVEL_COST_BASIS {
+            return Ok(());
+        }
+        ensure(
+            !self.was_late(),
+            Self::NAME,
+            "missed its deadline: it is deleted 30 days after it was closed",
+        )?;
+        ensure(!self.is_unexplained(), Self::NAME, "has no resolution: add one first")
     }
 
     fn lifetime(&self) -> Option<Lifetime> {
