@@ -3,7 +3,7 @@
 use std::fmt::Display;
 
 use only1mcp_domain::model::{
-    Branding, IsolationMode, Quota, ResourceQuotas, Tenant, TenantStatus, TenantTier,
+    Branding, CostTags, IsolationMode, Quota, ResourceQuotas, SealMode, Tenant, TenantStatus, TenantTier,
 };
 use only1mcp_domain::placement::TenantPlacement;
 use only1mcp_domain::{State, limits};
@@ -75,13 +75,26 @@ impl Settings {
                 self.add("dedicated_nodes", joined(wanted), &reason);
             }
             Some(TenantPlacement::Nodes(_)) => {}
-            Some(TenantPlacement::Cluster(_)) => {
-                let reason = "the dedicated cluster authorizes calls; set it there too";
-                self.text("ip_allowlist", &joined(&tenant.network_config.ip_allowlist), reason);
-                self.text("allowed_origins", &joined(&tenant.network_config.allowed_origins), reason);
-                if !tenant.constraints.is_unrestricted() {
-                    self.add("constraints", "set", reason);
-                }
+            Some(TenantPlacement::Cluster(_)) => self.forwarded(tenant),
+        }
+    }
+
+    /// Lists the settings for calls that differ from their defaults, if another cluster serves those calls.
+    fn forwarded(&mut self, tenant: &Tenant) {
+        let reason = "the dedicated cluster authorizes calls; set it there too";
+        self.text("ip_allowlist", &joined(&tenant.network_config.ip_allowlist), reason);
+        self.text("allowed_origins", &joined(&tenant.network_config.allowed_origins), reason);
+        self.text("cost_center", &tenant.cost_center, reason);
+        for (name, is_set) in [
+            ("constraints", !tenant.constraints.is_unrestricted()),
+            ("quotas", tenant.quotas != ResourceQuotas::template(tenant.tier)),
+            ("seal_mode", tenant.seal_mode != SealMode::Sealed),
+            ("tool_seal_modes", !tenant.tool_seal_modes.is_empty()),
+            ("shared_upstreams", tenant.shared_upstreams.is_some()),
+            ("cost_tags", tenant.cost_tags != CostTags::default()),
+        ] {
+            if is_set {
+                self.add(name, "set", reason);
             }
         }
     }

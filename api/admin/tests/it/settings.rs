@@ -60,7 +60,8 @@ const WITHOUT_EFFECT: &str = "tenants:
      branding: {logo_url: 'https://example.com/logo.png'}, billing_account: {id: BA-1, contact: Finance}}
   - {id: b, name: B, isolation_mode: {hybrid: {shared_storage: false}}, count_tokens: false}
   - {id: c, name: C, isolation_mode: {physical: {dedicated_cluster: 'https://c.example', dedicated_database: d,
-     dedicated_network: net}}, constraints: {mfa_required: true}, count_tokens: true}
+     dedicated_network: net}}, constraints: {mfa_required: true}, count_tokens: true,
+     quotas: {max_requests_per_minute: 1}, seal_mode: completion}
   - {id: d, name: D, branding: {logo_url: 'data:image/png;base64,AAAA'}, count_tokens: true}
 ";
 
@@ -99,7 +100,7 @@ async fn every_tenant_field_is_read_or_listed_as_not_enforced() {
     for (tenant, expected) in [
         ("a", "namespace database_schema branding.logo_url billing_account.contact"),
         ("b", "isolation_mode shared_storage max_tokens_per_day"),
-        ("c", "constraints dedicated_database dedicated_network"),
+        ("c", "constraints quotas seal_mode dedicated_database dedicated_network"),
         ("d", ""),
     ] {
         let request = pb::GetTenantRequest { tenant: tenant.to_owned(), ..Default::default() };
