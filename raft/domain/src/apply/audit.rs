@@ -23,6 +23,8 @@ pub(super) struct Report {
     /// JSON text.
     before: Option<String>,
     after: Option<String>,
+    /// The changed fields whose values the states do not show in full.
+    redacted: Vec<&'static str>,
     details: Vec<(String, String)>,
     personal: Vec<(SlotPart, EncryptedSlot)>,
     severity: Severity,
@@ -45,6 +47,7 @@ impl Report {
             outcome: None,
             before,
             after,
+            redacted: Vec::new(),
             details: Vec::new(),
             personal: Vec::new(),
             severity: Severity::Notice,
@@ -52,6 +55,10 @@ impl Report {
             silent: false,
             failure: None,
         }
+    }
+
+    pub(super) fn redacted(self, fields: impl Iterator<Item = (&'static str, bool)>) -> Self {
+        Self { redacted: fields.filter_map(|(name, differs)| differs.then_some(name)).collect(), ..self }
     }
 
     pub(super) fn answering(self, outcome: Outcome) -> Self {
@@ -265,7 +272,7 @@ fn diff_of(level: u32, report: &Report, resource: &EventResource) -> Option<Stri
     let (before, after) = states.filter(|_| level >= limits::FEATURE_LEVEL_COST_BASIS)?;
     // A principal that predates the encryption of personal data has these in its description.
     let personal: &[&str] = if resource.kind == "principal" { &["display_name", "email"] } else { &[] };
-    crate::audit::diff(before, after, personal)
+    crate::audit::diff(before, after, personal, &report.redacted)
 }
 
 fn rejected(level: u32, event: AuditEvent, actor: &Actor, rejection: &Rejection) -> AuditEvent {

@@ -1,4 +1,4 @@
-//! The `diff` of an event: the fields in which its two states differ. It holds nothing that the states do not.
+//! The `diff` of an event: the fields in which its two states differ. It holds no value that the states do not.
 //!
 //! Shape: `{"quotas.max_users":{"old":10,"new":20}}`, sorted by name. An absent field is `null`; a list is one value.
 
@@ -17,8 +17,9 @@ struct Values<'s> {
 }
 
 /// Compares two JSON objects, except for the fields in `left_out`. `None` if no field differs. A diff that would be
-/// longer than a state may be has `null` in place of each pair of values.
-pub(crate) fn diff(before: &str, after: &str, left_out: &[&str]) -> Option<String> {
+/// longer than a state may be has `null` in place of each pair of values. So has each field in `redacted`,
+/// which has changed, if the objects do not show that.
+pub(crate) fn diff(before: &str, after: &str, left_out: &[&str], redacted: &[&str]) -> Option<String> {
     let mut fields: BTreeMap<String, Values<'_>> = BTreeMap::new();
     for (name, value) in leaves(before)? {
         fields.entry(name).or_default().old = Some(value);
@@ -29,6 +30,10 @@ pub(crate) fn diff(before: &str, after: &str, left_out: &[&str]) -> Option<Strin
     fields.retain(|name, Values { old, new }| {
         old.map(RawValue::get) != new.map(RawValue::get) && !left_out.contains(&name.as_str())
     });
+    let hidden = redacted.iter().map(|name| ((*name).to_owned(), None));
+    let shown = fields.into_iter().map(|(name, values)| (name, Some(values)));
+    let mut fields: BTreeMap<String, Option<Values<'_>>> = hidden.collect();
+    fields.extend(shown);
     if fields.is_empty() {
         return None;
     }
@@ -65,16 +70,17 @@ mod tests {
             r#"{"added":{"old":null,"new":"\"é"},"gone":{"old":["x"],"new":null},"#,
             r#""q.n":{"old":100000000000000000000001,"new":100000000000000000000002}}"#
         );
-        assert_eq!(diff(before, after, &["email"]).unwrap(), expected);
-        assert_eq!(diff(before, before, &[]), None);
-        assert_eq!(diff("text", after, &[]), None);
+        assert_eq!(diff(before, after, &["email"], &["added"]).unwrap(), expected);
+        assert_eq!(diff(before, before, &[], &[]), None);
+        assert_eq!(diff("text", after, &[], &[]), None);
     }
 
     #[test]
     fn long_diff_keeps_only_the_names() {
         let frame = r#"{"t":{"old":null,"new":""}}"#.len();
-        let of =
-            |bytes: usize| diff("{}", &format!(r#"{{"t":"{}"}}"#, "x".repeat(bytes - frame)), &[]).unwrap();
+        let of = |bytes: usize| {
+            diff("{}", &format!(r#"{{"t":"{}"}}"#, "x".repeat(bytes - frame)), &[], &[]).unwrap()
+        };
         assert_eq!(of(EVENT_STATE_BYTES_MAX).len(), EVENT_STATE_BYTES_MAX);
         assert_eq!(of(EVENT_STATE_BYTES_MAX + 1), r#"{"t":null}"#);
     }

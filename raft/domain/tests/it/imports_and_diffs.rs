@@ -4,7 +4,7 @@ use only1mcp_domain::audit::{AuditEvent, EventKind, carries_proposer_signature};
 use only1mcp_domain::command::{Changes, Command, RecordCommand};
 use only1mcp_domain::ids::SourceId;
 use only1mcp_domain::limits::FEATURE_LEVEL_COST_BASIS as LEVEL;
-use only1mcp_domain::model::{Principal, Tenant};
+use only1mcp_domain::model::{Principal, Sink, Tenant, Transport, Upstream};
 use only1mcp_domain::price::Meter;
 
 use crate::apply_world::*;
@@ -60,4 +60,18 @@ fn erasable_text_in_a_diff_is_decrypted_like_that_in_a_state() {
     let event = AuditEvent { diff, ..at_level(LEVEL).last_event().clone() };
     let shown = event.replace_erasable(|_| "\"".to_owned());
     assert_eq!(shown.field("diff"), r#"{"title":{"old":null,"new":"\""}}"#);
+}
+
+#[test]
+fn diff_names_changes_of_redacted_fields() {
+    let mut world = at_level(LEVEL);
+    for secret in ["one", "two"] {
+        world.must(put(Sink { secret: secret.into(), ..crate::control_world::pager() }));
+    }
+    assert_eq!(world.last_event().diff.as_deref(), Some(r#"{"secret":null}"#));
+    for token in ["one", "two"] {
+        let transport = Transport::Http { url: format!("https://wiki.example.com/mcp?token={token}") };
+        world.must(put(Upstream { transport, ..upstream("acme", "wiki") }));
+    }
+    assert_eq!(world.last_event().diff.as_deref(), Some(r#"{"transport.url":null}"#));
 }

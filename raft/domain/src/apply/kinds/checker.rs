@@ -59,6 +59,10 @@ impl Kind for Checker {
             .bounded()
     }
 
+    fn redacted_changes(&self, old: &Self) -> Vec<(&'static str, bool)> {
+        vec![("url", self.url != old.url), ("secret", self.secret != old.secret)]
+    }
+
     fn check(&self, _state: &State, _old: Option<&Self>, (): &()) -> Check {
         url("url", &self.url)?;
         if !self.secret.is_empty() {

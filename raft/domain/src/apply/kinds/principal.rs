@@ -78,6 +78,10 @@ impl Kind for Principal {
             .bounded()
     }
 
+    fn redacted_changes(&self, old: &Self) -> Vec<(&'static str, bool)> {
+        vec![("attributes", self.attributes != old.attributes)]
+    }
+
     fn needed_to_put(&self, state: &State, must: WriteMode) -> Required {
         let creates = match must {
             WriteMode::Create => true,

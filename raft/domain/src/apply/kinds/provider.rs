@@ -86,6 +86,10 @@ impl Kind for Provider {
         self.describe_newer(object).bounded()
     }
 
+    fn redacted_changes(&self, old: &Self) -> Vec<(&'static str, bool)> {
+        vec![("client_secret", self.client_secret != old.client_secret)]
+    }
+
     fn check(&self, state: &State, _old: Option<&Self>, (): &()) -> Check {
         text("title", &self.title, limits::LABEL_BYTES_MAX)?;
         self.check_protocol(state)?;

@@ -68,6 +68,13 @@ impl Kind for Sender {
         self.oauth_fields().fold(object, |object, (name, value)| object.text(name, value)).bounded()
     }
 
+    fn redacted_changes(&self, old: &Self) -> Vec<(&'static str, bool)> {
+        vec![
+            ("password", self.password != old.password),
+            ("certificate_authority", self.certificate_authority != old.certificate_authority),
+        ]
+    }
+
     fn check(&self, _state: &State, _old: Option<&Self>, (): &()) -> Check {
         filled("from", &self.from, limits::LABEL_BYTES_MAX)?;
         text("user", &self.user, limits::LABEL_BYTES_MAX)?;

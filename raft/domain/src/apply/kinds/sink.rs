@@ -80,6 +80,15 @@ impl Kind for Sink {
         object.bounded()
     }
 
+    fn redacted_changes(&self, old: &Self) -> Vec<(&'static str, bool)> {
+        vec![
+            ("url", self.url != old.url),
+            ("to", self.to != old.to),
+            ("secret", self.secret != old.secret),
+            ("query_secret", self.query_secret != old.query_secret),
+        ]
+    }
+
     /// A node's disk and identity do not belong to tenants, and a plain-text connection could reach any service near
     /// the node.
     fn needed_to_put(&self, _state: &State, _must: WriteMode) -> Required {

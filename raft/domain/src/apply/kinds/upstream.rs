@@ -120,6 +120,26 @@ impl Kind for Upstream {
             .bounded()
     }
 
+    fn redacted_changes(&self, old: &Self) -> Vec<(&'static str, bool)> {
+        let mut fields = vec![
+            ("headers", self.headers != old.headers),
+            // Under a tenant's own key, every write encrypts them anew.
+            ("secrets", self.secrets != old.secrets),
+            ("openapi", self.handling.openapi != old.handling.openapi),
+            ("oauth", self.handling.oauth != old.handling.oauth),
+        ];
+        match (&self.transport, &old.transport) {
+            (Transport::Http { url }, Transport::Http { url: old_url }) => {
+                fields.push(("transport.url", url != old_url))
+            }
+            (Transport::Stdio { args, env, .. }, Transport::Stdio { args: old_args, env: old_env, .. }) => {
+                fields.extend([("transport.args", args != old_args), ("transport.env", env != old_env)]);
+            }
+            _ => {}
+        }
+        fields
+    }
+
     fn since_level(&self) -> u32 {
         if self.handling.sandbox.is_some() {
             return limits::FEATURE_LEVEL_PROTECTION;

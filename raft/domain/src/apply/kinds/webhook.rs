@@ -73,6 +73,10 @@ impl Kind for Webhook {
             .bounded()
     }
 
+    fn redacted_changes(&self, old: &Self) -> Vec<(&'static str, bool)> {
+        vec![("url", self.url != old.url), ("secret", self.key != old.key)]
+    }
+
     fn check_place(&self, state: &State, secret: &Secret) -> Check {
         ensure_open(state, &self.tenant)?;
         let Some(ms) = secret.overlap_ms else { return Ok(()) };

@@ -129,6 +129,11 @@ pub(in crate::apply) trait Kind:
     /// Describes the record as JSON for events, without secrets. `level`: the feature level in force.
     fn describe(&self, level: u32) -> String;
 
+    /// The fields that [`Kind::describe`] redacts, each with whether it differs from `old`.
+    fn redacted_changes(&self, _old: &Self) -> Vec<(&'static str, bool)> {
+        Vec::new()
+    }
+
     /// The authority that is needed to create or change the record.
     fn needed_to_put(&self, _state: &State, _must: super::WriteMode) -> Required {
         Required::within(self.tenant(), Self::PERMISSION)

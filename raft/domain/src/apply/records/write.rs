@@ -56,6 +56,7 @@ pub(in crate::apply) fn put<T: Kind>(
     let new = record.accept(change, old.as_ref(), options)?;
     let level = change.state.feature_level();
     let report = Report::changed(old.as_ref().map(|old| old.describe(level)), Some(new.describe(level)));
+    let report = report.redacted(old.iter().flat_map(|old| new.redacted_changes(old)));
     change.put(new.clone());
     let report = new.after_put(change, old.as_ref(), options, report)?;
     escalation::records::check_put(change, &new)?;
