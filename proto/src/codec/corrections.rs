@@ -2,7 +2,7 @@
 
 use only1mcp_domain::cost::{Adjustment, AdjustmentKind, ChargeChange, CorrectCosts, Correction, CostBasis};
 use only1mcp_domain::ids::AuditIndex;
-use only1mcp_domain::ledger::{EarlierUsage, OpeningBalances, Period};
+use only1mcp_domain::ledger::{EarlierUsage, OpeningBalances, OpeningShare, Period};
 use only1mcp_domain::money::PicoUsd;
 use only1mcp_domain::time::TimestampMs;
 
@@ -24,6 +24,9 @@ impl From<&Adjustment> for log::Adjustment {
             adds_call: (of.calls != 0).then_some(of.calls > 0),
             lines: of.lines.iter().map(Into::into).collect(),
             discounts: write_discounts(&of.discounts),
+            provider: of.model.as_ref().map(|(provider, _)| provider.clone()),
+            model: of.model.as_ref().map(|(_, model)| model.clone()),
+            earlier_calls: of.earlier_calls,
         }
     }
 }
@@ -40,6 +43,8 @@ impl TryFrom<log::Adjustment> for Adjustment {
             calls: wire.adds_call.map_or(0, |adds| if adds { 1 } else { -1 }),
             lines: wire.lines.into_iter().map(TryInto::try_into).collect::<Decoded<_>>()?,
             discounts: read_discounts(&wire.discounts)?,
+            model: wire.provider.zip(wire.model),
+            earlier_calls: wire.earlier_calls,
         })
     }
 }
@@ -126,6 +131,11 @@ impl TryFrom<model::EarlierUsage> for EarlierUsage {
 impl From<&OpeningBalances> for log::OpeningBalances {
     fn from(of: &OpeningBalances) -> Self {
         let balances = of.balances.iter();
+        let share = |one: &OpeningShare| log::OpeningShare {
+            basis: log::CostBasis::from(one.basis).into(),
+            amount: write_money(one.amount),
+            calls: one.calls,
+        };
         Self {
             tenant: of.tenant.to_wire(),
             budget: of.budget.to_wire(),
@@ -137,6 +147,7 @@ impl From<&OpeningBalances> for log::OpeningBalances {
                 })
                 .collect(),
             is_last: of.is_last,
+            shares: of.shares.iter().map(share).collect(),
         }
     }
 }
@@ -145,6 +156,13 @@ impl TryFrom<log::OpeningBalances> for OpeningBalances {
     type Error = DecodeError;
 
     fn try_from(wire: log::OpeningBalances) -> Decoded<Self> {
+        let share = |one: log::OpeningShare| {
+            Ok(OpeningShare {
+                basis: enumeration::<log::CostBasis, _>("OpeningShare.basis", one.basis)?,
+                amount: money("OpeningShare.amount", &one.amount)?,
+                calls: one.calls,
+            })
+        };
         let balance = |one: log::OpeningBalance| {
             Ok((std::sync::Arc::<str>::from(one.subject), money("OpeningBalance.amount", &one.amount)?))
         };
@@ -154,6 +172,7 @@ impl TryFrom<log::OpeningBalances> for OpeningBalances {
             earlier: record("OpeningBalances.earlier", wire.earlier)?,
             balances: wire.balances.into_iter().map(balance).collect::<Decoded<_>>()?,
             is_last: wire.is_last,
+            shares: wire.shares.into_iter().map(share).collect::<Decoded<_>>()?,
         })
     }
 }

@@ -44,6 +44,8 @@ impl From<&Cost> for log::Cost {
             held: write_money(cost.held.0),
             at_hold: cost.at_hold,
             estimated: cost.estimated,
+            delivered: cost.delivered,
+            budget_models: cost.budget_models.clone(),
             month_ms: cost.month.0,
             tags: cost.tags.clone(),
         }
@@ -72,6 +74,8 @@ impl TryFrom<log::Cost> for Cost {
             held: PicoUsd(money("Cost.held", &wire.held)?),
             at_hold: wire.at_hold,
             estimated: wire.estimated,
+            delivered: wire.delivered,
+            budget_models: wire.budget_models,
             month: TimestampMs(wire.month_ms),
             tags: wire.tags,
         })

@@ -37,8 +37,14 @@ impl Gen {
             is_counted: true,
         };
         let balances = vec![(g.text().into(), g.number().into())];
-        let opening =
-            OpeningBalances { tenant: budget.tenant, budget: budget.id, earlier, balances, is_last: true };
+        let opening = OpeningBalances {
+            tenant: budget.tenant,
+            budget: budget.id,
+            earlier,
+            balances,
+            is_last: true,
+            shares: Vec::new(),
+        };
         [Command::CorrectCosts(Box::new(batch)), Command::PostOpeningBalances(Box::new(opening))]
             .map(|one| g.entry(one))
     }

@@ -186,6 +186,8 @@ impl Gen {
             held: PicoUsd(self.money()),
             at_hold: self.flag(),
             estimated: false,
+            delivered: false,
+            budget_models: Vec::new(),
             month: self.time(),
             tags: Tags::new(),
         }

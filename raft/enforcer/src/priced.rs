@@ -198,6 +198,9 @@ impl Priced {
         let mut cost = Cost::of(source, &valid_amounts(quote, &used.amounts)).ok().map(Box::new)?;
         if let Some(serving) = &self.serving {
             serving.record_in(&mut cost);
+            if self.marks_estimates {
+                cost.budget_models = serving.budget_models();
+            }
         }
         cost.estimated = used.estimated && self.marks_estimates;
         cost.at_hold |= used.estimated && !self.marks_estimates;
@@ -280,7 +283,10 @@ pub(crate) fn quote_bytes(quote: &Quote) -> usize {
 /// An upper bound of the encoded size.
 pub(crate) fn cost_bytes(cost: &Cost) -> usize {
     let names = cost.cost_center.len() + cost.team.len() + cost.item.len() + cost.provider.len();
-    let names = names + cost.model.len() + cost.model_answered.len() + 6 * NAME_BYTES_MAX;
+    let names = names
+        + cost.model.len()
+        + cost.model_answered.len()
+        + (6 + cost.budget_models.len()) * NAME_BYTES_MAX;
     (cost.lines.len() + cost.discounts.len() + 1) * LINE_BYTES + names + tags_bytes(&cost.tags)
 }
 

@@ -335,6 +335,8 @@ mod tests {
             held: only1mcp_domain::money::PicoUsd(i128::MAX),
             at_hold: true,
             estimated: false,
+            delivered: false,
+            budget_models: Vec::new(),
             month: TimestampMs(u64::MAX),
         };
         Record::Completion(Completion {

@@ -144,6 +144,12 @@ impl Plan {
 }
 
 impl ServingModel {
+    /// See [`Cost::budget_models`].
+    pub(crate) fn budget_models(&self) -> Vec<String> {
+        let declared = self.counts_as.iter().filter(|declared| **declared != self.model);
+        declared.chain(self.undeclared_for.as_ref().map(|_| &self.model)).cloned().collect()
+    }
+
     pub(crate) fn record_in(&self, cost: &mut Cost) {
         cost.provider.clone_from(&self.provider);
         cost.model.clone_from(&self.model);

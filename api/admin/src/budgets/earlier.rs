@@ -1,17 +1,19 @@
 //! The background task that posts the opening balances of budgets that count earlier usage. Every node may do it,
 //! because `apply` accepts each balance once.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use only1mcp_domain::command::{Command, Entry};
-use only1mcp_domain::cost::{CostKind, CostRecord};
+use only1mcp_domain::cost::{CostBasis, CostKind, CostRecord};
 use only1mcp_domain::ids::{BudgetId, TenantId};
-use only1mcp_domain::ledger::{EarlierUsage, LimitId, OpeningBalances, Period, budgets_of_cost};
+use only1mcp_domain::ledger::{
+    EarlierUsage, LimitId, OpeningBalances, OpeningShare, Period, budgets_of_cost,
+};
 use only1mcp_domain::model::{Budget, Measure, NodeRole};
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_domain::{State, limits};
-use only1mcp_totals::CostHistory;
+use only1mcp_totals::{CostHistory, Posting};
 use tokio::task::{AbortHandle, JoinSet};
 use tokio::time::{Duration, sleep};
 
@@ -26,8 +28,23 @@ const TURN: Duration = Duration::from_secs(2);
 const RETRY_INTERVAL: Duration = Duration::from_secs(5);
 const TENANTS_AT_ONCE: usize = 8;
 
-/// What to add to the account of each subject.
-type Balances = BTreeMap<Arc<str>, i128>;
+/// What to add to a budget.
+#[derive(Default)]
+struct Balances {
+    by_subject: BTreeMap<Arc<str>, i128>,
+    by_basis: BTreeMap<CostBasis, OpeningShare>,
+}
+
+impl Balances {
+    fn add_share(&mut self, basis: CostBasis, amount: i128, calls: i64) {
+        for (basis, amount, calls) in
+            [(basis, amount, calls), (CostBasis::Reported, amount.saturating_neg(), 0)]
+        {
+            let sum = self.by_basis.entry(basis).or_insert(OpeningShare { basis, amount: 0, calls: 0 });
+            (sum.amount, sum.calls) = (sum.amount.saturating_add(amount), sum.calls.saturating_add(calls));
+        }
+    }
+}
 
 /// Runs as long as the node.
 pub async fn count_earlier_usage(ports: Ports) {
@@ -62,11 +79,12 @@ async fn take_turn(ports: Ports, tenant: TenantId) {
 
 async fn count(ports: &Ports, tenant: &TenantId) -> Result<(), String> {
     let state = ports.cluster.view().state;
-    for (id, (mut earlier, balances)) in
+    for (id, (mut earlier, Balances { by_subject, by_basis })) in
         add_up(ports, &state, tenant).await.map_err(|error| error.to_string())?
     {
         let posted = usize::try_from(earlier.balances_posted).unwrap_or(usize::MAX);
-        let mut left: Vec<_> = balances.into_iter().filter(|(_, amount)| *amount != 0).skip(posted).collect();
+        let mut left: Vec<_> =
+            by_subject.into_iter().filter(|(_, amount)| *amount != 0).skip(posted).collect();
         let stored = ports
             .cluster
             .view()
@@ -78,8 +96,19 @@ async fn count(ports: &Ports, tenant: &TenantId) -> Result<(), String> {
         while !is_last {
             let balances: Vec<_> = left.drain(..left.len().min(limits::CORRECTIONS_PER_ENTRY_MAX)).collect();
             is_last = left.is_empty();
-            let command =
-                OpeningBalances { tenant: tenant.clone(), budget: id.clone(), earlier, balances, is_last };
+            let shares = by_basis
+                .values()
+                .filter(|share| is_last && (share.amount != 0 || share.calls != 0))
+                .copied()
+                .collect();
+            let command = OpeningBalances {
+                tenant: tenant.clone(),
+                budget: id.clone(),
+                earlier,
+                balances,
+                is_last,
+                shares,
+            };
             earlier.balances_posted += command.balances.len() as u64;
             let entry = Entry::of_node(
                 ports.cluster.node(),
@@ -128,7 +157,7 @@ async fn add_up(
     let mut all: BTreeMap<_, _> = state
         .counting_budgets()
         .filter(|budget| budget.tenant == *tenant)
-        .filter_map(|budget| Some((budget.id.clone(), (budget.earlier?, Balances::new()))))
+        .filter_map(|budget| Some((budget.id.clone(), (budget.earlier?, Balances::default()))))
         .collect();
     let Some(from) = all.values().map(|(earlier, _)| earlier.period.start).min() else { return Ok(all) };
     let source = PortSource { ports, deadline: None };
@@ -137,12 +166,27 @@ async fn add_up(
     while let Some(page) = scan.page().await? {
         for record in &page {
             let original = history.original(record).await?;
-            for (id, subject, amount) in contributions(state, record, original.as_ref().unwrap_or(record))? {
+            let posting = Posting { record, original: original.as_ref() };
+            let calls = record
+                .adjustment
+                .as_ref()
+                .map_or(0, |of| of.earlier_calls)
+                .saturating_add(i64::from(posting.calls()));
+            // A call can count under several subjects of one budget.
+            let mut counted = BTreeSet::new();
+            for (budget, subject, amount, sign) in
+                contributions(state, record, original.as_ref().unwrap_or(record))?
+            {
                 if let Some((_, balances)) =
-                    all.get_mut(id).filter(|(earlier, _)| record.audit_index <= earlier.through)
+                    all.get_mut(&budget.id).filter(|(earlier, _)| record.audit_index <= earlier.through)
                 {
-                    let sum = balances.entry(subject).or_default();
+                    let sum = balances.by_subject.entry(subject).or_default();
                     *sum = sum.saturating_add(amount);
+                    if budget.measure == Measure::Cost {
+                        let calls =
+                            if counted.insert((&budget.id, sign)) { calls.saturating_mul(sign) } else { 0 };
+                        balances.add_share(posting.basis(), amount, calls);
+                    }
                 }
             }
         }
@@ -150,7 +194,8 @@ async fn add_up(
     Ok(all)
 }
 
-type Contribution<'a> = (&'a BudgetId, Arc<str>, i128);
+/// The subject and amount, and 1 if the record is added or -1 if it is taken out.
+type Contribution<'a> = (&'a Budget, Arc<str>, i128, i64);
 
 /// Returns what a record adds to opening balances. `call` is the record itself, or the one that it corrects.
 fn contributions<'a>(
@@ -164,9 +209,10 @@ fn contributions<'a>(
     {
         if opening_period(budget, call).is_some() {
             all.push((
-                &budget.id,
+                budget,
                 subject,
                 if budget.measure == Measure::Cost { cost } else { charged_tokens(record) },
+                1,
             ));
         }
     }
@@ -183,7 +229,7 @@ fn contributions<'a>(
             opening_period(budget, call)
         };
         if period.is_some_and(|period| period.start == charge.account.start) {
-            all.push((&budget.id, charge.account.subject.clone(), charge.amount.saturating_neg()));
+            all.push((budget, charge.account.subject.clone(), charge.amount.saturating_neg(), -1));
         }
     }
     Ok(all)

@@ -7,7 +7,7 @@ use only1mcp_domain::ids::PrincipalId;
 use only1mcp_domain::tokens::{DeliveredKind, DeliveredTokens};
 use only1mcp_proto::admin as pb;
 use only1mcp_proto::model::Measure;
-use pb::CostDimension::{Basis, Principal};
+use pb::CostDimension::{Basis, Model, Principal};
 use pb::CostRepair::{Refund, Reprice, Restore};
 
 use crate::cost_repair_world::{Books, USD, budget, call, estimated_call, request};
@@ -71,6 +71,7 @@ async fn call_is_repriced_for_its_serving_model_as_of_its_start() {
     books.price(("then", "huge"), 1, &[(0, "2")]).await;
     books.price(("meanwhile", "huge"), NOW_MS - 500, &[(0, "3")]).await;
     assert_eq!(books.repair(Reprice, &[]).await, "1 by 19");
+    assert_eq!(books.shares(Model, "").await, ["maker/huge reported 1 20"]);
     assert_eq!((books.posted("usd"), books.events("budget.exceeded")), (20 * USD, 1));
 
     let kind = Some(pb::discount::Kind::Commitment(pb::CommitmentDiscount { factor: "0.5".into() }));
@@ -82,8 +83,10 @@ async fn call_is_repriced_for_its_serving_model_as_of_its_start() {
         .await
         .unwrap();
     assert_eq!(books.repair(Reprice, &[]).await, "1 by -10");
-    assert_eq!(books.repair(Refund, &[]).await, "1 by -10");
+    assert_eq!(books.repair(Refund, &[(Model, "maker/huge")]).await, "1 by -10");
     assert_eq!(books.posted("usd"), 0);
+    assert_eq!(books.repair(Restore, &[]).await, "1 by 1");
+    assert_eq!(books.shares(Model, "").await, ["maker/big reported 1 1"]);
 }
 
 #[tokio::test]
@@ -120,6 +123,7 @@ async fn price_per_call_applies_to_free_calls_and_not_to_delivered_content() {
         let put = pb::PutPriceRequest { price: Some(price), ..Default::default() };
         books.0.prices(books.key()).put_price(put).await.unwrap();
         assert_eq!(books.repair(Reprice, &[]).await, expected);
+        assert_eq!(books.shares(Principal, "").await, [format!("ann estimated 1 {}", 30 * usd + 1)]);
     }
 }
 

@@ -86,16 +86,22 @@ async fn existing_and_recreated_budgets_count_only_their_scope() {
 }
 
 #[tokio::test]
-async fn undeclared_model_counts_as_itself_and_as_the_held_one() {
+async fn undeclared_and_unknown_models_count_as_they_do_live() {
     let books = Books::new().await;
-    let metering = crate::samples::metering("acme", "llm");
+    let mut metering = crate::samples::metering("acme", "llm");
+    metering.other_models.push(pb::ModelName { provider: "maker".into(), model: "x".into() });
     let held = metering.model.clone();
     let request = pb::PutMeteringRequest { options: None, metering: Some(metering) };
     books.0.prices(books.key()).put_metering(request).await.unwrap();
     let mut served = call("ann", 1, &[]);
     let cost = served.cost.as_mut().unwrap();
     (cost.model, cost.model_answered) = ("huge".into(), "huge".into());
+    cost.budget_models = vec![held.clone(), "huge".into()];
     books.end(served);
+    let mut unknown = call("ann", 2, &[]);
+    let cost = unknown.cost.as_mut().unwrap();
+    (cost.model, cost.at_hold) = (held.clone(), true);
+    books.end(unknown);
     let scopes =
         [("held", Some(held)), ("served", Some("huge".into())), ("other", Some("x".into())), ("all", None)];
     for (id, model) in scopes.clone() {
@@ -103,7 +109,7 @@ async fn undeclared_model_counts_as_itself_and_as_the_held_one() {
         books.set(pb::Budget { scope, ..counting(id, Measure::Cost, None) }).await.unwrap();
     }
     count(&books).await;
-    assert_eq!(scopes.map(|(id, _)| books.posted(id)), [USD, USD, 0, USD]);
+    assert_eq!(scopes.map(|(id, _)| books.posted(id)), [3 * USD, USD, 2 * USD, 3 * USD]);
 }
 
 #[tokio::test]
@@ -125,6 +131,7 @@ async fn interrupted_count_continues_with_the_next_balance() {
             earlier: stored.earlier.unwrap(),
             balances: (0..count).map(|number| (name(number).into(), USD)).collect(),
             is_last: false,
+            shares: Vec::new(),
         })))
     };
     assert_eq!([CORRECTIONS_PER_ENTRY_MAX + 1, 1, 1].map(post), [false, true, false]);
@@ -160,5 +167,26 @@ async fn running_call_adds_its_estimate_unless_tokens_are_reported() {
         running.tokens = Some(only1mcp_domain::tokens::TokenEstimate { arguments: 290, result: 10 });
         books.end(running);
         assert_eq!(books.posted("new"), total);
+    }
+}
+
+#[tokio::test]
+async fn opening_balance_keeps_the_basis_of_its_calls() {
+    let books = Books::new().await;
+    for (usd, at_hold) in [(1, false), (20, true), (20, true), (0, false)] {
+        let mut earlier = call("ann", usd, &[]);
+        earlier.cost.as_mut().unwrap().at_hold = at_hold;
+        books.end(earlier);
+    }
+    let expected = ["hold hold 2 40", "reported reported 1 1", "unpriced unpriced 1 0"];
+    for _ in 0..2 {
+        books.set(counting("usd", Measure::Cost, None)).await.unwrap();
+        count(&books).await;
+        for limit in ["budget/usd", ""] {
+            assert_eq!(books.shares(pb::CostDimension::Basis, limit).await, expected);
+        }
+        assert_eq!((books.posted("usd"), books.events("ledger.broken")), (41 * USD, 0));
+        let delete = pb::DeleteBudgetRequest { budget: "usd".into(), ..Default::default() };
+        books.0.budgets(books.key()).delete_budget(delete).await.unwrap();
     }
 }

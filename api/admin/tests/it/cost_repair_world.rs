@@ -194,6 +194,24 @@ impl Books {
         self.0.memory.state().ledger.accounts.get(&account(budget, "")).map_or(0, |account| account.posted)
     }
 
+    /// Returns the key of each group of a report with the basis, calls and cost of each share.
+    pub async fn shares(&self, by: pb::CostDimension, limit: &str) -> Vec<String> {
+        let request = pb::ReportCostsRequest {
+            from_ms: NOW_MS - 1,
+            to_ms: NOW_MS + 60_000,
+            by: by.into(),
+            limit: limit.into(),
+            ..Default::default()
+        };
+        let mut all = Vec::new();
+        for group in crate::costs::report(&self.0, request).await.unwrap().groups {
+            all.extend(
+                group.shares.iter().map(|of| format!("{} {} {} {}", group.key, of.basis, of.calls, of.cost)),
+            );
+        }
+        all
+    }
+
     /// Returns the cost in a report, and its unpriced calls.
     pub async fn total(&self, limit: &str) -> (String, u64) {
         let request = pb::ReportCostsRequest {

@@ -66,6 +66,8 @@ pub fn call(index: u64, hours: u64, principal: &str, tool: &str, pico: i128) -> 
         held: PicoUsd(pico * 2),
         at_hold: false,
         estimated: false,
+        delivered: false,
+        budget_models: Vec::new(),
         month: TimestampMs(START),
     };
     CostRecord {

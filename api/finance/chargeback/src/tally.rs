@@ -155,7 +155,7 @@ impl Tally {
             CostKind::Call => (of_call(LineKind::Usage, corrects), Usage::of_call(cost)),
             CostKind::Correction => {
                 // A call that is charged again was counted when it was taken back.
-                let calls = u64::from(posting.calls() <= 0);
+                let calls = u64::from(posting.calls() <= 0 && cost.is_none_or(|cost| !cost.delivered));
                 (of_call(LineKind::Correction, corrects), Usage { calls, ..Usage::default() })
             }
             CostKind::UnattributedRestart | CostKind::NodeRemoved | CostKind::ForceClosed => {

@@ -47,7 +47,7 @@ impl Usage {
     pub(crate) fn of_call(cost: Option<&Cost>) -> Self {
         let lines = cost.map_or(&[][..], |cost| &cost.lines);
         let is_priced = cost.is_some_and(has_price);
-        let mut usage = Self { calls: 1, ..Self::default() };
+        let mut usage = Self { calls: u64::from(cost.is_none_or(Cost::counts_as_call)), ..Self::default() };
         for line in lines.iter().filter(|line| line.units > 0) {
             if line.meter.is_token() {
                 usage.tokens = usage.tokens.saturating_add(line.units);

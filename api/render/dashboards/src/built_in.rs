@@ -83,7 +83,8 @@ GROUP BY 1 ORDER BY 3 DESC NULLS LAST, 1",
         "basis",
         Table,
         "What the spend is based on",
-        "SELECT cost_basis AS basis, sum(net_calls) AS calls, sum(total_cost) AS spend
+        "SELECT cost_basis AS basis, coalesce(sum(net_calls) FILTER (WHERE kind = 'call'), 0) AS original_calls,
+  sum(total_cost) AS spend
 FROM cost_records WHERE RECENT
 GROUP BY 1 ORDER BY 3 DESC, 1",
     ),

@@ -59,6 +59,8 @@ fn completion(call: u64, now: TimestampMs) -> Record {
         held: PicoUsd::ZERO,
         at_hold: false,
         estimated: false,
+        delivered: false,
+        budget_models: Vec::new(),
         month: TimestampMs(0),
         tags: Default::default(),
     };

@@ -103,6 +103,9 @@ fn check(state: &State, CorrectCosts { tenant, if_revision, corrections, reason 
         state.ensure_cost_record_kept(tenant, *record)?;
         ensure(adjustment.action != AdjustmentKind::OpeningBalance, "action", "corrects no record")?;
         list_of("lines", adjustment.lines.len(), Meter::ALL.len())?;
+        let fits =
+            |(provider, model): &(String, String)| provider.len().max(model.len()) <= limits::NAME_BYTES_MAX;
+        ensure(adjustment.model.as_ref().is_none_or(fits), "model", "is too long")?;
         list_of("discounts", adjustment.discounts.len(), 3)?;
         list_of("charges", charges.len(), limits::COST_CHARGES_MAX)?;
         ensure(

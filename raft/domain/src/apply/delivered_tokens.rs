@@ -39,7 +39,11 @@ pub(super) fn apply(
         ..event_by_caller(change, node, (caller, &settlement.tenant), settlement.observed_at)
     };
     let sealed = change.seal(&event);
-    cost::record_call(change, node, settlement, &posted, sealed.index);
+    let mut marked = settlement.clone();
+    if let Some(cost) = &mut marked.cost {
+        cost.delivered = true;
+    }
+    cost::record_call(change, node, &marked, &posted, sealed.index);
     ledger::report_postings(change, node, settlement, &posted);
     (sealed.index, sealed.hash)
 }

@@ -51,7 +51,10 @@ pub(super) fn accept(
 }
 
 pub(super) fn post_balances(change: &mut Change<'_>, command: &OpeningBalances) -> Result<Report, Rejection> {
-    let OpeningBalances { tenant, budget, earlier, balances, is_last } = command;
+    let OpeningBalances { tenant, budget, earlier, balances, is_last, shares } = command;
+    list_of("shares", shares.len(), CostBasis::ALL.len())?;
+    let moved = shares.iter().try_fold(0_i128, |sum, share| sum.checked_add(share.amount));
+    ensure(moved == Some(0), "shares", "do not add up to zero")?;
     list_of("balances", balances.len(), limits::CORRECTIONS_PER_ENTRY_MAX)?;
     let stored = change.state.budgets.get(&(tenant.clone(), budget.clone()));
     let stored = stored.filter(|stored| stored.value.earlier == Some(*earlier) && !earlier.is_counted);
@@ -64,9 +67,18 @@ pub(super) fn post_balances(change: &mut Change<'_>, command: &OpeningBalances) 
             charges.push(CostCharge { account, measure: Some(stored.value.measure), amount });
         }
     }
-    for (part, charges) in (0..).zip(charges.chunks(limits::COST_CHARGES_MAX)) {
-        let adjustment = Adjustment::new(AdjustmentKind::OpeningBalance, CostBasis::Reported);
-        change.put_cost(correction_record(change, tenant, part, None, Some(adjustment), charges.to_vec()));
+    let opening = |basis: CostBasis| Adjustment::new(AdjustmentKind::OpeningBalance, basis);
+    let mut records: Vec<_> = charges
+        .chunks(limits::COST_CHARGES_MAX)
+        .map(|some| (opening(CostBasis::Reported), some.to_vec()))
+        .collect();
+    for share in shares {
+        let account = stored.value.account("".into(), earlier.period.start);
+        let charge = CostCharge { account, measure: Some(stored.value.measure), amount: share.amount };
+        records.push((Adjustment { earlier_calls: share.calls, ..opening(share.basis) }, vec![charge]));
+    }
+    for (part, (adjustment, charges)) in (0..).zip(records) {
+        change.put_cost(correction_record(change, tenant, part, None, Some(adjustment), charges));
     }
     let balances_posted = earlier.balances_posted.saturating_add(balances.len() as u64);
     stored.value.earlier = Some(EarlierUsage { balances_posted, is_counted: *is_last, ..*earlier });

@@ -27,7 +27,7 @@ impl AdjustmentKind {
     }
 }
 
-/// The difference that a correction makes. It has one basis, so moving a call to another basis takes two corrections.
+/// The difference that a correction makes. It has one basis and model, so moving a call to another takes two corrections.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Adjustment {
     pub action: AdjustmentKind,
@@ -40,13 +40,27 @@ pub struct Adjustment {
     /// The new prices of a repriced call. Their units are those of the corrected record.
     pub lines: Vec<PricedLine>,
     pub discounts: Vec<(DiscountId, u64)>,
+    /// The provider and model that it counts under, if they are not those of the corrected record.
+    pub model: Option<(String, String)>,
+    /// In an opening balance, the calls that it adds to the budget under `basis`.
+    pub earlier_calls: i64,
 }
 
 impl Adjustment {
     /// Returns an adjustment that changes nothing.
     pub fn new(action: AdjustmentKind, basis: CostBasis) -> Self {
         let (lines, discounts) = (Vec::new(), Vec::new());
-        Self { action, amount: PicoUsd::ZERO, tokens: 0, basis, calls: 0, lines, discounts }
+        Self {
+            action,
+            amount: PicoUsd::ZERO,
+            tokens: 0,
+            basis,
+            calls: 0,
+            lines,
+            discounts,
+            model: None,
+            earlier_calls: 0,
+        }
     }
 }
 

@@ -52,6 +52,11 @@ pub struct Cost {
     pub at_hold: bool,
     /// True if token counts are estimates. False below feature level 30.
     pub estimated: bool,
+    /// True for tool definitions and task results, which arrive outside a call. False below feature level 30.
+    pub delivered: bool,
+    /// The models whose budgets counted the call, unless that was just `model` or every declared one. Empty below
+    /// feature level 30.
+    pub budget_models: Vec<String>,
     /// The beginning of the admission's month, in UTC.
     pub month: TimestampMs,
     pub tags: Tags,
@@ -109,6 +114,8 @@ impl Cost {
             held,
             at_hold: costed.at_hold,
             estimated: false,
+            delivered: false,
+            budget_models: Vec::new(),
             month,
             tags: admission.tags.clone(),
         })
@@ -143,6 +150,8 @@ impl Cost {
             && self.cost_center.len() <= LABEL_BYTES_MAX
             && self.team.len() <= LABEL_BYTES_MAX
             && self.discounts.len() <= 3
+            && self.budget_models.len() <= 2
+            && self.budget_models.iter().all(|model| model.len() <= NAME_BYTES_MAX)
             && self.tags.len() <= COST_TAGS_MAX;
         if !ascending {
             return Some("has a meter twice or out of order");

@@ -35,6 +35,11 @@ impl CostBasis {
 }
 
 impl Cost {
+    /// Delivered content counts only if it lacks a price, because the number of unpriced calls marks a total as incomplete.
+    pub fn counts_as_call(&self) -> bool {
+        !self.delivered || self.basis() == CostBasis::Unpriced
+    }
+
     pub fn basis(&self) -> CostBasis {
         // No administrator has set the built-in price of free calls, so it alone does not price a call.
         let is_set = |line: &PricedLine| {

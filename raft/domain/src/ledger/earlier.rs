@@ -5,7 +5,7 @@
 
 use std::sync::Arc;
 
-use crate::cost::Cost;
+use crate::cost::{Cost, CostBasis};
 use crate::ids::{AuditIndex, BudgetId, TenantId};
 use crate::ledger::{AccountKey, LimitId, Period, limit_of_account};
 use crate::model::{Budget, Measure};
@@ -40,6 +40,16 @@ pub struct OpeningBalances {
     /// The amount to add for each subject. Units: those of the budget's measure.
     pub balances: Vec<(Arc<str>, i128)>,
     pub is_last: bool,
+    /// With the last balances of a budget of money: how all of them divide by basis.
+    pub shares: Vec<OpeningShare>,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub struct OpeningShare {
+    pub basis: CostBasis,
+    /// Units: pico-USD. Balances are posted as reported, and shares move them from there, so these add up to zero.
+    pub amount: i128,
+    pub calls: i64,
 }
 
 impl Budget {

@@ -42,7 +42,7 @@ mod surplus;
 mod uses;
 
 pub use account::{Account, Lent};
-pub use earlier::{EarlierUsage, OpeningBalances};
+pub use earlier::{EarlierUsage, OpeningBalances, OpeningShare};
 pub use holder::principal_of;
 pub use item_subject::item_pseudonym;
 pub use key::{AccountKey, LimitId, LimitIdError, Period, subject};

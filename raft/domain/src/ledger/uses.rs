@@ -83,13 +83,7 @@ pub fn budgets_of_cost<'s>(
     cost: &Cost,
     at: TimestampMs,
 ) -> Vec<(&'s Budget, Arc<str>)> {
-    let metering = cost.metering.as_ref().filter(|_| !cost.model_answered.is_empty()).and_then(|id| {
-        [tenant.clone(), TenantId::system()].into_iter().find_map(|of| state.meterings.get(&(of, id.clone())))
-    });
-    let metering = metering.map(|record| &record.value);
-    let declared = metering.and_then(|metering| metering.declared_model(&cost.model)).map(|(_, model)| model);
-    // An undeclared model also counts as the one that was held, which is known only if there was no choice.
-    let held = metering.filter(|metering| declared.is_none() && metering.other_models.is_empty());
+    let models = models_of_cost(state, tenant, cost);
     let call = CallUse {
         tenant,
         caller_tenant: &cost.caller_tenant,
@@ -97,7 +91,7 @@ pub fn budgets_of_cost<'s>(
         project: cost.project.as_ref(),
         item: &cost.item,
         upstream: &cost.upstream,
-        model: declared.unwrap_or(&cost.model),
+        model: &cost.model,
         cost_center: &cost.cost_center,
         path: (),
     };
@@ -108,13 +102,28 @@ pub fn budgets_of_cost<'s>(
     let budgets = budgets_for(state, &call).into_iter().filter(|budget| is_of_holder || is_shared(budget));
     let mut found = Vec::new();
     for budget in budgets {
-        let own = budget_subject(state, budget, &call, &holder);
-        let as_held = held.map(|metering| CallUse { model: &metering.model, ..call });
-        let other = as_held.and_then(|call| budget_subject(state, budget, &call, &holder));
-        let other = other.filter(|subject| Some(subject) != own.as_ref());
-        found.extend(own.into_iter().chain(other).map(|subject| (budget, subject)));
+        let subjects: BTreeSet<Arc<str>> = models
+            .iter()
+            .filter_map(|&model| budget_subject(state, budget, &CallUse { model, ..call }, &holder))
+            .collect();
+        found.extend(subjects.into_iter().map(|subject| (budget, subject)));
     }
     found
+}
+
+/// Returns the models whose budgets count a recorded call.
+fn models_of_cost<'a>(state: &'a State, tenant: &TenantId, cost: &'a Cost) -> Vec<&'a str> {
+    if !cost.budget_models.is_empty() {
+        return cost.budget_models.iter().map(String::as_str).collect();
+    }
+    let is_unknown = cost.at_hold && cost.model_answered.is_empty();
+    let metering = cost.metering.as_ref().filter(|_| is_unknown).and_then(|id| {
+        [tenant.clone(), TenantId::system()].into_iter().find_map(|of| state.meterings.get(&(of, id.clone())))
+    });
+    match metering.filter(|record| record.value.declared_model(&cost.model).is_some()) {
+        Some(record) => record.value.models().map(|(_, model)| model).collect(),
+        None => vec![cost.model.as_str()],
+    }
 }
 
 /// Returns the limit that opening an MCP session in `tenant` touches.

@@ -9,14 +9,14 @@ use crate::time::TimestampMs;
 
 impl PriceBook {
     /// Returns the prices that are valid at `at` for the model that served the call. Each recorded meter has its units
-    /// as its bound.
+    /// as its bound. Also returns that provider and model, if they have a price and the record names others.
     pub fn quote_recorded(
         &self,
         tenant: &TenantId,
         cost: &Cost,
         used_before: &Amounts,
         at: TimestampMs,
-    ) -> Option<Quote> {
+    ) -> Option<(Quote, Option<(String, String)>)> {
         let recorded = Metering {
             id: MeteringId::new("recorded").ok()?,
             tenant: tenant.clone(),
@@ -38,12 +38,13 @@ impl PriceBook {
         let serving = |metering: &Metering| {
             let held = Quote { lines: Vec::new(), discounts: Default::default(), used_before: *used_before };
             let found = self.serving_quote(&request, metering, &held, &cost.model_answered).ok()?;
-            price_of(&found.provider, &found.model)
+            let price = price_of(&found.provider, &found.model)?;
+            Some((price, (found.provider, found.model)))
         };
-        let model = if cost.model_answered.is_empty() {
-            price_of(&cost.provider, &cost.model)
+        let (model, name) = if cost.model_answered.is_empty() {
+            (price_of(&cost.provider, &cost.model), None)
         } else {
-            serving(&recorded).or_else(|| serving(self.metering(tenant, &cost.item)?.as_ref()))
+            serving(&recorded).or_else(|| serving(self.metering(tenant, &cost.item)?.as_ref())).unzip()
         };
         let found = ApplicableRecords {
             metering: Some(&recorded),
@@ -53,6 +54,7 @@ impl PriceBook {
             used_before: *used_before,
             raised: *raised,
         };
-        Quote::resolve(found, |currency| self.rate(currency, at), false).ok()
+        let quote = Quote::resolve(found, |currency| self.rate(currency, at), false).ok()?;
+        Some((quote, name.filter(|name: &(String, String)| name.0 != cost.provider || name.1 != cost.model)))
     }
 }

@@ -266,6 +266,8 @@ fn cost(output: u64, pico_usd: i128) -> Cost {
         held: PicoUsd(pico_usd),
         at_hold: false,
         estimated: false,
+        delivered: false,
+        budget_models: Vec::new(),
         month: MONTH,
     }
 }

@@ -148,12 +148,15 @@ impl<'a, S: Source> CostHistory<'a, S> {
         Ok(found.filter(|record| CostPosition::of(record) == position))
     }
 
-    /// Finds the record that `record` corrects.
+    /// Finds the record that `record` corrects, and gives it the model that the correction counts under.
     pub async fn original(&self, record: &CostRecord) -> Result<Option<CostRecord>, S::Error> {
-        match record.corrects {
-            Some(position) => self.find(position).await,
-            None => Ok(None),
+        let Some(position) = record.corrects else { return Ok(None) };
+        let Some(mut original) = self.find(position).await? else { return Ok(None) };
+        let name = record.adjustment.as_ref().and_then(|adjustment| adjustment.model.clone());
+        if let (Some(cost), Some(name)) = (&mut original.cost, name) {
+            (cost.provider, cost.model) = name;
         }
+        Ok(Some(original))
     }
 }
 

@@ -22,6 +22,9 @@ impl<'a> Posting<'a> {
 
     /// Returns 1 if it charges a call under its basis, -1 if it takes one back whole, and otherwise 0.
     pub fn calls(self) -> i8 {
+        if !self.call().is_none_or(Cost::counts_as_call) {
+            return 0;
+        }
         match (self.original, &self.record.adjustment) {
             (Some(original), _) if original.kind != CostKind::Call => 0,
             (_, Some(adjustment)) => adjustment.calls.signum(),

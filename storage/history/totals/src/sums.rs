@@ -7,7 +7,7 @@ use only1mcp_domain::price::{Amounts, FREE_CALLS, Meter};
 use only1mcp_domain::time::TimestampMs;
 
 use crate::posting::Posting;
-use crate::shares::BasisSums;
+use crate::shares::{BasisSums, Share};
 
 /// Why costs cannot be added up. None of these is expected with records that `apply` wrote.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
@@ -42,7 +42,14 @@ impl Sums {
     pub(crate) fn of(posting: Posting<'_>, cost: PicoUsd) -> Result<Self, TotalsError> {
         let record = posting.record;
         let corrected = if record.kind == CostKind::Correction { cost } else { PicoUsd::ZERO };
-        let shares = BasisSums::of(posting, cost, TimestampMs(0));
+        let shares = match record.adjustment.as_ref().filter(|_| record.is_opening_balance()) {
+            Some(opening) => {
+                let calls = opening.earlier_calls;
+                let (added, withdrawn) = (calls.max(0).unsigned_abs(), calls.min(0).unsigned_abs());
+                BasisSums::only(opening.basis, Share { cost, added, withdrawn })
+            }
+            None => BasisSums::of(posting, cost, TimestampMs(0)),
+        };
         let mut sums = Self { records: 1, cost, corrected, units: Amounts::default(), shares };
         for line in record.cost.iter().flat_map(|cost| &cost.lines) {
             sums.add_units(line.meter, line.units)?;

@@ -39,6 +39,8 @@ pub(crate) struct Balance {
     pub(crate) basis: Option<CostBasis>,
     /// `None` unless it was repriced.
     pub(crate) prices: Option<Prices>,
+    /// The provider and model, if repricing has moved it to others.
+    pub(crate) model: Option<(String, String)>,
     /// In full or in part.
     pub(crate) is_refunded: bool,
 }
@@ -114,6 +116,7 @@ impl Corrections {
         net.is_refunded = correction.adjustment.as_ref().is_none_or(|of| of.action == AdjustmentKind::Refund);
         if let Some(of) = &correction.adjustment {
             *has_adjustment = true;
+            net.model.clone_from(&of.model);
             net.basis = (of.calls >= 0).then_some(of.basis);
             net.prices = (!of.lines.is_empty())
                 .then(|| Prices { lines: of.lines.clone(), discounts: of.discounts.clone() });

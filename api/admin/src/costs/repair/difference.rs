@@ -26,25 +26,29 @@ pub(crate) struct Difference<'a> {
 }
 
 impl Difference<'_> {
-    /// Returns one correction, two if the basis changes, and none if nothing does.
+    /// Returns one correction, two if the basis or the model changes, and none if nothing does.
     pub(crate) fn corrections(&self, action: AdjustmentKind) -> Vec<Correction> {
         let Self { before, after, .. } = *self;
         let (record, charges) = (CostPosition::of(self.record), self.charges());
         let amount = PicoUsd(after.amount.0.saturating_sub(before.amount.0));
         let tokens = after.tokens.saturating_sub(before.tokens);
+        let model = if after.basis.is_some() { after.model.clone() } else { before.model.clone() };
+        let keeps_model = model == before.model;
         let keeps_basis = before.basis == after.basis || action == AdjustmentKind::Refund;
-        if amount.0 == 0 && tokens == 0 && charges.is_empty() && keeps_basis {
+        if amount.0 == 0 && tokens == 0 && charges.is_empty() && keeps_basis && keeps_model {
             return Vec::new();
         }
         let basis = after.basis.or(before.basis).unwrap_or_else(|| self.record.basis());
         let calls = i8::from(after.basis.is_some()) - i8::from(before.basis.is_some());
         let (lines, discounts) = after.prices.clone().map(|of| (of.lines, of.discounts)).unwrap_or_default();
-        let adjustment = Adjustment { action, amount, tokens, basis, calls, lines, discounts };
-        let Some(old) = before.basis.filter(|old| *old != basis) else {
+        let adjustment =
+            Adjustment { action, amount, tokens, basis, calls, lines, discounts, model, earlier_calls: 0 };
+        let Some(old) = before.basis.filter(|old| *old != basis || !keeps_model) else {
             return vec![Correction { record, adjustment, charges }];
         };
         let amount = PicoUsd(before.amount.0.saturating_neg());
-        let reversal = Adjustment { amount, calls: -1, ..Adjustment::new(action, old) };
+        let reversal =
+            Adjustment { amount, calls: -1, model: before.model.clone(), ..Adjustment::new(action, old) };
         vec![
             Correction { record, adjustment: reversal, charges: Vec::new() },
             Correction {

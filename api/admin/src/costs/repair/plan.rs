@@ -116,7 +116,7 @@ impl<'a> Planner<'a> {
         Ok(None)
     }
 
-    /// A repriced call is selected by its present basis. Except for a refund its first one counts too, so that the
+    /// A repriced call is selected by its present basis and model. Except for a refund its first ones count too, so that the
     /// filter of a mistaken repair finds the same calls again.
     async fn is_selected(&self, record: &CostRecord, balance: &Balance) -> Result<bool, AdminError> {
         let Repair { history, filter, action, .. } = *self.repair;
@@ -125,6 +125,9 @@ impl<'a> Planner<'a> {
         let mut repriced = record.clone();
         if let Some(cost) = &mut repriced.cost {
             cost.lines.clone_from(&prices.lines);
+            if let Some(name) = balance.model.clone() {
+                (cost.provider, cost.model) = name;
+            }
         }
         Ok((as_posted && action != AdjustmentKind::Refund) || history.matches(&repriced, filter).await?)
     }

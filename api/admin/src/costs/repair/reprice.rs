@@ -8,7 +8,6 @@ use only1mcp_domain::ids::{DiscountId, PriceId, TenantId};
 use only1mcp_domain::money::PicoUsd;
 use only1mcp_domain::price::{Amounts, FREE_CALLS, Meter, PriceBook, PriceEntry, Quote, QuoteLine};
 use only1mcp_domain::time::TimestampMs;
-use only1mcp_domain::tokens::DELIVERED_ACTION;
 
 use super::balance::{Balance, Prices};
 use super::summary::Skip;
@@ -22,14 +21,6 @@ const CALL_MS_MAX: u64 = 3_600_000;
 /// The audit events that one lookup reads, because the next records need them too.
 const EVENTS_AHEAD: u64 = 255;
 
-/// What only the audit event of a record says.
-#[derive(Clone, Copy)]
-struct EventFacts {
-    duration_ms: u64,
-    /// Whether it is of tool definitions or a task's result, and not of a call.
-    is_delivery: bool,
-}
-
 pub(super) struct Repricer<'a> {
     core: &'a Core,
     state: &'a State,
@@ -37,8 +28,8 @@ pub(super) struct Repricer<'a> {
     book: PriceBook,
     /// The usage of the calls so far, by month, for tiers and volume discounts.
     used: BTreeMap<TimestampMs, Amounts>,
-    /// By audit index.
-    events: BTreeMap<u64, Option<EventFacts>>,
+    /// By audit index; 0 if the event has expired.
+    durations_ms: BTreeMap<u64, u64>,
 }
 
 impl<'a> Repricer<'a> {
@@ -49,7 +40,7 @@ impl<'a> Repricer<'a> {
             tenant,
             book: PriceBook::of(state),
             used: BTreeMap::new(),
-            events: BTreeMap::new(),
+            durations_ms: BTreeMap::new(),
         }
     }
 
@@ -73,26 +64,16 @@ impl<'a> Repricer<'a> {
         let before = |ms: u64| TimestampMs(record.observed_at.0.saturating_sub(ms));
         let (mut at, mut quote) = (before(0), self.quote(cost, before(0)));
         if quote != self.quote(cost, before(CALL_MS_MAX)) {
-            at = before(self.event(record.audit_index.0).await?.map_or(0, |event| event.duration_ms));
+            at = before(self.duration_ms(record.audit_index.0).await?);
             quote = self.quote(cost, at);
         }
-        // Content outside a call costs only its tokens. Its record looks like that of a call without another price.
-        let may_be_delivery = cost.estimated
-            && cost.metering.is_none()
-            && cost.lines.iter().all(|line| line.meter == Meter::Output);
-        if may_be_delivery
-            && let Some(quote) = &mut quote
-            && quote.lines.iter().any(|line| line.meter != Meter::Output)
-        {
-            let Some(event) = self.event(record.audit_index.0).await? else {
-                return Ok(Err(Skip::UsageUnknown));
-            };
-            quote.lines.retain(|line| line.meter == Meter::Output || !event.is_delivery);
-        }
-        Ok(quote.ok_or(Skip::NoPrice).and_then(|quote| self.balance(cost, now, &quote, at)))
+        let Some((mut quote, model)) = quote else { return Ok(Err(Skip::NoPrice)) };
+        // Content outside a call costs only its tokens.
+        quote.lines.retain(|line| line.meter == Meter::Output || !cost.delivered);
+        Ok(self.balance(cost, now, &quote, at).map(|balance| Balance { model, ..balance }))
     }
 
-    fn quote(&self, cost: &Cost, at: TimestampMs) -> Option<Quote> {
+    fn quote(&self, cost: &Cost, at: TimestampMs) -> Option<(Quote, Option<(String, String)>)> {
         self.book.quote_recorded(
             self.tenant,
             cost,
@@ -101,21 +82,18 @@ impl<'a> Repricer<'a> {
         )
     }
 
-    /// Returns `None` if the event has expired.
-    async fn event(&mut self, index: u64) -> Result<Option<EventFacts>, AdminError> {
-        if !self.events.contains_key(&index) {
+    async fn duration_ms(&mut self, index: u64) -> Result<u64, AdminError> {
+        if !self.durations_ms.contains_key(&index) {
             let last = index.saturating_add(EVENTS_AHEAD).min(self.state.chain.index.0);
-            self.events.clear();
+            self.durations_ms.clear();
             for event in scan(self.core, index, last, false).await? {
-                let facts = decode_event(&event).map(|decoded| {
-                    let found = decoded.details.iter().find(|(name, _)| name == "duration_ms");
-                    let duration_ms: u64 = found.and_then(|(_, ms)| ms.parse().ok()).unwrap_or(0);
-                    EventFacts { duration_ms, is_delivery: decoded.action == DELIVERED_ACTION }
-                });
-                self.events.insert(event.index.0, facts);
+                let details = decode_event(&event).map(|decoded| decoded.details).unwrap_or_default();
+                let found = details.iter().find(|(name, _)| name == "duration_ms");
+                self.durations_ms
+                    .insert(event.index.0, found.and_then(|(_, ms)| ms.parse().ok()).unwrap_or(0));
             }
         }
-        Ok(self.events.get(&index).copied().flatten())
+        Ok(self.durations_ms.get(&index).copied().unwrap_or(0))
     }
 
     fn balance(&self, cost: &Cost, now: &Balance, quote: &Quote, at: TimestampMs) -> Result<Balance, Skip> {

@@ -44,6 +44,8 @@ fn spend(memory: &Memory, days_ago: u64, [team, principal, tool]: [&str; 3], usd
         held: PicoUsd::ZERO,
         at_hold: false,
         estimated: false,
+        delivered: false,
+        budget_models: Vec::new(),
         month: TimestampMs(0),
         tags: Default::default(),
     };

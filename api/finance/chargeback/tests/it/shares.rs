@@ -67,3 +67,17 @@ fn statements_below_the_feature_level_have_nothing_new() {
     let text = world.closing("2026-11").unwrap().statements.remove(0).content;
     assert!(!["basis", "shares", "correction"].iter().any(|word| text.contains(word)), "{text}");
 }
+
+#[test]
+fn delivered_content_has_a_cost_and_is_not_a_call() {
+    let mut world = World::new();
+    world.shows_basis = true;
+    for delivered in [false, true, true] {
+        let cost = world.call(NOVEMBER, "a", "", usd("2"));
+        (cost.estimated, cost.delivered) = (true, delivered);
+    }
+    world.correct(NOVEMBER + 1, 2, usd("2"));
+    let statement = world.close("2026-11").1.remove(0);
+    assert_eq!(shares(&statement), [("estimated", 1, "4")]);
+    assert_eq!(statement.lines.iter().map(|line| line.usage.calls).sum::<u64>(), 1);
+}

@@ -193,6 +193,8 @@ impl World {
             held: PicoUsd(pico),
             at_hold: false,
             estimated: false,
+            delivered: false,
+            budget_models: Vec::new(),
             month: TimestampMs(0),
             tags: Default::default(),
         }))

@@ -97,6 +97,8 @@ impl World {
             held: PicoUsd::ZERO,
             at_hold: false,
             estimated: false,
+            delivered: false,
+            budget_models: Vec::new(),
             month: TimestampMs(0),
             tags: BTreeMap::new(),
         };

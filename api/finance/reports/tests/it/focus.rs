@@ -102,6 +102,11 @@ fn refunds_and_amounts_without_a_call_keep_their_cost() {
             basis: "reported".into(),
             ..other("correction", "2", "2026-12-01T00:00Z")
         },
+        pb::CostRecord {
+            correction: "restore".into(),
+            basis: "reported".into(),
+            ..other("correction", "4", "2026-12-01T00:00Z")
+        },
         pb::CostRecord { correction: "opening_balance".into(), ..other("correction", "0", "") },
     ];
     assert_eq!(
@@ -109,7 +114,7 @@ fn refunds_and_amounts_without_a_call_keep_their_cost() {
             &export(FocusVersion::V1_2, &records),
             &["ChargeCategory", "ChargeClass", "BilledCost", "PricingQuantity", "x_CostBasis"]
         ),
-        ["Credit||-1.0||", "Credit|Correction|-0.5||", "Adjustment||2.0||reported", "Adjustment||3.0||"]
+        ["Credit||-1.0||", "Credit|Correction|-0.5||", "Adjustment||6.0||reported", "Adjustment||3.0||"]
     );
 }
 

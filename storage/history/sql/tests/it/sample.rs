@@ -74,6 +74,8 @@ fn call(number: u64, at: TimestampMs) -> CostRecord {
         held: PicoUsd::ZERO,
         at_hold: false,
         estimated: false,
+        delivered: false,
+        budget_models: Vec::new(),
         month: at,
     };
     CostRecord {

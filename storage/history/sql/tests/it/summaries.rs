@@ -1,5 +1,6 @@
 //! Aggregations give the same result over summaries as over single records, and others never see a summary.
 
+use only1mcp_domain::cost::CostPosition;
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_totals::{DAY_MS, round_down};
 
@@ -95,5 +96,24 @@ fn queries_that_tell_records_apart_get_no_summaries() {
     ] {
         let scans = node.query(query).scans;
         assert!(!scans.is_empty() && scans.iter().all(|scan| !scan.allows_summaries), "{query}");
+    }
+}
+
+#[test]
+fn refund_of_an_earlier_month_takes_no_call_from_this_one() {
+    const JANUARY_MS: u64 = 1_798_761_600_000;
+    for (corrected_from_ms, expected) in [(0, "0"), (JANUARY_MS, "-1")] {
+        let mut node = Node::new(401);
+        let call = node
+            .records
+            .iter()
+            .find(|one| one.cost.is_some() && one.log_time.0 >= corrected_from_ms)
+            .unwrap();
+        let (position, amount) = (CostPosition::of(call), call.amount().unwrap().0);
+        let refund = node.records.last_mut().unwrap();
+        (refund.corrects, refund.charges[0].amount) = (Some(position), -amount);
+        let query =
+            "SELECT sum(net_calls) FROM cost_records WHERE kind = 'correction' AND timestamp >= '2027-01-14'";
+        assert_eq!(node.query(query).lines(), [expected]);
     }
 }

@@ -5,7 +5,8 @@ use only1mcp_domain::cost::{Cost, CostBasis, CostPosition, CostRecord};
 use only1mcp_domain::model::Permission;
 use only1mcp_domain::money::{Overflow, PicoUsd};
 use only1mcp_domain::price::{CostClass, Meter};
-use only1mcp_totals::{Posting, request_type};
+use only1mcp_domain::time::TimestampMs;
+use only1mcp_totals::{DAY_MS, Posting, request_type};
 
 use crate::calls::user_id;
 use crate::schema::{Row as _, Table, columns};
@@ -26,6 +27,16 @@ pub fn record_id(CostPosition { at, index, part }: CostPosition) -> String {
     if part == 0 { format!("{}-{index}", at.0) } else { format!("{}-{index}-{part}", at.0) }
 }
 
+/// Returns the first day of the UTC month, in days since the Unix epoch.
+fn month_start_day(at: TimestampMs) -> u64 {
+    // Years begin in March here, so leap days come last. The calendar repeats every 146,097 days.
+    let day = at.0 / DAY_MS;
+    let in_cycle = (day + 719_468) % 146_097;
+    let years = (in_cycle - in_cycle / 1_460 + in_cycle / 36_524 - in_cycle / 146_096) / 365;
+    let in_year = in_cycle - (365 * years + years / 4 - years / 100);
+    day - (5 * in_year + 2) % 153 / 5
+}
+
 pub(super) struct CostRow {
     record: CostRecord,
     /// The cost of the corrected record.
@@ -43,9 +54,11 @@ impl CostRow {
     pub(super) fn new(record: CostRecord, original: Option<CostRecord>) -> Result<Self, Overflow> {
         let part = |class| record.cost.as_ref().map_or(Ok(PicoUsd::ZERO), |cost| cost.part(class));
         let posting = Posting { record: &record, original: original.as_ref() };
+        let corrects_other_month =
+            record.corrects.is_some_and(|of| month_start_day(of.at) != month_start_day(record.log_time));
         Ok(Self {
             basis: posting.basis(),
-            net_calls: posting.calls().into(),
+            net_calls: if corrects_other_month { 0 } else { posting.calls().into() },
             original: original.and_then(|original| original.cost),
             total: record.amount()?,
             token: part(CostClass::Token)?,
@@ -105,6 +118,7 @@ columns! { row: CostRow;
     call_id: Text, "The call." => row.record.call.as_ref().map(ToString::to_string);
     corrects: Text, "The id of the record that a correction refunds." => row.record.corrects.map(record_id);
     cost_basis: Text, "What the cost rests on: reported, estimated, hold or unpriced." => row.basis.code();
-    net_calls: Bigint, "1 if the record charges a call under its cost_basis, -1 if it takes one back whole, else 0."
+    net_calls: Bigint, "1 if the record charges a call under its cost_basis, -1 if it takes one back whole, else 0. \
+                        A correction of a call in another UTC month has 0."
         => Value::Number(row.net_calls);
 }

@@ -209,6 +209,8 @@ pub fn call(at: u64, index: u64, mut seed: u64) -> CostRecord {
         held: PicoUsd(pico),
         at_hold: index % 5 == 1,
         estimated: index % 4 == 2,
+        delivered: false,
+        budget_models: Vec::new(),
         month: TimestampMs(0),
     };
     let charges = [
