@@ -14,6 +14,7 @@ const NOT_SERVING: &str = "
 const DIRECT_SPAWNS: &str = "
     api/admin/src/audit/batches.rs 1 one request or stream
     api/admin/src/audit/watch.rs 1 one request or stream
+    api/admin/src/budgets/earlier.rs 1 one count, repeated by a supervised task
     api/admin/src/cluster/watch.rs 1 one request or stream
     api/admin/src/health.rs 1 one request or stream
     api/admin/src/long_read.rs 1 one request or stream
@@ -60,6 +61,7 @@ const DIRECT_SPAWNS: &str = "
     node/tls/src/tls/accept.rs 2 one handshake; the accept loop, whose end also ends its port's essential task
     node/tls/src/tls/http.rs 1 one connection
     raft/cluster/src/tasks.rs 3 spawns supervised tasks
+    raft/enforcer/src/delivered_tokens.rs 1 the pending tokens of one key
     raft/consensus/src/snapshot.rs 1 one snapshot
     raft/proofs/src/exported/read.rs 1 joined by the caller
     storage/src/file_journal.rs 1 in ESSENTIAL_THREADS

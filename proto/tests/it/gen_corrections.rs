@@ -14,7 +14,7 @@ impl Gen {
     pub fn correction_entries(&self) -> [Entry; 2] {
         let mut g = self.separate(3_010);
         let (budget, cost) = (g.budget(), g.cost());
-        let account = budget.account(g.text().into(), g.time());
+        let account = g.account_key();
         let charge = CostCharge { account, measure: Some(budget.measure), amount: -i128::from(g.number()) };
         let correction = Correction {
             record: CostPosition { at: g.time(), index: AuditIndex(g.number()), part: g.number32() },
