@@ -68,6 +68,23 @@ impl VisitorMut for Binder<'_> {
         refuse_if(select.into.is_some())
     }
 
+    /// `ROW(a, b)` is another spelling of `(a, b)`.
+    fn pre_visit_expr(&mut self, expr: &mut ast::Expr) -> ControlFlow<String> {
+        let value = |argument: &ast::FunctionArg| match argument {
+            ast::FunctionArg::Unnamed(ast::FunctionArgExpr::Expr(value)) => Some(value.clone()),
+            _ => None,
+        };
+        if let ast::Expr::Function(ast::Function { name, args: ast::FunctionArguments::List(list), .. }) =
+            expr
+            && name.to_string().eq_ignore_ascii_case("row")
+            && list.args.len() > 1
+            && let Some(values) = list.args.iter().map(value).collect()
+        {
+            *expr = ast::Expr::Tuple(values);
+        }
+        ControlFlow::Continue(())
+    }
+
     fn pre_visit_value(&mut self, value: &mut ValueWithSpan) -> ControlFlow<String> {
         if let Value::Placeholder(placeholder) = &value.value {
             let name = placeholder.trim_start_matches('$');

@@ -54,6 +54,12 @@ impl Clauses {
                     statistics::percentile_disc,
                 )
             }
+            ("approx_percentile_cont", [value, fraction, _centroids]) => {
+                return self.aggregate(name, &[value.clone(), fraction.clone()]);
+            }
+            ("approx_percentile_cont_with_weight", [_, _, _]) if self.order.iter().all(|key| key.asc) => {
+                self.native(name, doubles()?, Double)
+            }
             ("mode", [value]) if self.is_within_group => {
                 self.without_nulls(value).collect(name, vec![value.clone()], value.kind, statistics::mode)
             }
@@ -62,8 +68,9 @@ impl Clauses {
             }
             ("count", []) => self.native(name, vec![lit(1_i64)], Bigint),
             ("count", [value]) => self.native(name, vec![value.key()], Bigint),
+            ("count", _) => self.native(name, arguments.iter().map(Typed::key).collect(), Bigint),
             ("approx_distinct", [value]) => self.native(name, vec![value.key()], Bigint),
-            ("grouping", [_, ..]) => self.native(name, scalar::exprs(arguments.to_vec()), Int),
+            ("grouping", [_, ..]) => self.native(name, arguments.iter().map(Typed::key).collect(), Int),
             ("sum", [value]) => self.sum(value),
             ("avg" | "mean", [value]) => {
                 let kind = match value.kind {
@@ -97,6 +104,11 @@ impl Clauses {
                 Some(_) => self.spread(name, value),
                 None => self.native(&name.replace("variance", "var"), doubles()?, Double),
             },
+            ("var_sample", _) => return self.aggregate("var_samp", arguments),
+            ("var_population", _) => return self.aggregate("var_pop", arguments),
+            ("nth_value", [value, position]) if position.as_integer().is_some() => {
+                self.native(name, scalar::exprs(arguments.to_vec()), value.clone().resolved().kind)
+            }
             ("regr_count", [_, _]) => self.native(name, doubles()?, Bigint),
             ("regr_r2", [_, _]) => {
                 // A horizontal line fits perfectly, where DataFusion has no result.
@@ -113,7 +125,7 @@ impl Clauses {
                 )
             }
             (
-                "corr" | "covar_pop" | "covar_samp" | "regr_slope" | "regr_intercept" | "regr_avgx"
+                "corr" | "covar" | "covar_pop" | "covar_samp" | "regr_slope" | "regr_intercept" | "regr_avgx"
                 | "regr_avgy" | "regr_sxx" | "regr_syy" | "regr_sxy",
                 [_, _],
             ) => self.native(name, doubles()?, Double),
@@ -129,9 +141,9 @@ impl Clauses {
             ("jsonb_object_agg" | "json_object_agg", [_, _]) => {
                 self.collect(name, arguments.to_vec(), json::kind_of(name), json::object)
             }
-            ("array_agg", [value]) if value.kind != Kind::Array => self
+            ("array_agg", [value]) if !matches!(value.kind, Kind::Array(_)) => self
                 .ordered_if_distinct(arguments)
-                .collect(name, vec![casts::output(value.clone())?], Kind::Array, json::array),
+                .collect(name, vec![casts::output(value.clone())?], value.kind.array(), json::array),
             _ => return Ok(None),
         };
         planned.map(Some)
@@ -139,7 +151,7 @@ impl Clauses {
 
     fn apply(&self, function: Arc<AggregateUDF>, args: Vec<Expr>) -> Expr {
         let (distinct, filter) = (self.is_distinct, self.filter.clone());
-        let order = if matches!(function.name(), "first_value" | "last_value") {
+        let order = if matches!(function.name(), "nth_value" | "first_value" | "last_value") {
             self.order.clone()
         } else {
             Vec::new()

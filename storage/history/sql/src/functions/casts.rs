@@ -45,6 +45,7 @@ pub(crate) fn convert(value: Typed, to: Kind) -> Result<Typed> {
                 );
             }
         },
+        (Bool, Double) => Typed::stored_as(value.expr, to),
         (Json, Text) => return unsupported("the text of a json value", "use jsonb"),
         (from, _) if is_castable(from, to) => scalar::strict(
             &format!("{from} to {to}"),
@@ -99,6 +100,13 @@ pub(crate) fn unify(mut values: Vec<Typed>) -> Result<(Vec<Typed>, Kind)> {
             false => Ok(value),
         };
         values = values.into_iter().map(exact).collect::<Result<_>>()?;
+    }
+    // A JSON column beside text that is not JSON, as in `coalesce(tags, '')`, is text.
+    let is_json_column = |value: &Typed| value.kind == Jsonb && value.expr.try_as_col().is_some();
+    let is_text =
+        |value: &Typed| value.kind == Text || value.as_str().is_some_and(|text| json::parse(text).is_err());
+    if values.iter().any(is_json_column) && values.iter().any(is_text) {
+        values.iter_mut().filter(|value| is_json_column(value)).for_each(|value| value.kind = Text);
     }
     let common = values.iter().try_fold(Unknown, |common, value| match common.common(value.kind) {
         Some(common) => Ok(common),
@@ -159,7 +167,7 @@ fn real(value: f64) -> Result<Value> {
     Ok(f64::from(number::to_real(value)?).into())
 }
 
-fn parse(text: &str, kind: Kind) -> Result<Value> {
+pub(super) fn parse(text: &str, kind: Kind) -> Result<Value> {
     let malformed = || exec_err!("'{text}' is not a valid {kind}");
     match kind {
         Bool => match text.trim().to_ascii_lowercase().as_str() {
@@ -177,7 +185,7 @@ fn parse(text: &str, kind: Kind) -> Result<Value> {
         Date | Time | Timestamp | Timestamptz => time::parse(text, kind).map(Value::Int),
         Kind::Interval => Interval::parse(text).map(Value::Interval),
         Json | Jsonb => json::parse(text).map(Value::Text),
-        Array => unsupported("an array literal", "use string_agg or jsonb_agg"),
+        Array(_) => unsupported("an array literal", "use string_agg or jsonb_agg"),
         Unknown | Text => Ok(text.to_owned().into()),
     }
 }
@@ -192,7 +200,7 @@ pub(super) fn text(value: &Value, kind: Kind) -> Result<String> {
         Date | Time | Timestamp | Timestamptz => time::text(value.int()?, kind)?,
         Kind::Interval => value.interval()?.to_string(),
         Jsonb => json::canonical(value.text()?)?,
-        Array => {
+        Array(_) => {
             format!("{{{}}}", elements(value)?.into_iter().map(element_text).collect::<Vec<_>>().join(","))
         }
         Unknown | Text | Json => value.text()?.to_owned(),

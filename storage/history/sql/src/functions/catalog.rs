@@ -6,7 +6,7 @@ use datafusion::error::Result;
 use datafusion::logical_expr::ScalarUDF;
 
 use super::scalar::{self, Compute, Kernel};
-use super::{Typed, casts, dates, json, numbers, texts};
+use super::{Typed, casts, dates, json, numbers, regexp, texts};
 use crate::errors::unsupported;
 use crate::values::Kind;
 
@@ -24,7 +24,9 @@ pub(super) enum Body {
 }
 
 pub(super) fn call(name: &str, arguments: Vec<Typed>) -> Result<Typed> {
-    let all = [numbers::OVERLOADS, texts::OVERLOADS, dates::OVERLOADS, json::OVERLOADS].into_iter().flatten();
+    let all = [numbers::OVERLOADS, texts::OVERLOADS, dates::OVERLOADS, regexp::OVERLOADS, json::OVERLOADS]
+        .into_iter()
+        .flatten();
     let named: Vec<&Overload> =
         all.filter(|(names, ..)| names.split(' ').any(|known| known == name)).collect();
     let kinds = scalar::kinds(&arguments);
@@ -50,7 +52,6 @@ pub(super) fn call(name: &str, arguments: Vec<Typed>) -> Result<Typed> {
         };
         let known: Vec<String> = named.iter().map(|overload| list(overload.1)).collect();
         let advice = match known.is_empty() {
-            true if name.starts_with("regexp_") => "use ~, replace or split_part".to_owned(),
             true => "use a function or operator that the manual lists under \"SQL queries\"".to_owned(),
             false => format!("cast the arguments to {}", known.join(" or ")),
         };
@@ -58,6 +59,8 @@ pub(super) fn call(name: &str, arguments: Vec<Typed>) -> Result<Typed> {
     };
     let arguments = arguments.into_iter().zip(*parameters).map(|(argument, kind)| match kind {
         Kind::Numeric(_) => casts::to_numeric(argument),
+        Kind::Array(_) if argument.kind != Kind::Unknown => Ok(argument),
+        Kind::Text if argument.kind == Kind::Jsonb => Ok(Typed::new(argument.expr, Kind::Text)),
         _ => casts::convert(argument, *kind),
     });
     let arguments: Vec<Typed> = arguments.collect::<Result<_>>()?;
@@ -83,6 +86,8 @@ fn cost(from: Kind, to: Kind) -> Option<u8> {
         (Kind::Int | Kind::Bigint, Kind::Double) | (Kind::Date, Kind::Timestamp) | (Kind::Unknown, _) => 2,
         (Kind::Int | Kind::Bigint, Kind::Numeric(_)) | (Kind::Timestamp, Kind::Timestamptz) => 3,
         (Kind::Numeric(_), Kind::Double) => 10,
+        (Kind::Array(_), Kind::Array(_)) => 0,
+        (Kind::Jsonb, Kind::Text) => 20,
         _ => return None,
     })
 }

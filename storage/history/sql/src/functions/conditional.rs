@@ -18,6 +18,9 @@ pub(crate) fn comparable(left: Typed, operator: Operator, right: Typed) -> Resul
         (Kind::Real, other) | (other, Kind::Real) if other.is_number() => {
             [casts::convert(left, Kind::Double)?, casts::convert(right, Kind::Double)?]
         }
+        (Kind::Text, time) | (time, Kind::Text) if time.has_date() => {
+            [casts::convert(left, time)?, casts::convert(right, time)?]
+        }
         _ => casts::unify_pair(left, right)?,
     };
     Ok(match operator {
@@ -66,11 +69,12 @@ pub(super) fn extreme(values: Vec<Typed>, function: fn(Vec<Expr>) -> Expr) -> Re
     let (values, kind) = casts::unify(values)?;
     let keys: Vec<Expr> = values.iter().map(Typed::sort_key).collect::<Result<_>>()?;
     let best = function(keys.clone());
-    if kind != Kind::Interval && !kind.has_varying_scale() || best.is_volatile() {
+    let has_key = matches!(kind, Kind::Interval | Kind::Json | Kind::Jsonb);
+    if !has_key && !kind.has_varying_scale() || best.is_volatile() {
         return Ok(Typed::new(function(scalar::exprs(values)), kind));
     }
     // Equal values may be printed differently, and the first one counts.
     let conditions: Vec<Expr> = keys.into_iter().map(|key| key.eq(best.clone())).collect();
     let first = case(&conditions, values.into_iter().chain([Typed::null()]).collect())?;
-    Ok(if kind == Kind::Interval { first } else { Typed { expr: best, ..first } })
+    Ok(if has_key { first } else { Typed { expr: best, ..first } })
 }

@@ -44,6 +44,21 @@ pub(super) fn is_strftime(pattern: &str) -> bool {
         .any(|rest| rest.starts_with(|next: char| next.is_ascii_alphanumeric() || "-_.:+".contains(next)))
 }
 
+/// Fills in the fields of a `strftime` pattern that show the zone.
+pub(super) fn with_zone(pattern: &str, kind: Kind) -> Result<String> {
+    let fields = [("%Z", "UTC"), ("%z", "+0000"), ("%:z", "+00:00"), ("%+", "%FT%T%.f+00:00")];
+    let fill =
+        |part: &str| fields.iter().fold(part.to_owned(), |part, (field, text)| part.replace(field, text));
+    let filled = pattern.split("%%").map(fill).collect::<Vec<_>>().join("%%");
+    if kind != Kind::Timestamptz && filled != pattern {
+        return unsupported(
+            format!("%Z, %z or %+ for a {kind}, which has no zone"),
+            "write the zone as text",
+        );
+    }
+    Ok(filled)
+}
+
 fn tokens(pattern: &str) -> Result<Vec<Token<'_>>> {
     if is_strftime(pattern) {
         return unsupported(

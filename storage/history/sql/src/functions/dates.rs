@@ -49,6 +49,7 @@ pub(super) const OVERLOADS: &[Overload] = &[
     ("date_trunc", &[Text, Timestamptz], Timestamptz, Rows(date_parts::truncate)),
     ("date_trunc", &[Text, Timestamp], Timestamp, Rows(date_parts::truncate)),
     ("date_trunc", &[Text, Timestamptz, Text], Timestamptz, Rows(date_parts::truncate_in_zone)),
+    ("date_trunc", &[Text, Time], Time, Rows(date_parts::truncate)),
     ("date_trunc", &[Text, INTERVAL], INTERVAL, Rows(date_parts::truncate_interval)),
     ("date_bin", &[INTERVAL, Timestamptz, Timestamptz], Timestamptz, Rows(|row| bin(row, row.int(2)?))),
     ("date_bin", &[INTERVAL, Timestamp, Timestamp], Timestamp, Rows(|row| bin(row, row.int(2)?))),
@@ -59,6 +60,7 @@ pub(super) const OVERLOADS: &[Overload] = &[
     ("to_timestamp to_timestamp_seconds from_unixtime", &[Double], Timestamptz, Rows(|row| since_1970(row, SECOND_US))),
     ("to_timestamp_millis", &[Double], Timestamptz, Rows(|row| since_1970(row, MILLISECOND_US))),
     ("to_timestamp_micros", &[Double], Timestamptz, Rows(|row| since_1970(row, 1))),
+    ("to_timestamp_nanos", &[Bigint], Timestamptz, Rows(|row| Ok(row.int(0)?.div_euclid(1_000).into()))),
     ("to_unixtime", &[Timestamptz], Bigint, Rows(|row| Ok(row.int(0)?.div_euclid(SECOND_US).into()))),
     ("to_local_time", &[Timestamptz], Timestamp, Rows(|row| Ok(row.value(0).clone()))),
     ("to_char", &[Timestamptz, Text], Text, Rows(date_format::to_char)),
@@ -120,8 +122,13 @@ fn at_time_zone(row: &Row<'_>) -> Result<Value> {
 
 fn bin(row: &Row<'_>, origin: i64) -> Result<Value> {
     let (stride, at) = (row.interval(0)?, row.int(1)?);
+    if let Interval { months: step @ 1.., days: 0, micros: 0 } = stride {
+        let months = time::month_number(time::civil(at)?) - time::month_number(time::civil(origin)?);
+        let start = |months: i64| Interval::new(months - months.rem_euclid(step), 0, 0)?.after(origin);
+        return start(months - i64::from(start(months)? > at)).map(Value::Int);
+    }
     if stride.months != 0 || stride.length_us() <= 0 {
-        return exec_err!("date_bin takes a positive interval without months: use date_trunc for those");
+        return exec_err!("date_bin takes a positive interval of either months, or days and shorter units");
     }
     Ok((at - (at - origin).rem_euclid(stride.length_us())).into())
 }

@@ -138,7 +138,7 @@ fn encode(value: &Value, kind: Kind) -> Result<String> {
     Ok(match (value, kind) {
         (Value::Null, _) => "null".to_owned(),
         (_, Json | Jsonb) => value.text()?.to_owned(),
-        (_, Kind::Array) => return unsupported("an array in JSON", "use jsonb_agg"),
+        (_, Kind::Array(_)) => return unsupported("an array in JSON", "use jsonb_agg"),
         (_, Kind::Timestamp) => json::quote(&text()?.replace(' ', "T")),
         (_, Kind::Timestamptz) => json::quote(&(text()?.replace(' ', "T") + ":00")),
         (Value::Double(value), _) if !value.is_finite() => json::quote(&text()?),

@@ -4,6 +4,7 @@
 //! at a time (`scalar.rs`). DataFusion's own are used only where they agree with PostgreSQL.
 
 pub(crate) mod aggregates;
+pub(crate) mod arrays;
 pub(crate) mod casts;
 mod catalog;
 mod collect;
@@ -16,6 +17,7 @@ mod number_format;
 mod numbers;
 pub(crate) mod patterns;
 mod percentile;
+mod regexp;
 pub(crate) mod scalar;
 mod special;
 mod statistics;

@@ -114,7 +114,7 @@ pub(super) const OVERLOADS: &[Overload] = &[
     ("acosh", &[Double], Double, Rows(|row| float(row, f64::acosh))),
     ("atanh", &[Double], Double, Rows(|row| float(row, f64::atanh))),
     ("pi", &[], Double, Native(math::pi)),
-    ("random", &[], Double, Native(math::random)),
+    ("random rand", &[], Double, Native(math::random)),
     ("isnan", &[Double], Bool, Native(math::isnan)),
     ("iszero", &[Double], Bool, Native(math::iszero)),
     ("nanvl", DOUBLES, Double, Native(math::nanvl)),

@@ -85,6 +85,13 @@ fn similar(row: &Row<'_>) -> Result<Value> {
 }
 
 fn regex(pattern: &str) -> Result<Value> {
+    // The last group always matches. It keeps DataFusion from rewriting the pattern, which mistreats NULL.
+    Ok(format!("(?s)(?:{})(x?)", translate(pattern)?.0).into())
+}
+
+/// Also returns the original with `.` for each class and escape.
+pub(super) fn translate(pattern: &str) -> Result<(String, String)> {
+    let mut shape = String::new();
     let refuse = |what: String| {
         unsupported(
             format!("{what} in a regular expression"),
@@ -95,6 +102,9 @@ fn regex(pattern: &str) -> Result<Value> {
     let (mut out, mut rest, mut class_start) = (String::new(), characters.as_slice(), None);
     while let [(next, is_escaped), after @ ..] = rest {
         rest = after;
+        if class_start.is_none() {
+            shape.push(if *is_escaped || *next == '[' { '.' } else { *next });
+        }
         let following: String = rest.iter().take(8).map(|(next, _)| next).collect();
         match (*next, *is_escaped, class_start) {
             ('d', true, _) => out.push_str("[0-9]"),
@@ -130,8 +140,7 @@ fn regex(pattern: &str) -> Result<Value> {
             }
         }
     }
-    // The last group always matches. It keeps DataFusion from rewriting the pattern, which mistreats NULL.
-    Ok(format!("(?s)(?:{out})(x?)").into())
+    Ok((out, shape))
 }
 
 const CLASSES: [(&str, &str); 6] = [

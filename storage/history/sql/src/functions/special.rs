@@ -29,7 +29,7 @@ pub(crate) fn call(name: &str, arguments: Vec<Typed>) -> Result<Typed> {
         ("concat_ws", [_, _, ..]) => Ok(scalar::lenient(name, outputs(arguments)?, Text, texts::concat_ws)),
         ("format", [_, ..]) => Ok(scalar::lenient(name, outputs(arguments)?, Text, texts::format)),
         ("||", [left, right]) => match (left.kind, right.kind) {
-            (Array, _) | (_, Array) | (Jsonb, Jsonb | Unknown) | (Unknown, Jsonb) => {
+            (Array(_), _) | (_, Array(_)) | (Jsonb, Jsonb | Unknown) | (Unknown, Jsonb) => {
                 unsupported("|| on arrays and JSON values", "cast them to text, or use jsonb_build_object")
             }
             _ => catalog::call(
@@ -43,6 +43,9 @@ pub(crate) fn call(name: &str, arguments: Vec<Typed>) -> Result<Typed> {
         ("to_jsonb" | "to_json", [_])
         | ("jsonb_build_object" | "json_build_object" | "jsonb_build_array" | "json_build_array", _) => {
             json::build(name, arguments)
+        }
+        ("log", [base, value]) if [base.kind, value.kind].contains(&Kind::Double) => {
+            convert(call(name, vec![to_numeric(base.clone())?, to_numeric(value.clone())?])?, Kind::Double)
         }
         ("date", [value]) => convert(value.clone(), Date),
         ("extract", [field, value]) => date_parts::extract(field, value.clone(), false),
@@ -64,7 +67,10 @@ pub(crate) fn call(name: &str, arguments: Vec<Typed>) -> Result<Typed> {
             if is_strftime(pattern) && (value.kind.has_date() || value.kind == Kind::Time) =>
         {
             Ok(Typed::stored_as(
-                datetime::to_char().call(vec![value.expr.clone(), lit(pattern.as_str().unwrap_or_default())]),
+                datetime::to_char().call(vec![
+                    value.expr.clone(),
+                    lit(date_format::with_zone(pattern.as_str().unwrap_or_default(), value.kind)?),
+                ]),
                 Text,
             ))
         }
@@ -73,6 +79,23 @@ pub(crate) fn call(name: &str, arguments: Vec<Typed>) -> Result<Typed> {
         }
         ("to_timestamp", [_, pattern, ..]) if is_strftime(pattern) => {
             Ok(Typed::stored_as(datetime::expr_fn::to_timestamp(scalar::exprs(arguments)), Timestamptz))
+        }
+        ("to_time", [_, ..]) => {
+            Ok(Typed::stored_as(datetime::to_time().call(scalar::exprs(arguments)), Kind::Time))
+        }
+        ("to_unixtime", [value, ..]) if value.kind != Timestamptz => {
+            call(name, vec![call("to_timestamp", arguments)?])
+        }
+        (
+            "to_timestamp_seconds" | "to_timestamp_millis" | "to_timestamp_micros" | "to_timestamp_nanos",
+            [value, ..],
+        ) if !value.kind.is_number() => {
+            let unit = match name {
+                "to_timestamp_seconds" => "second",
+                "to_timestamp_millis" => "millisecond",
+                _ => "microsecond",
+            };
+            call("date_trunc", vec![Typed::string(unit), call("to_timestamp", arguments)?])
         }
         ("to_date", [value]) => convert(value.clone(), Date),
         ("to_timestamp", [value])

@@ -1,13 +1,13 @@
 //! Functions of text.
 
+use base64::prelude::{BASE64_STANDARD, Engine as _};
 use datafusion::common::exec_err;
 use datafusion::error::Result;
 use datafusion::functions::{string, unicode};
 
-use super::casts::elements;
 use super::catalog::Body::{Native, Rows};
 use super::catalog::Overload;
-use super::number_format;
+use super::{arrays, number_format};
 use crate::errors::{fit, unsupported};
 use crate::values::Kind::{Array, Bigint, Bool, Double, Int, Text};
 use crate::values::{NUMERIC, Row, Value};
@@ -37,7 +37,7 @@ pub(super) const OVERLOADS: &[Overload] = &[
     ("substr substring", &[Text, Bigint, Bigint], Text, Rows(|row| Ok(slice(row.text(0)?, row.int(1)?, row.int(2)?)?.into()))),
     ("overlay", &[Text, Text, Bigint], Text, Rows(|row| overlay(row, fit(row.text(1)?.chars().count())?))),
     ("overlay", &[Text, Text, Bigint, Bigint], Text, Rows(|row| overlay(row, row.int(3)?))),
-    ("strpos instr", &[Text, Text], Int, Native(unicode::strpos)),
+    ("strpos instr position", &[Text, Text], Int, Native(unicode::strpos)),
     ("split_part", &[Text, Text, Bigint], Text, Rows(split_part)),
     ("replace", &[Text, Text, Text], Text, Native(string::replace)),
     ("translate", &[Text, Text, Text], Text, Native(unicode::translate)),
@@ -56,8 +56,9 @@ pub(super) const OVERLOADS: &[Overload] = &[
     ("uuid gen_random_uuid", &[], Text, Native(string::uuid)),
     ("to_char", &[NUMERIC, Text], Text, Rows(number_format::to_char)),
     ("to_char", &[Double, Text], Text, Rows(number_format::to_char)),
-    ("cardinality", &[Array], Int, Rows(|row| fit(elements(row.value(0))?.len()).map(Value::Int))),
-    ("array_to_string", &[Array, Text], Text, Rows(array_to_string)),
+    ("cardinality", &[Array(&Text)], Int, Rows(arrays::cardinality)),
+    ("array_to_string", &[Array(&Text), Text], Text, Rows(arrays::to_string)),
+    ("encode", &[Text, Text], Text, Rows(encode)),
 ];
 
 /// Maps each character to one character, so `ß` stays. `is_upper` sees the previous one.
@@ -112,8 +113,20 @@ fn split_part(row: &Row<'_>) -> Result<Value> {
     Ok(part.copied().unwrap_or_default().to_owned().into())
 }
 
-fn array_to_string(row: &Row<'_>) -> Result<Value> {
-    Ok(elements(row.value(0))?.into_iter().flatten().collect::<Vec<_>>().join(row.text(1)?).into())
+fn encode(row: &Row<'_>) -> Result<Value> {
+    const LINE_BYTES: usize = 57;
+    let bytes = row.text(0)?.as_bytes();
+    let line =
+        |bytes: &[u8]| BASE64_STANDARD.encode(bytes) + if bytes.len() == LINE_BYTES { "\n" } else { "" };
+    Ok(Value::Text(match row.text(1)?.to_lowercase().as_str() {
+        _ if bytes.contains(&b'\\') => {
+            return unsupported("a backslash in encode, which is an escape in bytea", "replace it");
+        }
+        "hex" => bytes.iter().map(|byte| format!("{byte:02x}")).collect(),
+        "base64" => bytes.chunks(LINE_BYTES).map(line).collect(),
+        "base64pad" => BASE64_STANDARD.encode(bytes),
+        other => return unsupported(format!("the encoding {other}"), "use hex or base64"),
+    }))
 }
 
 pub(super) fn concat_ws(row: &Row<'_>) -> Result<Value> {

@@ -92,7 +92,7 @@ impl Typed {
             }
             Kind::Json | Kind::Jsonb => {
                 scalar::strict("key", vec![self.clone()], Kind::Text, |row| {
-                    Ok(json::trim_numbers(&json::canonical(row.text(0)?)?).into())
+                    Ok(json::sort_key(row.text(0)?)?.into())
                 })
                 .expr
             }
@@ -102,9 +102,7 @@ impl Typed {
 
     pub(crate) fn sort_key(&self) -> Result<Expr> {
         match self.kind {
-            Kind::Json | Kind::Jsonb | Kind::Array => {
-                unsupported(format!("the order of {} values", self.kind), "cast them to text")
-            }
+            Kind::Array(_) => unsupported(format!("the order of {} values", self.kind), "cast them to text"),
             _ => Ok(self.key()),
         }
     }

@@ -1,9 +1,10 @@
 //! Calls of functions, with the clauses that they may have.
 
 use datafusion::common::plan_err;
+use datafusion::common::tree_node::TreeNode as _;
 use datafusion::error::Result;
-use datafusion::logical_expr::Expr;
 use datafusion::logical_expr::expr::WindowFunctionParams;
+use datafusion::logical_expr::{Expr, JoinType, LogicalPlan, lit};
 use datafusion::sql::sqlparser::ast::{
     self, DuplicateTreatment, Function, FunctionArg, FunctionArgExpr, FunctionArgumentClause,
     FunctionArguments, OrderByExpr,
@@ -15,7 +16,7 @@ use super::scope::{Scope, object_name};
 use super::windows;
 use crate::errors::unsupported;
 use crate::functions::aggregates::Clauses;
-use crate::functions::{self, Typed};
+use crate::functions::{self, Typed, conditional};
 use crate::values::Kind;
 
 /// Returns a text that is equal for equal rows, and never NULL.
@@ -36,7 +37,7 @@ impl Scope<'_> {
                 .as_ref()
                 .map(|filter| self.expr(filter)?.condition().map(Box::new))
                 .transpose()?,
-            order: sort_keys(order, |key| self.expr(key))?,
+            order: sort_keys(self, order, |key| self.expr(key))?,
             is_within_group: !call.within_group.is_empty(),
             window: call.over.as_ref().map(|over| self.window(over)).transpose()?,
         };
@@ -94,11 +95,25 @@ impl Scope<'_> {
             [FunctionArgumentClause::OrderBy(order)] if call.within_group.is_empty() => order,
             _ => return unsupported(call, "use only DISTINCT, ORDER BY and FILTER"),
         };
+        let is_distinct = list.duplicate_treatment == Some(DuplicateTreatment::Distinct);
         let mut arguments = self.exprs(call.within_group.iter().map(|key| &key.expr))?;
         for argument in &list.args {
             match argument {
                 FunctionArg::Unnamed(FunctionArgExpr::Expr(ast::Expr::Tuple(values))) if name == "count" => {
                     arguments.push(row_key(self.exprs(values)?)?)
+                }
+                FunctionArg::Unnamed(FunctionArgExpr::QualifiedWildcard(table)) if name == "count" => {
+                    arguments.push(self.counted_row(&object_name(table), is_distinct)?)
+                }
+                FunctionArg::Unnamed(FunctionArgExpr::Expr(ast::Expr::Cast {
+                    expr,
+                    data_type: ast::DataType::Bytea,
+                    ..
+                })) if name == "encode" => arguments.push(self.expr(expr)?),
+                FunctionArg::Unnamed(FunctionArgExpr::Expr(expr))
+                    if matches!(name, "date" | "date_trunc" | "to_char") =>
+                {
+                    arguments.push(self.day_operand(expr)?)
                 }
                 FunctionArg::Unnamed(FunctionArgExpr::Expr(expr)) => arguments.push(self.expr(expr)?),
                 FunctionArg::Unnamed(FunctionArgExpr::Wildcard)
@@ -109,7 +124,39 @@ impl Scope<'_> {
                 }
             }
         }
-        Ok((arguments, order, list.duplicate_treatment == Some(DuplicateTreatment::Distinct)))
+        Ok((arguments, order, is_distinct))
+    }
+
+    /// Plans the argument of `count(table.*)`, which is NULL where an outer join found no row.
+    fn counted_row(&self, table: &str, is_distinct: bool) -> Result<Typed> {
+        let items = self.input.iter().flat_map(|input| &input.items).filter(|item| item.is_in(Some(table)));
+        let values: Vec<Typed> = items.map(|item| item.value.clone()).collect();
+        let (Some(input), Some(first)) = (self.input, values.first()) else {
+            return plan_err!("{table}.* names no table of FROM");
+        };
+        let row = if is_distinct { row_key(values.clone())? } else { Typed::integer(1) };
+        if !input
+            .plan
+            .exists(|step| Ok(matches!(step, LogicalPlan::Join(join) if join.join_type != JoinType::Inner)))?
+        {
+            return Ok(row);
+        }
+        // Unlike a row of a subquery, a stored row always has some value.
+        let source = first.expr.try_as_col().and_then(|column| column.relation.as_ref());
+        let is_stored = |step: &LogicalPlan| match step {
+            LogicalPlan::SubqueryAlias(named) if Some(&named.alias) == source => {
+                matches!(*named.input, LogicalPlan::TableScan(_))
+            }
+            _ => false,
+        };
+        if !input.plan.exists(|step| Ok(is_stored(step)))? {
+            return unsupported(
+                format!("count({table}.*) of a subquery with an outer join"),
+                "count a column that is never NULL",
+            );
+        }
+        let is_present = values.into_iter().fold(lit(false), |any, value| any.or(value.expr.is_not_null()));
+        conditional::case(&[is_present], vec![row, Typed::null()])
     }
 
     fn scalar(&self, name: &str, arguments: Vec<Typed>, is_keyword: bool) -> Result<Typed> {

@@ -17,7 +17,7 @@ pub(super) fn cast(mut value: Typed, target: &DataType, is_lenient: bool) -> Res
         limits.split_terminator(',').map(|limit| limit.trim().parse().unwrap_or(-1)).collect();
     let kind = match (name.as_str(), limits.as_slice()) {
         ("boolean" | "bool", []) => Kind::Bool,
-        ("smallint" | "int2" | "integer" | "int" | "int4", []) => Kind::Int,
+        ("tinyint" | "smallint" | "int2" | "integer" | "int" | "int4", []) => Kind::Int,
         ("bigint" | "int8", []) => Kind::Bigint,
         ("numeric" | "decimal" | "dec", []) => NUMERIC,
         ("numeric" | "decimal" | "dec", &[digits @ 1..=1_000]) => {

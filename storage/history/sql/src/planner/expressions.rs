@@ -30,6 +30,9 @@ impl Scope<'_> {
             Expr::Identifier(column) => self.column(None, &name(column)),
             Expr::CompoundIdentifier(parts) => match parts.as_slice() {
                 [table, column] => self.column(Some(&name(table)), &name(column)),
+                [schema, table, column] if name(schema) == "public" => {
+                    self.column(Some(&name(table)), &name(column))
+                }
                 _ => unsupported(expr, "write table.column"),
             },
             Expr::Value(value) => literal(&value.value),
@@ -51,7 +54,7 @@ impl Scope<'_> {
                 casts::cast(Typed::string(&expr.to_string()), target, false)
             }
             Expr::Cast { kind, expr, data_type, format: None } => casts::cast(
-                self.expr(expr)?,
+                if *data_type == DataType::Date { self.day_operand(expr) } else { self.expr(expr) }?,
                 data_type,
                 matches!(kind, CastKind::TryCast | CastKind::SafeCast),
             ),
@@ -63,7 +66,7 @@ impl Scope<'_> {
             Expr::Subquery(query) => self.scalar_subquery(query),
             Expr::UnaryOp { op, expr } => self.unary(*op, expr),
             Expr::BinaryOp { left, op, right } => self.binary(left, op, right),
-            Expr::AtTimeZone { timestamp, time_zone } => self.at_time_zone(timestamp, time_zone),
+            Expr::AtTimeZone { timestamp, time_zone } => self.at_time_zone(timestamp, time_zone, false),
             Expr::Extract { field, expr, .. } => functions::call(
                 "extract",
                 vec![Typed::string(field.to_string().trim_matches('\'')), self.expr(expr)?],
@@ -99,25 +102,6 @@ impl Scope<'_> {
             ),
             _ => Ok(Typed::new(self.predicate(expr)?, Kind::Bool)),
         }
-    }
-
-    /// `timestamp AT TIME ZONE 'UTC' AT TIME ZONE zone` is the local time in that zone, which stored queries rely on.
-    /// PostgreSQL agrees only for a timestamp without a zone, so that is how one is read unless it is written with a zone.
-    fn at_time_zone(&self, time: &Expr, zone: &Expr) -> Result<Typed> {
-        let is_utc = |zone: &Expr| {
-            self.expr(zone)
-                .is_ok_and(|zone| zone.as_str().is_some_and(|name| name.eq_ignore_ascii_case("UTC")))
-        };
-        let names_zone =
-            |time: &Expr| ["TIMESTAMPTZ", "TIME ZONE"].iter().any(|words| time.to_string().contains(words));
-        let value = match time {
-            Expr::Nested(inner) => return self.at_time_zone(inner, zone),
-            Expr::AtTimeZone { timestamp, time_zone } if is_utc(time_zone) && !names_zone(timestamp) => {
-                functions::casts::convert(self.expr(timestamp)?, Kind::Timestamptz)?
-            }
-            _ => self.expr(time)?,
-        };
-        functions::call("timezone", vec![self.expr(zone)?, value])
     }
 
     fn case(&self, operand: Option<&Expr>, branches: &[CaseWhen], otherwise: Option<&Expr>) -> Result<Typed> {

@@ -143,6 +143,7 @@ impl Scope<'_> {
             };
             items.push(Item::new(name, value));
         }
+        let left_width = items.len() + left.items.len();
         items.extend(left.items.into_iter().chain(right.items));
         let left = LogicalPlanBuilder::from(left.plan);
         let mut joined = Relation::new(left.clone().cross_join(right.plan.clone())?, items)?;
@@ -153,6 +154,9 @@ impl Scope<'_> {
             joined.plan = left
                 .join_on(right.plan, kind, conditions.into_iter().reduce(Expr::and).or(Some(lit(true))))?
                 .build()?;
+        }
+        if matches!(kind, JoinType::LeftSemi | JoinType::LeftAnti) {
+            joined.items.truncate(left_width);
         }
         Ok(joined)
     }
@@ -174,6 +178,8 @@ fn join_type(join: &Join) -> Result<(JoinType, &JoinConstraint)> {
         }
         JoinOperator::Left(on) | JoinOperator::LeftOuter(on) => (JoinType::Left, on),
         JoinOperator::Right(on) | JoinOperator::RightOuter(on) => (JoinType::Right, on),
+        JoinOperator::LeftSemi(on) => (JoinType::LeftSemi, on),
+        JoinOperator::LeftAnti(on) => (JoinType::LeftAnti, on),
         JoinOperator::FullOuter(on) => (JoinType::Full, on),
         _ => return unsupported(join, "use an inner or outer join, or EXISTS"),
     })

@@ -4,7 +4,7 @@ use datafusion::common::plan_err;
 use datafusion::common::tree_node::{Transformed, TreeNode as _};
 use datafusion::error::Result;
 use datafusion::functions_aggregate::expr_fn::{count, first_value};
-use datafusion::logical_expr::{Aggregate, Expr, GroupingSet, ident, lit};
+use datafusion::logical_expr::{Aggregate, Expr, GroupingSet, ident, lit, when};
 use datafusion::sql::sqlparser::ast::{self, GroupByExpr};
 
 use super::relation::{Columns, Relation, contains, has_subquery, is_subquery};
@@ -86,6 +86,14 @@ impl Scope<'_> {
                         .any(|value| value.expr == *expr || value.printed.as_ref() == Some(expr)) =>
                 {
                     Some(aggregates.add(&first_value(expr.clone(), Vec::new()), self))
+                }
+                _ if values.iter().any(|value| value.expr == *expr) => {
+                    let key = values
+                        .iter()
+                        .find(|value| value.expr == *expr)
+                        .and_then(|value| key_of(&value.key()));
+                    let first = aggregates.add(&first_value(expr.clone(), Vec::new()), self);
+                    key.map(|key| when(key.is_not_null(), first).end()).transpose()?
                 }
                 Expr::AggregateFunction(call) if call.func.name() == "grouping" => {
                     let Some(keys) = call.params.args.iter().map(key_of).collect() else {

@@ -18,6 +18,7 @@ mod select;
 mod sets;
 mod subqueries;
 mod windows;
+mod zones;
 
 pub(crate) use correlation::explain;
 pub(crate) use output::plan;

@@ -11,7 +11,7 @@ use super::scope::Scope;
 use crate::errors::unsupported;
 use crate::functions::conditional::compare;
 use crate::functions::patterns::{self, Syntax};
-use crate::functions::{self, Typed, casts};
+use crate::functions::{self, Typed, arrays, casts};
 use crate::values::Kind;
 
 impl Scope<'_> {
@@ -150,6 +150,7 @@ impl Scope<'_> {
         match (operator, among) {
             (Some(operator), Sql::Subquery(query)) => self.any_row(&self.row(value)?, operator, query),
             (Some(operator), Sql::Array(array)) => self.any_of(value, operator, &array.elem),
+            (Some(operator), array) => arrays::any(self.expr(value)?, operator, self.expr(array)?),
             _ => {
                 unsupported("this form of ANY or ALL", "compare with a subquery or ARRAY[…], or use IN or OR")
             }
@@ -203,6 +204,7 @@ fn comparison(operator: &BinaryOperator) -> Option<Operator> {
     Some(match operator {
         BinaryOperator::Eq => Operator::Eq,
         BinaryOperator::NotEq => Operator::NotEq,
+        BinaryOperator::Spaceship => Operator::IsNotDistinctFrom,
         BinaryOperator::Lt => Operator::Lt,
         BinaryOperator::LtEq => Operator::LtEq,
         BinaryOperator::Gt => Operator::Gt,

@@ -34,7 +34,7 @@ pub(crate) fn plan(query: &Query, now_ms: u64, channel: &Arc<Channel>) -> Result
 
 fn printable(value: Typed, planner: &Planner) -> Result<Expr> {
     Ok(match value.kind {
-        Kind::Interval | Kind::Time | Kind::Array => casts::convert(value, Kind::Text)?.expr,
+        Kind::Interval | Kind::Time | Kind::Array(_) => casts::convert(value, Kind::Text)?.expr,
         Kind::Real => cast(value.expr, DataType::Float32),
         Kind::Json | Kind::Jsonb if planner.builds_json.get() => {
             scalar::strict("trim_numbers", vec![value], Kind::Text, |row| {

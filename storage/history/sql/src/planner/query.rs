@@ -65,7 +65,7 @@ impl Scope<'_> {
         };
         if !order.is_empty() {
             let scope = Scope { outputs: &relation.items, ..self.inner(Some(&relation)) };
-            relation.order = sort_keys(order, |key| scope.output(key))?;
+            relation.order = sort_keys(&scope, order, |key| scope.output(key))?;
             relation.project(self)?;
         }
         Ok(relation)
@@ -128,6 +128,7 @@ impl Scope<'_> {
 
 /// NULL is larger than every value.
 pub(super) fn sort_keys(
+    scope: &Scope<'_>,
     keys: &[OrderByExpr],
     plan: impl Fn(&ast::Expr) -> Result<Typed>,
 ) -> Result<Vec<SortExpr>> {
@@ -137,7 +138,15 @@ pub(super) fn sort_keys(
             (Some(OrderBySort::Desc), None) => false,
             _ => return unsupported(format!("ORDER BY {key}"), "use ASC or DESC"),
         };
-        Ok(plan(&key.expr)?.sort_key()?.sort(is_ascending, key.options.nulls_first.unwrap_or(!is_ascending)))
+        // A row is never NULL itself, and its values are not names or positions of the result.
+        let (values, nulls_first) = match &key.expr {
+            ast::Expr::Tuple(values) => (scope.exprs(values)?, None),
+            value => (vec![plan(value)?], key.options.nulls_first),
+        };
+        values
+            .iter()
+            .map(|value| Ok(value.sort_key()?.sort(is_ascending, nulls_first.unwrap_or(!is_ascending))))
+            .collect()
     });
-    keys.collect()
+    Ok(keys.collect::<Result<Vec<Vec<_>>>>()?.concat())
 }

@@ -33,7 +33,7 @@ impl Scope<'_> {
         let mut relation = Relation {
             plan: input.plan.clone(),
             items: outputs.clone(),
-            order: sort_keys(order, |key| scope.output(key))?,
+            order: sort_keys(&scope, order, |key| scope.output(key))?,
         };
         // The expressions of other clauses follow the select list, so that they are rewritten with it.
         let distinct_on = match &select.distinct {

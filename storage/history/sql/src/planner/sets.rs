@@ -7,7 +7,7 @@ use datafusion::logical_expr::{Expr, JoinType, LogicalPlanBuilder, Operator, bin
 use datafusion::sql::sqlparser::ast::{SetOperator, SetQuantifier, Values};
 
 use super::relation::{Item, Relation, has_subquery};
-use super::scope::Scope;
+use super::scope::{Scope, find};
 use crate::errors::unsupported;
 use crate::functions::{Typed, casts};
 
@@ -25,16 +25,18 @@ impl Scope<'_> {
 
     pub(super) fn set_operation(
         &self,
-        left: Relation,
+        mut left: Relation,
         operator: SetOperator,
         quantifier: SetQuantifier,
-        right: Relation,
+        mut right: Relation,
     ) -> Result<Relation> {
-        let keeps_duplicates = match quantifier {
-            SetQuantifier::All => true,
-            SetQuantifier::None | SetQuantifier::Distinct => false,
-            other => return unsupported(format!("{operator} {other}"), "list the columns in the same order"),
-        };
+        let keeps_duplicates = matches!(quantifier, SetQuantifier::All | SetQuantifier::AllByName);
+        if matches!(
+            quantifier,
+            SetQuantifier::ByName | SetQuantifier::AllByName | SetQuantifier::DistinctByName
+        ) {
+            match_names(&mut left.items, &mut right.items)?;
+        }
         let mut sides = [left, right];
         let (rows, items) =
             align(&sides.each_ref().map(|side| side.items.iter().map(|item| item.value.clone()).collect()))?;
@@ -75,6 +77,20 @@ impl Scope<'_> {
         }
         Ok(left)
     }
+}
+
+/// Gives both sides the same columns in the same order. Those that a side lacks are NULL.
+fn match_names(left: &mut Vec<Item>, right: &mut Vec<Item>) -> Result<()> {
+    let absent = |item: &Item| Item { value: Typed::null(), ..item.clone() };
+    for item in right.iter() {
+        if find(left, None, &item.name)?.is_none() {
+            left.push(absent(item));
+        }
+    }
+    let matched =
+        left.iter().map(|item| Ok(find(right, None, &item.name)?.cloned().unwrap_or_else(|| absent(item))));
+    *right = matched.collect::<Result<_>>()?;
+    Ok(())
 }
 
 /// Both PostgreSQL and DataFusion name the columns of `VALUES` like this.

@@ -28,7 +28,7 @@ impl Scope<'_> {
         };
         // A window cannot refer to itself.
         let scope = Scope { windows: &[], ..*self };
-        let mut order_by = sort_keys(&spec.order_by, |key| scope.expr(key))?;
+        let mut order_by = sort_keys(&scope, &spec.order_by, |key| scope.expr(key))?;
         let window_frame = match &spec.window_frame {
             None => WindowFrame::new((!order_by.is_empty()).then_some(false)),
             Some(frame) => {

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use bigdecimal::num_bigint::Sign;
 use datafusion::common::exec_err;
 use datafusion::error::Result;
 use serde_json::value::RawValue;
@@ -45,6 +46,48 @@ pub(crate) fn canonical(json: &str) -> Result<String> {
         "string" => quote(&serde_json::from_str::<String>(json).map_err(invalid)?),
         "number" => number::parse(json)?.to_plain_string(),
         _ => json.to_owned(),
+    })
+}
+
+/// Returns a text that compares as the `jsonb` does: by type, then by size, then by content.
+pub(crate) fn sort_key(json: &str) -> Result<String> {
+    // At the top, an empty array precedes everything.
+    if items(json).is_some_and(|items| items.is_empty()) { Ok(String::new()) } else { nested_key(json) }
+}
+
+fn nested_key(json: &str) -> Result<String> {
+    let string = |text: &str| format!("1{}\0\0", text.replace('\0', "\0\x01"));
+    match type_name(json) {
+        "null" => Ok("0".to_owned()),
+        "string" => Ok(string(&serde_json::from_str::<String>(json).map_err(invalid)?)),
+        "number" => number_key(json),
+        "boolean" => Ok(format!("5{json}")),
+        "array" => {
+            let items = items(json).unwrap_or_default();
+            items
+                .iter()
+                .try_fold(format!("6{:08x}", items.len()), |out, item| Ok(out + &nested_key(item.get())?))
+        }
+        _ => {
+            let mut members: Vec<_> = members(json).into_iter().flatten().collect();
+            members.sort_by_key(|(key, _)| key.len());
+            members.iter().try_fold(format!("7{:08x}", members.len()), |out, (key, value)| {
+                Ok(out + &string(key) + &nested_key(value.get())?)
+            })
+        }
+    }
+}
+
+fn number_key(json: &str) -> Result<String> {
+    let number = number::parse(json)?.normalized();
+    let digits = number.abs().to_plain_string();
+    let magnitude = format!("{:08}{digits} ", digits.find('.').unwrap_or(digits.len()));
+    Ok(match number.sign() {
+        Sign::Minus => {
+            ['2'].into_iter().chain(magnitude.bytes().map(|byte| char::from(0x7f - byte))).collect()
+        }
+        Sign::NoSign => "3".to_owned(),
+        Sign::Plus => format!("4{magnitude}"),
     })
 }
 

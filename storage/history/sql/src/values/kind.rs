@@ -25,8 +25,8 @@ pub(crate) enum Kind {
     Interval,
     Json,
     Jsonb,
-    /// The result of `array_agg`, stored as a JSON array of texts.
-    Array,
+    /// The result of `array_agg`, stored as a JSON array of texts. Elements that cannot be compared are `Unknown`.
+    Array(&'static Kind),
 }
 
 /// The digits that a numeric has before and after its point.
@@ -70,6 +70,26 @@ impl Kind {
         self.digits().is_some() || matches!(self, Self::Real | Self::Double)
     }
 
+    pub(crate) fn array(self) -> Self {
+        Self::Array(match self {
+            Self::Int => &Self::Bigint,
+            Self::Numeric(_) => &NUMERIC,
+            _ => [
+                Self::Bool,
+                Self::Bigint,
+                Self::Double,
+                Self::Text,
+                Self::Date,
+                Self::Time,
+                Self::Timestamp,
+                Self::Timestamptz,
+            ]
+            .iter()
+            .find(|kind| **kind == self)
+            .unwrap_or(&Self::Unknown),
+        })
+    }
+
     pub(crate) fn has_date(self) -> bool {
         matches!(self, Self::Date | Self::Timestamp | Self::Timestamptz)
     }
@@ -93,7 +113,7 @@ impl Kind {
 
     pub(crate) fn data_type(self) -> DataType {
         match self {
-            Self::Unknown | Self::Text | Self::Json | Self::Jsonb | Self::Array => DataType::Utf8View,
+            Self::Unknown | Self::Text | Self::Json | Self::Jsonb | Self::Array(_) => DataType::Utf8View,
             Self::Bool => DataType::Boolean,
             Self::Int | Self::Bigint => DataType::Int64,
             Self::Numeric(Digits { whole, scale, .. }) => match (whole + scale).max(1) {
@@ -118,7 +138,7 @@ impl Kind {
             Self::Date => Type::Date,
             Self::Timestamp | Self::Timestamptz => Type::Timestamp,
             Self::Json | Self::Jsonb => Type::Json,
-            Self::Unknown | Self::Text | Self::Time | Self::Interval | Self::Array => Type::Text,
+            Self::Unknown | Self::Text | Self::Time | Self::Interval | Self::Array(_) => Type::Text,
         }
     }
 }
@@ -146,6 +166,7 @@ impl fmt::Display for Kind {
             Self::Int => out.write_str("integer"),
             Self::Numeric(_) => out.write_str("numeric"),
             Self::Double => out.write_str("double precision"),
+            Self::Array(_) => out.write_str("array"),
             other => out.write_str(&format!("{other:?}").to_lowercase()),
         }
     }

@@ -96,7 +96,7 @@ pub(super) fn parse_clock(text: &str) -> Option<i64> {
 /// Parses ISO 8601. Only `timestamptz` applies a zone in the text.
 pub(crate) fn parse(text: &str, kind: Kind) -> Result<i64> {
     let parsed = match kind {
-        Kind::Time => parse_clock(text.trim()).filter(|time| *time < DAY_US).map(Ok),
+        Kind::Time => parse_time(&text.trim().to_ascii_uppercase()).filter(|time| *time < DAY_US).map(Ok),
         _ => parse_iso(text.trim(), kind),
     };
     parsed.unwrap_or_else(|| {
@@ -105,6 +105,17 @@ pub(crate) fn parse(text: &str, kind: Kind) -> Result<i64> {
             "write dates as 2027-01-31 and times as 13:30:00, or use to_date, now() or current_date",
         )
     })
+}
+
+fn parse_time(text: &str) -> Option<i64> {
+    const NOON_US: i64 = 12 * HOUR_US;
+    let half = |suffix| {
+        Some(
+            parse_clock(text.strip_suffix(suffix)?.trim()).filter(|time| *time < NOON_US + HOUR_US)?
+                % NOON_US,
+        )
+    };
+    parse_clock(text).or_else(|| half("AM")).or_else(|| Some(half("PM")? + NOON_US))
 }
 
 fn parse_iso(text: &str, kind: Kind) -> Option<Result<i64>> {

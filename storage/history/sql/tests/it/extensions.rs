@@ -8,6 +8,12 @@ fn expression_for_local_days_applies_to_columns() {
     let local = |time: &str| node.query(&format!("SELECT ({time})::date FROM cost_records")).lines();
     let expected = local("timestamp + INTERVAL '9 hours'");
     assert_eq!(local("timestamp AT TIME ZONE 'UTC' AT TIME ZONE 'Asia/Tokyo'"), expected);
+    for form in ["date(?)", "date_trunc('day', ?)", "to_char(?, '%F')"] {
+        assert_eq!(
+            local(&form.replace('?', "timestamp AT TIME ZONE 'UTC' AT TIME ZONE 'Asia/Tokyo'")),
+            expected
+        );
+    }
     assert_eq!(local("timestamp AT TIME ZONE 'Asia/Tokyo'"), expected);
 }
 
@@ -31,6 +37,25 @@ fn forms_that_postgresql_lacks_have_their_evident_meaning() {
             "median(n), median(n * 1.5), approx_distinct(n), first_value(n ORDER BY n DESC) FROM (VALUES (1), (2)) v (n)",
             "1.5|2.25|2|2",
         ),
+        ("to_char(now(), '%Y %Z %z %%z'), now() > '2026-01-01'::text", "2027 UTC +0000 %z|true"),
+        (
+            "date_bin('1 month', now())::date, date_bin('3 months', now(), '2030-01-20')::date",
+            "2027-01-01|2026-10-20",
+        ),
+        (
+            "to_time('13:30:00'), to_unixtime(to_timestamp_nanos(2000000000)), to_timestamp_seconds('2026-01-01')::date",
+            "13:30:00|2|2026-01-01",
+        ),
+        (
+            "nth_value(n, 2 ORDER BY n DESC), var_sample(n), covar(n, n) FROM (VALUES (1), (2)) v (n)",
+            "1|0.5|0.5",
+        ),
+        ("approx_percentile_cont_with_weight(1.5, 2, 0.5), approx_percentile_cont(1.5, 0.5, 100)", "1.5|1.5"),
+        ("max(j), max(length(j)), max(coalesce(j, '')) FROM (VALUES ('[1]'::jsonb)) v (j)", "[1]|3|[1]"),
+        ("1 AS a UNION BY NAME SELECT 3 AS b, 2 AS a ORDER BY a DESC LIMIT 1", "2|3"),
+        ("1::tinyint, NULL <=> 1, log(2, 8::float8) + true::float8 = 4, count(1, NULL)", "1|false|true|0"),
+        ("* FROM (VALUES (1), (2)) a (n) LEFT ANTI JOIN (VALUES (1)) b (n) USING (n)", "2"),
+        ("* FROM (VALUES (1), (2)) a (n) LEFT SEMI JOIN (VALUES (1), (1)) b (m) ON n = m", "1"),
         ("role, count(*) AS n FROM grants GROUP BY ALL HAVING n > 5", "developer|6"),
         ("id FROM grants QUALIFY row_number() OVER (ORDER BY id) = 2", "g1"),
     ] {

@@ -307,3 +307,24 @@ SELECT nullif(5, '5'), nullif(total_tokens, 0.0) / 7, -total_cost, +total_tokens
 SELECT count(*) FROM cost_records WHERE CASE WHEN team ~ '^\d+$' THEN team::int > 1 END OR (team ~ '^\d+$' AND team::int > 1)
 SELECT E'a\tb\101', U&'\0041', $$x$$, 'it''s'
 SELECT '1 day'::interval * '2', 2 * '3', '2.5' + 1.0, round('2.5')
+
+-- Regular expressions, arrays, rows and the order of JSON
+SELECT regexp_replace(tool_name, '_+', '.') FROM calls
+SELECT tags FROM cost_records ORDER BY 1
+SELECT count(g.*) FROM grants g
+SELECT regexp_replace(user_id, 'N', 'x', 'gi'), regexp_like(user_id, 'a'), regexp_count(user_id, 'n'), regexp_instr(user_id, 'n'), regexp_match(user_id, 'n') IS NULL FROM cost_records
+SELECT regexp_replace(tool_name, '^(.*?)__(.*)$', '\2 \1 \& \\ $1 \0 \7'), regexp_match(tool_name, '(github|slack)_+(x)?')::text FROM calls
+SELECT regexp_replace('bäaac', 'a*', '-', 'g'), regexp_count('äaa', 'a*'), regexp_count('aaa', '^a', 2), regexp_count('a', '', 5), regexp_instr('äbäb', 'b', 1, 2), regexp_replace('<a><b>', '<.*?>', '')
+SELECT encode(role::bytea, 'hex'), encode('ö', 'base64'), encode(repeat('a', 57)::bytea, 'base64'), encode(repeat(role, 30)::bytea, 'base64') FROM grants
+SELECT user_id, 'ads' = ANY(array_agg(team)), 'x' <> ALL(array_agg(team)), 0.5 < ANY(array_agg(total_cost)), 99.5 >= ALL(array_agg(total_tokens)), max(timestamp) = ANY(array_agg(timestamp)) FROM cost_records GROUP BY 1
+SELECT id, row_number() OVER (ORDER BY (team, id)) FROM cost_records ORDER BY (team, 1, id) DESC NULLS LAST
+SELECT tags, count(*) FROM cost_records GROUP BY 1 ORDER BY 1
+SELECT DISTINCT tags, greatest(tags, '{"zz": 1}') FROM cost_records ORDER BY tags DESC
+SELECT tags, grouping(tags), count(*) FROM cost_records GROUP BY ROLLUP (tags) ORDER BY 1, 2
+SELECT j FROM (VALUES ('[]'), ('null'), ('"a"'), ('""'), ('-10'), ('-1'), ('-1.5'), ('0'), ('0.01'), ('9'), ('10'), ('true'), ('false'), ('[2]'), ('[[]]'), ('[1,1]'), ('{}'), ('{"b":1,"d":1}'), ('{"aa":1,"c":1}')) v (j) ORDER BY j::jsonb
+SELECT count(c.*) FROM calls c
+SELECT count(g.*), count(c.*), count(DISTINCT g.*) FROM grants g LEFT JOIN calls c ON c.role = g.role AND g.id < 'g3'
+SELECT date_trunc('hour', timestamp::time)::text, timestamp::timestamp AT TIME ZONE 'UTC' AT TIME ZONE 'Asia/Tokyo' FROM calls
+SELECT ('2026-06-30T15:00:00.000Z' AT TIME ZONE 'Asia/Tokyo')::date, ('2026-09-30T15:00:00.000Z' AT TIME ZONE 'Asia/Tokyo')::date - 1
+SELECT id, ROW(role, 1) = ROW('developer', 1), '1:00 PM'::time, '12:30 am'::time FROM grants ORDER BY ROW(role, id)
+SELECT public.grants.id FROM public.grants

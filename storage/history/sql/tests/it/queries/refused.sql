@@ -19,16 +19,13 @@ SELECT now() AT TIME ZONE 'IST'
 SELECT to_char(12, 'RN')
 SELECT to_date('2026-10', 'IYYY-IW')
 SELECT substring(tool_name FROM '__(.*)') FROM calls
-SELECT regexp_replace(tool_name, '_+', '.') FROM calls
 SELECT 'a b' ~ '\bb'
 SELECT 'aa' ~ '(a)\1'
 SELECT 'ab' ~ 'a(?=b)'
 SELECT tags || '{"a": 1}' FROM cost_records
-SELECT tags FROM cost_records ORDER BY 1
 SELECT json_build_object('a', 1)::text
 SELECT ARRAY[1, 2]
 SELECT (team, user_id) IS NULL FROM cost_records
-SELECT count(g.*) FROM grants g
 SELECT role FROM grants ORDER BY role USING >
 SELECT lag(id, length(role)) OVER (ORDER BY id) FROM grants
 SELECT (SELECT max(g.role)) FROM grants g
@@ -44,3 +41,13 @@ SELECT id FROM grants g WHERE EXISTS (SELECT 1 FROM grants h WHERE h.id > g.id G
 SELECT id, (SELECT count(*) FROM cost_records b WHERE NOT (b.timestamp::date <> a.timestamp::date)) FROM cost_records a
 SELECT id, (SELECT count(*) FROM cost_records b WHERE b.timestamp::date BETWEEN a.timestamp::date AND a.timestamp::date) FROM cost_records a
 SELECT x FROM (VALUES ((SELECT count(*) FROM grants)), (2)) v (x)
+SELECT timestamp AT TIME ZONE 'UTC' AT TIME ZONE 'Europe/Berlin' FROM calls
+SELECT extract(hour FROM timestamp AT TIME ZONE 'UTC' AT TIME ZONE 'Europe/Berlin') FROM calls
+SELECT to_char(timestamp AT TIME ZONE 'Europe/Berlin', '%H %z') FROM calls
+SELECT regexp_replace('ab', 'a|ab', '')
+SELECT regexp_replace('a12', '.*?\d+', '')
+SELECT regexp_match('abc', '(a|ab)(.*)')
+SELECT regexp_like(role, 'a', 'x') FROM grants
+SELECT encode('\x41', 'hex')
+SELECT count(v.*) FROM grants LEFT JOIN (SELECT NULL) v ON true
+SELECT regexp_match('babbab', '^c*?(a?[ab]+?)[ab]+$')
