@@ -1,6 +1,7 @@
 //! Finds the header among title rows, and chooses the columns that matter.
 
 use csv::StringRecord;
+use jiff::ToSpan as _;
 
 use crate::bill::{BillError, ReadOptions};
 use crate::currency::currency_in;
@@ -13,6 +14,8 @@ const DELIMITERS: [u8; 4] = [b',', b';', b'\t', b'|'];
 const HEADER_ROWS_MAX: usize = 50;
 /// The rows that show whether a column holds dates.
 const SAMPLE_ROWS: usize = 20;
+/// How long after its period a bill may be dated or due.
+const INVOICE_DAYS_MAX: i32 = 45;
 
 /// The positions of the columns.
 pub(crate) struct Columns<'t> {
@@ -172,16 +175,15 @@ impl<'t> Columns<'t> {
             // These dates follow the period of a bill.
             let is_later =
                 words(heading).iter().any(|word| ["invoice", "due", "end", "to"].contains(&word.as_str()));
-            if is_later
-                || column == self.cost
-                || !sample.iter().any(|row| date::looks_like_date(cell(row, column)))
-            {
+            if column == self.cost || !sample.iter().any(|row| date::looks_like_date(cell(row, column))) {
                 continue;
             }
+            let last = options.days.end().saturating_add(if is_later { INVOICE_DAYS_MAX } else { 0 }.days());
+            let days = *options.days.start()..=last;
             let is_outside = |text: &str| {
                 let dates =
                     [DateOrder::DayFirst, DateOrder::MonthFirst].map(|order| date::parse(text, order));
-                date::looks_like_date(text) && !dates.iter().flatten().any(|date| options.days.contains(date))
+                date::looks_like_date(text) && !dates.iter().flatten().any(|date| days.contains(date))
             };
             if let Some(row) = self.body().find(|row| is_outside(cell(row, column))) {
                 let heading = quoted(heading);
