@@ -59,6 +59,8 @@ async fn reports_find_the_call(cluster: &Cluster) {
 
     assert_eq!(report(cluster, &["data_access", "--param", "user_id=x' OR ''='"]).await, Ok(Vec::new()));
     assert!(report(cluster, &["data_access"]).await.unwrap_err().contains("needs a value for $user_id"));
+    let ignored = report(cluster, &["access_review", "--period", "last-month"]).await.unwrap_err();
+    assert!(ignored.contains("no query uses $period_"), "{ignored}");
     let refused = cluster.try_ctl(1, &cluster.key("developer"), &["compliance", "report", "list"]).await;
     assert!(refused.unwrap_err().contains("NO_PERMISSION"));
 

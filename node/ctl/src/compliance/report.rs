@@ -7,6 +7,7 @@ use clap::{Args, Subcommand};
 use serde_json::json;
 
 use crate::client::session::Session;
+use crate::conventions::time::QueryPeriodArgs;
 use crate::parse::{self, time_text};
 use crate::record::{RecordArgs, TenantArgs};
 
@@ -39,6 +40,8 @@ pub(crate) struct RunArgs {
     /// The value of `$NAME` in the report's query. It is bound as a value, never parsed as SQL. May be repeated.
     #[arg(long = "param", value_name = "NAME=VALUE", value_parser = parse::pair)]
     parameters: Vec<(String, String)>,
+    #[command(flatten)]
+    period: QueryPeriodArgs,
 }
 
 pub(super) async fn run(session: &Session, command: Command) -> anyhow::Result<()> {
@@ -77,7 +80,8 @@ async fn print_rows(session: &Session, args: RunArgs) -> anyhow::Result<()> {
     let report = report.with_context(|| {
         format!("no framework has a report {id:?}; `ctl compliance report list` lists the reports")
     })?;
-    let given: BTreeMap<String, String> = args.parameters.into_iter().collect();
+    let mut given: BTreeMap<String, String> = args.parameters.into_iter().collect();
+    args.period.bind(session, &tenant, &[report.query.as_str()], &mut given).await?;
     let parameters = report
         .parameters(&given)
         .map_err(|problem| anyhow!("{problem}; give each value as --param NAME=VALUE"))?;

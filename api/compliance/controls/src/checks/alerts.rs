@@ -1,7 +1,7 @@
 //! Checks that a security event would reach somebody.
 
 use std::borrow::Cow;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use only1mcp_domain::audit::{EventKind, FieldFilter};
 use only1mcp_domain::lookup::of_tenant;
@@ -13,19 +13,17 @@ use super::sinks::{Delivery, FIX_SINK, delivery};
 use super::{Definition, Exception, Subject, when};
 use crate::check::Check;
 
-/// Typical security events: kind, action and outcome.
-const SECURITY_EVENTS: [(EventKind, &str, &str); 6] = [
-    (EventKind::AccessDenied, "tools/call", "denied"),
-    (EventKind::LoginFailure, ANY, "failure"),
-    (EventKind::MfaFailure, ANY, "failure"),
-    (EventKind::SecurityAlert, ANY, ANY),
-    (EventKind::PolicyViolation, ANY, "denied"),
-    (EventKind::AnomalyDetected, ANY, ANY),
+/// Security events by kind, each with the fields whose values are known.
+const SECURITY_EVENTS: [(EventKind, &[(&str, &str)]); 6] = [
+    (EventKind::AccessDenied, &[("outcome", "denied"), ("severity", "warning")]),
+    (EventKind::LoginFailure, &[("outcome", "failure")]),
+    (EventKind::MfaFailure, &[("outcome", "failure")]),
+    (EventKind::SecurityAlert, &[]),
+    (EventKind::PolicyViolation, &[("outcome", "denied")]),
+    (EventKind::AnomalyDetected, &[]),
 ];
 /// Fields that differ from one request to the next.
 const UNIQUE_FIELDS: [&str; 3] = ["call", "decision", "request_id"];
-/// A value that only a pattern for almost everything matches.
-const ANY: &str = "?";
 
 pub(crate) const SECURITY_ALERTS: Definition = Definition {
     name: "security_alerts",
@@ -41,7 +39,7 @@ pub(crate) const SECURITY_ALERTS: Definition = Definition {
             finding: "No alert watches the whole tenant for refusals, failed logins, policy violations or \
                       intrusions.",
             remedy: "Add an alert with `sinks`, and with `watch: refused_tools` or `filter: {kind: \
-                     AccessDenied}`. Do not narrow it to certain actors or tools.",
+                     AccessDenied}`. Do not select or exclude actors, actions or tools.",
             find: |subject| when(alerts(subject).next().is_none()),
         },
         Exception {
@@ -138,27 +136,28 @@ fn alerts<'a>(subject: &'a Subject<'_>) -> impl Iterator<Item = &'a Alert> {
 }
 
 fn matches_security_events(subject: &Subject<'_>, alert: &Alert) -> bool {
-    let Ok(filter) = FieldFilter::parse(&alert.filter, &[]) else { return false };
-    // An intrusion watch selects its own events, which a filter can only narrow.
-    let is_narrowed =
-        alert.filter.keys().any(|field| ["kind", "action", "outcome"].contains(&field.as_str()));
-    let is_watched = |kind: EventKind| match alert.watch() {
-        AlertSource::Events => true,
-        AlertSource::RefusedTools => kind == EventKind::AccessDenied,
-        _ => !is_narrowed,
+    let tenant = ("tenant", subject.tenant.as_str());
+    let passes = |(kind, fields): (EventKind, &[(&str, &str)])| {
+        let mut known = vec![tenant, ("kind", kind.name())];
+        known.extend_from_slice(fields);
+        passes_all(&alert.filter, &known)
     };
-    SECURITY_EVENTS.into_iter().filter(|(kind, ..)| is_watched(*kind)).any(|(kind, action, outcome)| {
-        filter.holds(|field| {
-            Cow::Borrowed(match field {
-                "kind" => kind.name(),
-                "action" => action,
-                "outcome" => outcome,
-                "severity" => "warning",
-                "tenant" | "actor_tenant" => subject.tenant.as_str(),
-                _ => ANY,
-            })
-        })
-    })
+    let mut events = SECURITY_EVENTS.into_iter();
+    match alert.watch() {
+        AlertSource::Events => events.any(passes),
+        AlertSource::RefusedTools => events.filter(|(kind, _)| *kind == EventKind::AccessDenied).any(passes),
+        // An intrusion watch selects its own events, which a filter can only narrow.
+        _ => passes_all(&alert.filter, &[tenant]),
+    }
+}
+
+/// Whether the filter passes every event that has the `known` values, whatever its other fields hold.
+fn passes_all(filter: &BTreeMap<String, String>, known: &[(&str, &str)]) -> bool {
+    let value = |field: &str| known.iter().find(|(name, _)| *name == field).map(|(_, value)| *value);
+    let is_wildcard = |text: &str| !text.starts_with('!') && text.split('|').any(|one| one.trim() == "*");
+    filter.iter().all(|(field, text)| value(field).is_some() || is_wildcard(text))
+        && FieldFilter::parse(filter, &[])
+            .is_ok_and(|filter| filter.holds(|field| Cow::Borrowed(value(field).unwrap_or_default())))
 }
 
 fn recipients<'a>(subject: &'a Subject<'_>, alert: &'a Alert) -> impl Iterator<Item = &'a Sink> {

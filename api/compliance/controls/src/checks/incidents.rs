@@ -4,6 +4,7 @@ use only1mcp_domain::lookup::of_tenant;
 use only1mcp_domain::model::CheckStatus::{NotMet, Outside, Unknown};
 use only1mcp_domain::model::Incident;
 
+use super::text::is_blank;
 use super::{Definition, Exception, Subject, names, when};
 
 const DECIDE: &str = "Record the notification with `ctl compliance incident update ID --notified-at TIME`. If none \
@@ -28,7 +29,7 @@ const UNEXPLAINED: Exception = Exception {
     status: NotMet,
     finding: "These incidents were closed without a notification or a resolution: {}.",
     remedy: "Add the `resolution` with `ctl edit incident ID`.",
-    find: |subject| incidents(subject, Incident::is_unexplained),
+    find: |subject| incidents(subject, |one| is_dismissed(one) && is_blank(&one.resolution)),
 };
 const NO_INCIDENT: Exception = Exception {
     id: "no_incident",

@@ -13,6 +13,7 @@ pub(crate) mod second_factors;
 pub(crate) mod sinks;
 pub(crate) mod storage;
 mod subject;
+mod text;
 pub(crate) mod trail;
 pub(crate) mod upstreams;
 

@@ -6,6 +6,7 @@ use only1mcp_domain::lookup::of_tenant;
 use only1mcp_domain::model::CheckStatus::NotMet;
 use only1mcp_domain::model::ProcessingActivity;
 
+use super::text::is_blank;
 use super::{Definition, Exception, Subject, names, when};
 
 pub(crate) const PROCESSING_RECORD: Definition = Definition {
@@ -40,7 +41,7 @@ pub(crate) const PROCESSING_RECORD: Definition = Definition {
                      applies.",
             find: |subject| {
                 names(activities(subject).filter_map(|activity| {
-                    let missing = activity.missing_fields();
+                    let missing = blank_fields(activity);
                     (!missing.is_empty()).then(|| format!("{} ({})", activity.id, missing.join(", ")))
                 }))
             },
@@ -60,6 +61,25 @@ pub(crate) const PROCESSING_RECORD: Definition = Definition {
 
 fn activities<'s>(subject: &Subject<'s>) -> impl Iterator<Item = &'s ProcessingActivity> {
     of_tenant(&subject.state.plain.processing_activities, subject.tenant)
+}
+
+/// Returns the required fields that show nothing to a reader.
+fn blank_fields(activity: &ProcessingActivity) -> Vec<&'static str> {
+    let mut shown = activity.clone();
+    let texts = [
+        &mut shown.legal_basis,
+        &mut shown.controller,
+        &mut shown.contact,
+        &mut shown.transfers,
+        &mut shown.retention,
+    ];
+    let lists = [&mut shown.data_subjects, &mut shown.data_categories, &mut shown.recipients];
+    texts
+        .into_iter()
+        .chain(lists.into_iter().flatten())
+        .filter(|text| is_blank(text))
+        .for_each(String::clear);
+    is_blank(&shown.purpose).then_some("purpose").into_iter().chain(shown.missing_fields()).collect()
 }
 
 fn named_upstreams<'s>(subject: &Subject<'s>) -> BTreeSet<&'s str> {
