@@ -129,7 +129,7 @@ pub(super) struct AllowanceTable {
     pub(super) slices: BTreeMap<AccountKey, Slice>,
     /// When to renew a slice for its next period, and when to drop it. Units: log time.
     pub(super) due: BTreeSet<(TimestampMs, AccountKey)>,
-    pub(super) token_accounts: super::overdrawn::TokenAccounts,
+    pub(super) watched: super::overdrawn::WatchedAccounts,
 }
 
 impl AllowanceTable {
@@ -146,7 +146,7 @@ impl AllowanceTable {
             asked: BTreeSet::new(),
             direct: BTreeMap::new(),
             slices: BTreeMap::new(),
-            token_accounts: Default::default(),
+            watched: Default::default(),
             due: BTreeSet::new(),
         }
     }
@@ -245,7 +245,7 @@ impl AllowanceTable {
         }
         for account in &posting.asked {
             self.asked.remove(account);
-            self.token_accounts.watch(now.state, account);
+            self.watched.watch(account);
         }
         for call in &posting.direct {
             self.direct.remove(call);
@@ -330,6 +330,7 @@ impl AllowanceTable {
             waiting
                 .needs
                 .retain(|need| limit_of_account(state, &need.account).is_some_and(|limit| limit.hard));
+            self.return_overdrawn_of(state, &waiting.needs, turn);
             let unblocked = waiting.needs.iter().all(|need| !blocked.contains(&need.account));
             if unblocked && waiting.needs.iter().all(|need| self.free(state, &need.account) >= need.amount) {
                 self.serve(now, waiting, turn);
@@ -459,8 +460,8 @@ impl AllowanceTable {
     }
 }
 
-/// Returns how much of a standing account is lent beyond its limit, over all nodes. Other accounts end with their
-/// period.
+/// Returns how much of a standing account is lent beyond its limit, over all nodes. For other accounts, see
+/// `overdrawn.rs`.
 fn excess(state: &State, account: &AccountKey) -> i128 {
     if !account.limit.counts_permits() {
         return 0;

@@ -463,3 +463,38 @@ async fn small_calls_do_not_starve_a_large_hold_on_two_budgets() {
     });
     assert!(served, "{:?}", world.state().ledger.waiters);
 }
+
+#[tokio::test(start_paused = true)]
+async fn overdrawn_allowances_are_returned_and_only_the_remainder_is_spent() {
+    for (posted, remainder) in [(38, 2), (40, 0), (48, 0)] {
+        let mut world = quiet().await;
+        for node in 0..NODES {
+            world.call(node, &[0], 1);
+            world.heal();
+        }
+        // A correction posts without an allowance. The limit is 40.
+        let mut rows: Vec<RowValue> = world.state().rows().into_iter().filter_map(|row| row.value).collect();
+        for row in &mut rows {
+            if let RowValue::Account { account, .. } = row {
+                account.posted = posted;
+                account.overrun = account.excess(40);
+                assert!(account.outstanding() > 2, "{account:?}");
+            }
+        }
+        let mut state = world.state().clone();
+        state.ledger = State::from_rows(rows).unwrap().ledger;
+        world.history.push(Step { state, posting: None });
+
+        // One node gets a call before it has checked the account. The others are idle.
+        world.nodes[0].seen = world.history.len() - 1;
+        world.call(0, &[0], 1);
+        assert!(world.nodes[0].open.is_empty(), "posted {posted}");
+        world.heal();
+        for turn in 0..6 {
+            world.call(turn % 2, &[0], 1);
+            world.heal();
+        }
+        let account = &world.state().ledger.accounts[&key(0)];
+        assert_eq!((account.posted, account.outstanding()), (posted + remainder, 0));
+    }
+}
