@@ -61,6 +61,28 @@ async fn unpriced_calls_get_their_tiers_and_a_mistaken_price_is_repaired() {
 }
 
 #[tokio::test]
+async fn call_in_the_wrong_tier_is_repriced_by_the_same_price() {
+    let books = Books::new().await;
+    books.price(("p", "big"), 1, &[(0, "1"), (25, "0.5")]).await;
+    let state = books.0.memory.state();
+    let price = &state.prices.values().find(|price| price.value.id.as_str() == "p").unwrap().value;
+    let now = only1mcp_domain::time::TimestampMs(NOW_MS);
+    let month = books.0.ports.zones.period("UTC", only1mcp_domain::model::PeriodKind::Month, now).unwrap();
+    for _ in 0..4 {
+        let mut stale = call("ann", 10, &[]);
+        let cost = stale.cost.as_mut().unwrap();
+        cost.month = month.start;
+        cost.discounts.clear();
+        let line = &mut cost.lines[0];
+        (line.price, line.price_version, line.exchange_version) = (Some(price.id.clone()), price.version, 0);
+        books.end(stale);
+    }
+    assert_eq!(books.repair(Reprice, &[]).await, "2 by -7.5, 2 unchanged");
+    assert_eq!(books.repair(Reprice, &[]).await, "0 by 0, 4 unchanged");
+    assert_eq!(books.total("").await.0, "32.5");
+}
+
+#[tokio::test]
 async fn call_is_repriced_for_its_serving_model_as_of_its_start() {
     let books = Books::new().await;
     books.set(pb::Budget { amount: "5".into(), ..budget("usd", Measure::Cost) }).await.unwrap();

@@ -58,10 +58,12 @@ pub(super) struct Planner<'a> {
 impl<'a> Planner<'a> {
     pub(super) fn new(repair: &'a Repair<'a>) -> Result<Self, AdminError> {
         let Repair { core, state, tenant, period: (mut from, to), .. } = *repair;
-        let repricer = (repair.action == AdjustmentKind::Reprice).then(|| Repricer::new(core, state, tenant));
-        if repricer.is_some() && from <= state.log_time {
+        let is_reprice = repair.action == AdjustmentKind::Reprice;
+        if is_reprice && from <= state.log_time {
             from = period::containing(&*core.ports.zones, "UTC", PeriodKind::Month, from)?.start;
         }
+        let counted_from = repair.history.expired_since(from).unwrap_or(from);
+        let repricer = is_reprice.then(|| Repricer::new(core, state, tenant, counted_from));
         Ok(Self { repair, scan: repair.history.scan(from, to), repricer, records_read: 0 })
     }
 

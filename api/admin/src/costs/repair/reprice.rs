@@ -28,18 +28,26 @@ pub(super) struct Repricer<'a> {
     book: PriceBook,
     /// The usage of the calls so far, by month, for tiers and volume discounts.
     used: BTreeMap<TimestampMs, Amounts>,
+    /// `used` lacks the calls before this time.
+    counted_from: TimestampMs,
     /// By audit index; 0 if the event has expired.
     durations_ms: BTreeMap<u64, u64>,
 }
 
 impl<'a> Repricer<'a> {
-    pub(super) fn new(core: &'a Core, state: &'a State, tenant: &'a TenantId) -> Self {
+    pub(super) fn new(
+        core: &'a Core,
+        state: &'a State,
+        tenant: &'a TenantId,
+        counted_from: TimestampMs,
+    ) -> Self {
         Self {
             core,
             state,
             tenant,
             book: PriceBook::of(state),
             used: BTreeMap::new(),
+            counted_from,
             durations_ms: BTreeMap::new(),
         }
     }
@@ -99,15 +107,19 @@ impl<'a> Repricer<'a> {
     fn balance(&self, cost: &Cost, now: &Balance, quote: &Quote, at: TimestampMs) -> Result<Balance, Skip> {
         let original = Prices { lines: cost.lines.clone(), discounts: cost.discounts.clone() };
         let (current, mut new) = (now.prices.as_ref().unwrap_or(&original), prices_of(cost, quote)?);
-        // Nodes knew the month's usage with a delay, so the same prices could give another amount near a tier.
-        if have_same_versions(&new, current) {
+        // Nodes knew the month's usage with a delay, so the same prices can give another amount near a tier.
+        // The new one is exact only if the call's usage and all earlier records of its month are known.
+        let is_exact = !cost.at_hold && cost.month >= self.counted_from;
+        let agrees_with =
+            |old: &Prices| have_same_versions(&new, old) && (!is_exact || sum(&new) == sum(old));
+        if agrees_with(current) {
             let lacks_price = now.basis == Some(CostBasis::Unpriced);
             return Err(if lacks_price { Skip::NoPrice } else { Skip::Unchanged });
         }
         if self.was_overwritten(current, &new, at) {
             return Err(Skip::PriceOverwritten);
         }
-        if have_same_versions(&new, &original) {
+        if agrees_with(&original) {
             new = original;
         } else if cost.lines.iter().any(|line| has_lost_its_price(line, &new)) {
             return Err(Skip::NoPrice);
@@ -159,6 +171,10 @@ fn has_lost_its_price(line: &PricedLine, new: &Prices) -> bool {
     let is_corrected = new.lines.iter().any(|other| other.price.is_some() && other.price == line.price)
         && new.lines.iter().all(|other| other.meter != line.meter || other.price.is_some());
     line.pico_usd.0 > 0 && price_of(new, line.meter).is_none() && !is_corrected
+}
+
+fn sum(prices: &Prices) -> i128 {
+    prices.lines.iter().map(|line| line.pico_usd.0).fold(0, i128::saturating_add)
 }
 
 fn have_same_versions(one: &Prices, other: &Prices) -> bool {
