@@ -59,11 +59,47 @@ pub(super) fn note(budget: &pb::Budget) {
         "counted" if budget.measure() == only1mcp_proto::model::Measure::Tokens => eprintln!(
             "note: budget {id} includes the period's earlier tokens, except those of free calls without a cost record"
         ),
+        "counted" if depends_on_uris(budget) => {
+            eprintln!("note: budget {id} includes what the period's earlier tool calls and prompts cost")
+        }
         "counted" => {
             eprintln!("note: budget {id} counts the whole period, including what was spent before it was set")
         }
         _ => eprintln!(
             "note: budget {id} is still counting earlier usage; unless it is soft, its calls wait or are refused"
         ),
+    }
+    if budget.count_earlier && depends_on_uris(budget) {
+        eprintln!(
+            "note: earlier resource reads are recorded by their price's pattern, not by URI: a narrower --tools \
+             misses them, and --each tool counts them under that pattern"
+        );
+    }
+}
+
+/// Whether the budget can tell apart resources that share a pattern in their cost records.
+fn depends_on_uris(budget: &pb::Budget) -> bool {
+    let tools = budget.scope.as_ref().and_then(|scope| scope.tools.as_deref()).unwrap_or("*");
+    let name = tools.split_once("__").map_or(tools, |(_, name)| name);
+    budget.per == Some(i32::from(only1mcp_proto::model::Dimension::Tool))
+        || (name != "*" && name.contains(['*', ':', '/']))
+}
+
+#[cfg(test)]
+mod tests {
+    use only1mcp_proto::model::{BudgetScope, Dimension};
+
+    use super::*;
+
+    #[test]
+    fn only_budgets_that_tell_resources_apart_depend_on_uris() {
+        for (tools, expected) in
+            [("u__doc://h/x/*", true), ("u__d*", true), ("u__*", false), ("*", false), ("u__echo", false)]
+        {
+            let scope = Some(BudgetScope { tools: Some(tools.to_owned()), ..Default::default() });
+            assert_eq!(depends_on_uris(&pb::Budget { scope, ..Default::default() }), expected, "{tools}");
+        }
+        assert!(!depends_on_uris(&pb::Budget::default()));
+        assert!(depends_on_uris(&pb::Budget { per: Some(Dimension::Tool.into()), ..Default::default() }));
     }
 }
