@@ -113,6 +113,25 @@ async fn undeclared_and_unknown_models_count_as_they_do_live() {
 }
 
 #[tokio::test]
+async fn budget_names_a_model_with_or_without_its_provider() {
+    let books = Books::new().await;
+    let mut metering = crate::samples::metering("acme", "llm");
+    (metering.tools, metering.provider, metering.model) = ("*".into(), "maker".into(), "lab/x".into());
+    let request = pb::PutMeteringRequest { options: None, metering: Some(metering) };
+    books.0.prices(books.key()).put_metering(request).await.unwrap();
+    let mut served = call("ann", 1, &[]);
+    served.cost.as_mut().unwrap().model = "lab/x".into();
+    books.end(served);
+    let scopes = [("full", "maker/lab/x"), ("bare", "lab/x"), ("other", "other/lab/x"), ("part", "x")];
+    for (id, model) in scopes {
+        let scope = Some(BudgetScope { model: Some(model.into()), ..Default::default() });
+        books.set(pb::Budget { scope, ..counting(id, Measure::Cost, None) }).await.unwrap();
+    }
+    count(&books).await;
+    assert_eq!(scopes.map(|(id, _)| books.posted(id)), [USD, USD, 0, 0]);
+}
+
+#[tokio::test]
 async fn interrupted_count_continues_with_the_next_balance() {
     let books = Books::new().await;
     let name = |number: usize| format!("p{number:04}");

@@ -9,8 +9,10 @@ use crate::ids::{BudgetId, PrincipalId, ProjectId, TenantId, UpstreamId};
 use crate::ledger::key::subject;
 use crate::ledger::limit::{Limit, limit_of};
 use crate::ledger::{AccountKey, LimitId};
+use crate::limits::FEATURE_LEVEL_COST_BASIS;
 use crate::lookup;
 use crate::model::{Budget, Dimension};
+use crate::price::PriceSubject;
 use crate::state::State;
 use crate::time::TimestampMs;
 
@@ -152,6 +154,26 @@ fn budget_subject<P>(
     holder: &Arc<str>,
 ) -> Option<Arc<str>> {
     let scope = &budget.scope;
+    let is_provider = |provider: &str| {
+        let is_visible = |tenant: &TenantId| tenant == call.tenant || tenant.is_system();
+        let meterings = state.meterings.values().map(|record| &record.value);
+        let mut declared = meterings
+            .filter(|metering| is_visible(&metering.tenant) && metering.tools.prices(call.item))
+            .flat_map(|metering| metering.models())
+            .filter(|name| name.1 == call.model)
+            .peekable();
+        if declared.peek().is_some() {
+            return declared.any(|name| name.0 == provider);
+        }
+        // An undeclared model is known by its price.
+        let priced = PriceSubject::Model { provider: provider.to_owned(), model: call.model.to_owned() };
+        state.prices.values().any(|record| is_visible(&record.value.tenant) && record.value.subject == priced)
+    };
+    // A model's own name may contain slashes, so `PROVIDER/MODEL` is read from its end.
+    let is_full_name = |name: &str| {
+        state.feature_level() >= FEATURE_LEVEL_COST_BASIS
+            && name.strip_suffix(call.model).and_then(|rest| rest.strip_suffix('/')).is_some_and(is_provider)
+    };
     let fits = scope.project.as_ref().is_none_or(|project| call.project == Some(project))
         && scope.principal.as_ref().is_none_or(|principal| {
             // A principal of another tenant may have the same name.
@@ -159,7 +181,7 @@ fn budget_subject<P>(
         })
         && scope.tools.as_ref().is_none_or(|tools| tools.restricts(call.item))
         && scope.upstream.as_ref().is_none_or(|upstream| call.upstream == upstream)
-        && scope.model.as_ref().is_none_or(|model| call.model == model)
+        && scope.model.as_ref().is_none_or(|model| call.model == model || is_full_name(model))
         && scope.cost_center.as_ref().is_none_or(|center| call.cost_center == center);
     if !fits {
         return None;

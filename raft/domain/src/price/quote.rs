@@ -122,7 +122,10 @@ impl Quote {
 impl ApplicableRecords<'_> {
     fn price(&self, meter: Meter) -> Option<&PriceEntry> {
         let of = |entry: &Option<&PriceEntry>| entry.is_some_and(|entry| entry.prices(meter));
-        if of(&self.tool) { self.tool } else { self.model.filter(|_| of(&self.model)) }
+        let tool = self.tool.filter(|_| of(&self.tool));
+        let model = self.model.filter(|_| of(&self.model));
+        // The presumed price of free calls yields to any price that an administrator set.
+        tool.filter(|price| !price.is_presumed()).or(model).or(tool)
     }
 
     fn source(&self, meter: Meter) -> Option<&UsageSource> {

@@ -117,6 +117,28 @@ fn calls_are_free_until_priced() {
 }
 
 #[test]
+fn model_price_per_call_overrides_only_the_presumed_price() {
+    let mut world = World::with_acme();
+    world.must(put_metering(metering("acme", "m", 100)));
+    let subject = PriceSubject::Model { provider: "maker".to_owned(), model: "m1".to_owned() };
+    world.must(put(PriceEntry { subject, ..price("acme", "model", "*", Meter::Call, "5") }));
+    world.must(put(price("acme", "tool", "files__write", Meter::Call, "2")));
+    let (book, acme, nothing) = (PriceBook::of(&world.state), tenant_id("acme"), Amounts::default());
+    for (tool, expected) in [("files__read", "5"), ("files__write", "2")] {
+        let request = QuoteRequest {
+            tenant: &acme,
+            tool,
+            used_before: &nothing,
+            raised: &nothing,
+            at: world.state.log_time,
+            hard: false,
+            budget: false,
+        };
+        assert_eq!(book.quote(&request).unwrap().hold().unwrap(), PicoUsd::parse(expected).unwrap());
+    }
+}
+
+#[test]
 fn price_records_are_created_changed_and_deleted() {
     let mut world = World::with_acme();
     let before = world.state.clone();
