@@ -110,6 +110,7 @@ impl Routes {
     pub(crate) fn fit(&self, state: &State) -> bool {
         let records = &self.records;
         records.policy_revision == state.policy_revision
+            && records.feature_level() == state.feature_level()
             && records.tenants.ptr_eq(&state.tenants)
             && records.roles.ptr_eq(&state.roles)
             && records.grants.ptr_eq(&state.grants)
