@@ -273,6 +273,7 @@ fn plain_records_keep_their_bytes() {
         "credential" => vec![10],
         "login_policy" => vec![13],
         "provider" => vec![15, 37],
+        "schedule" => vec![22],
         "sender" => vec![7],
         "sink" => vec![39],
         "tool_pin" => vec![7],

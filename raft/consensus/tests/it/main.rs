@@ -23,6 +23,7 @@ mod fixture_authority;
 mod fixture_compliance;
 mod fixture_console;
 mod fixture_content;
+mod fixture_costs;
 mod fixture_delegation;
 mod fixture_growth;
 mod fixture_identity;
