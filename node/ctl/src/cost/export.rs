@@ -116,7 +116,11 @@ pub(crate) async fn run(session: &Session, args: ExportArgs) -> anyhow::Result<(
         "expired_before": (exported.expired_before_ms > 0).then(|| time_text(exported.expired_before_ms)),
     });
     let summary = period.added_to(summary);
-    let shares = exported.shares.as_deref().and_then(|shares| basis::known(&cost, shares));
+    let shares = match exported.shares {
+        Some(shares) => Some(shares),
+        None => Box::pin(export.shares_of_report(period.range, records, &cost)).await,
+    };
+    let shares = shares.as_deref().and_then(|shares| basis::known(&cost, shares));
     let note = match shares.map(Shares) {
         Some(shares) if shares.is_all_reported() => String::new(),
         Some(shares) => format!("; basis: {}", shares.sentence()),
@@ -151,6 +155,27 @@ struct Exported {
 impl Export<'_> {
     fn activity(&self) -> String {
         format!("exported {} records", count(self.progress.load(Ordering::Relaxed)))
+    }
+
+    /// Returns the shares of the period's report, if that has the same records as the export.
+    async fn shares_of_report(
+        &self,
+        range: TimeRange,
+        records: u64,
+        cost: &str,
+    ) -> Option<Vec<pb::CostShare>> {
+        let request = pb::ReportCostsRequest {
+            consistency: self.session.consistency(),
+            tenant: self.args.tenant.clone(),
+            from_ms: range.from_ms,
+            to_ms: range.to_ms,
+            by: pb::CostDimension::Month.into(),
+            filter: self.args.scope.filter.clone(),
+            own: self.args.scope.mine,
+            ..Default::default()
+        };
+        let total = self.session.costs().report_costs(request).await.ok()?.into_inner().total?;
+        (total.records == records && total.cost == cost).then_some(total.shares)
     }
 
     async fn to_stdout(&self, start: Position) -> anyhow::Result<()> {
