@@ -7,9 +7,8 @@ use only1mcp_domain::ids::*;
 use only1mcp_domain::ledger::*;
 use only1mcp_domain::limits::*;
 use only1mcp_domain::model::*;
-use only1mcp_domain::outcome::Effect;
 use only1mcp_domain::time::TimestampMs;
-use only1mcp_domain::{Outcome, Rejection};
+use only1mcp_domain::{Outcome, Rejection, outcome::Effect};
 
 use crate::apply_world::*;
 use crate::limits::assert_maximum;
