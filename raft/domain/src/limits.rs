@@ -269,7 +269,7 @@ pub const HEARTBEAT_MS_MIN: u64 = 10;
 pub const ELECTION_MS_MAX: u64 = 60_000;
 pub const STALENESS_MS_MAX: u64 = 60_000;
 /// The newest feature level that this binary supports.
-pub const FEATURE_LEVEL_MAX: u32 = 30;
+pub const FEATURE_LEVEL_MAX: u32 = 31;
 /// The feature level from which nodes have signing keys, and events name the signers.
 pub const FEATURE_LEVEL_SIGNING: u32 = 3;
 /// The feature level from which the number of users is limited, and members report when a destroyed generation key is
@@ -360,6 +360,8 @@ pub const FEATURE_LEVEL_REDATING: u32 = 28;
 pub const FEATURE_LEVEL_CONTENT: u32 = 29;
 /// The level from which costs state their basis and can be repriced, and tenants have token counting and a fiscal year.
 pub const FEATURE_LEVEL_COST_BASIS: u32 = 30;
+/// The level from which upstreams have replicas and TLS settings, secrets can be references, and calls name their agent.
+pub const FEATURE_LEVEL_INFRASTRUCTURE: u32 = 31;
 /// The feature level from which an adopted key table never returns the key of an erased user.
 pub const FEATURE_LEVEL_FINAL_ERASURES: u32 = 8;
 /// A signed note: a checkpoint with all its signatures.
