@@ -6,9 +6,12 @@ pub enum SendError {
     /// Permanent: it fails until the configuration changes.
     #[error("{0}")]
     Refused(String),
-    /// Transient. After a timeout or a broken connection the message may still have been sent.
+    /// Transient.
     #[error("{0}")]
     Unavailable(String),
+    /// The message was sent and no answer came, so a retry can duplicate it.
+    #[error("{0}")]
+    Unconfirmed(String),
 }
 
 pub(crate) fn refused(advice: impl Into<String>) -> SendError {

@@ -5,15 +5,16 @@ use std::time::Duration;
 use bytes::Bytes;
 use http::{HeaderMap, Method, Request};
 use http_body_util::{BodyExt as _, Full, Limited};
+use only1mcp_outbound::Outbound;
 use serde_json::Value;
 use tokio::time::timeout;
 
-use crate::ports::HttpPort;
 use crate::retry_after::retry_after;
 
 /// Time within which an attempt must end.
 /// Source: Standard Webhooks, "Request timeouts".
 pub(crate) const REQUEST_TIMEOUT: Duration = Duration::from_secs(15);
+pub(crate) const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 /// If the response body never ends, the status alone decides.
 const BODY_TIMEOUT: Duration = Duration::from_secs(10);
 const AGENT: &str = concat!("only1mcp/", env!("CARGO_PKG_VERSION"));
@@ -91,7 +92,7 @@ impl Outgoing {
     /// Returns the response's headers and body. The body is empty if it breaks off or has more than `bytes_max`.
     pub(crate) async fn send(
         self,
-        http: &dyn HttpPort,
+        http: &Outbound,
         now_ms: u64,
         bytes_max: usize,
     ) -> AttemptResult<(HeaderMap, Bytes)> {
@@ -101,7 +102,8 @@ impl Outgoing {
         let request = request
             .body(Full::new(self.body))
             .map_err(|_| "has an address that no request can be sent to")?;
-        let (head, body) = http.send(request).await?.into_parts();
+        let (head, body) =
+            http.send(request).await.map_err(|error| format!("cannot be reached ({error})"))?.into_parts();
         let body = timeout(BODY_TIMEOUT, Limited::new(body, bytes_max).collect()).await;
         let body = body.ok().and_then(Result::ok).map(|body| body.to_bytes()).unwrap_or_default();
         let (status, retry_after) = (head.status.as_u16(), retry_after(&head.headers, now_ms));

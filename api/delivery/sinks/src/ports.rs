@@ -4,11 +4,7 @@
 use std::sync::Arc;
 
 pub use aws_credential_types::Credentials;
-use bytes::Bytes;
 use futures_util::future::BoxFuture;
-use http::{Request, Response};
-use http_body_util::Full;
-use hyper::body::Incoming;
 use only1mcp_capacity::{Report, Usage};
 use only1mcp_cluster::PersonalPort;
 use only1mcp_domain::State;
@@ -22,7 +18,6 @@ use only1mcp_domain::time::{TimestampMs, Zones};
 use only1mcp_index::{Probe, Span, Step};
 use only1mcp_proofs::exported::ExportSigned;
 pub use only1mcp_totals::TotalsKey;
-use rustls::ClientConfig;
 use rustls::pki_types::CertificateDer;
 use tokio::sync::watch;
 
@@ -57,19 +52,10 @@ pub trait JobPort: Send + Sync + 'static {
     fn random(&self) -> u64;
 }
 
-/// The HTTP client for requests to receivers. It follows no redirects.
-pub trait HttpPort: Send + Sync + 'static {
-    /// Errors: the reason, without addresses and headers.
-    fn send(&self, request: Request<Full<Bytes>>) -> BoxFuture<'_, Result<Response<Incoming>, String>>;
-}
-
 /// Node services that sinks and alerts need in addition to singleton jobs. Errors are messages for administrators.
 pub trait NodePort: Send + Sync + 'static {
-    /// Returns clients that trust these CAs in addition to the node's own. May read files.
-    fn trusting(
-        &self,
-        authorities: Vec<CertificateDer<'static>>,
-    ) -> Option<(Arc<dyn HttpPort>, ClientConfig)>;
+    /// The CAs that this node trusts for receivers, in addition to the system's.
+    fn authorities(&self) -> &[CertificateDer<'static>];
 
     fn aws_credentials(&self) -> BoxFuture<'_, Result<Credentials, String>>;
 

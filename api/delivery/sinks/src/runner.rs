@@ -5,15 +5,17 @@ use std::sync::Arc;
 
 use futures_util::future::BoxFuture;
 use only1mcp_cluster::{ReportPort, Supervisor, Tasks, idle};
-use only1mcp_domain::model::{Alert, JobId, Schedule, Sink, Webhook};
+use only1mcp_domain::model::{Alert, AnyRecord, JobId, Schedule, Sink, Webhook};
 use only1mcp_domain::outcome::Effect;
 use only1mcp_domain::state::State;
+use only1mcp_outbound::Outbound;
 use tokio::task::AbortHandle;
 use tokio::time::{Duration, sleep};
 
+use crate::attempt::CONNECT_TIMEOUT;
 use crate::budget::{RequestSlots, TenantEvents};
 use crate::metrics::{Metrics, MetricsSnapshot};
-use crate::ports::{HttpPort, JobPort, NodePort};
+use crate::ports::{JobPort, NodePort};
 use crate::receiver::Connector;
 use crate::selection::is_closed;
 use crate::worker::{Target, Worker};
@@ -24,7 +26,8 @@ const GATHER_PAUSE: Duration = Duration::from_millis(50);
 /// The values that all tasks share.
 pub(crate) struct Shared {
     pub(crate) port: Arc<dyn JobPort>,
-    pub(crate) http: Arc<dyn HttpPort>,
+    /// For budget webhooks. Each sink has its own client.
+    pub(crate) http: Outbound,
     pub(crate) tenant_events: TenantEvents,
     pub(crate) metrics: Metrics,
     pub(crate) sink_metrics: Metrics,
@@ -47,18 +50,20 @@ impl std::fmt::Debug for Runner {
     }
 }
 
-/// A running task, with the assignment and the record's revision that it was started for. It is aborted when either
-/// changes.
+/// A running task, with the assignment and the record that it was started for. It is aborted when either changes.
 struct RunningTask {
     fence: u64,
     revision: u64,
+    /// A referenced secret changes without a new revision.
+    with_secrets: Option<AnyRecord>,
     task: AbortHandle,
 }
 
 impl Runner {
     /// The caller must already receive the effects of applied entries, to pass them to [`Runner::note`]. Otherwise some
     /// could be missed.
-    pub fn new(port: Arc<dyn JobPort>, http: Arc<dyn HttpPort>, node: Arc<dyn NodePort>) -> Self {
+    pub fn new(port: Arc<dyn JobPort>, node: Arc<dyn NodePort>) -> Self {
+        let http = Outbound::new(CONNECT_TIMEOUT, node.authorities());
         let tenant_events = TenantEvents::new(port.state().last_applied);
         let (metrics, sink_metrics, request_slots) = Default::default();
         Self {
@@ -147,9 +152,10 @@ impl Runner {
         for (id, job) in state.singleton_jobs.iter().filter(|(_, job)| job.node == Some(me)) {
             let Some((revision, work)) = work_of(state, id) else { continue };
             let fence = job.assigned_at;
+            let with_secrets = work.with_secrets();
             let old = previous.remove(id);
             if let Some(old) = old {
-                if (old.fence, old.revision) == (fence, revision) {
+                if (old.fence, old.revision) == (fence, revision) && old.with_secrets == with_secrets {
                     running.insert(id.clone(), old);
                     continue;
                 }
@@ -164,7 +170,7 @@ impl Runner {
             let task = tasks.until_done(name, (self.clone(), id.clone()), move |(runner, id)| {
                 runner.resume(&id, fence, revision).unwrap_or_else(|| Box::pin(async {}))
             });
-            running.insert(id.clone(), RunningTask { fence, revision, task });
+            running.insert(id.clone(), RunningTask { fence, revision, with_secrets, task });
         }
         previous.into_values().for_each(|old| old.task.abort());
     }
@@ -176,7 +182,7 @@ impl Runner {
         let (_, work) = work_of(&state, id).filter(|(current, _)| *current == revision)?;
         let target = match work {
             Work::Budgets(webhook) => Target::Budgets(Box::new(webhook.clone())),
-            Work::Sink(sink) => Target::Sink(Box::new(Connector::new(&shared, sink))),
+            Work::Sink(sink) => Target::Sink(Arc::new(Connector::new(&shared, sink))),
             Work::Schedule(schedule) => {
                 return Some(Box::pin(crate::schedule::run(shared, self.reports?, schedule.clone(), fence)));
             }
@@ -191,6 +197,16 @@ enum Work<'s> {
     Sink(&'s Sink),
     Alert(&'s Alert),
     Schedule(&'s Schedule),
+}
+
+impl Work<'_> {
+    fn with_secrets(&self) -> Option<AnyRecord> {
+        match *self {
+            Self::Budgets(webhook) => Some(webhook.clone().into()),
+            Self::Sink(sink) => Some(sink.clone().into()),
+            Self::Alert(_) | Self::Schedule(_) => None,
+        }
+    }
 }
 
 /// Returns the enabled record that a singleton job is done for, and its revision.

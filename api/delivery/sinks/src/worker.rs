@@ -8,10 +8,12 @@ mod refused;
 use std::sync::Arc;
 use std::time::Duration;
 
-use only1mcp_cluster::idle;
+use only1mcp_cluster::{idle, watched};
 use only1mcp_domain::ids::AuditIndex;
 use only1mcp_domain::limits;
 use only1mcp_domain::model::{JobId, SingletonJob, Webhook};
+use only1mcp_domain::secret_reference::HasSecrets as _;
+use only1mcp_outbound::Requester;
 use tokio::time::{Instant, sleep};
 
 use self::refused::Lookahead;
@@ -39,7 +41,7 @@ struct JobLost;
 
 pub(crate) enum Target {
     Budgets(Box<Webhook>),
-    Sink(Box<Connector>),
+    Sink(Arc<Connector>),
 }
 
 /// The delivery to one receiver, under one assignment of its job.
@@ -111,9 +113,27 @@ impl Worker {
     }
 
     pub(crate) async fn run(mut self) {
+        let link = match &self.target {
+            Target::Sink(link) if !link.sink.to.is_empty() => link.clone(),
+            _ => return self.follow_trail().await,
+        };
+        tokio::select! {
+            () = watched(self.follow_trail()) => {}
+            () = link.retry_backlog() => {}
+        }
+    }
+
+    fn held_cursor(&self) -> Option<(u64, String)> {
+        self.target.link()?.backlog.holds_cursor()
+    }
+
+    async fn follow_trail(&mut self) {
         tracing::info!(job = %self.id, fence = self.fence, cursor = self.cursor.0, "delivery started on this node");
         while let Ok(due_ms) = self.catch_up().await {
-            self.status.idle();
+            match self.held_cursor() {
+                Some((cursor, _)) => self.status.busy(true, cursor),
+                None => self.status.idle(),
+            }
             self.wait(due_ms).await;
         }
         tracing::info!(job = %self.id, fence = self.fence, "delivery stopped on this node");
@@ -172,7 +192,7 @@ impl Worker {
             }
             self.report_skipped().await?;
         }
-        if self.has_news {
+        if self.target.link().is_some_and(|link| link.backlog.take_change()) || self.has_news {
             self.advance(self.position).await?;
         }
         self.report_skipped().await?;
@@ -222,9 +242,12 @@ impl Worker {
         match &self.target {
             Target::Sink(link) => {
                 self.wait_until_fresh().await?;
-                Ok(link.send(batch).await)
+                Ok(link.send_or_defer(batch).await)
             }
             Target::Budgets(webhook) => {
+                if let Err(why) = webhook.ensure_resolved() {
+                    return Ok(Err(why.into()));
+                }
                 let _slot = request_slots.take(&webhook.tenant).await;
                 self.wait_until_fresh().await?;
                 let request = batch
@@ -232,7 +255,8 @@ impl Worker {
                     .first()
                     .and_then(|item| budget::request(&port.state(), webhook, item, port.now_ms()));
                 let Some(request) = request else { return Ok(Ok(())) };
-                Ok(in_time(request.send(&**http, port.now_ms(), limits::WEBHOOK_ANSWER_BYTES_MAX))
+                let http = http.on_behalf_of(Requester::tenant(webhook.tenant.as_str()));
+                Ok(in_time(request.send(&http, port.now_ms(), limits::WEBHOOK_ANSWER_BYTES_MAX))
                     .await
                     .map(drop))
             }

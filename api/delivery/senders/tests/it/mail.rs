@@ -1,22 +1,29 @@
 //! Mail reaches aiosmtpd as it was written, and only over a connection that is what the settings ask for.
 
 use std::process::Stdio;
+use std::sync::LazyLock;
 use std::time::Duration;
 
-use only1mcp_senders::{ATTACHMENTS_BYTES_MAX, Attachment, Mail, SendError};
+use only1mcp_outbound::Connector;
+use only1mcp_senders::{ATTACHMENTS_BYTES_MAX, Attachment, Letter, Mail, SendError};
 use serde_json::{Value, json};
 use tokio::io::{AsyncBufReadExt as _, BufReader, Lines};
 use tokio::process::{Child, ChildStdout, Command};
 
 const TO: &str = "jo@people.example";
-const PLAIN: Mail<'_> = Mail {
-    url: "",
-    authority: "",
-    user: "",
-    password: "",
-    access_token: None,
-    from: "Tür <gate@example.com>",
-};
+static CONNECTOR: LazyLock<Connector> = LazyLock::new(|| Connector::new(Duration::from_secs(60)));
+
+pub fn plain() -> Mail<'static> {
+    Mail {
+        url: "",
+        authority: "",
+        user: "",
+        password: "",
+        access_token: None,
+        from: "Tür <gate@example.com>",
+        connector: &CONNECTOR,
+    }
+}
 
 struct Mailbox {
     said: Lines<BufReader<ChildStdout>>,
@@ -58,7 +65,7 @@ fn certificate() -> (String, tempfile::NamedTempFile) {
 }
 
 async fn is_refused(mail: Mail<'_>, to: &str, advice: &str) {
-    let sent = mail.send(to, "Refused", "Never").await;
+    let sent = mail.send(&Letter::new(to, "Refused", "Never")).await;
     let Err(SendError::Refused(said)) = &sent else { panic!("{advice}: {sent:?}") };
     assert!(said.contains(advice), "{advice}: {said}");
     assert!(!said.contains("people.example") && !said.contains("sesame"), "{said}");
@@ -70,12 +77,12 @@ async fn both_kinds_of_tls_check_the_server_and_log_in() {
     for (scheme, flag, without) in [("smtps", "--smtps", "LOGIN"), ("smtp", "--starttls", "PLAIN")] {
         let args = [flag, file.path().to_str().unwrap(), "--login", "gate:sesame ö", "--without", without];
         let (mut mailbox, url) = Mailbox::start(scheme, &args).await;
-        let mail = Mail { url: &url, authority: &authority, user: "gate", password: "sesame ö", ..PLAIN };
+        let mail = Mail { url: &url, authority: &authority, user: "gate", password: "sesame ö", ..plain() };
         is_refused(Mail { password: "sesame", ..mail }, TO, "(code 535): check user and password").await;
         is_refused(Mail { user: "", ..mail }, TO, "wants a login").await;
         is_refused(Mail { authority: &stranger, ..mail }, TO, "check its authority").await;
         is_refused(Mail { url: &url.replace("127.0.0.1", "localhost"), ..mail }, TO, "host name").await;
-        mail.send(TO, "Code", "123456").await.unwrap();
+        mail.send(&Letter::new(TO, "Code", "123456")).await.unwrap();
         assert_eq!(mailbox.mail().await, json!({ "to": TO, "subject": "Code", "text": "123456" }));
     }
 }
@@ -83,22 +90,23 @@ async fn both_kinds_of_tls_check_the_server_and_log_in() {
 #[tokio::test]
 async fn any_text_arrives_and_none_becomes_a_header() {
     let (mut mailbox, url) = Mailbox::start("smtp", &[]).await;
-    let mail = Mail { url: &url, ..PLAIN };
+    let mail = Mail { url: &url, ..plain() };
     let (to, subject, text) = ("jö@people.example", "Grüße, 世界", format!("Hallo\n.\n{}", "ü".repeat(2000)));
-    mail.send(to, subject, &text).await.unwrap();
+    mail.send(&Letter::new(to, subject, &text)).await.unwrap();
     assert_eq!(mailbox.mail().await, json!({ "to": to, "subject": subject, "text": text }));
     for to in ["", "jo", "jo@people.example\r\nBcc: x@example.com", "jo@people.example, x@example.com"] {
         is_refused(mail, to, "not one mail address").await;
     }
     is_refused(Mail { from: "\"A\r\nBcc: x\" <gate@example.com>", ..mail }, TO, "write the sender").await;
-    mail.send(TO, "Hi\r\nBcc: x", "a\r\n.\r\nQUIT\r.\rb").await.unwrap();
+    mail.send(&Letter::new(TO, "Hi\r\nBcc: x", "a\r\n.\r\nQUIT\r.\rb")).await.unwrap();
     assert_eq!(
         mailbox.mail().await,
         json!({ "to": TO, "subject": "Hi  Bcc: x", "text": "a\n.\nQUIT\n.\nb" })
     );
     for (subject, text, fits) in [(512, 65_536, true), (513, 1, false), (1, 65_537, false)] {
         let (subject, text) = ("s".repeat(subject), "t".repeat(text));
-        let (sent, _) = tokio::join!(mail.send(TO, &subject, &text), async {
+        let letter = Letter::new(TO, &subject, &text);
+        let (sent, _) = tokio::join!(mail.send(&letter), async {
             if fits {
                 assert_eq!(mailbox.mail().await["text"], text);
             }
@@ -110,7 +118,7 @@ async fn any_text_arrives_and_none_becomes_a_header() {
 #[tokio::test]
 async fn failures_say_what_to_do() {
     let (_mailbox, url) = Mailbox::start("smtp", &[]).await;
-    let mail = Mail { url: &url, ..PLAIN };
+    let mail = Mail { url: &url, ..plain() };
     is_refused(Mail { authority: &certificate().0, ..mail }, TO, "refuses the step STARTTLS").await;
     is_refused(Mail { authority: "authority.pem", ..mail }, TO, "in PEM").await;
     is_refused(Mail { url: &url.replace("smtp", "smtps"), ..mail }, TO, "TLS with").await;
@@ -123,35 +131,31 @@ async fn failures_say_what_to_do() {
         is_refused(Mail { url: &url, ..mail }, TO, "write the mail server").await;
     }
     is_refused(mail, "unknown@people.example", "code 550").await;
-    let sent = mail.send("full@people.example", "Hi", "Hi").await;
+    let sent = mail.send(&Letter::new("full@people.example", "Hi", "Hi")).await;
     assert!(matches!(&sent, Err(SendError::Unavailable(said)) if !said.contains("full")), "{sent:?}");
-}
-
-#[tokio::test(start_paused = true)]
-async fn a_silent_server_is_given_up() {
-    let silent = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
-    let url = format!("smtp://{}", silent.local_addr().unwrap());
-    let sent = tokio::spawn(async move { Mail { url: &url, ..PLAIN }.send(TO, "Hi", "Hi").await }).await;
-    assert!(matches!(sent.unwrap(), Err(SendError::Unavailable(said)) if said.contains("too long")));
 }
 
 #[tokio::test]
 async fn attachments_arrive_unchanged_up_to_their_limit() {
     let (mut mailbox, url) = Mailbox::start("smtp", &[]).await;
-    let (mail, text) = (Mail { url: &url, ..PLAIN }, "a,ü\n.\nb\r\n");
+    let (mail, text) = (Mail { url: &url, ..plain() }, "a,ü\n.\nb\r\n");
     let file = Attachment {
         name: "a\r\nBcc: x.csv",
         media_type: "text/csv; charset=utf-8",
         content: text.as_bytes(),
     };
-    mail.send_with(TO, "Report", "Attached", &[file]).await.unwrap();
+    mail.send(&Letter { attachments: &[file], ..Letter::new(TO, "Report", "Attached") }).await.unwrap();
     let files = json!({"a  Bcc: x.csv": text});
     assert_eq!(
         mailbox.mail().await,
         json!({"to": TO, "subject": "Report", "text": "Attached", "files": files})
     );
     let content = vec![b'x'; ATTACHMENTS_BYTES_MAX];
-    let refused =
-        mail.send_with(TO, "Report", "Attached", &[file, Attachment { content: &content, ..file }]).await;
+    let refused = mail
+        .send(&Letter {
+            attachments: &[file, Attachment { content: &content, ..file }],
+            ..Letter::new(TO, "Report", "Attached")
+        })
+        .await;
     assert!(matches!(refused, Err(SendError::Refused(why)) if why.contains("attachments exceed")));
 }

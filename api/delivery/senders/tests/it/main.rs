@@ -9,6 +9,7 @@
 
 mod mail;
 mod oauth;
+mod slow_servers;
 mod sms;
 
 /// The path of something in the kit of peers.

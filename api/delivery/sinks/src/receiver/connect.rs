@@ -1,32 +1,30 @@
 //! Connects to a sink's receiver over HTTP or a socket, trusting the sink's CA in addition to the node's.
 
 use std::io;
-use std::sync::Arc;
 
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use bytes::Bytes;
-use rustls::pki_types::pem::PemObject as _;
-use rustls::pki_types::{CertificateDer, ServerName};
+use only1mcp_outbound::{Outbound, OutboundError, Requester, parse_certificates};
 use serde_json::Value;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpStream;
-use tokio_rustls::TlsConnector;
 
 use super::Connector;
-use crate::attempt::{AttemptResult, Failure, Outgoing};
+use crate::attempt::{AttemptResult, CONNECT_TIMEOUT, Failure, Outgoing};
 use crate::form::{or, parsed};
-use crate::ports::HttpPort;
 
 /// Sized for search responses, which are the largest.
 const ANSWER_BYTES_MAX: usize = 16 << 20;
-
-pub(super) struct Clients(Arc<dyn HttpPort>, TlsConnector);
 
 pub(super) trait Stream: AsyncRead + AsyncWrite + Send + Unpin {}
 
 impl<T: AsyncRead + AsyncWrite + Send + Unpin> Stream for T {}
 
 pub(super) fn broken(error: io::Error) -> Failure {
+    not_connected(OutboundError::of(&error))
+}
+
+pub(super) fn not_connected(error: OutboundError) -> Failure {
     format!("the connection fails ({error})").into()
 }
 
@@ -44,18 +42,20 @@ pub(super) fn query(pairs: &[(&str, &str)]) -> String {
 }
 
 impl Connector {
-    async fn clients(&self) -> AttemptResult<&Clients> {
-        let make = || async {
-            let (node, pem) = (self.shared.node.clone(), self.sink.certificate_authority.as_bytes());
-            let authorities: Vec<_> = CertificateDer::pem_slice_iter(pem).map_while(Result::ok).collect();
-            if authorities.is_empty() && !pem.is_empty() {
-                return Err(Failure::from("certificate_authority holds no certificate in PEM"));
+    pub(super) fn client(&self) -> AttemptResult<&Outbound> {
+        let client = self.client.get_or_init(|| {
+            let (mut authorities, pem) =
+                (self.shared.node.authorities().to_vec(), &self.sink.certificate_authority);
+            if !pem.is_empty() {
+                authorities.extend(parse_certificates(pem.as_bytes()).ok()?);
             }
-            let made = tokio::task::spawn_blocking(move || node.trusting(authorities)).await;
-            let (http, tls) = made.ok().flatten().ok_or("TLS is not available")?;
-            Ok(Clients(http, Arc::new(tls).into()))
-        };
-        self.clients.get_or_try_init(make).await
+            Some(Outbound::new(CONNECT_TIMEOUT, &authorities).on_behalf_of(self.requester()))
+        });
+        client.as_ref().ok_or_else(|| "certificate_authority holds no certificate in PEM".into())
+    }
+
+    pub(super) fn requester(&self) -> Requester {
+        Requester::tenant(self.sink.tenant.as_str())
     }
 
     /// The sink's URL with a path, which users often include already.
@@ -85,7 +85,7 @@ impl Connector {
         &self,
         request: Outgoing,
     ) -> AttemptResult<(http::HeaderMap, Bytes)> {
-        let answer = request.send(&*self.clients().await?.0, self.now_ms(), ANSWER_BYTES_MAX).await;
+        let answer = request.send(self.client()?, self.now_ms(), ANSWER_BYTES_MAX).await;
         answer.map_err(|failure| match failure.status {
             401 | 403 => failure.advise("check the secret and its rights"),
             404 => failure.advise("check the address"),
@@ -107,17 +107,16 @@ impl Connector {
     }
 
     pub(super) async fn tcp(&self) -> AttemptResult<TcpStream> {
-        let stream = TcpStream::connect(self.host()?).await.map_err(broken)?;
-        stream.set_nodelay(true).map_err(broken)?;
-        Ok(stream)
+        let ((host, port), connector) = (self.host()?, self.client()?.connector());
+        Box::pin(connector.tcp(&host, port)).await.map_err(not_connected)
     }
 
     pub(super) async fn secure(&self, stream: TcpStream) -> AttemptResult<Box<dyn Stream>> {
-        let name =
-            ServerName::try_from(self.host()?.0).map_err(|_| "has a host that no certificate can name")?;
-        let secured = self.clients().await?.1.connect(name, stream).await;
+        let ((host, port), connector) = (self.host()?, self.client()?.connector());
+        let secured = Box::pin(connector.secure(&host, port, stream)).await;
         Ok(Box::new(
-            secured.map_err(|error| broken(error).advise("check host, port and certificate_authority"))?,
+            secured
+                .map_err(|error| not_connected(error).advise("check host, port and certificate_authority"))?,
         ))
     }
 

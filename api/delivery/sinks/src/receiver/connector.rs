@@ -1,15 +1,16 @@
 //! A running sink: which events it selects, when they are due, and receiver state cached between attempts.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 
 use only1mcp_domain::audit::{AuditEvent, Severity};
 use only1mcp_domain::model::{AlertStep, Sink, SinkType};
 use only1mcp_index::{Probe, Selector};
+use only1mcp_outbound::Outbound;
 use serde_json::Value;
-use tokio::sync::OnceCell;
 
-use super::connect::Clients;
+use super::backlog::Backlog;
+use super::recipients::Recipients;
 use crate::batch::{Batch, DAY_MS, Item, last_before};
 use crate::form::{Notice, cef, ocsf, or, own};
 use crate::runner::Shared;
@@ -20,7 +21,9 @@ pub(crate) struct Connector {
     pub(crate) sink: Sink,
     pub(crate) selection: Selection,
     pub(super) kind: SinkType,
-    pub(super) clients: OnceCell<Clients>,
+    /// `None` if the sink's CA is invalid.
+    pub(super) client: OnceLock<Option<Outbound>>,
+    pub(crate) backlog: Backlog,
     /// Events before this log time may have been sent by another node.
     pub(super) began_ms: u64,
     memory: Mutex<ReceiverCache>,
@@ -32,7 +35,9 @@ pub(super) struct ReceiverCache {
     remark: (u64, String),
     /// When the bucket or table was last maintained.
     pub(super) maintained_ms: u64,
-    /// The existing partitions, or the recipients that already got a partly delivered notification.
+    /// The id and the recipients of a partly delivered report.
+    pub(super) report: Option<(String, Recipients)>,
+    /// The existing partitions.
     pub(super) done: BTreeSet<String>,
     pub(super) unacknowledged: Option<super::splunk::Unacknowledged>,
     /// Keyed by alert instance key.
@@ -51,7 +56,8 @@ impl Connector {
             sink: sink.clone(),
             selection: Selection::new(&sink.tenant, &sink.tenants, &sink.filter),
             kind: sink.kind(),
-            clients: OnceCell::new(),
+            client: OnceLock::new(),
+            backlog: Backlog::default(),
             began_ms: shared.port.state().log_time.0,
             memory: Mutex::default(),
         }

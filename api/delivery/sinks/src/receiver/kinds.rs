@@ -3,6 +3,7 @@
 use futures_util::FutureExt as _;
 use only1mcp_domain::model::Sink;
 use only1mcp_domain::model::SinkType::*;
+use only1mcp_domain::secret_reference::HasSecrets as _;
 
 use super::{
     Connector, beats, chat, datadog, elastic, file, jira, mail_sms, otlp, pagerduty, postgres, s3,
@@ -47,6 +48,7 @@ pub(crate) fn guarantee(sink: &Sink) -> &'static str {
 
 impl Connector {
     pub(crate) async fn send(&self, batch: &Batch) -> AttemptResult {
+        self.sink.ensure_resolved()?;
         let items = &batch.items;
         let notice = || {
             let notice = items.first().and_then(|item| Notice::of(&item.event));
@@ -65,7 +67,8 @@ impl Connector {
             S3 => return s3::send(self, batch).boxed().await,
             File => file::send(self, items).boxed(),
             Webhook => webhook::send(self, items).boxed(),
-            Mail | Sms => mail_sms::notify(self, notice()?, &[]).boxed(),
+            // Each recipient has its own timeouts.
+            Mail | Sms => return mail_sms::send(self, items).boxed().await,
             Slack => chat::slack(self, notice()?).boxed(),
             Teams => chat::teams(self, notice()?).boxed(),
             PagerDuty => pagerduty::notify(self, notice()?).boxed(),
@@ -77,6 +80,7 @@ impl Connector {
 
     /// Removes the events that the receiver already has from the batch.
     pub(crate) async fn keep_missing(&self, batch: &mut Batch) -> AttemptResult {
+        self.sink.ensure_resolved()?;
         let asked = match self.kind {
             Splunk => splunk::hashes(self, batch).boxed(),
             Datadog => datadog::hashes(self, batch).boxed(),

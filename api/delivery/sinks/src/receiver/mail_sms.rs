@@ -1,54 +1,158 @@
-//! Notifications by email and SMS, through the tenant's senders. An unreachable recipient does not delay the others.
+//! Notifications by email and SMS, through the tenant's senders. Each recipient gets a message of its own.
 
-use futures_util::future::join_all;
+use futures_util::{StreamExt as _, stream};
 use http::{Request, Response, StatusCode};
+use only1mcp_cluster::ReportFile;
+use only1mcp_domain::audit::event_digest;
 use only1mcp_domain::model::Sender;
-use only1mcp_senders::{Attachment, Mail, MailClient, SendError, Sms};
-use tokio::time::{Duration, timeout};
+use only1mcp_domain::secret_reference::HasSecrets as _;
+use only1mcp_senders::{
+    Attachment, CONNECT_TIMEOUT, CONNECTIONS_MAX, Letter, Mail, MailClient, QUICK_RETRY_PAUSES, SendError,
+    Sms,
+};
+use tokio::time::{Duration, sleep, timeout};
 
 use super::Connector;
-use crate::attempt::{AttemptResult, Failure, Outgoing};
+use super::recipients::Recipients;
+use crate::attempt::{AttemptResult, Outgoing, REQUEST_TIMEOUT};
+use crate::batch::Item;
 use crate::form::{Notice, cut};
 
-const RECIPIENT_TIMEOUT: Duration = Duration::from_secs(12);
-/// How long a partly delivered notification is retried for the remaining recipients.
-const PARTIAL_RETRY_MS: u64 = 2 * 60_000;
+/// An SMS has no id by which the service could discard a duplicate, so a slow answer is awaited.
+const SMS_TIMEOUT: Duration = Duration::from_mins(1);
 
-pub(super) async fn notify(link: &Connector, notice: Notice, files: &[Attachment<'_>]) -> AttemptResult {
-    let kind = &link.sink.r#type;
-    let sender = link.shared.port.state().sender(&link.sink.tenant, kind).cloned();
-    let (sender, notice) =
-        (&sender.ok_or_else(|| format!("needs a sender `{kind}` in its tenant"))?, &notice);
-    let token = access_token(link, sender).await.map_err(|error| error.to_string())?;
-    let token = token.as_deref();
-    // After a refusal, several notifications can be unfinished at once.
-    let prefix = &format!("{} {} {} ", notice.key, notice.step.name(), notice.at_ms);
-    let tries = link.sink.to.iter().map(|to| async move {
-        let entry = format!("{prefix}{to}");
-        if !link.memory().done.contains(&entry) {
-            let tried = timeout(RECIPIENT_TIMEOUT, one(link, (sender, token), to, notice, files)).await;
-            tried.map_err(|_| SendError::Unavailable("the service takes too long".to_owned()))??;
-            link.memory().done.insert(entry);
+pub(super) struct Message {
+    /// Unique within the sink, and derived from replicated data alone, so that it is the same on every node.
+    pub(super) id: String,
+    pub(super) notice: Notice,
+    pub(super) files: Vec<ReportFile>,
+    pub(super) is_test: bool,
+}
+
+/// Sends for a test or a reconciliation. Regular delivery is in `backlog.rs`.
+pub(super) async fn send(link: &Connector, items: &[Item]) -> AttemptResult {
+    for item in items {
+        let recipients = Message::of_event(link, item)?.send_with_retries(link).await;
+        if !recipients.has_reached_any() {
+            return Err(recipients.failure());
         }
-        Ok(())
-    });
-    let is_old = notice.at_ms + PARTIAL_RETRY_MS < link.now_ms();
-    for (at, tried) in join_all(tries).await.into_iter().enumerate() {
-        let has_somebody = link.memory().done.iter().any(|entry| entry.starts_with(prefix));
-        match tried {
-            Ok(()) => {}
-            Err(SendError::Refused(why)) if has_somebody => {
-                link.remark(format!("recipient {}: {why}", at + 1))
+        link.remark_unreached(&recipients);
+    }
+    Ok(())
+}
+
+impl Message {
+    pub(super) fn of_event(link: &Connector, item: &Item) -> AttemptResult<Self> {
+        let notice = Notice::of(&item.event).ok_or("takes notices alone")?.with_names(link);
+        Ok(Self {
+            id: item.sealed.hash.to_string(),
+            notice,
+            files: Vec::new(),
+            is_test: item.sealed.index.0 == 0,
+        })
+    }
+
+    /// For deliveries whose result somebody waits for. A test is not retried.
+    pub(super) async fn send_with_retries(&self, link: &Connector) -> Recipients {
+        let mut recipients = Recipients::new(link.sink.to.len());
+        self.send_to_pending(link, &mut recipients).await;
+        for pause in QUICK_RETRY_PAUSES {
+            if self.is_test || recipients.is_refused() || recipients.pending().is_empty() {
+                break;
             }
-            Err(SendError::Unavailable(why)) if has_somebody && is_old => {
-                link.remark(format!("recipient {}: {why}", at + 1))
-            }
-            Err(SendError::Refused(why)) => return Err(Failure { status: 400, ..why.into() }),
-            Err(SendError::Unavailable(why)) => return Err(why.into()),
+            sleep(pause).await;
+            self.send_to_pending(link, &mut recipients).await;
+        }
+        recipients
+    }
+
+    pub(super) async fn send_to_pending(&self, link: &Connector, recipients: &mut Recipients) {
+        for (position, sent) in self.send(link, recipients.pending()).await {
+            recipients.record(position, sent, link.now_ms());
         }
     }
-    link.memory().done.retain(|entry| !entry.starts_with(prefix));
-    Ok(())
+
+    /// Makes one attempt for each of these positions in the sink's `to`.
+    pub(super) async fn send(
+        &self,
+        link: &Connector,
+        positions: Vec<usize>,
+    ) -> Vec<(usize, Result<(), SendError>)> {
+        // A sender that cannot be used says nothing about a recipient, so its failure is never permanent.
+        let account = &Box::pin(account(link)).await.map_err(SendError::Unavailable);
+        let mut attempts = Vec::new();
+        for (position, to) in link.sink.to.iter().enumerate() {
+            if positions.contains(&position) {
+                attempts.push(Box::pin(self.attempt(link, account, position, to)));
+            }
+        }
+        // No more wait for a connection than can have one, so that other sinks get their turn in between.
+        stream::iter(attempts).buffer_unordered(CONNECTIONS_MAX).collect().await
+    }
+
+    async fn attempt(
+        &self,
+        link: &Connector,
+        account: &Result<(Sender, Option<String>), SendError>,
+        position: usize,
+        to: &str,
+    ) -> (usize, Result<(), SendError>) {
+        let sent = match account {
+            Ok((sender, token)) if sender.id.as_str() == Sender::MAIL => {
+                self.mail(link, sender, token.as_deref(), to).await
+            }
+            Ok((sender, _)) => self.sms(link, sender, to).await,
+            Err(error) => Err(error.clone()),
+        };
+        (position, sent)
+    }
+
+    async fn mail(
+        &self,
+        link: &Connector,
+        sender: &Sender,
+        access_token: Option<&str>,
+        to: &str,
+    ) -> Result<(), SendError> {
+        let Sender { url, certificate_authority: authority, user, password, from, .. } = sender;
+        let connector = &only1mcp_outbound::Connector::new(CONNECT_TIMEOUT).on_behalf_of(link.requester());
+        let cluster = link.shared.port.state().cluster.as_ref().map(|cluster| cluster.id).unwrap_or_default();
+        let identity = format!("{cluster} {} {} {} {to}", link.sink.tenant, link.sink.id, self.id);
+        let attachments: Vec<_> = self.files.iter().map(attachment).collect();
+        let letter = Letter {
+            id: event_digest(identity.as_bytes()).0.first_chunk().copied().unwrap_or_default(),
+            to,
+            subject: cut(&self.notice.title, 500),
+            text: &self.notice.text,
+            attachments: &attachments,
+            is_interactive: self.is_test,
+        };
+        Mail { url, authority, user, password, access_token, from, connector }.send(&letter).await
+    }
+
+    async fn sms(&self, link: &Connector, sender: &Sender, to: &str) -> Result<(), SendError> {
+        let Sender { url, user: account, password: token, from, .. } = sender;
+        let request = Sms { url, account, token, from }.request(to, &self.notice.title)?;
+        let response = timeout(SMS_TIMEOUT, exchange(link, request)).await;
+        Sms::outcome(
+            &response.map_err(|_| SendError::Unconfirmed("the SMS service takes too long".to_owned()))??,
+        )
+    }
+}
+
+fn attachment(file: &ReportFile) -> Attachment<'_> {
+    Attachment { name: &file.name, media_type: file.media_type, content: &file.content }
+}
+
+/// Returns the tenant's sender, and its access token if it uses one.
+async fn account(link: &Connector) -> Result<(Sender, Option<String>), String> {
+    let kind = &link.sink.r#type;
+    let sender = link.shared.port.state().sender(&link.sink.tenant, kind).cloned();
+    let sender = sender.ok_or_else(|| format!("needs a sender `{kind}` in its tenant"))?;
+    sender.ensure_resolved()?;
+    let token = timeout(REQUEST_TIMEOUT, access_token(link, &sender)).await;
+    let token = token.map_err(|_| "the token endpoint takes too long")?.map_err(|error| error.to_string())?;
+    Ok((sender, token))
 }
 
 async fn access_token(link: &Connector, sender: &Sender) -> Result<Option<String>, SendError> {
@@ -56,25 +160,8 @@ async fn access_token(link: &Connector, sender: &Sender) -> Result<Option<String
     if token_url.is_empty() {
         return Ok(None);
     }
-    let request = MailClient { token_url, client_id, client_secret, scope }.request()?;
-    MailClient::access_token(&exchange(link, request).await?).map(Some)
-}
-
-async fn one(
-    link: &Connector,
-    (sender, access_token): (&Sender, Option<&str>),
-    to: &str,
-    notice: &Notice,
-    files: &[Attachment<'_>],
-) -> Result<(), SendError> {
-    let Sender { url, certificate_authority: authority, user, password, from, .. } = sender;
-    if sender.id.as_str() == Sender::MAIL {
-        return Mail { url, authority, user, password, access_token, from }
-            .send_with(to, cut(&notice.title, 500), &notice.text, files)
-            .await;
-    }
-    let request = Sms { url, account: user, token: password, from }.request(to, &notice.title)?;
-    Sms::outcome(&exchange(link, request).await?)
+    let send = |request| async move { exchange(link, request).await.map_err(|error| error.to_string()) };
+    Box::pin(MailClient { token_url, client_id, client_secret, scope }.access_token(send)).await.map(Some)
 }
 
 async fn exchange(link: &Connector, request: Request<Vec<u8>>) -> Result<Response<Vec<u8>>, SendError> {

@@ -1,6 +1,7 @@
 //! Receiver types, one file each. `kinds.rs` dispatches to them; `connector.rs` has the shared code.
 
 mod aws;
+mod backlog;
 mod beats;
 mod bucket;
 mod chat;
@@ -18,6 +19,7 @@ mod pagerduty;
 mod patients;
 mod postgres;
 mod reasons;
+mod recipients;
 mod report;
 mod s3;
 mod servicenow;

@@ -9,6 +9,7 @@ use only1mcp_cluster::Opened;
 use only1mcp_domain::audit::ChainHead;
 use only1mcp_domain::ids::{Digest, PrincipalId, TenantId};
 use only1mcp_domain::model::SlotPart;
+use only1mcp_outbound::OutboundError;
 use serde_json::{Value, json};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::task::JoinSet;
@@ -17,7 +18,7 @@ use tokio_postgres::config::SslMode;
 use tokio_postgres::{Client, Config, NoTls};
 
 use super::Connector;
-use super::connect::{Stream, broken};
+use super::connect::{Stream, broken, not_connected};
 use crate::attempt::{AttemptResult, Failure};
 use crate::batch::{Batch, DAY_MS, Item, page};
 use crate::form::{Json as _, dated, or, own, parsed, uuid};
@@ -46,7 +47,12 @@ fn table(link: &Connector) -> &str {
 
 fn failed(error: tokio_postgres::Error) -> Failure {
     let Some(code) = error.code().map(|code| code.code()) else {
-        return format!("the connection fails ({error})").into();
+        let cause = OutboundError::of(&error);
+        return if cause.is_tls() {
+            not_connected(cause)
+        } else {
+            format!("the connection fails ({error})").into()
+        };
     };
     Failure::from(format!("answered SQLSTATE {}", super::connect::word(code))).advise(match code {
         "28000" | "28P01" => "check user and secret",

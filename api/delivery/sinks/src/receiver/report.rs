@@ -7,11 +7,13 @@ use only1mcp_cluster::{Period, ReportFile};
 use only1mcp_domain::audit::Severity;
 use only1mcp_domain::model::{AlertStep, ReportKind, Schedule, SinkType};
 use only1mcp_reports::Calendar;
-use only1mcp_senders::{ATTACHMENTS_BYTES_MAX, Attachment};
+use only1mcp_senders::ATTACHMENTS_BYTES_MAX;
 use serde_json::{Value, json};
 
 use super::bucket::Bucket;
-use super::{Connector, chat, mail_sms, s3};
+use super::mail_sms::Message;
+use super::recipients::Recipients;
+use super::{Connector, chat, s3};
 use crate::attempt::{AttemptResult, in_time};
 use crate::form::{Notice, cut, dated, or};
 
@@ -25,6 +27,8 @@ pub(crate) struct RunContext<'r> {
     pub(crate) period: Period,
     /// When the run was due or requested. It is the same in every attempt.
     pub(crate) due_ms: u64,
+    /// The log index of the request for a manual run, which has only one attempt; 0 for a scheduled one.
+    pub(crate) request: u64,
 }
 
 pub(crate) struct ReportDelivery<'d> {
@@ -34,10 +38,6 @@ pub(crate) struct ReportDelivery<'d> {
     keys: Vec<String>,
     attachments: Vec<ReportFile>,
     bytes: usize,
-}
-
-fn attachment(file: &ReportFile) -> Attachment<'_> {
-    Attachment { name: &file.name, media_type: file.media_type, content: &file.content }
 }
 
 impl<'d> ReportDelivery<'d> {
@@ -81,7 +81,7 @@ impl<'d> ReportDelivery<'d> {
     }
 
     /// Completes the delivery. Returns what was left out, if a retry would not help; otherwise nothing.
-    pub(crate) async fn finish(&self, summary: &str) -> AttemptResult<String> {
+    pub(crate) async fn finish(self, summary: &str) -> AttemptResult<String> {
         let (link, mut notice) = (self.link, self.notice(summary));
         match link.kind {
             SinkType::S3 => {
@@ -96,22 +96,36 @@ impl<'d> ReportDelivery<'d> {
                     ATTACHMENTS_BYTES_MAX >> 20
                 );
                 notice.text += &format!("\nWarning: {problem}.");
-                in_time(mail_sms::notify(link, notice, &[])).await?;
-                return Ok(problem);
+                let unreached = self.mail(notice).await?;
+                return Ok(if unreached.is_empty() { problem } else { format!("{unreached}; {problem}") });
             }
-            SinkType::Mail => {
-                let files: Vec<Attachment<'_>> = self.attachments.iter().map(attachment).collect();
-                in_time(mail_sms::notify(link, notice, &files)).await?;
-                // Some recipients were not reached.
-                return Ok(link.remarked());
-            }
+            SinkType::Mail => return self.mail(notice).await,
             _ => return Err("cannot receive reports".into()),
         }
         Ok(String::new())
     }
 
+    /// Fails while a recipient is to be retried. Returns who was given up.
+    async fn mail(self, notice: Notice) -> AttemptResult<String> {
+        let (link, RunContext { schedule, period, due_ms, request, .. }) = (self.link, self.run);
+        let id = format!("{} {} {} {due_ms} {request}", schedule.id, period.from_ms, period.to_ms);
+        let message = Message { id, notice, files: self.attachments, is_test: false };
+        if *request > 0 {
+            return Ok(message.send_with_retries(link).await.problem());
+        }
+        let known = link.memory().report.take().filter(|(id, _)| *id == message.id);
+        let mut recipients = known.map_or_else(|| Recipients::new(link.sink.to.len()), |(_, known)| known);
+        message.send_to_pending(link, &mut recipients).await;
+        if recipients.pending().is_empty() {
+            return Ok(recipients.problem());
+        }
+        let failure = recipients.failure();
+        link.memory().report = Some((message.id, recipients));
+        Err(failure)
+    }
+
     fn notice(&self, summary: &str) -> Notice {
-        let RunContext { schedule, calendar, period, due_ms } = self.run;
+        let RunContext { schedule, calendar, period, due_ms, .. } = self.run;
         let (tenant, id) = (&schedule.tenant, &schedule.id);
         let label = calendar.label(*period).replace('_', " to ");
         let footer = format!(
@@ -150,7 +164,7 @@ impl<'d> ReportDelivery<'d> {
 
     /// Source: `VENDORS.md`, "Cost data".
     fn directory(&self) -> String {
-        let RunContext { schedule, calendar, period, due_ms } = self.run;
+        let RunContext { schedule, calendar, period, due_ms, .. } = self.run;
         let day = |date: Date| date.strftime("%Y%m%d").to_string();
         match calendar.month(*period).filter(|_| schedule.layout == Schedule::CLOUDABILITY) {
             Some((first, next)) => {

@@ -2,14 +2,17 @@
 //! receiver closes it.
 //! Source: RFC 5424; RFC 5425 (TLS), RFC 6587 (TCP), RFC 5426 (UDP).
 
+use std::net::SocketAddr;
+
 use only1mcp_domain::audit::Severity;
 use only1mcp_domain::model::Sink;
+use only1mcp_outbound::OutboundError;
 use tokio::io::AsyncWriteExt as _;
-use tokio::net::{UdpSocket, lookup_host};
+use tokio::net::UdpSocket;
 use tokio::time::{Duration, sleep, timeout};
 
 use super::Connector;
-use super::connect::broken;
+use super::connect::{broken, not_connected};
 use crate::attempt::AttemptResult;
 use crate::batch::Item;
 use crate::form::{or, own, time};
@@ -50,7 +53,9 @@ fn message(link: &Connector, item: &Item) -> String {
 pub(super) async fn send(link: &Connector, items: &[Item]) -> AttemptResult {
     let messages: Vec<String> = items.iter().map(|item| message(link, item)).collect();
     if link.sink.url.starts_with("udp:") {
-        return datagrams(link.host()?, &messages).await.map_err(broken);
+        let ((host, port), connector) = (link.host()?, link.client()?.connector());
+        let addresses = connector.resolve(&host, port).await.map_err(not_connected)?;
+        return datagrams(&addresses, &messages).await.map_err(broken);
     }
     // Messages hold no line end: JSON and CEF escape it.
     let frame = |message: &String| match link.sink.framing.as_str() {
@@ -64,8 +69,10 @@ pub(super) async fn send(link: &Connector, items: &[Item]) -> AttemptResult {
     let mut nowhere = tokio::io::sink();
     let closed = tokio::io::copy(&mut stream, &mut nowhere);
     if is_confirmed(&link.sink) {
-        return closed.await.map(drop).map_err(|_| {
-            "did not close TLS in good order; if it never does, set `acknowledge: false`".into()
+        return closed.await.map(drop).map_err(|error| match OutboundError::of(&error) {
+            // TLS 1.3 reports a missing client certificate only now.
+            error if error.is_client_certificate() => not_connected(error),
+            _ => "did not close TLS in good order; if it never does, set `acknowledge: false`".into(),
         });
     }
     match timeout(Duration::from_secs(2), closed).await {
@@ -74,8 +81,8 @@ pub(super) async fn send(link: &Connector, items: &[Item]) -> AttemptResult {
     }
 }
 
-async fn datagrams(host: (String, u16), messages: &[String]) -> std::io::Result<()> {
-    let to = lookup_host(host).await?.next().ok_or(std::io::ErrorKind::NotFound)?;
+async fn datagrams(addresses: &[SocketAddr], messages: &[String]) -> std::io::Result<()> {
+    let to = addresses.first().ok_or(std::io::ErrorKind::NotFound)?;
     let socket = UdpSocket::bind(if to.is_ipv4() { "0.0.0.0:0" } else { "[::]:0" }).await?;
     socket.connect(to).await?;
     for burst in messages.chunks(16) {

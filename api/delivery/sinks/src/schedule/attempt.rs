@@ -1,7 +1,10 @@
 //! One attempt at a run: the report is produced once, and each sink that waits for it succeeds or fails by itself.
 
+use std::sync::Arc;
+
 use futures_util::future::join_all;
 use only1mcp_cluster::{FileReceiver, ReportAnswer, ReportFailure, ReportFile, ReportPort};
+use tokio::sync::{mpsc, oneshot};
 
 use crate::ports::JobPort;
 use crate::receiver::{Connector, ReportDelivery, RunContext};
@@ -37,26 +40,37 @@ impl FileReceiver for Deliveries<'_> {
     }
 }
 
-/// Returns one result for each of `links`, or only that of the report if there are none.
-pub(super) async fn attempt(
-    port: &dyn JobPort,
-    reports: &dyn ReportPort,
-    run: &RunContext<'_>,
-    links: &[&Connector],
-) -> Vec<Delivered> {
-    let mut deliveries =
-        Deliveries { port, all: links.iter().map(|link| Ok(ReportDelivery::new(link, run))).collect() };
-    let summary = reports.run(run.schedule, run.period, &mut deliveries).await;
-    if links.is_empty() {
-        return vec![summary.map(drop)];
+pub(super) struct Attempt<'a> {
+    pub(super) run: RunContext<'a>,
+    pub(super) links: Vec<Arc<Connector>>,
+    /// Dropped when the report has been produced.
+    pub(super) produced: oneshot::Sender<()>,
+    /// Gets each sink's id and result as soon as that is known. Without sinks, it gets the result of the report under
+    /// the empty id.
+    pub(super) results: mpsc::UnboundedSender<(String, Delivered)>,
+}
+
+impl Attempt<'_> {
+    pub(super) async fn make(self, port: &dyn JobPort, reports: &dyn ReportPort) {
+        let Self { run, links, produced, results } = self;
+        let mut deliveries =
+            Deliveries { port, all: links.iter().map(|link| Ok(ReportDelivery::new(link, &run))).collect() };
+        let summary = reports.run(run.schedule, run.period, &mut deliveries).await;
+        drop(produced);
+        if links.is_empty() {
+            let _ = results.send((String::new(), summary.map(drop)));
+            return;
+        }
+        let summary = summary
+            .and_then(|text| if port.is_fresh() { Ok(text) } else { Err(ReportFailure::retryable(STALE)) });
+        let (summary, results, mut finishing) = (&summary, &results, Vec::new());
+        for (link, delivery) in links.iter().zip(deliveries.all) {
+            finishing.push(async move {
+                let _ = results.send((link.sink.id.to_string(), finish(delivery, summary).await));
+            });
+        }
+        join_all(finishing).await;
     }
-    let summary = summary
-        .and_then(|text| if port.is_fresh() { Ok(text) } else { Err(ReportFailure::retryable(STALE)) });
-    let mut finishing = Vec::new();
-    for delivery in deliveries.all {
-        finishing.push(finish(delivery, &summary));
-    }
-    join_all(finishing).await
 }
 
 async fn finish(

@@ -96,6 +96,10 @@ impl Worker {
         last_error: String,
     ) -> Result<bool, JobLost> {
         let (job, fence) = (self.id.clone(), self.fence);
+        let (cursor, attempts, last_error) = match self.held_cursor() {
+            Some((held, why)) => (cursor.min(AuditIndex(held)), attempts.max(1), shorten(&why)),
+            None => (cursor, attempts, last_error),
+        };
         // The worker for the previous record revision may have committed a report since this one started.
         let cursor = self
             .shared

@@ -19,20 +19,23 @@ const MAILBOX: &str = "gate@example.com";
 type Verdict = Box<dyn FnMut(&str, &str) -> u16 + Send>;
 
 /// An SMTP server with password logins turned off.
-struct Exchange {
+pub struct Exchange {
     url: String,
     verdict: Mutex<Verdict>,
     /// The subject and the recipient of each accepted mail.
     accepted: Mutex<Vec<String>>,
+    /// The subject, the recipient and the `Message-ID` of each attempt.
+    attempts: Mutex<Vec<[String; 3]>>,
 }
 
 impl Exchange {
-    async fn start(verdict: impl FnMut(&str, &str) -> u16 + Send + 'static) -> Arc<Self> {
+    pub async fn start(verdict: impl FnMut(&str, &str) -> u16 + Send + 'static) -> Arc<Self> {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let server = Arc::new(Self {
             url: format!("smtp://{}", listener.local_addr().unwrap()),
             verdict: Mutex::new(Box::new(verdict)),
             accepted: Mutex::default(),
+            attempts: Mutex::default(),
         });
         let own = server.clone();
         tokio::spawn(async move {
@@ -41,6 +44,23 @@ impl Exchange {
             }
         });
         server
+    }
+
+    pub fn set_verdict(&self, verdict: impl FnMut(&str, &str) -> u16 + Send + 'static) {
+        *self.verdict.lock().unwrap() = Box::new(verdict);
+    }
+
+    /// The subjects that a recipient got, in order.
+    pub fn inbox(&self, name: &str) -> Vec<String> {
+        let (accepted, to) = (self.accepted.lock().unwrap(), format!(" {name}@example.com"));
+        accepted.iter().filter_map(|mail| mail.strip_suffix(&to)).map(str::to_owned).collect()
+    }
+
+    /// The `Message-ID` of each attempt at one mail.
+    pub fn ids(&self, subject: &str, name: &str) -> Vec<String> {
+        let attempts = self.attempts.lock().unwrap();
+        let own = attempts.iter().filter(|[other, to, _]| other == subject && to.starts_with(name));
+        own.map(|[.., id]| id.clone()).collect()
     }
 
     async fn serve(self: Arc<Self>, stream: TcpStream) -> std::io::Result<()> {
@@ -63,10 +83,12 @@ impl Exchange {
                 }
                 "DATA" => {
                     writer.write_all(b"354 continue\r\n").await?;
-                    let mut subject = String::new();
+                    let (mut subject, mut id) = (String::new(), String::new());
                     while let Some(line) = lines.next_line().await?.filter(|line| line != ".") {
                         subject.extend(line.strip_prefix("Subject: "));
+                        id.extend(line.strip_prefix("Message-ID: "));
                     }
+                    self.attempts.lock().unwrap().push([subject.clone(), to.clone(), id]);
                     let code = self.verdict.lock().unwrap()(&to, &subject);
                     self.accepted.lock().unwrap().extend((code == 250).then(|| format!("{subject} {to}")));
                     format!("{code} done")
@@ -79,7 +101,7 @@ impl Exchange {
     }
 }
 
-fn sender(id: &str, url: &str, user: &str, from: &str) -> Sender {
+pub fn sender(id: &str, url: &str, user: &str, from: &str) -> Sender {
     Sender {
         tenant: TenantId::system(),
         id: RecordId::new(id).unwrap(),
@@ -95,7 +117,7 @@ fn sender(id: &str, url: &str, user: &str, from: &str) -> Sender {
 }
 
 /// A sender for the server, with a token endpoint of its own. A token for another scope is of no use there.
-async fn oauth_sender(server: &Exchange) -> Sender {
+pub async fn oauth_sender(server: &Exchange) -> Sender {
     let endpoint = Receiver::with(|request| {
         let client = ["grant_type", "client_id", "client_secret"].map(|name| request.field(name));
         if client != ["client_credentials", "app", "sesame"] {

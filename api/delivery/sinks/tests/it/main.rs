@@ -18,6 +18,7 @@ mod node;
 mod notices;
 mod patients;
 mod receiver;
+mod recipients;
 mod schedules;
 mod sinks;
 mod spikes;

@@ -5,11 +5,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use bytes::Bytes;
 use futures_util::future::BoxFuture;
-use http::{Request, Response};
-use http_body_util::Full;
-use hyper::body::Incoming;
 use only1mcp_domain::State;
 use only1mcp_domain::activity::{Batch, CallOutcome, Completion, Record};
 use only1mcp_domain::audit::{AuditEvent, ChainedEvent, decode};
@@ -22,10 +18,9 @@ use only1mcp_domain::row::RowValue;
 use only1mcp_domain::secret;
 use only1mcp_domain::state::Versioned;
 use only1mcp_domain::time::TimestampMs;
-use only1mcp_gateway::Outbound;
 use only1mcp_index::{IndexBuilder, Indexes, Probe, Segment, SegmentIndex, Span, Step};
 use only1mcp_sinks::Runner;
-use only1mcp_sinks::ports::{HttpPort, JobPort};
+use only1mcp_sinks::ports::JobPort;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep};
 
@@ -69,15 +64,6 @@ pub struct Memory {
     /// In the order of their times.
     pub cost_records: Mutex<Vec<only1mcp_domain::cost::CostRecord>>,
     pub totals: Mutex<BTreeMap<only1mcp_sinks::ports::TotalsKey, Vec<u8>>>,
-}
-
-/// The gateway's HTTP client, as the product uses it.
-pub struct HttpClient(pub Outbound);
-
-impl HttpPort for HttpClient {
-    fn send(&self, request: Request<Full<Bytes>>) -> BoxFuture<'_, Result<Response<Incoming>, String>> {
-        Box::pin(self.0.send(request))
-    }
 }
 
 /// One of the two nodes.
@@ -210,8 +196,7 @@ impl Memory {
             cut_off,
             proposals_failed: AtomicU64::new(0),
         });
-        let http = HttpClient(Outbound::new(Duration::from_secs(5), &[]));
-        let runner = Runner::new(node.clone(), Arc::new(http), self.clone()).with_supervisor(tasks);
+        let runner = Runner::new(node.clone(), self.clone()).with_supervisor(tasks);
         self.runners.lock().unwrap().push(runner.clone());
         tokio::spawn(runner.with_reports(Arc::new(crate::schedules::Reports)).run());
         node
@@ -279,6 +264,7 @@ impl Memory {
             description: String::new(),
             created_at: TimestampMs(NOW_MS),
             created_by: "root".to_owned(),
+            key_reference: String::new(),
             old_keys: Vec::new(),
             disabled: None,
         };

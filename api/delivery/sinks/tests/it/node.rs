@@ -1,7 +1,6 @@
 //! The rest of a node for the cluster in memory, and short ways to its sinks and alerts.
 
 use std::sync::Arc;
-use std::time::Duration;
 
 use futures_util::future::BoxFuture;
 use only1mcp_capacity::{DiskTrend, NodeFigures, Report, of_node, of_state};
@@ -14,13 +13,11 @@ use only1mcp_domain::ids::{AuditIndex, NodeId, RecordId, TenantId};
 use only1mcp_domain::ledger::{AccountKey, LimitId};
 use only1mcp_domain::model::{Alert, AlertSource, AnyRecord, Measure, Sink, SinkType};
 use only1mcp_domain::time::{LocalTime, TimestampMs, Zones};
-use only1mcp_gateway::Outbound;
 use only1mcp_proofs::exported::ExportSigned;
-use only1mcp_sinks::ports::{Credentials, HttpPort, Member, NodePort, TotalsKey};
-use rustls::ClientConfig;
+use only1mcp_sinks::ports::{Credentials, Member, NodePort, TotalsKey};
 use rustls::pki_types::CertificateDer;
 
-use crate::memory::{HttpClient, Memory, NOW_MS, eventually};
+use crate::memory::{Memory, NOW_MS, eventually};
 
 pub const MINUTE_MS: u64 = 60_000;
 pub const HOUR_MS: u64 = 60 * MINUTE_MS;
@@ -108,8 +105,8 @@ impl Zones for Memory {
 }
 
 impl NodePort for Memory {
-    fn trusting(&self, _: Vec<CertificateDer<'static>>) -> Option<(Arc<dyn HttpPort>, ClientConfig)> {
-        Some((Arc::new(HttpClient(Outbound::new(Duration::from_secs(5), &[]))), Outbound::tls(&[])?))
+    fn authorities(&self) -> &[CertificateDer<'static>] {
+        &[]
     }
 
     fn aws_credentials(&self) -> BoxFuture<'_, Result<Credentials, String>> {

@@ -44,7 +44,7 @@ impl ReportPort for Reports {
     }
 }
 
-fn schedule(sinks: &[&str]) -> Schedule {
+pub fn schedule(sinks: &[&str]) -> Schedule {
     let new = Schedule::new(
         TenantId::system(),
         RecordId::new("daily").unwrap(),
@@ -54,14 +54,14 @@ fn schedule(sinks: &[&str]) -> Schedule {
     Schedule { sinks: sinks.iter().map(ToString::to_string).collect(), run_as: "root".into(), ..new }
 }
 
-fn cluster() -> (Arc<Memory>, [Arc<Node>; 2]) {
+pub fn cluster() -> (Arc<Memory>, [Arc<Node>; 2]) {
     let memory = Memory::new();
     memory.set_level(FEATURE_LEVEL_ANALYTICS);
     let nodes = [memory.node(1), memory.node(2)];
     (memory, nodes)
 }
 
-async fn chat(memory: &Memory, id: &str) -> Arc<Receiver> {
+pub async fn chat(memory: &Memory, id: &str) -> Arc<Receiver> {
     let receiver = Receiver::start(&[]).await;
     memory.keep(Sink {
         id: RecordId::new(id).unwrap(),
@@ -76,11 +76,11 @@ fn titles(receiver: &Receiver) -> Vec<String> {
     receiver.received().iter().map(|request| title(request.json()["text"].as_str().unwrap())).collect()
 }
 
-fn delivery(memory: &Memory, position: usize) -> Delivery {
+pub fn delivery(memory: &Memory, position: usize) -> Delivery {
     memory.state().plain.schedule_states.values().next().unwrap().value.deliveries[position].clone()
 }
 
-async fn reaches(memory: &Memory, position: usize, days: u64) {
+pub async fn reaches(memory: &Memory, position: usize, days: u64) {
     eventually("the runs are complete", || delivery(memory, position).until_ms == TODAY_MS + days * DAY_MS)
         .await;
 }
@@ -113,6 +113,7 @@ async fn failing_sink_delays_only_itself() {
     memory.advance_clock(2 * DAY_MS);
     memory.assign_job(schedule(&[]).job(), 1);
     reaches(&memory, 1, 2).await;
+    eventually("the failure is recorded", || delivery(&memory, 0).attempts > 0).await;
     let Delivery { attempts, last_error, until_ms, .. } = delivery(&memory, 0);
     assert_eq!((attempts, last_error.as_str(), until_ms), (1, "answered HTTP 503", 0));
     down.set_default_answer(Answer::Status(200));
