@@ -6,6 +6,7 @@ use futures_util::future::BoxFuture;
 use http::header::{DATE, LOCATION};
 use http::{Request, StatusCode};
 use only1mcp_domain::model::{Protocol, Provider};
+use only1mcp_domain::secret_reference::HasSecrets as _;
 use only1mcp_domain::time::TimestampMs;
 use url::Url;
 
@@ -35,7 +36,7 @@ pub fn try_provider(
     Box::pin(async move {
         let failed =
             |error: ProviderError| Diagnosis { problems: vec![error.to_string()], warnings: Vec::new() };
-        diagnose(provider, fetch, now).await.unwrap_or_else(failed)
+        diagnose(provider, crate::for_tenant(&fetch, &provider.tenant), now).await.unwrap_or_else(failed)
     })
 }
 
@@ -44,6 +45,7 @@ async fn diagnose(
     fetch: Arc<dyn Fetch>,
     now: TimestampMs,
 ) -> Result<Diagnosis, ProviderError> {
+    provider.ensure_resolved().map_err(ProviderError::Unusable)?;
     let (mut problems, warnings) = match provider.protocol() {
         Protocol::Password => Default::default(),
         Protocol::Ldap => {
@@ -51,7 +53,7 @@ async fn diagnose(
             (found.errors, found.warnings)
         }
         Protocol::Tokens => {
-            let keys = Issuers::new(fetch.clone()).keys(&provider.issuer, None).await;
+            let keys = Issuers::new(fetch.clone()).keys(&provider.tenant, &provider.issuer, None).await;
             (keys.err().iter().map(ToString::to_string).collect(), Vec::new())
         }
         Protocol::OpenId | Protocol::OAuth | Protocol::Saml => {

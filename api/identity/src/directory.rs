@@ -1,6 +1,7 @@
 //! Authenticates and looks up users in an LDAP directory.
 
 use only1mcp_domain::model::Provider;
+use only1mcp_domain::secret_reference::HasSecrets as _;
 use only1mcp_ldap::{AMBIGUOUS_NAME, Directory, LdapError};
 use serde_json::{Map, Value};
 use tokio::sync::Semaphore;
@@ -30,6 +31,7 @@ pub(crate) fn of(provider: &Provider) -> Directory<'_> {
     attributes.sort_unstable();
     attributes.dedup();
     Directory {
+        tenant: provider.tenant.as_str(),
         server: &provider.server,
         authority: &provider.certificate_authority,
         bind_dn: &provider.bind_dn,
@@ -59,6 +61,7 @@ impl Directories {
         name: &str,
         password: Option<&str>,
     ) -> Result<Option<Person>, ProviderError> {
+        provider.ensure_resolved().map_err(ProviderError::Unusable)?;
         let directory = of(provider);
         let found = match password {
             Some(password) => {

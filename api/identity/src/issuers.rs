@@ -7,7 +7,10 @@ use arc_swap::ArcSwapOption;
 use futures_util::future::BoxFuture;
 use http::header::{ACCEPT, USER_AGENT};
 use http::{Request, Response};
+use only1mcp_domain::ids::TenantId;
+use only1mcp_outbound::Requester;
 use serde_json::{Map, Value};
+use tokio::sync::OwnedMutexGuard;
 use tokio::time::{Duration, Instant};
 
 use crate::keys::KeySet;
@@ -27,6 +30,20 @@ pub trait Fetch: Send + Sync + 'static {
     /// Returns the response. The request has a deadline, follows no redirects and limits the response size.
     /// Errors: the reason, as text for the caller.
     fn send(&self, request: Request<Vec<u8>>) -> BoxFuture<'static, Result<Response<Vec<u8>>, String>>;
+}
+
+/// Returns a client whose requests may present the client certificates that the node grants to `tenant`.
+pub fn for_tenant(fetch: &Arc<dyn Fetch>, tenant: &TenantId) -> Arc<dyn Fetch> {
+    Arc::new(TenantFetch(fetch.clone(), Requester::tenant(tenant.as_str())))
+}
+
+struct TenantFetch(Arc<dyn Fetch>, Requester);
+
+impl Fetch for TenantFetch {
+    fn send(&self, mut request: Request<Vec<u8>>) -> BoxFuture<'static, Result<Response<Vec<u8>>, String>> {
+        request.extensions_mut().insert(self.1.clone());
+        self.0.send(request)
+    }
 }
 
 /// Returns the body of a successful response.
@@ -50,12 +67,13 @@ pub(crate) struct Issuers {
 #[derive(Default)]
 struct Issuer {
     found: ArcSwapOption<Found>,
-    /// When and how the latest attempt failed. Locked during an attempt.
-    attempt: Arc<tokio::sync::Mutex<Option<(Instant, String)>>>,
+    /// Locked during an attempt.
+    attempt: Arc<tokio::sync::Mutex<Attempts>>,
 }
 
-/// The latest attempt, locked during the next one.
-type Attempt = tokio::sync::OwnedMutexGuard<Option<(Instant, String)>>;
+/// When each tenant last tried, and why that failed. A tenant that lacks the client certificate which the issuer
+/// demands must not keep the others from trying.
+type Attempts = BTreeMap<TenantId, (Instant, String)>;
 
 struct Found {
     keys: Arc<KeySet>,
@@ -68,14 +86,20 @@ impl Issuers {
     }
 
     /// Returns the issuer's keys. If the key `id` is not among those known, they are fetched again.
-    pub(crate) async fn keys(&self, name: &str, id: Option<&str>) -> Result<Arc<KeySet>, TokenError> {
+    pub(crate) async fn keys(
+        &self,
+        tenant: &TenantId,
+        name: &str,
+        id: Option<&str>,
+    ) -> Result<Arc<KeySet>, TokenError> {
         let issuer = self.issuer(name);
         if let Some(keys) = issuer.keys(id, FRESH) {
             return Ok(keys);
         }
         // Runs in its own task, so that a canceled caller does not abort the fetch for the others.
-        let fetch =
-            |attempt| tokio::spawn(issuer.clone().fetch(self.fetch.clone(), name.to_owned(), attempt));
+        let fetch = |attempt| {
+            tokio::spawn(issuer.clone().fetch(self.fetch.clone(), tenant.clone(), name.to_owned(), attempt))
+        };
         // A known key stays valid during the refresh, so that no call waits for an unavailable issuer.
         if let Some(keys) = issuer.keys(id, KEPT) {
             issuer.attempt.clone().try_lock_owned().ok().map(fetch);
@@ -110,13 +134,19 @@ impl Issuer {
     }
 
     /// Fetches the keys, unless that was tried a moment ago. Returns why it failed; empty if it did not.
-    async fn fetch(self: Arc<Self>, client: Arc<dyn Fetch>, name: String, mut attempt: Attempt) -> String {
-        if let Some((at, why)) = &*attempt
-            && at.elapsed() < PAUSE
-        {
+    async fn fetch(
+        self: Arc<Self>,
+        client: Arc<dyn Fetch>,
+        tenant: TenantId,
+        name: String,
+        mut attempts: OwnedMutexGuard<Attempts>,
+    ) -> String {
+        attempts.retain(|_, (at, _)| at.elapsed() < PAUSE);
+        let succeeded = attempts.values().find(|(_, why)| why.is_empty());
+        if let Some((_, why)) = succeeded.or_else(|| attempts.get(&tenant)) {
             return why.clone();
         }
-        let why = match fetch_keys(&*client, &name).await {
+        let why = match fetch_keys(&*for_tenant(&client, &tenant), &name).await {
             Ok(keys) => {
                 self.found.store(Some(Arc::new(Found { keys: Arc::new(keys), at: Instant::now() })));
                 String::new()
@@ -126,7 +156,7 @@ impl Issuer {
                 why
             }
         };
-        *attempt = Some((Instant::now(), why.clone()));
+        attempts.insert(tenant, (Instant::now(), why.clone()));
         why
     }
 }

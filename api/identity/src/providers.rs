@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use futures_util::future::BoxFuture;
 use only1mcp_domain::model::{Protocol, Provider};
+use only1mcp_domain::secret_reference::HasSecrets as _;
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_saml::IdentityProvider;
 pub use only1mcp_saml::LoginRequest;
@@ -124,7 +125,8 @@ impl Providers {
     }
 
     async fn discover<'p>(&self, provider: &'p Provider) -> Result<RedirectProvider<'p>, ProviderError> {
-        let fetch = self.fetch.clone();
+        provider.ensure_resolved().map_err(ProviderError::Unusable)?;
+        let fetch = crate::for_tenant(&self.fetch, &provider.tenant);
         match provider.protocol() {
             _ if provider.is_unfinished() => Err(ProviderError::Unusable(UNFINISHED.to_owned())),
             _ if provider.is_github() => Ok(RedirectProvider::GitHub(GitHub(OAuth { provider, fetch }))),

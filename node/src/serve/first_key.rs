@@ -5,10 +5,10 @@ use std::path::Path;
 use anyhow::{Context as _, ensure};
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use hyper::Request;
-use only1mcp_gateway::Outbound;
 use only1mcp_node_protocols::erasure;
 use only1mcp_node_protocols::members::form::{self, ADMINISTRATOR};
 use only1mcp_node_protocols::phase::Phase;
+use only1mcp_outbound::{Connector, Outbound, TlsOptions};
 use serde_json::json;
 use tokio::time::{Duration, sleep, timeout};
 use zeroize::Zeroizing;
@@ -84,8 +84,13 @@ async fn patch_secret(account: &Path, name: &str, patch: String) -> anyhow::Resu
     .header("content-type", "application/merge-patch+json")
     .header("user-agent", "only1mcp")
     .body(patch.into())?;
-    let client = Outbound::new(REQUEST_TIMEOUT, &tls::authorities(&account.join("ca.crt"))?);
-    let status = timeout(REQUEST_TIMEOUT, client.send(request)).await?.map_err(anyhow::Error::msg)?.status();
+    let trust = TlsOptions::trusting(&tls::authorities(&account.join("ca.crt"))?);
+    // The API server is inside the cluster, where an egress proxy cannot reach it.
+    let client: Outbound = Outbound::with(Connector::new(REQUEST_TIMEOUT).with_tls(trust).without_proxy());
+    let status = timeout(REQUEST_TIMEOUT, client.send(request))
+        .await?
+        .context("Kubernetes cannot be reached")?
+        .status();
     ensure!(
         status.is_success(),
         "Kubernetes answers {status}: it has to exist, and the pod's service account needs `patch` on it"

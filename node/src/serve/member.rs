@@ -26,6 +26,7 @@ use only1mcp_node_protocols::members::leadership::hand_over;
 use only1mcp_node_protocols::members::recall::RecallService;
 use only1mcp_node_protocols::members::{leave, node_record, timing_change};
 use only1mcp_node_protocols::proofs::{self, Checkpoints};
+use only1mcp_outbound::Outbound;
 use only1mcp_ports::{
     ConsensusPort, DeferredRoutes, ForwardService, GatewayPort, JournalFile, LoginCluster, PeerHomes,
     Threads, run_on,
@@ -52,6 +53,7 @@ use crate::serve::ports::issuers::IssuerClient;
 use crate::serve::ports::log_damage;
 use crate::serve::ports::proofs::{Proofs, witness_client};
 use crate::serve::ports::recordings::{self, RecordingService};
+use crate::serve::ports::secrets::SecretsNode;
 use crate::serve::ports::sinks::SinksNode;
 use crate::serve::ports::totals::TotalsBlobs;
 use crate::serve::ports::wall_clock::WallClock;
@@ -65,7 +67,7 @@ use crate::tls::{self, CertificateStore, ExpectedPeer, NodeConnector};
 
 /// A connection attempt to a peer fails after this, and is repeated later.
 const CONNECT_MS_MAX: u64 = 2_000;
-/// The timeout for a connection to a webhook's or witness's host.
+/// The timeout for a connection to an identity provider or a witness.
 const OUTBOUND_CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 /// How long a node that leaves waits for another member to copy its last recordings.
 const RECORDINGS_COPY_TIMEOUT: Duration = Duration::from_secs(5);
@@ -321,41 +323,47 @@ impl Joined {
                 enforcer.notice(only1mcp_domain::activity::NoticeKind::Alarm, what);
             }
         });
+        let secrets = SecretsNode {
+            handle: self.handle.clone(),
+            enforcer: enforcer.clone(),
+            personal: self.personal.clone(),
+        };
+        let secrets = Box::pin(secrets.start(config, &mut self.tasks)).await;
         readiness.watch(enforcer.clone());
         let low_disk = disk_watch::start(config, self.handle.clone(), enforcer.clone(), &mut self.tasks);
         network::enforce(guard, &enforcer, &mut self.tasks);
         let locator = guard.clone();
         self.personal.locate_with(move |ip| locator.country_code(ip));
 
-        let outside = only1mcp_gateway::Outbound::new(OUTBOUND_CONNECT_TIMEOUT, &authorities.webhooks);
+        let outside = Outbound::new(OUTBOUND_CONNECT_TIMEOUT, &authorities.webhooks);
         let (issuers, own) = (Arc::new(IssuerClient(outside.clone())), Arc::new(OwnTokens::default()));
         let login = LoginCluster {
+            secrets: secrets.clone(),
             enforcer: enforcer.clone(),
             cluster: cluster.clone(),
             personal: self.personal.clone(),
         };
         let tokens = Arc::new(Tokens::new(issuers.clone()));
-        let strangers = Arc::new(IssuerClient(only1mcp_gateway::Outbound::public(OUTBOUND_CONNECT_TIMEOUT)));
-        let upstreams = Arc::new(IssuerClient(only1mcp_gateway::Outbound::new(
-            OUTBOUND_CONNECT_TIMEOUT,
-            &authorities.upstreams,
-        )));
+        let strangers = Arc::new(IssuerClient(Outbound::public(OUTBOUND_CONNECT_TIMEOUT)));
+        let upstreams =
+            Arc::new(IssuerClient(Outbound::new(OUTBOUND_CONNECT_TIMEOUT, &authorities.upstreams)));
         let ways =
             only1mcp_login::HttpClients { providers: issuers.clone(), upstreams, untrusted: strangers };
         let logins = only1mcp_login::Logins::new(Arc::new(login), ways, (own.clone(), tokens.clone()));
         let (login, console_logins) = (logins.router(), logins.console());
-        let sandbox = Arc::new(config.sandbox_layout());
-        self.tasks.restarting("sandbox_homes", (self.handle.clone(), sandbox.clone()), |(handle, layout)| {
+        let processes = super::ports::processes::start(config)?;
+        let sandbox = processes.layout.clone();
+        self.tasks.restarting("sandbox_homes", (self.handle.clone(), sandbox), |(handle, layout)| {
             super::watch::sandbox_homes::run(handle, layout)
         });
         let gateway_port = Arc::new(GatewayPort::new(
             enforcer.clone(),
             cluster,
-            self.personal.clone(),
+            (self.personal.clone(), secrets.clone()),
             (tokens, own),
             logins,
             self.recorder.clone(),
-            (sandbox.clone(), crate::confine::base_args()),
+            processes.clone(),
         ));
         let limits = only1mcp_gateway::Config {
             body_bytes_max: config.http.body_bytes_max,
@@ -373,8 +381,7 @@ impl Joined {
 
         let alarm = enforcer.clone();
         let alarm = Box::new(move |what| alarm.notice(only1mcp_domain::activity::NoticeKind::Alarm, what));
-        let witnesses =
-            Arc::new(proofs::Witnesses::new(witness_client(outside.clone()), &config.witnesses, alarm)?);
+        let witnesses = Arc::new(proofs::Witnesses::new(witness_client(&outside), &config.witnesses, alarm)?);
         self.tasks.restarting(
             "signing",
             (self.checkpoints.clone(), witnesses),
@@ -407,9 +414,10 @@ impl Joined {
             capacity: self.capacity.clone(),
         };
         let runner =
-            singleton_jobs::start(&self.handle, &enforcer, outside, node, &self.threads, &mut self.tasks);
+            singleton_jobs::start(&self.handle, &enforcer, &secrets, node, &self.threads, &mut self.tasks);
         let followed = Arc::new(DirectoryStatus::new(config.apply.is_some()));
         let sources = metrics::Sources {
+            secrets: secrets.clone(),
             enforcer: enforcer.clone(),
             gateway: gateway.clone(),
             handle: self.handle.clone(),
@@ -433,6 +441,7 @@ impl Joined {
         let job = BackupJob { config: config.backup.clone(), node: backup.clone(), personal };
         self.tasks.restarting("backups", job, BackupJob::run);
         let ports = Ports {
+            secrets: secrets.clone(),
             cluster,
             sinks: Arc::new(runner.clone()),
             recordings: Arc::new(RecordingService(self.recorder.clone())),
@@ -447,11 +456,19 @@ impl Joined {
             totals,
             zones: Arc::new(SystemZones),
             personal: self.personal.clone(),
-            sql: super::ports::sql::engine(&sandbox),
+            sql: super::ports::sql::engine(processes),
             sql_slots: Arc::default(),
             gateway: Arc::new(super::ports::gateway::AdminGateway(gateway.clone())),
             traffic: Arc::default(),
         };
+        if let Some(archive) = config.archive.as_ref().filter(|archive| archive.rotate_days > 0) {
+            let input = (self.handle.clone(), archive.rotate_days);
+            self.tasks.restarting(
+                "archive_key",
+                input,
+                only1mcp_node_protocols::encryption::archive_key::run,
+            );
+        }
         self.tasks.restarting("erasure", self.personal.clone(), erasure::run);
         self.tasks.restarting("recordings", self.recorder.clone(), Recorder::run);
         let reports = Arc::new(only1mcp_admin::ScheduledReports::new(ports.clone()));

@@ -2,13 +2,18 @@
 
 use ldap3::adapters::PagedResults;
 use ldap3::controls::RawControl;
-use ldap3::{Ldap, LdapConnAsync, LdapConnSettings, LdapResult, Scope};
+use ldap3::{Ldap, LdapConnAsync, LdapConnSettings, LdapResult, Scope, StdStream};
+use only1mcp_outbound::{Connector, Requester, TlsOptions, parse_certificates};
 use tokio::task::JoinSet;
+use tokio::time::Duration;
 use url::Url;
 
 use crate::entry::{Entry, Range};
-use crate::error::{LdapError, broken, unusable};
-use crate::{bind, tls};
+use crate::error::{LdapError, broken, not_connected, unusable};
+use crate::{Directory, bind};
+
+/// Below the deadline of a login, so that the error names the cause.
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(8);
 
 /// Tried in turn while the server rejects the page size, or paging as such. The first is below the usual limits: 500
 /// of OpenLDAP, 1,000 of Active Directory.
@@ -29,7 +34,8 @@ pub(crate) struct Connection {
 }
 
 impl Connection {
-    pub async fn open(server: &str, authority: &str) -> Result<Self, LdapError> {
+    pub async fn open(directory: &Directory<'_>) -> Result<Self, LdapError> {
+        let Directory { tenant, server, authority, .. } = *directory;
         let is_fit = |url: &Url| {
             matches!(url.scheme(), "ldap" | "ldaps") && url.host_str().is_some_and(|host| !host.is_empty())
         };
@@ -37,9 +43,19 @@ impl Connection {
             .ok()
             .filter(is_fit)
             .ok_or_else(|| unusable("its address is neither ldaps://HOST nor ldap://HOST"))?;
+        let mut connector = Connector::new(CONNECT_TIMEOUT).on_behalf_of(Requester::tenant(tenant));
+        if !authority.trim().is_empty() {
+            let authorities = parse_certificates(authority.as_bytes())
+                .map_err(|_| unusable("its authority is not a list of certificates in PEM"))?;
+            connector = connector.with_tls(TlsOptions::trusting(&authorities));
+        }
+        let (host, is_starttls) = (url.host_str().unwrap_or_default(), url.scheme() == "ldap");
+        let port = url.port().unwrap_or(if is_starttls { 389 } else { 636 });
+        let tcp = Box::pin(connector.tcp(host, port)).await.map_err(not_connected)?;
         let settings = LdapConnSettings::new()
-            .set_config(tls::config(authority).await?)
-            .set_starttls(url.scheme() == "ldap");
+            .set_std_stream(StdStream::Tcp(tcp.into_std().map_err(unusable)?))
+            .set_config(connector.tls_config(host, port).map_err(not_connected)?)
+            .set_starttls(is_starttls);
         let opened = Box::pin(LdapConnAsync::from_url_with_settings(settings, &url)).await;
         let (socket, ldap) = opened.map_err(|error| match error {
             ldap3::LdapError::LdapResult { .. } => {

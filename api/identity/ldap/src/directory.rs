@@ -25,6 +25,8 @@ const ROOT_ATTRIBUTES: [&str; 3] = ["supportedCapabilities", "defaultNamingConte
 /// Where a directory is, and how people and groups are found in it.
 #[derive(Clone)]
 pub struct Directory<'a> {
+    /// Decides which of the node's client certificates may be presented.
+    pub tenant: &'a str,
     /// `ldaps://HOST[:PORT]`, or `ldap://HOST[:PORT]` for StartTLS.
     pub server: &'a str,
     /// Certificates in PEM that are trusted beside the system's. May be empty.
@@ -130,7 +132,7 @@ impl Directory<'_> {
 
     /// Returns a connection of the bind account, and what the server says of itself.
     pub(crate) async fn connect(&self) -> Result<(Connection, Entry), LdapError> {
-        let mut connection = Connection::open(self.server, self.authority).await?;
+        let mut connection = Connection::open(self).await?;
         self.bind(&mut connection).await?;
         let root = connection.root(&ROOT_ATTRIBUTES).await?;
         Ok((connection, root))

@@ -1,5 +1,7 @@
 //! Keeps "this person is gone" apart from "the directory cannot tell": only the first is a reason to end sessions.
 
+use only1mcp_outbound::OutboundError;
+
 /// The only refusal that comes before the password is checked, so it must not be shown to the person.
 pub const AMBIGUOUS_NAME: &str = "the name fits more than one account";
 
@@ -25,13 +27,17 @@ pub(crate) fn unusable(why: impl ToString) -> LdapError {
     LdapError::Unusable(why.to_string())
 }
 
+pub(crate) fn not_connected(error: OutboundError) -> LdapError {
+    unusable(format!("the connection fails ({error})"))
+}
+
 /// Words a failure of the library. A server's own text is left out, because it can name people.
 pub(crate) fn broken(error: ldap3::LdapError) -> LdapError {
     unusable(match error {
         ldap3::LdapError::LdapResult { result } => {
             format!("it answers with result code {}{}", result.rc, meaning(result.rc))
         }
-        ldap3::LdapError::Io { source } => format!("the connection fails ({source})"),
+        ldap3::LdapError::Io { source } => return not_connected(OutboundError::of(&source)),
         ldap3::LdapError::DNSName { .. } => "its host is neither a name nor an IPv4 address".to_owned(),
         _ => "the connection breaks off".to_owned(),
     })

@@ -16,7 +16,6 @@ mod filter;
 mod fuzz_tests;
 mod groups;
 mod problems;
-mod tls;
 
 pub use account::Account;
 pub use directory::Directory;

@@ -9,9 +9,9 @@ use anyhow::{Context as _, bail};
 use clap::{Args, ValueEnum};
 use hyper_util::rt::TokioIo;
 use only1mcp_client::{AdminClient, Api};
+use only1mcp_outbound::Connector;
 use only1mcp_proto::admin as pb;
 use rustls::pki_types::ServerName;
-use tokio::net::TcpStream;
 use tokio_rustls::TlsConnector;
 use tonic::metadata::{Ascii, MetadataValue};
 use tonic::service::Interceptor;
@@ -20,7 +20,7 @@ use tonic::transport::{Channel, Endpoint, Uri};
 use tonic::{Request, Status};
 
 use super::failover::Nodes;
-use super::long_operation;
+use super::{long_operation, outbound};
 use crate::audit::WALK;
 use crate::output::{Output, Printer};
 use crate::parse;
@@ -216,9 +216,10 @@ impl Connection {
             _ => bail!("{named} must begin with https:// or http://"),
         };
         let endpoint = Endpoint::from(uri).connect_timeout(CONNECT);
+        let tcp = outbound::connector()?;
         let connector = tower::service_fn(move |_: Uri| {
-            let (host, tls) = (host.clone(), tls.clone());
-            async move { connect(&host, port, tls).await.map(TokioIo::new) }
+            let (tcp, host, tls) = (tcp.clone(), host.clone(), tls.clone());
+            async move { connect(&tcp, &host, port, tls).await.map(TokioIo::new) }
         });
         let connecting = endpoint.connect_with_connector(connector).await;
         connecting.with_context(|| format!("cannot connect to {named}"))
@@ -236,7 +237,7 @@ impl Connection {
     pub(crate) async fn stream(&self, endpoint: &str, secure: bool) -> anyhow::Result<Stream> {
         let (host, port) = Self::host_and_port(endpoint)?;
         let tls = if secure { Some(self.tls(&host, &[])?) } else { None };
-        Ok(connect(&host, port, tls).await?)
+        Ok(connect(&outbound::connector()?, &host, port, tls).await?)
     }
 
     fn tls(&self, host: &str, protocols: &[&str]) -> anyhow::Result<(TlsConnector, ServerName<'static>)> {
@@ -257,12 +258,12 @@ pub(crate) trait Duplex: tokio::io::AsyncRead + tokio::io::AsyncWrite + Send + U
 impl<T: tokio::io::AsyncRead + tokio::io::AsyncWrite + Send + Unpin> Duplex for T {}
 
 async fn connect(
+    connector: &Connector,
     host: &str,
     port: u16,
     tls: Option<(TlsConnector, ServerName<'static>)>,
 ) -> std::io::Result<Stream> {
-    let stream = TcpStream::connect((host, port)).await?;
-    stream.set_nodelay(true)?;
+    let stream = Box::pin(connector.tcp(host, port)).await.map_err(std::io::Error::other)?;
     Ok(match tls {
         None => Box::new(stream),
         Some((connector, name)) => Box::new(connector.connect(name, stream).await?),

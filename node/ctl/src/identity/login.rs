@@ -6,17 +6,14 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context as _, bail, ensure};
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
-use bytes::Bytes;
 use clap::Args;
 use http::header::CONTENT_TYPE;
-use http::{Method, Request, StatusCode};
-use http_body_util::{BodyExt as _, Full, Limited};
-use hyper_rustls::HttpsConnectorBuilder;
-use hyper_util::client::legacy::Client;
-use hyper_util::rt::TokioExecutor;
+use http::{Method, Request, Response, StatusCode};
+use http_body_util::Full;
+use only1mcp_outbound::oauth::{TokenClient, TokenError, TokenErrorKind, Tokens};
+use only1mcp_outbound::{Connector, Outbound};
 use only1mcp_storage::atomic_file::{AtomicFile, Temporary};
 use only1mcp_tls::host::HostClock;
-use rustls::{ClientConfig, RootCertStore};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use sha2::{Digest as _, Sha256};
@@ -84,37 +81,21 @@ impl SavedLogin {
     }
 
     /// Takes over the answer to a request for tokens.
-    fn renewed(self, response: &Value) -> anyhow::Result<Self> {
-        let text = |name: &str| {
-            text_of(response, name).map(str::to_owned).with_context(|| format!("no {name} came"))
-        };
-        let lasts =
-            response.get("expires_in").and_then(Value::as_u64).unwrap_or_default().saturating_mul(1_000);
-        let good_until = HostClock.now_ms().saturating_add(lasts);
-        let (access_token, refresh_token) = (text("access_token")?, text("refresh_token")?);
+    fn renewed(self, tokens: Tokens) -> anyhow::Result<Self> {
+        let lifetime_ms = tokens.expires_in_s.unwrap_or_default().saturating_mul(1_000);
+        let good_until = HostClock.now_ms().saturating_add(lifetime_ms);
+        let access_token = tokens.access_token.context("no access_token came")?;
+        let refresh_token = tokens.refresh_token.context("no refresh_token came")?;
         Ok(Self { access_token, refresh_token, good_until, ..self })
     }
 }
 
 /// Sends requests to the gateway, which is known by the system's authorities or by `--ca`.
-struct Gateway(
-    Client<hyper_rustls::HttpsConnector<hyper_util::client::legacy::connect::HttpConnector>, Full<Bytes>>,
-);
+struct Gateway(Connector);
 
 impl Gateway {
     fn new(connection: &Connection) -> anyhow::Result<Self> {
-        let mut roots = RootCertStore::empty();
-        roots.add_parsable_certificates(rustls_native_certs::load_native_certs().certs);
-        if let Some(ca) = &connection.ca {
-            roots.add_parsable_certificates(only1mcp_tls::tls::authorities(ca)?);
-        }
-        let config = ClientConfig::builder_with_provider(only1mcp_tls::tls::provider())
-            .with_safe_default_protocol_versions()?
-            .with_root_certificates(roots)
-            .with_no_client_auth();
-        let connector = HttpsConnectorBuilder::new().with_tls_config(config).https_or_http().enable_http1();
-        // The gateway may close an idle connection just as the browser returns, and a code can be redeemed only once.
-        Ok(Self(Client::builder(TokioExecutor::new()).pool_max_idle_per_host(0).build(connector.build())))
+        Ok(Self(connection.http_client()?.connector().clone()))
     }
 
     /// Returns the answer, which must be JSON.
@@ -122,18 +103,9 @@ impl Gateway {
     async fn ask(&self, url: &str, kind: &str, body: Option<String>) -> anyhow::Result<Value> {
         let method = if body.is_some() { Method::POST } else { Method::GET };
         let request = Request::builder().method(method).uri(url).header(CONTENT_TYPE, kind);
-        let request = request.body(Full::new(Bytes::from(body.unwrap_or_default())))?;
-        let answer = timeout(ANSWER, async {
-            let answer = self.0.request(request).await?;
-            let status = answer.status();
-            let body = Limited::new(answer.into_body(), ANSWER_BYTES_MAX).collect().await;
-            let body = body.map_err(|error| anyhow::anyhow!("{error}"))?.to_bytes();
-            anyhow::Ok((status, body))
-        });
-        let (status, body) = answer
-            .await
-            .with_context(|| format!("{url} did not answer in time"))?
-            .with_context(|| format!("cannot reach {url}"))?;
+        let request = request.body(body.unwrap_or_default().into_bytes())?;
+        let answer = self.send(request).await.map_err(anyhow::Error::msg)?;
+        let (status, body) = (answer.status(), answer.into_body());
         let response: Value = serde_json::from_slice(&body).unwrap_or_default();
         if status == StatusCode::OK || status == StatusCode::CREATED {
             return Ok(response);
@@ -144,9 +116,17 @@ impl Gateway {
         }
     }
 
-    async fn token(&self, issuer: &str, form: &[(&str, &str)]) -> anyhow::Result<Value> {
-        let form = url::form_urlencoded::Serializer::new(String::new()).extend_pairs(form).finish();
-        self.ask(&format!("{issuer}/token"), "application/x-www-form-urlencoded", Some(form)).await
+    async fn send(&self, request: Request<Vec<u8>>) -> Result<Response<Vec<u8>>, String> {
+        // The gateway may close an idle connection just as the browser returns, and a code can be redeemed only once.
+        // So each request has its own client.
+        let (client, url): (Outbound, _) = (Outbound::with(self.0.clone()), request.uri().clone());
+        let answer = Box::pin(client.fetch(request.map(Full::from), ANSWER, ANSWER_BYTES_MAX)).await;
+        Ok(answer.map_err(|error| format!("cannot reach {url}: {error}"))?.map(Vec::from))
+    }
+
+    async fn token(&self, issuer: &str, client: &str, grant: &[(&str, &str)]) -> Result<Tokens, TokenError> {
+        let url = format!("{issuer}/token");
+        Box::pin(TokenClient::new(&url, client, "").request(grant, |request| self.send(request))).await
     }
 }
 
@@ -205,10 +185,9 @@ pub(crate) async fn login(connection: &Connection, args: &LoginArgs) -> anyhow::
         ("grant_type", "authorization_code"),
         ("code", &code),
         ("redirect_uri", &back),
-        ("client_id", &client_id),
         ("code_verifier", &verifier),
     ];
-    let response = gateway.token(&issuer, &form).await?;
+    let response = gateway.token(&issuer, &client_id, &form).await?;
     let saved = SavedLogin {
         endpoints: connection.endpoints(),
         issuer,
@@ -217,7 +196,7 @@ pub(crate) async fn login(connection: &Connection, args: &LoginArgs) -> anyhow::
         refresh_token: String::new(),
         good_until: 0,
     };
-    saved.renewed(&response)?.write()?;
+    saved.renewed(response)?.write()?;
     println!(
         "You are logged in. `only1mcp ctl` uses this login where no key is given; `ctl logout` revokes it."
     );
@@ -291,14 +270,14 @@ pub(crate) async fn token(connection: &Connection) -> anyhow::Result<Option<Stri
     if HostClock.now_ms().saturating_add(RENEW_MS) < saved.good_until {
         return Ok(Some(saved.access_token));
     }
-    let form = [
-        ("grant_type", "refresh_token"),
-        ("refresh_token", saved.refresh_token.as_str()),
-        ("client_id", saved.client_id.as_str()),
-    ];
-    let response = Gateway::new(connection)?.token(&saved.issuer, &form).await;
-    let response = response.with_context(|| format!("run `only1mcp ctl login {}/mcp`", saved.issuer))?;
-    let saved = saved.renewed(&response)?;
+    let form = [("grant_type", "refresh_token"), ("refresh_token", saved.refresh_token.as_str())];
+    let tokens = match Gateway::new(connection)?.token(&saved.issuer, &saved.client_id, &form).await {
+        Err(error) if error.kind == TokenErrorKind::Unavailable => {
+            bail!("your login cannot be renewed at the moment ({error}): try again")
+        }
+        result => result.with_context(|| format!("run `only1mcp ctl login {}/mcp`", saved.issuer))?,
+    };
+    let saved = saved.renewed(tokens)?;
     saved.write()?;
     Ok(Some(saved.access_token))
 }

@@ -4,14 +4,11 @@ use std::path::PathBuf;
 
 use anyhow::{Context as _, ensure};
 use clap::Args;
-use only1mcp_senders::Mail;
-use tokio::net::TcpStream;
-use tokio::time::{Duration, timeout};
+use only1mcp_senders::{Letter, Mail};
 use url::Url;
 
+use crate::client::outbound::connector;
 use crate::variable::variable;
-
-const CONNECT: Duration = Duration::from_secs(10);
 
 #[derive(Args, Debug)]
 #[command(next_help_heading = "Welcome mail")]
@@ -51,9 +48,9 @@ impl MailArgs {
         self.password()?;
         self.authority()?;
         let port = url.port().unwrap_or(if url.scheme() == "smtps" { 465 } else { 587 });
-        let server = format!("{}:{port}", url.host_str().unwrap_or_default());
-        let reached = async { anyhow::Ok(timeout(CONNECT, TcpStream::connect(&server)).await??) };
-        reached.await.map(drop).with_context(|| format!("the mail server {server} does not answer"))
+        let host = url.host_str().unwrap_or_default();
+        let reached = Box::pin(connector()?.tcp(host, port)).await;
+        reached.map(drop).with_context(|| format!("the mail server {host}:{port} does not answer"))
     }
 
     fn password(&self) -> anyhow::Result<String> {
@@ -74,6 +71,7 @@ impl MailArgs {
     pub(super) async fn send(&self, to: &str, name: &str, url: &str, invitation: &str) -> anyhow::Result<()> {
         let (password, authority) = (self.password()?, self.authority()?);
         let mail = Mail {
+            connector: &connector()?,
             access_token: None,
             url: self.mail_server.as_deref().unwrap_or_default(),
             authority: &authority,
@@ -86,6 +84,9 @@ impl MailArgs {
              MCP clients connect to {url}\n\n\
              Choose your password with this link. It works once, within three days:\n\n{invitation}\n"
         );
-        Ok(Box::pin(mail.send(to, &format!("Welcome to the MCP gateway, {name}"), &text)).await?)
+        let subject = format!("Welcome to the MCP gateway, {name}");
+        Ok(mail
+            .send_with_retries(&Letter { is_interactive: true, ..Letter::new(to, &subject, &text) })
+            .await?)
     }
 }

@@ -8,14 +8,10 @@ use std::collections::BTreeMap;
 use anyhow::{Context as _, anyhow, bail, ensure};
 use bytes::Bytes;
 use http::header::{ACCEPT, USER_AGENT};
-use http_body_util::{BodyExt as _, Empty, Limited};
-use hyper_rustls::HttpsConnectorBuilder;
-use hyper_util::client::legacy::Client;
-use hyper_util::rt::TokioExecutor;
-use rustls::{ClientConfig, RootCertStore};
+use http_body_util::Full;
 use serde::Deserialize;
 use serde_json::Value;
-use tokio::time::{Duration, timeout};
+use tokio::time::Duration;
 use url::{Host, Url};
 
 use crate::client::session::Connection;
@@ -85,8 +81,8 @@ struct Input {
 
 pub(crate) async fn read(connection: &Connection, source: &str) -> anyhow::Result<RegistryServer> {
     let text = if source.contains("://") {
-        let fetched = timeout(ANSWER, fetch(connection, source)).await.context("no answer in time");
-        let bytes = fetched.and_then(|bytes| bytes).with_context(|| format!("cannot read {source}"))?;
+        let bytes =
+            Box::pin(fetch(connection, source)).await.with_context(|| format!("cannot read {source}"))?;
         only1mcp_text::decode(&bytes).map_err(|_| anyhow!("{source} did not return text"))?
     } else {
         only1mcp_text::read(source.as_ref())?
@@ -107,25 +103,13 @@ fn is_protected(url: &Url) -> bool {
 async fn fetch(connection: &Connection, url: &str) -> anyhow::Result<Bytes> {
     let url = Url::parse(url)?;
     ensure!(is_protected(&url), "only https is supported, and http on loopback");
-    let mut roots = RootCertStore::empty();
-    roots.add_parsable_certificates(rustls_native_certs::load_native_certs().certs);
-    if let Some(ca) = &connection.ca {
-        roots.add_parsable_certificates(only1mcp_tls::tls::authorities(ca)?);
-    }
-    let config = ClientConfig::builder_with_provider(only1mcp_tls::tls::provider())
-        .with_safe_default_protocol_versions()?
-        .with_root_certificates(roots)
-        .with_no_client_auth();
-    let connector = HttpsConnectorBuilder::new().with_tls_config(config).https_or_http().enable_http1();
     let request =
         http::Request::get(url.as_str()).header(ACCEPT, "application/json").header(USER_AGENT, "only1mcp");
-    let client = Client::builder(TokioExecutor::new()).build(connector.build());
-    let answer = client.request(request.body(Empty::<Bytes>::new())?).await?;
+    let bytes_max = usize::try_from(only1mcp_text::TEXT_BYTES_MAX)?;
+    let answer = connection.http_client()?.fetch(request.body(Full::default())?, ANSWER, bytes_max).await?;
     ensure!(!answer.status().is_redirection(), "it redirects: give the final address");
     ensure!(answer.status().is_success(), "it answers {}", answer.status());
-    let max = usize::try_from(only1mcp_text::TEXT_BYTES_MAX)?;
-    let body = Limited::new(answer.into_body(), max).collect().await;
-    Ok(body.map_err(|_| anyhow!("the response was interrupted or has more than {max} bytes"))?.to_bytes())
+    Ok(answer.into_body())
 }
 
 impl RegistryServer {

@@ -179,7 +179,7 @@ mod tests {
     use only1mcp_domain::audit::Signers;
     use only1mcp_domain::audit::merkle::{self, TreeHead};
     use only1mcp_domain::ids::{AuditIndex, NodeId, PublicKey};
-    use only1mcp_gateway::Outbound;
+    use only1mcp_outbound::Outbound;
     use only1mcp_proofs::{Checkpoint, KeyType, Note, Origin, Pinned, SigningKey, Witness};
     use tokio::net::TcpListener;
     use tokio::sync::Barrier;
@@ -190,7 +190,7 @@ mod tests {
     fn witness_client(outbound: Outbound) -> WitnessClient {
         Box::new(move |request| {
             let outbound = outbound.clone();
-            Box::pin(async move { outbound.send(request).await })
+            Box::pin(async move { outbound.send(request).await.map_err(|error| error.to_string()) })
         })
     }
 

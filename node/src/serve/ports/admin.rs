@@ -25,10 +25,11 @@ use only1mcp_gateway::{Gateway, ProbeFailure};
 use only1mcp_identity::{Diagnosis, Fetch, try_provider};
 use only1mcp_index::{Probe, Span, Step};
 use only1mcp_node_protocols::members::{recall, timing_change};
+use only1mcp_outbound::{Connector, Requester};
 use only1mcp_proto::admin::MemberMetrics;
 use only1mcp_proto::model::CapacityUsage;
 use only1mcp_proto::{codec, peer};
-use only1mcp_senders::{Mail, MailClient};
+use only1mcp_senders::{CONNECT_TIMEOUT, Letter, Mail, MailClient};
 use only1mcp_storage::free_bytes;
 use tokio::sync::watch;
 use tokio::time::{Duration, Instant, sleep, timeout_at};
@@ -387,9 +388,8 @@ async fn mail_token(http: &dyn Fetch, sender: &Sender) -> Result<Option<String>,
     if token_url.is_empty() {
         return Ok(None);
     }
-    let request = MailClient { token_url, client_id, client_secret, scope }.request();
-    let response = http.send(request.map_err(|error| error.to_string())?).await?;
-    MailClient::access_token(&response).map(Some).map_err(|error| error.to_string())
+    let client = MailClient { token_url, client_id, client_secret, scope };
+    client.access_token(|request| http.send(request)).await.map(Some).map_err(|error| error.to_string())
 }
 
 impl HostPort for AdminHost {
@@ -401,9 +401,14 @@ impl HostPort for AdminHost {
     fn send_mail(&self, sender: Sender, letter: Email) -> BoxFuture<'_, Result<(), String>> {
         Box::pin(async move {
             let Sender { url, certificate_authority: authority, user, password, from, .. } = &sender;
-            let token = mail_token(&*self.issuers, &sender).await?;
-            let mail = Mail { url, authority, user, password, access_token: token.as_deref(), from };
-            mail.send(&letter.to, &letter.subject, &letter.text).await.map_err(|error| error.to_string())
+            let token =
+                mail_token(&*only1mcp_identity::for_tenant(&self.issuers, &sender.tenant), &sender).await?;
+            let connector =
+                &Connector::new(CONNECT_TIMEOUT).on_behalf_of(Requester::tenant(sender.tenant.as_str()));
+            let mail =
+                Mail { url, authority, user, password, access_token: token.as_deref(), from, connector };
+            let letter = Letter::new(&letter.to, &letter.subject, &letter.text);
+            mail.send_with_retries(&letter).await.map_err(|error| error.to_string())
         })
     }
 

@@ -6,14 +6,17 @@ use futures_util::future::BoxFuture;
 use only1mcp_admin::ports::{AuditReadError, ExportSignature, ProofPort};
 use only1mcp_domain::audit::merkle::Frontier;
 use only1mcp_domain::ids::{AuditIndex, Digest};
-use only1mcp_gateway::Outbound;
 use only1mcp_node_protocols::proofs::{Checkpoints, WitnessClient, origin};
+use only1mcp_outbound::{Outbound, Requester};
 use tokio::time::{Instant, timeout_at};
 
-pub fn witness_client(outbound: Outbound) -> WitnessClient {
+pub fn witness_client(outbound: &Outbound) -> WitnessClient {
+    let outbound = outbound.on_behalf_of(Requester::Operator);
     Box::new(move |request| {
         let outbound = outbound.clone();
-        Box::pin(async move { outbound.send(request).await })
+        Box::pin(async move {
+            outbound.send(request).await.map_err(|error| format!("cannot be reached ({error})"))
+        })
     })
 }
 

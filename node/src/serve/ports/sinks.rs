@@ -10,24 +10,17 @@ use only1mcp_domain::cost::{CostPosition, CostRecord};
 use only1mcp_domain::ids::{AuditIndex, TenantId};
 use only1mcp_domain::time::{TimestampMs, Zones};
 use only1mcp_enforcer::SystemZones;
-use only1mcp_gateway::Outbound;
 use only1mcp_keys::AwsAccess;
 use only1mcp_proofs::exported::ExportSigned;
 use only1mcp_proofs::hex;
-use only1mcp_sinks::ports::{Credentials, HttpPort, Member, NodePort};
-use rustls::ClientConfig;
+use only1mcp_sinks::ports::{Credentials, Member, NodePort};
 use rustls::pki_types::CertificateDer;
 use tokio::time::{Duration, Instant};
 
-use crate::host::HostClock;
 use crate::serve::watch::capacity::{LatestCapacity, from_wire};
-use crate::serve::watch::singleton_jobs::Outside;
 
-/// The timeout for connecting to a receiver, and for a member's response.
+/// The timeout for a member's response.
 const PATIENCE: Duration = Duration::from_secs(5);
-
-/// Finding credentials reads files and may start a process, which is too slow to do for each batch.
-const CREDENTIALS_REUSE: Duration = Duration::from_secs(300);
 
 pub struct SinksNode {
     pub cluster: Arc<dyn ClusterPort>,
@@ -35,39 +28,18 @@ pub struct SinksNode {
     pub personal: Arc<dyn PersonalPort>,
     pub totals: Arc<dyn TotalsPort>,
     pub authorities: Vec<CertificateDer<'static>>,
-    /// The node's AWS credentials, and until when they are reused.
-    pub aws: tokio::sync::Mutex<Option<(Instant, Credentials)>>,
+    pub aws: tokio::sync::OnceCell<AwsAccess>,
     pub capacity: LatestCapacity,
 }
 
 impl NodePort for SinksNode {
-    fn trusting(
-        &self,
-        mut authorities: Vec<CertificateDer<'static>>,
-    ) -> Option<(Arc<dyn HttpPort>, ClientConfig)> {
-        authorities.extend_from_slice(&self.authorities);
-        Some((Arc::new(Outside(Outbound::new(PATIENCE, &authorities))), Outbound::tls(&authorities)?))
+    fn authorities(&self) -> &[CertificateDer<'static>] {
+        &self.authorities
     }
 
     fn aws_credentials(&self) -> BoxFuture<'_, Result<Credentials, String>> {
         Box::pin(async {
-            let mut cached = self.aws.lock().await;
-            if let Some((_, credentials)) = cached.as_ref().filter(|(until, _)| Instant::now() < *until) {
-                return Ok(credentials.clone());
-            }
-            let found = AwsAccess::find().await.credentials().await.map_err(|error| error.to_string())?;
-            let half_life =
-                found.expires_ms.map(|at| Duration::from_millis(at.saturating_sub(HostClock.now_ms()) / 2));
-            let until = Instant::now() + half_life.unwrap_or(CREDENTIALS_REUSE).min(CREDENTIALS_REUSE);
-            let credentials = Credentials::new(
-                found.access_key_id,
-                &*found.secret_access_key,
-                found.session_token,
-                None,
-                "node",
-            );
-            *cached = Some((until, credentials.clone()));
-            Ok(credentials)
+            self.aws.get_or_init(AwsAccess::find).await.credentials().await.map_err(|error| error.to_string())
         })
     }
 

@@ -3,11 +3,8 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use bytes::Bytes;
 use futures_util::future::BoxFuture;
-use http_body_util::Full;
-use hyper::body::Incoming;
-use only1mcp_cluster::Tasks;
+use only1mcp_cluster::{SecretsPort as _, Tasks};
 use only1mcp_consensus::{AppliedNote, Handle, ProposeError, Role};
 use only1mcp_domain::State;
 use only1mcp_domain::audit::ChainedEvent;
@@ -16,12 +13,12 @@ use only1mcp_domain::ids::{AuditIndex, NodeId};
 use only1mcp_domain::limits;
 use only1mcp_domain::outcome::{Outcome, Rejection};
 use only1mcp_enforcer::Enforcer;
-use only1mcp_gateway::Outbound;
 use only1mcp_index::{Probe, Span, Step};
 use only1mcp_node_protocols::members::own::node_entry;
 use only1mcp_node_protocols::members::own::propose_own;
 use only1mcp_node_protocols::retention;
-use only1mcp_sinks::ports::{HttpPort, JobPort};
+use only1mcp_secrets::Resolver;
+use only1mcp_sinks::ports::JobPort;
 use only1mcp_sinks::{Runner, plan, silence};
 use tokio::sync::broadcast::Receiver;
 use tokio::sync::broadcast::error::RecvError;
@@ -39,6 +36,7 @@ const GATHER_PAUSE: Duration = Duration::from_millis(50);
 const PROPOSE_TIMEOUT: Duration = Duration::from_secs(5);
 
 struct Port {
+    secrets: Arc<Resolver>,
     handle: Handle,
     enforcer: Arc<Enforcer>,
 }
@@ -49,11 +47,11 @@ impl JobPort for Port {
     }
 
     fn state(&self) -> Arc<State> {
-        self.handle.state()
+        self.secrets.with_values(&self.handle.state())
     }
 
     fn applied(&self) -> watch::Receiver<u64> {
-        self.handle.administered()
+        self.secrets.applied()
     }
 
     fn is_fresh(&self) -> bool {
@@ -85,17 +83,6 @@ impl JobPort for Port {
     }
 }
 
-pub struct Outside(pub Outbound);
-
-impl HttpPort for Outside {
-    fn send(
-        &self,
-        request: hyper::Request<Full<Bytes>>,
-    ) -> BoxFuture<'_, Result<hyper::Response<Incoming>, String>> {
-        Box::pin(self.0.send(request))
-    }
-}
-
 fn staleness_ms_max(state: &State) -> u64 {
     let settings = state.cluster.as_ref().map(|cluster| cluster.settings.value.staleness_ms_max);
     settings.unwrap_or(limits::STALENESS_MS_DEFAULT)
@@ -105,14 +92,15 @@ fn staleness_ms_max(state: &State) -> u64 {
 pub fn start(
     handle: &Handle,
     enforcer: &Arc<Enforcer>,
-    outside: Outbound,
+    secrets: &Arc<Resolver>,
     node: SinksNode,
     threads: &only1mcp_ports::Threads,
     tasks: &mut Tasks,
 ) -> Runner {
     let notes = handle.notes();
-    let port = Arc::new(Port { handle: handle.clone(), enforcer: enforcer.clone() });
-    let runner = Runner::new(port, Arc::new(Outside(outside)), Arc::new(node));
+    let port =
+        Arc::new(Port { secrets: secrets.clone(), handle: handle.clone(), enforcer: enforcer.clone() });
+    let runner = Runner::new(port, Arc::new(node));
     tasks.restarting("assign_jobs", handle.clone(), assign_jobs);
     tasks.restarting("retention", handle.clone(), retention::run);
     // It is notified of every entry, so it runs on the thread that applies them.

@@ -55,7 +55,11 @@ pub fn has(text: impl ToString, parts: &[&str]) {
 
 impl Office {
     pub async fn start(number: u16) -> Self {
-        let (cluster, port) = (Cluster::start(number).await, 20_080 + 100 * number);
+        Self::start_at(20_000 + 100 * number).await
+    }
+
+    pub async fn start_at(base_port: u16) -> Self {
+        let (cluster, port) = (Cluster::start_at(base_port, &[], &[]).await, base_port + 80);
         let kit = peer("node").ancestors().nth(2).unwrap().display().to_string();
         let [one, two, three] = [1, 2, 3].map(|node| cluster.http_port(node).to_string());
         let desk = Script::start(

@@ -84,6 +84,7 @@ async fn log_in(passwords: [&str; 2], total: usize, withheld: usize) -> Result<u
         serve(&mut stream, total, withheld)
     });
     let directory = Directory {
+        tenant: "acme",
         server: &server,
         authority: &own.cert.pem(),
         bind_dn: "CN=gateway,DC=acme",

@@ -6,6 +6,7 @@ use crate::slapd::{self, PASSWORD, Slapd};
 
 pub fn directory(slapd: &Slapd) -> Directory<'_> {
     Directory {
+        tenant: "acme",
         server: &slapd.ldaps,
         authority: &slapd.authority,
         bind_dn: slapd::BIND_DN,

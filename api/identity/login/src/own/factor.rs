@@ -1,6 +1,7 @@
 //! Verifies the second factor of a pending login.
 
 use only1mcp_domain::model::{AuthStep, Counter, Method, Sender};
+use only1mcp_domain::secret_reference::HasSecrets as _;
 use only1mcp_factors::{FactorError, digits, same_code};
 use only1mcp_senders::{SendError, Sms};
 
@@ -116,7 +117,7 @@ impl PendingLogin<'_> {
 impl Credentials<'_> {
     pub(super) async fn send_code(&self, phone: String) -> Result<Challenge, StepError> {
         let site = self.site;
-        let Sender { url, user: account, password: token, from, .. } =
+        let sender @ Sender { url, user: account, password: token, from, .. } =
             site.state.sender(&site.tenant.id, Sender::SMS).ok_or_else(out_of_date)?;
         // Messages cost money, so they are counted before they go.
         let counter =
@@ -130,8 +131,10 @@ impl Credentials<'_> {
         let code = digits()?;
         let text = format!("{code} is your code for {}. Do not share it.", site.name());
         let sent = async {
+            sender.ensure_resolved().map_err(SendError::Unavailable)?;
             let request = Sms { url, account, token, from }.request(&phone, &text)?;
-            Sms::outcome(&self.flow.fetch.send(request).await.map_err(SendError::Unavailable)?)
+            let fetch = only1mcp_identity::for_tenant(&self.flow.fetch, &site.tenant.id);
+            Sms::outcome(&fetch.send(request).await.map_err(SendError::Unavailable)?)
         };
         sent.await.map_err(|error| {
             tracing::warn!(code = "MESSAGE_NOT_SENT", tenant = %site.tenant.id, %error, "a code was not sent");

@@ -1,7 +1,7 @@
 //! Sends the requests of external checkers, within their timeouts.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, OnceLock, PoisonError, Weak};
+use std::sync::{Arc, Mutex, PoisonError, Weak};
 
 use bytes::Bytes;
 use http::{Request, StatusCode};
@@ -10,17 +10,16 @@ use only1mcp_checkers::CheckError;
 use only1mcp_domain::ids::TenantId;
 use only1mcp_domain::limits;
 use only1mcp_domain::model::Checker;
+use only1mcp_outbound::{Outbound, Requester};
 use only1mcp_pipeline::ports::CheckerTransport;
 use tokio::sync::Semaphore;
 use tokio::time::timeout;
 
 use crate::config::{Config, ms};
-use crate::outbound::Outbound;
 
 pub(crate) struct CheckerClient {
     config: Arc<Config>,
-    /// Created on first use, because that reads the system's certificates.
-    outbound: OnceLock<Outbound>,
+    outbound: Outbound,
     /// The permits of the tenants that have requests open.
     permits: Mutex<BTreeMap<TenantId, Weak<Semaphore>>>,
 }
@@ -36,7 +35,8 @@ impl CheckerTransport for CheckerClient {
 
 impl CheckerClient {
     pub(crate) fn new(config: Arc<Config>) -> Self {
-        Self { config, outbound: OnceLock::new(), permits: Mutex::default() }
+        let outbound = Outbound::new(ms(config.connect_ms_max), &config.checker_authorities);
+        Self { config, outbound, permits: Mutex::default() }
     }
 
     async fn exchange(&self, tenant: &TenantId, request: Request<String>) -> Result<Bytes, CheckError> {
@@ -44,11 +44,12 @@ impl CheckerClient {
         let permits = self.permits_of(tenant);
         let _permit = permits.acquire().await;
         let config = &self.config;
-        let outbound = self
-            .outbound
-            .get_or_init(|| Outbound::new(ms(config.connect_ms_max), &config.checker_authorities));
+        let outbound = self.outbound.on_behalf_of(Requester::tenant(tenant.as_str()));
         let request = request.map(|body| Full::new(Bytes::from(body)));
-        let response = outbound.send(request).await.map_err(CheckError::Unreachable)?;
+        let response = outbound
+            .send(request)
+            .await
+            .map_err(|error| CheckError::Unreachable(format!("cannot be reached ({error})")))?;
         if response.status() != StatusCode::OK {
             return Err(CheckError::Status(response.status().as_u16()));
         }

@@ -134,6 +134,7 @@ pub(crate) async fn export(tracer: Arc<Tracer>, collector: Collector) {
         (*request.method_mut(), *request.uri_mut()) = (Method::POST, collector.url.clone());
         *request.headers_mut() = collector.headers.clone();
         request.headers_mut().insert(CONTENT_TYPE, HeaderValue::from_static("application/json"));
+        request.extensions_mut().insert(only1mcp_outbound::Requester::Operator);
         let answer = timeout(SEND_WITHIN, tracer.client.send(request))
             .await
             .map(|sent| sent.map(|answer| answer.status()));

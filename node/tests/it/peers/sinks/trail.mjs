@@ -24,7 +24,7 @@ const postgres = { type: 'postgres', url: database.url, user: database.user, sec
 for (const [sink, told] of [
   ...['splunk', 'datadog', 'elastic', 'otlp'].map((type) => [to(type, { secret: 'wrong' }), /HTTP 40[13]: check the secret/]),
   [to('splunk', { certificate_authority: null }), /no trusted authority/],
-  [{ type: 'syslog', url: syslog.tls }, /UnknownIssuer.*certificate_authority/],
+  [{ type: 'syslog', url: syslog.tls }, /no trusted authority.*certificate_authority/],
   [{ ...postgres, secret: 'wrong' }, /28P01: check user and secret/],
 ]) {
   await apply({ sinks: [{ ...sink, id: 'wrong', from_start: false, filter: { action: 'none' } }] });
