@@ -1,9 +1,10 @@
-//! Finds product code that reimplements atomic file writes or backoff. Clippy cannot ban these calls, because tests and
-//! tools use them freely.
+//! Finds product code that reimplements atomic file writes, backoff or outbound connections. Clippy cannot ban these
+//! calls, because tests and tools use them freely.
 
 /// The files that may rename: the mechanism itself, and log rotation, which replaces no content.
 const MAY_RENAME: [&str; 2] = ["storage/src/atomic_file.rs", "api/delivery/sinks/src/receiver/file.rs"];
 const RENAMES: [&str; 3] = ["fs::rename(", ".persist(", ".persist_noclobber("];
+const CLIENTS: [&str; 4] = ["client::legacy", "hyper_rustls", "reqwest::", "load_native_certs"];
 const DELAYS: [&str; 5] = ["backoff", "delay", "interval", "pause", "wait"];
 const DOUBLINGS: [&str; 4] = [".saturating_mul(2)", " * 2)", " * 2;", " *= 2;"];
 
@@ -23,6 +24,9 @@ fn violation(name: &str, line: &str) -> Option<&'static str> {
     if RENAMES.iter().any(|call| line.contains(call)) && !MAY_RENAME.contains(&name) {
         return Some("renames a file; use only1mcp_storage::atomic_file, which also syncs it");
     }
+    if CLIENTS.iter().any(|client| line.contains(client)) && !name.starts_with("node/outbound/") {
+        return Some("builds a client; use only1mcp_outbound, which applies the proxy and trust settings");
+    }
     let mut doubled = DOUBLINGS.iter().filter_map(|doubling| line.split_once(doubling));
     doubled
         .any(|(operand, _)| DELAYS.iter().any(|delay| operand.ends_with(delay)))
@@ -37,6 +41,7 @@ mod tests {
     fn reimplementations_are_refused_in_product_code_only() {
         for (line, remedy) in [
             ("std::fs::rename(&new, path)?;", "atomic_file"),
+            ("use hyper_util::client::legacy::Client;", "only1mcp_outbound"),
             ("file.persist(path)?;", "atomic_file"),
             ("pause = pause.saturating_mul(2).min(MAX);", "Backoff"),
             ("wait = (wait * 2).min(MAX);", "Backoff"),

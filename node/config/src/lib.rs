@@ -4,15 +4,18 @@
 
 mod archive;
 mod backup;
+mod children;
 mod cluster;
 mod console;
 mod node;
+mod outbound;
 mod proxies;
 mod recordings;
 mod sandbox;
 
 pub use archive::ArchiveConfig;
 pub use backup::{BackupConfig, KeyTableConfig};
+pub use children::ChildrenConfig;
 pub use cluster::ClusterConfig;
 pub use console::{ConsoleConfig, ConsolePortName};
 pub use node::{

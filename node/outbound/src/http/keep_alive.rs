@@ -7,7 +7,7 @@
 use std::collections::VecDeque;
 use std::future::poll_fn;
 use std::pin::pin;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+use std::sync::{Arc, Mutex, Weak};
 use std::task::Poll;
 use std::time::Duration;
 
@@ -18,11 +18,12 @@ use hyper::client::conn::http1::{self, SendRequest};
 use hyper::rt::{Read, Write};
 use tokio::time::{Instant, sleep};
 
-use crate::json::Line;
+use super::RequestBody;
+use crate::lock;
 
 /// The calls of a batch are sent together and end together, and the next batch needs as many connections.
 pub(super) const IDLE_CONNECTIONS_MAX: usize = 256;
-/// The idle time after which the gateway closes a connection.
+/// The idle time after which the client closes a connection.
 const IDLE_TIME_MAX: Duration = Duration::from_secs(60);
 /// The idle time for which every server is assumed to keep a connection open.
 const IDLE_TIME_ASSUMED: Duration = Duration::from_secs(1);
@@ -30,20 +31,24 @@ const IDLE_TIME_ASSUMED: Duration = Duration::from_secs(1);
 const TIMEOUT_MARGIN: Duration = Duration::from_secs(2);
 
 /// The idle connections to one origin. Dropping it closes them.
-#[derive(Default)]
-pub(super) struct IdlePool(Mutex<IdleConnections>);
+pub(super) struct IdlePool<B>(Mutex<IdleConnections<B>>);
 
-#[derive(Default)]
-struct IdleConnections {
+struct IdleConnections<B> {
     /// Oldest first. Those that are too old to reuse stay open, to show when the server closes them.
-    connections: VecDeque<(Instant, HttpConnection)>,
+    connections: VecDeque<(Instant, HttpConnection<B>)>,
     /// The idle time of the last connection that ended, or of one that is still open if that is longer.
     observed_timeout: Duration,
 }
 
-impl IdlePool {
+impl<B> Default for IdlePool<B> {
+    fn default() -> Self {
+        Self(Mutex::new(IdleConnections { connections: VecDeque::new(), observed_timeout: Duration::ZERO }))
+    }
+}
+
+impl<B> IdlePool<B> {
     /// Takes the newest connection, unless the server may be about to close it.
-    pub(super) fn take(&self) -> Option<HttpConnection> {
+    pub(super) fn take(&self) -> Option<HttpConnection<B>> {
         let (mut idle, now) = (lock(&self.0), Instant::now());
         let (oldest, newest) = (idle.connections.front()?.0, idle.connections.back()?.0);
         idle.observed_timeout = idle.observed_timeout.max(now - oldest);
@@ -57,7 +62,7 @@ impl IdlePool {
         lock(&self.0).connections.is_empty()
     }
 
-    fn put(&self, connection: HttpConnection) {
+    fn put(&self, connection: HttpConnection<B>) {
         let connections = &mut lock(&self.0).connections;
         if connections.len() == IDLE_CONNECTIONS_MAX {
             connections.pop_front();
@@ -66,7 +71,7 @@ impl IdlePool {
     }
 
     /// Closes a connection that has been idle for `at_least`. Returns its idle time, which is zero while it is in use.
-    fn close(&self, busy: &Arc<BusySender>, at_least: Duration) -> Duration {
+    fn close(&self, busy: &Arc<BusySender<B>>, at_least: Duration) -> Duration {
         let mut idle = lock(&self.0);
         let mut connections = idle.connections.iter().enumerate();
         let Some((at, (since, _))) = connections.find(|(_, (_, other))| Arc::ptr_eq(&other.busy, busy))
@@ -83,22 +88,22 @@ impl IdlePool {
 }
 
 /// Holds a connection's sender from a request until its response is read.
-type BusySender = Mutex<Option<SendRequest<Line>>>;
+type BusySender<B> = Mutex<Option<SendRequest<B>>>;
 
 /// An HTTP/1.1 connection that is ready for a request. Dropping it closes it.
-pub(super) struct HttpConnection {
-    sender: SendRequest<Line>,
-    busy: Arc<BusySender>,
+pub(super) struct HttpConnection<B> {
+    sender: SendRequest<B>,
+    busy: Arc<BusySender<B>>,
 }
 
-impl HttpConnection {
+impl<B: RequestBody> HttpConnection<B> {
     /// Starts the task of a new connection, which goes to `pool` after each response.
-    pub(super) async fn start<S>(stream: S, pool: Weak<IdlePool>) -> hyper::Result<Self>
+    pub(super) async fn start<S>(stream: S, pool: Weak<IdlePool<B>>) -> hyper::Result<Self>
     where
         S: Read + Write + Unpin + Send + 'static,
     {
         let (sender, connection) = http1::handshake(stream).await?;
-        let busy = Arc::<BusySender>::default();
+        let busy = Arc::<BusySender<B>>::default();
         tokio::spawn(drive(connection, busy.clone(), pool));
         Ok(Self { sender, busy })
     }
@@ -106,8 +111,8 @@ impl HttpConnection {
     /// Sends a request. Errors: the connection ended. The error holds the request if none of it was written.
     pub(super) fn send(
         mut self,
-        request: Request<Line>,
-    ) -> impl Future<Output = Result<Response<Incoming>, TrySendError<Request<Line>>>> {
+        request: Request<B>,
+    ) -> impl Future<Output = Result<Response<Incoming>, TrySendError<Request<B>>>> {
         let mut busy = lock(&self.busy);
         let response = self.sender.try_send_request(request);
         *busy = Some(self.sender);
@@ -116,8 +121,11 @@ impl HttpConnection {
 }
 
 /// Reads and writes a connection until either side closes it.
-async fn drive<S>(connection: http1::Connection<S, Line>, busy: Arc<BusySender>, pool: Weak<IdlePool>)
-where
+async fn drive<S, B: RequestBody>(
+    connection: http1::Connection<S, B>,
+    busy: Arc<BusySender<B>>,
+    pool: Weak<IdlePool<B>>,
+) where
     S: Read + Write + Unpin,
 {
     let (mut connection, mut expiry) = (pin!(connection), pin!(sleep(IDLE_TIME_MAX)));
@@ -144,8 +152,4 @@ where
     })
     .await;
     close(Duration::ZERO);
-}
-
-pub(super) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

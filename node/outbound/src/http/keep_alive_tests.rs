@@ -4,22 +4,22 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
+use bytes::Bytes;
 use futures_util::future::join_all;
 use http::{Request, Response};
-use http_body_util::BodyExt as _;
+use http_body_util::{BodyExt as _, Full};
 use hyper::body::Incoming;
 use hyper_util::rt::TokioIo;
 use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader, DuplexStream, duplex};
 use tokio::time::{sleep, timeout};
 
-use crate::json::Line;
-use crate::upstream::keep_alive::{HttpConnection, IDLE_CONNECTIONS_MAX, IdlePool};
+use super::keep_alive::{HttpConnection, IDLE_CONNECTIONS_MAX, IdlePool};
 
 /// The time that a response takes, and that the client takes to learn of a closed connection.
 const LATENCY: Duration = Duration::from_millis(400);
 
 struct Origin {
-    pool: Arc<IdlePool>,
+    pool: Arc<IdlePool<Full<Bytes>>>,
     keep_alive: Duration,
     accepted: AtomicUsize,
     /// Each open connection holds a clone.
@@ -51,7 +51,7 @@ impl Origin {
                 HttpConnection::start(TokioIo::new(client), Arc::downgrade(&self.pool)).await.unwrap()
             }
         };
-        let response = connection.send(Request::new(Line::default())).await;
+        let response = connection.send(Request::new(Full::default())).await;
         response.unwrap_or_else(|error| panic!("{error:?} with a timeout of {:?}", self.keep_alive))
     }
 
@@ -155,5 +155,5 @@ async fn a_request_for_a_closed_connection_is_returned_unsent() {
     origin.call().await;
     let connection = origin.pool.take().unwrap();
     sleep(Duration::from_secs(3)).await;
-    assert!(connection.send(Request::new(Line::default())).await.unwrap_err().take_message().is_some());
+    assert!(connection.send(Request::new(Full::default())).await.unwrap_err().take_message().is_some());
 }
