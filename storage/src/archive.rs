@@ -8,8 +8,16 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use bytes::Bytes;
 use only1mcp_domain::ids::Digest;
 
-/// The result of a request. The error says why the store did not complete it.
-pub type ArchiveResponse<'a, T> = Pin<Box<dyn Future<Output = Result<T, String>> + Send + 'a>>;
+/// Why the store did not complete a request.
+#[derive(Debug, PartialEq, Eq, thiserror::Error)]
+pub enum ArchiveError {
+    #[error("the object is in a storage class that needs a restore request")]
+    ColdStorage,
+    #[error("{0}")]
+    Failed(String),
+}
+
+pub type ArchiveResponse<'a, T> = Pin<Box<dyn Future<Output = Result<T, ArchiveError>> + Send + 'a>>;
 
 /// A store of objects by address. Every request ends in bounded time.
 pub trait Archive: Send + Sync + 'static {
@@ -34,6 +42,8 @@ pub struct MemArchiveContent {
     pub unreachable: bool,
     /// Whether `put` reports success but stores only half of the object.
     pub truncates: bool,
+    /// Whether `delete` fails.
+    pub denies_deletion: bool,
     /// The number of objects returned.
     pub downloads: u64,
 }
@@ -48,7 +58,11 @@ impl MemArchive {
         serve: impl FnOnce(&mut MemArchiveContent) -> T,
     ) -> ArchiveResponse<'_, T> {
         let mut content = self.content();
-        let result = if content.unreachable { Err("unreachable".into()) } else { Ok(serve(&mut content)) };
+        let result = if content.unreachable {
+            Err(ArchiveError::Failed("unreachable".into()))
+        } else {
+            Ok(serve(&mut content))
+        };
         Box::pin(ready(result))
     }
 }
@@ -72,6 +86,9 @@ impl Archive for MemArchive {
     }
 
     fn delete(&self, address: Digest) -> ArchiveResponse<'_, ()> {
+        if self.content().denies_deletion {
+            return Box::pin(ready(Err(ArchiveError::Failed("denied".into()))));
+        }
         self.request(|content| drop(content.objects.remove(&address)))
     }
 }

@@ -7,7 +7,7 @@ use bytes::Bytes;
 use only1mcp_domain::ids::Digest;
 use only1mcp_domain::row::Table;
 use only1mcp_proto::snapshot::Segment;
-use only1mcp_storage::archive::{Archive, ArchiveResponse};
+use only1mcp_storage::archive::{Archive, ArchiveError, ArchiveResponse};
 use only1mcp_storage::blob::BlobKind;
 use only1mcp_storage::{
     EncryptedEngine, Engine, MemEngine, MemSegments, Row, Rows, SegmentCopy, Segments, StorageError,
@@ -202,7 +202,7 @@ impl WatchedArchive {
         send: impl FnOnce(&'a dyn Archive) -> ArchiveResponse<'a, T>,
     ) -> ArchiveResponse<'a, T> {
         if self.0.has_crashed() {
-            return Box::pin(ready(Err("the node has crashed".to_owned())));
+            return Box::pin(ready(Err(ArchiveError::Failed("the node has crashed".to_owned()))));
         }
         send(&*self.0.shared.archive)
     }

@@ -3,22 +3,23 @@
 use std::time::Duration;
 
 use bytes::Bytes;
-use object_store::aws::{AmazonS3, AmazonS3Builder, AmazonS3ConfigKey};
+use object_store::aws::{AmazonS3, AmazonS3Builder};
 use object_store::path::Path;
-use object_store::{ClientConfigKey, Error, ObjectStoreExt as _, RetryConfig};
+use object_store::{Error, ObjectStoreExt as _, RetryConfig};
 use only1mcp_domain::ids::Digest;
-use only1mcp_storage::archive::{Archive, ArchiveResponse};
+use only1mcp_storage::archive::{Archive, ArchiveError, ArchiveResponse};
 
+use crate::transport::Timeouts;
 use crate::url::BucketUrl;
 
 /// Queries wait for downloads, so a request gives up early. Uploads are tried again in the next round.
 const RETRIES_MAX: usize = 2;
 const RETRY_TIMEOUT: Duration = Duration::from_secs(5);
-const TIMEOUTS: [(ClientConfigKey, &str); 3] = [
-    (ClientConfigKey::ConnectTimeout, "3 seconds"),
-    (ClientConfigKey::ReadTimeout, "20 seconds"),
-    (ClientConfigKey::Timeout, "5 minutes"),
-];
+const TIMEOUTS: Timeouts = Timeouts {
+    connect: Duration::from_secs(3),
+    silence: Duration::from_secs(20),
+    request: Duration::from_secs(300),
+};
 
 pub struct S3Archive {
     store: AmazonS3,
@@ -30,11 +31,10 @@ impl S3Archive {
     pub fn open(access: AmazonS3Builder, url: BucketUrl) -> anyhow::Result<Self> {
         let retry =
             RetryConfig { max_retries: RETRIES_MAX, retry_timeout: RETRY_TIMEOUT, ..RetryConfig::default() };
-        let mut store = access.with_bucket_name(url.bucket).with_retry(retry);
-        for (key, timeout) in TIMEOUTS {
-            store = store.with_config(AmazonS3ConfigKey::Client(key), timeout);
-        }
-        Ok(Self { store: store.build()?, prefix: url.prefix })
+        Ok(Self {
+            store: crate::access::open(access.with_retry(retry), &url.bucket, TIMEOUTS)?,
+            prefix: url.prefix,
+        })
     }
 
     fn path(&self, address: Digest) -> Path {
@@ -42,13 +42,23 @@ impl S3Archive {
     }
 }
 
+fn classify(error: Error) -> ArchiveError {
+    // The library exposes S3's error code only in its message.
+    let message = error.to_string();
+    if message.contains("<Code>InvalidObjectState<") {
+        ArchiveError::ColdStorage
+    } else {
+        ArchiveError::Failed(message)
+    }
+}
+
 impl Archive for S3Archive {
     fn get(&self, address: Digest) -> ArchiveResponse<'_, Option<Bytes>> {
         Box::pin(async move {
             match self.store.get(&self.path(address)).await {
-                Ok(object) => object.bytes().await.map(Some).map_err(|error| error.to_string()),
+                Ok(object) => object.bytes().await.map(Some).map_err(classify),
                 Err(Error::NotFound { .. }) => Ok(None),
-                Err(error) => Err(error.to_string()),
+                Err(error) => Err(classify(error)),
             }
         })
     }
@@ -56,7 +66,7 @@ impl Archive for S3Archive {
     fn put(&self, address: Digest, object: Bytes) -> ArchiveResponse<'_, ()> {
         Box::pin(async move {
             let put = self.store.put(&self.path(address), object.into()).await;
-            put.map(|_| ()).map_err(|error| error.to_string())
+            put.map(|_| ()).map_err(classify)
         })
     }
 
@@ -64,7 +74,7 @@ impl Archive for S3Archive {
         Box::pin(async move {
             match self.store.delete(&self.path(address)).await {
                 Ok(()) | Err(Error::NotFound { .. }) => Ok(()),
-                Err(error) => Err(error.to_string()),
+                Err(error) => Err(classify(error)),
             }
         })
     }

@@ -5,17 +5,19 @@ use std::error::Error;
 use std::fmt;
 use std::time::{Duration, UNIX_EPOCH};
 
+use aws_config::meta::region::ProvideRegion as _;
 use aws_config::profile::ProfileFileRegionProvider;
 use aws_config::{BehaviorVersion, ConfigLoader, Region, SdkConfig};
+use aws_credential_types::Credentials;
 use aws_credential_types::provider::error::CredentialsError;
 use aws_sdk_kms::config::{IdentityCache, ProvideCredentials as _, SharedHttpClient};
-use aws_smithy_http_client::Builder;
-use aws_smithy_http_client::tls::Provider;
-use aws_smithy_http_client::tls::rustls_provider::CryptoMode;
 use aws_types::service_config::ServiceConfigKey;
 use futures_util::future::BoxFuture;
-use zeroize::Zeroizing;
+use only1mcp_outbound::{Connector, Outbound, Requester};
+use tokio::sync::Mutex;
 
+use crate::aws_http::CONNECT_TIMEOUT;
+pub(crate) use crate::aws_http::aws_http_client as http;
 use crate::provider::KeyError;
 
 const NAME: &str = "AWS";
@@ -23,8 +25,10 @@ const NAME: &str = "AWS";
 pub(crate) const CREDENTIALS_TIMEOUT: Duration = Duration::from_secs(15);
 /// The region when neither environment nor profile names one.
 const DEFAULT_REGION: &str = "us-east-1";
+/// Resolving credentials reads files and may start a process, which is too slow to do for each request.
+const REUSE_MS: u64 = 5 * 60_000;
 
-/// Returns the base configuration of every AWS client: the TLS stack, and the timeout for credentials.
+/// Returns the base configuration of every AWS client: the HTTP client, and the timeout for credentials.
 pub(crate) fn loader(http: SharedHttpClient, region: Region) -> ConfigLoader {
     aws_config::defaults(BehaviorVersion::latest())
         .http_client(http)
@@ -32,14 +36,17 @@ pub(crate) fn loader(http: SharedHttpClient, region: Region) -> ConfigLoader {
         .region(region)
 }
 
-pub(crate) fn http() -> SharedHttpClient {
-    Builder::new().tls_provider(Provider::Rustls(CryptoMode::AwsLc)).build_https()
+pub(crate) fn unavailable(detail: String) -> KeyError {
+    KeyError::Unavailable { provider: NAME, detail }
+}
+
+fn variable(name: &str) -> Option<String> {
+    std::env::var(name).ok().filter(|value| !value.is_empty())
 }
 
 /// Returns the name of the profile that AWS' own tools use.
 fn profile() -> String {
-    let named = std::env::var("AWS_PROFILE").ok().filter(|name| !name.is_empty());
-    named.unwrap_or_else(|| "default".to_owned())
+    variable("AWS_PROFILE").unwrap_or_else(|| "default".to_owned())
 }
 
 /// Explains why there are no credentials and what to do; `None` for an error of another kind.
@@ -79,19 +86,25 @@ fn explain(error: &CredentialsError, profile: &str) -> String {
     }
 }
 
-/// Credentials that sign requests to AWS.
-pub struct AwsCredentials {
-    pub access_key_id: String,
-    pub secret_access_key: Zeroizing<String>,
-    pub session_token: Option<String>,
-    /// When they expire; `None` for never. Units: milliseconds since the epoch.
-    pub expires_ms: Option<u64>,
+/// Returns until when `credentials` are reused: at most for half of the time that they have left.
+fn reuse_until_ms(credentials: &Credentials, now_ms: u64) -> u64 {
+    let expires = credentials.expiry().map(|at| at.duration_since(UNIX_EPOCH).unwrap_or_default());
+    let expires_ms = expires.and_then(|since| u64::try_from(since.as_millis()).ok()).unwrap_or(u64::MAX);
+    now_ms.saturating_add(REUSE_MS.min(expires_ms.saturating_sub(now_ms) / 2))
+}
+
+/// Reads the environment and the profile. Boxed, so that the SDK's loader is not compiled again in each caller's crate.
+fn load(region: Option<String>) -> BoxFuture<'static, SdkConfig> {
+    Box::pin(loader(http(), region.map_or(Region::from_static(DEFAULT_REGION), Region::new)).load())
 }
 
 /// Access to AWS services other than KMS.
 pub struct AwsAccess {
     config: SdkConfig,
     region: Option<String>,
+    /// The latest credentials, and until when they are reused.
+    cached: Mutex<Option<(Credentials, u64)>>,
+    pub(crate) http: Outbound,
 }
 
 impl fmt::Debug for AwsAccess {
@@ -103,17 +116,17 @@ impl fmt::Debug for AwsAccess {
 impl AwsAccess {
     /// Reads the environment and the profile. Credentials are not requested yet.
     pub fn find() -> BoxFuture<'static, Self> {
-        use aws_config::meta::region::ProvideRegion as _;
-        // Boxed, so that the SDK's loader is compiled here and not again in the caller's crate.
         Box::pin(async {
-            let region = ProfileFileRegionProvider::new().region().await;
-            let config =
-                loader(http(), region.clone().unwrap_or(Region::from_static(DEFAULT_REGION))).load().await;
-            Self { config, region: region.map(|region| region.to_string()) }
+            let region = match variable("AWS_REGION").or_else(|| variable("AWS_DEFAULT_REGION")) {
+                None => ProfileFileRegionProvider::new().region().await.map(|region| region.to_string()),
+                named => named,
+            };
+            let http = Outbound::with(Connector::new(CONNECT_TIMEOUT).on_behalf_of(Requester::Operator));
+            Self { config: load(region.clone()).await, region, cached: Mutex::default(), http }
         })
     }
 
-    /// Returns the region of the profile.
+    /// Returns the region of the environment, or else of the profile.
     pub fn region(&self) -> Option<&str> {
         self.region.as_deref()
     }
@@ -125,29 +138,46 @@ impl AwsAccess {
         self.config.service_config()?.load_config(key.build().ok()?)
     }
 
-    /// Requests credentials.
+    /// Returns credentials. If renewing them fails, the previous ones serve until they expire.
     /// Errors: `Unavailable`, with the profile's name and what to do.
-    pub async fn credentials(&self) -> Result<AwsCredentials, KeyError> {
-        let unavailable = |detail| KeyError::Unavailable { provider: NAME, detail };
-        let provider = self.config.credentials_provider();
+    pub async fn credentials(&self) -> Result<Credentials, KeyError> {
+        let mut cached = self.cached.lock().await;
+        let now_ms = only1mcp_platform::now_ms;
+        if let Some((credentials, _)) = cached.as_ref().filter(|(_, until_ms)| now_ms() < *until_ms) {
+            return Ok(credentials.clone());
+        }
+        let credentials = self.resolve().await.or_else(|error| {
+            let previous = cached.take().map(|(credentials, _)| credentials);
+            let now = UNIX_EPOCH + Duration::from_millis(now_ms());
+            previous.filter(|previous| previous.expiry().is_some_and(|expiry| now < expiry)).ok_or(error)
+        })?;
+        *cached = Some((credentials.clone(), reuse_until_ms(&credentials, now_ms())));
+        Ok(credentials)
+    }
+
+    async fn resolve(&self) -> Result<Credentials, KeyError> {
+        // A provider reads the profile's files only once, and would miss rotated keys.
+        let provider = load(self.region.clone()).await.credentials_provider();
         let provider = provider.ok_or_else(|| unavailable("no credentials".to_owned()))?;
         let late = |_| unavailable(format!("no credentials in time from profile {}", profile()));
         let found =
             tokio::time::timeout(CREDENTIALS_TIMEOUT, provider.provide_credentials()).await.map_err(late)?;
-        let found = found.map_err(|error| unavailable(explain(&error, &profile())))?;
-        let expires = found.expiry().and_then(|at| at.duration_since(UNIX_EPOCH).ok());
-        Ok(AwsCredentials {
-            access_key_id: found.access_key_id().to_owned(),
-            secret_access_key: Zeroizing::new(found.secret_access_key().to_owned()),
-            session_token: found.session_token().map(str::to_owned),
-            expires_ms: expires.and_then(|since| u64::try_from(since.as_millis()).ok()),
-        })
+        found.map_err(|error| unavailable(explain(&error, &profile())))
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn credentials_are_renewed_before_they_expire() {
+        let until = |expires_s: Option<u64>| {
+            let expiry = expires_s.map(|seconds| UNIX_EPOCH + Duration::from_secs(seconds));
+            reuse_until_ms(&Credentials::new("id", "sample", None, expiry, "test"), 10_000)
+        };
+        assert_eq!([None, Some(3_600), Some(70), Some(5)].map(until), [310_000, 310_000, 40_000, 10_000]);
+    }
 
     #[test]
     fn credentials_error_names_profile_and_remedy() {

@@ -5,14 +5,14 @@
 
 use std::fmt;
 use std::sync::{Arc, Mutex, mpsc};
+use std::time::Duration;
 
 use anyhow::{Context as _, bail, ensure};
 use futures_util::TryStreamExt as _;
-use object_store::ClientConfigKey;
-use object_store::aws::{AmazonS3, AmazonS3Builder, AmazonS3ConfigKey};
+use object_store::aws::{AmazonS3, AmazonS3Builder};
 use object_store::path::Path;
 use object_store::{ObjectStore as _, ObjectStoreExt as _, PutMode, PutPayload};
-use only1mcp_bucket::{BucketUrl, find_access};
+use only1mcp_bucket::{BucketUrl, Timeouts, find_access, open_bucket};
 use only1mcp_storage::{FileSegments, Segments};
 use tokio::runtime::{Builder, Handle};
 use tokio::sync::oneshot;
@@ -20,10 +20,12 @@ use tokio::sync::oneshot;
 use super::bucket_objects::Objects;
 use super::place::{Part, Place, WriteOutcome};
 
-/// The time limit of a request with its body. The library's default of half a minute is too short for a large image.
-const REQUEST_TIMEOUT: &str = "1 hour";
-/// The time limit for an answer that makes no progress.
-const SILENCE_TIMEOUT: &str = "1 minute";
+/// A large image is fetched in one request.
+const TIMEOUTS: Timeouts = Timeouts {
+    connect: Duration::from_secs(5),
+    silence: Duration::from_secs(60),
+    request: Duration::from_secs(3_600),
+};
 
 pub(super) struct Bucket {
     shared: Arc<BucketState>,
@@ -83,10 +85,7 @@ impl Bucket {
     /// Opens a bucket through the access that `store` describes.
     pub(super) fn over(store: AmazonS3Builder, at: &str) -> anyhow::Result<Self> {
         let BucketUrl { bucket, prefix } = BucketUrl::parse(at)?;
-        let store = store.with_bucket_name(bucket);
-        let timeout = AmazonS3ConfigKey::Client(ClientConfigKey::Timeout);
-        let silence = AmazonS3ConfigKey::Client(ClientConfigKey::ReadTimeout);
-        let store = store.with_config(timeout, REQUEST_TIMEOUT).with_config(silence, SILENCE_TIMEOUT).build();
+        let store = open_bucket(store, &bucket, TIMEOUTS);
         let shared = BucketState {
             store: store.with_context(|| at.to_owned())?,
             prefix,

@@ -31,8 +31,12 @@ pub enum TrailError {
 pub enum ArchiveProblem {
     #[error("this node has no `archive` in its configuration")]
     NotConfigured,
-    #[error("the archive is unreachable; try again later")]
+    #[error("the archive is unreachable")]
     Unreachable,
+    #[error(
+        "their object is in cold storage, such as Glacier; an operator must first restore it in the bucket"
+    )]
+    ColdStorage,
     #[error(
         "their object is missing from the archive; an operator must restore it, as with `only1mcp cluster import-segments --archive`"
     )]
@@ -53,6 +57,7 @@ impl TrailError {
             Self::Archived { .. } => "AUDIT_SEGMENT_ARCHIVED",
             Self::Archive { problem: ArchiveProblem::NotConfigured, .. } => "ARCHIVE_NOT_CONFIGURED",
             Self::Archive { problem: ArchiveProblem::Unreachable, .. } => "ARCHIVE_UNREACHABLE",
+            Self::Archive { problem: ArchiveProblem::ColdStorage, .. } => "ARCHIVE_OBJECT_COLD",
             Self::Archive { problem: ArchiveProblem::Missing, .. } => "ARCHIVE_OBJECT_MISSING",
             Self::Archive { problem: ArchiveProblem::Damaged, .. } => "ARCHIVE_OBJECT_DAMAGED",
         }
