@@ -51,7 +51,7 @@ pub(crate) enum RequestError {
     UnknownMethod { suggestion: String },
     #[error("this path accepts only {allowed}")]
     WrongHttpMethod { allowed: &'static str },
-    #[error("send the body uncompressed, with `Content-Type: application/json`")]
+    #[error("send the body uncompressed or as gzip, with `Content-Type: application/json`")]
     UnsupportedContent,
     #[error(
         "a request from a web page cannot use a client certificate: send `Authorization: Bearer <API key>`"

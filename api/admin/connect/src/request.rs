@@ -1,5 +1,9 @@
-//! Checks the head of a request: its protocol, its origin and its deadline.
+//! Checks the head of a request: its protocol, compression, origin and deadline.
 
+use std::io::Read as _;
+
+use bytes::Bytes;
+use flate2::read::MultiGzDecoder;
 use http::header::{AUTHORIZATION, CONTENT_ENCODING, CONTENT_TYPE, ORIGIN};
 use http::request::Parts;
 use http::{HeaderMap, HeaderValue};
@@ -23,12 +27,29 @@ pub(crate) enum Encoding {
 impl Encoding {
     /// A web page can send neither type to another origin without a CORS preflight, which is never granted.
     pub(crate) fn of(headers: &HeaderMap) -> Result<Self, RequestError> {
-        let is_compressed = headers.get(CONTENT_ENCODING).is_some_and(|coding| coding != "identity");
         match media_type(headers).as_str() {
-            JSON if !is_compressed => Ok(Self::Json),
-            PROTOBUF if !is_compressed => Ok(Self::Protobuf),
+            JSON => Ok(Self::Json),
+            PROTOBUF => Ok(Self::Protobuf),
             _ => Err(RequestError::UnsupportedContent),
         }
+    }
+}
+
+/// Connect's Python client compresses every request by default.
+pub(crate) fn is_gzip(headers: &HeaderMap) -> Result<bool, RequestError> {
+    match headers.get(CONTENT_ENCODING).map(|coding| coding.as_bytes().to_ascii_lowercase()).as_deref() {
+        None | Some(b"identity") => Ok(false),
+        Some(b"gzip") => Ok(true),
+        Some(_) => Err(RequestError::UnsupportedContent),
+    }
+}
+
+pub(crate) fn decompress(body: &[u8], bytes_max: usize) -> Result<Bytes, RequestError> {
+    let mut content = Vec::new();
+    match MultiGzDecoder::new(body).take((bytes_max as u64).saturating_add(1)).read_to_end(&mut content) {
+        Ok(bytes) if bytes <= bytes_max => Ok(content.into()),
+        Ok(_) => Err(RequestError::TooLarge { bytes_max }),
+        Err(_) => Err(RequestError::invalid("Content-Encoding", "says gzip, but the body is not valid gzip")),
     }
 }
 

@@ -135,6 +135,15 @@ impl Transport {
         Ok(Some(self.host.admit_large(encoded, request::to_grpc(head, ())).await?))
     }
 
+    async fn decompress(&self, body: Bytes, bytes_max: usize) -> Result<Bytes, RequestError> {
+        let slot = self.conversions.clone().acquire_owned().await.map_err(|_| RequestError::Internal)?;
+        let work = tokio::task::spawn_blocking(move || {
+            let _slot = slot;
+            request::decompress(&body, bytes_max)
+        });
+        work.await.map_err(|_| RequestError::Internal)?
+    }
+
     async fn openapi(&self, head: Parts) -> Result<Response, RequestError> {
         self.enter(&head).await?;
         if head.method != Method::GET {
@@ -161,9 +170,11 @@ impl Transport {
             return Err(RequestError::UnsupportedContent);
         }
         request::convert_timeout(&mut head.headers)?;
-        let bytes_max = server.request_bytes_max();
+        let (is_gzip, bytes_max) = (request::is_gzip(&head.headers)?, server.request_bytes_max());
         let body =
             axum::body::to_bytes(body, bytes_max).await.map_err(|_| RequestError::TooLarge { bytes_max })?;
+        // In Connect, an empty body is never compressed.
+        let body = if is_gzip && !body.is_empty() { self.decompress(body, bytes_max).await? } else { body };
         let permit = self.admit(&head, &body, encoding).await?;
         let slot = self.conversions.clone().acquire_owned().await.map_err(|_| RequestError::Internal)?;
         let converted = method.clone();

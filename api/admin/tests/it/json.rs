@@ -111,7 +111,8 @@ async fn bad_requests_are_explained_only_after_authentication() {
             (list(), r#"{"tenants": "acme"}"#, "400 INVALID"),
             (list().header("connect-timeout-ms", "soon"), "", "400 INVALID"),
             (list().method("GET"), "", "405 WRONG_HTTP_METHOD"),
-            (list().header("content-encoding", "gzip"), "", "415 UNSUPPORTED_CONTENT"),
+            (list().header("content-encoding", "br"), "", "415 UNSUPPORTED_CONTENT"),
+            (list().header("content-encoding", "gzip"), "{}", "400 INVALID"),
             (
                 post(key, "Roles/ListRoles", "application/x-www-form-urlencoded"),
                 "",
@@ -127,6 +128,23 @@ async fn bad_requests_are_explained_only_after_authentication() {
         }
     }
     assert_eq!(http.refusal(Request::get("/nothing"), "").await, "404 UNKNOWN_METHOD");
+}
+
+#[tokio::test]
+async fn gzip_requests_are_limited_by_their_uncompressed_size() {
+    use std::io::Write as _;
+    let world = World::new().await;
+    let (http, key) = (JsonApi::new(&world), Some(world.root_key.as_str()));
+    let head = || post(key, "Roles/ListRoles", "application/json").header("content-encoding", "gzip");
+    let gzip = |text: &str| {
+        let mut encoder = flate2::write::GzEncoder::new(Vec::new(), flate2::Compression::fast());
+        encoder.write_all(text.as_bytes()).unwrap();
+        encoder.finish().unwrap()
+    };
+    let request = r#"{"tenant": "acme"}"#;
+    let (status, roles) = parse(http.send(head(), gzip(request)).await).await;
+    assert_eq!((status, roles), (200, http.call(key, "Roles/ListRoles", request).await.1));
+    assert_eq!(http.refusal(head(), gzip(&" ".repeat(MIB)).repeat(100)).await, "413 REQUEST_TOO_LARGE");
 }
 
 #[tokio::test]
