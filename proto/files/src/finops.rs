@@ -1,4 +1,4 @@
-//! Reads the entries for Apptio and CloudHealth as schedules that write FOCUS files to a bucket, from which both import.
+//! Reads the entries for Apptio and CloudHealth as schedules that write FOCUS files to a bucket.
 //! Source: specification, `enterprise-integrations.yaml`; `api/delivery/sinks/VENDORS.md`, "Cost data".
 
 use crate::integrations::with_scheme;
@@ -23,10 +23,8 @@ pub(crate) fn cloudhealth(reader: &mut Reader<'_>, mut sink: Draft, tenant: &str
     if is_api {
         let unused = [sink.take("endpoint"), sink.take("api_key")].into_iter().flatten().next();
         if let Some(unused) = unused.filter(|_| sink.has("s3_bucket") || sink.has("url")) {
-            reader.remark(
-                unused.at,
-                "CloudHealth imports costs from the bucket: endpoint and api_key are not used",
-            );
+            reader
+                .remark(unused.at, "costs are only written to the bucket: endpoint and api_key are not used");
         }
     }
     sink.turn(reader, "s3_bucket", "url", |bucket| with_scheme(bucket, "s3"));
@@ -36,7 +34,7 @@ pub(crate) fn cloudhealth(reader: &mut Reader<'_>, mut sink: Draft, tenant: &str
     }
     let schedule = schedule(reader, &mut sink);
     if !sink.has("url") {
-        let remark = "CloudHealth imports costs from a bucket, and its API is not called: the schedule cloudhealth is \
+        let remark = "costs are only written to a bucket, and CloudHealth's API is not called: the schedule cloudhealth is \
                       disabled until the entry has `s3_bucket`";
         reader.remark(sink.at, remark);
     }
@@ -44,7 +42,7 @@ pub(crate) fn cloudhealth(reader: &mut Reader<'_>, mut sink: Draft, tenant: &str
     reader.optionally(|reader| keep(reader, ("cloudhealth", "cloudhealth"), sink, schedule, tenant));
 }
 
-/// Moves the fields that belong to the schedule out of the sink. Both products replace a month by its latest file.
+/// Moves the fields that belong to the schedule out of the sink. Apptio replaces a month by its latest file.
 fn schedule(reader: &mut Reader<'_>, sink: &mut Draft) -> Draft {
     let mut schedule = Draft::of(reader, &map(sink.at, []));
     for name in SCHEDULE_FIELDS {

@@ -154,6 +154,7 @@ impl FocusWriter {
             ("only1mcp/cost_center", &call.cost_center),
             ("only1mcp/project", &call.project),
             ("only1mcp/team", &call.team),
+            ("only1mcp/agent", &call.agent),
         ];
         let tags = call.tags.iter().map(|(key, value)| (key.as_str(), value));
         let tags: BTreeMap<&str, &String> =
@@ -197,15 +198,16 @@ impl FocusWriter {
     /// Returns the name and the value of each column. An empty value is null.
     fn columns(&self, key: &Key, sums: &Sums) -> Vec<(&'static str, String)> {
         let cost = with_point(PicoUsd(sums.cost).to_string());
-        let (quantity, unit) = key.meter.map(|meter| quantity(meter, sums.units)).unwrap_or_default();
+        let is_refund = !key.is_revision && key.kind == CostKind::Correction.text();
+        // FOCUS requires a quantity for all usage. A refund changes the cost, but not what was consumed.
+        let counted = key.meter.or(is_refund.then_some(Meter::Call));
+        let (quantity, unit) = counted.map(|meter| quantity(meter, sums.units)).unwrap_or_default();
         let meter = key.meter.map_or("", Meter::code);
         let (category, description) = match key.meter {
             Some(_) if key.is_unpriced => ("Usage", format!("{} {meter} (unpriced)", key.tool)),
             Some(_) => ("Usage", format!("{} {meter}", key.tool)),
             None if key.is_revision => ("Adjustment", "Revised charge for earlier usage".to_owned()),
-            None if key.kind == CostKind::Correction.text() => {
-                ("Credit", "Refund of earlier usage".to_owned())
-            }
+            None if is_refund => ("Usage", "Refund of earlier usage".to_owned()),
             None => ("Adjustment", format!("Usage that is not attributed to a call ({})", key.kind)),
         };
         let service = if key.upstream.is_empty() { PROVIDER } else { &key.upstream };

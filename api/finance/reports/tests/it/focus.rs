@@ -114,7 +114,7 @@ fn refunds_and_amounts_without_a_call_keep_their_cost() {
             &export(FocusVersion::V1_2, &records),
             &["ChargeCategory", "ChargeClass", "BilledCost", "PricingQuantity", "x_CostBasis"]
         ),
-        ["Credit||-1.0||", "Credit|Correction|-0.5||", "Adjustment||6.0||reported", "Adjustment||3.0||"]
+        ["Usage||-1.0|0.0|", "Usage|Correction|-0.5|0.0|", "Adjustment||6.0||reported", "Adjustment||3.0||"]
     );
 }
 

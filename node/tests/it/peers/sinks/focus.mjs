@@ -38,7 +38,7 @@ const { cost_usd: total } = await acme('cost export --period 1d --focus --file',
 const csv = readFileSync(file, 'utf8'), pico = (usd) => BigInt(usd.replace(/\.(\d+)$/, (_, digits) => digits.padEnd(12, '0')));
 console.log(csv);
 assert.equal(csv.trim().split('\n').slice(1).reduce((sum, row) => sum + pico(row.split(',')[0]), 0n), pico(total));
-for (const expected of [/,Credit,.*demo__echo.*R&D/, /\(unpriced\)/, /,Seconds,/, /,B,/, /"'=R&D,""EU"""/]) assert.match(csv, expected);
+for (const expected of [/,Usage,.*Refund.*demo__echo.*R&D/, /\(unpriced\)/, /,Seconds,/, /,B,/, /"'=R&D,""EU"""/]) assert.match(csv, expected);
 assert.deepEqual(await failures(file), []);
 
 // The check can fail.
