@@ -264,6 +264,8 @@ impl RaftNetworkV2<TypeConfig> for RaftPeer {
         {
             return Err(RPCError::Network(NetworkError::from_string("the next entries are purged")));
         }
+        // openraft's contract lets it cancel a call at `hard_ttl`, which is too short for a large append on a slow disk. We
+        // rely on it not doing so. Recheck this with each openraft upgrade.
         let within = if rpc.entries.is_empty() {
             option.hard_ttl()
         } else {

@@ -108,6 +108,8 @@ impl LogStore {
     }
 
     /// Whether the append of `entries` may be reported before its sync. INVARIANT: P6
+    ///
+    /// This departs from openraft's contract, in which a report means persisted. Recheck it with each openraft upgrade.
     async fn may_report_early(&mut self, entries: &[RaftEntry]) -> Result<bool, io::Error> {
         if entries.iter().any(|entry| matches!(entry.payload, EntryPayload::Membership(_))) {
             // Replication to a new member starts when this append returns, and carries the commit index.
@@ -314,6 +316,8 @@ impl RaftLogStorage<TypeConfig> for LogStore {
             // The next entry may have to follow this purge.
             return self.background.run(move || store.purge_now(upto)).await;
         }
+        // openraft asks that all writes be serialized. This one may overlap later appends, which only touch entries after
+        // `upto`. Recheck it with each openraft upgrade.
         self.background.start(move || {
             // A store that failed is closed, which stops the node.
             if let Err(error) = store.purge_now(upto) {
