@@ -1,7 +1,6 @@
 //! Why a provider did not identify a user.
 
-/// Maximum length of a provider's error text.
-const REPORTED_CHARS_MAX: usize = 300;
+pub use only1mcp_outbound::oauth::reported;
 
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum ProviderError {
@@ -31,17 +30,4 @@ pub(crate) fn unusable(error: impl std::error::Error) -> ProviderError {
         source = error.source();
     }
     ProviderError::Unusable(text)
-}
-
-/// Joins an OAuth error code and its description into one bounded line, in the characters that RFC 6749 allows there.
-pub fn reported(error: &str, description: &str) -> String {
-    let text = if description.is_empty() { error.to_owned() } else { format!("{error}: {description}") };
-    let allowed = |c: char| match c {
-        '"' => '\'',
-        '\\' => '/',
-        ' '..='~' => c,
-        _ if c.is_whitespace() => ' ',
-        _ => '?',
-    };
-    text.chars().take(REPORTED_CHARS_MAX).map(allowed).collect()
 }
