@@ -2,10 +2,12 @@
 
 use std::ops::Bound;
 
+use only1mcp_cluster::{Opened, UpstreamBinding};
+use only1mcp_domain::State;
 use only1mcp_domain::apply::Holdings;
 use only1mcp_domain::command::Command;
 use only1mcp_domain::limits::FEATURE_LEVEL_CONSOLE;
-use only1mcp_domain::model::{Flow, TokenChange, TokenStep};
+use only1mcp_domain::model::{Confidential, Flow, SlotPart, TokenChange, TokenStep};
 use only1mcp_proto::admin as pb;
 
 use super::scope::scoped_key;
@@ -33,18 +35,30 @@ pub(crate) async fn list(
         .take_while(|((owner, _), _)| owner == tenant);
     let connections = of_tenant.filter_map(|((_, id), record)| {
         let upstream = &record.value;
-        let oauth = upstream.handling.oauth.as_ref().filter(|oauth| oauth.flow == Flow::Login)?;
-        let connected = view.state.upstream_login(tenant, principal, id).is_some();
+        let oauth = upstream.handling.oauth.as_ref().filter(|oauth| oauth.flow.is_interactive())?;
+        let login = view.state.upstream_login(tenant, principal, id);
+        let binding = login.and_then(|login| binding_of(core, &view.state, &login.value.secrets));
+        let connected = login.is_some();
         let is_usable = upstream.enabled && holdings.sees_some_item_of(id, false);
         let connect_url = is_usable.then(|| format!("{}/t/{tenant}/upstreams/{id}", oauth.address));
         (connected || is_usable).then(|| pb::OwnConnection {
             upstream: id.to_string(),
             description: upstream.description.clone(),
             connected,
+            personal_key: oauth.flow == Flow::PersonalKey,
+            outdated: binding.is_some_and(|binding| !binding.covers(upstream)),
             connect_url: connect_url.unwrap_or_default(),
         })
     });
     Ok(pb::ListOwnConnectionsResponse { read, connections: connections.collect() })
+}
+
+fn binding_of(core: &Core, state: &State, secrets: &Confidential) -> Option<UpstreamBinding> {
+    let Some(slot) = &secrets.slot else { return serde_json::from_str(&secrets.text).ok() };
+    let Opened::Open { fields, .. } = core.ports.personal.open(state, SlotPart::Secrets, slot) else {
+        return None;
+    };
+    serde_json::from_str(&fields.into_iter().next()?.1).ok()
 }
 
 pub(crate) async fn disconnect(

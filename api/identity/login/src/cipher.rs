@@ -23,6 +23,7 @@ pub(crate) enum Purpose {
     Challenge,
     UpstreamLink,
     UpstreamRequest,
+    UpstreamKey,
     ConsoleStart,
     ConsoleCode,
     ConsoleSession,

@@ -12,6 +12,7 @@ pub(crate) enum Input {
     BackupCode,
     Phone,
     Key,
+    UpstreamKey,
 }
 
 impl Input {
@@ -20,6 +21,7 @@ impl Input {
             Self::NewPassword => Some("At least 12 characters."),
             Self::Phone => Some("With the country code, as in +1 202 555 0100."),
             Self::Key => Some("Use your own key, never one that someone sent you."),
+            Self::UpstreamKey => Some("It is used only for your own requests, and is not shown again."),
             Self::Name | Self::Password | Self::Digits | Self::BackupCode => None,
         }
     }
@@ -44,6 +46,9 @@ impl Render for Input {
                 html! { input name="code" autocomplete="off" autocapitalize="none" required; }
             }
             Self::Key => html! { input name="key" type="password" autocomplete="off" required; },
+            Self::UpstreamKey => {
+                html! { input name="upstream_key" type="password" autocomplete="off" autofocus required; }
+            }
             Self::Phone => html! { input name="phone" type="tel" autocomplete="tel" required; },
         }
     }

@@ -125,6 +125,7 @@ fn upstream_routes() -> Router<Arc<UpstreamTokens>> {
     Router::new()
         .route("/t/{tenant}/upstreams/{upstream}", get(upstream::begin).post(upstream::with_key))
         .route("/t/{tenant}/upstreams/{upstream}/callback", get(upstream::callback))
+        .route("/t/{tenant}/upstreams/{upstream}/key", post(upstream::save_key))
         .route("/t/{tenant}/upstreams/{upstream}/client.json", get(upstream::client_document))
         .route("/t/{tenant}/upstreams/{upstream}/jwks.json", get(upstream::keys))
 }

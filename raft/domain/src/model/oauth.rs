@@ -1,4 +1,6 @@
-//! How the gateway obtains OAuth tokens for an upstream, and the updates that nodes propose for a user's tokens.
+//! How the gateway obtains OAuth tokens or personal keys for an upstream, and the updates that nodes propose for them.
+
+use std::collections::BTreeMap;
 
 use super::proof::named;
 use crate::ids::{PrincipalId, TenantId, UpstreamId};
@@ -13,6 +15,8 @@ named! {
         TokenExchange = "token_exchange",
         /// Each user logs in at the upstream.
         Login = "login",
+        /// Each user enters an API key of their own, which takes the place of a token.
+        PersonalKey = "personal_key",
     }
 }
 
@@ -29,13 +33,80 @@ pub struct OAuth {
     pub audience: String,
     /// Where browsers and the authorization server reach the gateway.
     pub address: String,
+    pub options: OAuthOptions,
+    pub key: PersonalKey,
+}
+
+/// Adjustments for authorization servers that differ from the usual.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub struct OAuthOptions {
+    /// The only way in which the client secret is sent; empty to try both.
+    pub client_auth: String,
+    /// Added to authorization requests. An empty value removes a parameter that the gateway would add.
+    pub authorize_parameters: BTreeMap<String, String>,
+    /// Leaves out the resource indicator that the upstream advertises.
+    pub omit_resource: bool,
+}
+
+impl OAuthOptions {
+    pub const BASIC: &str = "client_secret_basic";
+    pub const POST: &str = "client_secret_post";
+}
+
+/// How a user's own key is asked for and sent. The default is a bearer token.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub struct PersonalKey {
+    pub header: String,
+    pub prefix: String,
+    /// Says where a user gets a key.
+    pub instructions: String,
+}
+
+impl PersonalKey {
+    pub fn header_name(&self) -> &str {
+        if self.header.is_empty() { "Authorization" } else { &self.header }
+    }
+
+    /// A space follows a prefix that ends in a letter or digit.
+    pub fn header_value(&self, key: &str) -> String {
+        let prefix = if self.header.is_empty() && self.prefix.is_empty() { "Bearer" } else { &self.prefix };
+        let space = if prefix.ends_with(char::is_alphanumeric) { " " } else { "" };
+        [prefix, space, key].concat()
+    }
+}
+
+impl Flow {
+    /// Whether each user connects an account, whose secrets the cluster stores.
+    pub fn is_interactive(self) -> bool {
+        matches!(self, Self::Login | Self::PersonalKey)
+    }
 }
 
 impl OAuth {
     pub fn new(flow: Flow) -> Self {
         let (client_id, client_secret, scopes, issuer, authorize_url, token_url, audience, address) =
             Default::default();
-        Self { flow, client_id, client_secret, scopes, issuer, authorize_url, token_url, audience, address }
+        let (options, key) = Default::default();
+        Self {
+            flow,
+            client_id,
+            client_secret,
+            scopes,
+            issuer,
+            authorize_url,
+            token_url,
+            audience,
+            address,
+            options,
+            key,
+        }
+    }
+
+    /// Whether it uses settings that need feature level 31.
+    pub fn has_extensions(&self) -> bool {
+        self.flow == Flow::PersonalKey
+            || self.options != OAuthOptions::default()
+            || self.key != PersonalKey::default()
     }
 }
 

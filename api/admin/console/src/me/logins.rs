@@ -75,6 +75,7 @@ fn connection_table(visit: &Visit, connections: &[pb::OwnConnection]) -> Table {
         table.push([
             html! { strong { (connection.upstream) } bdi.subtext { (connection.description) } },
             match connection.connected {
+                true if connection.outdated => badge(Tone::Warning, "Upstream changed: connect again"),
                 true => badge(Tone::Success, "Connected"),
                 false => badge(Tone::Neutral, "Not connected"),
             },
@@ -85,14 +86,21 @@ fn connection_table(visit: &Visit, connections: &[pb::OwnConnection]) -> Table {
 }
 
 fn connection_buttons(visit: &Visit, connection: &pb::OwnConnection) -> Markup {
-    let pb::OwnConnection { upstream, connected, connect_url, .. } = connection;
+    let pb::OwnConnection { upstream, connected, connect_url, personal_key, .. } = connection;
+    let action = match (personal_key, connected) {
+        (true, true) => "Replace key",
+        (true, false) => "Enter key",
+        (false, true) => "Reconnect",
+        (false, false) => "Connect",
+    };
     let effect = html! {
-        p { "The gateway deletes your tokens, and your clients lose this upstream's tools. To also withdraw the "
+        p { "The gateway deletes your " @if *personal_key { "key" } @else { "tokens" }
+            ", and your clients lose this upstream's tools. To also withdraw the "
             "authorization at " (upstream) ", do so in its settings." }
     };
     let path = format!("me/connections/{}/disconnect", segment(upstream));
     html! {
-        @if !connect_url.is_empty() { a.button.small href=(connect_url) { @if *connected { "Reconnect" } @else { "Connect" } } }
+        @if !connect_url.is_empty() { a.button.small href=(connect_url) { (action) } }
         @if *connected { (visit.confirm(&path, "small danger", "Disconnect", &format!("Disconnect {upstream}?"), &effect)) }
     }
 }

@@ -1,29 +1,30 @@
 //! The gateway as a client of one authorization server: its registration, and its requests for tokens. Source: RFC 6749, RFC 7591.
 
-use base64::Engine as _;
-use base64::engine::general_purpose::STANDARD;
-use http::header::{AUTHORIZATION, CONTENT_TYPE};
+use http::header::CONTENT_TYPE;
 use http::{Method, Request};
 use only1mcp_cluster::TokenRequest;
+use only1mcp_domain::model::OAuthOptions;
+use only1mcp_domain::secret_reference::HasSecrets as _;
 use only1mcp_domain::time::TimestampMs;
+use only1mcp_outbound::oauth::{ClientAuth, TokenClient, TokenError, TokenErrorKind, reported};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
-use url::form_urlencoded::{Serializer, byte_serialize};
 
 use super::discovery::{Server, text};
 use super::tokens::{ProtectedResource, safe_url};
 
 const METHODS: &str = "token_endpoint_auth_methods_supported";
-const BASIC: &str = "client_secret_basic";
-const POST: &str = "client_secret_post";
+const BASIC: &str = OAuthOptions::BASIC;
+const POST: &str = OAuthOptions::POST;
 
 /// Stored with a person's tokens: append only.
-#[derive(Clone, Serialize, Deserialize)]
+#[derive(Clone, Default, Serialize, Deserialize)]
 pub(super) struct OAuthClient {
     pub(super) id: String,
     /// The secret from dynamic registration. A configured secret stays in the upstream's record, where it can be replaced.
     secret: String,
-    method: String,
+    /// The authentication method to try first.
+    pub(super) method: String,
     pub(super) token_url: String,
     pub(super) resource: String,
 }
@@ -38,17 +39,20 @@ pub(super) struct Token {
 
 pub(super) struct TokenFailure {
     pub(super) why: String,
-    /// The server reported that the grant is invalid. No other failure ends a login.
-    pub(super) is_final: bool,
+    pub(super) kind: TokenErrorKind,
 }
 
 impl From<String> for TokenFailure {
     fn from(why: String) -> Self {
-        Self { why, is_final: false }
+        Self { why, kind: TokenErrorKind::Malformed }
     }
 }
 
 impl Token {
+    pub(super) fn of_key(key: &str) -> Self {
+        Self { access: key.to_owned(), refresh: String::new(), renew_at_ms: u64::MAX }
+    }
+
     pub(super) fn is_refused_in(&self, request: &TokenRequest) -> bool {
         request.challenge.as_ref().is_some_and(|challenge| challenge.token.as_ref() == Some(&self.access))
     }
@@ -56,13 +60,6 @@ impl Token {
     pub(super) fn is_due(&self, now: TimestampMs) -> bool {
         now.0 >= self.renew_at_ms
     }
-}
-
-/// Leaves out what is empty.
-pub(super) fn form<'f>(fields: impl IntoIterator<Item = (&'f str, &'f str)>) -> String {
-    Serializer::new(String::new())
-        .extend_pairs(fields.into_iter().filter(|(_, value)| !value.is_empty()))
-        .finish()
 }
 
 /// The gateway's client metadata. `pages` is the base URL of the upstream's login pages.
@@ -80,7 +77,11 @@ pub(super) fn description(pages: &str, method: &str) -> Value {
 impl ProtectedResource<'_> {
     /// The client that the administrator has registered.
     pub(super) fn given_client(&self, server: &Server) -> OAuthClient {
-        let method = if server.lists(METHODS, POST) && !server.lists(METHODS, BASIC) { POST } else { BASIC };
+        let method = match self.oauth.options.client_auth.as_str() {
+            "" if server.lists(METHODS, POST) && !server.lists(METHODS, BASIC) => POST,
+            "" => BASIC,
+            configured => configured,
+        };
         OAuthClient {
             id: self.oauth.client_id.clone(),
             secret: String::new(),
@@ -104,7 +105,8 @@ impl ProtectedResource<'_> {
                 "an administrator has to register the gateway there, and give --client-id".to_owned()
             });
         }
-        let asked = if server.lists(METHODS, "none") { "none" } else { &given.method };
+        let is_public = server.lists(METHODS, "none") && self.oauth.options.client_auth.is_empty();
+        let asked = if is_public { "none" } else { &given.method };
         let request = Request::builder().method(Method::POST).header(CONTENT_TYPE, "application/json");
         let (_, response) =
             self.send(request, &safe_url(endpoint)?, description(pages, asked).to_string()).await?;
@@ -112,8 +114,8 @@ impl ProtectedResource<'_> {
             .map(|name| text(&response, name).to_owned());
         if id.is_empty() {
             return Err(format!(
-                "its authorization server did not register the gateway ({:.64})",
-                text(&response, "error")
+                "its authorization server did not register the gateway ({})",
+                reported(text(&response, "error"), text(&response, "error_description"))
             ));
         }
         Ok(OAuthClient {
@@ -124,49 +126,76 @@ impl ProtectedResource<'_> {
         })
     }
 
+    /// Records in `client` which authentication method the server accepted.
     pub(super) async fn token(
         &self,
-        client: &OAuthClient,
+        client: &mut OAuthClient,
         grant: &[(&str, &str)],
         now: TimestampMs,
     ) -> Result<Token, TokenFailure> {
+        self.upstream
+            .ensure_resolved()
+            .map_err(|why| TokenFailure { why, kind: TokenErrorKind::Unavailable })?;
+        let (options, url) = (&self.oauth.options, safe_url(&client.token_url)?);
         let is_given = client.id == self.oauth.client_id;
         let secret = if is_given { &self.oauth.client_secret } else { &client.secret };
-        let mut request =
-            Request::builder().method(Method::POST).header(CONTENT_TYPE, "application/x-www-form-urlencoded");
-        let mut fields = [grant, &[("resource", &client.resource)]].concat();
-        if client.method == BASIC && !secret.is_empty() {
-            let pair = [&client.id, secret]
-                .map(|text| byte_serialize(text.as_bytes()).collect::<String>())
-                .join(":");
-            request = request.header(AUTHORIZATION, format!("Basic {}", STANDARD.encode(pair)));
+        let method = if options.client_auth.is_empty() { &client.method } else { &options.client_auth };
+        let is_confidential = method == BASIC || method == POST;
+        let endpoint = TokenClient {
+            auth: if method == POST { ClientAuth::Form } else { ClientAuth::Basic },
+            may_fall_back: options.client_auth.is_empty(),
+            ..TokenClient::new(url.as_str(), &client.id, if is_confidential { secret } else { "" })
+        };
+        let resource = if options.omit_resource { "" } else { client.resource.as_str() };
+        let fields = [grant, &[("resource", resource)]].concat();
+        let result = endpoint.request(&fields, |request| self.fetch(request, &url)).await;
+        let tokens = result.map_err(|error| self.failure(&error, is_given))?;
+        if is_confidential {
+            client.method = if tokens.auth == ClientAuth::Form { POST } else { BASIC }.to_owned();
+        }
+        Ok(Token {
+            access: tokens
+                .access_token
+                .ok_or_else(|| "its authorization server gave no access token".to_owned())?,
+            refresh: tokens.refresh_token.unwrap_or_default(),
+            // Renewed after 90% of its lifetime.
+            renew_at_ms: tokens
+                .expires_in_s
+                .map_or(u64::MAX, |seconds| now.0.saturating_add(seconds.saturating_mul(900))),
+        })
+    }
+
+    fn failure(&self, error: &TokenError, is_given: bool) -> TokenFailure {
+        let may_name_person =
+            self.upstream.is_personal() && error.kind != TokenErrorKind::Client && error.status.is_some();
+        tracing::warn!(
+            code = "UPSTREAM_TOKEN_FAILED",
+            tenant = %self.upstream.tenant,
+            upstream = %self.upstream.id,
+            status = error.status,
+            error = if may_name_person { error.code.as_str() } else { error.cause.as_str() },
+            "token request failed"
+        );
+        let why = match error.kind {
+            TokenErrorKind::Unavailable | TokenErrorKind::Malformed => {
+                format!("its authorization server: {error}")
+            }
+            TokenErrorKind::Grant | TokenErrorKind::Client | TokenErrorKind::Other => {
+                format!("its authorization server refused the request ({error}){}", self.advice(&error.cause))
+            }
+        };
+        // A client that the gateway registered itself is replaced by the next login.
+        let is_lost = error.kind == TokenErrorKind::Client && !is_given;
+        TokenFailure { why, kind: if is_lost { TokenErrorKind::Grant } else { error.kind } }
+    }
+
+    /// Names the setting that avoids an error, if there is one.
+    pub(super) fn advice(&self, cause: &str) -> &'static str {
+        let is_about_resource = cause.starts_with("invalid_target") || cause.contains("AADSTS9010010");
+        if is_about_resource && !self.oauth.options.omit_resource {
+            "; if it rejects the resource parameter, an administrator can set --omit-resource"
         } else {
-            fields.extend([
-                ("client_id", client.id.as_str()),
-                ("client_secret", if client.method == POST { secret } else { "" }),
-            ]);
+            ""
         }
-        let (is_success, response) = self.send(request, &safe_url(&client.token_url)?, form(fields)).await?;
-        let [access, refresh, error] =
-            ["access_token", "refresh_token", "error"].map(|name| text(&response, name).to_owned());
-        if !is_success || access.is_empty() {
-            // The second is GitHub's name for the first.
-            let is_final = matches!(
-                (error.as_str(), is_given),
-                ("invalid_grant" | "bad_refresh_token", _) | ("invalid_client", false)
-            );
-            return Err(TokenFailure {
-                why: format!("its authorization server refused the request ({error:.64})"),
-                is_final,
-            });
-        }
-        // Renewed after 90% of its lifetime.
-        let seconds = response
-            .get("expires_in")
-            .and_then(|seconds| seconds.as_u64().or_else(|| seconds.as_str()?.parse().ok()));
-        let renew_at_ms = seconds
-            .filter(|seconds| *seconds > 0)
-            .map_or(u64::MAX, |seconds| now.0.saturating_add(seconds.saturating_mul(900)));
-        Ok(Token { access, refresh, renew_at_ms })
     }
 }

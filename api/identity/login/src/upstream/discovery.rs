@@ -57,8 +57,8 @@ fn origin_and_path(url: &Url) -> (String, &str) {
 
 impl ProtectedResource<'_> {
     /// `hint`: where the upstream has said that its metadata is; may be empty.
-    pub(super) async fn discover(&self, hint: &str) -> Result<Server, String> {
-        let ((origin, path), oauth) = (origin_and_path(&self.url), self.oauth);
+    pub(super) async fn discover(&self, mut hint: &str) -> Result<Server, String> {
+        let oauth = self.oauth;
         if !oauth.token_url.is_empty() {
             let metadata = json!({
                 "issuer": oauth.issuer,
@@ -68,12 +68,26 @@ impl ProtectedResource<'_> {
             });
             return Ok(Server { metadata, resource: String::new(), scopes: Vec::new() });
         }
+        let (urls, mut failure): (Vec<Url>, _) = (self.urls().collect(), None);
+        for url in &urls {
+            // The hint may name the replica that has failed.
+            match self.discover_at(url, std::mem::take(&mut hint)).await {
+                Ok(server) => return Ok(server),
+                Err(why) => failure = failure.or(Some(why)),
+            }
+        }
+        Err(failure.unwrap_or_else(|| "its URL is not valid".to_owned()))
+    }
+
+    async fn discover_at(&self, replica: &Url, hint: &str) -> Result<Server, String> {
+        let ((origin, path), oauth) = (origin_and_path(replica), self.oauth);
         let usual = format!("{origin}/.well-known/oauth-protected-resource");
         let own = self.first_with("resource", [hint.to_owned(), format!("{usual}{path}"), usual]).await?;
         let resource = text(&own, "resource").to_owned();
         let covers = |named: Url| {
-            named.origin() == self.url.origin()
-                && format!("{path}/").starts_with(&format!("{}/", origin_and_path(&named).1))
+            let directory = |url: &Url| format!("{}/", origin_and_path(url).1);
+            self.urls()
+                .any(|url| named.origin() == url.origin() && directory(&url).starts_with(&directory(&named)))
         };
         if !resource.is_empty() && !Url::parse(&resource).is_ok_and(covers) {
             return Err("its metadata belongs to another server".to_owned());
@@ -93,7 +107,7 @@ impl ProtectedResource<'_> {
         }
         Ok(Server {
             metadata,
-            resource,
+            resource: if oauth.options.omit_resource { String::new() } else { resource },
             scopes: texts(&own, "scopes_supported").map(str::to_owned).collect(),
         })
     }

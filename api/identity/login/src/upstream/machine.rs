@@ -30,7 +30,7 @@ impl UpstreamTokens {
         renewal.token.take_if(|token| token.is_refused_in(request));
         let is_due = renewal.token.as_ref().is_none_or(|token| token.is_due(self.port.state().1));
         if is_due && renewal.failure(since, renewal.token.is_none()).is_none() {
-            match self.new_token(protected, request).await {
+            match self.new_token(protected, request, &mut renewal.method).await {
                 Ok(token) => renewal.token = Some(token),
                 Err(why) => renewal.failed = Some((Instant::now(), why.into())),
             }
@@ -46,8 +46,9 @@ impl UpstreamTokens {
         &self,
         protected: &ProtectedResource<'_>,
         request: &TokenRequest,
+        method: &mut Option<String>,
     ) -> Result<Token, String> {
-        let (client, scope) =
+        let (mut client, scope) =
             (protected.given_client(&protected.discover("").await?), protected.oauth.scopes.join(" "));
         let caller = request.caller.as_ref().filter(|_| protected.upstream.is_personal());
         let subject = caller
@@ -65,7 +66,13 @@ impl UpstreamTokens {
             ]),
             None => grant.push(("grant_type", "client_credentials")),
         }
-        protected.token(&client, &grant, self.port.state().1).await.map_err(|refusal| refusal.why)
+        if let Some(accepted) = method {
+            client.method.clone_from(accepted);
+        }
+        let token =
+            protected.token(&mut client, &grant, self.port.state().1).await.map_err(|refusal| refusal.why)?;
+        *method = Some(client.method);
+        Ok(token)
     }
 
     /// The audience is the token endpoint, so the token cannot be replayed elsewhere.

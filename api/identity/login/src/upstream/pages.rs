@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use axum::extract::{Path, State};
 use http::StatusCode;
+use only1mcp_cluster::UpstreamBinding;
 use only1mcp_design::Tone;
 use only1mcp_domain::decide::upstream_in;
 use only1mcp_domain::ids::{PrincipalId, TenantId, UpstreamId};
@@ -15,7 +16,8 @@ use only1mcp_identity::reported;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
-use super::client::{OAuthClient, description, form};
+use super::client::{OAuthClient, description};
+use super::parameters::with_optional;
 use super::person::StoredTokens;
 use super::tokens::{ProtectedResource, safe_url};
 use crate::answer::{Answer, json_text, ok, see_other};
@@ -29,6 +31,7 @@ use crate::site::Site;
 use crate::upstream::UpstreamTokens;
 
 const OFFLINE: &str = "offline_access";
+const INTERACTIVE: &[Flow] = &[Flow::Login, Flow::PersonalKey];
 
 /// What a link asks for.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
@@ -54,14 +57,19 @@ struct PendingAuthorization {
     names_itself: bool,
 }
 
-type UpstreamPath = Path<(String, String)>;
+pub(super) type UpstreamPath = Path<(String, String)>;
 
 fn pages_of(site: &Site, upstream: &Upstream) -> String {
     format!("{}/upstreams/{}", site.issuer, upstream.id)
 }
 
-fn cookie_of(upstream: &Upstream) -> String {
+pub(super) fn cookie_of(upstream: &Upstream) -> String {
     format!("only1mcp-upstream-{}", upstream.id)
+}
+
+pub(super) fn expired(site: &Site, upstream: &Upstream) -> Answer {
+    let pages = pages_of(site, upstream);
+    site.refused(&format!("This login has expired or was started in another browser. Open {pages} again."))
 }
 
 fn failed(site: &Site, upstream: &Upstream, why: &str) -> Answer {
@@ -69,14 +77,22 @@ fn failed(site: &Site, upstream: &Upstream, why: &str) -> Answer {
 }
 
 impl UpstreamTokens {
-    fn site_of(&self, tenant: &str, upstream: &str, flow: Flow) -> Result<(Site, Upstream), Answer> {
+    pub(super) fn site_of(
+        &self,
+        tenant: &str,
+        upstream: &str,
+        flows: &[Flow],
+    ) -> Result<(Site, Upstream), Answer> {
         let found = || {
             let ((state, now), tenant) = (self.port.state(), TenantId::new(tenant).ok()?);
             let upstream = self
                 .port
                 .open_upstream(&state, upstream_in(&state, &tenant, &UpstreamId::new(upstream).ok()?)?)?;
-            let oauth =
-                upstream.handling.oauth.as_ref().filter(|oauth| oauth.flow == flow && upstream.enabled)?;
+            let oauth = upstream
+                .handling
+                .oauth
+                .as_ref()
+                .filter(|oauth| flows.contains(&oauth.flow) && upstream.enabled)?;
             Some((Site::new(state, now, &tenant, &oauth.address)?, upstream))
         };
         found().ok_or_else(|| {
@@ -99,7 +115,7 @@ impl UpstreamTokens {
         ))
     }
 
-    /// Redirects an authenticated person to the upstream's authorization server.
+    /// Redirects an authenticated person to the upstream's authorization server, or asks for their key.
     pub(crate) async fn send_to_upstream(
         &self,
         site: &Site,
@@ -112,9 +128,12 @@ impl UpstreamTokens {
                 "This link was made for somebody else. Use the link that your own application shows you.",
             ));
         }
-        let (site, upstream) = &self.site_of(site.tenant.id.as_str(), &link_request.upstream, Flow::Login)?;
+        let (site, upstream) = &self.site_of(site.tenant.id.as_str(), &link_request.upstream, INTERACTIVE)?;
         let (failed, pages) = (|why: String| failed(site, upstream, &why), pages_of(site, upstream));
         let protected = self.upstreams.protected(upstream).ok_or_else(|| site.unavailable())?;
+        if protected.oauth.flow == Flow::PersonalKey {
+            return Ok(asked.forget(site, self.ask_for_key(site, &protected, principal)?));
+        }
         let server = protected.discover(&link_request.metadata).await.map_err(failed)?;
         if !protected.may_assume_pkce(&server) {
             let why = "its authorization server does not advertise PKCE with S256; if it supports that, an administrator \
@@ -141,7 +160,7 @@ impl UpstreamTokens {
             issuer: server.text("issuer").to_owned(),
             names_itself: server.has("authorization_response_iss_parameter_supported"),
         };
-        let query = form([
+        let query = [
             ("response_type", "code"),
             ("client_id", &authorization.client.id),
             ("redirect_uri", &format!("{pages}/callback")),
@@ -151,17 +170,16 @@ impl UpstreamTokens {
             ("scope", &authorization.scopes.join(" ")),
             ("resource", &authorization.client.resource),
             ("audience", &protected.oauth.audience),
-            // OpenID Connect gives a refresh token only then.
-            ("prompt", if is_offline { "consent" } else { "" }),
-        ]);
+        ];
+        let mut endpoint = with_optional(endpoint, protected.oauth, &server, is_offline);
+        endpoint.query_pairs_mut().extend_pairs(query.into_iter().filter(|(_, value)| !value.is_empty()));
         let kept = site
             .cipher
             .seal(Purpose::UpstreamRequest, &authorization)
             .filter(|kept| kept.len() <= COOKIE_BYTES_MAX);
         let kept = kept
             .ok_or_else(|| failed("its client and scopes are longer than a browser can keep".to_owned()))?;
-        let answer =
-            see_other(&format!("{endpoint}{}{query}", if endpoint.query().is_some() { '&' } else { '?' }));
+        let answer = see_other(endpoint.as_str());
         Ok(site.with_cookie(
             asked.forget(site, answer),
             (&cookie_of(upstream), &kept),
@@ -172,13 +190,16 @@ impl UpstreamTokens {
 
 fn first_page(site: &Site, upstream: &Upstream, asked: &AuthRequest, alert: &str) -> Answer {
     let id = &upstream.id;
+    let takes_key = upstream.handling.oauth.as_ref().is_some_and(|oauth| oauth.flow == Flow::PersonalKey);
+    let (step, label) =
+        if takes_key { ("enter your key for", "API key for this gateway") } else { ("log in at", "API key") };
     let page = site
         .page(&format!("Connect {id}"))
         .text(&format!(
-            "Confirm who you are, then log in at {id}. Your applications can then use it on your behalf."
+            "Confirm who you are, then {step} {id}. Your applications can then use it on your behalf."
         ))
         .alert(alert);
-    let by_key = asked.form(site, &format!("upstreams/{}", upstream.id)).field("API key", Input::Key);
+    let by_key = asked.form(site, &format!("upstreams/{}", upstream.id)).field(label, Input::Key);
     let by_key = if site.providers.is_empty() {
         by_key.button("Continue")
     } else {
@@ -192,7 +213,7 @@ pub(crate) async fn begin(
     Path((tenant, id)): UpstreamPath,
     visit: HttpRequest,
 ) -> Result<Answer, Answer> {
-    let (site, upstream) = upstream_tokens.site_of(&tenant, &id, Flow::Login)?;
+    let (site, upstream) = upstream_tokens.site_of(&tenant, &id, INTERACTIVE)?;
     let link_request = site
         .cipher
         .open::<LinkRequest>(Purpose::UpstreamLink, visit.get("for"))
@@ -210,7 +231,7 @@ pub(crate) async fn with_key(
     Path((tenant, id)): UpstreamPath,
     visit: HttpRequest,
 ) -> Result<Answer, Answer> {
-    let (site, upstream) = upstream_tokens.site_of(&tenant, &id, Flow::Login)?;
+    let (site, upstream) = upstream_tokens.site_of(&tenant, &id, INTERACTIVE)?;
     let asked = site.asked(&visit, visit.get("request"))?;
     let key = upstream_tokens
         .port
@@ -235,7 +256,7 @@ pub(crate) async fn callback(
     Path((tenant, id)): UpstreamPath,
     visit: HttpRequest,
 ) -> Result<Answer, Answer> {
-    let (site, upstream) = &upstream_tokens.site_of(&tenant, &id, Flow::Login)?;
+    let (site, upstream) = &upstream_tokens.site_of(&tenant, &id, &[Flow::Login])?;
     let (protected, pages) = (
         upstream_tokens.upstreams.protected(upstream).ok_or_else(|| site.unavailable())?,
         pages_of(site, upstream),
@@ -248,11 +269,7 @@ pub(crate) async fn callback(
             && site.now.0 < authorization.until
             && authorization.binding == protected.binding()
     });
-    let authorization = authorization.ok_or_else(|| {
-        site.refused(&format!(
-            "This login has expired or was started in another browser. Open {pages} again."
-        ))
-    })?;
+    let mut authorization = authorization.ok_or_else(|| expired(site, upstream))?;
     // Source: RFC 9207.
     if (authorization.names_itself || !(visit.get("iss").is_empty() || authorization.issuer.is_empty()))
         && visit.get("iss") != authorization.issuer
@@ -261,7 +278,7 @@ pub(crate) async fn callback(
     }
     if visit.get("code").is_empty() {
         let cause = reported(visit.get("error"), visit.get("error_description"));
-        return Err(site.refused(&format!("{id} denied the login ({cause}).")));
+        return Err(site.refused(&format!("{id} denied the login ({cause}){}.", protected.advice(&cause))));
     }
     let grant = [
         ("grant_type", "authorization_code"),
@@ -270,13 +287,13 @@ pub(crate) async fn callback(
         ("redirect_uri", &format!("{pages}/callback")),
     ];
     let token = protected
-        .token(&authorization.client, &grant, site.now)
+        .token(&mut authorization.client, &grant, site.now)
         .await
         .map_err(|refusal| failed(site, upstream, &refusal.why))?;
     let person =
         (site.tenant.id.clone(), PrincipalId::new(&authorization.principal).map_err(|_| site.expired())?);
     let kept = StoredTokens {
-        binding: authorization.binding,
+        binding: UpstreamBinding::of(upstream),
         client: authorization.client,
         scopes: authorization.scopes,
         token,
@@ -296,7 +313,7 @@ pub(crate) async fn client_document(
     State(upstream_tokens): State<Arc<UpstreamTokens>>,
     Path((tenant, id)): UpstreamPath,
 ) -> Result<Answer, Answer> {
-    let (site, upstream) = upstream_tokens.site_of(&tenant, &id, Flow::Login)?;
+    let (site, upstream) = upstream_tokens.site_of(&tenant, &id, &[Flow::Login])?;
     let pages = pages_of(&site, &upstream);
     let mut document = description(&pages, "none").as_object().cloned().unwrap_or_default();
     document.insert("client_id".to_owned(), format!("{pages}/client.json").into());
@@ -311,7 +328,7 @@ pub(crate) async fn keys(
     if let Some(keys) = upstream_tokens.identity_keys(&tenant, &id) {
         return Ok(json_text(StatusCode::OK, keys));
     }
-    let (site, _) = upstream_tokens.site_of(&tenant, &id, Flow::TokenExchange)?;
+    let (site, _) = upstream_tokens.site_of(&tenant, &id, &[Flow::TokenExchange])?;
     upstream_tokens
         .own
         .listed(&site.state, &site.tenant.id, site.now)

@@ -1,11 +1,12 @@
 //! A person's tokens for an upstream, encrypted in the replicated state. One node at a time refreshes them, and they
 //! are deleted only when the authorization server rejects them.
 
-use only1mcp_cluster::{NoToken, TokenRequest};
+use only1mcp_cluster::{NoToken, TokenRequest, UpstreamBinding};
 use only1mcp_domain::command::Command;
 use only1mcp_domain::ids::{PrincipalId, TenantId};
 use only1mcp_domain::limits;
 use only1mcp_domain::model::{Confidential, TokenChange, TokenStep};
+use only1mcp_outbound::oauth::TokenErrorKind;
 use serde::{Deserialize, Serialize};
 use tokio::time::{Duration, Instant, sleep};
 
@@ -19,28 +20,29 @@ use crate::upstream::UpstreamTokens;
 
 const POLL: Duration = Duration::from_millis(50);
 const CLAIM: Duration = Duration::from_millis(limits::REFRESH_CLAIM_MS);
-const UNAVAILABLE: &str = "the cluster cannot read or store your login at the moment";
+pub(super) const UNAVAILABLE: &str = "the cluster cannot read or store your login at the moment";
 
 pub(super) type TokenOwner = (TenantId, PrincipalId);
 
 /// Stored encrypted. Fields may only be appended.
 #[derive(Serialize, Deserialize)]
 pub(super) struct StoredTokens {
-    pub(super) binding: String,
+    #[serde(flatten)]
+    pub(super) binding: UpstreamBinding,
     pub(super) client: OAuthClient,
     /// The requested scopes.
     pub(super) scopes: Vec<String>,
     pub(super) token: Token,
 }
 
-struct Stored {
-    kept: StoredTokens,
+pub(super) struct Stored {
+    pub(super) kept: StoredTokens,
     revision: u64,
     is_claimed: bool,
 }
 
 impl UpstreamTokens {
-    fn stored(
+    pub(super) fn stored(
         &self,
         protected: &ProtectedResource<'_>,
         (tenant, principal): &TokenOwner,
@@ -54,7 +56,7 @@ impl UpstreamTokens {
         )
         .ok();
         let is_claimed = record.value.is_claimed(state.log_time.0);
-        Ok(kept.filter(|kept| kept.binding == protected.binding()).map(|kept| Stored {
+        Ok(kept.filter(|kept| kept.binding.covers(protected.upstream)).map(|kept| Stored {
             kept,
             revision: record.revision,
             is_claimed,
@@ -96,7 +98,7 @@ impl UpstreamTokens {
                 (Some(_), _) | (_, true) if !is_refused => return Ok(Some(token.access)),
                 (Some(why), _) => return Err(why),
                 (None, true) => sleep(POLL).await,
-                (None, false) => match self.refresh(protected, person, stored).await {
+                (None, false) => match self.refresh(protected, person, request, stored).await {
                     Ok(None) => {}
                     Err(why) => renewal.failed = Some((Instant::now(), why)),
                     refreshed => return refreshed,
@@ -111,7 +113,8 @@ impl UpstreamTokens {
         &self,
         protected: &ProtectedResource<'_>,
         person: &TokenOwner,
-        Stored { kept, revision, .. }: Stored,
+        request: &TokenRequest,
+        Stored { mut kept, revision, .. }: Stored,
     ) -> Result<Option<String>, NoToken> {
         let claim = match self.keep(protected, person, (TokenStep::Claimed, revision), None).await {
             Ok(index) => index,
@@ -123,7 +126,7 @@ impl UpstreamTokens {
             Err(_) => return Err(UNAVAILABLE.into()),
         };
         let grant = [("grant_type", "refresh_token"), ("refresh_token", &kept.token.refresh)];
-        let (step, new, result) = match protected.token(&kept.client, &grant, self.port.state().1).await {
+        let (step, new, result) = match protected.token(&mut kept.client, &grant, self.port.state().1).await {
             Ok(mut token) => {
                 if token.refresh.is_empty() {
                     token.refresh.clone_from(&kept.token.refresh);
@@ -134,7 +137,11 @@ impl UpstreamTokens {
                     Ok(Some(token.access)),
                 )
             }
-            Err(refusal) if refusal.is_final => (TokenStep::Ended, None, Ok(None)),
+            Err(refusal) if refusal.kind == TokenErrorKind::Grant => (TokenStep::Ended, None, Ok(None)),
+            // A new login may help, and the old one may yet recover.
+            Err(refusal) if refusal.kind == TokenErrorKind::Other => {
+                (TokenStep::Released, None, Err(self.ask_for_login(protected, person, request, Some(kept))))
+            }
             Err(failure) => (TokenStep::Released, None, Err(failure.why.into())),
         };
         // The old refresh token may be used up, so this waits for a majority as long as that takes.
@@ -174,7 +181,7 @@ impl UpstreamTokens {
     }
 
     /// The new login includes the scopes of the old one. Scopes that were requested and not granted are not requested again.
-    fn ask_for_login(
+    pub(super) fn ask_for_login(
         &self,
         protected: &ProtectedResource<'_>,
         (tenant, principal): &TokenOwner,

@@ -5,9 +5,11 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use http::header::{ACCEPT, USER_AGENT};
 use http::request::Builder;
-use only1mcp_cluster::{NoToken, TokenRequest};
-use only1mcp_domain::model::{Flow, OAuth, Transport, Upstream};
+use http::{Request, Response};
+use only1mcp_cluster::{NoToken, TokenRequest, UpstreamBinding};
+use only1mcp_domain::model::{Flow, OAuth, Upstream};
 use only1mcp_identity::{Fetch, OwnTokens};
+use only1mcp_outbound::{Requester, TlsOptions};
 use serde_json::Value;
 use tokio::time::{Duration, Instant};
 use url::{Host, Url};
@@ -32,6 +34,8 @@ type RenewalLock = Arc<tokio::sync::Mutex<Renewal>>;
 pub(super) struct Renewal {
     /// A token that is kept only in this node's memory.
     pub(super) token: Option<Token>,
+    /// The client authentication method by which that token was obtained.
+    pub(super) method: Option<String>,
     pub(super) failed: Option<(Instant, NoToken)>,
 }
 
@@ -51,13 +55,11 @@ pub(crate) struct Upstreams {
     renewals: Mutex<HashMap<String, RenewalLock>>,
 }
 
-/// One upstream with OAuth.
+/// One upstream with OAuth or personal keys.
 pub(super) struct ProtectedResource<'u> {
     all: &'u Upstreams,
     pub(super) upstream: &'u Upstream,
     pub(super) oauth: &'u OAuth,
-    /// Without its query, which may hold a secret.
-    pub(super) url: Url,
 }
 
 impl Upstreams {
@@ -66,9 +68,7 @@ impl Upstreams {
     }
 
     pub(super) fn protected<'u>(&'u self, upstream: &'u Upstream) -> Option<ProtectedResource<'u>> {
-        let Transport::Http { url } = &upstream.transport else { return None };
-        let url = Url::parse(url.split('?').next()?).ok()?;
-        Some(ProtectedResource { all: self, upstream, oauth: upstream.handling.oauth.as_deref()?, url })
+        Some(ProtectedResource { all: self, upstream, oauth: upstream.handling.oauth.as_deref()? })
     }
 }
 
@@ -86,51 +86,72 @@ pub(super) fn safe_url(text: &str) -> Result<Url, String> {
 impl ProtectedResource<'_> {
     /// Changes with everything that says where tokens come from and go to, so that no change of the record diverts them.
     pub(super) fn binding(&self) -> String {
-        let (
-            Upstream { tenant, id, transport, .. },
-            OAuth { flow, client_id, issuer, token_url, audience, .. },
-        ) = (self.upstream, self.oauth);
-        let url = if let Transport::Http { url } = transport { url.as_str() } else { "" };
-        short(
-            &[tenant.as_str(), id.as_str(), url, flow.name(), client_id, issuer, token_url, audience]
-                .join("\n"),
-        )
+        UpstreamBinding::of(self.upstream).fingerprint()
+    }
+
+    /// The URLs of all replicas, without their queries, which may hold secrets.
+    pub(super) fn urls(&self) -> impl Iterator<Item = Url> {
+        self.upstream.urls().filter_map(|url| Url::parse(url.split('?').next()?).ok())
     }
 
     pub(super) fn renewal(&self, request: &TokenRequest) -> RenewalLock {
         let caller = request.caller.as_ref().filter(|_| self.upstream.is_personal());
+        // A referenced secret changes without a change of the record.
+        let client_key = self.upstream.handling.tls.as_ref().map_or("", |tls| &tls.client_key);
+        let secrets = short(&[self.oauth.client_secret.as_str(), client_key].join("\n"));
+        let key = format!("{} {} {secrets} {caller:?}", self.binding(), self.upstream.updated_at.0);
         let mut renewals = self.all.renewals.lock().unwrap_or_else(PoisonError::into_inner);
         if renewals.len() >= RENEWALS_MAX {
             renewals.retain(|_, renewal| Arc::strong_count(renewal) > 1);
         }
-        renewals
-            .entry(format!("{} {} {caller:?}", self.binding(), self.upstream.updated_at.0))
-            .or_default()
-            .clone()
+        renewals.entry(key).or_default().clone()
     }
 
-    /// Returns whether the answer is a success, and its JSON. Hosts that only the upstream has named must be public ones.
+    /// Hosts that only the upstream has named must be public ones, and get no client certificate of the tenant. The
+    /// upstream's TLS settings apply to its own origins.
+    pub(super) async fn fetch(
+        &self,
+        mut request: Request<Vec<u8>>,
+        url: &Url,
+    ) -> Result<Response<Vec<u8>>, String> {
+        let servers = [&self.oauth.issuer, &self.oauth.token_url]
+            .into_iter()
+            .filter_map(|named| Url::parse(named).ok());
+        if !self.urls().chain(servers).any(|named| named.host() == url.host()) {
+            return self.all.strangers.send(request).await;
+        }
+        request.extensions_mut().insert(Requester::tenant(self.upstream.tenant.as_str()));
+        if let Some(tls) = self.upstream.handling.tls.as_deref()
+            && self.urls().any(|own| own.origin() == url.origin())
+        {
+            let options = TlsOptions::from_record(
+                &tls.certificate_authority,
+                &tls.pins,
+                &tls.client_certificate,
+                &tls.client_key,
+            );
+            request.extensions_mut().insert(options.map_err(|error| error.to_string())?);
+        }
+        self.all.named.send(request).await
+    }
+
+    /// Returns whether the answer is a success, and its JSON.
     pub(super) async fn send(
         &self,
         request: Builder,
         url: &Url,
         body: String,
     ) -> Result<(bool, Value), String> {
-        let mut named = [self.url.as_str(), &self.oauth.issuer, &self.oauth.token_url]
-            .into_iter()
-            .filter_map(|named| Url::parse(named).ok());
-        let client =
-            if named.any(|named| named.host() == url.host()) { &self.all.named } else { &self.all.strangers };
         let request = request
             .uri(url.as_str())
             .header(ACCEPT, "application/json")
             .header(USER_AGENT, "only1mcp")
             .body(body.into_bytes());
-        let answer = client
-            .send(request.map_err(|error| error.to_string())?)
+        let answer = self
+            .fetch(request.map_err(|error| error.to_string())?, url)
             .await
             .map_err(|why| format!("its authorization server: {why}"))?;
-        if answer.status().is_server_error() {
+        if answer.status().is_server_error() || answer.status().as_u16() == 429 {
             return Err(format!("its authorization server returned {}", answer.status()));
         }
         Ok((answer.status().is_success(), serde_json::from_slice(answer.body()).unwrap_or_default()))
@@ -144,13 +165,19 @@ impl Logins {
         // Spawned, because a canceled refresh would lose the new refresh token.
         let work = tokio::spawn(async move {
             let protected =
-                upstream_tokens.upstreams.protected(&request.upstream).ok_or("its URL is not valid")?;
+                upstream_tokens.upstreams.protected(&request.upstream).ok_or("it takes no tokens")?;
             match (protected.oauth.flow, &request.caller) {
                 (Flow::Login, Some(person)) => {
                     Box::pin(upstream_tokens.token_of_person(&protected, person, &request)).await
                 }
                 (Flow::TokenExchange, Some(_)) | (Flow::ClientCredentials, _) => {
                     Box::pin(upstream_tokens.machine_token(&protected, &request)).await.map(Some)
+                }
+                (Flow::PersonalKey, Some(person)) => {
+                    Box::pin(upstream_tokens.key_of_person(&protected, person, &request)).await.map(Some)
+                }
+                (Flow::PersonalKey, None) => {
+                    Err("it takes each caller's own key, which only callers of the tenant have".into())
                 }
                 (Flow::Login | Flow::TokenExchange, None) => {
                     Err("tokens are issued per caller, and only to callers of the tenant".into())

@@ -1,22 +1,36 @@
-//! Sends requests with an OAuth token, and once more with another where the upstream refuses that. Source: RFC 6750.
+//! Sends requests with an OAuth token or a personal key, and once more with another where the upstream refuses that.
+//! Source: RFC 6750.
 
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
-use http::header::{AUTHORIZATION, WWW_AUTHENTICATE};
-use http::{HeaderValue, Request, Response, StatusCode};
+use http::header::WWW_AUTHENTICATE;
+use http::{HeaderName, HeaderValue, Request, Response, StatusCode};
 use hyper::body::Incoming;
+use only1mcp_domain::model::Flow;
 
 use crate::json::Line;
 use crate::ports::{Challenge, NoToken, TokenRequest, UpstreamAccess};
+use crate::upstream::echoed_key::SentKey;
 use crate::upstream::{HttpClient, UpstreamError};
 
 #[derive(Clone)]
 pub(super) struct Bearer {
-    pub(super) access: Arc<dyn UpstreamAccess>,
-    pub(super) request: TokenRequest,
+    access: Arc<dyn UpstreamAccess>,
+    request: TokenRequest,
+    /// Of the personal key with which the connection began. Unset if its session has state to keep.
+    key_revision: Arc<OnceLock<Option<u64>>>,
 }
 
 impl Bearer {
+    pub(super) fn new(access: Arc<dyn UpstreamAccess>, request: TokenRequest) -> Self {
+        Self { access, request, key_revision: Arc::default() }
+    }
+
+    /// Whether the person has replaced or removed their key. The connection's session and lists belong to the old one.
+    pub(super) fn has_key_changed(&self) -> bool {
+        self.key_revision.get().is_some_and(|first| *first != self.access.login_revision(&self.request))
+    }
+
     /// `insists`: false for background requests, which would otherwise refresh tokens in a loop.
     pub(super) async fn send(
         &self,
@@ -24,22 +38,40 @@ impl Bearer {
         request: Request<Line>,
         insists: bool,
     ) -> Result<Response<Incoming>, UpstreamError> {
+        let handling = &self.request.upstream.handling;
+        let Some(oauth) = &handling.oauth else { return client.send(request).await };
+        let name = HeaderName::try_from(oauth.key.header_name())
+            .map_err(|_| UpstreamError::Connect { why: "one of its headers is not valid" })?;
+        let is_key = oauth.flow == Flow::PersonalKey;
         let mut token = self.token(None).await?;
+        if is_key && !handling.stateful {
+            self.key_revision.get_or_init(|| self.access.login_revision(&self.request));
+        }
         for is_repeated in [false, true] {
             let mut request = request.clone();
             if let Some(mut value) =
-                token.as_ref().and_then(|token| HeaderValue::from_str(&format!("Bearer {token}")).ok())
+                token.as_ref().and_then(|token| HeaderValue::try_from(oauth.key.header_value(token)).ok())
             {
                 value.set_sensitive(true);
-                request.headers_mut().insert(AUTHORIZATION, value);
+                request.headers_mut().insert(&name, value);
             }
-            let response = client.send(request).await?;
+            let mut response = client.send(request).await?;
             let challenges =
                 response.headers().get_all(WWW_AUTHENTICATE).iter().filter_map(|value| value.to_str().ok());
             let header = challenges.collect::<Vec<_>>().join(", ");
             let lacks_scope =
                 response.status() == StatusCode::FORBIDDEN && header.contains("insufficient_scope");
-            if !insists || !(lacks_scope || response.status() == StatusCode::UNAUTHORIZED) {
+            let status = response.status();
+            // Many servers reject a key with 403. From an HTTP API, that is also the result of one operation.
+            let rejects_key = is_key && status == StatusCode::FORBIDDEN && handling.openapi.is_empty();
+            if !insists || !(lacks_scope || rejects_key || status == StatusCode::UNAUTHORIZED) {
+                if let Some(key) = token.filter(|_| is_key) {
+                    response.extensions_mut().insert(SentKey {
+                        header: name,
+                        key,
+                        has_failed: !status.is_success(),
+                    });
+                }
                 return Ok(response);
             }
             token = self.token(Some(Challenge { header, token, lacks_scope, is_repeated })).await?;

@@ -13,7 +13,9 @@ use crate::decide::upstream_in;
 use crate::ids::{PrincipalId, RecordId, TenantId};
 use crate::limits;
 use crate::lookup::{self, Lookup, set_member};
-use crate::model::{KindGroup, KindInfo, Permission, ReplayImpact, TokenChange, TokenStep, UpstreamLogin};
+use crate::model::{
+    KindGroup, KindInfo, Permission, ReplayImpact, TokenChange, TokenStep, Upstream, UpstreamLogin,
+};
 use crate::outcome::Rejection;
 use crate::state::State;
 
@@ -61,6 +63,18 @@ pub(in crate::apply) fn forget_of(change: &mut Change<'_>, tenant: &TenantId, pr
     let ids: Vec<RecordId> =
         lookup::of(&change.state.lookup.upstream_logins_of, tenant, principal).cloned().collect();
     ids.into_iter().for_each(|id| change.remove::<UpstreamLogin>(&(tenant.clone(), id)));
+}
+
+/// Removes the logins at an upstream whose flow has changed. Their owners could no longer see or remove them.
+pub(super) fn forget_unused(change: &mut Change<'_>, old: Option<&Upstream>, new: &Upstream) {
+    let flow = |upstream: &Upstream| upstream.handling.oauth.as_ref().map(|oauth| oauth.flow);
+    let has_changed = old.and_then(flow).is_some_and(|old| old.is_interactive() && Some(old) != flow(new));
+    if has_changed && change.state.feature_level() >= limits::FEATURE_LEVEL_INFRASTRUCTURE {
+        forget(change, |state, login| {
+            login.upstream == new.id
+                && upstream_in(state, &login.tenant, &new.id).is_some_and(|used| used.tenant == new.tenant)
+        });
+    }
 }
 
 /// Removes the logins for which `goes` holds.

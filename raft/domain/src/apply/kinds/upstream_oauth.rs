@@ -1,5 +1,6 @@
 //! Checks and describes how the gateway gets tokens for an upstream.
 
+use super::upstream_oauth_options as options;
 use crate::apply::json::Object;
 use crate::apply::records::{sum, texts};
 use crate::apply::validate::{Check, ensure, filled, gateway_address, list, safe_url, text};
@@ -17,10 +18,13 @@ pub(super) fn size_bytes(oauth: &OAuth) -> usize {
         token_url,
         audience,
         address,
+        options: _,
+        key: _,
     } = oauth;
     sum([
         texts([client_id, client_secret, issuer, authorize_url, token_url, audience, address]),
         texts(scopes),
+        options::size_bytes(oauth),
     ])
 }
 
@@ -39,10 +43,14 @@ pub(super) fn describe(oauth: &OAuth) -> Object {
     addresses
         .into_iter()
         .filter(|(_, url)| !url.is_empty())
-        .fold(object, |object, (name, url)| object.text(name, redact::address(url)))
+        .fold(options::describe(object, oauth), |object, (name, url)| object.text(name, redact::address(url)))
 }
 
 pub(super) fn check(upstream: &Upstream, oauth: &OAuth) -> Check {
+    if oauth.flow == Flow::PersonalKey {
+        return options::check_personal_key(upstream, oauth);
+    }
+    options::check_options(oauth)?;
     ensure(matches!(upstream.transport, Transport::Http { .. }), "oauth", "is for upstreams over HTTP")?;
     let has_header = upstream.headers.iter().any(|header| header.name.eq_ignore_ascii_case("authorization"));
     ensure(!has_header, "oauth", "does not go with a header Authorization")?;
