@@ -4,6 +4,7 @@ use only1mcp_bucket::BucketUrl;
 use serde::{Deserialize, Serialize};
 
 const CACHE_BYTES_MIN: u64 = 64 << 20;
+const ROTATE_DAYS_MIN: u32 = 30;
 
 /// A bucket for old segments of the audit trail and their cost records. All nodes must name the same one.
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -22,6 +23,13 @@ pub struct ArchiveConfig {
     /// in full for this long.
     #[serde(default = "default_keep_replaced_days")]
     pub keep_replaced_days: u32,
+    /// The age at which the archive's key is rotated. At least 30; 0: only on request.
+    #[serde(default = "default_rotate_days")]
+    pub rotate_days: u32,
+}
+
+fn default_rotate_days() -> u32 {
+    90
 }
 
 fn default_after_days() -> u32 {
@@ -40,6 +48,11 @@ impl ArchiveConfig {
     pub(super) fn check(&self, refuse: &mut impl FnMut(bool, &'static str, &str)) {
         refuse(BucketUrl::parse(&self.url).is_err(), "archive.url", "must be s3://BUCKET/PREFIX");
         refuse(self.cache_bytes < CACHE_BYTES_MIN, "archive.cache_bytes", "must be at least 67108864");
+        refuse(
+            (1..ROTATE_DAYS_MIN).contains(&self.rotate_days),
+            "archive.rotate_days",
+            "must be 0 or at least 30",
+        );
     }
 }
 
@@ -47,16 +60,20 @@ impl ArchiveConfig {
 mod tests {
     use super::*;
 
-    fn refused(url: &str, cache_bytes: u64) -> Vec<&'static str> {
+    fn refused(url: &str, cache_bytes: u64, rotate_days: u32) -> Vec<&'static str> {
         let mut fields = Vec::new();
-        let config = ArchiveConfig { url: url.into(), after_days: 0, cache_bytes, keep_replaced_days: 0 };
+        let config =
+            ArchiveConfig { url: url.into(), after_days: 0, cache_bytes, keep_replaced_days: 0, rotate_days };
         config.check(&mut |wrong, field, _| fields.extend(wrong.then_some(field)));
         fields
     }
 
     #[test]
-    fn url_and_cache_size_are_checked() {
-        assert!(refused("s3://audit/prod", CACHE_BYTES_MIN).is_empty());
-        assert_eq!(refused("/var/archive", CACHE_BYTES_MIN - 1), ["archive.url", "archive.cache_bytes"]);
+    fn settings_are_checked() {
+        assert!(refused("s3://audit/prod", CACHE_BYTES_MIN, ROTATE_DAYS_MIN).is_empty());
+        assert_eq!(
+            refused("/var/archive", CACHE_BYTES_MIN - 1, ROTATE_DAYS_MIN - 1),
+            ["archive.url", "archive.cache_bytes", "archive.rotate_days"]
+        );
     }
 }

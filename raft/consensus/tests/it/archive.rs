@@ -5,9 +5,9 @@ use std::time::Duration;
 
 use only1mcp_consensus::{ArchiveOptions, Handle};
 use only1mcp_domain::audit::{ChainedEvent, Expired};
-use only1mcp_domain::command::{Command, Via};
+use only1mcp_domain::command::{Command, Secret32, Via};
 use only1mcp_domain::ids::{AuditIndex, NodeId, TenantId};
-use only1mcp_domain::limits::FEATURE_LEVEL_GROWTH;
+use only1mcp_domain::limits::{FEATURE_LEVEL_GROWTH, FEATURE_LEVEL_INFRASTRUCTURE};
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_storage::Fault;
 use only1mcp_storage::archive::MemArchive;
@@ -33,9 +33,13 @@ struct Archived {
 
 impl Archived {
     async fn start(nodes: u64, segment_events: usize, batches: u64) -> Self {
+        Self::start_at(FEATURE_LEVEL_GROWTH, nodes, segment_events, batches).await
+    }
+
+    async fn start_at(level: u32, nodes: u64, segment_events: usize, batches: u64) -> Self {
         let (mut world, archive) = (World::new(nodes).await, Arc::new(MemArchive::default()));
         (world.segment_events, world.snapshot_every, world.keep) = (segment_events, 10, 2);
-        world.level = FEATURE_LEVEL_GROWTH;
+        world.level = level;
         world.archive = Some(ArchiveOptions {
             store: archive.clone(),
             after_ms: AFTER_DAYS * DAY_MS,
@@ -92,6 +96,36 @@ async fn archived_events_and_costs_are_read_through_a_bounded_cache() {
     .await;
     let is_plain = |object: &bytes::Bytes| object.windows(4).any(|bytes| bytes == b"acme");
     assert!(!cluster.archive.content().objects.values().any(is_plain));
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_state_from_before_a_key_rotation_opens_exactly_its_own_segments() {
+    let mut cluster = Archived::start_at(FEATURE_LEVEL_INFRASTRUCTURE, 2, 8, 12).await;
+    let handle = cluster.world.handle(1);
+    let key = only1mcp_consensus::offline::archive_key(
+        handle.state().cluster.as_ref().unwrap(),
+        AuditIndex(u64::MAX),
+    );
+    let older = files_of_kind(&cluster.world, 1, None);
+    let rotation = Command::RotateArchiveKey { number: 2, key: Secret32([3; 32]) };
+    cluster.world.command(1, rotation, Via::Node(NodeId(1))).await;
+    cluster.spender.spend(&mut cluster.world, 12).await;
+    wait_until_closed(&cluster.world, 1).await;
+    let (all, before) = (files_of_kind(&cluster.world, 1, None), events(&handle).await);
+    cluster.age(AFTER_DAYS + 1).await;
+    cluster.wait_until_archived(1).await;
+
+    let mut segments = cluster.archive.content().objects.clone();
+    segments.retain(|address, _| all.contains(address));
+    assert!(!older.is_empty() && segments.len() > older.len());
+    for (address, object) in &segments {
+        assert_eq!(only1mcp_storage::object::unpack(&key, address, object).is_ok(), older.contains(address));
+    }
+    cluster.world.start_learner(2).await;
+    cluster.world.agree(&[1, 2]).await;
+    for id in [1, 2] {
+        assert!(events(&cluster.world.handle(id)).await.starts_with(&before));
+    }
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -245,9 +279,16 @@ async fn retention_rewrites_archived_segments_and_deletes_the_old_objects_later(
             tokio::time::sleep(Duration::from_millis(10)).await;
         }
     }
-    cluster.world.advance_days(KEEP_REPLACED_DAYS + 1);
-    cluster.world.tick(1).await;
+    // Later segments are archived even while deletions fail.
+    cluster.archive.content().denies_deletion = true;
+    for _ in 0..12 {
+        add_droppable_event(&mut cluster.world).await;
+    }
+    cluster.age(KEEP_REPLACED_DAYS.max(AFTER_DAYS) + 1).await;
+    cluster.wait_until_archived(1).await;
     let has = |address| cluster.archive.content().objects.contains_key(address);
+    assert!(has(&replaced[0].from));
+    cluster.archive.content().denies_deletion = false;
     until("the old objects are deleted", || replaced.iter().all(|drop| !has(&drop.from))).await;
     cluster.spender.assert_complete(&cluster.world.handle(2)).await;
 }

@@ -86,7 +86,7 @@ impl Handle {
 
     /// The outer error is one of this node's disk.
     async fn download_file(&self, file: StoredFile) -> Result<Result<(), ObjectError>, StorageError> {
-        let content = match async { Objects::open(self)?.get(file.address).await }.await {
+        let content = match async { Objects::open(self, file.last)?.get(file.address).await }.await {
             Ok(content) => content,
             Err(error) => return Ok(Err(error)),
         };

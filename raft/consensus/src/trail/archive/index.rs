@@ -30,7 +30,7 @@ pub(super) async fn upload(
 /// Downloads the index of an archived segment, if the archive has a usable one.
 pub(in crate::trail) async fn download(handle: &Handle, name: &SegmentName) -> Result<(), StorageError> {
     let address = index_address(name);
-    match async { Objects::open(handle)?.get(address).await }.await {
+    match async { Objects::open(handle, name.last)?.get(address).await }.await {
         Ok(index) => write_blob(handle.trail().files(), &address, &index),
         Err(ObjectError { problem: ArchiveProblem::Unreachable, cause }) => {
             Err(StorageError::Refused { operation: "download index", detail: cause })

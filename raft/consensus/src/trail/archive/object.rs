@@ -1,12 +1,12 @@
-//! Reads and writes objects: files that are compressed, and encrypted under a key that all members derive.
+//! Reads and writes objects: files that are compressed, and encrypted under a key that all members have.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-use only1mcp_domain::ids::Digest;
+use only1mcp_domain::ids::{AuditIndex, Digest};
 use only1mcp_domain::state::Cluster;
 use only1mcp_storage::Key32;
-use only1mcp_storage::archive::Archive;
+use only1mcp_storage::archive::{Archive, ArchiveError};
 use only1mcp_storage::object::{pack, unpack};
 use sha3::{Digest as _, Sha3_256};
 
@@ -16,8 +16,12 @@ use crate::trail::ArchiveProblem;
 /// Separates the archive's key from other keys that are derived from the same secret.
 const KEY_LABEL: &[u8] = b"only1mcp archive key 1";
 
-/// Returns the key of a cluster's objects. Its secret survives a restore, so a restored cluster can read the archive.
-pub fn archive_key(cluster: &Cluster) -> Key32 {
+/// Returns the key for the files of the segment that ends with the event `last`. Keys survive a restore, so a restored
+/// cluster can read the archive.
+pub fn archive_key(cluster: &Cluster, last: AuditIndex) -> Key32 {
+    if let Some(rotated) = cluster.rotated_archive_key(last) {
+        return Key32::take(&mut rotated.clone().0);
+    }
     let mut key =
         Sha3_256::new().chain_update(KEY_LABEL).chain_update(cluster.key_hash_key.0).finalize().into();
     Key32::take(&mut key)
@@ -37,6 +41,15 @@ impl ObjectError {
     }
 }
 
+impl From<ArchiveError> for ObjectError {
+    fn from(error: ArchiveError) -> Self {
+        match error {
+            ArchiveError::ColdStorage => Self::new(ArchiveProblem::ColdStorage, error),
+            ArchiveError::Failed(cause) => unreachable(cause),
+        }
+    }
+}
+
 fn unreachable(cause: String) -> ObjectError {
     ObjectError { problem: ArchiveProblem::Unreachable, cause }
 }
@@ -48,19 +61,24 @@ pub(super) struct Objects<'a> {
 }
 
 impl<'a> Objects<'a> {
-    pub fn open(handle: &'a Handle) -> Result<Self, ObjectError> {
+    /// Opens the objects of the segment that ends with the event `last`.
+    pub fn open(handle: &'a Handle, last: AuditIndex) -> Result<Self, ObjectError> {
         let store = handle.trail().archive.options.as_ref().map(|options| Arc::clone(&options.store));
         let store = store
             .ok_or_else(|| ObjectError::new(ArchiveProblem::NotConfigured, "no archive is configured"))?;
         let state = handle.state();
+        // A snapshot's segments can be known before its state, which may have a newer key.
+        if state.chain.index < last {
+            return Err(ObjectError::new(ArchiveProblem::Unreachable, "this node is still catching up"));
+        }
         let cluster =
             state.cluster.as_ref().ok_or_else(|| unreachable("the cluster is not formed yet".into()))?;
-        Ok(Self { handle, store, key: Arc::new(archive_key(cluster)) })
+        Ok(Self { handle, store, key: Arc::new(archive_key(cluster, last)) })
     }
 
     /// Returns the content of a file.
     pub async fn get(&self, address: Digest) -> Result<Vec<u8>, ObjectError> {
-        let object = self.store.get(address).await.map_err(unreachable)?;
+        let object = self.store.get(address).await?;
         let object =
             object.ok_or_else(|| ObjectError::new(ArchiveProblem::Missing, "the object does not exist"))?;
         let key = Arc::clone(&self.key);
@@ -80,7 +98,7 @@ impl<'a> Objects<'a> {
         let (object, content) =
             self.handle.background().run(move || (pack(&key, &address, &content), content)).await;
         let object = object.map_err(|error| ObjectError::new(ArchiveProblem::Damaged, error))?;
-        self.store.put(address, object.into()).await.map_err(unreachable)?;
+        self.store.put(address, object.into()).await?;
         if self.get(address).await? == content {
             return Ok(());
         }
@@ -88,7 +106,7 @@ impl<'a> Objects<'a> {
     }
 
     pub async fn delete(&self, address: Digest) -> Result<(), ObjectError> {
-        self.store.delete(address).await.map_err(unreachable)
+        Ok(self.store.delete(address).await?)
     }
 }
 

@@ -61,10 +61,11 @@ fn next_pending(trail: &Trail, from: usize, may_archive: bool) -> Option<(usize,
 }
 
 async fn round(handle: &Handle, options: &ArchiveOptions) -> Result<(), UploadError> {
-    let (trail, objects, now) = (handle.trail(), Objects::open(handle)?, handle.state().horizon());
+    let (trail, now) = (handle.trail(), handle.state().horizon());
     let (mut from, mut may_archive) = (0, true);
+    let mut failed_deletion = None;
     while let Some((place, entry)) = next_pending(&trail, from, may_archive) {
-        if handle.stopped_because().is_some() {
+        if handle.stopped_because().is_some() || handle.state().chain.index < entry.name.last {
             break;
         }
         from = place.saturating_add(1);
@@ -74,6 +75,7 @@ async fn round(handle: &Handle, options: &ArchiveOptions) -> Result<(), UploadEr
         if is_lacking {
             continue;
         }
+        let objects = Objects::open(handle, entry.name.last)?;
         // Log time never decreases, so after the first young segment all are young.
         may_archive = may_archive
             && (entry.archived
@@ -86,8 +88,15 @@ async fn round(handle: &Handle, options: &ArchiveOptions) -> Result<(), UploadEr
         }
         for retired in entry.retired.iter().filter(|file| file.since.plus_ms(options.keep_replaced_ms) <= now)
         {
-            objects.delete(retired.address).await?;
-            objects.delete(BlobKind::Index.address_for(&retired.address)).await?;
+            let deletion = async {
+                objects.delete(retired.address).await?;
+                objects.delete(BlobKind::Index.address_for(&retired.address)).await
+            };
+            // An object under a legal hold, for example, must not keep later segments on disk.
+            if let Err(error) = deletion.await {
+                failed_deletion = Some((retired.address, error));
+                continue;
+            }
             let (trail, name, retired) = (handle.trail(), entry.name, *retired);
             let forget = move |entry: &mut SegmentEntry| {
                 entry.retired.retain(|file| *file != retired);
@@ -95,6 +104,10 @@ async fn round(handle: &Handle, options: &ArchiveOptions) -> Result<(), UploadEr
             };
             handle.background().run(move || trail.update(name.first, Some(name.last), forget)).await?;
         }
+    }
+    if let Some((object, error)) = failed_deletion {
+        handle.count_archive_failure();
+        tracing::warn!(code = "ARCHIVE_DELETE_FAILED", %object, %error, "cannot delete an expired object; will retry");
     }
     Ok(())
 }
