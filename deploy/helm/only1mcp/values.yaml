@@ -35,7 +35,10 @@ tls:
 domains: []
 
 keys:
-  awsKms: {}                  # as keys.aws_kms of node.yaml; without it each pod has a key file, on a volume of its own
+  awsKms: {}                  # as keys.aws_kms of node.yaml; without a key service each pod has a key file, on its own volume
+  vault: {}                   # or as keys.vault; auth.kubernetes uses the pod's service account
+  pkcs11: {}                  # or as keys.pkcs11, with the library and the PIN in extraVolumes
+  previous: {}                # during a change of providers, the former section `keys:` of node.yaml
   storage: { size: 1Gi, className: '' }
   recoveryPublicKey: ''       # PEM, of `only1mcp keys recovery-init`
   tenantsSecret: ''           # a Secret whose `keys` is the key file for tenants whose data stays in this region
@@ -62,6 +65,8 @@ backup:                       # a CronJob, with `key` of the Secret RELEASE-back
   bucket: ''                  # s3://BUCKET/PREFIX
   claim: ''                   # or a PersistentVolumeClaim of your own
   awsKms: {}                  # the key that encrypts backups; without it the key file `keys` of the Secret RELEASE-backup
+  vault: {}                   # or as keys.vault; the CronJob then mounts extraVolumes too
+  pkcs11: {}                  # or as keys.pkcs11, likewise
   keyTableClaim: ''           # another claim, for the table of personal keys; needs keys.recoveryPublicKey
   keyTableObject: ''          # or s3://BUCKET/KEY, with intervalMinutes
   serviceAccount: { awsRoleArn: '', annotations: {} }
@@ -100,6 +105,7 @@ networkPolicy:                # lists are as `from` and `egress` of a NetworkPol
   httpFrom: []                # empty: all sources
   adminFrom: []               # in addition to nodes and backups
   peers: []                   # where the nodes of other releases are
+  eksPodIdentity: false       # allows egress to the EKS Pod Identity Agent
   egress:                     # in addition to DNS and nodes: upstreams, identity providers, sinks, KMS, Kubernetes' API
     - to: [{ podSelector: {} }]
     - ports: [{ port: 443 }, { port: 6443 }]

@@ -42,6 +42,12 @@ pub struct PlanArgs {
     /// Nodes encrypt their disks under the AWS KMS key alias/NAME of their region, instead of a key file.
     #[arg(long)]
     pub(crate) aws_kms: bool,
+    /// Nodes encrypt their disks under the transit key NAME in this Vault. Terraform's nodes always use AWS KMS.
+    #[arg(long, value_name = "URL", conflicts_with = "aws_kms", value_parser = vault_address)]
+    pub(crate) vault: Option<String>,
+    /// Nodes encrypt their disks under the key NAME on the token NAME of this PKCS#11 library.
+    #[arg(long, value_name = "LIBRARY", conflicts_with_all = ["aws_kms", "vault"])]
+    pub(crate) pkcs11: Option<String>,
     /// The port that serves the web console. On `http`, everyone who reaches the gateway can log in to administer it.
     #[arg(long, default_value = "http", value_parser = ["http", "admin", "none"], value_name = "PORT")]
     pub(crate) console: String,
@@ -110,6 +116,12 @@ fn write(dir: &Path, files: &files::Files) -> io::Result<()> {
         std::fs::create_dir_all(path.parent().unwrap_or(dir))?;
         std::fs::write(path, text)
     })
+}
+
+fn vault_address(text: &str) -> Result<String, &'static str> {
+    let host =
+        text.strip_prefix("https://").filter(|host| !host.is_empty() && !host.contains(['@', '?', '#', ' ']));
+    host.map(|_| text.to_owned()).ok_or("expected https://HOST:PORT")
 }
 
 fn cluster_name(text: &str) -> Result<String, &'static str> {

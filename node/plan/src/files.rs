@@ -57,6 +57,19 @@ fn kms_key(plan: &Plan<'_>, region: &str) -> Value {
     json!({ "key_id": format!("alias/{}", plan.args.name), "region": region })
 }
 
+pub(crate) const VAULT_TOKEN: &str = "/etc/only1mcp/vault/token";
+pub(crate) const PIN_FILE: &str = "/etc/only1mcp/hsm/pin";
+
+/// Returns the section `keys:` for `--vault` or `--pkcs11`.
+fn key_service(plan: &Plan<'_>, auth: &Value) -> Option<Value> {
+    let name = &plan.args.name;
+    if let Some(address) = &plan.args.vault {
+        return Some(json!({ "vault": { "address": address, "key": name, "auth": auth } }));
+    }
+    let library = plan.args.pkcs11.as_ref()?;
+    Some(json!({ "pkcs11": { "library": library, "token": name, "pin_file": PIN_FILE, "key": name } }))
+}
+
 fn configuration(plan: &Plan<'_>, node: &Node<'_>, by_terraform: bool) -> Written {
     let port =
         |port| json!({ "listen": format!("0.0.0.0:{port}"), "advertise": format!("{}:{port}", node.host) });
@@ -65,7 +78,8 @@ fn configuration(plan: &Plan<'_>, node: &Node<'_>, by_terraform: bool) -> Writte
     let keys = if by_terraform || plan.args.aws_kms {
         json!({ "aws_kms": kms_key(plan, node.region), "cluster": plan.args.name })
     } else {
-        json!({ "file": KEY_FILE })
+        key_service(plan, &json!({ "token_file": VAULT_TOKEN }))
+            .unwrap_or_else(|| json!({ "file": KEY_FILE }))
     };
     // Terraform gets the proxies as a variable, because it adds its own.
     let proxies = json!({ "trusted_proxies": { "x_forwarded_for": plan.args.trusted_proxies } });
@@ -114,6 +128,8 @@ fn values(plan: &Plan<'_>, region: &str) -> Written {
     });
     let fields = with(fields, plan.is_far(), json!({ "peerDomain": domain, "peers": peers }));
     let fields = with(fields, plan.args.aws_kms, json!({ "keys": { "awsKms": kms_key(plan, region) } }));
+    let service = key_service(plan, &json!({ "kubernetes": { "role": plan.args.name } }));
+    let fields = with(fields, service.is_some(), json!({ "keys": service }));
     let proxies = json!({ "trustedProxies": { "http": { "xForwardedFor": plan.args.trusted_proxies } } });
     let fields = with(fields, !plan.args.trusted_proxies.is_empty(), proxies);
     let mut comment = format!(

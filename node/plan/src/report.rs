@@ -156,6 +156,16 @@ fn steps(plan: &Plan<'_>) -> Vec<Step> {
     if plan.args.aws_kms {
         let alias = format!("aws kms create-alias --alias-name alias/{} --target-key-id KEY", plan.args.name);
         step("In each region, name a KMS key that its hosts may use.", &alias);
+    } else if plan.args.vault.is_some() {
+        let what = format!(
+            "Create the key, and have Vault Agent keep a token in {} on each host.",
+            crate::files::VAULT_TOKEN
+        );
+        step(&what, &format!("vault write -f transit/keys/{}", plan.args.name));
+    } else if plan.args.pkcs11.is_some() {
+        let what =
+            format!("Put the token's PIN into {} on each host, and create the key.", crate::files::PIN_FILE);
+        step(&what, "only1mcp keys init --config nodes/NODE.yaml --if-missing");
     } else {
         let init = format!("only1mcp keys init --file {KEY_FILE} --if-missing");
         step("On each host, as that user, make its key file.", &init);

@@ -12,6 +12,7 @@ use clap::{Args, Subcommand};
 use only1mcp_keys::{KeyFile, KeyRing, RecoveryKey};
 use only1mcp_storage::{DataDirectory, StorageError};
 
+use super::create::Destination;
 use super::{Source, locked, source};
 use crate::config::NodeConfig;
 use crate::host::HostClock;
@@ -37,22 +38,18 @@ Example:
 
 #[derive(Debug, Subcommand)]
 enum KeysCommand {
-    /// Create a key file, for `keys: { file: … }`. Keep a copy separate from the data, which cannot be decrypted
-    /// without it.
+    /// Create a key file, for `keys: { file: … }`, or a key in Vault or on a PKCS#11 token. Keep a copy of a key file
+    /// separate from the data, which cannot be decrypted without it.
     Init {
-        /// The key file.
-        #[arg(long, value_name = "FILE")]
-        file: PathBuf,
-        /// Do nothing if the file exists, so that the command can run before every start.
+        #[command(flatten)]
+        destination: Destination,
+        /// Do nothing if the file or key exists, so that the command can run before every start.
         #[arg(long)]
         if_missing: bool,
     },
-    /// Add a key to a key file. It wraps from the next `keys rewrap` on; older keys still unwrap.
-    Add {
-        /// The key file.
-        #[arg(long, value_name = "FILE")]
-        file: PathBuf,
-    },
+    /// Add a key to a key file, or a version to a key in Vault or on a PKCS#11 token. It wraps from the next `keys
+    /// rewrap` on; older keys still unwrap.
+    Add(Destination),
     /// Permanently remove an unused key from a key file.
     #[command(after_help = REMOVE_HELP)]
     Remove {
@@ -73,7 +70,7 @@ enum KeysCommand {
     /// re-encryption progress and where each key was last found in use.
     Show(NodeArgs),
     /// Rewrap a node's keys under the newest key of its configured provider. A running node keeps serving; to change
-    /// the provider, stop the node first.
+    /// the provider, stop the node, and name the former configuration in `keys.previous`.
     Rewrap {
         #[command(flatten)]
         node: NodeArgs,
@@ -82,7 +79,13 @@ enum KeysCommand {
         from_file: Option<PathBuf>,
     },
     /// Rotate the data key of the running node on this host. New data is encrypted under the new key.
-    Rotate(NodeArgs),
+    Rotate {
+        #[command(flatten)]
+        node: NodeArgs,
+        /// Rotate the key of the cluster's archive instead. Earlier segments keep their keys.
+        #[arg(long)]
+        archive: bool,
+    },
     /// Create a recovery key: a private key to keep offline, and a public key for `keys: { recovery: … }`.
     RecoveryInit {
         /// The file to create for the private key.
@@ -126,28 +129,12 @@ pub(super) struct NodeArgs {
 
 pub async fn run(args: KeysArgs) -> anyhow::Result<ExitCode> {
     match args.command {
-        KeysCommand::Init { file, if_missing: true } if file.exists() => {
-            print::progress(format!("{} exists", file.display()))
-        }
-        KeysCommand::Init { file, .. } => {
-            let made = KeyFile::create(&file)?;
-            print::progress(format!(
-                "{} holds key {}; in the node's configuration:",
-                file.display(),
-                made.current()
-            ));
-            let path = std::path::absolute(&file).unwrap_or(file);
-            println!("keys: {{ file: {} }}", serde_json::to_string(&path)?);
-        }
-        KeysCommand::Add { file } => {
-            let made = KeyFile::add_key(&file)?;
-            print::progress(format!("{} wraps with key {} from now on", file.display(), made.current()));
-            print::progress("back up the file again: earlier copies lack this key");
-        }
+        KeysCommand::Init { destination, if_missing } => destination.init(if_missing).await?,
+        KeysCommand::Add(destination) => destination.add().await?,
         KeysCommand::Remove { file, key, config, backups } => remove(&file, &key, config, &backups).await?,
         KeysCommand::Show(node) => show(&node).await?,
-        KeysCommand::Rewrap { node, from_file } => rewrap(&node, from_file.as_deref()).await?,
-        KeysCommand::Rotate(node) => rotate(&node).await?,
+        KeysCommand::Rewrap { node, from_file } => Box::pin(rewrap(&node, from_file.as_deref())).await?,
+        KeysCommand::Rotate { node, archive } => rotate(&node, archive).await?,
         KeysCommand::RecoveryInit { private, public } => recovery_init(&private, &public)?,
         KeysCommand::Recover { node, private } => recover(&node, &private).await?,
         KeysCommand::RestoreGeneration(args) => locked::restore(&args).await?,
@@ -157,7 +144,7 @@ pub async fn run(args: KeysArgs) -> anyhow::Result<ExitCode> {
 }
 
 pub(super) fn directory_of(node: &NodeArgs) -> anyhow::Result<(NodeConfig, DataDirectory, KeyRing)> {
-    let config = NodeConfig::load(&node.config)?;
+    let config = NodeConfig::activate(&node.config)?;
     let directory = match DataDirectory::existing(&config.data_dir) {
         Err(StorageError::Locked { path }) => anyhow::bail!("a node is running on {path}: stop it first"),
         other => other?,
@@ -171,12 +158,17 @@ pub(super) async fn configured(config: &NodeConfig) -> anyhow::Result<Source> {
     source(&config.keys).await?.context("the configuration says that nothing is encrypted")
 }
 
+struct KeyReport {
+    keys: Vec<DataKeyInfo>,
+    wraps: BTreeMap<String, Vec<String>>,
+    resealing: Option<ReencryptionStatus>,
+    archive_key: Option<(u32, u64)>,
+}
+
 /// Reads the data keys, what each key-encryption key wraps, and the progress of re-encryption: from the node if it
 /// runs, otherwise from its key ring.
-async fn read_keys(
-    node: &NodeArgs,
-) -> anyhow::Result<(Vec<DataKeyInfo>, BTreeMap<String, Vec<String>>, Option<ReencryptionStatus>)> {
-    let config = NodeConfig::load(&node.config)?;
+async fn read_keys(node: &NodeArgs) -> anyhow::Result<KeyReport> {
+    let config = NodeConfig::activate(&node.config)?;
     if !is_running(&config) {
         let (_, _, ring) = directory_of(node)?;
         let key = |(id, wrapped_by, made_ms)| DataKeyInfo {
@@ -186,10 +178,13 @@ async fn read_keys(
             made_ms,
             named_by: Vec::new(),
         };
-        return Ok((ring.data_keys().into_iter().map(key).collect(), ring.uses(), None));
+        let keys = ring.data_keys().into_iter().map(key).collect();
+        return Ok(KeyReport { keys, wraps: ring.uses(), resealing: None, archive_key: None });
     }
     match control::request(&config.control_socket(), &ControlRequest::ShowKeys).await? {
-        ControlAnswer::Keys { keys, wraps, resealing } => Ok((keys, wraps, Some(resealing))),
+        ControlAnswer::Keys { keys, wraps, resealing, archive_key } => {
+            Ok(KeyReport { keys, wraps, resealing: Some(resealing), archive_key })
+        }
         ControlAnswer::Failed { code, message } => anyhow::bail!("{message} ({code})"),
         other => anyhow::bail!("unexpected answer {other:?}"),
     }
@@ -200,7 +195,7 @@ fn is_running(config: &NodeConfig) -> bool {
 }
 
 async fn show(node: &NodeArgs) -> anyhow::Result<()> {
-    let (keys, wraps, resealing) = read_keys(node).await?;
+    let KeyReport { keys, wraps, resealing, archive_key } = read_keys(node).await?;
     for DataKeyInfo { id, seals, wrapped_by, made_ms, named_by } in keys {
         let state = if seals { "seals" } else { "opens" };
         let named = if named_by.is_empty() || seals {
@@ -212,6 +207,9 @@ async fn show(node: &NodeArgs) -> anyhow::Result<()> {
     }
     for (key, uses) in wraps {
         println!("key-encryption key {key}: wraps {}", uses.join(", "));
+    }
+    if let Some((number, made_ms)) = archive_key {
+        println!("archive key {number}: made at {made_ms} ms");
     }
     if let Some(ReencryptionStatus { under_way, rows, segments, bytes, rounds, dropped }) = resealing {
         let state = if under_way { "in progress" } else { "idle" };
@@ -243,7 +241,7 @@ async fn remove(file: &Path, key: &str, configs: Vec<PathBuf>, backups: &[String
         wraps.into_iter().find(|(id, _)| key_file.source_of(id).as_deref() == Some(key)).map(|(_, uses)| uses)
     };
     for config in configs {
-        let known = NodeConfig::load(&config)?;
+        let known = NodeConfig::activate(&config)?;
         // The cluster's state knows which tenants' keys the file wraps. No key ring does.
         let of_tenants = known.keys.tenants.as_deref().is_some_and(|tenants| same_file(tenants, file));
         anyhow::ensure!(
@@ -252,7 +250,7 @@ async fn remove(file: &Path, key: &str, configs: Vec<PathBuf>, backups: &[String
             config.display()
         );
         let node = NodeArgs { config };
-        let (_, wraps, _) = read_keys(&node).await?;
+        let KeyReport { wraps, .. } = read_keys(&node).await?;
         if let Some(uses) = uses_in(wraps) {
             return Err(in_use(format!("it wraps {} of {}", uses.join(", "), node.config.display())));
         }
@@ -279,12 +277,19 @@ fn print_unused_keys(left: &[String]) {
 }
 
 async fn rewrap(node: &NodeArgs, from_file: Option<&Path>) -> anyhow::Result<()> {
-    let config = NodeConfig::load(&node.config)?;
+    let config = NodeConfig::activate(&node.config)?;
     if is_running(&config) {
         anyhow::ensure!(
             from_file.is_none(),
             "a running node uses its own key source, so --from-file needs a stopped node: stop it first"
         );
+        // The node would rewrap under the provider that it started with, and report success.
+        if config.keys.previous.is_some()
+            && let Some(ring) = KeyRing::read(&DataDirectory::unlocked(&config.data_dir))?
+        {
+            let opened = ring.open(configured(&config).await?.provider.as_ref()).await;
+            opened.context("to change its provider, stop the node first")?;
+        }
         return match control::request(&config.control_socket(), &ControlRequest::RewrapKeys).await? {
             ControlAnswer::KeysRewrapped => {
                 print::progress("the data keys are wrapped under the newest key");
@@ -296,19 +301,27 @@ async fn rewrap(node: &NodeArgs, from_file: Option<&Path>) -> anyhow::Result<()>
     }
     let (config, directory, mut ring) = directory_of(node)?;
     let to = configured(&config).await?;
-    let keys = match from_file {
-        Some(file) => ring.open(&KeyFile::open(file)?).await?,
-        None => ring.open(to.provider.as_ref()).await?,
+    let left = match from_file {
+        Some(file) => {
+            let keys = ring.open(&KeyFile::open(file)?).await?;
+            ring.rewrap(&directory, &keys, to.provider.as_ref(), to.recovery.as_deref(), HostClock.now_ms())
+                .await?
+        }
+        None => Box::pin(ring.migrate(&directory, &to, &config.keys, HostClock.now_ms())).await?,
     };
-    let (provider, recovery) = (to.provider.as_ref(), to.recovery.as_deref());
-    print_unused_keys(&ring.rewrap(&directory, &keys, provider, recovery, HostClock.now_ms()).await?);
+    print_unused_keys(&left);
     print::progress("the data keys are wrapped under the newest key");
     Ok(())
 }
 
-async fn rotate(node: &NodeArgs) -> anyhow::Result<()> {
-    let config = NodeConfig::load(&node.config)?;
-    match control::request(&config.control_socket(), &ControlRequest::RotateKeys).await? {
+async fn rotate(node: &NodeArgs, archive: bool) -> anyhow::Result<()> {
+    let config = NodeConfig::activate(&node.config)?;
+    let request = if archive { ControlRequest::RotateArchiveKey } else { ControlRequest::RotateKeys };
+    match control::request(&config.control_socket(), &request).await? {
+        ControlAnswer::ArchiveKeyRotated { number } => {
+            print::progress(format!("archive key {number} is now active"));
+            Ok(())
+        }
         ControlAnswer::KeysRotated { data_key } => {
             print::progress(format!("data key {data_key} is now active"));
             Ok(())

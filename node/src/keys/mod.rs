@@ -2,6 +2,7 @@
 //! `only1mcp-keys`.
 
 mod command;
+mod create;
 mod locked;
 
 pub use command::{KeysArgs, run};

@@ -83,7 +83,7 @@ fn assert_twelve_with_five_voters(files: impl IntoIterator<Item = PathBuf>, has_
         assert_eq!(node.wants_to_vote(), place < 5);
         assert_eq!(node.region, if place < 8 { "us-east-1" } else { "eu-west-1" });
         assert_eq!(node.form.as_ref().unwrap().heartbeat_ms, 300);
-        assert_eq!(node.keys.aws_kms.is_some(), has_kms);
+        assert_eq!(node.keys.uses_service(), has_kms);
         assert!(node.http.tls.is_some());
     }
 }
@@ -116,7 +116,8 @@ fn the_specification_is_planned_and_each_of_its_fields_answered() {
 
 #[tokio::test]
 async fn configurations_load_and_values_render_the_same_cluster() {
-    for args in [&[][..], &["--aws-kms"]] {
+    for args in [&[][..], &["--aws-kms"], &["--vault", "https://vault.example"], &["--pkcs11", "/opt/hsm.so"]]
+    {
         let plan = Planned::new(SPECIFICATION, args).unwrap();
         let file = |name| plan.path(&format!("nodes/{name}.yaml")).into();
         assert_twelve_with_five_voters(plan.names("nodes", |_| true).into_iter().map(file), !args.is_empty());

@@ -4,12 +4,15 @@ use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
 
+use crate::pkcs11::Pkcs11Config;
+use crate::provider::KeyError;
 use crate::tags::is_tag_value;
+use crate::vault::TransitConfig;
 
 /// Ten years.
 const RENEW_DAYS_MAX: u32 = 3_650;
 
-/// Where a node's keys come from. Exactly one of `file`, `aws_kms` and `plaintext: true` is set.
+/// Where a node's keys come from. Exactly one of `file`, `aws_kms`, `vault`, `pkcs11` and `plaintext: true` is set.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct KeysConfig {
@@ -18,6 +21,16 @@ pub struct KeysConfig {
     pub file: Option<PathBuf>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub aws_kms: Option<AwsKmsConfig>,
+    /// Wraps data keys with Vault's transit engine.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub vault: Option<Box<TransitConfig>>,
+    /// Wraps data keys with an HSM.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub pkcs11: Option<Box<Pkcs11Config>>,
+    /// During a change of providers, a file with the former section `keys:`. `keys rewrap`, backups and tenants' keys
+    /// fall back to it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub previous: Option<PathBuf>,
     /// Turns encryption off: everything is written to disk in plaintext.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub plaintext: bool,
@@ -30,7 +43,7 @@ pub struct KeysConfig {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub recovery: Option<PathBuf>,
     /// A key file with the keys of tenants whose data stays in this node's region. It is the same on each node of the
-    /// region. Without it, `aws_kms` holds these keys if configured.
+    /// region. Without it, the configured key service holds these keys.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub tenants: Option<PathBuf>,
     /// The maximum age of a data key that encrypts. Units: days.
@@ -39,8 +52,8 @@ pub struct KeysConfig {
     /// The maximum amount that a data key encrypts. Units: GiB.
     #[serde(default = "default_rotate_gib")]
     pub rotate_gib: u32,
-    /// How often key-encryption keys are renewed: a key file gets a new key, and everything is rewrapped under the
-    /// newest. 0: only on request. Units: days.
+    /// How often key-encryption keys are renewed: a key file, Vault or HSM gets a new version, and everything is
+    /// rewrapped under the newest. 0: only on request. Units: days.
     #[serde(default = "default_renew_days")]
     pub renew_days: u32,
     /// How fast data under older data keys is re-encrypted. 0: not at all.
@@ -70,6 +83,9 @@ impl Default for KeysConfig {
         Self {
             file: None,
             aws_kms: None,
+            vault: None,
+            pkcs11: None,
+            previous: None,
             plaintext: false,
             cluster: String::new(),
             recovery: None,
@@ -117,15 +133,65 @@ impl KeysConfig {
         self.file.as_mut().map(&absolute);
         self.recovery.as_mut().map(&absolute);
         self.tenants.as_mut().map(&absolute);
+        self.previous.as_mut().map(&absolute);
+        if let Some(vault) = self.vault.as_deref_mut() {
+            vault.auth.paths_mut().into_iter().chain(&mut vault.ca).for_each(&absolute);
+        }
+        if let Some(token) = self.pkcs11.as_deref_mut() {
+            [&mut token.library, &mut token.pin_file].into_iter().for_each(&absolute);
+        }
+    }
+
+    /// Whether the keys are in a service, so that using them takes a request.
+    pub fn uses_service(&self) -> bool {
+        self.aws_kms.is_some() || self.vault.is_some() || self.pkcs11.is_some()
+    }
+
+    /// Returns the files with keys or credentials, including those of the previous provider.
+    pub fn secret_files(&self) -> Vec<PathBuf> {
+        let previous = self.read_previous().ok().flatten();
+        let mut files = Vec::from_iter(self.previous.clone());
+        for keys in std::iter::once(self).chain(&previous) {
+            files.extend(keys.file.iter().chain(&keys.tenants).cloned());
+            files
+                .extend(keys.vault.iter().flat_map(|vault| vault.auth.secret_files()).map(Path::to_path_buf));
+            files.extend(keys.pkcs11.iter().map(|token| token.pin_file.clone()));
+        }
+        files
+    }
+
+    /// Reads the section `keys:` of a file.
+    fn read(file: &Path) -> Result<Self, KeyError> {
+        let keys = only1mcp_text::read(file)
+            .map_err(|error| error.to_string())
+            .and_then(|text| Self::from_document(&text, file));
+        keys.map_err(|detail| KeyError::File { path: file.display().to_string(), detail })
+    }
+
+    /// Reads the file that `previous` names. It only unwraps, so its recovery key is left out.
+    pub fn read_previous(&self) -> Result<Option<Self>, KeyError> {
+        self.previous.as_deref().map(|file| Ok(Self { recovery: None, ..Self::read(file)? })).transpose()
+    }
+
+    fn check_provider(&self) -> Result<(), (&'static str, &'static str)> {
+        let given = [
+            self.file.is_some(),
+            self.aws_kms.is_some(),
+            self.vault.is_some(),
+            self.pkcs11.is_some(),
+            self.plaintext,
+        ];
+        if given.into_iter().filter(|given| *given).count() != 1 {
+            return Err(("keys", "give one of file, aws_kms, vault, pkcs11, and plaintext: true"));
+        }
+        self.vault.as_deref().map_or(Ok(()), TransitConfig::check)?;
+        self.pkcs11.as_deref().map_or(Ok(()), Pkcs11Config::check)
     }
 
     /// Checks the configuration.
     /// Errors: the field that is wrong, and what to do.
     pub fn check(&self, data_dir: &Path) -> Result<(), (&'static str, &'static str)> {
-        let sources = [self.file.is_some(), self.aws_kms.is_some(), self.plaintext];
-        if sources.into_iter().filter(|given| *given).count() != 1 {
-            return Err(("keys", "give one of file, aws_kms, and plaintext: true"));
-        }
+        self.check_provider()?;
         if self.file.as_ref().is_some_and(|file| file.starts_with(data_dir)) {
             return Err((
                 "keys.file",
@@ -170,10 +236,7 @@ impl KeysConfig {
         let mut keys = only1mcp_text::from_yaml_or_json::<ConfiguredKeys>(text)?.keys;
         let directory = file.parent().unwrap_or(Path::new(""));
         keys.resolve(|path| *path = directory.join(&*path));
-        let given = [keys.file.is_some(), keys.aws_kms.is_some(), keys.plaintext];
-        if given.into_iter().filter(|given| *given).count() != 1 {
-            return Err("keys: give one of file, aws_kms, and plaintext: true".to_owned());
-        }
+        keys.check_provider().map_err(|(field, problem)| format!("{field}: {problem}"))?;
         Ok(keys)
     }
 
@@ -192,11 +255,11 @@ impl KeysConfig {
     }
 }
 
-/// Which KMS key wraps a generation of personal keys.
+/// Which key of a key service wraps a generation of personal keys.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum GenerationKeys {
-    /// A dedicated KMS key that the node creates and deletes. The node needs `kms:CreateKey`, `kms:TagResource`,
+    /// A dedicated key that the node creates and deletes. On AWS it needs `kms:CreateKey`, `kms:TagResource`,
     /// `kms:ScheduleKeyDeletion` and `kms:DescribeKey`. To find keys that wrap nothing it also needs `kms:ListKeys` and
     /// `kms:ListResourceTags`.
     #[default]

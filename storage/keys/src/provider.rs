@@ -39,6 +39,8 @@ impl Purpose {
 pub enum ProviderKind {
     File,
     AwsKms,
+    Vault,
+    Pkcs11,
 }
 
 impl ProviderKind {
@@ -46,6 +48,8 @@ impl ProviderKind {
         match self {
             Self::File => "file",
             Self::AwsKms => "aws_kms",
+            Self::Vault => "vault",
+            Self::Pkcs11 => "pkcs11",
         }
     }
 }
@@ -78,7 +82,9 @@ pub enum KeyError {
     /// A wrapped or returned key is not the expected one.
     #[error("{provider}: the wrapped key cannot be opened: {detail}")]
     Wrong { provider: &'static str, detail: String },
-    #[error("the key was wrapped by {found}, but the node is configured for {configured}")]
+    #[error(
+        "the key was wrapped by {found}, but the node is configured for {configured}: to change providers, set keys.previous and rewrap"
+    )]
     OtherProvider { found: &'static str, configured: &'static str },
     #[error("{path}: {detail}")]
     File { path: String, detail: String },

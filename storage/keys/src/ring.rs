@@ -5,6 +5,7 @@
 
 mod dedicated_keys;
 mod generations;
+mod migration;
 mod rewrap;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -457,6 +458,13 @@ impl Entry {
             Purpose::Tenant => None,
             Purpose::Generation => keys.generations.get(&self.generation?),
         }
+    }
+
+    fn set_wrapped(&mut self, wrapped: Wrapped, now_ms: u64) {
+        self.wrapped_ms = Some(now_ms);
+        self.provider = wrapped.provider;
+        self.key = wrapped.key;
+        self.wrapped = STANDARD.encode(&wrapped.bytes);
     }
 
     fn wrapped(&self) -> Result<Wrapped, RingError> {

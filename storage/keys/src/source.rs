@@ -13,6 +13,7 @@ use crate::kms_region::KmsRegion;
 use crate::provider::{KeyError, KeyProvider, Purpose};
 use crate::recovery::RecoveryPublic;
 use crate::ring::{KeyRing, Owner, RingError};
+use crate::service::ServiceKeys;
 
 /// A provider and the recovery key, as configured.
 #[derive(Clone)]
@@ -43,7 +44,10 @@ pub async fn source(keys: &KeysConfig) -> Result<Option<Source>, KeyError> {
     let provider: Arc<dyn KeyProvider> = match (&keys.file, &keys.aws_kms) {
         (Some(file), _) => Arc::new(KeyFile::open(file).map_err(|error| missing(error, file))?),
         (None, Some(config)) => Arc::new(kms(config).await?),
-        (None, None) => return Ok(None),
+        (None, None) => match ServiceKeys::of(keys) {
+            Some(service) => Arc::new(service),
+            None => return Ok(None),
+        },
     };
     Ok(Some(Source { provider, recovery }))
 }

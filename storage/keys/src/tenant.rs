@@ -15,13 +15,22 @@ use crate::config::KeysConfig;
 use crate::context::KeyContext;
 use crate::key_file::KeyFile;
 use crate::provider::{KeyError, KeyProvider, Purpose, Wrapped};
+use crate::service::{ServiceKeys, names};
 use crate::source::kms;
 use crate::subject::new_subject_key;
 
 /// The provider of the key-encryption keys of this node's region.
 #[derive(Clone, Debug)]
-pub enum TenantKeys {
+pub struct TenantKeys {
+    current: Provider,
+    /// Unwraps the keys that have not been rewrapped since a change of providers.
+    previous: Option<Provider>,
+}
+
+#[derive(Clone, Debug)]
+enum Provider {
     File(PathBuf),
+    Service(ServiceKeys),
     Kms(Arc<AwsKms>),
     /// None is configured, so the node cannot store regional data of tenants.
     Nobody,
@@ -37,13 +46,12 @@ fn context(tenant: &TenantId, id: SubjectKeyId) -> KeyContext {
     }
 }
 
-impl TenantKeys {
-    /// Chooses the configured provider. No request is sent yet.
-    pub async fn of(keys: &KeysConfig) -> Result<Self, KeyError> {
+impl Provider {
+    async fn of(keys: &KeysConfig) -> Result<Self, KeyError> {
         Ok(match (&keys.tenants, &keys.aws_kms) {
             (Some(file), _) => Self::File(file.clone()),
             (None, Some(config)) => Self::Kms(Arc::new(kms(config).await?)),
-            (None, None) => Self::Nobody,
+            (None, None) => ServiceKeys::of(keys).map_or(Self::Nobody, Self::Service),
         })
     }
 
@@ -53,11 +61,29 @@ impl TenantKeys {
         match self {
             Self::File(path) => Ok(Box::new(KeyFile::under(path, key_id)?)),
             Self::Kms(kms) => Ok(Box::new(kms.under(key_id)?)),
+            Self::Service(service) => Ok(Box::new(service.under(names::split(key_id).0)?)),
             Self::Nobody => Err(KeyError::Refused {
                 provider: "the configuration",
-                detail: "it names no provider for keys of tenants: set keys.tenants or keys.aws_kms".into(),
+                detail: "it names no provider for keys of tenants: set keys.tenants or a key service".into(),
             }),
         }
+    }
+
+    async fn open(&self, tenant: &TenantId, key: &TenantKey) -> Result<Key32, KeyError> {
+        let provider = self.under(&key.by)?;
+        let wrapped = Wrapped { provider: provider.kind(), key: key.by.clone(), bytes: key.bytes.clone() };
+        provider.unwrap(&wrapped, &context(tenant, key.id)).await
+    }
+}
+
+impl TenantKeys {
+    /// Chooses the configured providers. No request is sent yet.
+    pub async fn of(keys: &KeysConfig) -> Result<Self, KeyError> {
+        let previous = match keys.read_previous()? {
+            Some(previous) => Some(Box::pin(Provider::of(&previous)).await?),
+            None => None,
+        };
+        Ok(Self { current: Box::pin(Provider::of(keys)).await?, previous })
     }
 
     /// Creates a key for a tenant, wrapped by `key_id`.
@@ -74,10 +100,10 @@ impl TenantKeys {
         (id, key): (SubjectKeyId, &Key32),
         key_id: &str,
     ) -> Result<TenantKey, KeyError> {
-        let wrapped = self.under(key_id)?.wrap(key, &context(tenant, id)).await?;
+        let wrapped = self.current.under(key_id)?.wrap(key, &context(tenant, id)).await?;
         let made = TenantKey { id, by: wrapped.key, bytes: wrapped.bytes };
         // INVARIANT: P6 (nothing is encrypted under a key that cannot be unwrapped)
-        if self.open(tenant, &made).await? == *key {
+        if self.current.open(tenant, &made).await? == *key {
             return Ok(made);
         }
         Err(KeyError::Wrong {
@@ -89,9 +115,17 @@ impl TenantKeys {
     /// Unwraps a tenant's key.
     /// Errors: `Wrong` also for the key of another tenant.
     pub async fn open(&self, tenant: &TenantId, key: &TenantKey) -> Result<Key32, KeyError> {
-        let provider = self.under(&key.by)?;
-        let wrapped = Wrapped { provider: provider.kind(), key: key.by.clone(), bytes: key.bytes.clone() };
-        provider.unwrap(&wrapped, &context(tenant, key.id)).await
+        let opened = self.current.open(tenant, key).await;
+        let (Err(error), Some(previous)) = (&opened, &self.previous) else { return opened };
+        let opened = previous.open(tenant, key).await.map_err(|other| KeyError::Refused {
+            provider: "each provider",
+            detail: format!("{error}; keys.previous: {other}"),
+        })?;
+        tracing::warn!(
+            code = "PREVIOUS_KEYS_IN_USE", %tenant,
+            "only keys.previous opens the tenant's key: rewrap it with `ctl tenant update --encryption-key`"
+        );
+        Ok(opened)
     }
 }
 
@@ -121,6 +155,6 @@ mod tests {
         assert_eq!(keys.open(&acme, &again).await.unwrap(), plain);
         assert!(matches!(keys.open(&acme, &wrapped).await, Err(KeyError::Refused { .. })));
         assert!(keys.make(&acme, "no-such-key").await.is_err());
-        assert!(TenantKeys::Nobody.make(&acme, &second).await.is_err());
+        assert!(TenantKeys::of(&KeysConfig::default()).await.unwrap().make(&acme, &second).await.is_err());
     }
 }

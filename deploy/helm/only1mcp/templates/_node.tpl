@@ -65,8 +65,11 @@ form:
   election_ms_max: 3000
   {{- end }}
 keys:
-  {{- if .Values.keys.awsKms }}
-  aws_kms: {{ toJson .Values.keys.awsKms }}
+  {{- if .Values.keys.previous }}
+  previous: /etc/only1mcp/config/previous-keys.yaml
+  {{- end }}
+  {{- if include "only1mcp.keyService" .Values.keys }}
+  {{ include "only1mcp.keyService" .Values.keys }}
   cluster: {{ quote .Values.clusterName }}
   {{- else }}
   file: /var/lib/only1mcp-keys/node.keys

@@ -1,7 +1,7 @@
 {{/* The files of a node and of a backup. No mount has a subPath, which would not follow changes. 288 is mode 0440. */}}
 
 {{- define "only1mcp.node.init" -}}
-{{- if not .Values.keys.awsKms }}
+{{- if not (include "only1mcp.keyService" .Values.keys) }}
 - name: make-keys
   {{- include "only1mcp.container" . | nindent 2 }}
   args: [keys, init, --file, /var/lib/only1mcp-keys/node.keys, --if-missing]
@@ -12,14 +12,14 @@
 {{- if .Values.keys.tenantsSecret }}
 {{ include "only1mcp.copyKeys" (list . "tenants") }}
 {{- end }}
-{{- if and .Values.backup.enabled .Values.backup.intervalMinutes (not .Values.backup.awsKms) }}
+{{- if and .Values.backup.enabled .Values.backup.intervalMinutes (not (include "only1mcp.keyService" .Values.backup)) }}
 {{ include "only1mcp.copyKeys" (list . "backup") }}
 {{- end }}
 {{- end }}
 
 {{- define "only1mcp.node.claims" -}}
 {{- range $name, $storage := dict "data" .Values.storage "keys" .Values.keys.storage }}
-{{- if or (eq $name "data") (not $.Values.keys.awsKms) }}
+{{- if or (eq $name "data") (include "only1mcp.hasKeyVolume" $) }}
 - metadata: { name: {{ $name }} }
   spec:
     accessModes: [ReadWriteOnce]
@@ -34,7 +34,7 @@
 {{- define "only1mcp.node.mounts" -}}
 {{ include "only1mcp.mounts" .Values.serviceAccount }}
 - { name: data, mountPath: /var/lib/only1mcp }
-{{- if not .Values.keys.awsKms }}
+{{- if include "only1mcp.hasKeyVolume" . }}
 - { name: keys, mountPath: /var/lib/only1mcp-keys }
 {{- end }}
 - { name: tls, mountPath: /etc/only1mcp/tls, readOnly: true }
@@ -129,7 +129,7 @@
 
 {{- define "only1mcp.backup.volumes" -}}
 - { name: backup, secret: { secretName: {{ .Release.Name }}-backup, defaultMode: 288
-  {{- if and .Values.backup.intervalMinutes .Values.backup.awsKms }}, optional: true{{ end }} } }
+  {{- if and .Values.backup.intervalMinutes (include "only1mcp.keyService" .Values.backup) }}, optional: true{{ end }} } }
 {{- with .Values.backup.claim }}
 - { name: backups, persistentVolumeClaim: { claimName: {{ . }} } }
 {{- end }}

@@ -16,6 +16,12 @@ volumeMounts:
   - { name: authority, mountPath: /etc/only1mcp/authority, readOnly: true }
   {{- include "only1mcp.mounts" .Values.backup.serviceAccount | nindent 2 }}
   {{- include "only1mcp.backup.mounts" . | nindent 2 }}
+  {{- if or .Values.backup.vault .Values.backup.pkcs11 }}
+  - { name: kubernetes, mountPath: /etc/only1mcp/kubernetes, readOnly: true }
+  {{- range .Values.extraVolumeMounts }}
+  - {{ toJson . }}
+  {{- end }}
+  {{- end }}
 {{- end }}
 {{- if and .Values.backup.enabled (not .Values.backup.intervalMinutes) }}
 {{- $authority := include "only1mcp.authority" . | fromYaml -}}
@@ -48,7 +54,7 @@ spec:
           restartPolicy: Never
           serviceAccountName: {{ .Release.Name }}-backup
           {{- include "only1mcp.pod" . | nindent 10 }}
-          {{- if not .Values.backup.awsKms }}
+          {{- if not (include "only1mcp.keyService" .Values.backup) }}
           initContainers: {{- include "only1mcp.copyKeys" (list . "backup") | nindent 12 }}
           {{- end }}
           containers:
@@ -81,4 +87,10 @@ spec:
               secret: { secretName: {{ $authority.name }}, items: [{ key: {{ $authority.key }}, path: ca.pem }] }
             {{- include "only1mcp.volumes" .Values.backup.serviceAccount | nindent 12 }}
             {{- include "only1mcp.backup.volumes" . | nindent 12 }}
+            {{- if or .Values.backup.vault .Values.backup.pkcs11 }}
+            - { name: kubernetes, projected: { defaultMode: 288, sources: [{ serviceAccountToken: { path: token } }] } }
+            {{- range .Values.extraVolumes }}
+            - {{ toJson . }}
+            {{- end }}
+            {{- end }}
 {{- end }}

@@ -4,10 +4,14 @@ kind: ConfigMap
 {{ include "only1mcp.metadata" (list . "-config") }}
 data:
   {{- include "only1mcp.files" . | trim | nindent 2 }}
+  {{- with .Values.keys.previous }}
+  previous-keys.yaml: |
+    keys: {{ toJson . }}
+  {{- end }}
   {{- if .Values.backup.enabled }}
   backup-keys.yaml: |
-    {{- with .Values.backup.awsKms }}
-    keys: { aws_kms: {{ toJson . }} }
+    {{- with include "only1mcp.keyService" .Values.backup }}
+    keys: { {{ . }} }
     {{- else }}
     keys: { file: /run/only1mcp/backup.keys }
     {{- end }}

@@ -10,7 +10,7 @@
 {{- /* A variable may appear only once. */}}
 {{- $env = concat $env .Values.backup.env | uniq }}
 {{- $envFrom = concat $envFrom .Values.backup.envFrom }}
-{{- if not (or .Values.backup.awsKms .Values.backup.intervalMinutes) }}
+{{- if not (or (include "only1mcp.keyService" .Values.backup) .Values.backup.intervalMinutes) }}
 {{- $init = print $init "\n" (include "only1mcp.copyKeys" (list . "backup")) }}
 {{- end }}
 {{- end -}}
@@ -59,7 +59,7 @@ spec:
             {{- end }}
       volumes:
         - { name: data, persistentVolumeClaim: { claimName: data-{{ $pod }} } }
-        {{- if not .Values.keys.awsKms }}
+        {{- if include "only1mcp.hasKeyVolume" . }}
         - { name: keys, persistentVolumeClaim: { claimName: keys-{{ $pod }} } }
         {{- end }}
         {{- include "only1mcp.node.volumes" . | nindent 8 }}

@@ -16,7 +16,7 @@ use super::manifest::{Manifest, StoredManifest, name_prefix};
 use super::manifest_mac::{ManifestMac, UNSEALED};
 use super::marker;
 use super::node_source::NodeSource;
-use super::protection::Protection;
+use super::protection::{Protection, rewrap};
 use super::prune::delete_unused;
 use super::target::Target;
 use crate::client::session::{Connection, Session};
@@ -96,6 +96,15 @@ pub(crate) enum Command {
         #[arg(long, value_name = "BACKUP")]
         at: Option<String>,
     },
+    /// Rewraps the keys of a backup location under the newest key-encryption key, so that older ones can be retired. To
+    /// change providers, name the former one in `keys.previous`. Needs no server, and leaves the backups unchanged.
+    Rewrap {
+        /// The location of the backups: a directory, or s3://BUCKET/PREFIX.
+        #[arg(long, value_name = "PLACE")]
+        from: String,
+        #[command(flatten)]
+        keys: KeysArgs,
+    },
     /// Deletes backups, and the files that no other backup needs. A schedule prunes only the backups that it took, so
     /// use this for manual ones and for those from before a restore. Needs no server, and never deletes the last
     /// intact backup of a location.
@@ -158,6 +167,11 @@ pub(crate) async fn run(connection: &Connection, output: Output, command: Comman
                 protection => Target::existing(&from, &protection).await?,
             };
             list(&Printer::new(output), &target)
+        }
+        Command::Rewrap { from, keys } => {
+            let wrapped_by = Box::pin(rewrap(&from, &keys.protection()?)).await?;
+            let sentence = format!("the keys of {from} are wrapped by {}", wrapped_by.join(", "));
+            Printer::new(output).done(&sentence, &json!({"location": from, "wrapped_by": wrapped_by}))
         }
         Command::Verify { from, keys, at } => {
             let target = Target::existing(&from, &keys.protection()?).await?;

@@ -37,8 +37,24 @@ impl Protection {
         let text = only1mcp_text::read(file)?;
         let keys = KeysConfig::from_document(&text, file)
             .map_err(|why| anyhow::anyhow!("{}: {why}", file.display()))?;
+        install_outbound(&text, file)
+            .map_err(|why| anyhow::anyhow!("{}: outbound: {why}", file.display()))?;
         Ok(Self::from(keys))
     }
+}
+
+/// The key service and the bucket may need the file's `outbound` section.
+fn install_outbound(text: &str, file: &Path) -> Result<(), String> {
+    #[derive(serde::Deserialize)]
+    struct Document {
+        outbound: Option<only1mcp_outbound::OutboundConfig>,
+    }
+    let Some(mut config) = only1mcp_text::from_yaml_or_json::<Document>(text)?.outbound else {
+        return Ok(());
+    };
+    config.paths().for_each(|path| *path = file.with_file_name(&*path));
+    only1mcp_outbound::Settings::from_config(&config).map_err(|error| error.0)?.install();
+    Ok(())
 }
 
 impl From<KeysConfig> for Protection {
@@ -153,8 +169,26 @@ pub(super) async fn open(place: &dyn Place, protection: &Protection) -> anyhow::
         );
     }
     let source = source(keys).await?.context("the keys come from nowhere")?;
-    let keys = ring.open(source.provider.as_ref()).await.map_err(|error| with_code(error, location))?;
+    let (keys, previous) =
+        ring.open_or_previous(&source, keys).await.map_err(|error| with_code(error, location))?;
+    if previous.is_some() {
+        warn(&format!("only keys.previous opens {location}: run `ctl backup rewrap` (PREVIOUS_KEYS_IN_USE)"));
+    }
     Ok(Some(OpenKeys { encryptor: Arc::new(Encryptor::with_system_randomness(keys)?), ring }))
+}
+
+/// Wraps the keys of a place under the newest key of the provider. Returns the key-encryption keys that it needs now.
+pub(super) async fn rewrap(at: &str, protection: &Protection) -> anyhow::Result<Vec<String>> {
+    let ring = ring(place::existing(at)?.as_ref())?;
+    let ring = ring.with_context(|| format!("the backups in {at} are not encrypted (NOT_ENCRYPTED)"))?;
+    let Protection::Keys(config) = protection else {
+        bail!("the backups in {at} are encrypted: give their keys with --keys FILE (ENCRYPTED)")
+    };
+    let source = source(config).await?.context("the keys come from nowhere")?;
+    let (keys, _) = ring.open_or_previous(&source, config).await.map_err(|error| with_code(error, at))?;
+    let ring = ring.rewrapped(&keys, &source, only1mcp_tls::host::HostClock.now_ms()).await?;
+    place::create(at)?.write(RING, &ring.encode()?)?;
+    Ok(ring.uses().into_keys().collect())
 }
 
 /// Checks that a place still has the key ring with which it was opened. Errors: it has another one, which cannot open
@@ -162,7 +196,7 @@ pub(super) async fn open(place: &dyn Place, protection: &Protection) -> anyhow::
 pub(super) fn ensure_unchanged(place: &dyn Place, opened: Option<&KeyRing>) -> anyhow::Result<()> {
     let same = match (opened, ring(place)?) {
         (None, None) => true,
-        (Some(opened), Some(now)) => opened.encode()? == now.encode()?,
+        (Some(opened), Some(now)) => opened.has_same_keys(&now),
         (None, Some(_)) | (Some(_), None) => false,
     };
     ensure!(

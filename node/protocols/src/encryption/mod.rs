@@ -1,5 +1,6 @@
 //! Encryption of the data directory: unsealing, key rotation, and re-encryption of older data.
 
+pub mod archive_key;
 pub mod progress;
 pub mod reencrypt;
 pub mod rotate;

@@ -303,7 +303,7 @@ impl Rotation {
                 tracing::warn!(
                     code = "KEYS_NOT_SWEPT", %error,
                     "cannot list this node's keys at the provider, so orphaned keys may remain: on AWS KMS, allow \
-                     kms:ListKeys and kms:ListResourceTags"
+                     kms:ListKeys and kms:ListResourceTags; in Vault, `list` on the keys"
                 );
             }
             tokio::select! {

@@ -76,12 +76,13 @@ impl Watch {
             };
             let is_full = is_hangup || Instant::now() >= full_at;
             // Tried twice, because a key can be replaced between the reads of the ring and of its source.
-            if is_full || next.keys.aws_kms.is_none() {
+            if is_full || !next.keys.uses_service() {
                 let mut opened = running::keys(&next).await;
                 if opened.is_err() {
                     opened = running::keys(&next).await;
                 }
                 record(&mut costly, "keys", opened);
+                record(&mut costly, "keys.tenants", self.tenant_keys(&next).await);
             }
             let began = Instant::now();
             if is_full && let Ok(checked) = spawn_blocking(move || running::records(&next)).await {
@@ -91,6 +92,17 @@ impl Watch {
             }
             problems.extend(costly.clone());
             status.set_blocked(problems);
+        }
+    }
+
+    /// Takes a request for each tenant, so it checks only after the section `keys:` has changed.
+    async fn tenant_keys(&self, next: &NodeConfig) -> anyhow::Result<()> {
+        let status = self.readiness.next_start();
+        let has_changed = status.lock().pending.iter().any(|field| field.starts_with("keys."));
+        let personal = status.lock().personal.upgrade();
+        match personal {
+            Some(personal) if has_changed => personal.check_tenant_keys(&next.keys).await,
+            _ => Ok(()),
         }
     }
 

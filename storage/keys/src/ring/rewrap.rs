@@ -85,10 +85,7 @@ impl KeyRing {
                 left_over.push(std::mem::take(&mut entry.key));
             }
             entry.own = own;
-            entry.wrapped_ms = Some(now_ms);
-            entry.provider = wrapped.provider;
-            entry.key = wrapped.key;
-            entry.wrapped = STANDARD.encode(&wrapped.bytes);
+            entry.set_wrapped(wrapped, now_ms);
             let recovery = recovery.filter(|_| !apart);
             let recoverable = recovery.map(|recovery| recovery.wrap(plain, &context)).transpose()?;
             entry.recovery = recoverable.map(|wrapped| STANDARD.encode(wrapped));
@@ -99,6 +96,10 @@ impl KeyRing {
             next.remove_pending(entry.id);
         }
         next.keys = rewrapped;
+        // The new provider could never destroy these, which would block every later erasure.
+        if self.keys.iter().any(|entry| entry.provider != provider.kind()) {
+            left_over.append(&mut next.destroying);
+        }
         next.write(directory)?;
         *self = next;
         Ok(left_over)

@@ -9,6 +9,7 @@
     reason = "tests may fail loudly"
 )]
 
+mod contract;
 mod formats;
 #[path = "../../../../proto/tests/it/golden_file.rs"]
 mod golden_file;
@@ -17,12 +18,24 @@ mod key_file_copy;
 mod kms;
 mod moto;
 mod new_keys;
+mod pkcs11;
 mod profile;
 mod recovery;
 mod regions;
 mod ring;
+mod softhsm;
+mod vault;
+mod vault_server;
 
-use only1mcp_keys::{KeyContext, Owner, Purpose};
+use only1mcp_keys::{KeyContext, KeysConfig, Owner, Purpose, ServiceKeys};
+
+pub fn config(section: &serde_json::Value) -> KeysConfig {
+    serde_json::from_value(section.clone()).unwrap()
+}
+
+pub fn service(section: &serde_json::Value) -> ServiceKeys {
+    ServiceKeys::of(&config(section)).unwrap()
+}
 
 pub fn context() -> KeyContext {
     KeyContext { cluster: "c".into(), node: "node-1".into(), ring: [7; 16], id: 3, purpose: Purpose::Data }

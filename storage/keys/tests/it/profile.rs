@@ -28,7 +28,11 @@ async fn inner_creates_a_data_key_from_the_environment() {
     let access = AwsAccess::find().await;
     println!("region {:?}, endpoint {:?}", access.region(), access.endpoint("s3"));
     match access.credentials().await {
-        Ok(found) => println!("credentials {}, until {:?}", found.access_key_id, found.expires_ms),
+        Ok(found) => println!(
+            "credentials {}, until {:?}",
+            found.access_key_id(),
+            found.expiry().map(|at| at.duration_since(std::time::UNIX_EPOCH).unwrap().as_millis())
+        ),
         Err(error) => println!("no credentials: {error}"),
     }
     match kms.generate(&context()).await {
