@@ -36,7 +36,7 @@ impl RecordContext<'_> {
                 "it came from a group at an identity provider"
             }
             AnyRecord::Grant(grant)
-                if state.has_departed(&(grant.tenant.clone(), grant.principal.clone())) =>
+                if state.has_departed_for_good(&(grant.tenant.clone(), grant.principal.clone())) =>
             {
                 "the directory has deleted its principal"
             }

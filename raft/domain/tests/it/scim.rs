@@ -190,3 +190,24 @@ fn deleted_user_does_not_count_until_enabled_again() {
         world.assert_mirrored();
     }
 }
+
+#[test]
+fn deactivated_user_frees_a_place_and_needs_one_to_return() {
+    let (mut world, acme) = (with_eve(), tenant_id("acme"));
+    world.must(put(grant("acme", "direct", "eve", "auditor")));
+    let count = world.state.user_count(&acme);
+    provision(&mut world, "eve", user("eve", false)).unwrap();
+    let mut older = world.clone();
+    set_level(&mut older, FEATURE_LEVEL_INFRASTRUCTURE - 1);
+    set_level(&mut world, FEATURE_LEVEL_INFRASTRUCTURE);
+    assert_eq!([&older, &world].map(|world| world.state.user_count(&acme)), [count, count - 1]);
+    assert_eq!(roles(&world, "eve"), ["auditor"], "the upgrade does not take her for deleted");
+
+    let mut full = world.state.tenants[&acme].value.clone();
+    full.quotas.max_users = Quota::AtMost(count as u64);
+    world.must(put(full));
+    provision(&mut world.clone(), "eve", user("eve", true)).unwrap();
+    world.must(put(principal("acme", "newcomer")));
+    provision(&mut world, "eve", user("eve", false)).unwrap();
+    assert!(matches!(provision(&mut world, "eve", user("eve", true)), Err(Rejection::LimitReached { .. })));
+}

@@ -122,20 +122,34 @@ impl ScimStore<'_> {
             Some(id) => self.store.person(&state, &provider.tenant, &id),
             None => people::new_person(provider, now),
         };
-        let attribute = |(ours, theirs): (&String, &String)| {
-            Some((ours.clone(), user.text(theirs).or(user.text(ours))?.to_owned()))
-        };
-        let update = Person {
-            name: user.display_name(),
-            email: Some(user.email().to_owned()).filter(|address| !address.is_empty()),
-            attributes: mapped_attributes(provider).filter_map(attribute).collect(),
-            ..Person::default()
-        };
+        let mut record = record.ok_or_else(sealed)?;
+        // What SCIM set before is replaced as a whole. Everything else may come from a login.
+        if let Some(before) = self.user(&user.id)?.map(|before| self.profile(&before)) {
+            record.attributes.retain(|name, _| !before.attributes.contains_key(name));
+            if before.email.as_ref() == Some(&record.email) {
+                record.email.clear();
+            }
+            if before.name == record.display_name {
+                record.display_name.clear();
+            }
+        }
         Ok(Principal {
             enabled: user.is_active(),
             updated_at: now,
-            ..people::described(record.ok_or_else(sealed)?, provider, &update)
+            ..people::described(record, provider, &self.profile(user))
         })
+    }
+
+    fn profile(&self, user: &User) -> Person {
+        let attribute = |(ours, theirs): (&String, &String)| {
+            Some((ours.clone(), user.text(theirs).or(user.text(ours))?.to_owned()))
+        };
+        Person {
+            name: user.display_name(),
+            email: Some(user.email().to_owned()).filter(|address| !address.is_empty()),
+            attributes: mapped_attributes(&self.provider).filter_map(attribute).collect(),
+            ..Person::default()
+        }
     }
 }
 

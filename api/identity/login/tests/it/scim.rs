@@ -140,3 +140,29 @@ async fn earlier_holder_of_an_address_gets_no_role_of_a_new_user() {
         assert!(directory.has_role(&ann));
     }
 }
+
+#[tokio::test]
+async fn removed_attributes_leave_the_principal() {
+    let world = World::new();
+    let attribute_mapping = [("job", "title"), ("team", "department")]
+        .map(|(ours, theirs)| (ours.to_owned(), theirs.to_owned()))
+        .into();
+    world.cluster.put(Provider { attribute_mapping, ..provider() });
+    let directory = Directory::new(&world);
+    let full = json!({"userName": "ada", "title": "Engineer", "emails": [{"value": "ada@example.com"}]});
+    let id = directory.create("Users", full.clone()).await;
+    let person =
+        || world.cluster.state().0.principals[&(tenant_id("system"), principal_id(&id))].value.clone();
+    let mut with_team = person();
+    with_team.attributes.insert("team".to_owned(), "from a login".to_owned());
+    world.cluster.put(with_team);
+    let remove =
+        json!({"Operations": [{"op": "Remove", "path": "title"}, {"op": "remove", "path": "emails"}]});
+    for (method, body) in [("PATCH", remove), ("PUT", json!({"userName": "ada"}))] {
+        directory.send("PUT", &format!("Users/{id}"), full.clone()).await;
+        assert_eq!((person().attributes.len(), &*person().email), (2, "ada@example.com"));
+        assert_eq!(directory.send(method, &format!("Users/{id}"), body).await.0, 200);
+        assert_eq!(Vec::from_iter(person().attributes.into_keys()), ["team"], "{method}");
+        assert_eq!(person().email, "");
+    }
+}

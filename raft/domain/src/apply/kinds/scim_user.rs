@@ -53,8 +53,7 @@ impl Kind for ScimUser {
         let [before, after] = [old, new].map(|one| one.map(|one| (&one.tenant, &one.id, &*one.groups)));
         relist(&mut lookup.members, before, after);
         if let Some(user) = new.or(old) {
-            let is_deleted = new.is_some_and(|new| new.deleted);
-            lookup.departed.set_deleted((user.tenant.clone(), (&user.id).into()), is_deleted);
+            lookup.departed.set_provisioned(&(user.tenant.clone(), (&user.id).into()), new);
         }
     }
 }

@@ -42,7 +42,7 @@ pub(in crate::apply) fn end_all(
         if !record.value.enabled {
             keys += ending::end_sessions(change, person);
         }
-        if before.has_departed(key) {
+        if before.has_departed_for_good(key) {
             ending::depart(change, person);
         }
     }

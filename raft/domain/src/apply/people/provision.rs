@@ -71,7 +71,8 @@ fn put_user(
     let stored = stored.map(|stored| stored.value);
     let is_final = ending::is_supported(change.state);
     ensure(!(is_final && change.state.is_deleted_by(provider, id)), "user", "was deleted: create a new one")?;
-    if change.state.has_departed(&person.key()) {
+    let will_count = active || change.state.feature_level() < limits::FEATURE_LEVEL_INFRASTRUCTURE;
+    if will_count && change.state.has_departed(&person.key()) {
         records::check_capacity::<Principal>(change.state, tenant)?;
     }
     let created_at = change.state.principals.get(&person.key()).map(|known| known.value.created_at);
