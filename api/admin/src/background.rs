@@ -46,7 +46,7 @@ mod tests {
     #[tokio::test]
     async fn question_beyond_the_places_waits_until_its_deadline() {
         let principal = PrincipalId::new("ann").unwrap();
-        let identity = Identity { tenant: TenantId::system(), principal, key: None, mfa: false };
+        let identity = Identity { tenant: TenantId::system(), principal, key: None, mfa: false, agent: None };
         let call = AdminCall::new("Policy/TestPolicy", identity, None, &MetadataMap::new(), String::new());
         let _three = PLACES.acquire_many(3).await.unwrap();
         assert_eq!(in_background(&call, |_| Ok(PLACES.available_permits())).await.unwrap(), 0);

@@ -4,6 +4,7 @@ use std::net::IpAddr;
 use std::time::Duration;
 
 use only1mcp_domain::activity::Caller;
+use only1mcp_domain::agent::AgentId;
 use only1mcp_domain::command::{Actor, Via};
 use only1mcp_domain::ids::{ApiKeyId, PrincipalId, TenantId};
 use only1mcp_domain::limits;
@@ -27,6 +28,7 @@ pub struct Identity {
     pub key: Option<ApiKeyId>,
     /// Whether the caller presented a second factor.
     pub mfa: bool,
+    pub agent: Option<AgentId>,
 }
 
 /// An authenticated request.
@@ -108,6 +110,7 @@ impl AdminCall {
             user_agent: self.user_agent.clone(),
             personal: None,
             request_id: self.request_id.clone(),
+            agent: self.identity.agent.clone(),
         }
     }
 }

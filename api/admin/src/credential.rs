@@ -57,6 +57,7 @@ impl Credentials {
                 principal,
                 key: None,
                 mfa: certificate.second_factor,
+                agent: None,
             });
         };
         let identity = match Token::parse(presented) {
@@ -77,7 +78,7 @@ impl Credentials {
         let refused = |reason| AdminError::Unauthenticated { reason };
         let view = ports.cluster.view();
         let now = TimestampMs(ports.host.now_ms());
-        let access = self.own.verify(&view.state, token, now);
+        let access = self.own.verify(&ports.secrets.with_values(&view.state), token, now);
         let access = access.ok_or(refused(Reason::KeyUnknown))?.map_err(|_| refused(Reason::KeyExpired))?;
         if !access.administers() {
             return Err(refused(Reason::KeyScope));
@@ -85,7 +86,7 @@ impl Credentials {
         let identity = |view: &View| {
             let key = access.key(&view.state, view.now)?;
             let (tenant, principal) = (key.tenant.clone(), key.principal.clone());
-            Some(Identity { tenant, principal, key: Some(key.id.clone()), mfa: false })
+            Some(Identity { tenant, principal, key: Some(key.id.clone()), mfa: false, agent: access.agent() })
         };
         if let Some(identity) = identity(&view) {
             return Ok(identity);
@@ -134,5 +135,5 @@ pub(crate) fn check_key(view: &View, presented: &str) -> Result<Identity, Reason
     if !view.state.principals.contains_key(&(tenant.clone(), principal.clone())) {
         return Err(Reason::PrincipalUnknown);
     }
-    Ok(Identity { tenant, principal, key: Some(id), mfa: false })
+    Ok(Identity { tenant, principal, key: Some(id), mfa: false, agent: None })
 }

@@ -5,8 +5,9 @@ use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
+use only1mcp_domain::agent::AgentId;
 use only1mcp_domain::decide::{
-    Action, Arguments, CallContext, Context, Decision, Hints, Reason, Request, split_item,
+    Action, Arguments, CallContext, Context, Decision, Hints, Reason, Request, UnspecifiedContext, split_item,
 };
 use only1mcp_domain::ids::{ApiKeyId, PrincipalId, ProjectId, RecordId, RuleId, TenantId};
 use only1mcp_domain::inspection::{Finding, Objection};
@@ -94,6 +95,8 @@ pub(crate) struct ExternalContext {
     pub(crate) server: Option<RecordId>,
     /// Whether the call goes through the gateway, which alone masks answers.
     pub(crate) through_gateway: bool,
+    pub(crate) agent: Option<AgentId>,
+    pub(crate) is_agent_unknown: bool,
 }
 
 #[derive(Clone, Copy)]
@@ -130,7 +133,8 @@ impl From<Reason> for ExternalDenial {
 impl ExternalQuery<'_> {
     /// Asks the evaluator. What is not said counts against the principal, and so does a mask that nobody would apply.
     pub(crate) fn ask(self, core: &Core, view: &View) -> Result<(), ExternalDenial> {
-        let ExternalContext { ip, mfa, project, server, through_gateway } = self.circumstances;
+        let ExternalContext { ip, mfa, project, server, through_gateway, agent, is_agent_unknown } =
+            self.circumstances;
         let request = Request {
             tenant: self.tenant,
             caller_tenant: self.principal_tenant,
@@ -147,6 +151,8 @@ impl ExternalQuery<'_> {
                 call: CallContext {
                     arguments: self.arguments,
                     hints: self.hints,
+                    agent: agent.as_ref(),
+                    unknown: UnspecifiedContext { agent: *is_agent_unknown, ..Default::default() },
                     // Only the gateway knows what a caller has read, and it applies flow rules itself.
                     exposure: through_gateway.then_some(FlowLabels::NONE),
                     ..CallContext::default()

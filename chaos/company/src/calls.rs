@@ -96,6 +96,7 @@ impl Calls {
             hints: None,
             inspected: None,
             purpose: String::new(),
+            agent: None,
         };
         enforcer.session_opened(&facts, client, version, "2025-11-25");
         let upstreams = (0..UPSTREAMS_PER_SESSION).filter_map(|_| {

@@ -198,6 +198,7 @@ fn caller() -> Caller {
         user_agent: String::new(),
         personal: None,
         request_id: String::new(),
+        agent: None,
     }
 }
 

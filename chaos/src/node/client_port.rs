@@ -112,6 +112,7 @@ impl ClientPort {
             hints: None,
             inspected: None,
             purpose: String::new(),
+            agent: None,
         })
     }
 

@@ -85,6 +85,7 @@ impl Append {
             hints: None,
             inspected: None,
             purpose: String::new(),
+            agent: None,
         };
         let refused = |refused: Refused| Status::failed_precondition(refused.message);
         let until = Instant::now() + ADMIT_WITHIN;

@@ -5,19 +5,21 @@ mod approvals;
 mod authentication;
 mod cluster;
 mod policy;
+mod processes;
 mod sessions;
 mod upstreams;
 
 use std::sync::Arc;
 
-use only1mcp_cluster::PersonalPort;
+use only1mcp_cluster::{PersonalPort, SecretsPort};
 use only1mcp_enforcer::{CallFacts, ClusterPort, Enforcer};
 use only1mcp_gateway::ports::CallerInfo;
 use only1mcp_identity::{OwnTokens, Tokens};
 use only1mcp_login::Logins;
 use only1mcp_recordings::Recorder;
-use only1mcp_sandbox::Layout;
 use tokio::time::Duration;
+
+pub use processes::Processes;
 
 const PROPOSAL_DEADLINE: Duration = Duration::from_secs(5);
 /// This node's implementation of the gateway's ports.
@@ -25,26 +27,25 @@ pub struct GatewayPort {
     enforcer: Arc<Enforcer>,
     cluster: Arc<dyn ClusterPort>,
     personal: Arc<dyn PersonalPort>,
+    secrets: Arc<dyn SecretsPort>,
     tokens: Arc<Tokens>,
     own: Arc<OwnTokens>,
     logins: Logins,
     recorder: Arc<Recorder>,
-    sandbox: Arc<Layout>,
-    /// The arguments that make this binary confine a process, before those of the limits and the sandbox.
-    confine_args: Vec<String>,
+    processes: Arc<Processes>,
 }
 
 impl GatewayPort {
     pub fn new(
         enforcer: Arc<Enforcer>,
         cluster: Arc<dyn ClusterPort>,
-        personal: Arc<dyn PersonalPort>,
+        (personal, secrets): (Arc<dyn PersonalPort>, Arc<dyn SecretsPort>),
         (tokens, own): (Arc<Tokens>, Arc<OwnTokens>),
         logins: Logins,
         recorder: Arc<Recorder>,
-        (sandbox, confine_args): (Arc<Layout>, Vec<String>),
+        processes: Arc<Processes>,
     ) -> Self {
-        Self { enforcer, cluster, personal, tokens, own, logins, recorder, sandbox, confine_args }
+        Self { enforcer, cluster, personal, secrets, tokens, own, logins, recorder, processes }
     }
 }
 
@@ -70,5 +71,6 @@ fn facts(caller: &CallerInfo) -> CallFacts {
         hints: None,
         inspected: None,
         purpose: String::new(),
+        agent: caller.identity.agent.clone(),
     }
 }

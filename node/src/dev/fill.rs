@@ -56,7 +56,7 @@ pub async fn run(args: FillArgs) -> Result<ExitCode> {
 
 /// Returns the operator's key.
 async fn fill(args: FillArgs) -> Result<String> {
-    let mut config = NodeConfig::load(&args.config)?;
+    let mut config = NodeConfig::activate(&args.config)?;
     ensure!(!args.data_dir.exists(), "{} already exists", args.data_dir.display());
     config.data_dir = args.data_dir;
     let now = TimestampMs(HostClock.now_ms());
@@ -164,6 +164,7 @@ fn to_call(tenant: &TenantId, sample: &SampleCall) -> Call {
             hints: None,
             inspected: sample.inspected().map(Arc::new),
             purpose: sample.purpose().to_owned(),
+            agent: None,
         },
         upstream: sample.upstream.clone(),
         item: sample.tool.to_owned(),

@@ -71,14 +71,14 @@ async fn catalogue_tokens_and_tasks() {
     cluster.signal(3, "TERM");
     cluster.wait_ended(3).await;
     cluster.restart(3).await;
+    run(&cluster, "mcp", &["catalogue", "pins", "pinned_texts", "openapi", "tokens", "personal_keys"]).await;
     // The last one stops a node.
-    run(&cluster, "mcp", &["catalogue", "pins", "pinned_texts", "openapi", "tokens", "traces", "tasks"])
-        .await;
+    run(&cluster, "mcp", &["traces", "tasks"]).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn extended_clients_and_protocol_versions() {
-    run(&start(28).await, "mcp", &["token_counts", "clients", "eras"]).await;
+    run(&start(28).await, "mcp", &["token_counts", "agents", "clients", "eras"]).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

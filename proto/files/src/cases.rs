@@ -13,7 +13,7 @@ use crate::section::{items, take};
 use crate::tree::{Node, Value};
 use crate::values;
 
-const FIELDS: [&str; 18] = [
+const FIELDS: [&str; 19] = [
     "name",
     "tenant",
     "principal",
@@ -29,6 +29,7 @@ const FIELDS: [&str; 18] = [
     "at",
     "key",
     "exposed_to",
+    "agent",
     "expect",
     "reason",
     "rule",
@@ -74,6 +75,7 @@ fn one(reader: &mut Reader<'_>, file: &Arc<str>, node: &Node, tenant: &str) -> O
         project: text("project").unwrap_or_default(),
         server: text("server").unwrap_or_default(),
         key: text("key").unwrap_or_default(),
+        agent: text("agent").unwrap_or_default(),
         reason: text("reason").unwrap_or_default(),
         rule: text("rule").unwrap_or_default(),
         ..Default::default()

@@ -177,7 +177,7 @@ impl TryFrom<log::Record> for Record {
 messages! {
     Caller <=> log::Caller {
         tenant: text, principal: text, key: optional_text, session: optional_raw, project: optional_text,
-        ip: optional_parsed, user_agent, personal: optional_message, request_id,
+        ip: optional_parsed, user_agent, personal: optional_message, request_id, agent: optional_text,
     }
     SessionEvent <=> log::SessionEvent {
         caller: message, tenant: text, client_name, client_version, protocol_version,

@@ -57,6 +57,7 @@ impl From<&Approval> for model::Approval {
             grant: write_text(approval.grant.as_ref()),
             secrets: Some((&approval.secrets).into()),
             encrypted_item: approval.encrypted_item.clone(),
+            agent: write_text(approval.agent.as_ref()),
             exposed_by: approval.exposed_by.iter().map(Into::into).collect(),
         }
     }
@@ -83,6 +84,7 @@ impl TryFrom<model::Approval> for Approval {
             answer: wire.answer,
             grant: optional_text("Approval.grant", wire.grant.as_deref())?,
             secrets: wire.secrets.unwrap_or_default().try_into()?,
+            agent: optional_text("Approval.agent", wire.agent.as_deref())?,
             encrypted_item: wire.encrypted_item,
             exposed_by: wire.exposed_by.into_iter().map(TryInto::try_into).collect::<Decoded<_>>()?,
         })
@@ -92,11 +94,12 @@ impl TryFrom<model::Approval> for Approval {
 impl From<&ApprovalChange> for log::ApprovalChange {
     fn from(change: &ApprovalChange) -> Self {
         let step = match change.step.clone() {
-            ApprovalStep::Park { item, digest, rule, secrets } => Step::Park(Park {
+            ApprovalStep::Park { item, digest, rule, secrets, agent } => Step::Park(Park {
                 item,
                 digest: digest.to_wire(),
                 rule: rule.to_wire(),
                 secrets: Some((&secrets).into()),
+                agent: write_text(agent.as_ref()),
             }),
             ApprovalStep::Ask { wanted, for_ms, reason } => {
                 Step::Ask(Ask { wanted: Some((&wanted).into()), for_ms, reason })
@@ -123,11 +126,12 @@ impl TryFrom<log::ApprovalChange> for ApprovalChange {
 
     fn try_from(wire: log::ApprovalChange) -> Decoded<Self> {
         let step = match required("ApprovalChange.step", wire.step)? {
-            Step::Park(Park { item, digest, rule, secrets }) => ApprovalStep::Park {
+            Step::Park(Park { item, digest, rule, secrets, agent }) => ApprovalStep::Park {
                 item,
                 digest: raw("Park.digest", &digest)?,
                 rule: text("Park.rule", &rule)?,
                 secrets: record("Park.secrets", secrets)?,
+                agent: optional_text("Park.agent", agent.as_deref())?,
             },
             Step::Ask(Ask { wanted, for_ms, reason }) => {
                 ApprovalStep::Ask { wanted: record("Ask.wanted", wanted)?, for_ms, reason }

@@ -149,7 +149,8 @@ fn read_extras<M: Message + Default>(mut bytes: &[u8], last_read: u32) -> Option
 }
 
 fn write_caller(out: &mut Writer<'_>, caller: &Caller) {
-    let Caller { tenant, principal, key, session, project, ip, user_agent, request_id, personal } = caller;
+    let Caller { tenant, principal, key, session, project, ip, user_agent, request_id, personal, agent } =
+        caller;
     out.bytes(1, tenant.as_str());
     out.bytes(2, principal.as_str());
     out.optional(3, key.as_ref().map(|key| key.as_str().as_bytes()));
@@ -165,6 +166,7 @@ fn write_caller(out: &mut Writer<'_>, caller: &Caller) {
             out.bytes(3, ciphertext);
         });
     }
+    out.optional(191, agent.as_ref().map(|agent| agent.as_str().as_bytes()));
 }
 
 fn read_caller(bytes: &[u8]) -> Option<Caller> {
@@ -179,6 +181,7 @@ fn read_caller(bytes: &[u8]) -> Option<Caller> {
         user_agent: fields.text(7)?.to_owned(),
         request_id: fields.text(8)?.to_owned(),
         personal: fields.optional_with(190, read_slot)?,
+        agent: fields.optional_with(191, id)?,
     };
     fields.end(caller)
 }

@@ -4,6 +4,7 @@ use std::fmt::Display;
 use std::str::FromStr;
 
 use bytes::Bytes;
+use only1mcp_domain::agent::AgentId;
 use only1mcp_domain::ids::{
     ApiKeyId, BudgetId, CallId, CommandId, DecisionId, Digest, DiscountId, GrantId, McpSessionId, MeteringId,
     PriceId, PrincipalId, ProjectId, PublicKey, RecordId, RoleId, RuleId, SourceId, SubjectKeyId, TenantId,
@@ -62,6 +63,7 @@ macro_rules! texts {
 }
 
 texts!(
+    AgentId,
     TenantId,
     PrincipalId,
     RoleId,

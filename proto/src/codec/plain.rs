@@ -96,7 +96,7 @@ plain_records! {
         known_people_only, enabled, session_ms, idle_ms, r#type, preset, attribute_mapping, projects,
         mail_is_verified, mfa_contexts, scim_principal, metadata_url, metadata, entity_id, authorize_url, token_url,
         userinfo_url, server, certificate_authority, bind_dn, bind_password, search_base, search_filter,
-        group_search_base, group_search_filter, audience, service_key, idp_initiated
+        group_search_base, group_search_filter, audience, service_key, idp_initiated, scope_tools
     }
     Link in { tenant, id, provider, principal } {}
     LoginPolicy in { tenant, id } {

@@ -23,6 +23,7 @@ impl Gen {
             user_agent: self.text(),
             personal: None,
             request_id: self.text(),
+            agent: None,
         }
     }
 

@@ -190,6 +190,7 @@ impl Gen {
             budget_models: Vec::new(),
             month: self.time(),
             tags: Tags::new(),
+            agent: None,
         }
     }
 

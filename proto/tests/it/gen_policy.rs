@@ -22,6 +22,7 @@ impl Gen {
                 digest: g.digest(),
                 rule: g.rule_id(),
                 secrets: g.confidential(),
+                agent: None,
             },
             ApprovalStep::Decide {
                 approves: g.flag(),
@@ -150,6 +151,7 @@ impl Gen {
                 secrets: g.confidential(),
                 exposed_by: Vec::new(),
                 encrypted_item: None,
+                agent: None,
             }
             .into(),
         ];

@@ -38,6 +38,7 @@ impl Gen {
             waits: false,
             idle_ms: 0,
             roles: Vec::new(),
+            agent: None,
         };
         ApiKey { login: Some(Box::new(login)), ..self.api_key() }
     }

@@ -3,6 +3,7 @@
 use std::net::IpAddr;
 use std::sync::Arc;
 
+use crate::agent::AgentId;
 use crate::cost::{Cost, CostOwner};
 use crate::data_access::DataAccess;
 use crate::decide::Reason;
@@ -91,7 +92,7 @@ pub enum NoticeKind {
     Shutdown,
     /// Something the operator must look at.
     Alarm,
-    /// The node's data key changed, or the key that wraps its keys. Feature level 7.
+    /// The node's data key changed, the key that wraps its keys, or a referenced secret. Feature level 7.
     Keys,
 }
 
@@ -121,6 +122,8 @@ pub struct Caller {
     /// Address and user agent, encrypted before the record was journaled.
     pub personal: Option<EncryptedSlot>,
     pub request_id: String,
+    /// Feature level 31.
+    pub agent: Option<AgentId>,
 }
 
 /// The admission of one call (P2): who, what, argument digest, decision, policy revision.
@@ -199,6 +202,7 @@ impl Admission {
             user_agent: String::new(),
             personal: None,
             request_id: String::new(),
+            agent: self.caller.agent.clone(),
         };
         Self {
             caller,

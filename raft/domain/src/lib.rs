@@ -8,6 +8,7 @@
 #![deny(clippy::float_arithmetic)]
 
 pub mod activity;
+pub mod agent;
 pub mod apply;
 pub mod audit;
 pub mod backoff;
@@ -35,6 +36,7 @@ pub mod price;
 pub mod redact;
 pub mod row;
 pub mod secret;
+pub mod secret_reference;
 pub mod standing;
 pub mod state;
 pub mod time;

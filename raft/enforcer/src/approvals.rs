@@ -15,7 +15,7 @@ pub(crate) struct CallApprovals<'a>(Vec<&'a Approval>);
 impl<'a> CallApprovals<'a> {
     pub(crate) fn find(view: &'a View, facts: &'a CallFacts, item: &'a str, digest: Digest) -> Self {
         let CallFacts { tenant, caller_tenant, principal, .. } = facts;
-        let all = view.state.approvals_of_call((tenant, principal), item, digest);
+        let all = view.state.approvals_of_call((tenant, principal), facts.agent.as_ref(), item, digest);
         Self(all.filter(|one| tenant == caller_tenant && one.ends_at > view.now()).collect())
     }
 

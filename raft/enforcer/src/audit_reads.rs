@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};
 
 use only1mcp_domain::activity::{AuditRead, AuditReadKind, Record};
+use only1mcp_domain::agent::AgentId;
 use only1mcp_domain::ids::{PrincipalId, TenantId};
 use only1mcp_domain::limits;
 use tokio::time::{Duration, Instant};
@@ -14,8 +15,8 @@ const MINUTE: Duration = Duration::from_secs(60);
 /// Maximum number of readers distinguished within a minute. Further readers are recorded each time.
 const READERS_MAX: usize = 10_000;
 
-/// The tenant of the trail, whether all trails were read, the reader's tenant and id, and how it was read.
-type Reader = (TenantId, bool, TenantId, PrincipalId, AuditReadKind);
+/// The tenant of the trail, whether all trails were read, the reader's tenant, id and agent, and how it was read.
+type Reader = (TenantId, bool, TenantId, PrincipalId, Option<AgentId>, AuditReadKind);
 
 #[derive(Debug)]
 struct Window {
@@ -47,6 +48,7 @@ impl AuditReads {
             read.everyone,
             read.caller.tenant.clone(),
             read.caller.principal.clone(),
+            read.caller.agent.clone(),
             read.kind,
         );
         let full = windows.len() >= READERS_MAX;
@@ -130,6 +132,7 @@ mod tests {
                 user_agent: String::new(),
                 personal: None,
                 request_id: String::new(),
+                agent: None,
             },
             tenant: acme,
             everyone: false,

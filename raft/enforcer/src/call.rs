@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use bytestring::ByteString;
 use only1mcp_domain::activity::{Caller, ItemKind};
+use only1mcp_domain::agent::AgentId;
 use only1mcp_domain::decide::{Denial, Hints, Reason};
 use only1mcp_domain::ids::{
     ApiKeyId, CallId, Digest, McpSessionId, PrincipalId, ProjectId, RecordId, TenantId, UpstreamId,
@@ -27,6 +28,7 @@ pub struct CallFacts {
     pub caller_tenant: TenantId,
     pub principal: PrincipalId,
     pub key: Option<ApiKeyId>,
+    pub agent: Option<AgentId>,
     pub session: Option<McpSessionId>,
     pub project: Option<ProjectId>,
     /// The virtual server that it came through.
@@ -83,6 +85,7 @@ impl CallFacts {
             user_agent: self.user_agent.clone(),
             personal: None,
             request_id: self.request_id.clone(),
+            agent: self.agent.clone(),
         }
     }
 }

@@ -6,6 +6,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 
 use only1mcp_cluster::ReportedUsage;
 use only1mcp_domain::activity::{Caller, Completion, ItemKind, Record};
+use only1mcp_domain::agent::AgentId;
 use only1mcp_domain::decide::{Action, Decision, split_item};
 use only1mcp_domain::free_text::is_free_item;
 use only1mcp_domain::ids::{ApiKeyId, CallId, Digest, ProjectId, TenantId, UpstreamId};
@@ -27,7 +28,7 @@ const NAME_BYTES_MAX: usize = 200;
 /// The tool name under which prices and budgets see an upstream's definitions.
 const DEFINITIONS: &str = "(definitions)";
 
-type Key = (TenantId, Option<ApiKeyId>, Option<ProjectId>, DeliveredKind);
+type Key = (TenantId, Option<ApiKeyId>, Option<ProjectId>, DeliveredKind, Option<AgentId>);
 /// Tokens by exposed name.
 type Items = BTreeMap<String, u64>;
 
@@ -110,7 +111,7 @@ impl Enforcer {
             return;
         }
         let items: Vec<_> = items.filter(|(_, tokens)| *tokens > 0).collect();
-        let key = (facts.tenant.clone(), facts.key.clone(), facts.project.clone(), kind);
+        let key = (facts.tenant.clone(), facts.key.clone(), facts.project.clone(), kind, facts.agent.clone());
         let mut pending = self.pending_tokens.lock();
         let sums = pending.entry(key).or_insert_with_key(|key| {
             tokio::spawn(record_pending(Arc::downgrade(self), facts, key.clone()));

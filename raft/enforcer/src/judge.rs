@@ -88,6 +88,7 @@ impl<'a> Evaluator<'a> {
             call: CallContext {
                 arguments: self.arguments.as_ref(),
                 hints: facts.hints,
+                agent: facts.agent.as_ref(),
                 exposure: self.exposure(),
                 approved: &self.approved,
                 lenient: self.lenient,

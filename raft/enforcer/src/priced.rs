@@ -284,6 +284,7 @@ pub(crate) fn quote_bytes(quote: &Quote) -> usize {
 pub(crate) fn cost_bytes(cost: &Cost) -> usize {
     let names = cost.cost_center.len() + cost.team.len() + cost.item.len() + cost.provider.len();
     let names = names
+        + cost.agent.as_ref().map_or(0, |agent| agent.as_str().len() + 8)
         + cost.model.len()
         + cost.model_answered.len()
         + (6 + cost.budget_models.len()) * NAME_BYTES_MAX;

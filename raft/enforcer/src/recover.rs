@@ -338,6 +338,7 @@ mod tests {
             delivered: false,
             budget_models: Vec::new(),
             month: TimestampMs(u64::MAX),
+            agent: None,
         };
         Record::Completion(Completion {
             call: CallId(n.to_be_bytes()),

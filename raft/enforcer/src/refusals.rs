@@ -6,6 +6,7 @@ use std::net::IpAddr;
 use std::sync::{Mutex, PoisonError};
 
 use only1mcp_domain::activity::{Caller, Record, Refusal, Unauthenticated};
+use only1mcp_domain::agent::AgentId;
 use only1mcp_domain::decide::Reason;
 use only1mcp_domain::ids::{PrincipalId, RecordId, TenantId};
 use only1mcp_domain::ledger::AccountKey;
@@ -20,8 +21,8 @@ const SOURCES_MAX: usize = 10_000;
 /// Maximum number of providers distinguished within one second. Failures at further ones name none.
 const PROVIDERS_MAX: usize = 32;
 
-/// The tenant of the trail, the caller's tenant and id, the reason, and the exhausted limit.
-type Kind = (TenantId, TenantId, PrincipalId, Reason, Option<AccountKey>);
+/// The tenant of the trail, the caller's tenant, id and agent, the reason, and the exhausted limit.
+type Kind = (TenantId, TenantId, PrincipalId, Option<AgentId>, Reason, Option<AccountKey>);
 
 #[derive(Debug, Default)]
 struct Second {
@@ -54,13 +55,14 @@ impl RefusalAggregator {
     /// it appears. The caller cannot choose it freely, unlike the tenant that it asked for.
     pub(crate) fn refused(&self, refusal: Refusal, trail: TenantId) -> Option<Record> {
         let mut second = self.second.lock().unwrap_or_else(PoisonError::into_inner);
-        let Caller { tenant, principal, .. } = &refusal.caller;
+        let Caller { tenant, principal, agent, .. } = &refusal.caller;
         let account = refusal.limit.as_ref().map(|(account, _)| account.clone());
-        let kind = (trail, tenant.clone(), principal.clone(), refusal.reason, account);
+        let kind = (trail, tenant.clone(), principal.clone(), agent.clone(), refusal.reason, account);
         if second.kinds.len() >= KINDS_MAX && !second.kinds.contains_key(&kind) {
             match second.others.entry(kind.0) {
                 Entry::Occupied(mut folded) => {
                     let folded = folded.get_mut();
+                    folded.caller.agent.take_if(|first| Some(&*first) != agent.as_ref());
                     folded.count = folded.count.saturating_add(1);
                     folded.last_at = refusal.last_at;
                 }
@@ -166,6 +168,7 @@ mod tests {
                 user_agent: String::new(),
                 personal: None,
                 request_id: String::new(),
+                agent: None,
             },
             tenant: acme(),
             kind: ItemKind::Tool,
@@ -186,6 +189,9 @@ mod tests {
         let single = (0..1_000).filter_map(|_| fold.refused(refusal("mallory"), acme())).count();
         assert_eq!(single, limits::REFUSALS_PER_SECOND_MAX as usize);
         assert!(fold.refused(refusal("alice"), acme()).is_some());
+        let mut by_agent = refusal("mallory");
+        by_agent.caller.agent = Some(AgentId::named("travel-agent"));
+        assert!(fold.refused(by_agent, acme()).is_some(), "each agent has its own record");
         let elsewhere = fold.refused(refusal("mallory"), TenantId::system());
         assert!(elsewhere.is_some(), "each trail has its own record");
         let folded = fold.flush();

@@ -38,6 +38,7 @@ impl Enforcer {
                 user_agent: String::new(),
                 personal: None,
                 request_id: String::new(),
+                agent: None,
             },
             reason,
             limit: None,

@@ -107,6 +107,7 @@ mod tests {
                 user_agent: long.clone(),
                 personal: None,
                 request_id: long.clone(),
+                agent: None,
             },
             tenant: TenantId::system(),
             everyone: true,

@@ -76,6 +76,7 @@ fn refusal(reason: Reason) -> &'static str {
         Reason::ArgumentNotAllowed => "The role does not allow these arguments.",
         Reason::ArgumentMissing => "An argument that a rule checks is missing or has the wrong type.",
         Reason::AnnotationNotAllowed => "The role does not allow tools with these annotations.",
+        Reason::AgentNotAllowed => "The role does not allow this agent, or requires one.",
         Reason::UpstreamNotAllowed => "The role does not allow this upstream.",
         Reason::EnvironmentNotAllowed => "The role does not allow this environment.",
         Reason::ContentNotAllowed => "An inspection rule found content that it does not allow.",

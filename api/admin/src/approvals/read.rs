@@ -41,6 +41,7 @@ fn info(visibility: &Visibility<'_>, approval: &Approval) -> pb::ApprovalInfo {
         tenant: approval.tenant.to_string(),
         id: approval.id.to_string(),
         principal: approval.principal.to_string(),
+        agent: approval.agent.as_ref().map(ToString::to_string).unwrap_or_default(),
         kind: approval.wanted.kind().to_owned(),
         wanted: wanted.name().to_owned(),
         arguments_digest: digest.into(),

@@ -7,6 +7,7 @@
 
 use std::collections::BTreeMap;
 
+use only1mcp_domain::agent::AGENT_DETAIL;
 use only1mcp_domain::audit::{AuditEvent, ChainedEvent, EventKind, Expired, RetentionClass};
 use only1mcp_domain::ids::CallId;
 use only1mcp_index::{Probe, Selector, Span};
@@ -29,6 +30,7 @@ pub(crate) struct CallOrigin {
     pub(crate) caller_tenant: String,
     pub(crate) item_kind: String,
     pub(crate) item: String,
+    pub(crate) agent: Option<String>,
 }
 
 #[derive(PartialEq, Eq, Debug)]
@@ -91,7 +93,9 @@ impl AdmissionSearch {
         }
         let Some(event) = event.filter(|event| event.kind == EventKind::AccessGranted) else { return };
         if let Some(call) = event.call {
+            let agent = event.details.iter().find(|(name, _)| name.as_ref() == AGENT_DETAIL);
             let origin = CallOrigin {
+                agent: agent.map(|(_, agent)| agent.as_ref().to_owned()),
                 caller: event.actor.id.as_ref().to_owned(),
                 caller_tenant: event.actor.tenant.as_ref().to_owned(),
                 item_kind: event.resource.kind.as_ref().to_owned(),

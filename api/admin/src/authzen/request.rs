@@ -3,6 +3,7 @@
 
 use std::net::IpAddr;
 
+use only1mcp_domain::agent::AgentId;
 use only1mcp_domain::decide::{Action, Arguments, Hints};
 use only1mcp_domain::ids::{PrincipalId, TenantId};
 use only1mcp_domain::limits;
@@ -202,10 +203,16 @@ impl ResourceKind {
 }
 
 /// AuthZEN's context.
-#[derive(Default, Debug)]
+#[derive(Debug)]
 pub(super) struct EvaluationContext {
     tenant: Option<TenantId>,
     pub(super) circumstances: ExternalContext,
+}
+
+impl Default for EvaluationContext {
+    fn default() -> Self {
+        Self { tenant: None, circumstances: ExternalContext { is_agent_unknown: true, ..Default::default() } }
+    }
 }
 
 impl EvaluationContext {
@@ -218,9 +225,13 @@ impl EvaluationContext {
             project: Option<String>,
             server: Option<String>,
             through_gateway: Option<bool>,
+            agent: Option<serde_json::Value>,
         }
         let sent: RawEvaluation = object("context", text)?;
+        let agent = sent.agent.as_ref().and_then(|agent| agent.as_str());
         let circumstances = ExternalContext {
+            agent: agent.filter(|name| !name.is_empty()).map(AgentId::named),
+            is_agent_unknown: agent.is_none() && sent.through_gateway != Some(true),
             ip: sent.ip.map(|ip| ip.to_canonical()),
             mfa: sent.mfa.unwrap_or(false),
             project: sent.project.map(|id| wire::id("context.project", &id)).transpose()?,

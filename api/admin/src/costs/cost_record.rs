@@ -55,6 +55,7 @@ fn to_wire(record: &CostRecord, amount: PicoUsd) -> Result<pb::CostRecord, Overf
     message.project = cost.project.as_ref().map(ToString::to_string).unwrap_or_default();
     message.cost_center.clone_from(&cost.cost_center);
     message.team.clone_from(&cost.team);
+    message.agent = cost.agent.as_ref().map(ToString::to_string).unwrap_or_default();
     message.tool.clone_from(&cost.item);
     message.upstream = cost.upstream.to_string();
     message.provider.clone_from(&cost.provider);

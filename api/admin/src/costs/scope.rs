@@ -111,6 +111,7 @@ pub(super) fn dimension(by: i32, tag: &str) -> Result<Option<Dimension<'_>>, Adm
         By::Provider => Dimension::Attribute(Attribute::Provider),
         By::CostCenter => Dimension::Attribute(Attribute::CostCenter),
         By::RequestType => Dimension::Attribute(Attribute::RequestType),
+        By::Agent => Dimension::Attribute(Attribute::Agent),
         By::Team => Dimension::Attribute(Attribute::Team),
     }))
 }

@@ -3,6 +3,7 @@
 use std::net::IpAddr;
 use std::sync::Arc;
 
+use only1mcp_domain::agent::AgentId;
 use only1mcp_domain::decide::{Action, Arguments, CallContext, Context, Hints, Request, UnspecifiedContext};
 use only1mcp_domain::ids::{ApiKeyId, PrincipalId, ProjectId, RecordId, TenantId};
 use only1mcp_domain::limits;
@@ -31,6 +32,7 @@ pub(super) struct AccessQuery {
     pub(super) principal_tenant: TenantId,
     pub(super) principal: PrincipalId,
     key: Option<ApiKeyId>,
+    agent: Option<AgentId>,
     action: Option<OwnedAction>,
     project: Option<ProjectId>,
     server: Option<RecordId>,
@@ -71,6 +73,10 @@ impl AccessQuery {
         if question.as_of_ms != 0 && !question.key_id.is_empty() {
             return Err(AdminError::invalid("question.key_id", "keys have no history: omit the key"));
         }
+        let agent = match question.agent.as_str() {
+            "" => call.identity.agent.clone().filter(|_| own && question.key_id.is_empty()),
+            name => Some(AgentId::new(name).map_err(|error| AdminError::invalid("question.agent", error))?),
+        };
         let time = |ms| (ms != 0).then_some(TimestampMs(ms));
         Ok(Self {
             tenant,
@@ -81,6 +87,7 @@ impl AccessQuery {
             server: wire::optional_id("question.server", &question.server)?,
             ip,
             mfa: question.mfa,
+            agent,
             at: time(question.at_ms),
             as_of: time(question.as_of_ms),
             open: UnspecifiedContext {
@@ -89,6 +96,7 @@ impl AccessQuery {
                 project: question.project.is_empty(),
                 server: question.server.is_empty(),
                 hour: question.at_ms == 0,
+                agent: question.agent.is_empty(),
             },
             action: question.action.map(action).transpose()?,
             arguments: arguments(question.arguments_json)?,
@@ -191,6 +199,7 @@ impl AccessQuery {
                 call: CallContext {
                     arguments: arguments.as_ref(),
                     hints: self.hints,
+                    agent: self.agent.as_ref(),
                     exposure: Some(of_key.unwrap_or_default().union(self.exposed_to)),
                     ..CallContext::default()
                 },

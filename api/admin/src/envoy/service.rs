@@ -100,7 +100,7 @@ impl RouteSettings {
             core.mail_index.authenticated(&*core.ports.personal, &view.state, &self.tenant, &id)
         });
         let principal = known.ok_or(Reason::PrincipalUnknown)?;
-        Ok(Identity { tenant: self.tenant.clone(), principal, key: None, mfa: false })
+        Ok(Identity { tenant: self.tenant.clone(), principal, key: None, mfa: false, agent: None })
     }
 }
 
@@ -213,6 +213,7 @@ impl ProxiedRequest<'_> {
             ip: self.circumstances.ip,
             user_agent: format!("ext_authz of {}/{}", call.identity.tenant, call.identity.principal),
             request_id: request.id.chars().take(limits::EVENT_TEXT_BYTES_MAX / 4).collect(),
+            agent: None,
             ..call.caller()
         };
         Refusal {

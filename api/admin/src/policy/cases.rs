@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::net::IpAddr;
 use std::sync::Arc;
 
+use only1mcp_domain::agent::AgentId;
 use only1mcp_domain::decide::{Action, Arguments, CallContext, Context, Decision, Hints, Reason, Request};
 use only1mcp_domain::ids::{ApiKeyId, PrincipalId, ProjectId, RecordId, TenantId};
 use only1mcp_domain::model::Permission;
@@ -89,7 +90,10 @@ fn decide(
         ));
     }
     let arguments = Arguments::new(arguments(&case.arguments)?);
+    let agent = (!case.agent.is_empty()).then(|| AgentId::new(&case.agent)).transpose();
+    let agent = agent.map_err(|error| AdminError::invalid("agent", error))?;
     let call = CallContext {
+        agent: agent.as_ref(),
         exposure: Some(wire::exposure("exposed_to", &case.exposed_to)?),
         arguments: matches!(action, Action::Execute(_)).then_some(&arguments),
         hints: case.annotations.map(hints).or_else(|| view.state.pinned_hints(tenant, action.item()?)),

@@ -119,6 +119,7 @@ impl PartialDecision {
             request.context.call.exposure = Some(FlowLabels::NONE);
         });
         trial("server", call.unknown.server, &|request| request.context.call.unknown.server = false);
+        trial("agent", call.unknown.agent, &|request| request.context.call.unknown.agent = false);
         trial("address", call.unknown.ip, &|request| request.context.call.unknown.ip = false);
         trial("second_factor", call.unknown.mfa, &|request| request.context.call.unknown.mfa = false);
         if call.arguments.is_none() {

@@ -2,6 +2,7 @@
 
 use std::net::IpAddr;
 
+use only1mcp_domain::agent::{AGENT_DETAIL, AgentId};
 use only1mcp_domain::audit::{AuditEvent, EventKind};
 use only1mcp_domain::decide::Reason;
 use only1mcp_domain::ids::{ApiKeyId, PrincipalId, ProjectId, TenantId};
@@ -12,7 +13,7 @@ use super::decided::Outcome;
 use crate::ports::{Opened, PersonalPort};
 
 /// The refusals that a change of the policy can turn around. The others are of keys, limits and nodes.
-const OF_POLICY: [Reason; 24] = [
+const OF_POLICY: [Reason; 25] = [
     Reason::PrincipalUnknown,
     Reason::PrincipalDisabled,
     Reason::NoPermission,
@@ -35,6 +36,7 @@ const OF_POLICY: [Reason; 24] = [
     Reason::ArgumentMissing,
     Reason::AnnotationNotAllowed,
     Reason::UpstreamNotAllowed,
+    Reason::AgentNotAllowed,
     Reason::EnvironmentNotAllowed,
     Reason::CrossTenant,
 ];
@@ -50,6 +52,9 @@ pub(super) struct RecordedCall<'e> {
     pub(super) project: Option<ProjectId>,
     /// `None` if it cannot be opened.
     pub(super) ip: Option<IpAddr>,
+    pub(super) agent: Option<AgentId>,
+    /// Events from before feature level 31 name no agent, and only a key with a secret certainly had none.
+    pub(super) is_agent_known: bool,
     pub(super) outcome: Outcome,
     /// Further refusals of the same caller and reason. The event does not say of which items.
     pub(super) folded: u64,
@@ -61,7 +66,12 @@ impl<'e> RecordedCall<'e> {
         let outcome = outcome(event)?;
         let key = event.actor.via.strip_prefix("key:").and_then(|id| ApiKeyId::new(id).ok());
         let count = details(event, "count").find_map(|count| count.parse::<u64>().ok());
+        let agent = event.detail(AGENT_DETAIL).map(AgentId::named);
+        let has_secret =
+            key.as_ref().and_then(|id| state.api_keys.get(id)).is_some_and(|key| key.value.has_secret());
         Some(Self {
+            is_agent_known: agent.is_some() || has_secret,
+            agent,
             caller_tenant: TenantId::new(&event.actor.tenant).ok()?,
             principal: PrincipalId::new(&event.actor.id).ok()?,
             key: key.filter(|id| state.api_keys.contains_key(id)),

@@ -131,6 +131,7 @@ impl Replay {
             ip: call.ip.is_none(),
             mfa: call.key.is_none(),
             server: true,
+            agent: !call.is_agent_known,
             ..UnspecifiedContext::default()
         };
         let [as_today, as_changed] = hints.map(|hints| Request {
@@ -146,7 +147,7 @@ impl Replay {
                 project: call.project.as_ref(),
                 server: None,
                 zones: &*zones,
-                call: CallContext { hints, unknown, ..CallContext::default() },
+                call: CallContext { hints, unknown, agent: call.agent.as_ref(), ..CallContext::default() },
             },
         });
         let [old, new] = self.views.each_ref().map(|view| view.policy.clone());

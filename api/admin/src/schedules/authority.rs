@@ -23,7 +23,13 @@ pub(super) fn call_of(schedule: &Schedule, method: &'static str) -> Result<Admin
         PrincipalId::new(&schedule.run_as).map_err(|error| AdminError::invalid("run_as", error))?;
     Ok(AdminCall {
         method,
-        identity: Identity { tenant: schedule.run_as_tenant(), principal, key: None, mfa: false },
+        identity: Identity {
+            tenant: schedule.run_as_tenant(),
+            principal,
+            key: None,
+            mfa: false,
+            agent: None,
+        },
         ip: None,
         user_agent: String::new(),
         request_id: format!("{}{}", crate::call::SCHEDULE_REQUEST_PREFIX, schedule.id),

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
+use only1mcp_domain::agent::AGENT_DETAIL;
 use only1mcp_domain::audit::{AuditEvent, EventKind, EventResource};
 use only1mcp_domain::data_access::omit_patients;
 use only1mcp_domain::ids::{CallId, TenantId};
@@ -136,7 +137,7 @@ impl EventScan {
         Ok(Some(rows.finish()))
     }
 
-    /// Gives a call's completion the actor and the resource of its admission, unless retention has dropped that.
+    /// Gives a call's completion the actor, agent and resource of its admission, unless retention has dropped that.
     async fn attribute_completion(
         &mut self,
         core: &Core,
@@ -149,6 +150,7 @@ impl EventScan {
                 SearchResult::Found(origin) => {
                     (event.actor.id, event.actor.tenant) = (origin.caller, origin.caller_tenant);
                     event.resource = EventResource { kind: origin.item_kind, id: origin.item };
+                    event.details.extend(origin.agent.map(|agent| (AGENT_DETAIL.to_owned(), agent)));
                     return Ok(());
                 }
                 SearchResult::Missing => return Ok(()),

@@ -82,7 +82,13 @@ fn put_lead(world: &World, constraints: Constraints) {
 fn park(world: &World, who: &str, id: &str) {
     let (item, rule) = ("db__drop".to_owned(), RuleId::new("careful").unwrap());
     let digest = Digest([id.bytes().last().unwrap(); 32]);
-    let step = ApprovalStep::Park { item, digest, rule, secrets: Confidential::new(ARGUMENTS.to_owned()) };
+    let step = ApprovalStep::Park {
+        item,
+        digest,
+        rule,
+        secrets: Confidential::new(ARGUMENTS.to_owned()),
+        agent: None,
+    };
     let change =
         ApprovalChange { tenant: acme(), id: RecordId::new(id).unwrap(), encrypted_item: None, step };
     apply(world, ("acme", who, Via::Node(NodeId(1))), Command::Approval(Box::new(change)));

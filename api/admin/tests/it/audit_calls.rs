@@ -91,6 +91,7 @@ pub fn admitted(call: u8, principal: &str, item: &str) -> Record {
         user_agent: String::new(),
         personal: None,
         request_id: String::new(),
+        agent: None,
     };
     Record::Admission(Box::new(Admission {
         call: CallId([call; 16]),

@@ -69,6 +69,7 @@ pub fn call(index: u64, hours: u64, principal: &str, tool: &str, pico: i128) -> 
         delivered: false,
         budget_models: Vec::new(),
         month: TimestampMs(START),
+        agent: None,
     };
     CostRecord {
         tenant: tenant(),

@@ -49,6 +49,7 @@ struct Record<'a> {
     corrects: &'a str,
     team: &'a str,
     basis: &'a str,
+    agent: &'a str,
 }
 
 #[derive(Serialize)]
@@ -133,11 +134,12 @@ impl<'a> Record<'a> {
             corrects: &record.corrects,
             team: &record.team,
             basis: &record.basis,
+            agent: &record.agent,
         }
     }
 
     /// Returns the name and the value of each CSV column.
-    fn columns(&self) -> [(&'static str, &str); 25] {
+    fn columns(&self) -> [(&'static str, &str); 26] {
         [
             ("id", self.id),
             ("time", &self.time),
@@ -164,6 +166,7 @@ impl<'a> Record<'a> {
             ("call", self.call),
             ("team", self.team),
             ("basis", self.basis),
+            ("agent", self.agent),
         ]
     }
 }
@@ -242,6 +245,7 @@ mod tests {
             tags: [(text("team"), text("a,b"))].into(),
             request_type: text("tool"),
             team: text("+search"),
+            agent: text("bot"),
         }
     }
 
@@ -260,11 +264,11 @@ mod tests {
             r#""cost_usd":"0.02","price":"echo","price_version":42,"exchange_version":3}],"#,
             r#""discounts":[{"id":"d","version":4}],"token_usd":"1","compute_usd":"2","storage_usd":"3","#,
             r#""network_usd":"4","cost_usd":"10","held_usd":"11","at_hold":true,"charges":[{"limit":"budget/b","#,
-            r#""subject":"s","period_start_ms":5,"measure":"cost","amount":"9"}],"corrects":"1-2","team":"+search","basis":"hold"}"#,
+            r#""subject":"s","period_start_ms":5,"measure":"cost","amount":"9"}],"corrects":"1-2","team":"+search","basis":"hold","agent":"bot"}"#,
             "\nid,time,kind,tenant,caller_tenant,principal,project,cost_center,tags_text,request_type,tool,upstream,",
-            "provider,model,units,token_usd,compute_usd,storage_usd,network_usd,cost_usd,at_hold,corrects,call,team,basis\n",
+            "provider,model,units,token_usd,compute_usd,storage_usd,network_usd,cost_usd,at_hold,corrects,call,team,basis,agent\n",
             "1798302561964-51,2026-12-26T16:29:21.964Z,call,acme,other,ann,apollo,'=1,\"team=a,b\",tool,demo__echo,",
-            "demo,maker,big,call 2,1,2,3,4,10,yes,1-2,5161,'+search,hold\n",
+            "demo,maker,big,call 2,1,2,3,4,10,yes,1-2,5161,'+search,hold,bot\n",
         );
         assert_eq!(String::from_utf8(out).unwrap(), expected);
     }

@@ -3,6 +3,7 @@
 use std::net::IpAddr;
 use std::sync::Arc;
 
+use only1mcp_domain::agent::AgentId;
 use only1mcp_domain::ids::{ApiKeyId, McpSessionId, PrincipalId, ProjectId, TenantId};
 use only1mcp_domain::model::VirtualServer;
 
@@ -12,6 +13,17 @@ pub struct Identity {
     pub tenant: TenantId,
     pub principal: PrincipalId,
     pub key: ApiKeyId,
+    /// The agent that the token names. `None` below feature level 31.
+    pub agent: Option<AgentId>,
+}
+
+impl Identity {
+    /// Returns a text that no other identity has. Nodes of different versions bind ids to it.
+    pub fn binding(&self) -> String {
+        let Self { tenant, principal, key, agent } = self;
+        let agent = agent.as_ref().map(|agent| format!("\n{agent}\n")).unwrap_or_default();
+        format!("{tenant} {principal} {key}{agent}")
+    }
 }
 
 /// The caller's identity and the circumstances of one request.

@@ -78,7 +78,7 @@ pub fn tenant() -> TenantId {
 pub fn caller() -> Arc<CallerInfo> {
     let (principal, key) = (PrincipalId::new("ann").unwrap(), ApiKeyId::new("key").unwrap());
     Arc::new(CallerInfo {
-        identity: Identity { tenant: tenant(), principal, key },
+        identity: Identity { tenant: tenant(), principal, key, agent: None },
         tenant: tenant(),
         session: None,
         project: None,
@@ -300,6 +300,10 @@ impl Approvals for Node {
 }
 
 impl Host for Node {
+    fn secrets_generation(&self) -> u64 {
+        0
+    }
+
     fn now_ms(&self) -> u64 {
         0
     }

@@ -16,11 +16,12 @@ use crate::view::Row;
 const HOUR_MS: i64 = 3_600_000;
 const DAY_MS: i64 = 24 * HOUR_MS;
 /// Columns of `cost_records`, and their dimensions in cost reports.
-const DIMENSIONS: [(&str, &str); 11] = [
+const DIMENSIONS: [(&str, &str); 12] = [
     ("user_id", "principal"),
     ("project_id", "project"),
     ("cost_center", "cost_center"),
     ("team", "team"),
+    ("agent_id", "agent"),
     ("request_type", "request_type"),
     ("backend_server", "upstream"),
     ("tool_name", "tool"),

@@ -38,6 +38,12 @@ pub(crate) struct CallArgs {
     /// Only once the caller's key or login has read content with all of these labels. For denies and restrictions.
     #[arg(long, value_name = "LABELS", value_delimiter = ',', value_parser = SOURCES)]
     if_exposed_to: Vec<String>,
+    /// Only if an agent that matches one of these patterns acts for the caller; '*' is any agent.
+    #[arg(long, value_name = "PATTERNS", value_delimiter = ',')]
+    if_agent: Vec<String>,
+    /// Only if no agent that matches one of these patterns acts for the caller.
+    #[arg(long, value_name = "PATTERNS", value_delimiter = ',')]
+    if_not_agent: Vec<String>,
 }
 
 impl CallArgs {
@@ -59,6 +65,8 @@ impl CallArgs {
             arguments: self.if_argument.clone(),
             labels: self.if_label.clone(),
             exposed_to: self.if_exposed_to.clone(),
+            agents: self.if_agent.clone(),
+            except_agents: self.if_not_agent.clone(),
         };
         (conditions != m::CallConditions::default()).then(|| Box::new(conditions))
     }
@@ -161,6 +169,8 @@ pub(crate) fn to_json(conditions: Option<&m::CallConditions>) -> Value {
         ("environment", &of.environments),
         ("label", &of.labels),
         ("exposed-to", &of.exposed_to),
+        ("agent", &of.agents),
+        ("not-agent", &of.except_agents),
     ];
     let lists = lists
         .into_iter()

@@ -49,6 +49,7 @@ impl ApprovalFormatter {
             "id": approval.id,
             "status": approval.status,
             "principal": approval.principal,
+            "agent": text(&approval.agent),
             "kind": approval.kind,
             "wanted": text(&approval.wanted),
             "for": (approval.for_ms > 0).then(|| duration_text(approval.for_ms)),

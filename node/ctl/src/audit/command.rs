@@ -287,10 +287,13 @@ async fn query(session: &Session, args: QueryArgs) -> anyhow::Result<()> {
         ("OUTCOME", "outcome"),
         ("REASON", "reason"),
         ("IMPERSONATOR", "impersonator"),
+        ("AGENT", "agent"),
     ];
-    let has_one = records.iter().any(|record| record.get("impersonator").is_some_and(Value::is_string));
-    let columns: Vec<_> =
-        columns.into_iter().filter(|(_, field)| has_one || *field != "impersonator").collect();
+    let has_one = |field: &str| records.iter().any(|record| record.get(field).is_some_and(Value::is_string));
+    let columns: Vec<_> = columns
+        .into_iter()
+        .filter(|(_, field)| !["impersonator", "agent"].contains(field) || has_one(field))
+        .collect();
     session.list_with_names(&filter.tenant, &columns, records).await
 }
 

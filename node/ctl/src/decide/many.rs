@@ -38,6 +38,7 @@ struct QuestionLine {
     server: Option<String>,
     ip: Option<String>,
     mfa: Option<bool>,
+    agent: Option<String>,
     at: Option<String>,
     #[serde(alias = "as-of")]
     as_of: Option<String>,
@@ -75,6 +76,7 @@ impl QuestionLine {
                 .map_or(defaults.arguments_json, |all| Value::Object(all).to_string()),
             annotations: self.annotations.as_ref().map(hints).transpose()?.or(defaults.annotations),
             exposed_to: self.exposed_to.unwrap_or(defaults.exposed_to),
+            agent: self.agent.unwrap_or(defaults.agent),
         })
     }
 }

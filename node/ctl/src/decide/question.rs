@@ -61,6 +61,9 @@ pub(super) struct ContextArgs {
     /// Assume that the caller has read content with these labels. --for-key adds what that key has read.
     #[arg(long, value_name = "LABELS", value_delimiter = ',', value_parser = SOURCES)]
     exposed_to: Vec<String>,
+    /// The agent that acts for the principal, as audit events name it.
+    #[arg(long, value_name = "NAME")]
+    agent: Option<String>,
     /// When the request is made: a time, such as 2026-12-31T09:00Z, or a duration from now, such as 2h; now by default.
     /// The current rules still apply.
     #[arg(long, value_parser = future_time)]
@@ -86,6 +89,7 @@ impl ContextArgs {
             ip: self.ip,
             mfa: self.mfa,
             exposed_to: self.exposed_to,
+            agent: self.agent.unwrap_or_default(),
             at_ms: self.at.unwrap_or_default(),
             as_of_ms: self.as_of.unwrap_or_default(),
             ..pb::Question::default()

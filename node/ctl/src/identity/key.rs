@@ -353,6 +353,7 @@ fn to_json(record: &pb::KeyRecord) -> Value {
         "token_claims": key.token.as_ref().map(|rule| &rule.claims),
         "provider": key.login.as_ref().map(|login| &login.provider),
         "client": key.login.as_ref().map(|login| &login.client),
+        "agent": key.login.as_ref().and_then(|login| login.agent.as_ref()),
         "second_factor": key.login.as_ref().map(|login| login.second_factor),
         "renewed_at": key.login.as_ref().map(|login| time_text(login.renewed_at_ms)),
         "impersonator": key.run_as.as_ref().map(|by| format!("{}/{}", by.tenant, by.principal)),

@@ -165,6 +165,7 @@ pub fn add_to(steps: &mut [Step], members: &[Member], now: TimestampMs) -> Resul
                 digest: Sha3::digest(arguments),
                 rule: RuleId::new(RESTRICTION)?,
                 secrets: Confidential::new(arguments.to_owned()),
+                agent: None,
             },
         };
         let id = RecordId::new(format!("sample{:02}", position + 1))?;

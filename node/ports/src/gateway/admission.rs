@@ -11,7 +11,7 @@ use only1mcp_domain::price::Metering;
 use only1mcp_enforcer::{Admitted, CallFacts, RouteKey};
 use only1mcp_gateway::ports::{
     Admission, AdmittedCall, CallCompletion, CallInspection, CallRequest, CallerInfo, Identity, Receipt,
-    Refused, Route, UpstreamDirectory as _,
+    Refused, Route,
 };
 use only1mcp_recordings::Recorder;
 
@@ -99,7 +99,7 @@ impl Admission for GatewayPort {
     type Compiled = Arc<only1mcp_enforcer::CompiledRoute>;
 
     fn route(&self, caller: &CallerInfo, upstream: &UpstreamId, item: &str) -> Option<Route<Self::Compiled>> {
-        let Identity { tenant: caller_tenant, principal, key } = &caller.identity;
+        let Identity { tenant: caller_tenant, principal, key, .. } = &caller.identity;
         let (key, project, tenant) = (Some(key), caller.project.as_ref(), &caller.tenant);
         let route = self.enforcer.view().route(RouteKey {
             key,
@@ -111,9 +111,10 @@ impl Admission for GatewayPort {
             item,
         });
         if route.upstream.get().is_none() {
-            let _ = route.upstream.set(self.upstream(tenant, upstream)?);
+            let _ = route.upstream.set(self.with_references(tenant, upstream)?);
         }
-        Some(Route { upstream: route.upstream.get()?.clone(), compiled: route })
+        // A route outlives the values of referenced secrets, so it must not hold them.
+        Some(Route { upstream: self.secrets.upstream(route.upstream.get()?.clone()), compiled: route })
     }
 
     fn inspection_rules(&self, route: &Self::Compiled, caller: &CallerInfo) -> Vec<Arc<ActiveRule>> {

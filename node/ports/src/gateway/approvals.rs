@@ -24,7 +24,9 @@ const REMOVED_SOON: Duration = Duration::from_millis(250);
 fn own<'v>(view: &'v View, caller: &CallerInfo, id: &RecordId) -> Option<&'v Approval> {
     let who = &caller.identity;
     let found = view.state.approval(&caller.tenant, id).filter(|found| found.ends_at > view.now());
-    found.filter(|found| (&found.tenant, &found.principal) == (&who.tenant, &who.principal))
+    found.filter(|found| {
+        (&found.tenant, &found.principal, &found.agent) == (&who.tenant, &who.principal, &who.agent)
+    })
 }
 
 fn pending(port: &GatewayPort, view: &View, approval: &Approval) -> PendingApproval {
@@ -102,8 +104,12 @@ impl GatewayPort {
         let ApprovalRequest { caller, item, argument_digest: digest, .. } = *parking;
         let find = || {
             let view = self.enforcer.view();
-            let all =
-                view.state.approvals_of_call((&caller.tenant, &caller.identity.principal), item, digest);
+            let all = view.state.approvals_of_call(
+                (&caller.tenant, &caller.identity.principal),
+                caller.identity.agent.as_ref(),
+                item,
+                digest,
+            );
             let found = all
                 .filter(|one| one.rule == *rule && one.ends_at > view.now())
                 .map(|one| pending(self, &view, one));
@@ -115,7 +121,13 @@ impl GatewayPort {
         let id = RecordId::new(CommandId(self.enforcer.random()).to_string().get(..20).unwrap_or_default());
         let id = id.map_err(|why| ApprovalError::Rejected(why.to_string()))?;
         let secrets = Confidential::new(parking.arguments.to_string());
-        let step = ApprovalStep::Park { item: item.to_owned(), digest, rule: rule.clone(), secrets };
+        let step = ApprovalStep::Park {
+            item: item.to_owned(),
+            digest,
+            rule: rule.clone(),
+            secrets,
+            agent: caller.identity.agent.clone(),
+        };
         match self.take_step(caller, &id, step).await.ok_or(ApprovalError::Unavailable)? {
             // An equal call was quicker, or the rule has just been changed.
             Ok(()) | Err(Rejection::AlreadyExists { .. } | Rejection::NotFound { .. }) => {}
@@ -166,7 +178,8 @@ impl Approvals for GatewayPort {
         else {
             return Vec::new();
         };
-        let all = view.state.approvals_of_call((tenant, principal), item, *digest);
+        let all =
+            view.state.approvals_of_call((tenant, principal), caller.identity.agent.as_ref(), item, *digest);
         all.filter(|one| one.ends_at > view.now()).map(|one| pending(self, &view, one)).collect()
     }
 

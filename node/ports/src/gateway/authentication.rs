@@ -29,28 +29,35 @@ impl GatewayPort {
         }
         let view = self.enforcer.view();
         let why = match self.tokens.find_key(&view.state, tenant, &token, self.enforcer.now()).await {
-            Ok(key) => {
+            Ok((key, agent)) => {
                 return Ok(Identity {
                     tenant: tenant.clone(),
                     principal: key.principal.clone(),
                     key: key.id.clone(),
+                    agent: agent.filter(|_| view.state.records_agents()),
                 });
             }
             Err(why) => why,
         };
         let found = Box::pin(self.logins.by_foreign_token(tenant, &token, source)).await;
-        let (principal, key) = found.map_err(|other| other.max(why))?;
-        Ok(Identity { tenant: tenant.clone(), principal, key })
+        let (principal, key, agent) = found.map_err(|other| other.max(why))?;
+        Ok(Identity {
+            tenant: tenant.clone(),
+            principal,
+            key,
+            agent: agent.filter(|_| view.state.records_agents()),
+        })
     }
 
     /// Finds a login by a token of this cluster; `None` for a token of another issuer.
     async fn find_login(&self, tenant: &TenantId, token: &Token<'_>) -> Option<Result<Identity, TokenError>> {
         let view = self.enforcer.view();
-        let access = match self.own.verify(&view.state, token, self.enforcer.now())? {
-            Ok(access) if access.administers() => return Some(Err(TokenError::Audience)),
-            Ok(access) => access,
-            Err(why) => return Some(Err(why)),
-        };
+        let access =
+            match self.own.verify(&self.secrets.with_values(&view.state), token, self.enforcer.now())? {
+                Ok(access) if access.administers() => return Some(Err(TokenError::Audience)),
+                Ok(access) => access,
+                Err(why) => return Some(Err(why)),
+            };
         if view.applied < access.idx {
             // The login was committed by another node, a moment ago.
             let _ = timeout(LOGIN_WAIT, self.enforcer.wait_view(access.idx)).await;
@@ -61,6 +68,7 @@ impl GatewayPort {
             tenant: key.tenant.clone(),
             principal: key.principal.clone(),
             key: key.id.clone(),
+            agent: access.agent(),
         };
         Some(key.map(identity).ok_or(TokenError::LoginEnded))
     }
@@ -69,7 +77,7 @@ impl GatewayPort {
 impl Authentication for GatewayPort {
     fn authenticate(&self, presented_key: &str, source: Option<IpAddr>) -> Result<Identity, Reason> {
         let (tenant, principal, key) = self.enforcer.authenticate(presented_key, source)?;
-        Ok(Identity { tenant, principal, key })
+        Ok(Identity { tenant, principal, key, agent: None })
     }
 
     fn authenticate_token<'a>(

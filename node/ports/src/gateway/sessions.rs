@@ -23,7 +23,7 @@ impl SessionControl for GatewayPort {
     fn evaluate_session(&self, caller: &CallerInfo) -> Result<(), Reason> {
         let view = self.enforcer.view();
         let identity = &caller.identity;
-        let Identity { tenant, principal, key } = identity;
+        let Identity { tenant, principal, key, .. } = identity;
         view.policy.check_caller(CallerId { tenant, principal, key: Some(key) }, view.now())?;
         if *tenant != caller.tenant && !tenant.is_system() {
             return Err(Reason::CrossTenant);

@@ -14,6 +14,7 @@ mod not_checked;
 mod process;
 mod recordings;
 mod sandbox;
+mod secrets;
 
 use std::fmt;
 use std::net::{IpAddr, SocketAddr};
@@ -71,6 +72,7 @@ pub struct Sources {
     pub backup_interval_minutes: u32,
     pub capacity: LatestCapacity,
     pub network: Arc<only1mcp_network::Guard>,
+    pub secrets: Arc<only1mcp_secrets::Resolver>,
     pub recorder: Arc<only1mcp_recordings::Recorder>,
 }
 
@@ -173,6 +175,7 @@ fn authorize(
         hints: None,
         inspected: None,
         purpose: String::new(),
+        agent: None,
     };
     if enforcer.decide(&facts, Action::Administer(&Permission::GlobalRead)).is_allow() {
         Ok(())
@@ -260,6 +263,7 @@ impl Collector for Sources {
         self.webhooks(&mut writer)?;
         self.sinks(&mut writer)?;
         process::write(self.handle.background().supervisor(), &mut writer)?;
+        secrets::write(&self.secrets, &mut writer)?;
         recordings::write(&self.recorder, &mut writer)?;
         self.certificates(&mut writer)?;
         self.next_start(&mut writer)?;

@@ -78,6 +78,7 @@ impl From<&Login> for model::Login {
             waits: login.waits,
             idle_ms: login.idle_ms,
             roles: write_list(&login.roles),
+            agent: write_text(login.agent.as_ref()),
         }
     }
 }
@@ -93,6 +94,7 @@ fn read_login(wire: model::Login, provider_token: &[u8]) -> Decoded<Box<Login>> 
         waits: wire.waits,
         idle_ms: wire.idle_ms,
         roles: text_list("Login.roles", &wire.roles)?,
+        agent: optional_text("Login.agent", wire.agent.as_deref())?,
     }))
 }
 

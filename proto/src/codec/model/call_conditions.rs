@@ -71,6 +71,8 @@ pub(crate) fn write_conditions(conditions: Option<&CallConditions>) -> Option<Bo
         arguments: conditions.arguments.iter().map(argument).collect(),
         labels: write_labels(conditions.labels),
         exposed_to: write_labels(conditions.exposed_to),
+        agents: write_list(&conditions.agents),
+        except_agents: write_list(&conditions.except_agents),
     }))
 }
 
@@ -106,6 +108,8 @@ pub(crate) fn read_conditions(
         open_world: wire.open_world,
         labels: read_labels("CallConditions.labels", &wire.labels)?,
         exposed_to: read_labels("CallConditions.exposed_to", &wire.exposed_to)?,
+        agents: text_list("CallConditions.agents", &wire.agents)?,
+        except_agents: text_list("CallConditions.except_agents", &wire.except_agents)?,
         arguments: wire.arguments.into_iter().map(argument).collect::<Decoded<_>>()?,
     };
     Ok(conditions.shared())

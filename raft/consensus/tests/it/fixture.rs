@@ -40,7 +40,7 @@ use crate::spender::read_costs;
 use crate::world::{PlainConnector, START_MS, World, name, soon};
 
 /// Fixtures are numbered from 1. If retention had dropped payloads, the fourth line of `state.txt` is their number.
-const NEWEST_VERSION: u32 = 27;
+const NEWEST_VERSION: u32 = 28;
 
 fn directory_of(version: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/fixtures").join(version)
@@ -163,6 +163,9 @@ async fn open_fixture(version: &str, with_rows: bool) {
     if handle.state().feature_level() >= limits::FEATURE_LEVEL_COST_BASIS {
         crate::fixture_costs::assert_present(&handle).await;
     }
+    if handle.state().feature_level() >= limits::FEATURE_LEVEL_INFRASTRUCTURE {
+        crate::fixture_infrastructure::assert_present(&handle);
+    }
     // The node can go on from there.
     let read = handle.read_index(soon()).await.unwrap();
     assert!(read >= index);
@@ -264,6 +267,7 @@ async fn add_spending(world: &mut World) {
             user_agent: String::new(),
             personal: None,
             request_id: "r-1".to_owned(),
+            agent: None,
         },
         tenant: acme,
         kind: ItemKind::Tool,
@@ -332,6 +336,7 @@ async fn add_disabled_webhook(world: &mut World) {
         description: String::new(),
         created_at: TimestampMs(START_MS),
         created_by: "test".to_owned(),
+        key_reference: String::new(),
         old_keys: Vec::new(),
         disabled: None,
     };
@@ -449,6 +454,7 @@ async fn add_tokens(world: &mut World) {
         waits: false,
         idle_ms: 0,
         roles: Vec::new(),
+        agent: None,
     };
     let write = RecordWrite::Put { record: Box::new(provider.into()), if_revision: None };
     let list = vec![RecordChange { write, signature: None }];
@@ -662,6 +668,7 @@ async fn write() {
     crate::fixture_succession::add(&mut world).await;
     crate::fixture_content::add(&mut world).await;
     crate::fixture_costs::add(&mut world).await;
+    crate::fixture_infrastructure::add(&mut world).await;
     let index = world.tick(1).await;
     let handle = world.handle(1);
     handle.wait_applied(index, soon()).await.unwrap();
@@ -671,6 +678,7 @@ async fn write() {
     crate::fixture_compliance::assert_present(&handle);
     crate::fixture_content::assert_present(&handle);
     crate::fixture_costs::assert_present(&handle).await;
+    crate::fixture_infrastructure::assert_present(&handle);
     let (digest, chain) = (handle.state_digest().digest, handle.state().chain);
     drop(handle);
     world.kill(1).await;

@@ -343,6 +343,7 @@ pub fn activity(state: &State) -> Vec<Record> {
         user_agent: String::new(),
         personal: None,
         request_id: String::new(),
+        agent: None,
     };
     let admission = Admission {
         call: RUNNING,

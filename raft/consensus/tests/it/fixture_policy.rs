@@ -79,7 +79,13 @@ pub async fn add(world: &mut World) {
     world.command(1, Command::Change(changes), Via::ApiKey).await;
 
     let secrets = Confidential::new(r#"{"amount":500}"#.to_owned());
-    let park = ApprovalStep::Park { item: "bank__pay".to_owned(), digest: Digest([7; 32]), rule, secrets };
+    let park = ApprovalStep::Park {
+        item: "bank__pay".to_owned(),
+        digest: Digest([7; 32]),
+        rule,
+        secrets,
+        agent: None,
+    };
     let wanted = ApprovalSubject::BreakGlass(RoleId::new("developer").unwrap());
     for (id, step) in
         [("a1", park), ("a2", ApprovalStep::Ask { wanted, for_ms: 60_000, reason: "a fire".to_owned() })]

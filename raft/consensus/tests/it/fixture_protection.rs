@@ -162,6 +162,7 @@ fn sandbox() -> Sandbox {
         connect_ports: vec![5432],
         listen_ports: vec![0],
         deny_https: true,
+        reset_at_ms: 0,
     }
 }
 
@@ -303,6 +304,7 @@ fn activity(state: &State) -> Vec<Record> {
         user_agent: String::new(),
         personal: None,
         request_id: String::new(),
+        agent: None,
     };
     let part = |bytes_max| Some(PartPlan { expires_at: now.plus_ms(HOUR_MS), bytes_max });
     let admission = Admission {
@@ -401,8 +403,13 @@ async fn add_calls(world: &mut World) {
 
     for (approval, rule) in [("a3", flow_rule().id), ("a4", InspectionRule::rule_id(&id("risky")))] {
         let secrets = Confidential::new(r#"{"text":"DROP TABLE"}"#.to_owned());
-        let step =
-            ApprovalStep::Park { item: "browser__type".into(), digest: Digest([8; 32]), rule, secrets };
+        let step = ApprovalStep::Park {
+            item: "browser__type".into(),
+            digest: Digest([8; 32]),
+            rule,
+            secrets,
+            agent: None,
+        };
         let change =
             ApprovalChange { tenant: TenantId::system(), id: id(approval), encrypted_item: None, step };
         let mut entry = world.entry(Command::Approval(Box::new(change)), Via::ApiKey);

@@ -63,6 +63,7 @@ fn completion(call: u64, now: TimestampMs) -> Record {
         budget_models: Vec::new(),
         month: TimestampMs(0),
         tags: Default::default(),
+        agent: None,
     };
     Record::Completion(Completion {
         call: CallId(u128::from(call).to_be_bytes()),

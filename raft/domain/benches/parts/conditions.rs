@@ -123,6 +123,8 @@ pub fn of_roles(upstreams: Vec<UpstreamId>) -> Constraints {
             ArgumentCondition { length_min: Some(1), length_max: Some(140), ..field("/memo") },
             ArgumentCondition { pattern: Some(Pattern::new(REFERENCE)), ..field("/reference") },
         ],
+        agents: Vec::new(),
+        except_agents: Vec::new(),
     };
     let zone = ZONE.to_owned();
     Constraints {

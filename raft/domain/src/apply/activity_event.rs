@@ -6,6 +6,7 @@ use crate::activity::{
     Admission, AuditRead, AuditReadKind, CallOutcome, Caller, Completion, ItemKind, KEY_EXPOSED_ACTION,
     KEY_REFUSED_ACTION, NoticeKind, Refusal, RulesMet, SessionEvent, Unauthenticated, trail,
 };
+use crate::agent::AGENT_DETAIL;
 use crate::apply::audit::cut;
 use crate::apply::change::Change;
 use crate::apply::describe::seal_mode;
@@ -65,6 +66,7 @@ pub(super) fn admission<'a>(
         call_detail("seal_mode", seal_mode(admission.mode)),
         call_detail("upstream", admission.upstream.as_str()),
     ]);
+    details.extend(agent_detail(change, &admission.caller).map(owned));
     let RulesMet { approvals, observed, .. } = &admission.rules;
     details.extend(joined("approval", approvals).map(owned));
     details.extend(joined("would_refuse", observed).map(owned));
@@ -108,7 +110,7 @@ fn as_delivery<'a>(
     mut event: AuditEvent<Cow<'a, str>>,
     admission: &'a Admission,
 ) -> AuditEvent<Cow<'a, str>> {
-    event.details.retain(|(name, _)| matches!(&**name, "labels" | "exposed_to"));
+    event.details.retain(|(name, _)| matches!(&**name, "labels" | "exposed_to" | AGENT_DETAIL));
     event.details.push(owned(erasable_detail(change, "item", &event.resource.id)));
     AuditEvent {
         kind: EventKind::PermissionChanged,
@@ -334,6 +336,7 @@ pub(super) fn refusal(change: &Change<'_>, node: NodeId, refusal: &Refusal) -> A
         details.extend(known.map(|at| detail("resets_at_ms", at)));
     }
     details.extend(findings(&refusal.findings));
+    details.extend(agent_detail(change, &refusal.caller));
     if refusal.kind == ItemKind::Administration {
         details.push(detail("permission", rpc(&refusal.item).1));
     }
@@ -361,11 +364,14 @@ pub(super) fn session(change: &Change<'_>, node: NodeId, session: &SessionEvent,
         kind,
         action: if opened { "session.open" } else { "session.end" }.to_owned(),
         resource: EventResource { kind: "session".to_owned(), id },
-        details: vec![
+        details: [
             erasable_detail(change, "client", &session.client_name),
             erasable_detail(change, "client_version", &session.client_version),
             detail("protocol_version", cut(&session.protocol_version)),
-        ],
+        ]
+        .into_iter()
+        .chain(agent_detail(change, &session.caller))
+        .collect(),
         ..event_by_caller(change, node, (&session.caller, &session.tenant), session.observed_at)
     }
 }
@@ -398,6 +404,7 @@ pub(super) fn audit_read(change: &Change<'_>, node: NodeId, read: &AuditRead) ->
         detail("count", read.count.to_string()),
         detail("events", read.events.to_string()),
     ];
+    details.extend(agent_detail(change, &read.caller));
     if read.count > 1 {
         details.push(detail("first_at_ms", read.first_at.0.to_string()));
         details.push(detail("last_at_ms", read.last_at.0.to_string()));
@@ -457,6 +464,11 @@ pub(super) fn notice(change: &Change<'_>, node: NodeId, kind: NoticeKind, text: 
 
 pub(super) fn detail(name: &str, value: impl Into<String>) -> (String, String) {
     (name.to_owned(), bounded(value))
+}
+
+pub(super) fn agent_detail(change: &Change<'_>, caller: &Caller) -> Option<(String, String)> {
+    let agent = caller.agent.as_ref().filter(|_| change.state.records_agents())?;
+    Some(detail(AGENT_DETAIL, agent.as_str()))
 }
 
 /// Like [`detail`], for a caller's text that the node may have encrypted.

@@ -1,5 +1,6 @@
 //! Appends the audit event of an administrative command, whether it was applied or rejected.
 
+use crate::agent::AGENT_DETAIL;
 use crate::apply::change::Change;
 use crate::apply::event_text::EventText;
 use crate::apply::people::run_as;
@@ -246,7 +247,7 @@ pub(super) fn event(change: &Change<'_>, target: Target, result: Result<&Report,
         personal: actor.personal.iter().map(|slot| (SlotPart::Context, slot.clone())).collect(),
         signature: None,
     };
-    match result {
+    let mut event = match result {
         Ok(report) => AuditEvent {
             kind: report.kind.unwrap_or(event.kind),
             severity: report.severity,
@@ -264,7 +265,12 @@ pub(super) fn event(change: &Change<'_>, target: Target, result: Result<&Report,
             ..event
         },
         Err(rejection) => rejected(level, event, actor, rejection),
+    };
+    let agent = change.state.key_of(actor).and_then(|key| key.agent());
+    if let Some(agent) = agent.filter(|_| event.detail(AGENT_DETAIL).is_none()) {
+        event.details.push((AGENT_DETAIL.to_owned(), agent.to_string()));
     }
+    event
 }
 
 fn diff_of(level: u32, report: &Report, resource: &EventResource) -> Option<String> {
@@ -410,6 +416,9 @@ fn target_of(command: &Command) -> Target {
         Command::RecordBackup(report) if report.status.is_none() => {
             of(ConfigurationChange, "backup.end_schedule", system, "cluster", &"backup")
         }
+        Command::RotateArchiveKey { .. } => {
+            of(ConfigurationChange, "archive.rotate_key", system, "cluster", &"archive")
+        }
         Command::NoteBackup(_) | Command::RecordBackup(_) => {
             of(BackupCreated, "backup.create", system, "cluster", &"backup")
         }
@@ -546,6 +555,9 @@ fn target_of(command: &Command) -> Target {
         Command::DropPayloads { drop, .. } => {
             let range = format!("{}-{}", drop.first, drop.last);
             of(DataDeletion, DROP_ACTION, system, "audit", &range)
+        }
+        Command::ResetUpstream { tenant, upstream } => {
+            of(ServerModified, "upstream.reset", tenant, "upstream", upstream)
         }
         Command::SetUpstreamEnabled { tenant, upstream, .. } => {
             of(ServerModified, "upstream.set_enabled", tenant, "upstream", upstream)

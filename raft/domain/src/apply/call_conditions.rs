@@ -19,6 +19,8 @@ pub(super) fn check(conditions: Option<&CallConditions>) -> Check {
     let Some(conditions) = conditions else { return Ok(()) };
     list("upstreams", conditions.upstreams.len())?;
     list("servers", conditions.servers.len())?;
+    list("agents", conditions.agents.len())?;
+    list("except_agents", conditions.except_agents.len())?;
     distinct("environments", &conditions.environments)?;
     let is_possible = FlowLabels::SOURCES.includes(conditions.exposed_to);
     ensure(is_possible, "exposed_to", "names outward: a key is exposed to untrusted or private")?;
@@ -85,7 +87,8 @@ pub(super) fn size_bytes(conditions: Option<&CallConditions>) -> usize {
     };
     let arguments = sum(conditions.arguments.iter().map(argument));
     let labels = texts(conditions.labels.names().into_iter().chain(conditions.exposed_to.names()));
-    sum([texts(&conditions.upstreams), texts(&conditions.servers), arguments, labels])
+    let agents = texts(conditions.agents.iter().chain(&conditions.except_agents));
+    sum([texts(&conditions.upstreams), texts(&conditions.servers), arguments, labels, agents])
 }
 
 /// Describes the conditions that are set.
@@ -98,6 +101,8 @@ pub(super) fn describe(conditions: Option<&CallConditions>) -> Object {
         .optional_flag("read_only", conditions.read_only)
         .optional_flag("destructive", conditions.destructive)
         .optional_flag("open_world", conditions.open_world)
+        .some_texts("agents", &conditions.agents)
+        .some_texts("except_agents", &conditions.except_agents)
         .some_texts("labels", conditions.labels.names())
         .some_texts("exposed_to", conditions.exposed_to.names());
     let arguments: Vec<String> = conditions.arguments.iter().map(describe_argument).collect();

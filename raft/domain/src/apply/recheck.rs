@@ -4,7 +4,7 @@
 //! and rules. `decide::evaluate` does the same for operators.
 //!
 //! Conditions on calls need the arguments, which are not here. One that was changed since the decision counts as
-//! failed. Upstreams and environments are checked again.
+//! failed. Upstreams, environments and agents are checked again.
 
 use std::collections::BTreeSet;
 
@@ -128,7 +128,11 @@ impl<'s> Conditions<'s> {
     }
 
     fn hold(&self, revision: u64, of: &Constraints) -> bool {
-        of.calls.as_ref().is_none_or(|calls| !self.is_new(revision) && self.place.is_allowed_by(calls))
+        of.calls.as_ref().is_none_or(|calls| {
+            !self.is_new(revision)
+                && self.place.is_allowed_by(calls)
+                && calls.hold_for_agent(self.admission.caller.agent.as_ref())
+        })
     }
 
     fn hold_of_role(&self, id: &RoleId) -> bool {
@@ -155,7 +159,10 @@ impl<'s> Conditions<'s> {
 
     /// Whether a rule with this revision applies, as far as the admitting node has not checked that.
     fn apply(&self, revision: u64, when: Option<&CallConditions>) -> bool {
-        when.is_none_or(|when| self.is_new(revision) || self.place.is_enough_for(when))
+        when.is_none_or(|when| {
+            when.hold_for_agent(self.admission.caller.agent.as_ref())
+                && (self.is_new(revision) || self.place.is_enough_for(when))
+        })
     }
 
     /// Whether the call has an approval under the restriction, of its own or a standing one.

@@ -36,8 +36,8 @@ pub const PERSONAL_FIELDS: [&str; 5] = ["ip_address", "user_agent", "geo_locatio
 /// The personal fields that say where a request came from.
 pub const CONTEXT_FIELDS: [&str; 3] = ["ip_address", "user_agent", "geo_location"];
 /// Fields that only queries can match.
-pub const QUERY_FIELDS: [&str; 6] =
-    ["ip_address", "user_agent", "geo_location", "email", "display_name", "diff"];
+pub const QUERY_FIELDS: [&str; 7] =
+    ["ip_address", "user_agent", "geo_location", "email", "display_name", "diff", "agent"];
 
 pub fn is_field(name: &str) -> bool {
     FIELDS.contains(&name)
@@ -79,6 +79,7 @@ impl<T: Deref<Target = str>> AuditEvent<T> {
             "geo_location" => self.geo_location.as_deref().unwrap_or_default(),
             "ip_address" => return written(self.ip_address.map(|ip| ip.to_string())),
             "user_agent" => &self.user_agent,
+            "agent" => self.detail(crate::agent::AGENT_DETAIL).unwrap_or_default(),
             other => other.strip_prefix("details.").and_then(|name| self.detail(name)).unwrap_or_default(),
         })
     }

@@ -3,6 +3,7 @@
 //! Source: specification, "Cost Tracking & Chargeback", `CostRecord`.
 
 use crate::activity::{Admission, ItemKind};
+use crate::agent::AgentId;
 use crate::ids::{DiscountId, MeteringId, PriceId, PrincipalId, ProjectId, TenantId, UpstreamId};
 use crate::limits::{COST_TAGS_MAX, LABEL_BYTES_MAX, NAME_BYTES_MAX};
 use crate::model::{Tags, is_tag_key, is_tag_value};
@@ -31,6 +32,8 @@ pub struct Cost {
     pub cost_center: String,
     /// Empty below feature level 21.
     pub team: String,
+    /// Feature level 31.
+    pub agent: Option<AgentId>,
     pub kind: ItemKind,
     /// Exposed name.
     pub item: String,
@@ -102,6 +105,7 @@ impl Cost {
             project: admission.caller.project.clone(),
             cost_center: owner.map_or(cost_center, |owner| &owner.cost_center).to_owned(),
             team: owner.map(|owner| owner.team.clone()).unwrap_or_default(),
+            agent: admission.caller.agent.clone(),
             kind: admission.kind,
             item: admission.item.clone(),
             upstream: admission.upstream.clone(),

@@ -24,7 +24,7 @@ pub(super) enum Applies {
 /// Conditions on calls, prepared once.
 #[derive(Clone, Debug)]
 pub(super) struct Calls {
-    /// Used only to describe or identify a condition.
+    /// Used only to describe or identify a condition, and for those on agents.
     written: Arc<CallConditions>,
     upstreams: Box<[UpstreamId]>,
     servers: Box<[RecordId]>,
@@ -33,6 +33,7 @@ pub(super) struct Calls {
     hints: [Option<bool>; 3],
     labels: FlowLabels,
     exposed_to: FlowLabels,
+    concerns_agents: bool,
     /// In the order in which they are written.
     arguments: Box<[FieldCheck]>,
 }
@@ -46,6 +47,7 @@ impl Calls {
             hints: [written.read_only, written.destructive, written.open_world],
             labels: written.labels,
             exposed_to: written.exposed_to,
+            concerns_agents: written.concerns_agents(),
             arguments: written.arguments.iter().map(FieldCheck::new).collect(),
             written,
         }
@@ -62,6 +64,7 @@ impl Calls {
         let is_placed = target.environments.are_among(self.environments);
         let failed = Failures::when(!target.is_at(&self.upstreams), Failures::UPSTREAM)
             .with(Failures::when(!self.has_server(facts).unwrap_or(hopes), Failures::SERVER))
+            .with(Failures::when(!self.has_agent(facts).unwrap_or(hopes), Failures::AGENT))
             .with(Failures::when(!is_placed, Failures::ENVIRONMENT))
             .with(Failures::when(!self.has_hints(facts.call.hints).unwrap_or(hopes), Failures::ANNOTATION));
         let arguments = self.concerning(target).map(|one| self.test(one, facts, target, Quantifier::Every));
@@ -73,6 +76,7 @@ impl Calls {
         let fears = !facts.call.lenient;
         let concerns = target.is_at(&self.upstreams)
             && self.has_server(facts).unwrap_or(fears)
+            && self.has_agent(facts).unwrap_or(fears)
             && target.environments.meet(self.environments)
             && self.has_hints(facts.call.hints).unwrap_or(fears)
             && target.flow.labels.meet(self.labels)
@@ -133,6 +137,12 @@ impl Calls {
             Reason::EnvironmentNotAllowed => {
                 ("environment", self.written.environments.iter().map(|one| one.name().to_owned()).collect())
             }
+            Reason::AgentNotAllowed => {
+                let (agents, except_agents) =
+                    (self.written.agents.clone(), self.written.except_agents.clone());
+                let needed = CallConditions { agents, except_agents, ..CallConditions::default() };
+                return Some(format!("needed: {}", when_text(&needed, target.item)));
+            }
             Reason::AnnotationNotAllowed => {
                 let hints = ["readOnlyHint", "destructiveHint", "openWorldHint"].into_iter().zip(self.hints);
                 let set = hints.filter_map(|(name, value)| Some(format!("{name} is {}", value?)));
@@ -165,6 +175,15 @@ impl Calls {
             return Some(true);
         }
         (!facts.call.unknown.server).then(|| facts.server.is_some_and(|server| self.servers.contains(server)))
+    }
+
+    /// `None` if that is not known.
+    fn has_agent(&self, facts: &Facts<'_>) -> Option<bool> {
+        if !self.concerns_agents {
+            return Some(true);
+        }
+        let is_known = facts.login_agent.is_some() || !facts.call.unknown.agent;
+        is_known.then(|| self.written.hold_for_agent(facts.login_agent.as_ref().or(facts.call.agent)))
     }
 
     /// `None` if that is not known. An exposure hides no item from a list.
@@ -223,7 +242,7 @@ impl<'a> CallDestination<'a> {
             && self.0.environments.are_among(Environments::named(&calls.environments))
     }
 
-    /// Whether a rule applies there, whatever else is true of the call.
+    /// Whether a rule applies there to the agents that it names, whatever else is true of the call.
     pub(crate) fn is_enough_for(&self, when: &CallConditions) -> bool {
         let asks_more = !when.servers.is_empty()
             || when.asks_for_hints()

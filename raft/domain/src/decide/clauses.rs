@@ -155,6 +155,8 @@ fn parts(all: &CallConditions) -> Vec<(CallConditions, String)> {
         arguments,
         labels,
         exposed_to,
+        agents,
+        except_agents,
     } = all.clone();
     let hint = |name, value: Option<bool>| format!("{name} is {}", value.unwrap_or_default());
     let names = environments.iter().map(|one| one.name());
@@ -162,6 +164,8 @@ fn parts(all: &CallConditions) -> Vec<(CallConditions, String)> {
         (format!("the upstream is {}", either(&upstreams)), CallConditions { upstreams, ..none() }),
         (format!("the virtual server is {}", either(&servers)), CallConditions { servers, ..none() }),
         (format!("the environment is {}", either(names)), CallConditions { environments, ..none() }),
+        (format!("the agent is {}", either(&agents)), CallConditions { agents, ..none() }),
+        (format!("the agent is not {}", either(&except_agents)), CallConditions { except_agents, ..none() }),
         (hint("readOnlyHint", read_only), CallConditions { read_only, ..none() }),
         (hint("destructiveHint", destructive), CallConditions { destructive, ..none() }),
         (hint("openWorldHint", open_world), CallConditions { open_world, ..none() }),

@@ -145,6 +145,7 @@ impl<'p> RequestRecords<'p> {
     pub(super) fn facts<'r>(&self, request: &Request<'r>) -> Facts<'r> {
         let mut facts = Facts::new(&request.context);
         facts.mfa |= self.key.is_some_and(ApiKey::shows_second_factor);
+        facts.login_agent = self.key.and_then(ApiKey::agent).cloned();
         let of_project = |id: &ProjectId| self.home.and_then(|home| home.projects.get(id.as_str())).copied();
         // A project that is not known may be any of the principal's.
         let feared = self.principal.filter(|_| facts.call.unknown.project && !facts.call.lenient);

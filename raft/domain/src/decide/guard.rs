@@ -4,6 +4,7 @@ use std::net::IpAddr;
 
 use ipnet::{IpNet, Ipv4Net};
 
+use crate::agent::AgentId;
 use crate::decide::calls::Calls;
 use crate::decide::field_check::RegexCache;
 use crate::decide::matched::MatchCache;
@@ -27,6 +28,7 @@ pub(super) struct Facts<'a> {
     /// `None` for administration.
     pub(super) target: Option<ItemTarget<'a>>,
     pub(super) matched: MatchCache,
+    pub(super) login_agent: Option<AgentId>,
 }
 
 /// The item that a request concerns.
@@ -74,6 +76,7 @@ impl<'a> Facts<'a> {
             call: context.call,
             target: None,
             matched: MatchCache::default(),
+            login_agent: None,
         }
     }
 
@@ -117,11 +120,12 @@ impl Failures {
     pub(super) const ANNOTATION: Self = Self(1 << 8);
     pub(super) const ENVIRONMENT: Self = Self(1 << 9);
     pub(super) const UPSTREAM: Self = Self(1 << 10);
-    pub(super) const EXPIRED: Self = Self(1 << 11);
-    pub(super) const BROKEN: Self = Self(1 << 12);
+    pub(super) const AGENT: Self = Self(1 << 11);
+    pub(super) const EXPIRED: Self = Self(1 << 12);
+    pub(super) const BROKEN: Self = Self(1 << 13);
 
     /// Easiest first.
-    const REASONS: [(Self, Reason); 13] = [
+    const REASONS: [(Self, Reason); 14] = [
         (Self::MFA, Reason::MfaRequired),
         (Self::ARGUMENT, Reason::ArgumentNotAllowed),
         (Self::ARGUMENT_MISSING, Reason::ArgumentMissing),
@@ -133,6 +137,7 @@ impl Failures {
         (Self::ANNOTATION, Reason::AnnotationNotAllowed),
         (Self::ENVIRONMENT, Reason::EnvironmentNotAllowed),
         (Self::UPSTREAM, Reason::UpstreamNotAllowed),
+        (Self::AGENT, Reason::AgentNotAllowed),
         (Self::EXPIRED, Reason::GrantExpired),
         (Self::BROKEN, Reason::BrokenRule),
     ];

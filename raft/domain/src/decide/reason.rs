@@ -122,4 +122,5 @@ reasons! {
     TooManySubjects = 155, "too_many_subjects", "ask for the data of fewer patients or customers in one call";
     /// The input for a tool has a placeholder that masking put in place of a value.
     PlaceholderNotAllowed = 156, "placeholder_not_allowed", "the gateway showed you a placeholder instead of a hidden value, and writing it would destroy that value, so this input was not sent. Edit only the other lines or fields, or ask the user to make the change. Do not guess the value, and do not rewrite the whole content without it";
+    AgentNotAllowed = 170, "agent_not_allowed", "call through an agent that your role allows, or ask for a role that allows this one";
 }

@@ -3,6 +3,7 @@
 use std::net::IpAddr;
 use std::sync::Arc;
 
+use crate::agent::AgentId;
 use crate::decide::{ActiveRule, Arguments, Hints, Reason};
 use crate::ids::{ApiKeyId, GrantId, PrincipalId, ProjectId, RecordId, Revision, RoleId, RuleId, TenantId};
 use crate::model::{CallFlow, FlowLabels, Mask, Permission, SealMode};
@@ -51,6 +52,8 @@ pub struct CallContext<'a> {
     pub hints: Option<Hints>,
     /// The labels to which the caller's key is exposed; `None` if that is not known.
     pub exposure: Option<FlowLabels>,
+    /// The agent that the caller's token names. That of a login takes precedence.
+    pub agent: Option<&'a AgentId>,
     /// The restrictions under which this very call is approved.
     pub approved: &'a [RuleId],
     pub unknown: UnspecifiedContext,
@@ -67,10 +70,11 @@ pub struct UnspecifiedContext {
     pub server: bool,
     /// The time of day and the weekday. Start and expiry times still use `now`.
     pub hour: bool,
+    pub agent: bool,
 }
 
 impl UnspecifiedContext {
-    pub const ALL: Self = Self { ip: true, mfa: true, project: true, server: true, hour: true };
+    pub const ALL: Self = Self { ip: true, mfa: true, project: true, server: true, hour: true, agent: true };
 }
 
 #[derive(Clone, Copy)]

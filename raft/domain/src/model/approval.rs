@@ -1,5 +1,6 @@
 //! Approval requests: for one call, or for temporary access to a role or a tool.
 
+use crate::agent::AgentId;
 use crate::ids::{Digest, GrantId, PrincipalId, RecordId, RoleId, RuleId, TenantId};
 use crate::model::{Confidential, ExposingCall, Glob};
 use crate::time::TimestampMs;
@@ -109,6 +110,8 @@ pub struct Approval {
     pub secrets: Confidential,
     /// If its rule tests the exposure: the calls that had exposed the key when this one was parked. Feature level 23.
     pub exposed_by: Vec<ExposingCall>,
+    /// The agent that made the call. No other can use the approval. Feature level 31.
+    pub agent: Option<AgentId>,
     /// The item as events and readers get it, if a part of it is erasable text. Feature level 27.
     pub encrypted_item: Option<String>,
 }
@@ -149,7 +152,7 @@ pub struct ApprovalChange {
 pub enum ApprovalStep {
     /// A node found that only the approval required by `rule` blocks this call. An identical call that already has an
     /// approval gives `AlreadyExists`, with that approval's id.
-    Park { item: String, digest: Digest, rule: RuleId, secrets: Confidential },
+    Park { item: String, digest: Digest, rule: RuleId, secrets: Confidential, agent: Option<AgentId> },
     /// `wanted` is not a call. The matching offer with the lowest id applies.
     Ask { wanted: ApprovalSubject, for_ms: u64, reason: String },
     Decide {

@@ -4,6 +4,7 @@ use std::sync::{Arc, OnceLock};
 
 use regex_lite::{Regex, RegexBuilder};
 
+use crate::agent::AgentId;
 use crate::ids::{RecordId, UpstreamId};
 use crate::limits;
 use crate::model::{FlowLabels, Glob, named};
@@ -49,6 +50,10 @@ pub struct CallConditions {
     pub labels: FlowLabels,
     /// The caller's key is exposed to all of these.
     pub exposed_to: FlowLabels,
+    /// An agent acts, and matches one of these. This condition and the next need feature level 31.
+    pub agents: Vec<Glob>,
+    /// No agent acts that matches one of these.
+    pub except_agents: Vec<Glob>,
 }
 
 impl CallConditions {
@@ -59,12 +64,25 @@ impl CallConditions {
 
     /// The lowest feature level that supports them.
     pub fn since_level(&self) -> u32 {
-        let own = if self.concerns_flow() {
+        let own = if self.concerns_agents() {
+            limits::FEATURE_LEVEL_INFRASTRUCTURE
+        } else if self.concerns_flow() {
             limits::FEATURE_LEVEL_PROTECTION
         } else {
             limits::FEATURE_LEVEL_POLICY
         };
         self.arguments.iter().map(ArgumentCondition::since_level).fold(own, u32::max)
+    }
+
+    pub fn concerns_agents(&self) -> bool {
+        !self.agents.is_empty() || !self.except_agents.is_empty()
+    }
+
+    /// Whether the conditions on agents hold. `None`: the principal calls directly.
+    pub fn hold_for_agent(&self, agent: Option<&AgentId>) -> bool {
+        let is_among =
+            |patterns: &[Glob]| agent.is_some_and(|agent| patterns.iter().any(|one| agent.matches(one)));
+        (self.agents.is_empty() || is_among(&self.agents)) && !is_among(&self.except_agents)
     }
 
     pub fn concerns_flow(&self) -> bool {

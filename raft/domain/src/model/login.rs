@@ -2,6 +2,7 @@
 
 use std::fmt;
 
+use crate::agent::AgentId;
 use crate::ids::{ApiKeyId, RecordId, RoleId, TenantId};
 use crate::model::{ApiKey, Principal};
 use crate::time::TimestampMs;
@@ -26,6 +27,8 @@ pub struct Login {
     pub idle_ms: u64,
     /// The only granted roles that count, because a token's scopes give them. Empty: all.
     pub roles: Vec<RoleId>,
+    /// The agent to which the login was issued. Feature level 31.
+    pub agent: Option<AgentId>,
 }
 
 impl fmt::Debug for Login {

@@ -80,6 +80,9 @@ pub struct Provider {
     pub service_key: String,
     /// SAML: accept logins that start at the provider.
     pub idp_initiated: bool,
+    /// The space-separated patterns of the items that each scope of an identity assertion allows; `*` is for every
+    /// assertion. Empty: scopes are ignored. Feature level 31.
+    pub scope_tools: BTreeMap<String, String>,
 }
 
 impl fmt::Debug for Provider {
@@ -135,7 +138,13 @@ impl Provider {
             audience: String::new(),
             service_key: String::new(),
             idp_initiated: false,
+            scope_tools: BTreeMap::new(),
         }
+    }
+
+    /// Returns the patterns of the items that a scope allows.
+    pub fn tools_of_scope(&self, scope: &str) -> impl Iterator<Item = &str> + use<'_> {
+        self.scope_tools.get(scope).into_iter().flat_map(|patterns| patterns.split_whitespace())
     }
 
     pub(crate) fn session_ms(&self) -> u64 {

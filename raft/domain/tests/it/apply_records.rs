@@ -290,6 +290,7 @@ pub fn caller(tenant: &str, principal: &str) -> Caller {
         user_agent: "agent/2".to_owned(),
         personal: None,
         request_id: "7".to_owned(),
+        agent: None,
     }
 }
 

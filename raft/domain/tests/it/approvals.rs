@@ -25,7 +25,7 @@ pub fn approvers() -> Approvers {
     }
 }
 
-fn rule() -> ToolRestriction {
+pub fn rule() -> ToolRestriction {
     ToolRestriction {
         tenant: tenant_id("acme"),
         id: rule_id("careful"),
@@ -80,10 +80,11 @@ fn parking(digest: u8, arguments: &str) -> ApprovalStep {
         digest: Digest([digest; 32]),
         rule: rule_id("careful"),
         secrets,
+        agent: None,
     }
 }
 
-fn through_node(who: &str) -> Actor {
+pub fn through_node(who: &str) -> Actor {
     Actor { via: Via::Node(NodeId(1)), ..by(who) }
 }
 

@@ -106,6 +106,7 @@ fn approval_under_an_inspection_rule_ends_with_the_rule() {
         digest: Digest([4; 32]),
         rule: rule_id("inspection:words"),
         secrets: Confidential::new("{}".to_owned()),
+        agent: None,
     };
     world.must(put(rule()));
     assert!(take(&mut world, &through_node, "a0", park()).is_err(), "the rule only observes");

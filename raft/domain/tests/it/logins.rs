@@ -70,6 +70,7 @@ pub fn login(link: &str, person: &str, id: &str, groups: &[&str], created: bool)
         waits: false,
         idle_ms: 0,
         roles: Vec::new(),
+        agent: None,
     };
     let expires_at = Some(TimestampMs(START_MS + LOGIN_MS_DEFAULT));
     NewLogin {

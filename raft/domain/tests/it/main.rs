@@ -11,6 +11,7 @@
 
 mod access_offers;
 mod addresses;
+mod agents;
 mod apply_access;
 mod apply_activity;
 mod apply_authority;
@@ -22,6 +23,7 @@ mod apply_random;
 mod apply_records;
 mod apply_world;
 mod approvals;
+mod archive_keys;
 mod attribution;
 mod backup_job;
 mod budget_levels;
@@ -110,5 +112,8 @@ mod succession;
 mod survey;
 mod sweep;
 mod token_keys;
+mod upstream_oauth;
+mod upstream_replicas;
 mod upstream_sandbox;
+mod upstream_tls;
 mod webhooks;

@@ -96,7 +96,7 @@ impl OwnedRequest {
     /// Leaves some parts open.
     pub fn forget(&mut self, rng: &mut Rng) {
         let [ip, mfa, project, server, hour, arguments, hints] = [(); 7].map(|()| rng.percent(40));
-        self.unknown = UnspecifiedContext { ip, mfa, project, server, hour };
+        self.unknown = UnspecifiedContext { ip, mfa, project, server, hour, agent: false };
         self.arguments.take_if(|_| arguments);
         self.hints.take_if(|_| hints);
     }
@@ -131,6 +131,7 @@ impl OwnedRequest {
                     approved: &self.approved,
                     unknown: self.unknown,
                     lenient: self.lenient,
+                    agent: None,
                 },
             },
         }

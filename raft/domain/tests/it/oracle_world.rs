@@ -349,6 +349,7 @@ fn login(rng: &mut Rng) -> Login {
         waits: false,
         idle_ms: 0,
         roles: roles(rng, &ROLES, scopes_max),
+        agent: None,
     }
 }
 

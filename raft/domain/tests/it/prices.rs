@@ -291,6 +291,7 @@ fn cost(output: u64, pico_usd: i128) -> Cost {
         delivered: false,
         budget_models: Vec::new(),
         month: MONTH,
+        agent: None,
     }
 }
 

@@ -21,7 +21,8 @@ pub(crate) fn approximate_bytes(record: &Record) -> usize {
         limits::SLUG_BYTES_MAX + limits::NAME_BYTES_MAX + limits::SUBJECT_BYTES_MAX + 128;
     let caller = |caller: &Caller| {
         let sealed = caller.personal.as_ref().map_or(0, |slot| slot.ciphertext.len() + SLOT_BYTES);
-        caller.user_agent.len() + caller.request_id.len() + sealed + 3 * limits::NAME_BYTES_MAX
+        let agent = caller.agent.as_ref().map_or(0, |agent| agent.as_str().len() + 8);
+        caller.user_agent.len() + agent + caller.request_id.len() + sealed + 3 * limits::NAME_BYTES_MAX
     };
     FIXED
         + match record {

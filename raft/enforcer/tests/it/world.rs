@@ -343,6 +343,7 @@ impl World {
             hints: None,
             inspected: None,
             purpose: String::new(),
+            agent: None,
         }
     }
 
@@ -397,6 +398,7 @@ fn first_state() -> State {
             session_key: Secret32([2; 32]),
             next_node: NodeId(9),
             former_nodes: Default::default(),
+            archive_keys: Default::default(),
             epoch: 1,
         }),
         log_time: NOW,

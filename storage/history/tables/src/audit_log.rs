@@ -59,6 +59,7 @@ columns! { row: AuditRow;
     geo_location: Text, "The country of the caller's address, if it is known. NULL after erasure."
         => row.event.geo_location.as_deref();
     diff: Text, "The fields that a change altered, with their old and new values." => row.event.diff.as_deref();
+    agent_id: Text, "The agent that acted for the caller." => row.event.field("agent");
 }
 
 /// The permission to read callers' addresses, countries and user agents.

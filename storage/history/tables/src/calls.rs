@@ -30,6 +30,7 @@ pub struct CallRow {
     item: String,
     upstream: String,
     session: String,
+    agent: String,
     pub completion: Option<Completion>,
 }
 
@@ -48,6 +49,7 @@ impl CallRow {
             item: event.resource.id.clone(),
             upstream: detail("upstream").to_owned(),
             session: event.session_id.clone(),
+            agent: event.field("agent").into_owned(),
             completion: None,
         }
     }
@@ -111,6 +113,7 @@ columns! { row: CallRow;
         => row.completion.as_ref().and_then(|end| end.argument_tokens);
     result_tokens: Bigint, "The same for the result that the client received."
         => row.completion.as_ref().and_then(|end| end.result_tokens);
+    agent_id: Text, "The agent that acted for the caller." => row.agent.as_str();
 }
 
 /// Source: specification, the report `access_review`.

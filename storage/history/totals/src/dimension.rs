@@ -73,10 +73,11 @@ pub enum Attribute {
     CostCenter,
     RequestType,
     Team,
+    Agent,
 }
 
 impl Attribute {
-    pub const ALL: [Self; 9] = [
+    pub const ALL: [Self; 10] = [
         Self::Principal,
         Self::Project,
         Self::Tool,
@@ -86,6 +87,7 @@ impl Attribute {
         Self::CostCenter,
         Self::RequestType,
         Self::Team,
+        Self::Agent,
     ];
 
     /// Returns the attribute's name, which is also that of its table in stored totals.
@@ -100,6 +102,7 @@ impl Attribute {
             Self::CostCenter => "cost_center",
             Self::RequestType => "request_type",
             Self::Team => "team",
+            Self::Agent => "agent",
         }
     }
 
@@ -117,6 +120,7 @@ impl Attribute {
             Self::CostCenter => cost.cost_center.as_str().into(),
             Self::RequestType => request_type(cost.kind).into(),
             Self::Team => cost.team.as_str().into(),
+            Self::Agent => cost.agent.as_ref().map_or("", |agent| agent.as_str()).into(),
         }
     }
 }

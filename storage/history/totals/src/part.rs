@@ -19,7 +19,7 @@ use crate::span::{DAY_MS, round_down};
 use crate::sums::Sums;
 
 /// Totals of any other version are computed again, so a change of format or meaning only has to raise it.
-const VERSION: u8 = 4;
+const VERSION: u8 = 5;
 
 /// The two sets of totals of a span. They are stored apart, so that a report by one dimension reads only the small one.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]

@@ -67,6 +67,7 @@ impl Request {
                     (approval.principal)
                 }
             }),
+            ("Agent", html! { (visible(&approval.agent)) }),
             ("Reason", html! { (visible(&approval.reason)) }),
             ("Duration", html! { @if approval.for_ms > 0 && is_waiting { (words::lasting(approval.for_ms)) ", from the approval" } }),
             ("Rule", html! { (rule) span.subtext { (visible(&details.rule_description)) } }),

@@ -22,13 +22,14 @@ const PERIOD_MS: u64 = 30 * DAY_MS;
 /// Fewer than in other lists: each call may lie in another part of the audit trail.
 const ROWS: u32 = 25;
 /// The refusals that another role or grant can lift.
-const LIFTED_BY_ACCESS: [Reason; 7] = [
+const LIFTED_BY_ACCESS: [Reason; 8] = [
     Reason::NoPermission,
     Reason::ToolRestricted,
     Reason::GrantExpired,
     Reason::ArgumentNotAllowed,
     Reason::AnnotationNotAllowed,
     Reason::UpstreamNotAllowed,
+    Reason::AgentNotAllowed,
     Reason::EnvironmentNotAllowed,
 ];
 

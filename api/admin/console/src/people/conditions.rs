@@ -38,6 +38,8 @@ fn of_calls(calls: &CallConditions) -> Vec<String> {
     let lists = [
         (!calls.upstreams.is_empty()).then(|| either("at the upstreams", &calls.upstreams)),
         (!calls.servers.is_empty()).then(|| either("through the virtual servers", &calls.servers)),
+        (!calls.agents.is_empty()).then(|| either("through the agents", &calls.agents)),
+        (!calls.except_agents.is_empty()).then(|| either("without the agents", &calls.except_agents)),
         (!environments.is_empty()).then(|| either("in the environments", &environments)),
     ];
     let hints = [

@@ -39,6 +39,7 @@ fn describe(key: &m::ApiKeyInfo) -> Markup {
     html! {
         bdi { (visible(&login.client)) }
         span.subtext { "Through " (login.provider) @if login.second_factor { ", with a second factor" } }
+        @if let Some(agent) = &login.agent { span.subtext { "Agent " bdi { (visible(agent)) } } }
     }
 }
 

@@ -216,7 +216,13 @@ pub(super) async fn actor_card(visit: &Visit, event: &Event) -> Markup {
         @if let Some(key) = &key { (keys::revoke_button(visit, key)) }
         @if let Some(is_enabled) = is_enabled { (disable_person_button(visit, principal, &person.name, is_enabled)) }
     };
-    let who = [("Account", account), ("Impersonated by", impersonator), ("Credential", credential)];
+    let agent = html! { @if let Some(agent) = event.content.detail("agent") { code { (visible(agent)) } } };
+    let who = [
+        ("Account", account),
+        ("Agent", agent),
+        ("Impersonated by", impersonator),
+        ("Credential", credential),
+    ];
     let body = html! { (facts(who.into_iter().chain(origin))) @if !buttons.0.is_empty() { div.actions { (buttons) } } };
     Card::new("Who did it").body(body).render()
 }

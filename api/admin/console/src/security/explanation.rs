@@ -16,6 +16,7 @@ pub(super) fn fields(visit: &Visit) -> Markup {
     html! {
         (Field::text("ip", "Client address").placeholder("None").value(visit.query.get("ip")))
         (Field::text("project", "Project").placeholder("None").value(visit.query.get("project")))
+        (Field::text("agent", "Agent").placeholder("None").value(visit.query.get("agent")))
         (Field::checkbox("mfa", "Second factor", !visit.query.get("mfa").is_empty()))
     }
 }
@@ -23,8 +24,14 @@ pub(super) fn fields(visit: &Visit) -> Markup {
 pub(super) async fn explain(visit: &Visit, inquiry: &Inquiry<'_>) -> Result<Markup, ConsoleError> {
     let (ip, project, mfa) =
         (visit.query.get("ip"), visit.query.get("project"), !visit.query.get("mfa").is_empty());
-    let question =
-        pb::Question { ip: ip.to_owned(), project: project.to_owned(), mfa, ..inquiry.question(visit) };
+    let agent = visit.query.get("agent");
+    let question = pb::Question {
+        agent: agent.to_owned(),
+        ip: ip.to_owned(),
+        project: project.to_owned(),
+        mfa,
+        ..inquiry.question(visit)
+    };
     let request = pb::ExplainRequest { consistency: visit.admin.consistency(), question: Some(question) };
     let mut response = visit.admin.decisions().explain(request).await?.into_inner();
     let verdict = response.verdict.take().unwrap_or_default();
@@ -56,7 +63,7 @@ pub(super) async fn explain(visit: &Visit, inquiry: &Inquiry<'_>) -> Result<Mark
         ("Observing rules that would refuse", code(&verdict.would_refuse.join(", "))),
         ("Policy revision", html! { (verdict.policy_revision) }),
     ]);
-    let mut options = [["--ip", ip], ["--project", project]]
+    let mut options = [["--ip", ip], ["--project", project], ["--agent", agent]]
         .into_iter()
         .filter(|[_, value]| !value.is_empty())
         .flatten()

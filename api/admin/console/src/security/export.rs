@@ -22,7 +22,7 @@ use crate::widgets::ctl_command;
 const PAGE_EVENTS: u32 = 1_000;
 const PAGE_SEARCH_MS: u32 = 2_000;
 const CSV_HEAD: &str = "index,time,kind,severity,actor_tenant,actor,actor_name,via,impersonator,ip_address,action,\
-    resource_kind,item,outcome,reason,call,caller,called_item,hash,geo_location,diff\r\n";
+    resource_kind,item,outcome,reason,call,caller,called_item,hash,geo_location,diff,agent\r\n";
 
 pub(super) fn button(visit: &Visit, principal: &str) -> Markup {
     let url = |format: &'static str| {
@@ -121,6 +121,7 @@ fn csv_line(narrator: &Narrator, event: &Event) -> String {
         hash(event),
         event::context(event, "geo_location"),
         field("diff"),
+        field("agent"),
     ]);
     values.iter().map(|value| csv_field(value)).collect::<Vec<_>>().join(",") + "\r\n"
 }

@@ -14,10 +14,11 @@ use crate::params::Params;
 use crate::visit::Visit;
 
 /// The parameters that select events by their content, apart from `principal`.
-const CONTENT: [&str; 9] = ["item", "outcome", "show", "q", "key", "kind", "reason", "severity", "where"];
+const CONTENT: [&str; 10] =
+    ["item", "agent", "outcome", "show", "q", "key", "kind", "reason", "severity", "where"];
 const PERIOD: [&str; 3] = ["since", "from", "to"];
 /// Those below "More filters".
-const ADVANCED: [&str; 7] = ["from", "to", "key", "kind", "reason", "severity", "where"];
+const ADVANCED: [&str; 8] = ["from", "to", "agent", "key", "kind", "reason", "severity", "where"];
 
 /// The value in the URL, its label, and the outcome of the RPC.
 const OUTCOMES: [(&str, &str, &str); 5] = [
@@ -87,7 +88,7 @@ fn of_query(query: &Params) -> Result<pb::AuditFilter, ConsoleError> {
     let (_, _, outcome) = outcome.ok_or_else(|| unknown("outcome"))?;
     let (show, _, conditions) = category.ok_or_else(|| unknown("show"))?;
     let mut fields = if show.is_empty() && !hides_routine(query) { Vec::new() } else { conditions.to_vec() };
-    let named = ["reason", "severity"].map(|name| (name, query.get(name)));
+    let named = ["agent", "reason", "severity"].map(|name| (name, query.get(name)));
     fields.extend(named.into_iter().filter(|(_, value)| !value.is_empty()));
     for condition in query.get("where").split(';').map(str::trim).filter(|condition| !condition.is_empty()) {
         let (field, pattern) = condition.split_once('=').ok_or_else(|| {
@@ -174,6 +175,7 @@ pub(super) fn form(visit: &Visit, with_period: bool) -> Markup {
                     (period::time_field(query, "to", "To (UTC)", visit.now_ms))
                 }
                 (Field::text("key", "API key ID").value(without_secret(query.get("key"))))
+                (text("agent", "Agent"))
                 (text("reason", "Reason code").suggestions(Reason::ALL.iter().map(|reason| reason.code().to_owned())))
                 (select("kind", "Event kind", any_of(EventKind::ALL.iter().map(|kind| kind.name()).collect())))
                 (select("severity", "Severity", any_of(Severity::ALL.map(Severity::name).to_vec())))

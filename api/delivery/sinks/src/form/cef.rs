@@ -9,8 +9,9 @@ use serde_json::Value;
 use super::{Json as _, cut};
 
 /// Key, label, our field, and the longest value.
-const EXTENSIONS: [(&str, &str, &str, usize); 13] = [
+const EXTENSIONS: [(&str, &str, &str, usize); 14] = [
     ("suser", "", "/actor", 1_023),
+    ("sproc", "", "/details/agent", 1_023),
     ("act", "", "/action", 63),
     ("outcome", "", "/outcome", 63),
     ("reason", "", "/reason", 1_023),

@@ -42,6 +42,7 @@ fn caller(person: &str, ip: &str) -> Caller {
         user_agent: String::new(),
         personal: None,
         request_id: String::new(),
+        agent: None,
     }
 }
 

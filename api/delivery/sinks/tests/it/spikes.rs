@@ -48,6 +48,7 @@ fn spend(memory: &Memory, days_ago: u64, [team, principal, tool]: [&str; 3], usd
         budget_models: Vec::new(),
         month: TimestampMs(0),
         tags: Default::default(),
+        agent: None,
     };
     let mut records = memory.cost_records.lock().unwrap();
     let at = TimestampMs(NOW_MS - days_ago * DAY_MS + records.len() as u64);

@@ -197,6 +197,7 @@ impl World {
             budget_models: Vec::new(),
             month: TimestampMs(0),
             tags: Default::default(),
+            agent: None,
         }))
     }
 

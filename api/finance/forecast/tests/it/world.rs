@@ -101,6 +101,7 @@ impl World {
             budget_models: Vec::new(),
             month: TimestampMs(0),
             tags: BTreeMap::new(),
+            agent: None,
         };
         let record = CostRecord {
             tenant: self.tenant.clone(),

@@ -8,6 +8,7 @@ use bytes::{Bytes, BytesMut};
 use futures_util::TryStreamExt as _;
 use http::StatusCode;
 use only1mcp_domain::activity::Caller;
+use only1mcp_domain::agent::AgentId;
 use only1mcp_domain::decide::Reason;
 use only1mcp_domain::ids::{ApiKeyId, McpSessionId, PrincipalId, ProjectId, TenantId};
 use only1mcp_domain::placement::TenantPlacement;
@@ -53,6 +54,8 @@ pub(crate) struct DelegatedRequest {
     caller_tenant: String,
     principal: String,
     key: String,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    agent: Option<String>,
     project: Option<String>,
     ip: Option<IpAddr>,
     user_agent: String,
@@ -68,6 +71,7 @@ impl DelegatedRequest {
             principal: caller.principal.to_string(),
             key: caller.key.map(|key| key.to_string()).unwrap_or_default(),
             project: caller.project.map(|project| project.to_string()),
+            agent: caller.agent.map(|agent| agent.to_string()),
             ip: caller.ip,
             user_agent: caller.user_agent,
             request_id: caller.request_id,
@@ -82,6 +86,7 @@ impl DelegatedRequest {
                 tenant: TenantId::new(&self.caller_tenant).ok()?,
                 principal: PrincipalId::new(&self.principal).ok()?,
                 key: ApiKeyId::new(&self.key).ok()?,
+                agent: self.agent.as_deref().map(AgentId::named),
             },
             tenant: TenantId::new(&self.tenant).ok()?,
             session: None,

@@ -3,6 +3,7 @@
 use aws_lc_rs::aead::{AES_256_GCM, Aad, LessSafeKey, NONCE_LEN, Nonce, UnboundKey};
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+use only1mcp_domain::agent::AgentId;
 use only1mcp_domain::ids::{ApiKeyId, McpSessionId, NodeId, PrincipalId, TenantId};
 use zeroize::Zeroize;
 
@@ -128,6 +129,7 @@ impl TokenText {
             out.push(u8::try_from(text.len()).unwrap_or(u8::MAX));
             out.extend_from_slice(text.as_bytes());
         }
+        out.extend(self.identity.agent.iter().flat_map(|agent| agent.as_str().bytes()));
         out
     }
 
@@ -144,12 +146,15 @@ impl TokenText {
             tenant: TenantId::new(take_text(input)?).ok()?,
             principal: PrincipalId::new(take_text(input)?).ok()?,
             key: ApiKeyId::new(take_text(input)?).ok()?,
+            agent: if input.is_empty() {
+                None
+            } else {
+                Some(AgentId::new(str::from_utf8(input).ok()?).ok()?)
+            },
         };
         let version = Version::from_number(version)?;
         let capabilities = ClientCapabilities::from_bits(capabilities);
-        let token =
-            Self { session, identity, tenant, home, version, capabilities, issued_at_ms, expires_at_ms };
-        input.is_empty().then_some(token)
+        Some(Self { session, identity, tenant, home, version, capabilities, issued_at_ms, expires_at_ms })
     }
 }
 
@@ -177,6 +182,7 @@ pub(super) mod tests {
                 tenant: TenantId::new("acme").unwrap(),
                 principal: PrincipalId::new("ann@acme.example").unwrap(),
                 key: ApiKeyId::new("k1").unwrap(),
+                agent: None,
             },
             tenant: TenantId::new("acme").unwrap(),
             home: NodeId(3),
@@ -195,6 +201,13 @@ pub(super) mod tests {
         assert_eq!(key.open(&text, 1_999), Ok(token()));
         assert_eq!(key.open(&text, 2_000), Err(TokenError::Expired));
         assert_ne!(text, key.seal(&token()).unwrap(), "the nonce is fresh");
+    }
+
+    #[test]
+    fn token_keeps_its_agent() {
+        let (key, mut token) = (TokenKey::new([1; 32]).unwrap(), token());
+        token.identity.agent = Some(AgentId::named(&"a".repeat(999)));
+        assert_eq!(key.open(&key.seal(&token).unwrap(), 0), Ok(token));
     }
 
     #[test]

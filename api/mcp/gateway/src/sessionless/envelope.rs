@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 
 use crate::dispatch::{Dispatcher, LOG_LEVELS};
 use crate::json::{Message, RawObject, RequestId, RpcError, code};
-use crate::ports::{CallerInfo, Identity};
+use crate::ports::CallerInfo;
 use crate::protocol::headers::{Mirrored, mismatch};
 use crate::protocol::modern::{CAPABILITIES, CLIENT_INFO, LOG_LEVEL, PROTOCOL_VERSION, TASKS};
 use crate::protocol::{ClientCapabilities, ListKind, Method, Version, client_of};
@@ -106,15 +106,13 @@ impl Envelope {
 impl Dispatcher {
     /// Returns what a token would say of the request's session. Every node finds the same id.
     pub(crate) fn implied_session(&self, caller: &CallerInfo, envelope: &Envelope) -> Option<TokenText> {
-        let Identity { tenant, principal, key } = &caller.identity;
+        let identity = caller.identity.binding();
         let (server, project) = (
             caller.server.as_ref().map(|one| [one.id.as_str(), &one.upstream]),
             caller.project.as_ref().map(|id| id.as_str()),
         );
-        let whose = format!(
-            "session {} {tenant} {principal} {key} {server:?} {project:?} {}",
-            caller.tenant, envelope.capabilities
-        );
+        let whose =
+            format!("session {} {identity} {server:?} {project:?} {}", caller.tenant, envelope.capabilities);
         Some(TokenText {
             session: McpSessionId(
                 *secret::mac(&Secret32(self.session_control.session_key()?), &whose).0.first_chunk()?,

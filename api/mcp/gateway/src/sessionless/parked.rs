@@ -17,7 +17,7 @@ use crate::crypto::random;
 use crate::dispatch::Dispatcher;
 use crate::inspection::tool_refusal;
 use crate::json::{Message, RawObject, RpcError, string};
-use crate::ports::{CallerInfo, Identity};
+use crate::ports::CallerInfo;
 use crate::protocol::Method;
 use crate::protocol::modern::ALL_QUESTIONS;
 
@@ -64,9 +64,9 @@ pub(crate) fn spent_state() -> RpcError {
 }
 
 fn bound_to(caller: &CallerInfo, target: &Target) -> String {
-    let Identity { tenant, principal, key } = &caller.identity;
+    let identity = caller.identity.binding();
     format!(
-        "input {} {tenant} {principal} {key} {} {:?} {}",
+        "input {} {identity} {} {:?} {}",
         caller.tenant,
         target.method.name(),
         target.item,

@@ -192,7 +192,7 @@ async fn the_identity_is_a_bearer_token_in_authorization_and_is_sent_only_on_req
 async fn an_impersonator_gets_no_signed_identity() {
     let (recorder, up) = Recorder::start(Protocol::Streamable).await;
     let world = World::new(vec![up]).await;
-    let Identity { tenant, principal, key } = world.fake.authenticate("key-ann", None).unwrap();
+    let Identity { tenant, principal, key, .. } = world.fake.authenticate("key-ann", None).unwrap();
     let by = RunAs {
         tenant: tenant.clone(),
         principal: PrincipalId::new("bob").unwrap(),

@@ -134,6 +134,7 @@ fn formed() -> State {
         session_key,
         next_node: NodeId(4),
         former_nodes: Default::default(),
+        archive_keys: Default::default(),
         epoch: 1,
     };
     State { cluster: Some(cluster), ..State::default() }
@@ -260,6 +261,7 @@ impl Authentication for Fake {
             tenant: TenantId::new(tenant).unwrap(),
             principal: PrincipalId::new(principal).unwrap(),
             key: ApiKeyId::new(key).unwrap(),
+            agent: None,
         })
     }
 
@@ -464,6 +466,10 @@ impl SessionControl for Fake {
 }
 
 impl UpstreamDirectory for Fake {
+    fn secrets_generation(&self) -> u64 {
+        0
+    }
+
     fn upstreams(&self, tenant: &TenantId) -> Vec<Arc<Upstream>> {
         let is_usable = |upstream: &&Arc<Upstream>| tenant.as_str() == "acme" || upstream.tenant.is_system();
         self.upstreams.lock().unwrap().iter().filter(is_usable).cloned().collect()
@@ -489,12 +495,24 @@ impl UpstreamDirectory for Fake {
 }
 
 impl UpstreamAccess for Fake {
+    fn login_revision(&self, _: &TokenRequest) -> Option<u64> {
+        None
+    }
+
     fn upstream_token(&self, _: TokenRequest) -> BoxFuture<'_, Result<Option<String>, NoToken>> {
         Box::pin(async { Ok(Some("token".to_owned())) })
     }
 
     fn identity_token(&self, caller: &CallerInfo, _: &Upstream) -> Option<String> {
         Some(format!("token-of-{}", caller.identity.principal))
+    }
+
+    fn start_turn<'a>(&'a self, upstream: &'a Upstream) -> BoxFuture<'a, Option<only1mcp_sandbox::Turn>> {
+        Box::pin(crate::installation::turn(upstream))
+    }
+
+    fn is_current(&self, upstream: &Upstream) -> bool {
+        self.upstreams.lock().unwrap().iter().any(|known| **known == *upstream)
     }
 
     fn confinement(&self, _: &Upstream) -> Result<Option<Confinement>, String> {

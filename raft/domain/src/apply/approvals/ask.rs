@@ -1,5 +1,6 @@
 //! Creates an approval request: for a call that a node has parked, or for a role or tool that a user requests.
 
+use crate::agent::{AGENT_DETAIL, AgentId};
 use crate::apply::activity::check_item;
 use crate::apply::approvals::grants;
 use crate::apply::approvals::step::{forbidden, is_asker, store};
@@ -26,11 +27,13 @@ pub(super) fn park(
     (item, digest): (&str, Digest),
     rule: &RuleId,
     secrets: &Confidential,
+    agent: Option<&AgentId>,
 ) -> Result<Report, Rejection> {
     if !matches!(change.actor().via, Via::Node(_)) {
         return Err(forbidden("cluster member".to_owned()));
     }
     check_item(item)?;
+    let agent = agent.filter(|_| change.state.records_agents());
     let found = change.state.call_rule(&request.tenant, rule);
     let matching = crate::decide::Matching::of(change.state);
     let found = found.filter(|found| found.requires_approval && matching.restricts(found.tools, item));
@@ -46,10 +49,13 @@ pub(super) fn park(
         exposed_by: exposed_by.cloned().collect(),
         ends_at: change.now().plus_ms(lasts_ms),
         secrets: secrets.clone(),
+        agent: agent.cloned(),
         ..waiting(change, request, wanted, (rule.clone(), found.revision))
     };
     check_new(change, &new)?;
-    store(change, None, new)
+    Ok(agent
+        .iter()
+        .fold(store(change, None, new)?, |report, agent| report.detail(AGENT_DETAIL, agent.as_str())))
 }
 
 pub(super) fn ask(
@@ -137,6 +143,7 @@ fn waiting(
         secrets: Confidential::default(),
         exposed_by: Vec::new(),
         encrypted_item: encrypted_item(change.state, request).cloned(),
+        agent: None,
     }
 }
 
@@ -152,6 +159,7 @@ fn check_new(change: &Change<'_>, new: &Approval) -> Check {
     // A denied call stays denied until its approval expires. Users may repeat an access request with a better reason.
     let is_equal = |old: &&Approval| {
         old.wanted == new.wanted
+            && old.agent == new.agent
             && if is_call { old.rule == new.rule } else { old.status == ApprovalStatus::Waiting }
     };
     if let Some(old) =

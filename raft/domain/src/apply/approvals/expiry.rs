@@ -20,6 +20,7 @@ pub(in crate::apply) fn are_open(state: &State, admission: &Admission) -> bool {
             approval.status == ApprovalStatus::Approved
                 && approval.ends_at > state.log_time
                 && (tenant, &approval.principal) == (&caller.tenant, &caller.principal)
+                && approval.agent == caller.agent
                 && approval.is_of_call(item, *argument_digest)
         })
     })
@@ -35,7 +36,12 @@ pub(in crate::apply) fn use_up(change: &mut Change<'_>, admission: &Admission) {
     if change.state.plain.approvals.is_empty() || *tenant != caller.tenant {
         return;
     }
-    let of_call = change.state.approvals_of_call((tenant, &caller.principal), item, *argument_digest);
+    let of_call = change.state.approvals_of_call(
+        (tenant, &caller.principal),
+        caller.agent.as_ref(),
+        item,
+        *argument_digest,
+    );
     let standing =
         of_call.filter(|one| one.status == ApprovalStatus::Granted && one.secrets.size_bytes() > 0);
     for approval in standing.cloned().collect::<Vec<_>>() {

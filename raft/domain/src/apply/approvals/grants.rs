@@ -13,7 +13,8 @@ use crate::free_text::is_free_item;
 use crate::ids::{GrantId, RoleId, TenantId};
 use crate::limits;
 use crate::model::{
-    Approval, ApprovalStatus, ApprovalSubject, Constraints, Glob, Grant, Permission, Role, StandingApproval,
+    Approval, ApprovalStatus, ApprovalSubject, CallConditions, Constraints, Glob, Grant, Permission, Role,
+    StandingApproval,
 };
 use crate::outcome::Rejection;
 
@@ -49,7 +50,7 @@ pub(super) fn give(change: &mut Change<'_>, approval: &mut Approval, for_ms: u64
         principal: approval.principal.clone(),
         role,
         projects: Vec::new(),
-        conditions: Constraints::default(),
+        conditions: agent_conditions(change, approval),
         waive_mfa: false,
         starts_at: None,
         expires_at: Some(ends_at),
@@ -68,6 +69,23 @@ pub(super) fn give(change: &mut Change<'_>, approval: &mut Approval, for_ms: u64
     change.put(grant);
     sweep_surplus(change, &approval.tenant, &approval.principal);
     Ok(())
+}
+
+/// Limits a standing approval to the agent that asked, if its rule tells agents apart.
+fn agent_conditions(change: &Change<'_>, approval: &Approval) -> Constraints {
+    let is_call = matches!(approval.wanted, ApprovalSubject::Call { .. });
+    let rule = change.state.restrictions.get(&(approval.tenant.clone(), approval.rule.clone()));
+    if !is_call
+        || !rule.and_then(|rule| rule.value.when.as_deref()).is_some_and(CallConditions::concerns_agents)
+    {
+        return Constraints::default();
+    }
+    let only = |pattern: &str| Vec::from_iter(Glob::new(pattern));
+    let calls = match &approval.agent {
+        Some(agent) => CallConditions { agents: only(agent.as_str()), ..CallConditions::default() },
+        None => CallConditions { except_agents: only("*"), ..CallConditions::default() },
+    };
+    Constraints { calls: calls.shared(), ..Constraints::default() }
 }
 
 /// Returns the role with exactly these permissions, creating it if needed.

@@ -41,8 +41,8 @@ pub(in crate::apply) fn take_step(
         return Err(forbidden("of a key that is not run-as".to_owned()));
     }
     match &request.step {
-        ApprovalStep::Park { item, digest, rule, secrets } => {
-            ask::park(change, request, (item, *digest), rule, secrets)
+        ApprovalStep::Park { item, digest, rule, secrets, agent } => {
+            ask::park(change, request, (item, *digest), rule, secrets, agent.as_ref())
         }
         ApprovalStep::Ask { wanted, for_ms, reason } => ask::ask(change, request, wanted, *for_ms, reason),
         ApprovalStep::Decide { approves, reason, standing_ms, on_behalf_of } => {

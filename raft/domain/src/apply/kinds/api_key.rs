@@ -60,6 +60,7 @@ impl Kind for ApiKey {
                     texts([login.provider.as_str(), &login.client]),
                     login.provider_token.len(),
                     texts(&login.roles),
+                    texts(&login.agent),
                 ])
             }),
             self.run_as
@@ -83,6 +84,7 @@ impl Kind for ApiKey {
             .optional("rotated_from", self.rotated_from.as_ref())
             .object("token", self.token.as_ref().map_or_else(Object::new, |rule| rule.describe()))
             .optional("provider", self.provider())
+            .optional("agent", self.agent())
             .optional(
                 "impersonator",
                 self.run_as.as_ref().map(|by| format!("{}/{}", by.tenant, by.principal)),

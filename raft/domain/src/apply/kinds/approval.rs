@@ -1,5 +1,6 @@
 //! Approvals as records, and how they are found. Their steps are in `apply/approvals/`.
 
+use crate::agent::AgentId;
 use crate::apply::json::Object;
 use crate::apply::kinds::exposure;
 use crate::apply::records::{CountBound, Kind, sum, texts};
@@ -33,10 +34,12 @@ impl State {
     pub fn approvals_of_call<'s>(
         &'s self,
         (tenant, principal): (&'s TenantId, &'s PrincipalId),
+        agent: Option<&'s AgentId>,
         item: &'s str,
         digest: Digest,
     ) -> impl Iterator<Item = &'s Approval> {
-        self.approvals_of(tenant, principal).filter(move |approval| approval.is_of_call(item, digest))
+        self.approvals_of(tenant, principal)
+            .filter(move |approval| approval.agent.as_ref() == agent && approval.is_of_call(item, digest))
     }
 
     /// Returns who decides on the approval; `None` if its rule is gone.
@@ -96,6 +99,7 @@ impl Kind for Approval {
             texts([self.tenant.as_str(), self.id.as_str(), self.principal.as_str(), self.rule.as_str()]),
             texts([self.wanted.name(), &self.reason, &self.decided_by, &self.answer]),
             texts(&self.grant),
+            texts(&self.agent),
             self.encrypted_item.as_ref().map_or(0, |item| texts([item.as_str()])),
             self.secrets.size_bytes(),
             exposure::calls_bytes(&self.exposed_by),
@@ -113,6 +117,7 @@ impl Kind for Approval {
             .text("principal", &self.principal)
             .text(self.wanted.kind(), self.recorded_name())
             .optional("argument_digest", digest)
+            .optional("agent", self.agent.as_ref())
             .text("rule", &self.rule)
             .text("status", self.status.name())
             .number("for_ms", self.for_ms)

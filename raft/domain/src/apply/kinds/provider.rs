@@ -7,7 +7,7 @@ use crate::apply::change::Change;
 use crate::apply::json::Object;
 use crate::apply::kinds::role;
 use crate::apply::people::{ending, provision, withdrawal};
-use crate::apply::records::{CountBound, Kind, sum, texts};
+use crate::apply::records::{CountBound, Kind, SecretFields, sum, texts};
 use crate::apply::validate::{
     Check, distinct, domain, ensure, filled, invalid, list, long_list, safe_url, text,
 };
@@ -15,6 +15,7 @@ use crate::ids::{RecordId, RoleId, TenantId};
 use crate::limits;
 use crate::model::{KindGroup, KindInfo, Permission, Protocol, Provider, ReplayImpact};
 use crate::outcome::Rejection;
+use crate::secret_reference::HasSecrets as _;
 use crate::state::State;
 
 impl Provider {
@@ -39,6 +40,7 @@ impl Kind for Provider {
         .impact(ReplayImpact::Everything);
     /// Whoever configures the provider can impersonate any user.
     const PERMISSION: Permission = Permission::GlobalAdmin;
+    const SECRETS: SecretFields<Self> = Some(Self::secret_fields);
     const BOUND: CountBound = (|_| limits::PROVIDERS_PER_TENANT_MAX, "identity providers in one tenant");
     const SINCE_LEVEL: u32 = limits::FEATURE_LEVEL_TOKENS;
 
@@ -53,6 +55,9 @@ impl Kind for Provider {
     }
 
     fn since_level(&self) -> u32 {
+        if !self.scope_tools.is_empty() {
+            return limits::FEATURE_LEVEL_INFRASTRUCTURE;
+        }
         if !self.service_key.is_empty() || self.idp_initiated {
             return limits::FEATURE_LEVEL_INTEROP;
         }
@@ -135,6 +140,7 @@ impl Kind for Provider {
             return Ok(report);
         };
         let report = withdrawal::follow_provider(change, old, Some(self), report);
+        withdrawal::follow_scopes(change, old, self);
         if (&old.roles, &old.projects) != (&self.roles, &self.projects)
             || (is_final && old.provisions() != self.provisions())
         {

@@ -1,5 +1,6 @@
 //! Expires logins and run-as keys at the same log index on every node, each with an event.
 
+use crate::agent::AGENT_DETAIL;
 use crate::apply::activity::KEY_USE_PRECISION_MS;
 use crate::apply::activity_event::{detail, event_by_node};
 use crate::apply::change::Change;
@@ -89,7 +90,12 @@ fn end(change: &mut Change<'_>, id: &ApiKeyId, reason: Option<&str>) {
         action: "login.expire".to_owned(),
         resource: EventResource { kind: "api_key".to_owned(), id: id.to_string() },
         reason: reason.to_owned(),
-        details: key.login.iter().map(|login| detail("provider", login.provider.as_str())).collect(),
+        details: key
+            .login
+            .iter()
+            .map(|login| detail("provider", login.provider.as_str()))
+            .chain(key.agent().map(|agent| detail(AGENT_DETAIL, agent.as_str())))
+            .collect(),
         ..event_by_node(change, change.node(), now)
     };
     change.policy_changed(Some(&key.tenant));

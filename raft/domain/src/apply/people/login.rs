@@ -1,5 +1,6 @@
 //! Logins of users through an identity provider, and their renewals.
 
+use crate::agent::AGENT_DETAIL;
 use crate::apply::audit::Report;
 use crate::apply::change::Change;
 use crate::apply::kinds::tenant::{already_exists, ensure_open, not_found};
@@ -32,8 +33,15 @@ pub(in crate::apply) fn log_in(change: &mut Change<'_>, new: &NewLogin) -> Resul
     }
     evict_logins(change, key)?;
     let waits = login.waits && !login.second_factor && needs_second_factor(change.state, &provider, person);
-    let login = Login { waits, idle_ms: expiry::idle_ms(change.state, &provider, person), ..login.clone() };
+    let agent = login.agent.clone().filter(|_| change.state.records_agents());
+    let login =
+        Login { waits, agent, idle_ms: expiry::idle_ms(change.state, &provider, person), ..login.clone() };
     let report = roles.add_to_report(with_login_details(report, &key.id, &login));
+    let report = if key.tools.is_empty() || !change.state.records_agents() {
+        report
+    } else {
+        report.detail("tools", key.tools.iter().map(|tools| tools.as_str()).collect::<Vec<_>>().join(" "))
+    };
     let key = ApiKey { login: Some(Box::new(login)), ..key.clone() };
     records::check(change.state, &key, None, &())?;
     change.put(key);
@@ -50,6 +58,7 @@ pub(in crate::apply) fn log_in(change: &mut Change<'_>, new: &NewLogin) -> Resul
 pub(super) fn with_login_details(report: Report, key: &ApiKeyId, login: &Login) -> Report {
     let report = report.detail("provider", login.provider.as_str()).detail("client", &login.client);
     let report = report.detail("second_factor", login.second_factor.to_string());
+    let report = login.agent.iter().fold(report, |report, agent| report.detail(AGENT_DETAIL, agent.as_str()));
     report.detail("key", key.as_str()).severity(Severity::Info)
 }
 

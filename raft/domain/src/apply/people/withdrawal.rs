@@ -54,6 +54,26 @@ pub(in crate::apply) fn follow_provider(
     report.detail("revoked_key_count", keys.to_string()).detail("deleted_grant_count", grants.to_string())
 }
 
+/// Ends the logins that hold a pattern which one of the provider's scopes has lost. INVARIANT: P4
+pub(in crate::apply) fn follow_scopes(change: &mut Change<'_>, old: &Provider, new: &Provider) {
+    let mut lost = Vec::new();
+    for scope in old.scope_tools.keys() {
+        lost.extend(
+            old.tools_of_scope(scope).filter(|one| new.tools_of_scope(scope).all(|kept| kept != *one)),
+        );
+    }
+    if lost.is_empty() {
+        return;
+    }
+    for id in &ending::principal_ids(change.state, &old.tenant) {
+        ending::end_keys(change, (&old.tenant, id), |key| {
+            key.login.as_ref().is_some_and(|login| login.provider == old.id)
+                && key.tools.iter().any(|tools| lost.contains(&tools.as_str()))
+        });
+    }
+    change.policy_changed(Some(&old.tenant));
+}
+
 /// Ends the links under the provider's id, or moves them to another record for the same issuer.
 pub(in crate::apply) fn end_links(
     change: &mut Change<'_>,

@@ -77,6 +77,7 @@ fn call(number: u64, at: TimestampMs) -> CostRecord {
         delivered: false,
         budget_models: Vec::new(),
         month: at,
+        agent: None,
     };
     CostRecord {
         tenant: tenant(),

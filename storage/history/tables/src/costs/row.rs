@@ -121,4 +121,6 @@ columns! { row: CostRow;
     net_calls: Bigint, "1 if the record charges a call under its cost_basis, -1 if it takes one back whole, else 0. \
                         A correction of a call in another UTC month has 0."
         => Value::Number(row.net_calls);
+    agent_id: Text, "The agent that acted for the caller."
+        => row.call().and_then(|cost| cost.agent.as_ref()).map(|agent| agent.as_str());
 }

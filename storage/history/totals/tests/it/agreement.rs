@@ -120,6 +120,7 @@ fn naive_key(kept: &[&CostRecord], record: &CostRecord, by: Dimension<'_>) -> St
             Attribute::Provider => cost.provider.clone(),
             Attribute::CostCenter => cost.cost_center.clone(),
             Attribute::Team => cost.team.clone(),
+            Attribute::Agent => cost.agent.as_ref().map(ToString::to_string).unwrap_or_default(),
             Attribute::RequestType => if cost.kind == ItemKind::Tool { "tool" } else { "prompt" }.to_owned(),
         },
     }

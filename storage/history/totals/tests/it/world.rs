@@ -212,6 +212,7 @@ pub fn call(at: u64, index: u64, mut seed: u64) -> CostRecord {
         delivered: false,
         budget_models: Vec::new(),
         month: TimestampMs(0),
+        agent: (pico % 3 == 1).then(|| only1mcp_domain::agent::AgentId::named("bot")),
     };
     let charges = [
         charge("budget/a", Measure::Cost, pico),

@@ -10,10 +10,11 @@ use crate::names::Names;
 use crate::visit::Visit;
 
 /// All but tags, with the name and the label of each.
-pub(super) const NAMED: [(By, &str, &str); 13] = [
+pub(super) const NAMED: [(By, &str, &str); 14] = [
     (By::Upstream, "upstream", "Upstream"),
     (By::Tool, "tool", "Tool"),
     (By::Principal, "principal", "Person"),
+    (By::Agent, "agent", "Agent"),
     (By::Team, "team", "Team"),
     (By::CostCenter, "cost_center", "Cost center"),
     (By::Project, "project", "Project"),

@@ -117,13 +117,14 @@ async fn table(visit: &Visit, records: &[pb::CostRecord]) -> Table {
         let is_tokens = |line: &&pb::CostLine| Meter::parse(&line.meter).is_some_and(Meter::is_token);
         let tokens =
             record.lines.iter().filter(is_tokens).fold(0_u64, |sum, line| sum.saturating_add(line.units));
+        let person = match call.caller_tenant.as_str() {
+            "" => Markup::default(),
+            tenant if tenant == visit.tenant => names.link(visit, &call.principal),
+            tenant => html! { (tenant) "/" (call.principal) },
+        };
         table.push([
             html! { @if let Some(url) = story { a href=(url) data-panel { (time) } } @else { (time) } },
-            match call.caller_tenant.as_str() {
-                "" => Markup::default(),
-                tenant if tenant == visit.tenant => names.link(visit, &call.principal),
-                tenant => html! { (tenant) "/" (call.principal) },
-            },
+            html! { (person) @if !call.agent.is_empty() { span.subtext { "Through " bdi { (visible(&call.agent)) } } } },
             html! { (visible(&call.tool)) " " (remark(record)) span.subtext { (call.model) } },
             html! { (call.project) },
             html! { (visible(&call.cost_center)) },

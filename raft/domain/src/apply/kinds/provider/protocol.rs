@@ -12,7 +12,7 @@ use crate::ids::{PrincipalId, ProjectId};
 use crate::limits;
 use crate::model::Protocol::{Ldap, OAuth, OpenId, Password, Saml, Tokens};
 use crate::model::protocol::{GITHUB, PLACEHOLDER};
-use crate::model::{PrincipalKind, Protocol, Provider};
+use crate::model::{Glob, PrincipalKind, Protocol, Provider};
 use crate::state::State;
 
 /// A field that is set: its name, the types that have it, and its texts.
@@ -72,6 +72,7 @@ impl Provider {
             ("audience", &[Tokens], one(&self.audience)),
             ("service_key", &[Saml], one(&self.service_key)),
             ("idp_initiated", &[Saml], one(if self.idp_initiated { "true" } else { "" })),
+            ("scope_tools", &[OpenId], pairs(&self.scope_tools)),
         ]
     }
 
@@ -85,13 +86,14 @@ impl Provider {
             "bind_password" | "service_key" => object,
             "metadata" | "certificate_authority" => object
                 .text(name, format!("sha3:{}", crate::ids::Digest(Sha3_256::digest(values.concat()).into()))),
-            "attribute_mapping" | "projects" | "mfa_contexts" => object.texts(name, values),
+            "attribute_mapping" | "projects" | "mfa_contexts" | "scope_tools" => object.texts(name, values),
             _ => object.text(name, values.concat()),
         })
     }
 
     pub(super) fn check_protocol(&self, state: &State) -> Check {
         self.check_newer(state)?;
+        self.check_scope_tools()?;
         let has_client = || filled("client_id", &self.client_id, limits::URL_BYTES_MAX);
         match self.protocol() {
             OpenId => {
@@ -132,6 +134,27 @@ impl Provider {
                 ensure(!self.roles.is_empty(), "roles", "is empty: say which role each scope gives")
             }
         }
+    }
+
+    fn check_scope_tools(&self) -> Check {
+        const FIELD: &str = "scope_tools";
+        let mut count = 0;
+        for (scope, patterns) in &self.scope_tools {
+            filled(FIELD, scope, limits::LABEL_BYTES_MAX)?;
+            ensure(!scope.contains(' '), FIELD, "has a scope with a space: list each scope by itself")?;
+            ensure(
+                !patterns.trim().is_empty(),
+                FIELD,
+                "has a scope without tools: give patterns, or remove it",
+            )?;
+            for pattern in self.tools_of_scope(scope) {
+                ensure(!pattern.contains(','), FIELD, "has a comma: separate patterns by spaces")?;
+                Glob::new(pattern).map_err(|error| invalid(FIELD, error.to_string()))?;
+                count += 1;
+            }
+        }
+        // One login may get them all.
+        list(FIELD, count)
     }
 
     fn check_newer(&self, state: &State) -> Check {
