@@ -4,10 +4,12 @@ use std::collections::HashMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use only1mcp_domain::State;
+use only1mcp_domain::agent::AgentId;
 use only1mcp_domain::command::Secret32;
 use only1mcp_domain::ids::{ApiKeyId, TenantId};
 use only1mcp_domain::model::{ApiKey, Provider};
 use only1mcp_domain::secret;
+use only1mcp_domain::secret_reference::is_stored_reference;
 use only1mcp_domain::time::TimestampMs;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
@@ -33,6 +35,15 @@ pub struct Access {
     pub exp: u64,
     /// The log index from which nodes know the login.
     pub idx: u64,
+    /// Feature level 31.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub act: Option<Actor>,
+}
+
+/// The agent of a token. Source: RFC 8693, 4.1.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct Actor {
+    pub sub: String,
 }
 
 /// The audience suffix, after the issuer, of administration tokens. All other tokens are for MCP only, so that a client
@@ -40,6 +51,10 @@ pub struct Access {
 pub const ADMINISTRATION: &str = "/admin";
 
 impl Access {
+    pub fn agent(&self) -> Option<AgentId> {
+        self.act.as_ref().map(|actor| AgentId::named(&actor.sub))
+    }
+
     pub fn administers(&self) -> bool {
         self.aud.strip_prefix(&self.iss) == Some(ADMINISTRATION)
     }
@@ -88,6 +103,10 @@ type Secrets<'s> = (&'s Secret32, Option<(&'s TenantId, &'s str)>);
 fn secrets<'s>(state: &'s State, tenant: &'s TenantId) -> Option<Secrets<'s>> {
     let given =
         state.login_policy(tenant).map(|policy| &*policy.jwt_secret).filter(|given| !given.is_empty());
+    // Without the referenced value, no token is signed or accepted.
+    if given.is_some_and(is_stored_reference) {
+        return None;
+    }
     Some((&state.cluster.as_ref()?.session_key, given.map(|given| (tenant, given))))
 }
 
@@ -176,7 +195,7 @@ impl OwnTokens {
         if let Some(access) = self.known().get(&digest) {
             return Some(access.is_valid(now).then(|| access.clone()).ok_or(TokenError::Expired));
         }
-        let access = token.verify(&keys.public, now).and_then(|claims| {
+        let access = token.verify_bearer(&keys.public, now).and_then(|claims| {
             // Digests are compared to avoid a timing side channel.
             let id = claims.text("jti").map(Sha256::digest);
             let is_ours = |access: &Access| {
@@ -203,7 +222,7 @@ mod tests {
         let text = str::to_owned;
         let (iss, aud) = (text("https://mcp.example/t/acme"), text("https://mcp.example/t/acme/mcp"));
         let iat = now.0 / 1_000;
-        Access { iss, aud, sub: text("ann"), sid: text("k1"), iat, exp: iat + 900, idx: 7 }
+        Access { iss, aud, sub: text("ann"), sid: text("k1"), iat, exp: iat + 900, idx: 7, act: None }
     }
 
     #[test]

@@ -139,7 +139,7 @@ fn with(name: &str, value: Value) -> Value {
 
 async fn find(tokens: &Tokens, text: &str, keys: &[ApiKey]) -> Result<String, TokenError> {
     let token = Token::parse(text).ok_or(TokenError::Untrusted)?;
-    tokens.find(&token, &keys.iter().collect::<Vec<_>>(), NOW).await.map(|key| key.id.to_string())
+    tokens.find(&token, &keys.iter().collect::<Vec<_>>(), NOW).await.map(|(key, _)| key.id.to_string())
 }
 
 #[tokio::test(start_paused = true)]
@@ -300,5 +300,29 @@ async fn spiffe_token_is_known_by_its_trust_domain() {
             .sign(&json!({"sub": format!("spiffe://{workload}"), "aud": ["gateway"], "exp": NOW_S + 300}));
         let found = network(&[]).1.find(&Token::parse(&text).unwrap(), &[&key], NOW).await.map(drop);
         assert_eq!(found.is_ok(), is_known, "{workload}: {found:?}");
+    }
+}
+
+#[tokio::test]
+async fn agent_is_the_outermost_actor_or_the_client() {
+    let own = Signer::ec("one");
+    let (tokens, key) = (network(&[&own]).1, key("main", &[], ""));
+    for (more, expected) in [
+        (json!({}), Ok(None)),
+        (json!({"azp": "editor", "act": null, "cnf": null}), Ok(Some("editor"))),
+        (
+            json!({"client_id": "editor", "act": {"sub": "auth0|7", "act": {"sub": "earlier"}}}),
+            Ok(Some("auth0|7")),
+        ),
+        (json!({"cid": "editor", "act": {"act": {"sub": "earlier"}}}), Ok(Some("unidentified"))),
+        (json!({"sub": ISSUER, "act": {"sub": "chosen"}}), Ok(None)),
+        (json!({"cnf": {"jkt": "thumbprint"}}), Err(TokenError::KeyBound)),
+        (json!({"cnf": {"x5t#S256": "thumbprint"}}), Err(TokenError::KeyBound)),
+    ] {
+        let mut claims = claims();
+        claims.as_object_mut().unwrap().extend(more.as_object().unwrap().clone());
+        let text = own.sign(&claims);
+        let found = tokens.find(&Token::parse(&text).unwrap(), &[&key], NOW).await.map(|(_, agent)| agent);
+        assert_eq!(found, expected.map(|name| name.map(crate::AgentId::named)), "{more}");
     }
 }

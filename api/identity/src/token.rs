@@ -1,6 +1,7 @@
 //! A token as a caller presents it: reads it, verifies signature and times, and compares its claims with a key's rule.
 
 use jsonwebtoken::{Algorithm, Header, Validation, decode, decode_header};
+use only1mcp_domain::agent::AgentId;
 use only1mcp_domain::limits;
 use only1mcp_domain::model::{Glob, Provider, TokenRule};
 use only1mcp_domain::time::TimestampMs;
@@ -31,6 +32,10 @@ pub enum TokenError {
     Expired,
     #[error("it is not valid yet")]
     NotYetValid,
+    #[error(
+        "it is bound to a key (cnf), and only bearer tokens are supported: request one without DPoP or certificate binding"
+    )]
+    KeyBound,
     #[error("the login has ended")]
     LoginEnded,
     #[error("its audience is another one")]
@@ -97,6 +102,17 @@ impl<'t> Token<'t> {
         Ok(claims)
     }
 
+    /// Like [`Token::verify`], for a token that is presented without proof of possession.
+    /// Source: RFC 9449, 7.2; RFC 8705, 3.
+    pub(crate) fn verify_bearer(&self, keys: &KeySet, now: TimestampMs) -> Result<TokenClaims, TokenError> {
+        let claims = self.verify(keys, now)?;
+        if claims.0.get("cnf").is_some_and(|key| !key.is_null()) {
+            Err(TokenError::KeyBound)
+        } else {
+            Ok(claims)
+        }
+    }
+
     pub(crate) fn verify_signature(&self, keys: &KeySet) -> Result<TokenClaims, TokenError> {
         let algorithm = self.header.alg;
         if matches!(algorithm, Algorithm::HS256 | Algorithm::HS384 | Algorithm::HS512) {
@@ -152,6 +168,22 @@ impl TokenClaims {
 
     pub(crate) fn text(&self, name: &str) -> Option<String> {
         self.0.get(name).and_then(Value::as_str).map(str::to_owned)
+    }
+
+    /// Returns the outermost actor, or else the OAuth client. Nested actors are only history.
+    /// Source: RFC 8693, 4.1 and 4.3. Okta calls the client `cid`, and Entra ID `azp` or `appid`.
+    pub(crate) fn agent(&self) -> Option<AgentId> {
+        let name = |value: Option<&Value>| person::texts(value).into_iter().next();
+        let name = match self.0.get("act").filter(|actor| !actor.is_null()) {
+            Some(actor) => [actor.get("sub"), actor.get("client_id"), Some(actor)]
+                .into_iter()
+                .find_map(name)
+                .unwrap_or_else(|| "unidentified".to_owned()),
+            None => {
+                ["client_id", "azp", "cid", "appid"].into_iter().find_map(|claim| name(self.0.get(claim)))?
+            }
+        };
+        Some(AgentId::named(&name))
     }
 
     /// Whether the token is still valid at that time, by its own claims.

@@ -5,6 +5,7 @@ use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use http::StatusCode;
 use maud::html;
 use only1mcp_design::Tone;
+use only1mcp_domain::agent::AgentId;
 use only1mcp_domain::command::Secret32;
 use only1mcp_domain::{limits, secret};
 use only1mcp_identity::LoginBinding;
@@ -26,6 +27,9 @@ pub(crate) struct AuthRequest {
     pub(crate) id: String,
     pub(crate) client: String,
     pub(crate) client_id: String,
+    /// The agent's name, if the client's id is the URL of a metadata document.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) document_agent: Option<String>,
     /// `None` for a login to the account page.
     pub(crate) redirect: Option<Url>,
     pub(crate) state: String,
@@ -48,6 +52,11 @@ pub(crate) struct AuthRequest {
 /// What codes and tokens keep of a client's id.
 pub(crate) fn short(client_id: &str) -> String {
     URL_SAFE_NO_PAD.encode(Sha256::digest(client_id.as_bytes()))
+}
+
+/// The agent of a dynamically registered client, by its [`short`] id. The name that it chose plays no part.
+pub(crate) fn registered_agent(short_id: &str) -> AgentId {
+    AgentId::self_registered(short_id.get(..16).unwrap_or(short_id))
 }
 
 fn cookie_name(id: &str) -> String {
@@ -86,6 +95,12 @@ impl AuthRequest {
     /// Whether a client or the console gets the login. Any other login serves only this browser's next pages.
     pub(crate) fn is_for_client(&self) -> bool {
         self.redirect.is_some() || self.console.is_some()
+    }
+
+    /// `None` for the console and the gateway's own pages, where the person acts.
+    pub(crate) fn agent(&self) -> Option<AgentId> {
+        self.redirect.as_ref()?;
+        Some(self.document_agent.as_deref().map_or_else(|| registered_agent(&self.client_id), AgentId::named))
     }
 
     pub(crate) fn form(&self, site: &Site, page: &str) -> Form {

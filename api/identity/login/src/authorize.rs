@@ -5,6 +5,7 @@ use std::sync::Arc;
 use axum::extract::{Path, State};
 use http::StatusCode;
 use only1mcp_design::Tone;
+use only1mcp_domain::agent::AgentId;
 use only1mcp_domain::model::{Protocol, Provider};
 use only1mcp_identity::{ADMINISTRATION, LoginRequest, ProviderError};
 use only1mcp_text::visible;
@@ -45,6 +46,7 @@ pub(crate) async fn ask(
     let asked = AuthRequest {
         client: client.name,
         client_id: short(client_id),
+        document_agent: document.is_some().then(|| AgentId::self_registered(client_id).to_string()),
         redirect: Some(redirect),
         state: visit.get("state").to_owned(),
         challenge: visit.get("code_challenge").to_owned(),

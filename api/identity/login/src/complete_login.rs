@@ -1,8 +1,9 @@
 //! Completes the login of an authenticated person: finds or creates the principal, and proposes the login.
 
+use only1mcp_domain::agent::AgentId;
 use only1mcp_domain::command::{Actor, Command, Entry, Via};
 use only1mcp_domain::ids::{ApiKeyId, Digest, PrincipalId, RoleId, TenantId};
-use only1mcp_domain::model::{ApiKey, Login, NewLogin, Principal, Protocol, Provider};
+use only1mcp_domain::model::{ApiKey, Glob, Login, NewLogin, Principal, Protocol, Provider};
 use only1mcp_domain::outcome::Rejection;
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_domain::{State, limits, secret};
@@ -31,6 +32,9 @@ pub(crate) struct LoginAttempt<'a> {
     pub(crate) has_browser: bool,
     /// See [`Login::roles`].
     pub(crate) roles: Vec<RoleId>,
+    /// See [`ApiKey::tools`].
+    pub(crate) tools: Vec<Glob>,
+    pub(crate) agent: Option<AgentId>,
 }
 
 pub(crate) enum LoginError {
@@ -102,6 +106,7 @@ impl LoginStore {
             waits: has_browser && state.feature_level() >= limits::FEATURE_LEVEL_PEOPLE,
             idle_ms: 0,
             roles: attempt.roles.clone(),
+            agent: attempt.agent.clone().filter(|_| state.records_agents()),
         };
         let key = ApiKey {
             id: id.clone(),
@@ -113,7 +118,7 @@ impl LoginStore {
             expires_at: Some(now.plus_ms(lasts_ms)),
             revoked_at: None,
             projects: Vec::new(),
-            tools: Vec::new(),
+            tools: attempt.tools.clone(),
             last_used_at: None,
             rotated_from: None,
             token: None,

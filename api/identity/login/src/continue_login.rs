@@ -55,6 +55,8 @@ impl BrowserFlow {
             id: &id,
             has_browser: true,
             roles: Vec::new(),
+            tools: Vec::new(),
+            agent: asked.agent(),
         };
         self.store.complete_login(&attempt, visit).await.map_err(|why| match why {
             LoginError::Refused(why) => site.refused(&format!("You cannot log in here: {why}.")),

@@ -4,6 +4,7 @@
 use std::net::IpAddr;
 use std::sync::Arc;
 
+use only1mcp_domain::agent::AgentId;
 use only1mcp_domain::ids::{ApiKeyId, PrincipalId, RoleId, TenantId};
 use only1mcp_domain::model::{Protocol, Provider};
 use only1mcp_identity::{Person, RecentCache, Token, TokenError, Tokens};
@@ -18,21 +19,24 @@ use crate::{Logins, people};
 type Found = Result<(PrincipalId, ApiKeyId), TokenError>;
 
 impl Logins {
-    /// Returns the caller and its login.
+    /// Returns the caller, its login, and the token's agent.
     /// Errors: the most specific error among the trusted providers.
     pub async fn by_foreign_token(
         &self,
         tenant: &TenantId,
         token: &Token<'_>,
         source: Option<IpAddr>,
-    ) -> Found {
+    ) -> Result<(PrincipalId, ApiKeyId, Option<AgentId>), TokenError> {
         let (state, now) = self.foreign.port.state();
         let trusted: Vec<&Provider> =
             state.login_providers(tenant).filter(|one| one.protocol() == Protocol::Tokens).collect();
         let mut nearest = TokenError::Untrusted;
         for provider in trusted {
             match self.foreign.tokens.bearer(provider, token, now).await {
-                Ok(person) => return self.foreign.log_in_with_bearer(provider, &person, source).await,
+                Ok((person, agent)) => {
+                    let (principal, key) = self.foreign.log_in_with_bearer(provider, &person, source).await?;
+                    return Ok((principal, key, agent));
+                }
                 Err(why) => nearest = nearest.max(why),
             }
         }
@@ -97,6 +101,8 @@ impl ForeignTokens {
             id: &id,
             has_browser: false,
             roles,
+            tools: Vec::new(),
+            agent: None,
         };
         let rejection = async {
             let Err(LoginError::Refused(why)) =

@@ -6,18 +6,19 @@ use axum::extract::{Path, State};
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use http::StatusCode;
+use only1mcp_domain::agent::AgentId;
 use only1mcp_domain::command::Command;
 use only1mcp_domain::limits::FEATURE_LEVEL_PEOPLE;
 use only1mcp_domain::model::{ApiKey, Login, Protocol, Provider, Renewal};
 use only1mcp_domain::outcome::Rejection;
-use only1mcp_identity::{ADMINISTRATION, Access, OwnTokens, ProviderError, Providers, Token, Tokens};
+use only1mcp_identity::{ADMINISTRATION, Access, Actor, OwnTokens, ProviderError, Providers, Token, Tokens};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use sha2::{Digest as _, Sha256};
 use url::Url;
 
 use crate::answer::{Answer, json_text, later, ok, refuse};
-use crate::auth_request::short;
+use crate::auth_request::{registered_agent, short};
 use crate::cipher::Purpose;
 use crate::complete_login::named;
 use crate::http_request::HttpRequest;
@@ -206,7 +207,7 @@ impl TokenIssuer {
         &self,
         site: &'s Site,
         visit: &HttpRequest,
-    ) -> Result<&'s ApiKey, String> {
+    ) -> Result<(&'s ApiKey, Option<AgentId>), String> {
         if let Some(assertion) = Token::parse(visit.get("client_assertion")) {
             return self.tokens.find_key(&site.state, &site.tenant.id, &assertion, site.now).await.map_err(
                 |why| {
@@ -218,30 +219,32 @@ impl TokenIssuer {
         let key = self.port.authenticate(&visit.client_secret(), visit.source);
         let key = key.and_then(|id| site.state.api_keys.get(&id)).map(|record| &record.value);
         key.filter(|key| key.tenant == site.tenant.id)
+            .map(|key| (key, None))
             .ok_or_else(|| "the client_secret is not an API key of this tenant".to_owned())
     }
 
     async fn client_credentials_grant(&self, site: &Site, visit: &HttpRequest) -> Result<Answer, Answer> {
-        let key =
+        let (key, agent) =
             self.authenticate_client(site, visit).await.map_err(|why| refuse("invalid_client", &why))?;
         let resource =
             site.resource(visit.get("resource")).filter(|resource| !resource.ends_with(ADMINISTRATION));
         let resource = resource
             .ok_or_else(|| refuse("invalid_target", "the resource does not belong to this server"))?;
-        let (access, seconds) = self.sign(site, key, resource, 0)?;
+        let (access, seconds) = self.sign(site, key, resource, 0, agent)?;
         Ok(ok(
             StatusCode::OK,
             &json!({"access_token": access, "token_type": "Bearer", "expires_in": seconds}),
         ))
     }
 
-    /// Returns an access token and its lifetime in seconds.
+    /// Returns an access token and its lifetime in seconds. `agent` counts unless the key has its own.
     pub(crate) fn sign(
         &self,
         site: &Site,
         key: &ApiKey,
         resource: String,
         index: u64,
+        agent: Option<AgentId>,
     ) -> Result<(String, u64), Answer> {
         let left = key.expires_at.map_or(site.token_ms(), |at| at.since_ms(site.now)).min(site.token_ms());
         let iat = site.now.0 / 1_000;
@@ -253,13 +256,20 @@ impl TokenIssuer {
             iat,
             exp: iat + left / 1_000,
             idx: index,
+            act: key
+                .agent()
+                .or(agent.as_ref())
+                .filter(|_| site.state.records_agents())
+                .map(|agent| Actor { sub: agent.to_string() }),
         };
         let access = self.own.sign(&site.state, &site.tenant.id, &access, site.now);
         access.map(|access| (access, left / 1_000)).ok_or_else(|| later("no token can be signed"))
     }
 
     fn issue_tokens(&self, site: &Site, key: &ApiKey, next: Refresh) -> Result<Answer, Answer> {
-        let (access, seconds) = self.sign(site, key, next.resource.clone(), next.index)?;
+        // A login from before feature level 31 has no agent of its own.
+        let agent = Some(registered_agent(&next.client_id));
+        let (access, seconds) = self.sign(site, key, next.resource.clone(), next.index, agent)?;
         let refresh = site.cipher.seal(Purpose::Refresh, &next);
         let refresh = refresh.ok_or_else(|| later("the random number generator failed"))?;
         let response = json!({

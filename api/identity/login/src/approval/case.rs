@@ -81,6 +81,7 @@ impl<'c> ApprovalCase<'c> {
                 user_agent: visit.user_agent.clone(),
                 personal: None,
                 request_id: String::new(),
+                agent: None,
             },
             tenant: self.approval.tenant.clone(),
             kind: ItemKind::Administration,

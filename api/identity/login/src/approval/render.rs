@@ -84,6 +84,7 @@ impl ApprovalCase<'_> {
         let shown = |text: &str| visible(&self.store.port.reveal(&self.view.state, &approval.tenant, text));
         page.facts(&[
             ("Requested by", self.named(&approval.principal)),
+            ("Agent", approval.agent.as_ref().map(|agent| visible(agent.as_str())).unwrap_or_default()),
             ("Request", link_request(&self.revealed())),
             ("Reason", shown(&approval.reason)),
             ("Rule", approval.rule.to_string()),

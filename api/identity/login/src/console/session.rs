@@ -217,7 +217,7 @@ impl ConsoleLogins {
             site = self.site_of_login(tenant, key).ok_or(SessionError::Ended)?;
         }
         let (key, _) = site.login(key).ok_or(SessionError::Ended)?;
-        let signed = self.issuer.sign(&site, key, format!("{}{ADMINISTRATION}", site.issuer), 0);
+        let signed = self.issuer.sign(&site, key, format!("{}{ADMINISTRATION}", site.issuer), 0, None);
         signed.map(|(token, _)| token).map_err(|_| SessionError::Unavailable)
     }
 

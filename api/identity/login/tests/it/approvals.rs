@@ -40,6 +40,7 @@ async fn with_call(arguments: &str) -> World {
         digest: Digest::default(),
         rule: records::rule_id("asks"),
         secrets: Confidential::new(arguments.to_owned()),
+        agent: None,
     };
     let change = ApprovalChange {
         tenant: TenantId::system(),

@@ -37,7 +37,15 @@ impl Key {
     }
 
     pub fn sign(&self, claims: &Value) -> String {
-        let header = Header { kid: Some(self.id.to_owned()), ..Header::new(Algorithm::ES256) };
+        self.sign_as("JWT", claims)
+    }
+
+    pub fn sign_as(&self, kind: &str, claims: &Value) -> String {
+        let header = Header {
+            typ: Some(kind.to_owned()),
+            kid: Some(self.id.to_owned()),
+            ..Header::new(Algorithm::ES256)
+        };
         jsonwebtoken::encode(&header, claims, &self.key).unwrap()
     }
 

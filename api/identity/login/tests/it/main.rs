@@ -9,6 +9,7 @@
 )]
 
 mod approvals;
+mod assertions;
 mod attacks;
 mod branding;
 mod browser;
@@ -27,6 +28,7 @@ mod records;
 mod saml;
 mod scim;
 mod steps;
+mod upstream_accounts;
 mod upstream_pkce;
 mod world;
 #[path = "../../../saml/tests/it/xmlsec.rs"]

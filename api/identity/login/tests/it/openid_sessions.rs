@@ -134,6 +134,7 @@ async fn cognito_names_its_client_instead_of_an_audience() {
     for (changes, expected) in [
         (Value::Null, Ok(())),
         (json!({"client_id": "other"}), Err(TokenError::Audience)),
+        (json!({"cnf": {"jkt": "thumbprint"}}), Err(TokenError::KeyBound)),
         (json!({"token_use": "id"}), Err(TokenError::Audience)),
         (json!({"token_use": null}), Err(TokenError::Audience)),
         (json!({"aud": "https://other.example"}), Err(TokenError::Audience)),
