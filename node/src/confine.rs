@@ -10,7 +10,7 @@ use std::os::unix::process::CommandExt as _;
 use std::process::{Command, ExitCode};
 
 use only1mcp_gateway::ports::Confinement;
-use only1mcp_sandbox::Policy;
+use only1mcp_sandbox::{Launch, Policy, kernel_abi, kernel_warning};
 use rustix::process::setpriority_process;
 
 use crate::config::test_setting;
@@ -34,8 +34,11 @@ pub(crate) struct ConfineArgs {
     /// What the command may access, as JSON.
     #[arg(long, value_parser = parse_policy)]
     sandbox: Option<Box<Policy>>,
+    /// Only reports, by the exit code, whether a process can get its own shared memory.
+    #[arg(long)]
+    probe: bool,
     /// The command and its arguments.
-    #[arg(required = true, last = true)]
+    #[arg(required_unless_present = "probe", last = true)]
     command: Vec<OsString>,
 }
 
@@ -49,13 +52,13 @@ pub(crate) fn base_args() -> Vec<String> {
 
 /// Describes each restriction that this system cannot enforce.
 pub(crate) fn warnings() -> impl Iterator<Item = &'static str> {
-    let sandbox = (!only1mcp_sandbox::kernel_abi().is_available()).then_some(
+    let sandbox = (!kernel_abi().is_available()).then_some(
         "this system has no sandbox, which needs Linux with Landlock; to run a stdio upstream without one, use \
          `only1mcp ctl upstream sandbox ID --sandbox best-effort`",
     );
     let limits = (!only1mcp_platform::current().enforces_limits())
         .then_some("this system may not enforce memory and CPU limits on stdio upstreams and SQL queries");
-    sandbox.into_iter().chain(limits)
+    sandbox.into_iter().chain(limits).chain(kernel_warning(kernel_abi()))
 }
 
 fn parse_policy(text: &str) -> Result<Box<Policy>, serde_json::Error> {
@@ -64,9 +67,15 @@ fn parse_policy(text: &str) -> Result<Box<Policy>, serde_json::Error> {
 
 /// Executes the command. Returns only on failure, so the command never runs without its limits and its sandbox.
 pub(crate) fn run(args: &ConfineArgs) -> ExitCode {
+    if args.probe {
+        let isolated = only1mcp_platform::current().isolate_shared_memory();
+        return isolated.map_or(ExitCode::FAILURE, |()| ExitCode::SUCCESS);
+    }
     let why = match restrict(args) {
-        Ok(()) => match args.command.split_first() {
-            Some((binary, rest)) => with_deferred_variables(binary).args(rest).exec().to_string(),
+        Ok(Launch { command, variables, .. }) => match command.split_first() {
+            Some((binary, rest)) => {
+                with_deferred_variables(binary).args(rest).envs(variables).exec().to_string()
+            }
             None => "no command given".to_owned(),
         },
         Err(why) => why,
@@ -86,17 +95,24 @@ fn with_deferred_variables(binary: &OsStr) -> Command {
     command
 }
 
-fn restrict(args: &ConfineArgs) -> Result<(), String> {
+fn can_isolate_shared_memory() -> bool {
+    let probe = |binary| Command::new(binary).args(["confine", "--probe"]).output();
+    only1mcp_platform::current().own_binary().and_then(probe).is_ok_and(|output| output.status.success())
+}
+
+fn restrict(args: &ConfineArgs) -> Result<Launch, String> {
+    only1mcp_platform::current().raise_oom_score();
+    let can_isolate = args.sandbox.as_deref().is_some_and(Policy::has_home) && can_isolate_shared_memory();
     // A process without limits keeps its priority.
     if args.memory_mib.is_some() || args.cpus.is_some() {
         set_limits(args).map_err(|error| format!("cannot set resource limits: {error}"))?;
     }
-    if let Some(policy) = &args.sandbox {
-        for path in policy.enter(&args.command).map_err(|error| error.to_string())? {
-            eprintln!("sandbox: the node's own directories are left out of {}", path.display());
-        }
-    }
-    Ok(())
+    let Some(policy) = &args.sandbox else {
+        return Ok(Launch { command: args.command.clone(), ..Launch::default() });
+    };
+    let launch = policy.enter(&args.command, can_isolate).map_err(|error| error.to_string())?;
+    launch.notes.iter().for_each(|note| eprintln!("sandbox: {note}"));
+    Ok(launch)
 }
 
 fn set_limits(args: &ConfineArgs) -> std::io::Result<()> {

@@ -40,10 +40,8 @@ fn serve(args: &EngineArgs) -> io::Result<()> {
 }
 
 fn restrict(cpu_seconds: u64) -> io::Result<()> {
-    let platform = only1mcp_platform::current();
-    platform.raise_oom_score();
     // A core dump would put rows on the disk unencrypted.
-    platform.forbid_core_dumps()?;
+    only1mcp_platform::current().forbid_core_dumps()?;
     for (resource, max) in [(Resource::Fsize, 0), (Resource::Nofile, 0), (Resource::Cpu, cpu_seconds)] {
         setrlimit(resource, Rlimit { current: Some(max), maximum: Some(max) })?;
     }

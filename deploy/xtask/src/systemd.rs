@@ -23,6 +23,13 @@ fn is_writable(path: &str) -> bool {
 fn unit_lets_the_node_sandbox_its_processes() {
     assert!(is_writable("/var/lib/only1mcp/data-sandbox"));
     assert_eq!(values_of("SystemCallFilter").count(), 0, "a filter must allow Landlock and capset");
+    assert!(values_of("RestrictNamespaces").eq(["user", "mnt"]));
+    assert!(values_of("RestrictAddressFamilies").any(|family| family == "AF_NETLINK"));
+}
+
+#[test]
+fn children_outlive_the_stop_signal_and_the_node_outlives_them() {
+    assert!(values_of("KillMode").eq(["mixed"]) && values_of("OOMPolicy").eq(["continue"]));
 }
 
 #[test]

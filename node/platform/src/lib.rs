@@ -9,12 +9,14 @@ mod linux;
 mod platform;
 #[cfg(any(not(target_os = "linux"), debug_assertions))]
 mod portable;
+mod processes;
 mod sandbox;
 mod select;
 mod test_settings;
 
 pub use clock::{now_ms, suspended_ms};
 pub use platform::Platform;
+pub use processes::{Descendant, MemoryLimit, ProcessTree};
 pub use sandbox::{SHARED_DIRECTORIES, SandboxRules};
 pub use select::{child_variable, current};
 pub use test_settings::test_setting;

@@ -2,10 +2,10 @@
 
 use std::fs::File;
 use std::io;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::time::Duration;
 
-use crate::SandboxRules;
+use crate::{ProcessTree, SandboxRules};
 
 /// The services of an operating system that the standard library does not offer portably.
 pub trait Platform: Sync {
@@ -46,8 +46,12 @@ pub trait Platform: Sync {
     /// Asks the kernel to kill this process first if the host runs out of memory.
     fn raise_oom_score(&self);
 
-    /// Returns the file that [`Self::raise_oom_score`] writes, which a sandbox has to allow.
-    fn oom_score_file(&self) -> Option<&'static Path>;
+    /// Returns `None` if the system cannot list the descendants of a process.
+    fn process_tree(&self) -> Option<&'static dyn ProcessTree>;
+
+    /// Gives this process, which must have one thread, its own directory for semaphores and shared memory.
+    /// Errors: the system forbids it. The process may be changed halfway then, so try it in one that only exits.
+    fn isolate_shared_memory(&self) -> io::Result<()>;
 
     /// Returns the version of the kernel's Landlock interface, or 0 if there is no sandbox. Restricts nothing.
     fn landlock_abi(&self) -> u32;

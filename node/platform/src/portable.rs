@@ -2,7 +2,7 @@
 
 use std::fs::File;
 use std::io;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::sync::LazyLock;
 use std::time::Duration;
 
@@ -10,7 +10,7 @@ use rustix::io::Errno;
 use rustix::process::{Resource, Rlimit, setrlimit};
 use rustix::time::ClockId;
 
-use crate::{Platform, SandboxRules, clock};
+use crate::{Platform, ProcessTree, SandboxRules, clock};
 
 pub(crate) struct Portable;
 
@@ -69,8 +69,12 @@ impl Platform for Portable {
 
     fn raise_oom_score(&self) {}
 
-    fn oom_score_file(&self) -> Option<&'static Path> {
+    fn process_tree(&self) -> Option<&'static dyn ProcessTree> {
         None
+    }
+
+    fn isolate_shared_memory(&self) -> io::Result<()> {
+        Err(io::ErrorKind::Unsupported.into())
     }
 
     fn landlock_abi(&self) -> u32 {

@@ -16,6 +16,10 @@ pub struct SandboxRules<'a> {
     pub protected: &'a [PathBuf],
     /// A writable directory, which may be inside a protected one.
     pub home: Option<&'a Path>,
+    /// A readable directory, which may be inside a protected one.
+    pub trust_directory: Option<&'a Path>,
+    /// Whether [`crate::Platform::isolate_shared_memory`] is known to work.
+    pub can_isolate_shared_memory: bool,
     pub connect_ports: &'a [u16],
     pub listen_ports: &'a [u16],
 }

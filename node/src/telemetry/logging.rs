@@ -22,7 +22,8 @@ use crate::config::{LogConfig, LogFormat};
 const FLUSH_TIMEOUT: Duration = Duration::from_secs(1);
 const WRITER_THREAD: &str = "log-write";
 /// The long-lived threads outside the runtimes. A panic in one of them fails the node.
-const ESSENTIAL_THREADS: [&str; 3] = [WRITER_THREAD, "raft-log", "journal-write"];
+const ESSENTIAL_THREADS: [&str; 4] =
+    [WRITER_THREAD, only1mcp_sandbox::WATCH_THREAD, "raft-log", "journal-write"];
 
 static QUEUE: LazyLock<LogQueue> = LazyLock::new(LogQueue::default);
 /// Set once logging has started.

@@ -1,6 +1,8 @@
 //! Stdio upstreams run in a Landlock sandbox. These tests need a kernel with Landlock.
 
 mod npx;
+mod ordinary;
+mod proxy;
 mod python;
 
 use serde_json::{Value, json};

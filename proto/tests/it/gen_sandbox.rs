@@ -8,6 +8,12 @@ use crate::random::Gen;
 const GROUP: u64 = 540;
 
 impl Gen {
+    pub fn upstream_reset_entry(&self) -> Entry {
+        let mut g = self.separate(GROUP + 1);
+        let Upstream { tenant, id, .. } = g.upstream();
+        g.entry(Command::ResetUpstream { tenant, upstream: id })
+    }
+
     pub fn sandbox_entry(&self) -> Entry {
         let mut g = self.separate(GROUP);
         let sandbox = Sandbox {
@@ -17,6 +23,7 @@ impl Gen {
             connect_ports: g.list(Gen::number32),
             listen_ports: g.list(Gen::number32),
             deny_https: g.flag(),
+            reset_at_ms: 0,
         };
         let handling = Handling { sandbox: Some(Box::new(sandbox)), ..Handling::default() };
         let upstream = Box::new(Upstream { handling, ..g.upstream() });

@@ -23,6 +23,8 @@ pub enum SqlError {
         limits::SQL_MEMORY_BYTES_MAX >> 20
     )]
     Memory,
+    #[error("this node has too little free memory for the query: try again, or ask another node")]
+    NodeMemoryLow,
     #[error("the query has more than {max} {what}")]
     TooLarge { what: &'static str, max: u64 },
 }
@@ -36,6 +38,7 @@ impl SqlError {
             Self::Timeout { .. } => "SQL_TIMEOUT",
             Self::Busy { .. } => "SQL_BUSY",
             Self::Memory => "SQL_MEMORY",
+            Self::NodeMemoryLow => "NODE_MEMORY_LOW",
             Self::TooLarge { .. } => "SQL_TOO_LARGE",
         }
     }
@@ -45,9 +48,11 @@ impl SqlError {
             Self::NotBuilt => Code::Unimplemented,
             Self::Invalid(_) => Code::InvalidArgument,
             Self::Failed(_) => Code::Aborted,
-            Self::Timeout { .. } | Self::Busy { .. } | Self::Memory | Self::TooLarge { .. } => {
-                Code::ResourceExhausted
-            }
+            Self::Timeout { .. }
+            | Self::Busy { .. }
+            | Self::Memory
+            | Self::NodeMemoryLow
+            | Self::TooLarge { .. } => Code::ResourceExhausted,
         }
     }
 
@@ -73,6 +78,7 @@ impl From<EngineExit> for SqlError {
     fn from(exit: EngineExit) -> Self {
         match exit {
             EngineExit::OutOfMemory => Self::Memory,
+            EngineExit::NodeMemoryLow => Self::NodeMemoryLow,
             EngineExit::StackOverflow => Self::Invalid("the query is nested too deeply".to_owned()),
             EngineExit::Other(status) => {
                 Self::Failed(format!("the process that ran the query ended: {status}"))

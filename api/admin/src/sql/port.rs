@@ -23,6 +23,8 @@ pub struct EngineProcess {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum EngineExit {
     OutOfMemory,
+    /// The node ended it to stay within its own memory limit.
+    NodeMemoryLow,
     StackOverflow,
     /// The exit status, as text.
     Other(String),

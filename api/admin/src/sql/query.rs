@@ -97,8 +97,10 @@ impl RunningQuery {
         let slot = timeout_at(deadline, core.ports.sql_slots.acquire(&caller_tenant)).await;
         let slot = slot.map_err(|_| SqlError::Busy { limit_ms })?;
         let process = engine.start(Duration::from_millis(limit_ms));
-        let process = process
-            .map_err(|error| SqlError::Failed(format!("cannot start a process for the query: {error}")))?;
+        let process = process.map_err(|error| match error.kind() {
+            std::io::ErrorKind::OutOfMemory => SqlError::NodeMemoryLow,
+            _ => SqlError::Failed(format!("cannot start a process for the query: {error}")),
+        })?;
         let start = Start { query: text, parameters, now_ms: view.now.0.max(view.state.log_time.0) };
         let (columns, scans) = Default::default();
         let mut running = Self {

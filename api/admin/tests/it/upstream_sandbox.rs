@@ -1,6 +1,8 @@
 //! Which stdio upstreams get a sandbox without asking for one.
 
-use only1mcp_domain::limits::{FEATURE_LEVEL_CONSOLE, FEATURE_LEVEL_PROTECTION};
+use only1mcp_domain::limits::{
+    FEATURE_LEVEL_CONSOLE, FEATURE_LEVEL_INFRASTRUCTURE, FEATURE_LEVEL_PROTECTION,
+};
 use only1mcp_proto::admin as pb;
 use only1mcp_proto::model as m;
 use tonic::Status;
@@ -21,6 +23,36 @@ async fn get(world: &World, id: &str) -> (Option<m::SandboxMode>, pb::SandboxSup
     let answer = world.upstreams(&world.root_key).get_upstream(request).await.unwrap().into_inner();
     let record = answer.record.unwrap();
     (record.upstream.unwrap().sandbox.map(|sandbox| sandbox.mode()), record.sandbox_support.unwrap())
+}
+
+#[tokio::test]
+async fn reset_needs_its_level_and_a_sandbox_and_survives_changes() {
+    let world = World::new().await;
+    let reset = async || {
+        let request = pb::ResetUpstreamRequest { tenant: "acme".into(), upstream: "a".into(), options: None };
+        world.upstreams(&world.root_key).reset_upstream(request).await
+    };
+    let reset_at_ms = async || {
+        let request =
+            pb::GetUpstreamRequest { tenant: "acme".into(), upstream: "a".into(), ..Default::default() };
+        let answer = world.upstreams(&world.root_key).get_upstream(request).await.unwrap().into_inner();
+        answer.record.unwrap().upstream.unwrap().sandbox.unwrap().reset_at_ms
+    };
+    set_level(&world, FEATURE_LEVEL_INFRASTRUCTURE - 1);
+    apply(&world, "a", "").await.unwrap();
+    assert!(reset().await.unwrap_err().message().contains("31"));
+
+    set_level(&world, FEATURE_LEVEL_INFRASTRUCTURE);
+    reset().await.unwrap();
+    let first = reset_at_ms().await;
+    assert!(!apply(&world, "a", "").await.unwrap());
+    assert!(apply(&world, "a", ", sandbox: {write: [/srv]}").await.unwrap());
+    assert!(first > 0 && reset_at_ms().await == first);
+    reset().await.unwrap();
+    assert!(reset_at_ms().await > first);
+
+    apply(&world, "a", ", sandbox: {mode: disabled}").await.unwrap();
+    assert!(reset().await.unwrap_err().message().contains("no home directory"));
 }
 
 #[tokio::test]

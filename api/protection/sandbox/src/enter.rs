@@ -1,16 +1,25 @@
 //! Restricts the current process, and everything that it executes or starts, to a policy.
 
 use std::ffi::OsString;
-use std::fs::{self, DirBuilder};
-use std::io;
-use std::os::unix::fs::DirBuilderExt as _;
 use std::path::{Path, PathBuf};
+use std::{fs, io};
 
 use only1mcp_domain::model::LandlockAbi;
 use only1mcp_platform::SandboxRules;
 
 use crate::Policy;
+use crate::layout::create_private;
 use crate::program::{Lookup, has_relative_path};
+use crate::uv::UvProject;
+
+/// What to execute in the sandbox.
+#[derive(Debug, Default)]
+pub struct Launch {
+    pub command: Vec<OsString>,
+    pub variables: Vec<(&'static str, PathBuf)>,
+    /// Restrictions that may explain a failure of the command.
+    pub notes: Vec<String>,
+}
 
 /// Why a process cannot enter its sandbox. It must not run then.
 #[derive(Debug, thiserror::Error)]
@@ -35,45 +44,82 @@ pub fn kernel_abi() -> LandlockAbi {
     LandlockAbi(only1mcp_platform::current().landlock_abi())
 }
 
+/// Describes what a sandbox on this kernel refuses although its policy allows it.
+pub fn kernel_warning(abi: LandlockAbi) -> Option<&'static str> {
+    (abi == LandlockAbi(1)).then_some(
+        "on this kernel a sandboxed process cannot move files between directories, as uv does: use Linux 5.19 or \
+         newer, or install the server beforehand (SANDBOX_KERNEL_OLD)",
+    )
+}
+
 impl Policy {
-    /// Restricts the calling thread, which must be the only one, for executing `command`. Returns the paths of the
-    /// policy that were not allowed in full, because they contain the node's files.
-    pub fn enter(&self, command: &[OsString]) -> Result<Vec<PathBuf>, SandboxError> {
-        self.enter_on(kernel_abi(), command)
+    /// Restricts the calling thread, which must be the only one, for executing `command`.
+    pub fn enter(
+        &self,
+        command: &[OsString],
+        can_isolate_shared_memory: bool,
+    ) -> Result<Launch, SandboxError> {
+        self.enter_on(kernel_abi(), command, can_isolate_shared_memory)
     }
 
-    fn enter_on(&self, abi: LandlockAbi, command: &[OsString]) -> Result<Vec<PathBuf>, SandboxError> {
+    fn enter_on(
+        &self,
+        abi: LandlockAbi,
+        command: &[OsString],
+        can_isolate_shared_memory: bool,
+    ) -> Result<Launch, SandboxError> {
         if self.is_required && !abi.is_available() {
             return Err(SandboxError::Unavailable);
         }
         let unusable = |path: &Path, error| SandboxError::Home { path: path.to_owned(), error };
         if let Some(home) = &self.home {
-            DirBuilder::new()
-                .recursive(true)
-                .mode(0o700)
-                .create(home)
-                .map_err(|error| unusable(home, error))?;
+            create_private(home).map_err(|error| unusable(home, error))?;
         }
-        let reduced = if abi.is_available() { self.restrict(command)? } else { Vec::new() };
+        // Launchers read settings from the working directory, and fail if they find some that they cannot open.
+        let working_directory = self.home.as_deref().filter(|_| !has_relative_path(command));
+        let mut launch = Launch { command: command.to_vec(), ..Launch::default() };
+        launch.notes.extend(kernel_warning(abi).map(str::to_owned));
+        if abi.is_available() {
+            // In a writable project, an earlier process could have chosen the interpreter, and so what is readable.
+            let project = UvProject::of(command, working_directory.unwrap_or(Path::new(".")))
+                .filter(|project| !project.overlaps(self.write.iter().chain(&self.home)));
+            for path in self.restrict(command, project.as_ref(), can_isolate_shared_memory)? {
+                launch.notes.push(format!("the node's own directories are left out of {}", path.display()));
+            }
+            if let Some((project, home)) = project.zip(self.home.as_ref())
+                && let Err(error) = project.redirect(home, &mut launch)
+            {
+                launch.notes.push(format!("cannot prepare the project for uv: {error}"));
+            }
+        }
         // Only now, because an earlier process may have left a link there. Nor may that keep this one from starting.
         let _ = self.temporary_directory().map(fs::create_dir_all);
-        // Launchers read settings from the working directory, and fail if they find some that they cannot open.
-        if let Some(home) = self.home.as_ref().filter(|_| !has_relative_path(command)) {
+        if let Some(home) = working_directory {
             std::env::set_current_dir(home).map_err(|error| unusable(home, error))?;
         }
-        Ok(reduced)
+        Ok(launch)
     }
 
-    fn restrict(&self, command: &[OsString]) -> Result<Vec<PathBuf>, SandboxError> {
+    /// Returns the paths of the policy that were not allowed in full, because they contain the node's files.
+    fn restrict(
+        &self,
+        command: &[OsString],
+        project: Option<&UvProject>,
+        can_isolate_shared_memory: bool,
+    ) -> Result<Vec<PathBuf>, SandboxError> {
         let search_path = std::env::split_paths(&std::env::var_os("PATH").unwrap_or_default()).collect();
         let lookup = Lookup { search_path, user_home: self.user_home.as_deref() };
-        let installation = if self.home.is_some() { lookup.readable(command) } else { Vec::new() };
+        let mut installation = if self.home.is_some() { lookup.readable(command) } else { Vec::new() };
+        installation
+            .extend(project.iter().flat_map(|project| lookup.readable(&[project.interpreter().into()])));
         let rules = SandboxRules {
             read: &self.read,
             write: &self.write,
             installation: &installation,
             protected: &self.protected,
             home: self.home.as_deref(),
+            trust_directory: self.trust_directory.as_deref(),
+            can_isolate_shared_memory,
             connect_ports: &self.connect_ports,
             listen_ports: &self.listen_ports,
         };
@@ -91,8 +137,19 @@ mod tests {
     #[test]
     fn without_landlock_only_an_optional_sandbox_lets_the_process_start() {
         let required = Policy { is_required: true, ..Policy::default() };
-        assert!(matches!(required.enter_on(LandlockAbi(0), &[]), Err(SandboxError::Unavailable)));
-        assert!(Policy::default().enter_on(LandlockAbi(0), &[]).is_ok());
+        assert!(matches!(required.enter_on(LandlockAbi(0), &[], false), Err(SandboxError::Unavailable)));
+        assert!(Policy::default().enter_on(LandlockAbi(0), &[], false).is_ok());
+    }
+
+    #[test]
+    fn first_landlock_version_is_named_as_a_cause() {
+        let notes = |abi| {
+            std::thread::spawn(move || {
+                Policy::default().enter_on(LandlockAbi(abi), &[], false).unwrap().notes
+            })
+        };
+        assert!(notes(1).join().unwrap()[0].contains("Linux 5.19"));
+        assert!(notes(2).join().unwrap().is_empty());
     }
 
     #[test]
@@ -105,7 +162,7 @@ mod tests {
         let write = vec![own.join("link"), own.join("real"), own.clone()];
         let policy = Policy { is_required: true, read: vec![own.join("link")], write, ..Policy::default() };
         let restricted = std::thread::spawn(move || {
-            policy.enter(&[]).unwrap();
+            policy.enter(&[], false).unwrap();
             fs::write(own.join("real/new"), "").unwrap();
             assert_eq!(fs::write(other.join("new"), "").unwrap_err().kind(), io::ErrorKind::PermissionDenied);
             assert_eq!(fs::read_dir(&other).unwrap_err().kind(), io::ErrorKind::PermissionDenied);
@@ -125,7 +182,7 @@ mod tests {
         let abi = kernel_abi();
         assert!(abi.is_available(), "this test needs a kernel with Landlock");
         let restricted = std::thread::spawn(move || {
-            layout.query_policy(Path::new("/proc/self/exe")).enter(&[]).unwrap();
+            layout.query_policy(Path::new("/proc/self/exe")).enter(&[], false).unwrap();
             assert!(fs::File::open("/proc/self/exe").is_ok());
             assert_eq!(fs::read(&file).unwrap_err().kind(), io::ErrorKind::PermissionDenied);
             assert_eq!(fs::remove_file(&file).unwrap_err().kind(), io::ErrorKind::PermissionDenied);

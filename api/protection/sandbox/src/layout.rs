@@ -1,6 +1,7 @@
 //! Where a node keeps its secrets and the home directories of its upstreams.
 
 use std::collections::BTreeSet;
+use std::os::unix::fs::{DirBuilderExt as _, PermissionsExt as _};
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
@@ -47,8 +48,19 @@ impl Layout {
     /// Returns the sandbox of a query's process, which is `binary`. It is not required: that process also gives up
     /// opening files and sockets, on any kernel.
     pub fn query_policy(&self, binary: &Path) -> Policy {
-        let write = Vec::from_iter(only1mcp_platform::current().oom_score_file().map(Path::to_owned));
-        Policy { read: vec![binary.to_owned()], write, ..self.base_policy() }
+        Policy { read: vec![binary.to_owned()], ..self.base_policy() }
+    }
+
+    /// Stores the CAs that processes are to trust, and returns the file. Calls must not overlap.
+    pub fn write_trust_bundle(&self, pem: &str) -> io::Result<PathBuf> {
+        let directory = self.homes.join("trust");
+        let (file, next) = (directory.join("ca.pem"), directory.join("ca.pem.new"));
+        if !fs::read(&file).is_ok_and(|stored| stored == pem.as_bytes()) {
+            create_private(&directory)?;
+            fs::write(&next, pem)?;
+            fs::rename(&next, &file)?;
+        }
+        Ok(file)
     }
 
     fn base_policy(&self) -> Policy {
@@ -56,11 +68,14 @@ impl Layout {
         Policy { protected, user_home: self.user_home.clone(), ..Policy::default() }
     }
 
-    /// An upstream that was removed and added again gets a new directory.
-    fn home_of(&self, upstream: &Upstream) -> PathBuf {
-        let Upstream { tenant, id, created_at, .. } = upstream;
-        let digest = Sha3::digest(format!("{tenant}/{id}/{}", created_at.0)).to_string();
-        let digest: String = digest.chars().take(DIGEST_CHARS).collect();
+    /// An upstream that was reset, or removed and added again, gets a new directory.
+    pub(crate) fn home_of(&self, upstream: &Upstream) -> PathBuf {
+        let Upstream { tenant, id, created_at, handling, .. } = upstream;
+        let digest =
+            short_digest(&match handling.sandbox.as_ref().map_or(0, |sandbox| sandbox.reset_at_ms) {
+                0 => format!("{tenant}/{id}/{}", created_at.0),
+                reset_at_ms => format!("{tenant}/{id}/{}/{reset_at_ms}", created_at.0),
+            });
         self.homes.join(format!("{HOME_PREFIX}{id}.{digest}"))
     }
 
@@ -91,15 +106,85 @@ impl Layout {
         }
         let mut result = Ok(());
         for home in homes {
-            result = fs::remove_dir_all(home).and(result);
+            let _ = fs::remove_file(marker_of(&home));
+            result = remove_tree(&home).and(result);
         }
         result
     }
 }
 
+/// Returns the file that records whether a home directory has worked. It lies beside it, out of its processes' reach.
+pub(crate) fn marker_of(home: &Path) -> PathBuf {
+    home.with_file_name(format!(".{}", home.file_name().unwrap_or_default().display()))
+}
+
+pub(crate) fn short_digest(text: &str) -> String {
+    Sha3::digest(text).to_string().chars().take(DIGEST_CHARS).collect()
+}
+
+pub(crate) fn create_private(directory: &Path) -> io::Result<()> {
+    fs::DirBuilder::new().recursive(true).mode(0o700).create(directory)
+}
+
+/// Also deletes read-only directories, such as those of Go's module cache.
+pub(crate) fn remove_tree(root: &Path) -> io::Result<()> {
+    if fs::remove_dir_all(root).is_ok() {
+        return Ok(());
+    }
+    let mut left = vec![root.to_owned()];
+    while let Some(path) = left.pop() {
+        if path.symlink_metadata().is_ok_and(|found| found.is_dir()) {
+            fs::set_permissions(&path, fs::Permissions::from_mode(0o700))?;
+            left.extend(fs::read_dir(path)?.flatten().map(|entry| entry.path()));
+        }
+    }
+    fs::remove_dir_all(root)
+}
+
 #[cfg(test)]
-mod tests {
+pub(crate) mod tests {
+    use only1mcp_domain::ids::{TenantId, UpstreamId};
+    use only1mcp_domain::model::{Handling, SessionMode, Transport};
+    use only1mcp_domain::time::TimestampMs;
+
     use super::*;
+
+    pub(crate) fn sample() -> (tempfile::TempDir, Layout, Upstream) {
+        let directory = tempfile::tempdir().unwrap();
+        let layout = Layout { protected: Vec::new(), homes: directory.path().join("homes"), user_home: None };
+        let upstream = Upstream {
+            tenant: TenantId::system(),
+            id: UpstreamId::new("files").unwrap(),
+            description: String::new(),
+            environment: Default::default(),
+            transport: Transport::Stdio { command: "npx".into(), args: Vec::new(), env: Default::default() },
+            session_mode: SessionMode::PerSession,
+            headers: Vec::new(),
+            secrets: None,
+            enabled: true,
+            disabled_tools: Vec::new(),
+            concurrency_max: 1,
+            call_timeout_ms: 1,
+            handling: Handling { sandbox: Some(Box::default()), ..Handling::default() },
+            created_at: TimestampMs(1),
+            updated_at: TimestampMs(1),
+        };
+        (directory, layout, upstream)
+    }
+
+    #[test]
+    fn reset_leaves_nothing_of_the_old_home() {
+        let (_directory, layout, mut upstream) = sample();
+        let old = layout.home_of(&upstream);
+        fs::create_dir_all(old.join("cache/module")).unwrap();
+        fs::set_permissions(old.join("cache"), fs::Permissions::from_mode(0o500)).unwrap();
+        fs::write(marker_of(&old), "").unwrap();
+        for (reset_at_ms, entries) in [(0, 2), (5, 0)] {
+            upstream.handling.sandbox.as_mut().unwrap().reset_at_ms = reset_at_ms;
+            layout.remove_unused_homes(layout.existing_homes(), [&upstream].into_iter()).unwrap();
+            assert_eq!(fs::read_dir(&layout.homes).unwrap().count(), entries);
+        }
+    }
 
     #[test]
     fn only_home_directories_are_removed() {

@@ -1,6 +1,6 @@
 //! What one process may access.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
 
@@ -19,9 +19,21 @@ pub struct Policy {
     pub(crate) user_home: Option<PathBuf>,
     /// An upstream's own directory. Only a process that has one may also read what its command line names.
     pub(crate) home: Option<PathBuf>,
+    /// The directory with the CAs that the node trusts.
+    pub(crate) trust_directory: Option<PathBuf>,
 }
 
 impl Policy {
+    pub fn has_home(&self) -> bool {
+        self.home.is_some()
+    }
+
+    /// Also allows the node's proxies, and the file from [`crate::Layout::write_trust_bundle`].
+    pub fn allow_outbound(&mut self, proxy_ports: &[u16], trust_bundle: Option<&Path>) {
+        self.connect_ports.extend(proxy_ports);
+        self.trust_directory = trust_bundle.and_then(Path::parent).map(Path::to_owned);
+    }
+
     /// Returns the environment variables that point the process to its own directories.
     pub fn variables(&self) -> Vec<(&'static str, PathBuf)> {
         let named = [("HOME", self.home.clone()), ("TMPDIR", self.temporary_directory())];

@@ -1,4 +1,4 @@
-//! `ctl upstream sandbox`, and the same options of `ctl upstream create`.
+//! `ctl upstream sandbox` and `reset`, and the sandbox options of `ctl upstream create`.
 
 use anyhow::{Context as _, ensure};
 use clap::{Args, ValueEnum};
@@ -9,7 +9,8 @@ use serde_json::{Value, json};
 
 use super::command::UpstreamRef;
 use crate::client::session::Session;
-use crate::client::write::ConditionalArgs;
+use crate::client::write::{ConditionalArgs, WriteArgs};
+use crate::parse::time_text;
 
 #[derive(ValueEnum, Clone, Copy, PartialEq, Eq, Debug)]
 enum Mode {
@@ -75,6 +76,7 @@ impl SandboxArgs {
             connect_ports: ports(&self.allow_connect),
             listen_ports: ports(&self.allow_listen),
             deny_https: self.deny_https,
+            reset_at_ms: 0,
         }
     }
 }
@@ -125,6 +127,15 @@ pub(super) async fn set(session: &Session, args: SetSandboxArgs) -> anyhow::Resu
     session.report_write(&what, result, json!({"upstream": id, "mode": mode}))
 }
 
+pub(super) async fn reset(session: &Session, which: UpstreamRef, write: WriteArgs) -> anyhow::Result<()> {
+    let UpstreamRef { id, tenant } = which;
+    let request = pb::ResetUpstreamRequest { options: write.options(), tenant, upstream: id.clone() };
+    let send = || async { session.upstreams().reset_upstream(request.clone()).await };
+    let result = session.send(send).await?.result;
+    let what = format!("upstream {id} is reset; its next start installs it again");
+    session.report_write(&what, result, json!({"upstream": id}))
+}
+
 fn mode_name(sandbox: &m::Sandbox) -> &'static str {
     match sandbox.mode() {
         m::SandboxMode::Required | m::SandboxMode::Unspecified => "required",
@@ -144,6 +155,7 @@ pub(super) fn to_json(upstream: &m::Upstream, support: &pb::SandboxSupport) -> V
         "connect_ports": sandbox.connect_ports,
         "listen_ports": sandbox.listen_ports,
         "deny_https": sandbox.deny_https,
+        "reset_at": (sandbox.reset_at_ms > 0).then(|| time_text(sandbox.reset_at_ms)),
         "landlock_abi": support.landlock_abi,
         "enforced": support.enforced,
         "not_enforced": support.not_enforced,

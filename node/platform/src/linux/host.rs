@@ -2,7 +2,7 @@
 
 use std::fs::{self, File};
 use std::io;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::time::Duration;
 
 use rustix::fs::{FallocateFlags, fallocate};
@@ -11,8 +11,8 @@ use rustix::process::{DumpableBehavior, Resource, Rlimit, set_dumpable_behavior,
 use rustix::thread::{CpuSet, sched_getaffinity, sched_setaffinity};
 use rustix::time::ClockId;
 
-use super::sandbox;
-use crate::{Platform, SandboxRules, clock};
+use super::{sandbox, shared_memory};
+use crate::{Platform, ProcessTree, SandboxRules, clock};
 
 const OOM_SCORE_FILE: &str = "/proc/self/oom_score_adj";
 
@@ -82,8 +82,12 @@ impl Platform for Linux {
         let _ = fs::write(OOM_SCORE_FILE, "1000");
     }
 
-    fn oom_score_file(&self) -> Option<&'static Path> {
-        Some(Path::new(OOM_SCORE_FILE))
+    fn process_tree(&self) -> Option<&'static dyn ProcessTree> {
+        Some(&Self)
+    }
+
+    fn isolate_shared_memory(&self) -> io::Result<()> {
+        shared_memory::isolate()
     }
 
     fn landlock_abi(&self) -> u32 {

@@ -1,6 +1,6 @@
 //! Enforces a sandbox with Landlock, and drops all capabilities.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::{fs, io};
 
 use landlock::{
@@ -10,7 +10,7 @@ use landlock::{
 use rustix::thread::{CapabilitySet, CapabilitySets, set_capabilities};
 
 use super::protected::{Part, Protected};
-use super::system;
+use super::{shared_memory, system};
 use crate::SandboxRules;
 
 /// The newest restrictions that are requested. An older kernel enforces those that it knows.
@@ -26,10 +26,19 @@ pub(super) fn enter(rules: &SandboxRules<'_>) -> io::Result<Vec<PathBuf>> {
     let mut ruleset = empty_ruleset().map_err(io::Error::other)?;
     allow_ports(rules, &mut ruleset).map_err(io::Error::other)?;
     let reduced = allow_paths(rules, &mut ruleset).map_err(io::Error::other)?;
-    if let Some(home) = rules.home {
-        // It lies inside a protected directory, so it does not go through `allow_paths`.
-        let handle = PathFd::new(home).map_err(io::Error::other)?;
-        ruleset = ruleset.add_rule(PathBeneath::new(handle, write_access())).map_err(io::Error::other)?;
+    let is_isolated = rules.can_isolate_shared_memory && !uses_shared_memory_of_host(rules);
+    if is_isolated {
+        shared_memory::isolate()?;
+    }
+    // These may lie inside a protected directory, so they do not go through `allow_paths`.
+    for (directory, access) in [
+        (rules.home, write_access()),
+        (rules.trust_directory, AccessFs::from_read(REQUESTED)),
+        (is_isolated.then_some(Path::new(shared_memory::DIRECTORY)), write_access()),
+    ] {
+        let Some(directory) = directory else { continue };
+        let handle = PathFd::new(directory).map_err(io::Error::other)?;
+        ruleset = ruleset.add_rule(PathBeneath::new(handle, access)).map_err(io::Error::other)?;
     }
     // This also sets `no_new_privs`, so not even root regains capabilities by executing a file.
     if ruleset.restrict_self().map_err(io::Error::other)?.ruleset == RulesetStatus::NotEnforced {
@@ -40,6 +49,12 @@ pub(super) fn enter(rules: &SandboxRules<'_>) -> io::Result<Vec<PathBuf>> {
     set_capabilities(None, CapabilitySets { effective: none, permitted: none, inheritable: none })
         .map_err(io::Error::other)?;
     Ok(reduced)
+}
+
+/// Whether a directory of its own would hide a path that the process may use.
+fn uses_shared_memory_of_host(rules: &SandboxRules<'_>) -> bool {
+    let paths = [rules.read, rules.write, rules.installation].into_iter().flatten().map(PathBuf::as_path);
+    paths.chain(rules.home).flat_map(fs::canonicalize).any(|path| path.starts_with(shared_memory::DIRECTORY))
 }
 
 fn allow_paths(rules: &SandboxRules<'_>, ruleset: &mut RulesetCreated) -> Result<Vec<PathBuf>, RulesetError> {

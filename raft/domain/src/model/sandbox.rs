@@ -36,6 +36,8 @@ pub struct Sandbox {
     pub connect_ports: Vec<u32>,
     pub listen_ports: Vec<u32>,
     pub deny_https: bool,
+    /// When its home directories were last replaced by empty ones; 0 if never. Only `ResetUpstream` changes it.
+    pub reset_at_ms: u64,
 }
 
 /// The version of a kernel's Landlock interface; 0 without Landlock.
@@ -59,6 +61,16 @@ impl Sandbox {
     pub fn outbound_ports(&self) -> Vec<u16> {
         let named = self.connect_ports.iter().filter_map(|port| u16::try_from(*port).ok());
         named.chain((!self.deny_https).then_some(HTTPS_PORT)).collect()
+    }
+}
+
+impl super::Upstream {
+    /// Takes over the last reset of the stored record, so that a change keeps the home directories.
+    pub fn keep_reset_of(&mut self, stored: Option<&Self>) {
+        if let Some(sandbox) = &mut self.handling.sandbox {
+            let old = stored.and_then(|old| old.handling.sandbox.as_deref());
+            sandbox.reset_at_ms = old.map_or(0, |old| old.reset_at_ms);
+        }
     }
 }
 

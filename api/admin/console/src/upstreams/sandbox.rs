@@ -5,7 +5,23 @@ use only1mcp_design::{Card, Tone, badge, facts};
 use only1mcp_proto::admin as pb;
 use only1mcp_proto::model::{self, SandboxMode};
 
+use super::detail::Subject;
 use super::settings::names;
+use crate::visit::Visit;
+use crate::widgets::ctl_command;
+
+/// Returns nothing for an upstream without a home directory.
+pub(super) fn reset_button(visit: &Visit, subject: &Subject) -> Markup {
+    let model::Upstream { id, sandbox, .. } = &subject.upstream;
+    if sandbox.as_ref().is_none_or(|sandbox| sandbox.mode() == SandboxMode::Disabled) {
+        return Markup::default();
+    }
+    let effect = html! {
+        p { "Every node ends its processes and deletes its home directory, with all that it has installed or stored there." }
+        (ctl_command(&["upstream", "reset", id, "--tenant", &visit.tenant]))
+    };
+    visit.confirm(&subject.action("reset"), "danger", "Reset", &format!("Reset {id}?"), effect)
+}
 
 fn ports<'a>(ports: impl Iterator<Item = &'a u32>) -> Markup {
     let ports: Vec<String> = ports.map(u32::to_string).collect();

@@ -3,8 +3,10 @@
 use std::ffi::{OsStr, OsString};
 use std::path::Path;
 use std::process::Stdio;
+use std::sync::Arc;
 
 use only1mcp_domain::model::{Transport, Upstream};
+use only1mcp_sandbox::ChildStatus;
 use tokio::process::{Child, Command};
 
 use crate::ports::Confinement;
@@ -17,7 +19,10 @@ const NAME_CHARS_MAX: usize = 128;
 
 /// Starts the upstream's process.
 /// Errors: there is no such executable, or it cannot be started.
-pub(super) fn start(upstream: &Upstream, confined: Option<&Confinement>) -> Result<Child, UpstreamError> {
+pub(super) fn start(
+    upstream: &Upstream,
+    confined: Option<&Confinement>,
+) -> Result<(Child, Option<Arc<ChildStatus>>), UpstreamError> {
     let Transport::Stdio { command: program, args, env } = &upstream.transport else {
         return Err(UpstreamError::Connect { why: "it is not a stdio upstream" });
     };
@@ -35,7 +40,12 @@ pub(super) fn start(upstream: &Upstream, confined: Option<&Confinement>) -> Resu
     };
     child.args(args).env_clear();
     child.envs(ENVIRONMENT.iter().filter_map(|name| Some((name, std::env::var_os(name)?))));
-    child.envs(confined.into_iter().flat_map(|confined| confined.variables.clone()));
+    // Programs disagree on whether `https_proxy` or `HTTPS_PROXY` wins, so the upstream's replaces both.
+    let is_replaced = |name: &str| {
+        name.to_ascii_lowercase().ends_with("_proxy") && env.keys().any(|own| own.eq_ignore_ascii_case(name))
+    };
+    let of_node = confined.into_iter().flat_map(|confined| confined.variables.clone());
+    child.envs(of_node.filter(|(name, _)| !is_replaced(name)));
     for (name, value) in env {
         // Neither the loader's variables nor test settings may affect the process that sets up the sandbox.
         let is_deferred = name.starts_with("LD_") || name.starts_with("ONLY1MCP_TEST_");
@@ -45,11 +55,33 @@ pub(super) fn start(upstream: &Upstream, confined: Option<&Confinement>) -> Resu
     child.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).kill_on_drop(true);
     // Its own process group, so that processes that it starts end with it.
     child.process_group(0);
-    child.spawn().map_err(|error| {
+    let started = match confined {
+        None => child.spawn().map(|child| (child, None)),
+        Some(confined) => {
+            let name = format!("upstream {}/{}", upstream.tenant, upstream.id);
+            confined.children.start(name, &mut child).map(|(child, status)| (child, Some(status)))
+        }
+    };
+    started.map_err(|error| {
         tracing::warn!(upstream = %upstream.id, %error, "cannot start an upstream's process");
-        let why = format!("its program {} cannot be started: {}", quoted(program), error.kind());
+        let why = match error.kind() {
+            std::io::ErrorKind::OutOfMemory => {
+                "NODE_MEMORY_LOW: the node has too little free memory for another process; try again later"
+                    .to_owned()
+            }
+            kind => format!("its program {} cannot be started: {kind}", quoted(program)),
+        };
         UpstreamError::Program { why, stderr: None }
     })
+}
+
+/// Returns the upstream with the node's secrets among its variables, so that they are redacted like its own.
+pub(super) fn with_node_secrets(upstream: &Upstream, confined: Option<&Confinement>) -> Upstream {
+    let mut upstream = upstream.clone();
+    if let (Transport::Stdio { env, .. }, Some(confined)) = (&mut upstream.transport, confined) {
+        env.extend(confined.secrets.iter().map(|secret| (secret.clone(), secret.clone())));
+    }
+    upstream
 }
 
 /// Whether the executable exists. Checked here, because a confined process is started by a wrapper, which always
@@ -99,9 +131,9 @@ mod tests {
         let confined = Confinement {
             program: "/bin/sh".into(),
             args: vec!["-c".into(), script.into()],
-            variables: Vec::new(),
+            ..Confinement::default()
         };
-        let child = start(&crate::upstream::state::tests::upstream(transport), Some(&confined)).unwrap();
+        let (child, _) = start(&crate::upstream::state::tests::upstream(transport), Some(&confined)).unwrap();
         assert_eq!(child.wait_with_output().await.unwrap().stdout, b",/srv/lib,kept\n");
     }
 

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use only1mcp_domain::model::Upstream;
+use only1mcp_sandbox::Policy;
 use tokio::io::{AsyncRead, AsyncWriteExt as _};
 use tokio::process::{Child, ChildStdin};
 use tokio::sync::mpsc;
@@ -24,6 +25,8 @@ use crate::upstream::{Exchange, Inbound, UpstreamError, process};
 
 /// The most messages that wait for the child to read them.
 const OUTBOUND_MAX: usize = 64;
+const EVICTED: &str =
+    "NODE_MEMORY_LOW: the node ran low on memory and ended its process, which used the most";
 
 #[derive(Clone)]
 pub(crate) struct StdioLink {
@@ -32,6 +35,8 @@ pub(crate) struct StdioLink {
     stderr_log: Arc<StderrLog>,
     /// Cancelled once the process has ended and its standard error was read to the end.
     over: CancellationToken,
+    /// Cancelled once the process can no longer open a file that its sandbox allows.
+    pub(super) outdated: CancellationToken,
 }
 
 pub(crate) struct StdioOptions {
@@ -46,7 +51,7 @@ pub(crate) struct StdioOptions {
 impl StdioLink {
     /// Starts the process and the one task that owns it.
     pub(crate) fn start(upstream: &Upstream, options: StdioOptions) -> Result<Self, UpstreamError> {
-        let mut child = process::start(upstream, options.confined.as_ref())?;
+        let (mut child, watched) = process::start(upstream, options.confined.as_ref())?;
         let broken = UpstreamError::Connect { why: "its process has no standard streams" };
         let (Some(stdin), Some(stdout), Some(mut stderr)) =
             (child.stdin.take(), child.stdout.take(), child.stderr.take())
@@ -57,11 +62,18 @@ impl StdioLink {
         let link = Self {
             outbound,
             pending: PendingExchanges::default(),
-            stderr_log: Arc::new(StderrLog::new(upstream)),
+            stderr_log: Arc::new(StderrLog::new(&process::with_node_secrets(
+                upstream,
+                options.confined.as_ref(),
+            ))),
+            outdated: CancellationToken::new(),
             over: CancellationToken::new(),
         };
         let (pending, stderr_log, over) = (link.pending.clone(), link.stderr_log.clone(), link.over.clone());
         let name = upstream.id.to_string();
+        // A new process would cost a stateful session its state.
+        let policy = options.confined.as_ref().and_then(|confined| confined.policy.clone());
+        let replaced = watch_files(policy.filter(|_| !upstream.handling.stateful), link.outdated.clone());
         let tasks = options.tasks.clone();
         tasks.spawn(async move {
             let _over = over.drop_guard();
@@ -71,6 +83,7 @@ impl StdioLink {
                 () = async { write(stdin, waiting).await; sleep(options.exit).await } => true,
                 // A child may close its standard error and continue.
                 () = async { stderr_log.collect(&mut stderr, &name).await; std::future::pending().await } => true,
+                () = replaced => true,
                 () = options.closed.cancelled() => false,
             };
             // `write` owned the child's input, which is closed by now. The connection is not used for new requests any
@@ -82,10 +95,11 @@ impl StdioLink {
             let rest_of_stderr = timeout(options.exit.saturating_mul(2), stderr_log.collect(&mut stderr, &name));
             let (status, _) = tokio::join!(end(child, options.exit), rest_of_stderr);
             if is_wanted {
-                let how = status.map_or_else(
-                    || "its process closed its standard streams".to_owned(),
-                    |status| format!("its process ended with {status}"),
-                );
+                let how = match status {
+                    _ if watched.is_some_and(|watched| watched.is_evicted()) => EVICTED.to_owned(),
+                    Some(status) => format!("its process ended with {status}"),
+                    None => "its process closed its standard streams".to_owned(),
+                };
                 tracing::warn!(upstream = name, how, "an upstream's process ended");
                 // It can quote the arguments of calls, which nothing could erase from a log.
                 tracing::debug!(upstream = name, said = stderr_log.for_log(), "its last output");
@@ -123,8 +137,27 @@ impl StdioLink {
             UpstreamError::TimedOut => "its process did not answer in time".to_owned(),
             other => return other,
         };
-        UpstreamError::Program { why, stderr: Some(self.stderr_log.for_operators().unwrap_or_default()) }
+        UpstreamError::Program { why, stderr: Some(self.printed()) }
     }
+
+    pub(super) fn printed(&self) -> String {
+        self.stderr_log.for_operators().unwrap_or_default()
+    }
+
+    /// Waits until the process has ended. Returns false if the node ended it.
+    pub(super) async fn ended_by_itself(&self) -> bool {
+        self.over.cancelled().await;
+        matches!(self.pending.ended(), Some(UpstreamError::Ended { how }) if how != EVICTED)
+    }
+}
+
+/// Never returns.
+async fn watch_files(policy: Option<Policy>, outdated: CancellationToken) {
+    if let Some(policy) = policy.filter(|_| only1mcp_sandbox::kernel_abi().is_available()) {
+        policy.file_replaced().await;
+        outdated.cancel();
+    }
+    std::future::pending().await
 }
 
 /// Ends a process whose input is closed. It may end by itself for a moment, then it is killed with all processes that

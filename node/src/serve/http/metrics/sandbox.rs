@@ -5,6 +5,7 @@ use std::fmt;
 use only1mcp_domain::State;
 use only1mcp_domain::model::{SandboxMode, Transport};
 use prometheus_client::metrics::MetricType;
+use prometheus_client::metrics::counter::ConstCounter;
 use prometheus_client::metrics::gauge::ConstGauge;
 
 use super::{Writer, count_to_f64};
@@ -12,6 +13,10 @@ use super::{Writer, count_to_f64};
 pub(super) fn write(state: &State, writer: &mut Writer<'_>) -> fmt::Result {
     let help = "Version of Landlock in this node's kernel; 0: none";
     writer.gauge("sandbox_landlock_abi", help, None, f64::from(only1mcp_sandbox::kernel_abi().0))?;
+    let actions = only1mcp_sandbox::memory_actions().into_iter();
+    let series = actions.map(|(action, count)| ([("action", action)], ConstCounter::new(count)));
+    let help = "Child processes that were ended or refused because memory was low";
+    writer.series("children_memory_low", help, MetricType::Counter, series)?;
     let upstreams = state.upstreams.values().map(|record| &record.value);
     let modes: Vec<SandboxMode> = upstreams
         .filter(|upstream| upstream.enabled && matches!(upstream.transport, Transport::Stdio { .. }))

@@ -5,7 +5,9 @@ use crate::apply::json::Object;
 use crate::apply::records::{sum, texts};
 use crate::apply::validate::{Check, distinct, ensure, filled, list};
 use crate::limits;
-use crate::model::{Sandbox, Transport, Upstream};
+use crate::model::{Sandbox, SandboxMode, Transport, Upstream};
+use crate::outcome::Rejection;
+use crate::time::TimestampMs;
 
 /// An upper bound on the stored size of a port number.
 const PORT_BYTES: usize = 5;
@@ -23,6 +25,22 @@ pub(super) fn describe(sandbox: &Sandbox) -> Object {
         .some_texts("connect_ports", sandbox.connect_ports.iter().map(u32::to_string))
         .some_texts("listen_ports", sandbox.listen_ports.iter().map(u32::to_string))
         .set_flag("deny_https", sandbox.deny_https)
+        .optional_number("reset_at_ms", Some(sandbox.reset_at_ms).filter(|at| *at > 0))
+}
+
+/// Returns the record that makes every node use a new home directory.
+pub(super) fn reset(old: &Upstream, now: TimestampMs) -> Result<Upstream, Rejection> {
+    ensure(
+        old.sandbox_mode() != SandboxMode::Disabled,
+        "upstream",
+        "has no home directory to reset: only a command in a sandbox has one",
+    )?;
+    let mut new = Upstream { updated_at: now, ..old.clone() };
+    if let Some(sandbox) = &mut new.handling.sandbox {
+        // The time names the directory, so it never repeats.
+        sandbox.reset_at_ms = now.0.max(sandbox.reset_at_ms.saturating_add(1));
+    }
+    Ok(new)
 }
 
 pub(super) fn check(upstream: &Upstream, sandbox: &Sandbox) -> Check {

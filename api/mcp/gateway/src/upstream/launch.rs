@@ -1,0 +1,117 @@
+//! Starts a link and does its handshake. A process that may be installing its server starts alone, and outlasts the
+//! caller that needed it: a launcher that is killed halfway leaves a broken installation.
+
+use std::sync::Arc;
+
+use only1mcp_domain::model::Transport;
+use only1mcp_sandbox::Turn;
+use tokio::sync::oneshot;
+use tokio::time::{Duration, sleep, timeout};
+use tokio_util::sync::CancellationToken;
+
+use crate::config::ms;
+use crate::upstream::link::{ReadyLink, StartedLink};
+use crate::upstream::{Connector, InitializeParams, Replica, UpstreamError, UpstreamState};
+
+const RECORD_CHECK_INTERVAL: Duration = Duration::from_millis(500);
+const STILL_STARTING: &str = "its process did not answer in time, and may still be installing the server";
+
+pub(super) async fn launch(
+    state: &Arc<UpstreamState>,
+    replica: &Replica,
+    connector: &Connector,
+    initialize: &InitializeParams,
+    closed: CancellationToken,
+) -> Result<ReadyLink, UpstreamError> {
+    let is_process = matches!(state.upstream.transport, Transport::Stdio { .. });
+    let within =
+        ms(if is_process { connector.config.process_start_ms_max } else { connector.config.connect_ms_max });
+    if let Some(spare) = state.take_spare(connector) {
+        return Box::pin(spare.ending_with(closed).handshake(connector, initialize, within)).await;
+    }
+    let start = |closed| StartedLink::new(state, replica, connector, initialize.caller.clone(), closed);
+    let still_starting = |stderr| UpstreamError::Program { why: STILL_STARTING.to_owned(), stderr };
+    let turn = if is_process {
+        let waited =
+            closed.run_until_cancelled(timeout(within, connector.access.start_turn(&state.upstream))).await;
+        waited.ok_or(UpstreamError::Closed)?.map_err(|_| still_starting(None))?
+    } else {
+        None
+    };
+    let Some(turn) = turn else {
+        return Box::pin(start(closed)?.handshake(connector, initialize, within)).await;
+    };
+    let own = connector.stop.child_token();
+    let started = start(own.clone())?;
+    let (process, is_installed, (answer, answered)) =
+        (started.process(), turn.is_installed(), oneshot::channel());
+    let alone = SoleStart {
+        state: state.clone(),
+        connector: connector.clone(),
+        initialize: initialize.clone(),
+        within: if is_installed { within } else { ms(connector.config.installation_ms_max) },
+        own,
+        closed: closed.clone(),
+    };
+    connector.tasks.spawn(alone.run(started, turn, answer));
+    tokio::select! {
+        ready = answered => ready.unwrap_or(Err(UpstreamError::Closed)),
+        () = closed.cancelled() => Err(UpstreamError::Closed),
+        () = sleep(within), if !is_installed => Err(still_starting(process.map(|process| process.printed()))),
+    }
+}
+
+struct SoleStart {
+    state: Arc<UpstreamState>,
+    connector: Connector,
+    initialize: InitializeParams,
+    within: Duration,
+    /// Ends the process.
+    own: CancellationToken,
+    /// The caller's token, which counts only after the handshake.
+    closed: CancellationToken,
+}
+
+impl SoleStart {
+    async fn run(
+        self,
+        started: StartedLink,
+        turn: Turn,
+        answer: oneshot::Sender<Result<ReadyLink, UpstreamError>>,
+    ) {
+        let _ends_process = self.own.clone().drop_guard();
+        match answer.send(self.handshake(started, turn).await) {
+            Ok(()) => {
+                self.own.run_until_cancelled(self.closed.cancelled()).await;
+            }
+            Err(Ok(_)) => self.state.succeeded(),
+            Err(Err(UpstreamError::Closed)) => {}
+            Err(Err(error)) => self.state.handshake_failed(&error),
+        }
+    }
+
+    async fn handshake(&self, started: StartedLink, turn: Turn) -> Result<ReadyLink, UpstreamError> {
+        let process = started.process();
+        let ready = tokio::select! {
+            ready = Box::pin(started.handshake(&self.connector, &self.initialize, self.within)) => ready,
+            () = self.record_changed() => Err(UpstreamError::Closed),
+        };
+        if ready.is_ok() {
+            turn.answered().await;
+        } else if let Some(process) = process
+            && process.ended_by_itself().await
+        {
+            turn.failed();
+        }
+        ready
+    }
+
+    async fn record_changed(&self) {
+        loop {
+            sleep(RECORD_CHECK_INTERVAL).await;
+            if !self.connector.access.is_current(&self.state.upstream) {
+                return;
+            }
+        }
+    }
+}
