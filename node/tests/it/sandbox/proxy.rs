@@ -67,7 +67,10 @@ pub(super) async fn launchers_use_the_nodes_proxy_and_ca(cluster: &mut Cluster) 
         format!("python -c \"import urllib.request as r; r.urlopen('{url}/python')\""),
         format!("node -e \"fetch('{url}/node')\""),
         format!("npm view sample --no-update-notifier --fetch-retries 0 --registry {url}/npm"),
-        format!("pip download sample --disable-pip-version-check --retries 0 --index-url {url}/pip"),
+        // pip's default verifier cannot check an IP address through a proxy.
+        format!(
+            "pip download sample --use-deprecated=legacy-certs --disable-pip-version-check --retries 0 --index-url {url}/pip"
+        ),
         format!("uvx --no-config --no-python-downloads --default-index {url}/uvx sample"),
     ] {
         let printed = trusted.run(&command).await;
