@@ -35,7 +35,7 @@ fn exposing_call(g: &mut Gen) -> ExposingCall {
 }
 
 #[track_caller]
-fn assert_stored(name: &str, record: impl Into<AnyRecord>) {
+pub fn assert_stored(name: &str, record: impl Into<AnyRecord>) {
     let row = RowValue::from(Versioned { revision: 7, value: record });
     let stored = golden(format!("row.{name}.v1.hex"), &encode_row(&row));
     assert_eq!(decode_row(row.key().table().unwrap(), &stored).unwrap(), row);

@@ -272,7 +272,7 @@ fn plain_records_keep_their_bytes() {
         "approval" => vec![15],
         "credential" => vec![10],
         "login_policy" => vec![13],
-        "provider" => vec![15, 37],
+        "provider" => vec![15, 37, 39],
         "schedule" => vec![22],
         "sender" => vec![7],
         "sink" => vec![39],
