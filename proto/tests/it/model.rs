@@ -87,6 +87,35 @@ fn new_value_wins_and_new_header_needs_one() {
 }
 
 #[test]
+fn added_replica_gets_no_stored_secrets() {
+    let mut stored = Upstream { transport: Transport::Http { url: "https://a.test".into() }, ..upstream() };
+    stored.handling.replicas = vec!["https://b.test".into()];
+    let edit = |replicas: Vec<String>| {
+        let mut edited = model::Upstream { replicas, ..model::Upstream::redacted(&stored) };
+        edited.fill_secrets_from(&stored);
+        Upstream::try_from(edited)
+    };
+    assert_eq!(edit(model::Upstream::redacted(&stored).replicas).unwrap(), stored);
+    assert_eq!(edit(Vec::new()).unwrap().headers, stored.headers);
+    assert!(edit(vec!["https://c.test".into()]).is_err());
+}
+
+#[test]
+fn client_key_is_hidden_and_kept_while_the_same_servers_are_trusted() {
+    let mut stored = upstream();
+    let tls = stored.handling.tls.insert(Box::default());
+    (tls.certificate_authority, tls.pins) = ("ca".to_owned(), vec!["pin".to_owned()]);
+    (tls.client_certificate, tls.client_key) = ("chain".to_owned(), "hidden".to_owned());
+    assert!(!format!("{:?}", model::Upstream::with_secrets(&stored)).contains("hidden"));
+    let [mut same, mut unpinned] = [(); 2].map(|()| model::Upstream::redacted(&stored));
+    same.fill_secrets_from(&stored);
+    assert_eq!(Upstream::try_from(same).unwrap(), stored);
+    unpinned.tls.as_mut().unwrap().pins.clear();
+    unpinned.fill_secrets_from(&stored);
+    assert!(unpinned.tls.unwrap().client_key.is_none() && unpinned.headers[0].value.is_none());
+}
+
+#[test]
 fn changed_destination_gets_no_stored_secrets() {
     let mut edited = model::Upstream::redacted(&upstream());
     if let Some(model::transport::Kind::Stdio(stdio)) = edited.transport.as_mut().unwrap().kind.as_mut() {

@@ -39,6 +39,8 @@ pub const SLUG_BYTES_MAX: usize = 32;
 pub const NAME_BYTES_MAX: usize = 128;
 /// Display names and short free text, in bytes.
 pub const LABEL_BYTES_MAX: usize = 256;
+/// Rotations of the archive's key. Every key stays, as its segments do.
+pub const ARCHIVE_ROTATIONS_MAX: usize = 1_024;
 /// Descriptions, in bytes.
 pub const DESCRIPTION_BYTES_MAX: usize = 1_024;
 /// A tool name or pattern, in bytes.
@@ -250,6 +252,8 @@ pub const URL_BYTES_MAX: usize = 2_048;
 pub const ARGUMENT_BYTES_MAX: usize = 1_024;
 /// Secret headers of one upstream.
 pub const UPSTREAM_HEADERS_MAX: usize = 32;
+/// URLs of one upstream, the first one included.
+pub const UPSTREAM_REPLICAS_MAX: usize = 64;
 /// The value of a secret header, in bytes.
 pub const HEADER_VALUE_BYTES_MAX: usize = 4_096;
 /// The highest `concurrency_max` of an upstream: its calls in flight on one node.

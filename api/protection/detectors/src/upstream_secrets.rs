@@ -93,9 +93,9 @@ fn candidates(upstream: &Upstream) -> Vec<Candidate<'_>> {
     named.extend(upstream.handling.oauth.iter().map(|oauth| ("client_secret", oauth.client_secret.as_str())));
     let mut all = Vec::new();
     match &upstream.transport {
-        Transport::Http { url } => {
-            named.push(("url", url.as_str()));
-            all.extend(path_keys(url).map(|value| Candidate {
+        Transport::Http { .. } => {
+            named.extend(upstream.urls().map(|url| ("url", url)));
+            all.extend(upstream.urls().flat_map(path_keys).map(|value| Candidate {
                 name: "url",
                 class: CredentialName::Token,
                 value,

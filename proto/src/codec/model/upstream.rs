@@ -3,10 +3,12 @@
 use std::collections::BTreeMap;
 
 use only1mcp_domain::model::{
-    Environment, Handling, HeaderSecret, OAuth, Sandbox, SandboxMode, SessionMode, Transport, Upstream,
+    Environment, Handling, HeaderSecret, Sandbox, SandboxMode, SessionMode, Transport, Upstream,
 };
 use only1mcp_domain::time::TimestampMs;
 
+use super::upstream_oauth::{read_oauth, write_oauth};
+use super::upstream_tls;
 use crate::codec::error::DecodeError;
 use crate::codec::parts::{Decoded, Text as _, enumeration, record, required, text, wire_enum};
 use crate::model;
@@ -56,59 +58,16 @@ impl TryFrom<model::Transport> for Transport {
     }
 }
 
-fn write_oauth(oauth: &OAuth) -> model::UpstreamOauth {
-    let OAuth { flow, client_id, client_secret, scopes, issuer, authorize_url, token_url, audience, address } =
-        oauth.clone();
-    let (flow, client_secret) = (flow.to_wire(), Some(client_secret).filter(|secret| !secret.is_empty()));
-    model::UpstreamOauth {
-        flow,
-        client_id,
-        client_secret,
-        scopes,
-        issuer,
-        authorize_url,
-        token_url,
-        audience,
-        address,
-    }
-}
-
-fn read_oauth(wire: model::UpstreamOauth) -> Decoded<Box<OAuth>> {
-    let model::UpstreamOauth {
-        flow,
-        client_id,
-        client_secret,
-        scopes,
-        issuer,
-        authorize_url,
-        token_url,
-        audience,
-        address,
-    } = wire;
-    let (flow, client_secret) = (text("UpstreamOauth.flow", &flow)?, client_secret.unwrap_or_default());
-    Ok(Box::new(OAuth {
-        flow,
-        client_id,
-        client_secret,
-        scopes,
-        issuer,
-        authorize_url,
-        token_url,
-        audience,
-        address,
-    }))
-}
-
 fn write_sandbox(sandbox: &Sandbox) -> model::Sandbox {
-    let Sandbox { mode, read, write, connect_ports, listen_ports, deny_https } = sandbox.clone();
+    let Sandbox { mode, read, write, connect_ports, listen_ports, deny_https, reset_at_ms } = sandbox.clone();
     let mode = model::SandboxMode::from(mode).into();
-    model::Sandbox { mode, read, write, connect_ports, listen_ports, deny_https }
+    model::Sandbox { mode, read, write, connect_ports, listen_ports, deny_https, reset_at_ms }
 }
 
 fn read_sandbox(wire: model::Sandbox) -> Decoded<Box<Sandbox>> {
-    let model::Sandbox { mode, read, write, connect_ports, listen_ports, deny_https } = wire;
+    let model::Sandbox { mode, read, write, connect_ports, listen_ports, deny_https, reset_at_ms } = wire;
     let mode = enumeration::<model::SandboxMode, _>("Sandbox.mode", mode)?;
-    Ok(Box::new(Sandbox { mode, read, write, connect_ports, listen_ports, deny_https }))
+    Ok(Box::new(Sandbox { mode, read, write, connect_ports, listen_ports, deny_https, reset_at_ms }))
 }
 
 impl model::Upstream {
@@ -137,9 +96,11 @@ impl model::Upstream {
             silence_timeout_ms: upstream.handling.silence_timeout_ms,
             oauth: upstream.handling.oauth.as_deref().map(write_oauth).map(Box::new),
             openapi: upstream.handling.openapi.clone(),
+            replicas: upstream.handling.replicas.clone(),
             forward_headers: upstream.handling.forward_headers.clone(),
             identity_header: upstream.handling.identity_header.clone(),
             sandbox: upstream.handling.sandbox.as_deref().map(write_sandbox).map(Box::new),
+            tls: upstream.handling.tls.as_deref().map(upstream_tls::write),
             created_at_ms: upstream.created_at.0,
             updated_at_ms: upstream.updated_at.0,
             secrets: upstream.secrets.as_ref().map(Into::into),
@@ -148,6 +109,9 @@ impl model::Upstream {
 
     /// Replaces the values of headers and environment variables.
     pub fn replace_secrets(&mut self, replacement: impl Fn(&str) -> String) {
+        if let Some(tls) = &mut self.tls {
+            tls.client_key = tls.client_key.as_deref().map(&replacement);
+        }
         if let Some(oauth) = &mut self.oauth {
             oauth.client_secret = oauth.client_secret.as_deref().map(&replacement);
         }
@@ -171,6 +135,9 @@ impl model::Upstream {
         if let Some(oauth) = &mut wire.oauth {
             oauth.client_secret = None;
         }
+        if let Some(tls) = &mut wire.tls {
+            tls.client_key = None;
+        }
         wire.secrets = None;
         wire
     }
@@ -180,8 +147,19 @@ impl model::Upstream {
     /// command and arguments, are the stored ones. Otherwise someone who may edit an upstream could have its secrets
     /// sent elsewhere. The conversion refuses values that are still missing.
     pub fn fill_secrets_from(&mut self, stored: &Upstream) {
+        if !self.replicas.iter().all(|url| stored.handling.replicas.contains(url)) {
+            return;
+        }
         if !self.same_destination(&stored.transport) || self.openapi != stored.handling.openapi {
             return;
+        }
+        if !upstream_tls::same_trust(self.tls.as_deref(), stored.handling.tls.as_deref()) {
+            return;
+        }
+        if let (Some(new), Some(old)) = (&mut self.tls, &stored.handling.tls)
+            && !new.client_certificate.is_empty()
+        {
+            new.client_key.get_or_insert_with(|| old.client_key.clone());
         }
         if let (Some(new), Some(old)) = (&mut self.oauth, &stored.handling.oauth)
             && (&new.client_id, &new.issuer, &new.token_url) == (&old.client_id, &old.issuer, &old.token_url)
@@ -252,7 +230,9 @@ impl TryFrom<model::Upstream> for Upstream {
                 warm: wire.warm,
                 silence_timeout_ms: wire.silence_timeout_ms,
                 oauth: wire.oauth.map(|oauth| read_oauth(*oauth)).transpose()?,
+                tls: wire.tls.map(|tls| upstream_tls::read(*tls)),
                 openapi: wire.openapi,
+                replicas: wire.replicas,
                 forward_headers: wire.forward_headers,
                 identity_header: wire.identity_header,
                 sandbox: wire.sandbox.map(|sandbox| read_sandbox(*sandbox)).transpose()?,

@@ -53,8 +53,11 @@ pub struct Handling {
     pub forward_headers: Vec<String>,
     /// The header in which calls carry a signed JWT that identifies the caller; empty for none.
     pub identity_header: String,
+    /// Further URLs that serve the same as the transport's. Needs feature level 31.
+    pub replicas: Vec<String>,
     /// What its process may access. `None` for a stdio upstream from before feature level 23, which runs unrestricted.
     pub sandbox: Option<Box<Sandbox>>,
+    pub tls: Option<Box<super::UpstreamTls>>,
 }
 
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -92,6 +95,10 @@ impl Handling {
         ["https://", "http://"].iter().any(|scheme| self.openapi.starts_with(scheme)).then_some(&self.openapi)
     }
 
+    pub fn redacted_replicas(&self) -> Vec<String> {
+        self.replicas.iter().map(|url| crate::redact::address(url)).collect()
+    }
+
     /// Names the OpenAPI document without what may be secret.
     pub fn redacted_openapi(&self) -> String {
         if self.openapi.is_empty() {
@@ -103,6 +110,15 @@ impl Handling {
 }
 
 impl Upstream {
+    /// Returns the URLs of all replicas, the transport's first. A process has none.
+    pub fn urls(&self) -> impl Iterator<Item = &str> {
+        let first = match &self.transport {
+            Transport::Http { url } => Some(url),
+            Transport::Stdio { .. } => None,
+        };
+        first.into_iter().chain(&self.handling.replicas).map(String::as_str)
+    }
+
     /// Whether each caller has its own token, so that one caller's data must not be shown to another.
     pub fn is_personal(&self) -> bool {
         self.handling.oauth.as_ref().is_some_and(|oauth| oauth.flow != Flow::ClientCredentials)
@@ -114,7 +130,11 @@ impl Upstream {
 
     /// The record as shown to users who may not change it.
     pub fn with_redacted_addresses(&self) -> Self {
-        let handling = Handling { openapi: self.handling.redacted_openapi(), ..self.handling.clone() };
+        let handling = Handling {
+            openapi: self.handling.redacted_openapi(),
+            replicas: self.handling.redacted_replicas(),
+            ..self.handling.clone()
+        };
         Self { transport: self.transport.redacted(), handling, ..self.clone() }
     }
 }

@@ -22,7 +22,9 @@ impl Secrets {
     /// upstream.
     pub fn all(upstream: &Upstream) -> Self {
         match &upstream.transport {
-            Transport::Http { url } => Self::new(stored_values(upstream), hidden_parts(url)),
+            Transport::Http { .. } => {
+                Self::new(stored_values(upstream), upstream.urls().flat_map(hidden_parts))
+            }
             Transport::Stdio { command, args, .. } => {
                 let words = command.split_whitespace().skip(1).chain(args.iter().map(String::as_str));
                 Self::new(stored_values(upstream).chain(words.filter(|word| !is_flag(word))), [].into_iter())

@@ -27,7 +27,7 @@ impl Inventory<'_> {
         let activities = self.activities();
         let row = |upstream: &Upstream| {
             let place = match &upstream.transport {
-                Transport::Http { url } => address(url),
+                Transport::Http { .. } => upstream.urls().map(address).collect::<Vec<_>>().join(", "),
                 Transport::Stdio { .. } => "a process on the nodes".to_owned(),
             };
             let agreement = self.state.agreement_for(self.tenant, Recipient::Upstream(upstream), self.now);

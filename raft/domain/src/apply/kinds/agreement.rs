@@ -136,7 +136,7 @@ impl Upstream {
     /// Whether its calls use TLS, or do not leave the node's host.
     pub fn is_encrypted_in_transit(&self) -> bool {
         match &self.transport {
-            Transport::Http { url } => is_encrypted_or_local(url),
+            Transport::Http { .. } => self.urls().all(is_encrypted_or_local),
             Transport::Stdio { .. } => true,
         }
     }

@@ -66,7 +66,10 @@ pub(in crate::apply) mod tool_pin;
 pub(in crate::apply) mod upstream;
 pub(in crate::apply) mod upstream_login;
 mod upstream_oauth;
+mod upstream_oauth_options;
+mod upstream_replicas;
 mod upstream_sandbox;
+mod upstream_tls;
 mod virtual_server;
 pub(in crate::apply) mod webhook;
 

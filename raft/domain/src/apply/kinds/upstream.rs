@@ -7,7 +7,10 @@ use crate::apply::describe::without_query;
 use crate::apply::json::Object;
 use crate::apply::kinds::tenant::{ensure_open, is_resident, not_found};
 use crate::apply::kinds::{caller_headers, tool_pin, upstream_login, upstream_oauth, upstream_sandbox};
-use crate::apply::records::{CountBound, Kind, WriteMode, fits_row, sum, texts};
+use crate::apply::kinds::{upstream_replicas, upstream_tls};
+use crate::apply::records::{
+    CountBound, Kind, SecretFields, WriteMode, fits_row, sum, texts, with_stand_ins,
+};
 use crate::apply::validate::{
     Check, description, distinct, document, ensure, filled, invalid, list, list_of, url,
 };
@@ -20,6 +23,7 @@ use crate::model::{
     Transport, Upstream,
 };
 use crate::outcome::{Effect, Rejection};
+use crate::secret_reference::HasSecrets as _;
 use crate::state::State;
 
 impl Kind for Upstream {
@@ -35,6 +39,7 @@ impl Kind for Upstream {
     const PUT_EVENT: EventKind = EventKind::ServerModified;
     const DELETE_EVENT: EventKind = EventKind::ServerRemoved;
     const PERMISSION: Permission = Permission::ServerModify;
+    const SECRETS: SecretFields<Self> = Some(Self::secret_fields);
     const BOUND: CountBound = (limits::upstreams_per_tenant_max, "upstreams in one tenant");
 
     type Options = ();
@@ -63,9 +68,11 @@ impl Kind for Upstream {
             texts(&self.disabled_tools),
             self.handling.oauth.as_deref().map_or(0, upstream_oauth::size_bytes),
             self.handling.openapi.len(),
+            texts(&self.handling.replicas),
             texts(&self.handling.forward_headers),
             self.handling.identity_header.len(),
             self.handling.sandbox.as_deref().map_or(0, upstream_sandbox::size_bytes),
+            self.handling.tls.as_deref().map_or(0, upstream_tls::size_bytes),
         ])
     }
 
@@ -113,10 +120,14 @@ impl Kind for Upstream {
         if let Some(sandbox) = &self.handling.sandbox {
             described = described.object("sandbox", upstream_sandbox::describe(sandbox));
         }
+        if let Some(tls) = &self.handling.tls {
+            described = described.object("tls", upstream_tls::describe(tls));
+        }
         let identity_header = Some(&self.handling.identity_header).filter(|name| !name.is_empty());
         described
             .some_texts("forward_headers", &self.handling.forward_headers)
             .optional("identity_header", identity_header)
+            .some_texts("replicas", self.handling.redacted_replicas())
             .bounded()
     }
 
@@ -127,6 +138,8 @@ impl Kind for Upstream {
             ("secrets", self.secrets != old.secrets),
             ("openapi", self.handling.openapi != old.handling.openapi),
             ("oauth", self.handling.oauth != old.handling.oauth),
+            ("replicas", self.handling.replicas != old.handling.replicas),
+            ("tls.client_key", upstream_tls::client_key(self) != upstream_tls::client_key(old)),
         ];
         match (&self.transport, &old.transport) {
             (Transport::Http { url }, Transport::Http { url: old_url }) => {
@@ -141,6 +154,12 @@ impl Kind for Upstream {
     }
 
     fn since_level(&self) -> u32 {
+        if self.handling.oauth.as_ref().is_some_and(|oauth| oauth.has_extensions()) {
+            return limits::FEATURE_LEVEL_INFRASTRUCTURE;
+        }
+        if self.handling.tls.is_some() || !self.handling.replicas.is_empty() {
+            return limits::FEATURE_LEVEL_INFRASTRUCTURE;
+        }
         if self.handling.sandbox.is_some() {
             return limits::FEATURE_LEVEL_PROTECTION;
         }
@@ -194,16 +213,19 @@ impl Kind for Upstream {
 
     /// The time of creation stays.
     fn accept(&self, _change: &mut Change<'_>, old: Option<&Self>, (): &()) -> Result<Self, Rejection> {
-        Ok(Self { created_at: old.map_or(self.created_at, |old| old.created_at), ..self.clone() })
+        let mut new = Self { created_at: old.map_or(self.created_at, |old| old.created_at), ..self.clone() };
+        new.keep_reset_of(old);
+        Ok(new)
     }
 
     fn after_put(
         &self,
-        _change: &mut Change<'_>,
+        change: &mut Change<'_>,
         old: Option<&Self>,
         (): &(),
         report: Report,
     ) -> Result<Report, Rejection> {
+        upstream_login::forget_unused(change, old, self);
         Ok(report.kind(if old.is_none() { EventKind::ServerAdded } else { EventKind::ServerModified }))
     }
 
@@ -249,7 +271,21 @@ pub(in crate::apply) fn set_tool_enabled(
     if !enabled {
         new.disabled_tools.push(tool.clone());
     }
-    check_fields(&new, change.state.feature_level())?;
+    let level = change.state.feature_level();
+    check_fields(&with_stand_ins(&new, level), level)?;
+    fits_row(&new)?;
+    Ok(replace(change, &old, new))
+}
+
+pub(in crate::apply) fn reset(
+    change: &mut Change<'_>,
+    tenant: &TenantId,
+    id: &UpstreamId,
+) -> Result<Report, Rejection> {
+    let supported = change.state.feature_level() >= limits::FEATURE_LEVEL_INFRASTRUCTURE;
+    ensure(supported, "command", "needs feature level 31: run `ctl cluster upgrade finish`")?;
+    let old = find(change, tenant, id)?;
+    let new = upstream_sandbox::reset(&old, change.entry.observed_at)?;
     Ok(replace(change, &old, new))
 }
 
@@ -292,7 +328,7 @@ fn check_fields(upstream: &Upstream, level: u32) -> Check {
     }
     match &upstream.secrets {
         Some(_) => ensure(!has_secrets(upstream), "headers.value", "is told besides what is sealed")?,
-        None => header_values(upstream)?,
+        None => literal_header_values(upstream)?,
     }
     let names: Vec<String> = upstream.headers.iter().map(|header| header.name.to_ascii_lowercase()).collect();
     distinct("headers", &names)?;
@@ -333,8 +369,12 @@ fn check_fields(upstream: &Upstream, level: u32) -> Check {
         .openapi_url()
         .map_or_else(|| document("openapi", openapi), |address| url("openapi", address))?;
     caller_headers::check(upstream)?;
+    upstream_replicas::check(upstream)?;
     if let Some(sandbox) = &upstream.handling.sandbox {
         upstream_sandbox::check(upstream, sandbox)?;
+    }
+    if let Some(tls) = &upstream.handling.tls {
+        upstream_tls::check(upstream, tls)?;
     }
     fits_row(upstream)
 }
@@ -345,7 +385,8 @@ fn has_secrets(upstream: &Upstream) -> bool {
         Transport::Http { .. } => false,
         Transport::Stdio { env, .. } => env.values().any(|value| !value.is_empty()),
     };
-    let of_client = upstream.handling.oauth.as_ref().is_some_and(|oauth| !oauth.client_secret.is_empty());
+    let of_client = upstream.handling.oauth.as_ref().is_some_and(|oauth| !oauth.client_secret.is_empty())
+        || !upstream_tls::client_key(upstream).is_empty();
     in_environment || of_client || upstream.headers.iter().any(|header| !header.value.is_empty())
 }
 
@@ -353,6 +394,10 @@ fn has_secrets(upstream: &Upstream) -> bool {
 /// nothing of the value, not even its length, because it is a secret.
 /// Errors: `Invalid`.
 pub fn header_values(upstream: &Upstream) -> Result<(), Rejection> {
+    literal_header_values(&with_stand_ins(upstream, limits::FEATURE_LEVEL_INFRASTRUCTURE))
+}
+
+fn literal_header_values(upstream: &Upstream) -> Check {
     for header in &upstream.headers {
         let value = header.value.as_str();
         ensure(!value.is_empty(), "headers.value", "is empty")?;
