@@ -26,7 +26,7 @@ const DIRECT_SPAWNS: &str = "
     api/mcp/gateway/src/catalogue/review.rs 3 one review of tools
     api/mcp/gateway/src/dispatch.rs 1 one call or session
     api/mcp/gateway/src/lifecycle.rs 1 spawns supervised tasks
-    api/mcp/gateway/src/pool/connections.rs 2 one listing or connection
+    api/mcp/gateway/src/pool/connections.rs 3 one listing or connection
     api/mcp/gateway/src/pool/listing.rs 1 one listing or connection
     api/mcp/gateway/src/pool/shared_listing.rs 1 one listing or connection
     api/mcp/gateway/src/pool/slot.rs 1 one listing or connection
@@ -34,8 +34,11 @@ const DIRECT_SPAWNS: &str = "
     api/mcp/gateway/src/pool/warm.rs 1 one listing or connection
     api/mcp/gateway/src/probe.rs 1 one call or session
     api/mcp/gateway/src/sessionless/listen.rs 1 one call or session
+    api/mcp/gateway/src/upstream/balance/health_check.rs 1 the checks of one replica while it is used
+    api/mcp/gateway/src/upstream/connection_health.rs 1 one exchange or connection
     api/mcp/gateway/src/upstream/http.rs 1 one exchange or connection
-    api/mcp/gateway/src/upstream/keep_alive.rs 1 one exchange or connection
+    node/outbound/src/http/keep_alive.rs 1 one exchange or connection
+    api/mcp/gateway/src/upstream/launch.rs 1 one exchange or connection
     api/mcp/gateway/src/upstream/link.rs 3 one exchange or connection
     api/mcp/gateway/src/upstream/modern/link.rs 1 one exchange or connection
     api/mcp/gateway/src/upstream/modern/listen.rs 2 one exchange or connection
@@ -50,6 +53,7 @@ const DIRECT_SPAWNS: &str = "
     api/identity/login/src/console/renewal.rs 1 one renewal
     api/identity/login/src/upstream/tokens.rs 1 one renewal
     api/delivery/sinks/src/receiver/postgres.rs 1 one connection
+    api/protection/sandbox/src/watch.rs 1 in ESSENTIAL_THREADS
     node/ports/src/front.rs 1 awaited by the caller
     node/ports/src/threads.rs 1 awaited by the caller
     node/src/serve/backup/job.rs 1 one backup, awaited by a supervised task
@@ -64,6 +68,7 @@ const DIRECT_SPAWNS: &str = "
     raft/enforcer/src/delivered_tokens.rs 1 the pending tokens of one key
     raft/consensus/src/snapshot.rs 1 one snapshot
     raft/proofs/src/exported/read.rs 1 joined by the caller
+    storage/keys/src/pkcs11/module.rs 1 started again by the next request
     storage/src/file_journal.rs 1 in ESSENTIAL_THREADS
     storage/src/wal/log.rs 1 in ESSENTIAL_THREADS
 ";

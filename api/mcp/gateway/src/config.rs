@@ -26,6 +26,8 @@ pub struct Config {
     pub connect_ms_max: u64,
     /// The same for an upstream that is a process. Launchers such as `npx` and `uvx` download the server first.
     pub process_start_ms_max: u64,
+    /// How long a command that has never answered keeps running after its callers have given up.
+    pub installation_ms_max: u64,
     /// How long a new connection waits for the upstream's listening stream. Some servers send no headers before the first
     /// event.
     pub listen_ms_max: u64,
@@ -34,6 +36,11 @@ pub struct Config {
     pub session_reopen_ms_min: u64,
     /// How long a call waits at an upstream that has reached its concurrency limit.
     pub permit_wait_ms_max: u64,
+    /// The pause between two health checks of a replica.
+    pub health_check_interval_ms: u64,
+    pub health_check_ms_max: u64,
+    /// Health checks end when an upstream was not used for this time.
+    pub health_check_idle_ms: u64,
     /// After this time without use a session gives back its connections and processes. Its next request adopts it.
     pub session_idle_ms: u64,
     /// The memory for the copies from which sessions are adopted. Beyond it the largest are dropped.
@@ -95,6 +102,13 @@ pub struct Collector {
     pub headers: http::HeaderMap,
 }
 
+impl Config {
+    /// The longest time until a hung replica is out. Its last answer may excuse the first failed check.
+    pub(crate) fn failover_ms_max(&self) -> u64 {
+        self.health_check_interval_ms + 2 * self.health_check_ms_max
+    }
+}
+
 impl Default for Config {
     fn default() -> Self {
         Self {
@@ -108,9 +122,13 @@ impl Default for Config {
             instructions_ms_max: 2_000,
             connect_ms_max: 10_000,
             process_start_ms_max: 120_000,
+            installation_ms_max: 1_800_000,
             listen_ms_max: 500,
             session_reopen_ms_min: 10_000,
             permit_wait_ms_max: 2_000,
+            health_check_interval_ms: 1_000,
+            health_check_ms_max: 2_000,
+            health_check_idle_ms: 10 * 60_000,
             session_idle_ms: 30 * 60_000,
             session_copies_bytes_max: 64 << 20,
             session_ms_max: limits::MCP_SESSION_MS_MAX,

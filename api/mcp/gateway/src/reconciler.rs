@@ -74,6 +74,7 @@ pub(crate) async fn reap(reconciler: Arc<Reconciler>) {
         reconciler.store.opened_tokens.remove_expired(now_ms);
         reconciler.store.sessions.forget_ended();
         reconciler.pool.warm_upstreams();
+        reconciler.pool.move_subscriptions();
         reconciler.pool.close_idle_listings();
         reconciler.dispatcher.parked.remove_abandoned();
         reconciler.dispatcher.results.remove_old(&reconciler.cluster.state());

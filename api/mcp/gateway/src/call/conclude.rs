@@ -39,7 +39,7 @@ impl GatewayCall {
                 let format =
                     McpFormat { dispatcher, call: self, upstream: &connection.upstream, sent: &sent.state };
                 match admitted.release(&format, message, took).await {
-                    Ok(released) => return self.write_answer(dispatcher, released, &connection, note),
+                    Ok(released) => return self.write_answer(dispatcher, released, &connection, sent, note),
                     Err(failure) => failure,
                 }
             }
@@ -102,6 +102,7 @@ impl GatewayCall {
         dispatcher: &Dispatcher,
         released: Released<McpAnswer>,
         connection: &Connection,
+        sent: &SentTo,
         note: Option<ChangeNote>,
     ) -> Concluded {
         let Released { answer: McpAnswer { object, result, outcome, task, .. }, receipt, handle, .. } =
@@ -123,7 +124,8 @@ impl GatewayCall {
             note.add_to_result(self.target.method, &mut result);
         }
         if let Some(task) = task
-            && let Err(error) = dispatcher.hand_out_task(self, &handle, connection, task, &mut result)
+            && let Err(error) =
+                dispatcher.hand_out_task(self, &handle, connection, &sent.state, task, &mut result)
         {
             return (
                 upstream_failure(&error, self.upstream(), None).to_response(Some(&self.id.raw)).into(),

@@ -3,6 +3,7 @@
 mod admit;
 mod answer;
 mod conclude;
+mod failover;
 mod host;
 mod idle_timeout;
 mod interim;

@@ -8,14 +8,14 @@ use only1mcp_domain::activity::CallOutcome;
 use only1mcp_domain::decide::Reason;
 use only1mcp_domain::model::{Handling, SessionMode, Upstream};
 use only1mcp_pipeline::held::{Final, Held};
-use only1mcp_pipeline::{Accepted, Admitted, Call, Dispatchable, NeedsApproval, Origin};
+use only1mcp_pipeline::{Accepted, Admitted, Call, NeedsApproval, Origin};
 use serde_json::value::RawValue;
 use tokio::time::{Instant, timeout_at};
 
 use crate::call::IdleTimeout;
+use crate::call::failover::PendingCall;
 use crate::call::interim::forward_interim;
 use crate::call::target::Target;
-use crate::config::ms;
 use crate::dispatch::Dispatcher;
 use crate::json::{Line, Message, RawObject, RequestId, RpcError, SendState, code, request_line};
 use crate::metrics::Names;
@@ -160,6 +160,11 @@ pub(crate) async fn attempt(dispatcher: &Arc<Dispatcher>, call: &GatewayCall) ->
             end.unwrap_or(End::TimedOut { limit: "call_timeout", ms: upstream.call_timeout_ms })
         }
     };
+    if matches!(end, End::TimedOut { .. })
+        && let Some(state) = dispatcher.pool.find_state(&upstream.tenant, &upstream.id)
+    {
+        sent.record_timeout(&state);
+    }
     let is_overtaken = matches!(&end, End::Withheld(refused) if admitted.is_overtaken(refused));
     let (answer, outcome) = call.conclude(dispatcher, admitted, end, &sent).await;
     let tool = (target.method == Method::CallTool).then_some(target.own_name.as_str());
@@ -192,29 +197,12 @@ async fn dispatch(
         return End::Failed(UpstreamError::NoSession);
     };
     slot.record_admission(policy_version);
-    let Some(_permit) = slot.state.permit(ms(dispatcher.config.permit_wait_ms_max)).await else {
-        return End::Overloaded;
-    };
-    match exchange(dispatcher, call, session, &slot, &dispatchable, sent).await {
-        // The upstream lost the session before it read the request, so the request is sent again in a new one.
-        End::Failed(UpstreamError::SessionLost { .. }) => {
-            match exchange(dispatcher, call, session, &slot, &dispatchable, sent).await {
-                End::Failed(error) => End::Failed(slot.state.retry_error(error)),
-                end => end,
-            }
-        }
-        end => end,
-    }
+    let pending = PendingCall { dispatcher, call, session, dispatchable: &dispatchable, sent };
+    pending.send(&slot).await
 }
 
-async fn exchange(
-    dispatcher: &Arc<Dispatcher>,
-    call: &GatewayCall,
-    session: Option<&Arc<Session>>,
-    slot: &Arc<Slot>,
-    dispatchable: &Dispatchable<'_>,
-    sent: &SentTo,
-) -> End {
+pub(super) async fn exchange(pending: &PendingCall<'_>, slot: &Arc<Slot>) -> End {
+    let PendingCall { dispatcher, call, session, dispatchable, sent } = *pending;
     let admitted = dispatchable.handle();
     let connection = match dispatcher.pool.connect(slot, session).await {
         Ok(connection) => connection,
@@ -314,7 +302,7 @@ async fn exchange(
                 }
             }
             Received::Answer { message, has_result } => {
-                connection.state.succeeded();
+                connection.record_answer(&sent.state);
                 slot.record_answer(admitted);
                 record_subscription(call, slot, has_result);
                 if let Some(session) = session.filter(|_| call.target.method.is_subscription()) {
@@ -323,7 +311,7 @@ async fn exchange(
                 return End::Answered { message, connection, took: sent_at.elapsed() };
             }
             Received::Failed(error) => {
-                connection.state.request_failed(&error);
+                connection.record_failure(&error);
                 return End::Failed(error);
             }
         }
@@ -351,6 +339,7 @@ pub(crate) fn upstream_failure(error: &UpstreamError, upstream: &str, session: O
             return crate::catalogue::ask_to_log_in(upstream, url, session);
         }
         UpstreamError::TimedOut => (code::TIMED_OUT, "upstream_timeout"),
+        UpstreamError::Unavailable { .. } => (code::UPSTREAM, "upstream_unavailable"),
         UpstreamError::StateLost => (code::UPSTREAM, "upstream_state_lost"),
         _ => (code::UPSTREAM, "upstream_failed"),
     };

@@ -54,7 +54,10 @@ fn asking_items(session: &Session, id: &RequestId) -> Option<BTreeSet<String>> {
     let request = session.server_request(server_request_number(&id.raw)?)?;
     let mut items = BTreeSet::new();
     for slot in session.slots() {
-        let Some(connection) = slot.open_connection() else { continue };
+        // The session may have moved to another replica since the request.
+        let asking =
+            request.connection.upgrade().filter(|asking| asking.upstream.id == slot.state.upstream.id);
+        let Some(connection) = asking else { continue };
         for call in slot.active().into_iter().filter(|call| request.concerns(&connection, call.sink.stream)) {
             items.extend(call.sink.origins().iter().map(|origin| origin.item().to_owned()));
         }

@@ -3,9 +3,11 @@
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
-use std::sync::atomic::{AtomicBool, AtomicU32};
+use std::sync::atomic::{AtomicBool, AtomicU16, AtomicU32};
 
 use http::StatusCode;
+
+use crate::cookies::CookieJar;
 
 /// Shared by all attempts and rounds of a call. The default tracks nothing.
 #[derive(Clone, Debug, Default)]
@@ -16,6 +18,10 @@ struct Attempts {
     /// How many were sent and not rejected.
     open: AtomicU32,
     has_started: AtomicBool,
+    /// The HTTP status of the last response; 0 before the first.
+    status: AtomicU16,
+    /// The cookies that only this call may send.
+    cookies: CookieJar,
 }
 
 impl SendState {
@@ -39,6 +45,9 @@ impl SendState {
 
     /// Records the HTTP status of the last attempt.
     pub(crate) fn responded(&self, status: StatusCode) {
+        if let Some(attempts) = &self.0 {
+            attempts.status.store(status.as_u16(), Relaxed);
+        }
         match status.as_u16() {
             // A timeout, a failed dependency or a cancellation can follow work.
             408 | 424 | 499 => {}
@@ -70,6 +79,19 @@ impl SendState {
 
     pub(crate) fn has_started(&self) -> bool {
         self.0.as_ref().is_some_and(|attempts| attempts.has_started.load(Relaxed))
+    }
+
+    pub(crate) fn status(&self) -> Option<u16> {
+        Some(self.0.as_ref()?.status.load(Relaxed)).filter(|status| *status != 0)
+    }
+
+    pub(crate) fn cookies(&self) -> Option<&CookieJar> {
+        self.0.as_ref().map(|attempts| &attempts.cookies)
+    }
+
+    /// Whether the request may go to another server. A 503 is not charged, but is no proof that nothing ran.
+    pub(crate) fn is_repeatable(&self) -> bool {
+        !self.may_have_run() && self.status().is_none_or(|status| status < 500)
     }
 
     pub(crate) fn may_have_run(&self) -> bool {

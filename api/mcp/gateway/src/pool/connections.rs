@@ -130,6 +130,32 @@ impl UpstreamPool {
         }
     }
 
+    /// Returns the slot that serves the lists of a shared upstream with replicas. Calls use its pinned slots.
+    pub(super) fn replicated_shared_slot(&self, upstream: &Upstream) -> Option<Arc<Slot>> {
+        self.lock()
+            .shared
+            .get(&upstream_key(upstream))
+            .filter(|slot| slot.state.replicas.are_several())
+            .cloned()
+    }
+
+    /// Moves sessions with subscriptions away from replicas that are out, because no request may come to do it.
+    pub(crate) fn move_subscriptions(self: &Arc<Self>) {
+        if !self.lock().upstream_states.values().any(|state| state.replicas.are_several()) {
+            return;
+        }
+        for session in self.store.sessions.all() {
+            for slot in session.slots() {
+                if slot.state.replicas.are_several() && !slot.subscriptions().is_empty() {
+                    slot.state.check_health();
+                    if slot.has_retired_connection() {
+                        self.lifecycle.tasks.spawn(self.reopen(slot, session.clone()));
+                    }
+                }
+            }
+        }
+    }
+
     /// Returns a working connection of `slot`, and opens one if there is none.
     pub(crate) async fn connect(
         self: &Arc<Self>,
@@ -145,6 +171,7 @@ impl UpstreamPool {
         let owner = own.filter(|_| !slot.is_listing);
         let mut initialize = InitializeParams {
             known,
+            replica: slot.replica.clone(),
             ..InitializeParams::plain(owner.and_then(|owner| self.token_holder(&owner.caller)))
         };
         if let Some(session) = own {

@@ -97,8 +97,9 @@ impl UpstreamPool {
         kind: ListKind,
     ) -> Option<Arc<Listed>> {
         let upstream = &slot.state.upstream;
+        let is_down = slot.state.is_circuit_open();
         let leased = session.and_then(|session| session.leases.slot(&upstream.id));
-        if leased.is_some_and(|shared| shared.is_connected()) {
+        if !is_down && leased.is_some_and(|shared| shared.is_connected()) {
             // The first call starts the session's process, which may take longer than a list is waited for.
             let connecting = Box::pin(self.connect(slot, session));
             if matches!(timeout(ms(upstream.call_timeout_ms), connecting).await, Ok(Err(_))) {
@@ -106,11 +107,8 @@ impl UpstreamPool {
             }
         }
         let listing = self.listing(slot, session, kind);
-        timeout_at(listing.began + ms(self.config.list_ms_max), listing.result.wait())
-            .await
-            .ok()?
-            .clone()
-            .ok()
+        let wait_ms = if is_down { self.config.known_list_ms_max } else { self.config.list_ms_max };
+        timeout_at(listing.began + ms(wait_ms), listing.result.wait()).await.ok()?.clone().ok()
     }
 
     /// Returns the request that is under way, or begins one.
@@ -158,6 +156,31 @@ impl UpstreamPool {
         fetch(connection, kind, &self.config).await
     }
 
+    /// Lists change nothing, so they are asked for again even if a replica got the request.
+    async fn fetch_from_any_replica(
+        self: &Arc<Self>,
+        slot: &Arc<Slot>,
+        session: Option<&Arc<Session>>,
+        kind: ListKind,
+    ) -> Fetched {
+        let replicas = &slot.state.replicas;
+        let mut attempts = replicas.iter().count();
+        loop {
+            let connection = self.connect(slot, session).await?;
+            let list = replicas
+                .unless_taken_out(&connection.replica, Box::pin(self.fetch_current(&connection, kind)));
+            attempts -= 1;
+            match timeout(FETCH_WITHIN, list).await {
+                Ok(Err(error)) if error.is_outage() && attempts > 0 && connection.leave_replica() => {}
+                Ok(result) => return result,
+                Err(_) => {
+                    slot.state.suspect();
+                    return Err(UpstreamError::TimedOut);
+                }
+            }
+        }
+    }
+
     async fn run_listing(
         self: Arc<Self>,
         listing: Arc<Listing>,
@@ -171,12 +194,7 @@ impl UpstreamPool {
             // A change between the two connections is announced by neither.
             listing.is_missed.store(true, Ordering::SeqCst);
         }
-        let attempt = || async {
-            let connection = self.connect(&slot, session.as_ref()).await?;
-            timeout(FETCH_WITHIN, self.fetch_current(&connection, kind))
-                .await
-                .unwrap_or(Err(UpstreamError::TimedOut))
-        };
+        let attempt = || self.fetch_from_any_replica(&slot, session.as_ref(), kind);
         let result = match attempt().await {
             // Only the session was lost. The list is asked for again in a new one.
             Err(UpstreamError::SessionLost { .. }) => {

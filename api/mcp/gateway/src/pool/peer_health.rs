@@ -7,7 +7,7 @@ use tokio::time::Duration;
 
 use crate::peer_rpc;
 use crate::pool::UpstreamPool;
-use crate::upstream::{Health, UpstreamHealth};
+use crate::upstream::{Health, ReplicaHealth, UpstreamHealth};
 
 /// The method of the request between nodes. Its body is the tenant's id.
 pub(crate) const HEALTH: &str = "upstream-health";
@@ -22,6 +22,10 @@ struct Report {
     since_ms: u64,
     calls_in_flight: usize,
     tools: Option<usize>,
+    #[serde(default)]
+    replicas: Vec<ReplicaHealth>,
+    #[serde(default)]
+    is_circuit_open: bool,
 }
 
 impl Report {
@@ -33,6 +37,8 @@ impl Report {
             since_ms: self.since_ms,
             calls_in_flight: self.calls_in_flight,
             tools: self.tools,
+            replicas: self.replicas,
+            is_circuit_open: self.is_circuit_open,
             left_out: Vec::new(),
         })
     }
@@ -51,6 +57,8 @@ impl UpstreamPool {
             since_ms: health.since_ms,
             calls_in_flight: health.calls_in_flight,
             tools: health.tools,
+            replicas: health.replicas,
+            is_circuit_open: health.is_circuit_open,
         });
         reports.collect()
     }

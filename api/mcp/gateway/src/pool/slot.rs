@@ -20,7 +20,8 @@ use crate::pool::backoff::HandshakeBackoff;
 use crate::pool::listing::Listings;
 use crate::session::{EventLog, Session};
 use crate::upstream::{
-    Connection, Connector, InitializeParams, SUBSCRIPTIONS_MAX, UpstreamError, UpstreamState,
+    Connection, Connector, InitializeParams, Replica, ReplicaId, SUBSCRIPTIONS_MAX, UpstreamError,
+    UpstreamState,
 };
 
 /// A call that runs on the slot's connection. Messages that it causes are held back until its admission is sealed.
@@ -55,6 +56,10 @@ pub(crate) struct Slot {
     owner: OnceLock<Weak<Session>>,
     /// Whether it holds a shared listing connection.
     pub(crate) is_listing: bool,
+    /// The replica to which it is pinned.
+    pub(super) replica: Option<Arc<Replica>>,
+    /// The slots for requests that must reach a certain replica. They close with this one.
+    pinned: Mutex<BTreeMap<ReplicaId, Arc<Slot>>>,
     has_connected: AtomicBool,
     connection_state: Mutex<ConnectionState>,
     backoff: Mutex<HandshakeBackoff>,
@@ -78,17 +83,24 @@ pub(crate) struct Slot {
 
 impl Slot {
     pub(crate) fn new(state: Arc<UpstreamState>, stop: &CancellationToken) -> Arc<Self> {
-        Self::build(state, stop, false)
+        Self::build(state, stop, false, None)
     }
 
     pub(super) fn for_listing(state: Arc<UpstreamState>, stop: &CancellationToken) -> Arc<Self> {
-        Self::build(state, stop, true)
+        Self::build(state, stop, true, None)
     }
 
-    fn build(state: Arc<UpstreamState>, stop: &CancellationToken, is_listing: bool) -> Arc<Self> {
+    fn build(
+        state: Arc<UpstreamState>,
+        stop: &CancellationToken,
+        is_listing: bool,
+        replica: Option<Arc<Replica>>,
+    ) -> Arc<Self> {
         Arc::new(Self {
             state,
             is_listing,
+            replica,
+            pinned: Mutex::default(),
             owner: OnceLock::new(),
             has_connected: AtomicBool::new(false),
             connection_state: Mutex::default(),
@@ -104,6 +116,28 @@ impl Slot {
             held_question: Mutex::default(),
             closed: stop.child_token(),
         })
+    }
+
+    /// Returns a slot with the same owner that connects only to `replica`.
+    pub(crate) fn pinned_to(&self, replica: &Arc<Replica>) -> Arc<Self> {
+        let create = || {
+            let slot = Self::build(self.state.clone(), &self.closed, false, Some(replica.clone()));
+            if let Some(owner) = self.owner() {
+                let _ = slot.owner.set(owner.clone());
+            }
+            slot
+        };
+        lock(&self.pinned).entry(replica.id).or_insert_with(create).clone()
+    }
+
+    /// Whether its connection waits to be replaced by one to another replica.
+    pub(super) fn has_retired_connection(&self) -> bool {
+        matches!(&*lock(&self.connection_state), ConnectionState::Open(connection) if connection.is_retired())
+    }
+
+    /// Returns the calls in flight here and on the pinned slots.
+    pub(super) fn active_on_all_replicas(&self) -> Vec<ActiveCall> {
+        lock(&self.pinned).values().flat_map(|slot| slot.active()).chain(self.active()).collect()
     }
 
     /// Sets the owning session. It never changes, because a connection must not pass from one session to another.

@@ -125,7 +125,8 @@ async fn handle_message(
             let changed = ListKind::changed_by(method);
             changed.iter().for_each(|kind| connection.drop_cached_list(*kind));
             // INVARIANT: P2 (a call of any tenant may have changed the list).
-            if !changed.is_empty() && all_sealed(pool, &slot.active()).await {
+            let all = pool.replicated_shared_slot(&connection.upstream).unwrap_or_else(|| slot.clone());
+            if !changed.is_empty() && all_sealed(pool, &all.active_on_all_replicas()).await {
                 pool.announce_change(slot, method);
             }
             None
@@ -229,6 +230,9 @@ impl UpstreamPool {
     /// the gateway, because the upstream's own may contain data of one of its callers.
     /// INVARIANT: P7
     pub(crate) fn announce_shared_change(&self, upstream: &Upstream, method: &str) {
+        if let Some(lists) = self.replicated_shared_slot(upstream).and_then(|slot| slot.open_connection()) {
+            ListKind::changed_by(method).iter().for_each(|kind| lists.drop_cached_list(*kind));
+        }
         let line = notification(method, None).to_line();
         for session in self.store.sessions.all() {
             let seen = self.directory.upstream(&session.caller.tenant, &upstream.id);

@@ -13,12 +13,12 @@ use crate::call::GatewayCall;
 use crate::delivery::{Checks, Origin};
 use crate::dispatch::Dispatcher;
 use crate::inspection::ChangeNote;
-use crate::json::{Message, RawObject, string};
+use crate::json::{Message, RawObject, SendState, string};
 use crate::ports::CallerInfo;
 use crate::protocol::forwarded::RELATED;
 use crate::protocol::{Method, split_name};
 use crate::session::Session;
-use crate::upstream::{Connection, UpstreamError, UpstreamSession};
+use crate::upstream::{Affinity, Connection, UpstreamError, UpstreamSession};
 use crate::waiting::ParkedTask;
 
 const LISTED_MAX: usize = 64;
@@ -42,6 +42,8 @@ pub(crate) struct Task {
     input: Option<CallInput>,
     pub(super) session: Option<UpstreamSession>,
     pub(super) instance: Option<[u8; 8]>,
+    #[serde(default)]
+    pub(super) affinity: Affinity,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) parked: Option<ParkedTask>,
     /// For the result of an upstream's task whose arguments were changed.
@@ -60,6 +62,7 @@ impl Task {
             input: None,
             session: None,
             instance: None,
+            affinity: Affinity::default(),
             parked: Some(parked),
             note: None,
         }
@@ -187,6 +190,7 @@ impl Dispatcher {
         call: &GatewayCall,
         admitted: &CallHandle,
         connection: &Connection,
+        sent: &SendState,
         id: String,
         result: &mut RawObject,
     ) -> Result<(), UpstreamError> {
@@ -198,6 +202,7 @@ impl Dispatcher {
             input: None,
             session: connection.session(),
             instance: connection.instance,
+            affinity: connection.affinity(sent),
             parked: None,
             note: ChangeNote::of(call, admitted),
         };

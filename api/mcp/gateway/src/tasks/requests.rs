@@ -166,6 +166,18 @@ impl Dispatcher {
         let session =
             request.sender.session.as_ref().filter(|_| upstream.session_mode == SessionMode::PerSession);
         let slot = self.pool.slot(upstream, session).ok_or(UpstreamError::NoSession)?;
+        let state = slot.state.clone();
+        state.check_circuit()?;
+        let replica =
+            state.replicas.iter().find(|replica| task.affinity.replica.is_none_or(|id| id == replica.id));
+        let replica = replica.ok_or(UpstreamError::StateLost)?;
+        if replica.is_out() && state.replicas.has_alternative_to(replica) {
+            let cause = "runs the task on a replica that fails its health check".to_owned();
+            return Err(UpstreamError::Unavailable { cause });
+        }
+        let is_there =
+            session.is_some() && slot.open_connection().is_some_and(|open| open.replica.id == replica.id);
+        let slot = if is_there || !state.replicas.are_several() { slot } else { slot.pinned_to(replica) };
         let connection = if task.session.is_none()
             || task.session == slot.open_connection().and_then(|open| open.session())
         {
@@ -173,6 +185,7 @@ impl Dispatcher {
         } else {
             let initialize = InitializeParams {
                 resumed: task.session.clone(),
+                replica: Some(replica.clone()),
                 ..InitializeParams::plain(self.pool.token_holder(&request.sender.caller))
             };
             Connection::open(
@@ -187,8 +200,8 @@ impl Dispatcher {
         if connection.instance != task.instance {
             return Err(UpstreamError::StateLost);
         }
-        let _permit = slot.state.permit(ms(upstream.call_timeout_ms)).await.ok_or(UpstreamError::TimedOut)?;
-        let mut exchange = connection.follow_up(permit, method, params).await;
+        let _permit = replica.permit(ms(upstream.call_timeout_ms)).await.ok_or(UpstreamError::TimedOut)?;
+        let mut exchange = connection.follow_up(permit, method, params, &task.affinity).await;
         loop {
             let held = match exchange.next().await {
                 Received::Answer { message, .. } => return Ok(Ok(message)),

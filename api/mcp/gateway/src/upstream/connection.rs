@@ -14,14 +14,16 @@ use tokio_util::task::TaskTracker;
 
 use crate::config::{Config, ms};
 use crate::crypto::random;
-use crate::json::{Line, Message, RawObject, number, request};
+use crate::json::{Line, Message, RawObject, SendState, number, request};
 use crate::ports::UpstreamAccess;
 use crate::protocol::{ListKind, Listed, headers};
+use crate::upstream::connection_health::ConnectionHealth;
 use crate::upstream::handshake::{Offers, result_of};
-use crate::upstream::link::{Link, ReadyLink, StartedLink};
+use crate::upstream::link::{Link, ReadyLink};
 use crate::upstream::metadata_cache::MetadataCache;
+use crate::upstream::wire::Wire;
 use crate::upstream::{
-    Exchange, HttpClient, InitializeParams, UpstreamError, UpstreamSession, UpstreamState,
+    Exchange, HttpClient, InitializeParams, Replica, UpstreamError, UpstreamSession, UpstreamState,
 };
 
 /// The most resources to which one session may subscribe at one upstream.
@@ -37,6 +39,22 @@ pub(crate) struct Connector {
     pub(crate) stop: CancellationToken,
 }
 
+/// Counts a connection as load of its replica, from the start of its handshake.
+struct Counted(Arc<Replica>);
+
+impl Counted {
+    fn new(replica: &Arc<Replica>) -> Self {
+        replica.connections.fetch_add(1, Ordering::Relaxed);
+        Self(replica.clone())
+    }
+}
+
+impl Drop for Counted {
+    fn drop(&mut self) {
+        self.0.connections.fetch_sub(1, Ordering::Relaxed);
+    }
+}
+
 struct Cached {
     at: Instant,
     list: Arc<Listed>,
@@ -49,6 +67,13 @@ pub(crate) struct Connection {
     pub(crate) opened_at: Instant,
     /// Names a process, or a session that ends with its stream. Another one may give the same ids to the tasks of others.
     pub(crate) instance: Option<[u8; 8]>,
+    pub(crate) replica: Arc<Replica>,
+    _counted: Counted,
+    pub(super) health: ConnectionHealth,
+    /// `None` for a process.
+    pub(super) wire: Option<Arc<Wire>>,
+    /// Cancelled once its process can no longer open a file that its sandbox allows.
+    outdated: Option<CancellationToken>,
     link: Link,
     next: AtomicU64,
     lists: Mutex<HashMap<ListKind, Cached>>,
@@ -62,6 +87,7 @@ pub(crate) struct Connection {
 
 impl Connection {
     /// Connects and does the handshake. Cancelling `closed` ends the connection, its tasks, and its process.
+    /// Tries the replicas in turn, unless `initialize` names one.
     /// Errors: those of the upstream. Nothing is left running then.
     pub(crate) async fn open(
         state: Arc<UpstreamState>,
@@ -69,12 +95,42 @@ impl Connection {
         initialize: &InitializeParams,
         closed: CancellationToken,
     ) -> Result<(Arc<Self>, mpsc::Receiver<Message>), UpstreamError> {
-        let started = match state.take_spare(connector) {
-            Some(spare) => spare.ending_with(closed),
-            None => StartedLink::new(&state, connector, initialize.caller.clone(), closed)?,
-        };
-        let ReadyLink { link, mut offers, received, closed } =
-            Box::pin(started.handshake(connector, initialize)).await?;
+        state.connector.get_or_init(|| connector.clone());
+        let (replicas, mut tried, mut last) = (&state.replicas, Vec::new(), UpstreamError::Closed);
+        if replicas.are_several() && state.upstream.enabled {
+            state.check_health();
+        }
+        while let Some(replica) = initialize.replica.clone().or_else(|| replicas.choose(&tried, true)) {
+            let opening =
+                Self::open_at(state.clone(), replica.clone(), connector, initialize, closed.child_token());
+            last = match replicas.unless_taken_out(&replica, Box::pin(opening)).await {
+                Err(error) if error.depends_on_replica() && !closed.is_cancelled() => error,
+                result => return result,
+            };
+            if last != UpstreamError::TakenOut {
+                replica.request_failed(&last);
+            }
+            if initialize.replica.is_some() {
+                break;
+            }
+            tried.push(replica.id);
+        }
+        Err(last)
+    }
+
+    async fn open_at(
+        state: Arc<UpstreamState>,
+        replica: Arc<Replica>,
+        connector: &Connector,
+        initialize: &InitializeParams,
+        closed: CancellationToken,
+    ) -> Result<(Arc<Self>, mpsc::Receiver<Message>), UpstreamError> {
+        let counted = Counted::new(&replica);
+        let ReadyLink { link, wire, outdated, mut offers, received, closed } =
+            Box::pin(super::launch::launch(&state, &replica, connector, initialize, closed)).await?;
+        if initialize.resumed.is_none() && !matches!(link, Link::Api(_)) {
+            replica.answered();
+        }
         let (known, changes) = (initialize.known.clone(), AtomicU64::new(0));
         known.set_instructions(std::mem::take(&mut offers.instructions).trim());
         // Other connections may be in a session that is resumed.
@@ -93,6 +149,11 @@ impl Connection {
             offers,
             opened_at,
             instance,
+            replica,
+            _counted: counted,
+            health: ConnectionHealth::default(),
+            wire,
+            outdated,
             link,
             next,
             lists,
@@ -132,16 +193,21 @@ impl Connection {
             .answer()
             .await;
         match &answer {
-            Ok(_) => self.state.succeeded(),
-            Err(error) => self.state.request_failed(error),
+            Ok(_) => self.record_answer(&SendState::default()),
+            Err(error) => self.record_failure(error),
         }
         result_of(&answer?)
     }
 
     /// Sends a request under a new id.
-    pub(super) async fn request(&self, method: &str, params: &RawObject) -> Exchange {
+    pub(super) async fn request(&self, method: &str, params: &RawObject, sent: SendState) -> Exchange {
         let id = self.next_id();
-        self.exchange(id, request(number(id), method, params.to_raw()).to_line(), HeaderMap::new()).await
+        self.exchange(
+            id,
+            request(number(id), method, params.to_raw()).to_line().tracked_by(sent),
+            HeaderMap::new(),
+        )
+        .await
     }
 
     /// Returns what another connection needs to resume this one's session.
@@ -183,7 +249,11 @@ impl Connection {
     /// Whether new requests may be sent on the connection. After its session is lost it stays open for the running
     /// requests only.
     pub(crate) fn is_usable(&self) -> bool {
-        !self.is_closed() && !matches!(&self.link, Link::Http(http) if http.is_lost())
+        !self.is_closed()
+            && !self.is_retired()
+            && !self.wire.iter().flat_map(|wire| &wire.bearer).any(|bearer| bearer.has_key_changed())
+            && !matches!(&self.link, Link::Http(http) if http.is_lost())
+            && !self.outdated.as_ref().is_some_and(CancellationToken::is_cancelled)
     }
 
     pub(crate) fn closed(&self) -> impl Future<Output = ()> + use<> {

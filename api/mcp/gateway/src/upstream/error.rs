@@ -8,12 +8,18 @@ use std::time::Duration;
 pub(crate) enum UpstreamError {
     #[error("cannot be reached ({why})")]
     Connect { why: &'static str },
+    #[error("cannot be reached ({0})")]
+    Transport(only1mcp_outbound::OutboundError),
     /// `stderr` is what the process wrote to its standard error before the handshake. Only operators see it. `None` if
     /// the process was never started.
     #[error("cannot be reached ({why})")]
     Program { why: String, stderr: Option<String> },
     #[error("failed before; retrying in {retry_ms} ms: {last}")]
     BackingOff { retry_ms: u64, last: String },
+    #[error("is unavailable, so the request was not sent: it {cause}")]
+    Unavailable { cause: String },
+    #[error("fails its health check")]
+    TakenOut,
     #[error("is still starting; its lists are announced once it is ready")]
     Starting,
     #[error("answered HTTP {status}")]
@@ -36,6 +42,8 @@ pub(crate) enum UpstreamError {
     StateLost,
     #[error("needs your login")]
     LoginRequired { url: String },
+    #[error("cannot be used: {why}")]
+    NoSecret { why: String },
     #[error("has no token: {why}")]
     NoToken { why: String },
     #[error("has no usable OpenAPI document: {why}")]
@@ -60,10 +68,12 @@ impl UpstreamError {
     pub(crate) fn is_outage(&self) -> bool {
         match self {
             Self::Connect { .. } | Self::Program { .. } | Self::Closed | Self::Ended { .. } => true,
+            Self::Transport(_) | Self::TakenOut => true,
             // Proxies answer so for a server that they cannot reach.
             Self::Status { status, .. } => matches!(status, 502..=504),
             Self::BackingOff { .. }
             | Self::Starting
+            | Self::Unavailable { .. }
             | Self::Redirected { .. }
             | Self::Protocol { .. }
             | Self::NotMcp { .. }
@@ -71,6 +81,7 @@ impl UpstreamError {
             | Self::SessionLost { .. }
             | Self::StateLost
             | Self::LoginRequired { .. }
+            | Self::NoSecret { .. }
             | Self::NoToken { .. }
             | Self::Document { .. }
             | Self::NoInput
@@ -80,6 +91,11 @@ impl UpstreamError {
             | Self::Version { .. }
             | Self::Refused { .. } => false,
         }
+    }
+
+    /// Whether a handshake that failed with this error might succeed at another replica.
+    pub(crate) fn depends_on_replica(&self) -> bool {
+        !matches!(self, Self::LoginRequired { .. } | Self::NoToken { .. })
     }
 
     /// Returns the text with the details that only operators may see.

@@ -7,8 +7,8 @@ use serde_json::value::RawValue;
 
 use crate::json::{Message, RawObject, raw, string};
 use crate::protocol::{Method, Version};
-use crate::upstream::UpstreamError;
 use crate::upstream::metadata_cache::MetadataCache;
+use crate::upstream::{Replica, UpstreamError};
 
 /// Supported protocol versions of upstreams. Their messages are alike in everything that the gateway reads.
 const VERSIONS: [&str; 4] = ["2024-11-05", "2025-03-26", "2025-06-18", "2025-11-25"];
@@ -24,6 +24,8 @@ pub(crate) struct InitializeParams {
     pub(crate) caller: Option<(TenantId, PrincipalId)>,
     /// The session to resume instead of a handshake.
     pub(crate) resumed: Option<UpstreamSession>,
+    /// `None` for the least loaded one that works.
+    pub(crate) replica: Option<Arc<Replica>>,
 }
 
 /// The id and the protocol version of a session over HTTP.
@@ -38,6 +40,7 @@ impl InitializeParams {
             known: Arc::default(),
             caller,
             resumed: None,
+            replica: None,
         }
     }
 

@@ -11,7 +11,7 @@ use only1mcp_pipeline::{FollowUpPermit, SendPermit};
 use tokio_util::task::TaskTracker;
 
 use crate::json::{Kind, Line, Message, RawObject, SendState};
-use crate::upstream::{Connection, Exchange, Inbound, UpstreamError};
+use crate::upstream::{Affinity, Connection, Exchange, Inbound, UpstreamError};
 
 /// `I` and `A` are the kinds of [`Held`] for its interim messages and its answer.
 pub(crate) struct HeldExchange<I, A>(Exchange, SendState, PhantomData<(I, A)>);
@@ -41,8 +41,13 @@ impl Connection {
         _: FollowUpPermit,
         method: &str,
         params: &RawObject,
+        affinity: &Affinity,
     ) -> HeldExchange<Later, Later> {
-        HeldExchange::new(self.request(method, params).await, SendState::default())
+        let sent = SendState::tracked();
+        if let Some(cookies) = sent.cookies() {
+            cookies.restore(&affinity.cookies);
+        }
+        HeldExchange::new(self.request(method, params, sent.clone()).await, sent)
     }
 }
 

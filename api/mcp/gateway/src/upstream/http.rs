@@ -97,7 +97,7 @@ impl HttpLink {
             }
             let is_kept = wire.keeps_session.load(std::sync::atomic::Ordering::Relaxed);
             if wire.session.get().is_some() && !is_kept && !wire.session_lost.is_cancelled() {
-                let _ = tokio::time::timeout(DELETE_WITHIN, wire.delete()).await;
+                let _ = tokio::time::timeout(DELETE_WITHIN, wire.send_empty(http::Method::DELETE)).await;
             }
         });
         outcome

@@ -6,7 +6,8 @@ use std::sync::Arc;
 
 use http::HeaderMap;
 use only1mcp_domain::ids::{PrincipalId, TenantId};
-use only1mcp_domain::model::Transport;
+use only1mcp_domain::model::{SessionMode, Transport};
+use only1mcp_domain::secret_reference::HasSecrets as _;
 use tokio::sync::mpsc;
 use tokio::time::{Duration, timeout};
 use tokio_util::sync::{CancellationToken, DropGuard};
@@ -24,7 +25,7 @@ use crate::upstream::openapi::ApiLink;
 use crate::upstream::sse_link::SseLink;
 use crate::upstream::stdio::{StdioLink, StdioOptions};
 use crate::upstream::wire::Wire;
-use crate::upstream::{Connector, Exchange, InitializeParams, UpstreamError, UpstreamState};
+use crate::upstream::{Connector, Exchange, InitializeParams, Replica, UpstreamError, UpstreamState};
 
 /// The most unsolicited messages that wait to be handled.
 const UNSOLICITED_MAX: usize = 256;
@@ -71,6 +72,8 @@ pub(super) struct StartedLink {
 
 pub(super) struct ReadyLink {
     pub(super) link: Link,
+    pub(super) outdated: Option<CancellationToken>,
+    pub(super) wire: Option<Arc<Wire>>,
     pub(super) offers: Offers,
     pub(super) received: mpsc::Receiver<Message>,
     pub(super) closed: CancellationToken,
@@ -79,30 +82,29 @@ pub(super) struct ReadyLink {
 impl StartedLink {
     pub(super) fn new(
         state: &Arc<UpstreamState>,
+        replica: &Replica,
         connector: &Connector,
         caller: Option<(TenantId, PrincipalId)>,
         closed: CancellationToken,
     ) -> Result<Self, UpstreamError> {
+        state.upstream.ensure_resolved().map_err(|why| UpstreamError::NoSecret { why })?;
         let (unsolicited, received) = mpsc::channel(UNSOLICITED_MAX);
         let guard = closed.clone().drop_guard();
         let link_context = LinkContext { tasks: connector.tasks.clone(), closed, unsolicited };
         let LinkContext { tasks, closed, unsolicited } = link_context.clone();
         let (upstream, message_bytes_max) = (&state.upstream, connector.config.upstream_message_bytes_max);
         let carrier = match &upstream.transport {
-            Transport::Http { url } => {
+            Transport::Http { .. } => {
                 let mut wire = Wire::new(
-                    connector.client.clone(),
-                    url,
+                    connector.client.for_upstream(state),
+                    &replica.url,
                     &upstream.headers,
                     state.clone(),
                     message_bytes_max,
                 )?;
                 let request = TokenRequest { upstream: upstream.clone(), caller, challenge: None };
-                wire.bearer = upstream
-                    .handling
-                    .oauth
-                    .is_some()
-                    .then(|| Bearer { access: connector.access.clone(), request });
+                wire.bearer =
+                    upstream.handling.oauth.is_some().then(|| Bearer::new(connector.access.clone(), request));
                 Channel::Http(HttpLink::new(wire, tasks, closed))
             }
             Transport::Stdio { .. } => {
@@ -120,6 +122,14 @@ impl StartedLink {
 
     pub(super) fn is_alive(&self) -> bool {
         !self.link_context.closed.is_cancelled()
+            && !self.process().is_some_and(|process| process.outdated.is_cancelled())
+    }
+
+    pub(super) fn process(&self) -> Option<StdioLink> {
+        match &self.carrier {
+            Channel::Http(_) => None,
+            Channel::Stdio(stdio) => Some(stdio.clone()),
+        }
     }
 
     pub(super) fn ending_with(self, closed: CancellationToken) -> Self {
@@ -136,11 +146,9 @@ impl StartedLink {
         self,
         connector: &Connector,
         initialize: &InitializeParams,
+        within: Duration,
     ) -> Result<ReadyLink, UpstreamError> {
-        let within = match &self.carrier {
-            Channel::Http(_) => ms(connector.config.connect_ms_max),
-            Channel::Stdio(_) => ms(connector.config.process_start_ms_max),
-        };
+        let outdated = self.process().map(|process| process.outdated);
         let found = self
             .link_context
             .closed
@@ -160,7 +168,16 @@ impl StartedLink {
             let listening = http.listen_in_background(self.link_context.unsolicited);
             let _ = timeout(ms(connector.config.listen_ms_max), listening).await;
         }
-        Ok(ReadyLink { link, offers, received: self.received, closed: self.guard.disarm() })
+        let wire = match self.carrier {
+            Channel::Http(http) => Some(http.wire),
+            Channel::Stdio(_) => None,
+        };
+        if let Some(wire) =
+            wire.as_ref().filter(|wire| wire.state.upstream.session_mode == SessionMode::SharedStateless)
+        {
+            wire.cookies.share(wire.session.get().is_some() || matches!(link, Link::Sse(_)));
+        }
+        Ok(ReadyLink { link, wire, outdated, offers, received: self.received, closed: self.guard.disarm() })
     }
 
     async fn detect_protocol(&self, initialize: &InitializeParams) -> Result<(Link, Offers), UpstreamError> {

@@ -25,7 +25,7 @@ pub(crate) async fn listen(wire: &Wire, unsolicited: mpsc::Sender<Message>, trie
     let (mut last_event_id, mut has_listened) = (None::<String>, false);
     let (mut retry, mut wait) = (RETRY_AFTER, RETRY_AFTER);
     loop {
-        let response = wire.get(last_event_id.as_deref()).await;
+        let response = wire.get(last_event_id.as_deref(), None).await;
         tried.cancel();
         match response {
             Ok(response) if response.status() == StatusCode::OK && is_event_stream(&response) => {

@@ -2,10 +2,13 @@
 //!
 //! This module knows nothing about policy or client sessions. `pool` decides who uses which connection.
 
+mod affinity;
+mod balance;
 mod bearer;
 mod client;
-mod connect;
 mod connection;
+mod connection_health;
+mod echoed_key;
 mod error;
 mod exchange;
 #[cfg(test)]
@@ -15,9 +18,7 @@ mod held;
 mod http;
 mod id_scanner;
 mod ids;
-mod keep_alive;
-#[cfg(test)]
-mod keep_alive_tests;
+mod launch;
 mod lines;
 mod link;
 mod list_store;
@@ -32,13 +33,16 @@ mod session_check;
 mod spare;
 mod sse;
 mod sse_link;
-mod state;
+pub(crate) mod state;
 mod stderr;
 mod stdio;
 mod task;
 mod wire;
 
-pub(crate) use client::{HttpClient, tls};
+pub(crate) use affinity::Affinity;
+pub use balance::ReplicaHealth;
+pub(crate) use balance::{Replica, ReplicaId};
+pub(crate) use client::HttpClient;
 pub(crate) use connection::{Connection, Connector, SUBSCRIPTIONS_MAX};
 pub(crate) use error::UpstreamError;
 use exchange::{Exchange, Inbound};

@@ -4,12 +4,13 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use bytes::Bytes;
 use http::header::USER_AGENT;
-use http::{HeaderMap, HeaderValue, Request, StatusCode};
+use http::{HeaderMap, HeaderValue, Request, StatusCode, Uri};
 use only1mcp_openapi::{Api, DOCUMENT_BYTES_MAX, Response};
 use serde_json::json;
 use tokio::time::{Duration, Instant};
 
 use crate::json::{Line, Message, RawObject, SendState, raw, tool_text};
+use crate::upstream::echoed_key::SentKey;
 use crate::upstream::handshake::Offers;
 use crate::upstream::link::LinkContext;
 use crate::upstream::wire::{Wire, status_error, whole_body};
@@ -76,14 +77,22 @@ impl ApiLink {
         read.map(Arc::new).map_err(|error| error.to_string())
     }
 
-    /// Only the API's own origin gets its headers.
+    /// Only the API's own origins get its headers. A document at one replica is read from this link's.
     async fn fetch(&self, url: &str) -> Result<Bytes, UpstreamError> {
         let request = Request::get(url).header(USER_AGENT, "only1mcp").body(Line::default());
         let mut request = request.map_err(|_| UpstreamError::Connect { why: "its URL is not valid" })?;
-        if (request.uri().scheme(), request.uri().authority())
-            == (self.0.uri.scheme(), self.0.uri.authority())
-        {
+        let has_origin =
+            |own: Uri| (own.scheme(), own.authority()) == (request.uri().scheme(), request.uri().authority());
+        if self.0.state.upstream.urls().any(|own| own.parse().is_ok_and(has_origin)) {
+            let mut parts = self.0.uri.clone().into_parts();
+            parts.path_and_query = request.uri().path_and_query().cloned();
+            if let Ok(uri) = Uri::from_parts(parts) {
+                *request.uri_mut() = uri;
+            }
             request.headers_mut().extend(self.0.secrets.clone());
+        } else {
+            // Another origin keeps the upstream's CAs, but neither its pins nor its client certificate.
+            request.extensions_mut().insert(only1mcp_outbound::TlsOptions::default());
         }
         let response = self.0.client.send(request).await?;
         if response.status().is_success() {
@@ -135,9 +144,11 @@ impl ApiLink {
             return Err(status_error(&response));
         }
         let (headers, body_bytes_max) = (response.headers().clone(), wire.message_bytes_max);
+        let mut secrets = wire.secrets.clone();
+        secrets.extend(response.extensions().get().and_then(SentKey::as_secret));
         let body = whole_body(response, body_bytes_max).await?;
         send_state.explained(status, &body);
         let response = Response { status, headers: &headers, body: &body, body_bytes_max };
-        Ok(Message::with_result(api.result(&tool, response, &wire.secrets)))
+        Ok(Message::with_result(api.result(&tool, response, &secrets)))
     }
 }

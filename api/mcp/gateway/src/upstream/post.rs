@@ -58,7 +58,7 @@ pub(super) async fn post(
         let _ = wire.session.set(session.clone());
     }
     if is_event_stream(&response) {
-        return Box::pin(stream(wire, id, SseBody::new(response, wire.message_bytes_max), to)).await;
+        return Box::pin(stream(wire, id, SseBody::new(response, wire.message_bytes_max), &state, to)).await;
     }
     if !is_json(&response) {
         return Err(UpstreamError::NotMcp { kind: kind_of(&response) });
@@ -121,7 +121,13 @@ async fn settle(
 
 /// Reads events until the answer, and resumes a broken stream if the server sent event ids. Broken events are skipped,
 /// and so are errors without a request id. If the stream ends after such an error, that error is the answer.
-async fn stream(wire: &Wire, id: u64, mut events: SseBody, to: &Inbox) -> Result<(), UpstreamError> {
+async fn stream(
+    wire: &Wire,
+    id: u64,
+    mut events: SseBody,
+    call: &SendState,
+    to: &Inbox,
+) -> Result<(), UpstreamError> {
     let (mut last_event_id, mut retry, mut resumes) = (None, RESUME_AFTER, 0);
     loop {
         let (mut broken, mut refusal) = (None, None);
@@ -167,7 +173,7 @@ async fn stream(wire: &Wire, id: u64, mut events: SseBody, to: &Inbox) -> Result
         };
         resumes += 1;
         tokio::time::sleep(retry).await;
-        let response = wire.get(Some(last)).await?;
+        let response = wire.get(Some(last), Some(call)).await?;
         // The upstream has accepted the request, so it is never sent again, whatever the refusal.
         if !response.status().is_success() || !is_event_stream(&response) {
             return Err(UpstreamError::Closed);

@@ -56,7 +56,9 @@ impl UpstreamState {
             && matches!(self.upstream.transport, Transport::Stdio { .. })
             && !kept.process.as_ref().is_some_and(StartedLink::is_alive)
         {
-            kept.process = StartedLink::new(self, connector, None, connector.stop.child_token()).ok();
+            kept.process =
+                StartedLink::new(self, self.replicas.first(), connector, None, connector.stop.child_token())
+                    .ok();
         }
     }
 }

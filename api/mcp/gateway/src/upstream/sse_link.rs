@@ -25,7 +25,7 @@ impl SseLink {
     /// `None` if the upstream does not support this transport.
     pub(super) async fn open(wire: &Wire, link_context: &LinkContext) -> Option<Result<Self, UpstreamError>> {
         let response = wire
-            .get(None)
+            .get(None, None)
             .await
             .ok()
             .filter(|response| response.status().is_success() && is_event_stream(response))?;

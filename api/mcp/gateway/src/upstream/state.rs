@@ -1,25 +1,21 @@
 //! The state of an upstream on this node, common to all sessions: health, calls in flight, and what is known of it.
 //!
-//! Its health depends on handshakes and transport failures, never on the answer to one request.
+//! Its health depends on handshakes, health checks and transport failures, never on the answer to one request.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
-use std::time::Duration;
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 
 use only1mcp_domain::ids::{TenantId, UpstreamId};
 use only1mcp_domain::model::{PinKind, Upstream};
-use tokio::sync::{OwnedSemaphorePermit, Semaphore};
-use tokio::time::{Instant, timeout};
+use tokio::time::Instant;
 
 use crate::protocol::{ListKind, Listed};
-use crate::upstream::UpstreamError;
+use crate::upstream::balance::{Circuit, ReplicaHealth, Replicas};
 use crate::upstream::list_store::ListStore;
 use crate::upstream::metadata_cache::Audiences;
 use crate::upstream::spare::Spare;
-
-/// The most permits that the semaphore is created with.
-const CONCURRENCY_MAX: usize = 100_000;
+use crate::upstream::{Connector, UpstreamError};
 
 /// The last known health of an upstream on this node.
 #[derive(Clone, PartialEq, Eq, Debug, serde::Serialize, serde::Deserialize)]
@@ -47,6 +43,9 @@ pub struct UpstreamHealth {
     pub tools: Option<usize>,
     /// Items in its lists that the protocol forbids, each with the reason. Clients do not see them.
     pub left_out: Vec<String>,
+    /// Empty for an upstream with one URL.
+    pub replicas: Vec<ReplicaHealth>,
+    pub is_circuit_open: bool,
 }
 
 struct HealthRecord {
@@ -63,11 +62,14 @@ pub(crate) struct UpstreamState {
     pub(crate) known: Audiences,
     pub(super) lists: ListStore,
     pub(super) spare: Spare,
+    pub(super) client: std::sync::OnceLock<super::HttpClient>,
     pub(super) document: super::openapi::Document,
     /// Held while changed tools, prompts and instructions are reported.
     reviewing: [Arc<tokio::sync::Mutex<()>>; 3],
-    permits: Arc<Semaphore>,
-    concurrency: usize,
+    pub(crate) replicas: Replicas,
+    pub(super) circuit: Circuit,
+    /// For health checks. Set by the first connection.
+    pub(super) connector: OnceLock<Connector>,
     state: Mutex<HealthRecord>,
     /// A new session was "lost" immediately, so this upstream uses that status for something else.
     misreports_lost_sessions: AtomicBool,
@@ -75,8 +77,6 @@ pub(crate) struct UpstreamState {
 
 impl UpstreamState {
     pub(crate) fn new(upstream: Arc<Upstream>) -> Arc<Self> {
-        let concurrency =
-            usize::try_from(upstream.concurrency_max).unwrap_or(CONCURRENCY_MAX).clamp(1, CONCURRENCY_MAX);
         let state = Mutex::new(HealthRecord {
             health: Health::Unknown,
             since: Instant::now(),
@@ -84,19 +84,19 @@ impl UpstreamState {
             tool_list: None,
             left_out: BTreeMap::new(),
         });
-        let (permits, misreports_lost_sessions) =
-            (Arc::new(Semaphore::new(concurrency)), AtomicBool::new(false));
         Arc::new(Self {
+            replicas: Replicas::new(&upstream),
             known: Audiences::new(upstream.is_personal()),
             upstream,
             document: Default::default(),
             reviewing: Default::default(),
             lists: ListStore::default(),
             spare: Spare::default(),
-            permits,
-            concurrency,
+            client: Default::default(),
+            circuit: Circuit::default(),
+            connector: OnceLock::new(),
             state,
-            misreports_lost_sessions,
+            misreports_lost_sessions: AtomicBool::new(false),
         })
     }
 
@@ -111,26 +111,46 @@ impl UpstreamState {
         lock.clone().try_lock_owned().ok()
     }
 
-    /// Takes a permit for one call. `None` if none became free within `wait`.
-    pub(crate) async fn permit(&self, wait: Duration) -> Option<OwnedSemaphorePermit> {
-        timeout(wait, self.permits.clone().acquire_owned()).await.ok()?.ok()
-    }
-
     /// Records that a handshake or a request was answered.
     pub(crate) fn succeeded(&self) {
+        // The handshake of an HTTP API does not reach its server.
+        if self.replicas.are_all_out() {
+            return;
+        }
+        self.circuit.reset();
         let mut state = self.lock();
         if state.health != Health::Ok {
             (state.health, state.since) = (Health::Ok, Instant::now());
         }
     }
 
-    pub(crate) fn handshake_failed(&self, error: &UpstreamError) {
-        self.lock().fail(error);
+    pub(crate) fn handshake_failed(self: &Arc<Self>, error: &UpstreamError) {
+        self.failed(error);
+        if error.is_outage() || *error == UpstreamError::TimedOut {
+            self.suspect();
+        }
     }
 
     /// Records a failed request. Only transport failures affect the upstream's health.
-    pub(crate) fn request_failed(&self, error: &UpstreamError) {
+    pub(super) fn request_failed(self: &Arc<Self>, error: &UpstreamError) {
         if error.is_outage() {
+            self.failed(error);
+            self.suspect();
+        }
+    }
+
+    /// Counts a request that got no answer, and has the upstream checked after several.
+    pub(crate) fn suspect(self: &Arc<Self>) {
+        if self.circuit.count_failure() {
+            self.check_health();
+        }
+    }
+
+    /// Marks the upstream as failing, unless another replica can take its calls.
+    pub(super) fn failed(&self, error: &UpstreamError) {
+        let has_other =
+            self.replicas.are_several() && self.replicas.iter().any(|replica| replica.is_healthy());
+        if !(has_other && error.depends_on_replica()) {
             self.lock().fail(error);
         }
     }
@@ -179,7 +199,9 @@ impl UpstreamState {
             upstream: self.upstream.id.clone(),
             health: state.health.clone(),
             since_ms: now_ms.saturating_sub(age_ms),
-            calls_in_flight: self.concurrency.saturating_sub(self.permits.available_permits()),
+            calls_in_flight: self.replicas.iter().map(|replica| replica.calls_in_flight()).sum(),
+            replicas: self.replicas.report(),
+            is_circuit_open: self.is_circuit_open(),
             tools: state.tools.as_ref().map(|tools| tools.len()),
             left_out: state.left_out.values().flatten().cloned().collect(),
         }

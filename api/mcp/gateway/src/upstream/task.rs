@@ -37,9 +37,10 @@ impl Exchange {
             let Some(id) = task.as_ref().and_then(|task| task.get("taskId")) else { return Ok(answer) };
             state.started();
             let named = RawObject::default().with("taskId", id.to_owned());
-            let mut result = connection.request("tasks/result", &named).await;
-            let done =
-                unless_done(&tasks, async move { connection.ask("tasks/cancel", named.to_raw()).await });
+            let mut result = connection.request("tasks/result", &named, state.clone()).await;
+            let done = unless_done(&tasks, async move {
+                connection.request("tasks/cancel", &named, state).await.answer().await
+            });
             result.relay_until_answer(&to).await.inspect(|_| done.send(()).unwrap_or_default())
         })
     }

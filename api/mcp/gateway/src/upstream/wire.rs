@@ -12,11 +12,14 @@ use http::{Method, Request, Response, StatusCode, Uri};
 use http_body_util::{BodyExt as _, Limited};
 use hyper::body::Incoming;
 use only1mcp_domain::model::HeaderSecret;
+use only1mcp_domain::secret_reference::HasSecrets as _;
 use tokio_util::sync::CancellationToken;
 
-use crate::json::{BadMessage, Line, Message};
+use crate::cookies::CookieJar;
+use crate::json::{BadMessage, Line, Message, SendState};
 use crate::upstream::bearer::Bearer;
 use crate::upstream::client::host_header;
+use crate::upstream::echoed_key::SentKey;
 use crate::upstream::redirect::{self, REDIRECTS_MAX};
 use crate::upstream::sse::{MESSAGES, SseEvent, SseParser};
 use crate::upstream::{HttpClient, UpstreamError, UpstreamState};
@@ -33,6 +36,7 @@ pub(crate) struct Wire {
     pub(super) client: HttpClient,
     pub(super) uri: Uri,
     pub(super) bearer: Option<Bearer>,
+    pub(super) cookies: Arc<CookieJar>,
     /// The session is not ended with the connection, because another node may ask for its tasks.
     pub(super) keeps_session: AtomicBool,
     pub(super) secrets: Vec<(HeaderName, HeaderValue)>,
@@ -56,6 +60,7 @@ impl Wire {
         state: Arc<UpstreamState>,
         message_bytes_max: usize,
     ) -> Result<Self, UpstreamError> {
+        state.upstream.ensure_resolved().map_err(|why| UpstreamError::NoSecret { why })?;
         let uri: Uri = url.parse().map_err(|_| UpstreamError::Connect { why: "its URL is not valid" })?;
         let mut headers = Vec::with_capacity(secrets.len());
         for secret in secrets {
@@ -72,6 +77,7 @@ impl Wire {
             uri,
             secrets: headers,
             bearer: None,
+            cookies: Arc::default(),
             keeps_session: AtomicBool::new(false),
             post_headers: Default::default(),
             state,
@@ -101,7 +107,7 @@ impl Wire {
             self.state.clone(),
             self.message_bytes_max,
         )
-        .map(|wire| Self { bearer: self.bearer.clone(), ..wire })
+        .map(|wire| Self { bearer: self.bearer.clone(), cookies: self.cookies.clone(), ..wire })
     }
 
     /// Posts with `more` headers. The upstream's configured ones win.
@@ -125,18 +131,22 @@ impl Wire {
         self.send(Method::POST, body, if more.is_empty() { headers } else { &more }).await
     }
 
-    pub(crate) async fn get(&self, last_event_id: Option<&str>) -> Result<Response<Incoming>, UpstreamError> {
-        let accept = (ACCEPT, HeaderValue::from_static("text/event-stream"));
-        match last_event_id.and_then(|id| HeaderValue::from_str(id).ok()) {
-            Some(id) => {
-                self.send(Method::GET, Line::default(), &self.headers(&[accept, (LAST_EVENT_ID, id)])).await
-            }
-            None => self.send(Method::GET, Line::default(), &self.headers(&[accept])).await,
+    /// Opens a stream, or resumes that of `call`.
+    pub(crate) async fn get(
+        &self,
+        last_event_id: Option<&str>,
+        call: Option<&SendState>,
+    ) -> Result<Response<Incoming>, UpstreamError> {
+        let mut headers = self.headers(&[(ACCEPT, HeaderValue::from_static("text/event-stream"))]);
+        headers.extend(last_event_id.and_then(|id| Some((LAST_EVENT_ID, HeaderValue::from_str(id).ok()?))));
+        if let Some(call) = call {
+            self.add_cookies(self.uri.path(), call, &mut headers);
         }
+        self.send(Method::GET, Line::default(), &headers).await
     }
 
-    pub(crate) async fn delete(&self) -> Result<Response<Incoming>, UpstreamError> {
-        self.send(Method::DELETE, Line::default(), &self.headers(&[])).await
+    pub(super) async fn send_empty(&self, method: Method) -> Result<Response<Incoming>, UpstreamError> {
+        self.send(method, Line::default(), &self.headers(&[])).await
     }
 
     /// Sends a request and follows redirects within the origin, with the same method and body.
@@ -161,15 +171,35 @@ impl Wire {
         Err(UpstreamError::Redirected { why: "redirects too many times" })
     }
 
-    /// Sends a request as it is, with a token if the upstream wants one. See [`Bearer::send`].
+    /// Sends a request with its cookies, and a token if the upstream wants one. See [`Bearer::send`].
     pub(super) async fn send_once(
         &self,
         request: Request<Line>,
         insists: bool,
     ) -> Result<Response<Incoming>, UpstreamError> {
-        match &self.bearer {
-            Some(bearer) => Box::pin(bearer.send(&self.client, request, insists)).await,
-            None => self.client.send(request).await,
+        let call = request.body().send_state.clone();
+        let request = self.with_cookies(request);
+        let response = match &self.bearer {
+            Some(bearer) => Box::pin(bearer.send(&self.client, request, insists)).await?,
+            None => self.client.send(request).await?,
+        };
+        let of_call = call.cookies().filter(|_| self.cookies.is_shared());
+        let configured =
+            self.secrets.iter().find(|(name, _)| *name == HOST).and_then(|(_, host)| host.to_str().ok());
+        let hosts = [self.uri.host(), configured].map(Option::unwrap_or_default);
+        of_call.unwrap_or(&self.cookies).store(response.headers(), &hosts);
+        Ok(response)
+    }
+
+    fn with_cookies(&self, request: Request<Line>) -> Request<Line> {
+        let (mut head, body) = request.into_parts();
+        self.add_cookies(head.uri.path(), &body.send_state, &mut head.headers);
+        Request::from_parts(head, body)
+    }
+
+    pub(super) fn add_cookies(&self, path: &str, call: &SendState, headers: &mut HeaderMap) {
+        for jar in call.cookies().into_iter().chain([&*self.cookies]) {
+            jar.add_to(path, headers);
         }
     }
 
@@ -196,6 +226,7 @@ pub(super) async fn whole_body(
     response: Response<Incoming>,
     bytes_max: usize,
 ) -> Result<Bytes, UpstreamError> {
+    let sent_key = response.extensions().get::<SentKey>().cloned().map(Box::new);
     let body = Limited::new(response.into_body(), bytes_max).collect().await.map_err(|error| {
         if error.is::<http_body_util::LengthLimitError>() {
             UpstreamError::TooLarge { bytes_max }
@@ -203,7 +234,10 @@ pub(super) async fn whole_body(
             UpstreamError::Closed
         }
     })?;
-    Ok(body.to_bytes())
+    Ok(match sent_key {
+        Some(sent_key) => sent_key.redact_body(body.to_bytes()),
+        None => body.to_bytes(),
+    })
 }
 
 /// Copies only what is not UTF-8, to repair it.
@@ -252,12 +286,14 @@ pub(crate) fn status_error(response: &Response<Incoming>) -> UpstreamError {
 pub(crate) struct SseBody {
     body: Incoming,
     parser: SseParser,
+    sent_key: Option<Box<SentKey>>,
     bytes_max: usize,
 }
 
 impl SseBody {
     pub(crate) fn new(response: Response<Incoming>, bytes_max: usize) -> Self {
-        Self { body: response.into_body(), parser: SseParser::new(bytes_max), bytes_max }
+        let sent_key = response.extensions().get::<SentKey>().cloned().map(Box::new);
+        Self { sent_key, body: response.into_body(), parser: SseParser::new(bytes_max), bytes_max }
     }
 
     /// Returns the address with which a stream of HTTP+SSE begins.
@@ -284,7 +320,11 @@ impl SseBody {
     pub(crate) async fn next(&mut self) -> Result<Option<SseEvent>, UpstreamError> {
         loop {
             let found = self.parser.next();
-            if let Some(event) = found.map_err(|_| UpstreamError::TooLarge { bytes_max: self.bytes_max })? {
+            let found = found.map_err(|_| UpstreamError::TooLarge { bytes_max: self.bytes_max })?;
+            if let Some(mut event) = found {
+                if let Some(sent_key) = &self.sent_key {
+                    event.data = event.data.map(|data| sent_key.redact_event(data));
+                }
                 return Ok(Some(event));
             }
             match self.body.frame().await {

@@ -189,7 +189,17 @@ impl ModernLink {
     }
 
     pub(super) async fn ask(&self, method: &str, params: RawObject) -> Result<RawObject, UpstreamError> {
-        let mut sent = self.send(method, params).await;
+        self.ask_within(SendState::default(), method, params).await
+    }
+
+    /// Asks about a call that has started, with its cookies.
+    pub(super) async fn ask_within(
+        &self,
+        call: SendState,
+        method: &str,
+        params: RawObject,
+    ) -> Result<RawObject, UpstreamError> {
+        let mut sent = self.send_with(method, params, HeaderMap::new(), call).await;
         sent.unanswered = None;
         result_of(&sent.exchange.answer().await?)
     }

@@ -44,16 +44,17 @@ impl ModernLink {
         let Some(id) = task.and_then(|task| task.get("taskId")) else { return Ok(answer) };
         to.send_state.started();
         let named = with_tasks(RawObject::default().with("taskId", id.to_owned()));
-        let (link, cancelled) = (self.clone(), named.clone());
-        let done =
-            unless_done(&self.link_context.tasks, async move { link.ask("tasks/cancel", cancelled).await });
+        let (link, call, cancelled) = (self.clone(), to.send_state.clone(), named.clone());
+        let done = unless_done(&self.link_context.tasks, async move {
+            link.ask_within(call, "tasks/cancel", cancelled).await
+        });
         self.wait_for_task(named, to).await.inspect(|_| done.send(()).unwrap_or_default())
     }
 
     async fn wait_for_task(&self, named: RawObject, to: &CallContext<'_>) -> Result<Message, UpstreamError> {
         let mut answered = BTreeSet::<String>::new();
         loop {
-            let task = self.ask("tasks/get", named.clone()).await?;
+            let task = self.ask_within(to.send_state.clone(), "tasks/get", named.clone()).await?;
             match (task.text("status").unwrap_or_default().as_str(), task.get("result"), task.get("error")) {
                 ("completed", Some(result), _) => return Ok(Message::with_result(result.to_owned())),
                 ("failed", _, Some(error)) => {
@@ -76,7 +77,12 @@ impl ModernLink {
             std::mem::replace(&mut answered, shown).iter().for_each(|name| questions.remove(name));
             if questions.names().next().is_some() {
                 let responses = self.ask_all(&questions, to).await?;
-                self.ask("tasks/update", named.clone().with("inputResponses", responses.to_raw())).await?;
+                self.ask_within(
+                    to.send_state.clone(),
+                    "tasks/update",
+                    named.clone().with("inputResponses", responses.to_raw()),
+                )
+                .await?;
             }
             let (least, usual, longest) = POLL_MS;
             sleep(Duration::from_millis(

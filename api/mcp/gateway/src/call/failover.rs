@@ -1,0 +1,108 @@
+//! Takes a call to a replica, and to the next one while it has certainly not run. All attempts share one admission.
+
+use std::sync::{Arc, PoisonError};
+
+use only1mcp_pipeline::Dispatchable;
+
+use crate::call::run::{End, GatewayCall, SentTo, exchange};
+use crate::config::ms;
+use crate::dispatch::Dispatcher;
+use crate::pool::Slot;
+use crate::session::Session;
+use crate::upstream::{Connection, Replica, UpstreamError, UpstreamState};
+
+/// An admitted call on its way to the upstream.
+pub(super) struct PendingCall<'a> {
+    pub(super) dispatcher: &'a Arc<Dispatcher>,
+    pub(super) call: &'a GatewayCall,
+    /// `None` for a shared upstream.
+    pub(super) session: Option<&'a Arc<Session>>,
+    pub(super) dispatchable: &'a Dispatchable<'a>,
+    pub(super) sent: &'a SentTo,
+}
+
+impl PendingCall<'_> {
+    pub(super) async fn send(&self, slot: &Arc<Slot>) -> End {
+        let state = &slot.state;
+        if let Err(error) = state.check_circuit() {
+            return End::Failed(error);
+        }
+        let end = if state.replicas.are_several() {
+            Box::pin(self.send_to_any(slot)).await
+        } else {
+            self.send_to(slot, state.replicas.first(), self.dispatcher.config.permit_wait_ms_max).await
+        };
+        if matches!(end, End::Failed(UpstreamError::BackingOff { .. })) && state.replicas.are_all_out() {
+            state.suspect();
+        }
+        end
+    }
+
+    async fn send_to_any(&self, slot: &Arc<Slot>) -> End {
+        slot.state.check_health();
+        let (replicas, mut tried, mut last) = (&slot.state.replicas, Vec::new(), UpstreamError::TakenOut);
+        for _ in 0..replicas.iter().count() {
+            // A session's connection chooses its replica once. Without a session, each call does.
+            let slot = if self.session.is_some() {
+                slot.clone()
+            } else {
+                let Some(replica) = replicas.choose(&tried, false) else { break };
+                tried.push(replica.id);
+                slot.pinned_to(&replica)
+            };
+            last = match self.dispatcher.pool.connect(&slot, self.session).await {
+                Ok(connection) => match self.send_on(&slot, &connection).await {
+                    End::Failed(error)
+                        if error.is_outage()
+                            && self.sent.state.is_repeatable()
+                            && connection.leave_replica() =>
+                    {
+                        error
+                    }
+                    end => return end,
+                },
+                Err(error) if self.session.is_none() && error.depends_on_replica() => error,
+                Err(error) => return End::Failed(error),
+            };
+        }
+        End::Failed(last)
+    }
+
+    /// Gives up if the replica is taken out before it has the request.
+    async fn send_on(&self, slot: &Arc<Slot>, connection: &Connection) -> End {
+        // The calls at a hung replica keep its permits, so those behind them wait for the health check.
+        let config = &self.dispatcher.config;
+        let wait_ms = config.permit_wait_ms_max + config.failover_ms_max();
+        let may_leave = async {
+            slot.state.replicas.taken_out(&connection.replica).await;
+            self.sent.state.is_repeatable() && !connection.upstream.handling.stateful
+        };
+        tokio::select! {
+            biased;
+            true = may_leave => End::Failed(UpstreamError::TakenOut),
+            end = self.send_to(slot, &connection.replica, wait_ms) => end,
+        }
+    }
+
+    async fn send_to(&self, slot: &Arc<Slot>, replica: &Replica, permit_wait_ms: u64) -> End {
+        let Some(_permit) = replica.permit(ms(permit_wait_ms)).await else { return End::Overloaded };
+        match exchange(self, slot).await {
+            // The upstream lost the session before it read the request, so the request is sent again in a new one.
+            End::Failed(UpstreamError::SessionLost { .. }) if !self.sent.state.has_started() => {}
+            end => return end,
+        }
+        match exchange(self, slot).await {
+            End::Failed(error) => End::Failed(slot.state.retry_error(error)),
+            end => end,
+        }
+    }
+}
+
+impl SentTo {
+    pub(super) fn record_timeout(&self, state: &Arc<UpstreamState>) {
+        state.suspect();
+        if let Some((connection, _)) = &*self.request.lock().unwrap_or_else(PoisonError::into_inner) {
+            connection.record_timeout();
+        }
+    }
+}

@@ -1,0 +1,7 @@
+//! Upstreams with replicas or behind a balancer, and the circuit breaker.
+
+mod balancing;
+mod circuit;
+mod cookies;
+mod load;
+mod server;
