@@ -285,6 +285,26 @@ pub struct UpstreamHealth {
     pub in_flight: u32,
     /// When this status began, by this node's wall clock.
     pub since: Option<TimestampMs>,
+    /// Empty for an upstream with one URL.
+    pub replicas: Vec<ReplicaHealth>,
+    pub is_circuit_open: bool,
+}
+
+/// The health of one of an upstream's URLs.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct ReplicaHealth {
+    /// Without the parts that may be secrets.
+    pub url: String,
+    pub status: UpstreamStatus,
+    pub detail: String,
+    pub in_flight: u32,
+}
+
+impl UpstreamHealth {
+    pub(crate) fn has_failure(&self) -> bool {
+        self.status == UpstreamStatus::Failing
+            || self.replicas.iter().any(|replica| replica.status == UpstreamStatus::Failing)
+    }
 }
 
 /// The result of a trial connection to an upstream.
@@ -472,6 +492,7 @@ pub struct Ports {
     pub totals: Arc<dyn TotalsPort>,
     pub zones: Arc<dyn Zones>,
     pub personal: Arc<dyn PersonalPort>,
+    pub secrets: Arc<dyn only1mcp_cluster::SecretsPort>,
     pub sinks: Arc<dyn only1mcp_cluster::SinksPort>,
     pub recordings: Arc<dyn only1mcp_cluster::RecordingsPort>,
     /// `None` in a binary without the SQL engine.

@@ -13,7 +13,7 @@ use only1mcp_proto::model as m;
 
 use crate::call::AdminCall;
 use crate::core::Core;
-use crate::ports::{NodeHealth, UpstreamHealth, UpstreamStatus, View};
+use crate::ports::{NodeHealth, ReplicaHealth, UpstreamHealth, UpstreamStatus, View};
 
 /// Builds upstream records for one caller, by the policy of `view`.
 pub(crate) struct RecordBuilder<'a> {
@@ -34,13 +34,21 @@ impl RecordBuilder<'_> {
         let may_change = self.may_change(upstream);
         // The upstream's own error texts may repeat secrets that it was sent.
         let secrets = LazyCell::new(|| {
-            Secrets::all(self.core.ports.personal.upstream(state, upstream).as_ref().unwrap_or(upstream))
+            Secrets::all(self.core.upstream_with_values(state, upstream).as_ref().unwrap_or(upstream))
         });
         let shown = |text: &String| if may_change { text.clone() } else { secrets.redact(text) };
+        let replica = |replica: &ReplicaHealth| pb::ReplicaHealth {
+            url: replica.url.clone(),
+            status: replica.status.name().to_owned(),
+            detail: shown(&replica.detail),
+            in_flight: replica.in_flight,
+        };
         let to_wire = |health: &UpstreamHealth| pb::UpstreamHealth {
             status: health.status.name().to_owned(),
             detail: shown(&health.detail),
             tools: health.tools,
+            replicas: health.replicas.iter().map(replica).collect(),
+            circuit_open: health.is_circuit_open,
             in_flight: health.in_flight,
             since_ms: health.since.map(|at| at.0),
             left_out: health.left_out.iter().map(shown).collect(),
@@ -104,9 +112,7 @@ impl RecordBuilder<'_> {
     pub(crate) fn needs_attention(&self, upstream: &Upstream, nodes: &[NodeHealth]) -> bool {
         let key = (upstream.tenant.clone(), upstream.id.clone());
         let mut health = nodes.iter().filter_map(|node| node.upstreams.as_ref()?.get(&key));
-        upstream.enabled
-            && (health.any(|health| health.status == UpstreamStatus::Failing)
-                || self.pending_tools(upstream) > 0)
+        upstream.enabled && (health.any(UpstreamHealth::has_failure) || self.pending_tools(upstream) > 0)
     }
 
     pub(crate) fn may_change(&self, upstream: &Upstream) -> bool {

@@ -344,6 +344,8 @@ impl HostPort for Memory {
             left_out: vec!["a tool without a name".to_owned()],
             in_flight: 0,
             since: None,
+            replicas: Vec::new(),
+            is_circuit_open: false,
         })
     }
 

@@ -59,6 +59,8 @@ impl GatewayPort for ScriptedGateway {
             left_out: Vec::new(),
             in_flight: 0,
             since: None,
+            replicas: Vec::new(),
+            is_circuit_open: false,
         };
         let upstreams = Some([((tenant.clone(), UpstreamId::new("files").unwrap()), health)].into());
         ready(vec![

@@ -15,12 +15,14 @@ impl Session {
     }
 }
 
-/// Returns a field of version 0.30 that the record sets.
+/// Returns a field of version 0.30 or later that the record sets.
 pub(crate) fn newer_field(record: &Kind) -> Option<&'static str> {
     match record {
         Kind::Tenant(tenant) if !tenant.reporting_zone().is_empty() => Some("reporting_zone"),
         Kind::Tenant(tenant) if tenant.fiscal_year_start() != 0 => Some("fiscal_year_start"),
         Kind::Tenant(tenant) if tenant.count_tokens.is_some() => Some("count_tokens"),
+        Kind::Upstream(upstream) if upstream.tls.is_some() => Some("tls"),
+        Kind::Upstream(upstream) if !upstream.replicas.is_empty() => Some("replicas"),
         Kind::Budget(budget) if budget.count_earlier => Some("count_earlier"),
         Kind::Metering(metering) if !metering.other_models.is_empty() => Some("other_models"),
         Kind::Plain(m::PlainRecord { kind: Some(m::plain_record::Kind::Schedule(schedule)) }) => {
@@ -51,6 +53,8 @@ mod tests {
             Kind::Tenant(m::Tenant { reporting_zone: Some("Asia/Tokyo".to_owned()), ..Default::default() }),
             Kind::Tenant(m::Tenant { fiscal_year_start: Some(4), ..Default::default() }),
             Kind::Tenant(m::Tenant { count_tokens: Some(true), ..Default::default() }),
+            Kind::Upstream(m::Upstream { tls: Some(Box::default()), ..Default::default() }),
+            Kind::Upstream(m::Upstream { replicas: vec![String::new()], ..Default::default() }),
             Kind::Budget(pb::Budget { count_earlier: true, ..Default::default() }),
             Kind::Metering(pb::Metering { other_models, ..Default::default() }),
             plain(m::Schedule { fiscal_year_start: 4, ..Default::default() }),

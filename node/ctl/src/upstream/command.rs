@@ -9,6 +9,7 @@ use serde_json::{Value, json};
 use super::oauth::{self, OAuthArgs};
 use super::registry::{self, Overrides, RegistryTarget};
 use super::sandbox::{self, SandboxArgs, SetSandboxArgs};
+use super::tls::{self, UpstreamTlsArgs};
 use super::tools;
 use super::trial::try_upstream;
 use crate::client::session::{Connection, Session};
@@ -27,7 +28,7 @@ pub(crate) enum Command {
         #[arg(long, default_value = "")]
         tenant: String,
     },
-    /// Shows the health of each upstream on every node. Each node reports the result of its last connection.
+    /// Shows the health of each upstream and its replicas, as every node last observed it.
     Health {
         /// The tenant; your own by default.
         #[arg(long, default_value = "")]
@@ -41,6 +42,16 @@ pub(crate) enum Command {
     /// its own home directory, and connect to port 443. No option opens the node's keys, data, configuration or control
     /// socket. The options replace all earlier ones.
     Sandbox(Box<SetSandboxArgs>),
+    /// Deletes the home directory of an upstream with a command on every node, and restarts its processes.
+    ///
+    /// Use it when a launcher such as npx or uvx has left a broken installation. All that the server has stored in that
+    /// directory is lost. A node that is down deletes it when it returns. For operators only.
+    Reset {
+        #[command(flatten)]
+        which: UpstreamRef,
+        #[command(flatten)]
+        write: WriteArgs,
+    },
     /// Pinned tools: see what an upstream has changed, and approve it.
     #[command(subcommand)]
     Tools(tools::Command),
@@ -102,6 +113,9 @@ pub(crate) struct AddArgs {
     /// Its MCP address; with --openapi, the base URL of the API.
     #[arg(long, group = "transport")]
     url: Option<String>,
+    /// A further URL of the same server. Calls go to the least loaded of the healthy ones. May be repeated.
+    #[arg(long, value_name = "URL", conflicts_with_all = ["command", "from"])]
+    replica: Vec<String>,
     /// Register an HTTP API: the operations of this OpenAPI or Swagger 2 document become tools. For operators only.
     #[arg(long, value_name = "FILE|URL", requires = "url", conflicts_with = "stateful")]
     openapi: Option<String>,
@@ -115,13 +129,14 @@ pub(crate) struct AddArgs {
     /// Argument of the command; with --from, in place of the document's. May be repeated.
     #[arg(long, conflicts_with = "url", allow_hyphen_values = true)]
     arg: Vec<String>,
-    /// Environment variable for the command. May be repeated.
+    /// Environment variable for the command. Its value can be a secret reference. May be repeated.
     #[arg(long, value_name = "NAME=VALUE", value_parser = pair, conflicts_with = "url")]
     env: Vec<(String, String)>,
     /// Environment variable for the command, with its value from the current environment. May be repeated.
     #[arg(long, value_name = "NAME", conflicts_with = "url")]
     env_from: Vec<String>,
-    /// Header for every request. Its value is a secret and is never shown. May be repeated.
+    /// Header for every request. Its value is a secret and is never shown, or has a reference such as
+    /// `Bearer ${vault:secret/acme/github#token}`. May be repeated.
     #[arg(long, value_name = "NAME=VALUE", value_parser = pair)]
     header: Vec<(String, String)>,
     /// Header with its value from an environment variable of this command. May be repeated.
@@ -148,7 +163,7 @@ pub(crate) struct AddArgs {
     /// Its environment, which conditions can match; production by default.
     #[arg(long, value_parser = ["development", "staging", "production"])]
     environment: Option<String>,
-    /// The maximum number of concurrent calls from each node.
+    /// The maximum number of concurrent calls from each node, per replica.
     #[arg(long, default_value_t = 0, hide_default_value = true)]
     concurrency: u32,
     /// Time limit of a whole call, up to 24h. Default: 60s, or 1h with --silence-timeout.
@@ -171,6 +186,8 @@ pub(crate) struct AddArgs {
     #[command(flatten)]
     oauth: OAuthArgs,
     #[command(flatten)]
+    tls: UpstreamTlsArgs,
+    #[command(flatten)]
     sandbox: SandboxArgs,
 }
 
@@ -178,6 +195,7 @@ pub(crate) async fn run(connection: &Connection, session: &Session, command: Com
     match command {
         Command::Create(args) => add(session, args.completed(connection).await?).await,
         Command::Sandbox(args) => sandbox::set(session, *args).await,
+        Command::Reset { which, write } => sandbox::reset(session, which, write).await,
         Command::Tools(command) => tools::run(session, command).await,
         Command::List { tenant } => list(session, tenant).await,
         Command::Health { tenant } => super::health::list(session, tenant).await,
@@ -213,7 +231,7 @@ impl AddArgs {
         let server = registry::read(connection, source).await?;
         let headers = self.header.iter().chain(&self.header_env).map(|(name, _)| name.as_str());
         let given = Overrides {
-            headers: headers.chain(self.oauth.message()?.map(|_| "Authorization")).collect(),
+            headers: headers.chain(self.oauth.header()).collect(),
             variables: self
                 .env
                 .iter()
@@ -316,6 +334,8 @@ async fn add(session: &Session, args: AddArgs) -> anyhow::Result<()> {
         environment: args.environment.clone().unwrap_or_default(),
         oauth: args.oauth.message()?,
         openapi: args.openapi()?,
+        tls: args.tls.message()?,
+        replicas: args.replica.clone(),
         forward_headers: args.forward_header.clone(),
         identity_header: args.identity_header.clone().unwrap_or_default(),
         sandbox: args.sandbox.message_if_given(),
@@ -324,6 +344,13 @@ async fn add(session: &Session, args: AddArgs) -> anyhow::Result<()> {
     if upstream.sandbox.is_some() && args.url.is_none() {
         sandbox::require_support(session).await?;
     }
+    let record = Some(pb::Record { kind: Some(pb::record::Kind::Upstream(upstream.clone())) });
+    crate::integrations::secret::require_support(
+        session,
+        &[pb::WantedRecord { record, only_if_missing: false }],
+    )
+    .await?;
+    session.require_known_fields(&pb::record::Kind::Upstream(upstream.clone())).await?;
     // Revision 0 means that no upstream with this id may exist yet.
     let must_be_new = !args.replace && !args.write.has_condition();
     let options = if must_be_new { args.write.options_or(0) } else { args.write.options() };
@@ -439,6 +466,7 @@ fn to_json(record: &pb::UpstreamRecord) -> Value {
         "id": upstream.id,
         "description": upstream.description,
         "target": target,
+        "replicas": upstream.replicas,
         "environment_names": environment,
         "header_names": upstream.headers.iter().map(|header| header.name.clone()).collect::<Vec<_>>(),
         "session_mode": mode,
@@ -452,6 +480,7 @@ fn to_json(record: &pb::UpstreamRecord) -> Value {
         "environment": if upstream.environment.is_empty() { "production" } else { &upstream.environment },
         "oauth": upstream.oauth.as_deref().map(oauth::to_json),
         "openapi": (!upstream.openapi.is_empty()).then_some(document),
+        "tls": upstream.tls.as_deref().map(tls::to_json),
         "forward_headers": upstream.forward_headers,
         "identity_header": Some(&upstream.identity_header).filter(|name| !name.is_empty()),
         "sandbox": record.sandbox_support.as_ref().map(|support| sandbox::to_json(upstream, support)),

@@ -26,10 +26,20 @@ pub(super) async fn list(session: &Session, tenant: String) -> anyhow::Result<()
                 status: "no_answer".to_owned(),
                 ..Default::default()
             });
+            let replicas = health.replicas.iter().map(|one| {
+                json!({"url": one.url, "status": one.status, "in_flight": one.in_flight, "detail": one.detail})
+            });
             rows.push(json!({
                 "upstream": id, "node": node.node, "node_name": node.node_name, "status": health.status,
                 "since": health.since_ms.map(time_text), "in_flight": health.in_flight, "detail": health.detail,
+                "circuit_open": health.circuit_open, "replicas": replicas.collect::<Vec<_>>(),
             }));
+            for one in health.replicas.iter().filter(|_| session.printer.is_table()) {
+                rows.push(json!({
+                    "upstream": format!("- {}", one.url), "node_name": node.node_name, "status": one.status,
+                    "since": null, "in_flight": one.in_flight, "detail": one.detail,
+                }));
+            }
         }
     }
     let columns = [

@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
-use only1mcp_admin::ports::{GatewayPort, NodeHealth, UpstreamHealth, UpstreamStatus};
+use only1mcp_admin::ports::{GatewayPort, NodeHealth, ReplicaHealth, UpstreamHealth, UpstreamStatus};
 use only1mcp_domain::activity::Caller;
 use only1mcp_domain::ids::{TenantId, UpstreamId};
 use only1mcp_domain::model::Checker;
@@ -13,15 +13,29 @@ use tokio::time::Instant;
 
 pub struct AdminGateway(pub Gateway);
 
-pub(super) fn admin_health(health: only1mcp_gateway::UpstreamHealth) -> UpstreamHealth {
-    let (status, detail) = match health.health {
+fn status_and_detail(health: Health) -> (UpstreamStatus, String) {
+    match health {
         Health::Unknown => (UpstreamStatus::Unused, String::new()),
         Health::Ok => (UpstreamStatus::Healthy, String::new()),
         Health::Failing { error, failures } => {
             (UpstreamStatus::Failing, format!("{error} ({failures} in a row)"))
         }
-    };
+    }
+}
+
+pub(super) fn admin_health(health: only1mcp_gateway::UpstreamHealth) -> UpstreamHealth {
+    let replicas = health.replicas.into_iter().map(|replica| {
+        let (status, detail) = status_and_detail(replica.health);
+        let in_flight = u32::try_from(replica.calls_in_flight).unwrap_or(u32::MAX);
+        ReplicaHealth { url: replica.url, status, detail, in_flight }
+    });
+    let (status, mut detail) = status_and_detail(health.health);
+    if health.is_circuit_open {
+        detail.push_str("; its circuit breaker is open");
+    }
     UpstreamHealth {
+        replicas: replicas.collect(),
+        is_circuit_open: health.is_circuit_open,
         status,
         detail,
         tools: health.tools.map(|tools| u32::try_from(tools).unwrap_or(u32::MAX)),

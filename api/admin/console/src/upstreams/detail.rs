@@ -111,7 +111,7 @@ pub(super) async fn page(visit: &Visit, problem: Option<Markup>) -> Result<Page,
     });
     let content = html! {
         div.with-aside {
-            div.stack { (changes::cards(visit, &subject)) (tools) }
+            div.stack { (changes::cards(visit, &subject)) (health::replicas(record)) (tools) }
             div.stack {
                 (health::by_node(visit, record))
                 @if let Some(traffic) = traffic { (traffic) }
@@ -145,6 +145,7 @@ fn buttons(visit: &Visit, subject: &Subject) -> Markup {
         @if may_change { (visit.post_form(&path(id), html! { button.button { (icon(icons::LuPlugZap)) "Test connection" } })) }
         @if subject.is_own {
             @if may_change { (visit.link_button(&format!("records/upstream/{}/edit", segment(id)), "", html! { (icon(icons::LuPencil)) "Edit" })) }
+            @if may_change { (super::sandbox::reset_button(visit, subject)) }
             (visit.confirm(&subject.action("enabled"), class, verb, &format!("{verb} {id}?"), confirmation))
         } @else if may_change {
             a.button href={ (ROOT) "/" (subject.upstream.tenant) "/" (path(id)) } { "Manage in " (subject.upstream.tenant) }

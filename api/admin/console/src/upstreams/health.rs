@@ -9,6 +9,7 @@ use crate::visit::Visit;
 pub(crate) struct Health<'a> {
     is_enabled: bool,
     healthy: usize,
+    failing_replica: Option<&'a pb::ReplicaHealth>,
     failing: Vec<&'a pb::UpstreamHealth>,
 }
 
@@ -18,6 +19,9 @@ impl<'a> Health<'a> {
         Self {
             is_enabled: record.upstream.as_ref().is_some_and(|upstream| upstream.enabled),
             healthy: with("healthy").count(),
+            failing_replica: reports(record)
+                .flat_map(|health| &health.replicas)
+                .find(|replica| replica.status == "failing"),
             failing: with("failing").collect(),
         }
     }
@@ -25,6 +29,7 @@ impl<'a> Health<'a> {
     fn status(&self) -> (Tone, &'static str) {
         match (self.healthy, self.failing.len()) {
             _ if !self.is_enabled => (Tone::Neutral, "Disabled"),
+            (_, 0) if self.failing_replica.is_some() => (Tone::Warning, "Replica failing"),
             (0, 0) => (Tone::Neutral, "Idle"),
             (_, 0) => (Tone::Success, "Healthy"),
             (0, _) => (Tone::Danger, "Failing"),
@@ -46,8 +51,10 @@ impl<'a> Health<'a> {
 
     /// Returns the newest failure as a sentence.
     pub(crate) fn failure(&self) -> Option<String> {
-        let newest = self.failing.iter().max_by_key(|health| health.since_ms).filter(|_| self.is_enabled)?;
-        Some(format!("It {}.", newest.detail))
+        let newest = self.failing.iter().max_by_key(|health| health.since_ms);
+        let of_replica =
+            || self.failing_replica.map(|replica| format!("{} {}.", replica.url, replica.detail));
+        newest.map(|newest| format!("It {}.", newest.detail)).or_else(of_replica).filter(|_| self.is_enabled)
     }
 }
 
@@ -60,17 +67,44 @@ pub(super) fn tool_count(record: &pb::UpstreamRecord) -> Option<u32> {
     reports(record).filter_map(|health| health.tools).max()
 }
 
+fn tone_and_label(status: &str) -> (Tone, &'static str) {
+    match status {
+        "healthy" => (Tone::Success, "Healthy"),
+        "failing" => (Tone::Danger, "Failing"),
+        _ => (Tone::Neutral, "Idle"),
+    }
+}
+
+/// Shows each replica as the nodes that have used the upstream see it.
+pub(super) fn replicas(record: &pb::UpstreamRecord) -> Markup {
+    if reports(record).all(|health| health.replicas.is_empty()) {
+        return Markup::default();
+    }
+    let mut table =
+        Table::new("Health by replica").column("Replica").column("Node").column("Status").column("In flight");
+    for node in &record.nodes {
+        for replica in node.health.iter().flat_map(|health| &health.replicas) {
+            let (tone, label) = tone_and_label(&replica.status);
+            table.push([
+                html! { code { (replica.url) } },
+                html! { (node.node_name) },
+                html! { (badge(tone, label)) " " span.muted { (replica.detail) } },
+                html! { (format::count(replica.in_flight)) },
+            ]);
+        }
+    }
+    html! { (Card::new("Replicas").flush(table)) }
+}
+
 pub(super) fn by_node(visit: &Visit, record: &pb::UpstreamRecord) -> Card {
     let mut table = Table::new("Health by node").column("Node").column("Status");
     let mut nodes: Vec<_> = record.nodes.iter().collect();
     nodes.sort_by_key(|node| node.node);
     for node in nodes {
-        let (tone, label) = match node.health.as_ref().map(|health| health.status.as_str()) {
-            Some("healthy") => (Tone::Success, "Healthy"),
-            Some("failing") => (Tone::Danger, "Failing"),
-            Some(_) => (Tone::Neutral, "Idle"),
-            None => (Tone::Warning, "Node did not answer"),
-        };
+        let (tone, label) = node
+            .health
+            .as_ref()
+            .map_or((Tone::Warning, "Node did not answer"), |health| tone_and_label(&health.status));
         let since_ms = node.health.as_ref().and_then(|health| health.since_ms);
         let age_ms = since_ms
             .map(|ms| visit.now_ms.saturating_sub(ms))
@@ -93,6 +127,25 @@ mod tests {
     use only1mcp_proto::model::Upstream;
 
     use super::*;
+
+    #[test]
+    fn failing_replica_is_shown() {
+        let replica = pb::ReplicaHealth {
+            url: "https://b.test".into(),
+            status: "failing".into(),
+            ..Default::default()
+        };
+        let health = Some(pb::UpstreamHealth {
+            status: "healthy".into(),
+            replicas: vec![replica],
+            ..Default::default()
+        });
+        let nodes = vec![pb::NodeUpstreamHealth { health, ..Default::default() }];
+        let upstream = Some(Upstream { enabled: true, ..Default::default() });
+        let record = pb::UpstreamRecord { upstream, nodes, ..Default::default() };
+        assert_eq!(Health::of(&record).label(), "Replica failing");
+        assert!(replicas(&record).into_string().contains("https://b.test"));
+    }
 
     #[test]
     fn idle_nodes_do_not_count() {

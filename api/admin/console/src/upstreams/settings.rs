@@ -36,6 +36,15 @@ fn transport(upstream: &model::Upstream) -> (Markup, Vec<(&'static str, Markup)>
     }
 }
 
+fn tls_summary(tls: &model::UpstreamTls) -> String {
+    let parts = [
+        (!tls.certificate_authority.is_empty()).then_some("Own CA"),
+        (!tls.pins.is_empty()).then_some("Pinned certificate"),
+        (!tls.client_certificate.is_empty()).then_some("Client certificate"),
+    ];
+    Vec::from_iter(parts.into_iter().flatten()).join(", ")
+}
+
 pub(super) fn card(visit: &Visit, subject: &Subject) -> Card {
     let upstream = &subject.upstream;
     let sessions = match upstream.session_mode() {
@@ -45,11 +54,14 @@ pub(super) fn card(visit: &Visit, subject: &Subject) -> Card {
     };
     let oauth = upstream.oauth.as_ref().map(|oauth| match oauth.flow.as_str() {
         "login" => "Each person logs in",
+        "personal_key" => "None: each person enters an API key",
         "token_exchange" => "Token exchange",
         _ => "Client credentials",
     });
     let common = [
         ("OAuth", html! { (oauth.unwrap_or_default()) }),
+        ("Further URLs", names(upstream.replicas.iter())),
+        ("TLS", html! { (upstream.tls.as_deref().map(tls_summary).unwrap_or_default()) }),
         ("Forwards", names(upstream.forward_headers.iter())),
         (
             "Identity in",
@@ -57,7 +69,10 @@ pub(super) fn card(visit: &Visit, subject: &Subject) -> Card {
         ),
         ("Environment", html! { (upstream.environment) }),
         ("Sessions", html! { (sessions) }),
-        ("Concurrency", html! { (format::count(upstream.concurrency_max)) " calls per node" }),
+        (
+            "Concurrency",
+            html! { (format::count(upstream.concurrency_max)) " calls per node" @if !upstream.replicas.is_empty() { " and replica" } },
+        ),
         ("Call timeout", html! { (format::duration(upstream.call_timeout_ms)) }),
         (
             "Idle timeout",

@@ -73,15 +73,45 @@ impl Sources {
     }
 
     fn failing_upstreams(&self, state: &State, writer: &mut Writer<'_>) -> fmt::Result {
-        let all = self.gateway.upstream_health();
-        let failing = all.iter().filter_map(|one| {
+        let mut all = self.gateway.upstream_health();
+        all.retain(|one| {
+            state
+                .upstreams
+                .get(&(one.tenant.clone(), one.upstream.clone()))
+                .is_some_and(|record| record.value.enabled)
+        });
+        let labeled = || {
+            all.iter()
+                .map(|one| ([("tenant", one.tenant.as_str()), ("upstream", one.upstream.as_str())], one))
+        };
+        let failing = labeled().filter_map(|(labels, one)| {
             let Health::Failing { failures, .. } = one.health else { return None };
-            let record = state.upstreams.get(&(one.tenant.clone(), one.upstream.clone()))?;
-            let labels = [("tenant", one.tenant.as_str()), ("upstream", one.upstream.as_str())];
-            record.value.enabled.then(|| (labels, ConstGauge::new(failures)))
+            Some((labels, ConstGauge::new(failures)))
         });
         let help = "Consecutive failures of a failing upstream, by owner";
-        writer.series("upstream_failing", help, MetricType::Gauge, failing.take(FAILING_MAX))
+        writer.series("upstream_failing", help, MetricType::Gauge, failing.take(FAILING_MAX))?;
+
+        let open = labeled()
+            .filter(|(_, one)| one.is_circuit_open)
+            .map(|(labels, _)| (labels, ConstGauge::new(1_u32)));
+        let help = "1 while calls to an upstream fail fast, by owner";
+        writer.series("upstream_circuit_open", help, MetricType::Gauge, open.take(FAILING_MAX))?;
+
+        let mut replicas = Vec::new();
+        for (labels, one) in labeled() {
+            let known =
+                one.replicas.iter().zip(1_u32..).filter(|(replica, _)| replica.health != Health::Unknown);
+            replicas.extend(
+                known.map(|(replica, number)| (replica.health == Health::Ok, labels, number.to_string())),
+            );
+        }
+        // Failing ones come first, so that the bound drops healthy ones.
+        replicas.sort();
+        let up = replicas.iter().map(|(is_up, [tenant, upstream], number)| {
+            ([*tenant, *upstream, ("replica", number.as_str())], ConstGauge::new(u32::from(*is_up)))
+        });
+        let help = "1 for a healthy replica of an upstream, 0 for a failing one";
+        writer.series("upstream_replica_up", help, MetricType::Gauge, up.take(FAILING_MAX))
     }
 }
 
