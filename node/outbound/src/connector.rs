@@ -84,6 +84,11 @@ impl Connector {
         Ok(self.open(Protocol::Other, &to, proxy.as_deref()).await?)
     }
 
+    /// Whether [`Self::tcp`] leads through a proxy.
+    pub fn is_tunneled(&self, host: &str, port: u16) -> Result<bool, OutboundError> {
+        Ok(self.proxy_for(Protocol::Other, &Destination::new(host, port)?)?.is_some())
+    }
+
     /// Makes the TLS handshake. In TLS 1.3, a server rejects a client certificate only at the first read: see
     /// [`OutboundError::of`].
     pub async fn secure<S: AsyncRead + AsyncWrite + Unpin>(

@@ -3,6 +3,7 @@
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 
+use only1mcp_domain::secret_reference::starts_reference;
 use only1mcp_proto::admin as pb;
 use only1mcp_proto::codec::HIDDEN_SECRET;
 use only1mcp_proto::model as m;
@@ -136,6 +137,14 @@ impl Writer<'_> {
         if self.is_read_again { json!(text.replace("${", "$${")) } else { json!(text) }
     }
 
+    /// Like [`Self::text`], but secret references stay as they are.
+    fn secret(&self, text: &str) -> Value {
+        let mut parts = text.split("${");
+        let first = parts.next().unwrap_or_default().to_owned();
+        let opening = |part| if self.is_read_again && !starts_reference(part) { "$${" } else { "${" };
+        Value::String(parts.fold(first, |text, part| text + opening(part) + part))
+    }
+
     fn message(&self, message: &DynamicMessage) -> Value {
         let descriptor = message.descriptor();
         match Shape::of(&descriptor) {
@@ -158,6 +167,14 @@ impl Writer<'_> {
                     if !value.is_null() && (value != json!({}) || name == "quotas") {
                         out.insert(name, value);
                     }
+                }
+                // The server omits the key, but a client certificate always has one.
+                if descriptor.name() == "UpstreamTls"
+                    && self.secrets == SecretPlaceholder::Variables
+                    && out.contains_key("client_certificate")
+                {
+                    out.entry("client_key")
+                        .or_insert_with(|| json!(format!("${{{}}}", self.variable("client_key"))));
                 }
                 Value::Object(out)
             }
@@ -200,7 +217,7 @@ impl Writer<'_> {
             };
             let name = text("name").unwrap_or_default();
             let value = match (text("value"), self.secrets) {
-                (Some(value), _) => self.text(&value),
+                (Some(value), _) => self.secret(&value),
                 (None, SecretPlaceholder::Nothing) => Value::Null,
                 (None, SecretPlaceholder::Variables) => json!(format!("${{{}}}", self.variable(&name))),
             };
@@ -243,6 +260,7 @@ impl Writer<'_> {
             (_, Wire::U32(number)) => json!(number),
             (_, Wire::U64(number)) => json!(number),
             (_, Wire::I32(number)) => json!(number),
+            (Form::Secret, Wire::String(text)) => self.secret(text),
             (_, Wire::String(text)) => self.text(text),
             _ => Value::Null,
         }

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use only1mcp_domain::model::{SandboxMode, Transport, Upstream};
+use only1mcp_outbound::Cause;
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 
 use crate::catalogue::Catalogue;
@@ -77,12 +78,17 @@ async fn tools(catalogue: &Arc<Catalogue>, slot: &Arc<Slot>) -> Result<Vec<Strin
 
 fn advice(upstream: &Upstream, error: &UpstreamError) -> &'static str {
     match (&upstream.transport, error) {
+        (_, UpstreamError::NoToken { why }) if why.contains("cannot be reached") => {
+            "check the nodes' connection to the authorization server. The --tls flags apply only to the upstream's own \
+             host and port: for others, an operator sets CAs and client certificates in outbound.hosts"
+        }
         (_, UpstreamError::NoToken { .. }) if upstream.is_personal() => {
             "this is expected: try it with an MCP client"
         }
         (_, UpstreamError::NoToken { .. }) => {
             "check the client's id, secret and scopes at the authorization server"
         }
+        (_, UpstreamError::NoSecret { .. }) => "restore the secret or correct its reference",
         (_, UpstreamError::Document { .. }) => {
             "give an OpenAPI or Swagger 2 document with --openapi, as a file or as an address that does not redirect"
         }
@@ -94,7 +100,8 @@ fn advice(upstream: &Upstream, error: &UpstreamError) -> &'static str {
         }
         (Transport::Stdio { .. }, _) if upstream.sandbox_mode() != SandboxMode::Disabled => {
             "start the program by hand, as the node's user, with the same arguments and variables. If it works there, \
-             its sandbox lacks a path or a port: see `upstream sandbox --help`"
+             its sandbox lacks a path or a port: see `upstream sandbox --help`. If its installation is broken, \
+             `upstream reset` empties its home directory"
         }
         (Transport::Stdio { .. }, _) => {
             "start the program by hand, as the node's user, with the same arguments and variables: it has to speak MCP \
@@ -106,11 +113,44 @@ fn advice(upstream: &Upstream, error: &UpstreamError) -> &'static str {
         (Transport::Http { .. }, UpstreamError::Status { status: 500..=599, .. }) => {
             "the server, or a proxy in front of it, has failed: see its log"
         }
-        (Transport::Http { .. }, UpstreamError::Connect { .. } | UpstreamError::TimedOut) => {
-            "check that the server is running, and that the nodes can reach it at this address"
+        (_, UpstreamError::Transport(error)) if error.is_proxy() => {
+            "check the nodes' proxy and its rules, or exempt this host with NO_PROXY or outbound.proxy.no_proxy"
         }
+        (_, UpstreamError::Transport(error)) if matches!(error.cause(), Cause::PinMismatch(_)) => {
+            "confirm the fingerprint with the server's owner, then add it where the pins are set: with --tls-pin, or in \
+             the nodes' outbound.hosts, which an upstream cannot override"
+        }
+        (_, UpstreamError::Transport(error)) if error.is_server_certificate() => {
+            "check the server's certificate; trust its CA with --tls-ca, or accept that one certificate with --tls-pin"
+        }
+        (_, UpstreamError::Transport(error)) if error.is_client_certificate() => {
+            "give a certificate that the server accepts with --tls-cert and --tls-key, or have an operator list this \
+             tenant in outbound.hosts"
+        }
+        (
+            Transport::Http { .. },
+            UpstreamError::Connect { .. } | UpstreamError::Transport(_) | UpstreamError::TimedOut,
+        ) => "check that the server is running, and that the nodes can reach it at this address",
         (Transport::Http { .. }, _) => {
             "check that the address is the server's MCP endpoint, with its path: many end in /mcp"
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use only1mcp_outbound::Pin;
+
+    use super::*;
+
+    #[test]
+    fn advice_names_the_node_settings_where_flags_may_not_help() {
+        let upstream =
+            crate::upstream::state::tests::upstream(Transport::Http { url: "https://a.test/".into() });
+        let names_them = |error| advice(&upstream, &error).contains("outbound.hosts");
+        let no_token = |why: &str| UpstreamError::NoToken { why: why.to_owned() };
+        assert!(names_them(UpstreamError::Transport(Cause::PinMismatch(Pin::of(&vec![0_u8].into())).into())));
+        assert!(names_them(no_token("cannot be reached (it requires a client certificate)")));
+        assert!(!names_them(no_token("invalid_client")));
     }
 }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use http::{Request, Response};
+use http::{Request, Response, StatusCode};
 use http_body::Body;
 use http_body_util::{BodyExt as _, Full};
 use hyper::body::Incoming;
@@ -30,6 +30,8 @@ pub enum Attempt {
     Sending,
     /// That attempt certainly did not reach the server.
     Unsent,
+    /// The server or a proxy answered that attempt.
+    Answered(StatusCode),
 }
 
 /// An HTTP client that follows no redirects. Cheap to clone.
@@ -92,13 +94,18 @@ impl<B: RequestBody> Outbound<B> {
             };
             track(Attempt::Sending);
             let mut failed = match connection.send(request).await {
-                Ok(response) => match origin
-                    .forwarder()
-                    .and_then(|proxy| proxy.refusal(response.status(), response.headers()))
-                {
-                    Some(cause) => break OutboundError::from(cause),
-                    None => return Ok(response),
-                },
+                Ok(response) => {
+                    let status = response.status();
+                    track(Attempt::Answered(status));
+                    return match origin
+                        .forwarder()
+                        .and_then(|proxy| proxy.refusal(status, response.headers()))
+                    {
+                        // The server can send the same response, for example from a proxy of its own.
+                        Some(cause) => Err(OutboundError { cause, is_unsent: false }),
+                        None => Ok(response),
+                    };
+                }
                 Err(failed) => failed,
             };
             match (failed.take_message(), refusal) {
@@ -133,7 +140,9 @@ impl<B: RequestBody> Outbound<B> {
         let ended = timeout(deadline, exchange).await;
         ended.unwrap_or(Err(match last {
             Attempt::Unsent => Cause::ConnectTimedOut.into(),
-            Attempt::Sending => OutboundError { cause: Cause::TimedOut, is_unsent: false },
+            Attempt::Sending | Attempt::Answered(_) => {
+                OutboundError { cause: Cause::TimedOut, is_unsent: false }
+            }
         }))
     }
 
@@ -175,7 +184,6 @@ impl<B> std::fmt::Debug for Outbound<B> {
 
 #[cfg(test)]
 mod tests {
-    use http::StatusCode;
     use hyper_util::rt::TokioIo;
     use tokio::io::{AsyncBufReadExt as _, AsyncRead, AsyncWrite, AsyncWriteExt as _, BufReader, duplex};
     use tokio::net::TcpListener;

@@ -4,7 +4,7 @@ use serde_json::json;
 use tokio::io::AsyncReadExt as _;
 
 use super::servers::*;
-use crate::{Cause, Connector, Outbound, Settings};
+use crate::{Cause, Connector, Outbound, OutboundError, Settings};
 
 fn through(port: u16) -> Connector {
     configured(json!({"proxy": {"url": format!("127.0.0.1:{port}"), "all_protocols": true}}))
@@ -36,25 +36,30 @@ async fn plain_http_is_sent_in_absolute_form_with_the_current_password() {
 async fn a_tunnel_keeps_the_greeting_of_the_server() {
     let (port, heads) = answering("127.0.0.1", "HTTP/1.1 200 OK\r\n\r\n!").await;
     assert_eq!(through(port).tcp("mail.test", 25).await.unwrap().read_u8().await.unwrap(), b'!');
+    assert_eq!(
+        ["mail.test", "localhost"].map(|host| through(port).is_tunneled(host, 25)),
+        [Ok(true), Ok(false)]
+    );
     assert!(heads.lock().unwrap()[0].starts_with("CONNECT mail.test:25 HTTP/1.1\r\n"));
 }
 
 #[tokio::test]
-async fn refusals_name_the_proxy_and_are_unsent() {
+async fn refusals_name_the_proxy_and_only_those_of_tunnels_are_unsent() {
     for (scheme, head, cause) in [
         ("https", "403 No", Some(Cause::ProxyDenied(403))),
         ("https", "407 No", Some(Cause::ProxyCredentialsRequired)),
         ("https", "502 No", Some(Cause::ProxyFailed(502))),
         ("http", "407 No", Some(Cause::ProxyCredentialsRequired)),
         ("http", "502 No\r\nproxy-status: p; error=dns_error", Some(Cause::ProxyFailed(502))),
-        // The server may have received these.
+        ("http", "503 No\r\nx-squid-error: ERR_CONNECT_FAIL 111", Some(Cause::ProxyFailed(503))),
         ("http", "502 No\r\nx-squid-error: ERR_ZERO_SIZE_OBJECT 0", None),
         ("http", "403 No", None),
     ] {
         let (port, _) =
             answering("127.0.0.1", &format!("HTTP/1.1 {head}\r\ncontent-length: 0\r\n\r\n")).await;
         let sent = get(&Outbound::with(through(port)), &format!("{scheme}://a.test/")).await;
-        assert_eq!(sent.err(), cause.map(Into::into), "{head}");
+        let expected = cause.map(|cause| OutboundError { cause, is_unsent: scheme == "https" });
+        assert_eq!(sent.err(), expected, "{head}");
     }
     let closed = tokio::net::TcpSocket::new_v4().unwrap();
     closed.bind(([127, 0, 0, 1], 0).into()).unwrap();

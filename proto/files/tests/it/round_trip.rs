@@ -46,6 +46,17 @@ fn secrets_come_from_variables_and_files_and_are_written_as_variables() {
 }
 
 #[test]
+fn the_key_of_a_client_certificate_is_written_as_a_variable() {
+    let written = |tls: &str, secrets| {
+        to_yaml(&records(&format!("upstreams: [{{id: ledger, tls: {{{tls}}}}}]")), secrets).unwrap()
+    };
+    let exported = written("client_certificate: chain", SecretPlaceholder::Variables);
+    assert!(exported.contains("client_key: ${LEDGER_CLIENT_KEY}"), "{exported}");
+    assert!(!written("client_certificate: chain", SecretPlaceholder::Nothing).contains("client_key"));
+    assert!(!written("certificate_authority: ca", SecretPlaceholder::Variables).contains("client_key"));
+}
+
+#[test]
 fn variables_have_defaults_and_missing_ones_are_named() {
     let names = |text: &str| match &kinds(text)[0] {
         Kind::Role(role) => role.name.clone(),

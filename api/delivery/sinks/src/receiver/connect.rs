@@ -111,7 +111,7 @@ impl Connector {
         Box::pin(connector.tcp(&host, port)).await.map_err(not_connected)
     }
 
-    pub(super) async fn secure(&self, stream: TcpStream) -> AttemptResult<Box<dyn Stream>> {
+    pub(super) async fn secure(&self, stream: impl Stream + 'static) -> AttemptResult<Box<dyn Stream>> {
         let ((host, port), connector) = (self.host()?, self.client()?.connector());
         let secured = Box::pin(connector.secure(&host, port, stream)).await;
         Ok(Box::new(

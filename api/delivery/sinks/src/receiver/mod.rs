@@ -27,6 +27,7 @@ mod splunk;
 mod syslog;
 mod test_event;
 mod ticket;
+mod tunnel;
 mod webhook;
 mod xml;
 

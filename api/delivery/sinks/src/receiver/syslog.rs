@@ -13,6 +13,7 @@ use tokio::time::{Duration, sleep, timeout};
 
 use super::Connector;
 use super::connect::{broken, not_connected};
+use super::tunnel::{is_rejected, open_until_dropped};
 use crate::attempt::AttemptResult;
 use crate::batch::Item;
 use crate::form::{or, own, time};
@@ -52,8 +53,8 @@ fn message(link: &Connector, item: &Item) -> String {
 
 pub(super) async fn send(link: &Connector, items: &[Item]) -> AttemptResult {
     let messages: Vec<String> = items.iter().map(|item| message(link, item)).collect();
+    let ((host, port), connector) = (link.host()?, link.client()?.connector());
     if link.sink.url.starts_with("udp:") {
-        let ((host, port), connector) = (link.host()?, link.client()?.connector());
         let addresses = connector.resolve(&host, port).await.map_err(not_connected)?;
         return datagrams(&addresses, &messages).await.map_err(broken);
     }
@@ -63,8 +64,17 @@ pub(super) async fn send(link: &Connector, items: &[Item]) -> AttemptResult {
         _ => format!("{} {message}", message.len()),
     };
     let frames: String = messages.iter().map(frame).collect();
-    let mut stream = link.socket().await?;
+    let is_tunneled = connector.is_tunneled(&host, port).map_err(not_connected)?;
+    let is_tls = link.sink.url.starts_with("tls:");
+    let mut stream = if is_tunneled && is_tls {
+        link.secure(open_until_dropped(link.tcp().await?)).await?
+    } else {
+        link.socket().await?
+    };
     stream.write_all(frames.as_bytes()).await.map_err(broken)?;
+    if is_tunneled && !is_tls && is_rejected(&mut stream).await {
+        return Err("closed the connection before the end of the batch".into());
+    }
     stream.shutdown().await.map_err(broken)?;
     let mut nowhere = tokio::io::sink();
     let closed = tokio::io::copy(&mut stream, &mut nowhere);

@@ -48,9 +48,8 @@ impl HttpClient {
         let track = |attempt| match attempt {
             Attempt::Sending => state.sending(),
             Attempt::Unsent => state.not_run(),
+            Attempt::Answered(status) => state.responded(status),
         };
-        let response = client.send_tracked(request, track).await.map_err(UpstreamError::Transport)?;
-        state.responded(response.status());
-        Ok(response)
+        client.send_tracked(request, track).await.map_err(UpstreamError::Transport)
     }
 }
