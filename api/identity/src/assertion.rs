@@ -40,10 +40,7 @@ impl Tokens {
         issuer: &str,
         now: TimestampMs,
     ) -> Result<IdentityAssertion, TokenError> {
-        // RFC 7515, 4.1.9, makes the two equal.
-        let is_assertion =
-            token.is_of_type("oauth-id-jag+jwt") || token.is_of_type("application/oauth-id-jag+jwt");
-        if !same_issuer(token.issuer(), &provider.realm()) || !is_assertion {
+        if !same_issuer(token.issuer(), &provider.realm()) || !token.is_assertion() {
             return Err(TokenError::Untrusted);
         }
         let keys = self.issuers.keys(&provider.tenant, token.issuer(), token.key_id()).await?;

@@ -95,7 +95,7 @@ impl Tokens {
         if !same_issuer(token.issuer(), &provider.issuer) {
             return Err(TokenError::Untrusted);
         }
-        let claims = token.verify_bearer(
+        let claims = token.verify_access(
             &*self.issuers.keys(&provider.tenant, &provider.issuer, token.key_id()).await?,
             now,
         )?;
@@ -165,6 +165,6 @@ impl Tokens {
         } else {
             Arc::new(KeySet::parse(rule.jwks.as_bytes()).map_err(TokenError::NoKeys)?)
         };
-        token.verify_bearer(&keys, now)
+        token.verify_access(&keys, now)
     }
 }

@@ -36,6 +36,8 @@ pub enum TokenError {
         "it is bound to a key (cnf), and only bearer tokens are supported: request one without DPoP or certificate binding"
     )]
     KeyBound,
+    #[error("it is an identity assertion (ID-JAG): exchange it for an access token at the token endpoint")]
+    Assertion,
     #[error("the login has ended")]
     LoginEnded,
     #[error("its audience is another one")]
@@ -89,6 +91,17 @@ impl<'t> Token<'t> {
     /// Whether the token says that it is of this type.
     pub(crate) fn is_of_type(&self, name: &str) -> bool {
         self.header.typ.as_deref().is_some_and(|own| own.eq_ignore_ascii_case(name))
+    }
+
+    /// Whether it is an ID-JAG. RFC 7515, 4.1.9, makes the two types equal.
+    pub(crate) fn is_assertion(&self) -> bool {
+        self.is_of_type("oauth-id-jag+jwt") || self.is_of_type("application/oauth-id-jag+jwt")
+    }
+
+    /// Like [`Token::verify_bearer`], but refuses a grant, which only its client may redeem.
+    pub(crate) fn verify_access(&self, keys: &KeySet, now: TimestampMs) -> Result<TokenClaims, TokenError> {
+        let claims = self.verify_bearer(keys, now)?;
+        if self.is_assertion() { Err(TokenError::Assertion) } else { Ok(claims) }
     }
 
     pub(crate) fn key_id(&self) -> Option<&str> {

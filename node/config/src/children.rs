@@ -2,6 +2,7 @@
 
 use std::num::NonZeroU32;
 
+use only1mcp_domain::ids::{TenantId, UpstreamId};
 use serde::{Deserialize, Serialize};
 
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
@@ -12,20 +13,16 @@ pub struct ChildrenConfig {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub memory_mib: Option<NonZeroU32>,
     /// The stdio upstreams that get the proxy's user and password, each as `TENANT/ID`, or `*` for all.
-    #[serde(default, deserialize_with = "upstream_names")]
+    #[serde(default)]
     pub proxy_credentials: Vec<String>,
 }
 
-fn upstream_names<'de, D: serde::Deserializer<'de>>(from: D) -> Result<Vec<String>, D::Error> {
-    use only1mcp_domain::ids::{TenantId, UpstreamId};
-    let names = Vec::<String>::deserialize(from)?;
-    let is_upstream =
-        |(tenant, id): (&str, &str)| TenantId::new(tenant).is_ok() && UpstreamId::new(id).is_ok();
-    if names.iter().all(|name| name == "*" || name.split_once('/').is_some_and(is_upstream)) {
-        return Ok(names);
+impl ChildrenConfig {
+    pub(crate) fn names_upstreams(&self) -> bool {
+        let is_upstream =
+            |(tenant, id): (&str, &str)| TenantId::new(tenant).is_ok() && UpstreamId::new(id).is_ok();
+        self.proxy_credentials.iter().all(|name| name == "*" || name.split_once('/').is_some_and(is_upstream))
     }
-    // The entry is not repeated, since it could be the password itself.
-    Err(serde::de::Error::custom("proxy_credentials lists upstreams: write TENANT/ID, or \"*\" for all"))
 }
 
 #[cfg(test)]
@@ -34,7 +31,9 @@ mod tests {
 
     #[test]
     fn budget_is_positive_and_upstreams_have_a_tenant() {
-        let is_valid = |text: &str| serde_norway::from_str::<ChildrenConfig>(text).is_ok();
+        let is_valid = |text: &str| {
+            serde_norway::from_str::<ChildrenConfig>(text).is_ok_and(|read| read.names_upstreams())
+        };
         assert!(is_valid("{memory_mib: 1, proxy_credentials: [acme/files, '*']}"));
         for text in ["memory_mib: 0", "proxy_credentials: [files]", "proxy_credentials: [acme/*]"] {
             assert!(!is_valid(text), "{text}");

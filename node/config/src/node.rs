@@ -6,9 +6,12 @@ use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 
 use only1mcp_keys::{KeysConfig, Owner};
+use only1mcp_outbound::OutboundConfig;
+use only1mcp_secrets::SecretsConfig;
 use only1mcp_text::{TextError, from_yaml_or_json};
 use serde::{Deserialize, Serialize};
 
+use crate::children::ChildrenConfig;
 use crate::{ArchiveConfig, BackupConfig, ClusterConfig, ConsoleConfig, ProxiesConfig, RecordingsConfig};
 
 /// Why a configuration cannot be used.
@@ -41,6 +44,9 @@ pub struct NodeConfig {
     /// The web console. Without this section, it is served on the admin port.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub console: Option<ConsoleConfig>,
+    /// The proxy, CAs, pins and client certificates for connections to other systems.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub outbound: Option<OutboundConfig>,
     /// Trust settings for HTTPS upstreams.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub upstreams: Option<TrustConfig>,
@@ -92,6 +98,9 @@ pub struct NodeConfig {
     /// The source of the keys that encrypt the data directory.
     #[serde(default)]
     pub keys: KeysConfig,
+    /// The secret managers that records can reference, and what each tenant may read there.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub secrets: Option<SecretsConfig>,
     /// The local socket for `init`, `leave`, `recover-admin` and `keys`; defaults to `DATA_DIR/control.sock`. Anyone
     /// who can open it and read the file beside it, with `.secret` appended, is an administrator of this host.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -100,6 +109,9 @@ pub struct NodeConfig {
     /// encrypted.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub sandbox_dir: Option<PathBuf>,
+    /// Settings for the processes of stdio upstreams and SQL queries.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub children: Option<ChildrenConfig>,
     /// The file that this was read from.
     #[serde(skip)]
     pub file: PathBuf,
@@ -424,9 +436,11 @@ impl NodeConfig {
         }
         self.cluster.iter_mut().flat_map(ClusterConfig::paths).for_each(absolute);
         self.backup.iter_mut().flat_map(BackupConfig::paths).for_each(absolute);
+        self.outbound.iter_mut().flat_map(OutboundConfig::paths).for_each(absolute);
         self.http.domains_dir.as_mut().map(absolute);
         self.http.country_database.as_mut().map(absolute);
         self.keys.resolve(absolute);
+        self.secrets.iter_mut().for_each(|secrets| secrets.resolve_paths(absolute));
         self.control_socket.as_mut().map(absolute);
         self.sandbox_dir.as_mut().map(absolute);
     }
@@ -466,6 +480,14 @@ impl NodeConfig {
             "http.domains_dir",
             "needs http.tls, which serves all other host names",
         );
+        refuse(
+            self.children.as_ref().is_some_and(|children| !children.names_upstreams()),
+            "children.proxy_credentials",
+            "lists upstreams: write TENANT/ID, or \"*\" for all",
+        );
+        for (field, problem) in self.secrets.iter().flat_map(SecretsConfig::problems) {
+            refuse(true, field, &problem);
+        }
         if let Some(cluster) = &self.cluster {
             cluster.check(self, &mut refuse);
         }

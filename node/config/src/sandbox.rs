@@ -16,6 +16,18 @@ const CREDENTIAL_VARIABLES: [&str; 4] = [
 /// Where Kubernetes mounts the token of the pod's service account.
 const KUBERNETES_SECRETS: &str = "/var/run/secrets/kubernetes.io";
 
+const SOFTHSM_SETTINGS: [&str; 3] =
+    ["/etc/softhsm/softhsm2.conf", "/etc/softhsm2.conf", "/usr/local/etc/softhsm2.conf"];
+
+/// Returns a settings file of SoftHSM, if it exists, and the directory in which it keeps its tokens.
+/// Source: softhsm2.conf(5).
+fn softhsm_paths(file: PathBuf) -> Vec<PathBuf> {
+    let Ok(text) = std::fs::read_to_string(&file) else { return Vec::new() };
+    let settings = text.lines().filter_map(|line| line.split('#').next()?.split_once('='));
+    let tokens = settings.filter(|(name, _)| name.trim() == "directories.tokendir");
+    tokens.map(|(_, path)| PathBuf::from(path.trim())).chain([file]).collect()
+}
+
 impl NodeConfig {
     pub fn sandbox_layout(&self) -> Layout {
         let user_home = std::env::home_dir().and_then(|home| home.canonicalize().ok());
@@ -23,6 +35,13 @@ impl NodeConfig {
         protected.extend(CREDENTIAL_VARIABLES.iter().filter_map(std::env::var_os).map(PathBuf::from));
         let usual = user_home.iter().map(|home| home.join(".aws")).chain([PathBuf::from(KUBERNETES_SECRETS)]);
         protected.extend(usual.filter(|path| path.exists()));
+        let previous = self.keys.read_previous().ok().flatten();
+        if self.keys.pkcs11.is_some() || previous.is_some_and(|keys| keys.pkcs11.is_some()) {
+            let own = user_home.iter().map(|home| home.join(".config/softhsm2/softhsm2.conf"));
+            let named = std::env::var_os("SOFTHSM2_CONF").map(PathBuf::from);
+            protected
+                .extend(own.chain(named).chain(SOFTHSM_SETTINGS.map(PathBuf::from)).flat_map(softhsm_paths));
+        }
         Layout { protected, homes: self.sandbox_homes(), user_home }
     }
 
@@ -32,12 +51,12 @@ impl NodeConfig {
         let mut paths = vec![self.file.clone(), self.data_dir.clone(), control_secret_path(&socket), socket];
         let tls = [&self.peer.tls, &self.admin.tls].into_iter().chain(&self.http.tls);
         paths.extend(tls.map(|files| files.key.clone()));
-        paths.extend(
-            [&self.keys.file, &self.keys.tenants, &self.http.domains_dir].into_iter().flatten().cloned(),
-        );
+        paths.extend(self.keys.secret_files().into_iter().chain(self.http.domains_dir.clone()));
         paths.extend(self.traces.as_ref().and_then(|traces| traces.headers_file.clone()));
+        paths.extend(self.outbound.iter().flat_map(|outbound| outbound.private_paths()));
         paths.extend(self.join.as_ref().map(|join| join.token_file.clone()));
         paths.extend(self.apply.iter().flat_map(|apply| [apply.folder.clone(), apply.key_file.clone()]));
+        paths.extend(self.secrets.iter().flat_map(only1mcp_secrets::SecretsConfig::private_paths));
         paths.extend(self.backup.iter().flat_map(super::BackupConfig::private_paths));
         if let Some(mut cluster) = self.cluster.clone() {
             paths.extend(cluster.paths().map(std::mem::take));
@@ -59,6 +78,16 @@ impl NodeConfig {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn softhsm_tokens_are_found_through_its_settings() {
+        let directory = tempfile::tempdir().unwrap();
+        let file = directory.path().join("softhsm2.conf");
+        assert!(softhsm_paths(file.clone()).is_empty());
+        std::fs::write(&file, "#directories.tokendir = /old\ndirectories.tokendir = /srv/tokens/ # new\n")
+            .unwrap();
+        assert_eq!(softhsm_paths(file.clone()), [PathBuf::from("/srv/tokens"), file]);
+    }
 
     #[test]
     fn every_secret_of_the_configuration_is_protected() {

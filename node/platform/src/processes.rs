@@ -1,5 +1,7 @@
 //! The processes below this one, and the memory limit that they share with it.
 
+use std::path::PathBuf;
+
 /// A descendant of this process.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Descendant {
@@ -38,13 +40,16 @@ pub trait ProcessTree: Sync {
 
     fn kill(&self, id: u32);
 
+    /// Returns the `HOME` with which a process was started.
+    fn home_directory(&self, id: u32) -> Option<PathBuf>;
+
     /// Returns the resident memory that no file on a disk backs. Shared pages count in full.
     fn resident_bytes(&self, id: u32) -> u64;
 
     /// The same with shared pages divided among their processes, which takes longer.
     fn proportional_bytes(&self, id: u32) -> u64;
 
-    /// Returns the size of the open files that exist only in memory.
+    /// Returns the size of the open files that exist only in memory, or of its own shared memory if that is larger.
     fn memory_file_bytes(&self, id: u32) -> u64;
 
     /// Returns the limits of this process's control group and of those above it.

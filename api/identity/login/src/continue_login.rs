@@ -177,7 +177,7 @@ impl PendingLogin<'_> {
             (Some(notice), _) => notice,
             (None, None) if let Some(back) = &asked.console => self.to_console(back)?,
             (None, None) if asked.upstream.is_some() => {
-                Box::pin(self.flow.upstream_tokens.send_to_upstream(site, asked, &self.key.principal)).await?
+                Box::pin(self.flow.upstream_tokens.send_to_upstream(site, asked, &self.key)).await?
             }
             (None, None) if let Some(id) = &asked.approval => self.to_approval(id),
             (None, None) => self.account_page("")?,

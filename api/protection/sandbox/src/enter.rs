@@ -74,6 +74,12 @@ impl Policy {
         let unusable = |path: &Path, error| SandboxError::Home { path: path.to_owned(), error };
         if let Some(home) = &self.home {
             create_private(home).map_err(|error| unusable(home, error))?;
+            if let Some((link, name)) = self.temporary_link().zip(home.file_name())
+                && let Err(error) = std::os::unix::fs::symlink(Path::new(name).join("tmp"), &link)
+                && error.kind() != io::ErrorKind::AlreadyExists
+            {
+                return Err(unusable(&link, error));
+            }
         }
         // Launchers read settings from the working directory, and fail if they find some that they cannot open.
         let working_directory = self.home.as_deref().filter(|_| !has_relative_path(command));

@@ -13,7 +13,7 @@ use tokio::task::spawn_blocking;
 use tokio::time::{Duration, Instant};
 
 use crate::Layout;
-use crate::layout::{create_private, marker_of, remove_tree, short_digest};
+use crate::layout::{create_private, marker_of, set_aside, short_digest};
 
 /// How long processes start in parallel after one has answered. Later, a launcher may find a new version to install.
 const PARALLEL_PERIOD: Duration = Duration::from_secs(600);
@@ -30,6 +30,8 @@ struct Starts {
     /// When the last turn began or succeeded, and for which version of the record.
     last: Option<(Instant, TimestampMs)>,
     outcome: Outcome,
+    /// Holds even if the marker could not be written.
+    has_answered: bool,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Default)]
@@ -63,7 +65,8 @@ impl Installations {
             return None;
         }
         let is_installed = is_same && starts.outcome == Outcome::Answered;
-        *starts = Starts { last: Some((Instant::now(), upstream.updated_at)), outcome: Outcome::Unusable };
+        let is_first = starts.last.replace((Instant::now(), upstream.updated_at)).is_none();
+        starts.outcome = Outcome::Unusable;
         let mut turn = Turn {
             starts,
             marker: (upstream.sandbox_mode() != SandboxMode::Disabled).then(|| marker_of(&home)),
@@ -72,7 +75,7 @@ impl Installations {
             is_installed,
         };
         let prepare = move || {
-            if let Err(error) = turn.prepare(&home) {
+            if let Err(error) = turn.prepare(&home, is_first) {
                 tracing::warn!(%error, home = %home.display(), "cannot prepare an upstream's home directory");
             }
             turn
@@ -97,7 +100,7 @@ impl Starts {
 
 impl Turn {
     /// Empties a home directory that has never worked. One without a marker is from an earlier release, and stays.
-    fn prepare(&mut self, home: &Path) -> io::Result<()> {
+    fn prepare(&mut self, home: &Path, is_first: bool) -> io::Result<()> {
         let Some(marker) = &self.marker else { return Ok(()) };
         if !home.try_exists()? {
             self.is_installed = false;
@@ -106,9 +109,10 @@ impl Turn {
         }
         let marked = fs::read_to_string(marker).unwrap_or_default();
         self.is_installed = marked == self.command;
-        if marked == UNFINISHED && !self.is_resumed {
-            remove_tree(home)?;
-            create_private(home)?;
+        // An earlier release, which updates no marker, may have used the directory since.
+        self.is_resumed |= is_first;
+        if marked == UNFINISHED && !self.is_resumed && !self.starts.has_answered {
+            set_aside(home)?;
         }
         Ok(())
     }
@@ -121,6 +125,7 @@ impl Turn {
     /// Records that the process has answered. From now on the directory may hold data, and only a reset empties it.
     pub async fn answered(mut self) {
         self.starts.outcome = Outcome::Answered;
+        self.starts.has_answered = true;
         self.starts.last = self.starts.last.map(|(_, version)| (Instant::now(), version));
         let Some(marker) = self.marker.take().filter(|_| !self.is_installed) else { return };
         let command = self.command.clone();
@@ -169,13 +174,17 @@ mod tests {
         let home = layout.home_of(&upstream);
         let start = async |all: &Installations, finds_remains: bool| {
             let turn = all.turn(&layout, &upstream).await.unwrap();
-            assert_eq!(fs::create_dir(home.join("package")).is_err(), finds_remains);
+            assert_eq!(fs::create_dir(home.join(".npm")).is_err(), finds_remains);
             turn
         };
         drop(start(&all, false).await);
+        fs::write(home.join("data"), "").unwrap();
+        let all = Installations::default();
+        start(&all, true).await.failed();
         start(&all, false).await.failed();
         start(&all, true).await.failed();
         start(&all, false).await.answered().await;
+        assert!(crate::layout::remains_of(&home).join("data").exists());
         let restarted = Installations::default();
         drop(start(&restarted, true).await);
         drop(start(&restarted, true).await);

@@ -81,15 +81,9 @@ impl Layout {
 
     /// Lists the home directories that exist. Anything else in their directory is left out.
     pub fn existing_homes(&self) -> BTreeSet<PathBuf> {
-        let is_home = |name: &str| {
-            let digest = name.strip_prefix(HOME_PREFIX).and_then(|rest| rest.split_once('.'));
-            digest.is_some_and(|(_, digest)| {
-                digest.len() == DIGEST_CHARS && digest.bytes().all(|byte| byte.is_ascii_hexdigit())
-            })
-        };
         let entries = fs::read_dir(&self.homes).into_iter().flatten().flatten();
         entries
-            .filter(|entry| entry.file_name().to_str().is_some_and(is_home))
+            .filter(|entry| entry.file_name().to_str().is_some_and(is_home_name))
             .map(|entry| entry.path())
             .collect()
     }
@@ -107,15 +101,53 @@ impl Layout {
         let mut result = Ok(());
         for home in homes {
             let _ = fs::remove_file(marker_of(&home));
+            let _ = fs::remove_file(temporary_link_of(&home));
+            let _ = remove_tree(&remains_of(&home));
             result = remove_tree(&home).and(result);
         }
         result
     }
 }
 
+pub(crate) fn is_home_name(name: &str) -> bool {
+    let digest = name.strip_prefix(HOME_PREFIX).and_then(|rest| rest.split_once('.'));
+    digest.is_some_and(|(_, digest)| {
+        digest.len() == DIGEST_CHARS && digest.bytes().all(|byte| byte.is_ascii_hexdigit())
+    })
+}
+
+/// Returns a name for a home's temporary directory that does not grow with the upstream's id.
+pub(crate) fn temporary_link_of(home: &Path) -> PathBuf {
+    home.with_file_name(format!(".{}", home.extension().unwrap_or_default().display()))
+}
+
 /// Returns the file that records whether a home directory has worked. It lies beside it, out of its processes' reach.
 pub(crate) fn marker_of(home: &Path) -> PathBuf {
     home.with_file_name(format!(".{}", home.file_name().unwrap_or_default().display()))
+}
+
+pub(crate) fn remains_of(home: &Path) -> PathBuf {
+    home.with_file_name(format!("remains.{}", home.file_name().unwrap_or_default().display()))
+}
+
+/// Moves a home's entries, which may be data, to its remains. Only the first of each name is kept, so that repeated
+/// failures cannot fill the disk.
+pub(crate) fn set_aside(home: &Path) -> io::Result<()> {
+    let remains = remains_of(home);
+    create_private(&remains)?;
+    for entry in fs::read_dir(home)? {
+        let entry = entry?;
+        let kept = remains.join(entry.file_name());
+        if kept.symlink_metadata().is_err() {
+            // A read-only directory cannot change its parent.
+            if entry.file_type()?.is_dir() {
+                fs::set_permissions(entry.path(), fs::Permissions::from_mode(0o700))?;
+            }
+            fs::rename(entry.path(), kept)?;
+        }
+    }
+    remove_tree(home)?;
+    create_private(home)
 }
 
 pub(crate) fn short_digest(text: &str) -> String {
@@ -179,11 +211,29 @@ pub(crate) mod tests {
         fs::create_dir_all(old.join("cache/module")).unwrap();
         fs::set_permissions(old.join("cache"), fs::Permissions::from_mode(0o500)).unwrap();
         fs::write(marker_of(&old), "").unwrap();
-        for (reset_at_ms, entries) in [(0, 2), (5, 0)] {
+        set_aside(&old).unwrap();
+        fs::create_dir_all(old.join("cache/module")).unwrap();
+        fs::set_permissions(old.join("cache"), fs::Permissions::from_mode(0o500)).unwrap();
+        for (reset_at_ms, entries) in [(0, 3), (5, 0)] {
             upstream.handling.sandbox.as_mut().unwrap().reset_at_ms = reset_at_ms;
             layout.remove_unused_homes(layout.existing_homes(), [&upstream].into_iter()).unwrap();
             assert_eq!(fs::read_dir(&layout.homes).unwrap().count(), entries);
         }
+    }
+
+    #[test]
+    fn long_id_leaves_room_for_sockets() {
+        let (_directory, layout, mut upstream) = sample();
+        upstream.id = UpstreamId::new("company-data-analysis-server").unwrap();
+        let policy = layout.upstream_policy(&upstream).unwrap();
+        let restricted = std::thread::spawn(move || {
+            policy.enter(&["./Cargo.toml".into()], false).unwrap();
+            let (_, temporary) = policy.variables().pop().unwrap();
+            std::os::unix::net::UnixListener::bind(temporary.join("s".repeat(40))).unwrap();
+        });
+        restricted.join().unwrap();
+        layout.remove_unused_homes(layout.existing_homes(), std::iter::empty()).unwrap();
+        assert_eq!(fs::read_dir(&layout.homes).unwrap().count(), 0);
     }
 
     #[test]

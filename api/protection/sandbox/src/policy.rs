@@ -4,6 +4,11 @@ use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
 
+use crate::layout::temporary_link_of;
+
+/// A socket's path has 107 bytes at most, of which Chromium adds 46 to `TMPDIR`, and Python 32.
+const SHORT_PATH_BYTES: usize = 60;
+
 /// The sandbox of one process. The node passes it to its own binary, so its serialized form need not stay stable.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct Policy {
@@ -36,8 +41,15 @@ impl Policy {
 
     /// Returns the environment variables that point the process to its own directories.
     pub fn variables(&self) -> Vec<(&'static str, PathBuf)> {
-        let named = [("HOME", self.home.clone()), ("TMPDIR", self.temporary_directory())];
+        let named =
+            [("HOME", self.home.clone()), ("TMPDIR", self.temporary_link().or(self.temporary_directory()))];
         named.into_iter().filter_map(|(name, path)| Some((name, path?))).collect()
+    }
+
+    /// Returns the link that stands for a temporary directory with a long path.
+    pub(crate) fn temporary_link(&self) -> Option<PathBuf> {
+        let is_long = self.temporary_directory()?.as_os_str().len() > SHORT_PATH_BYTES;
+        self.home.as_deref().filter(|_| is_long).map(temporary_link_of)
     }
 
     pub(crate) fn temporary_directory(&self) -> Option<PathBuf> {

@@ -13,6 +13,7 @@ use std::time::Duration;
 use only1mcp_platform::{MemoryLimit, ProcessTree};
 
 use crate::children::{Children, EVICTED};
+use crate::layout::is_home_name;
 
 pub const WATCH_THREAD: &str = "child-watch";
 const MIB: u64 = 1 << 20;
@@ -25,6 +26,7 @@ const LONGEST_INTERVAL_MS: u64 = 250;
 /// Measuring each process takes longer than reading a control group.
 const BUDGET_INTERVAL_MS: u64 = 100;
 const REAP_INTERVAL_MS: u64 = 1_000;
+const SWEEP_INTERVAL_MS: u64 = 5_000;
 /// How long killed processes get to release their memory.
 const EXIT_MS: u64 = 5_000;
 
@@ -44,12 +46,18 @@ impl Children {
 
 fn run(children: &Weak<Children>, tree: &dyn ProcessTree, budget_bytes: Option<u64>) {
     let (mut zombies, mut since_reaping_ms) = (BTreeSet::new(), 0);
+    let mut since_sweep_ms = 0;
     while let Some(children) = children.upgrade() {
         let watch = Watch { children: &children, tree, budget_bytes };
         let interval_ms = watch.check_memory();
         since_reaping_ms += interval_ms;
         if since_reaping_ms >= REAP_INTERVAL_MS {
             (zombies, since_reaping_ms) = (watch.reap(&zombies), 0);
+        }
+        since_sweep_ms += interval_ms;
+        if since_sweep_ms >= SWEEP_INTERVAL_MS {
+            watch.end_abandoned();
+            since_sweep_ms = 0;
         }
         sleep(Duration::from_millis(interval_ms));
     }
@@ -87,10 +95,21 @@ impl Watch<'_> {
     fn budget_room(&self) -> u64 {
         let Some(budget) = self.budget_bytes else { return u64::MAX };
         let families = self.families();
-        let all = || families.values().flatten();
-        match budget.saturating_sub(all().map(|id| self.tree.resident_bytes(*id)).sum()) {
-            room @ START_BYTES.. => room,
-            _ => budget.saturating_sub(all().map(|id| self.tree.proportional_bytes(*id)).sum()),
+        // Members share their files, and a mapped file is resident too, so the larger figure counts.
+        let files: Vec<u64> = families
+            .values()
+            .map(|members| members.iter().map(|id| self.tree.memory_file_bytes(*id)).max().unwrap_or(0))
+            .collect();
+        let room = |size: &dyn Fn(&u32) -> u64| {
+            let used = families
+                .values()
+                .zip(&files)
+                .map(|(members, files)| members.iter().map(size).sum::<u64>().max(*files));
+            budget.saturating_sub(used.sum())
+        };
+        match room(&|id| self.tree.resident_bytes(*id)) {
+            enough @ START_BYTES.. => enough,
+            _ => room(&|id| self.tree.proportional_bytes(*id)),
         }
     }
 
@@ -150,6 +169,22 @@ impl Watch<'_> {
             sleep(Duration::from_millis(SHORTEST_INTERVAL_MS));
             if !is_running {
                 break;
+            }
+        }
+    }
+
+    /// Ends the daemons of upstreams that were removed or reset. They have left their server's process group.
+    fn end_abandoned(&self) {
+        let has_lost_home = |id: &u32| {
+            self.tree.home_directory(*id).is_some_and(|home| {
+                home.file_name().and_then(|name| name.to_str()).is_some_and(is_home_name)
+                    && matches!(home.try_exists(), Ok(false))
+            })
+        };
+        for (head, members) in self.families() {
+            let is_orphan = !self.children.started().contains_key(&head);
+            if is_orphan && members.iter().any(has_lost_home) {
+                members.iter().for_each(|id| self.tree.kill(*id));
             }
         }
     }
@@ -216,6 +251,25 @@ mod tests {
         );
         small.stdin.take().unwrap().write_all(b"alive").await.unwrap();
         assert_eq!(small.wait_with_output().await.unwrap().stdout, b"alive");
-        assert!(start("true").is_ok());
+
+        let fill = "f=$(mktemp -p /dev/shm); exec 3>$f; rm $f; head -c20M /dev/zero >&3; echo; exec cat";
+        let (mut holder, _status) = start(fill).unwrap();
+        holder.stdout.as_mut().unwrap().read_u8().await.unwrap();
+        assert!(watch.budget_room() <= 55 * MIB);
+
+        let (_directory, layout, upstream) = crate::layout::tests::sample();
+        let home = layout.home_of(&upstream);
+        std::fs::create_dir_all(&home).unwrap();
+        let (mut server, _status) = start(&format!("HOME={} setsid -f cat", home.display())).unwrap();
+        let (mut input, mut output) = (server.stdin.take().unwrap(), server.stdout.take().unwrap());
+        server.wait().await.unwrap();
+        for _ in 0..2 {
+            watch.end_abandoned();
+            input.write_u8(1).await.unwrap();
+            output.read_u8().await.unwrap();
+        }
+        std::fs::remove_dir(home).unwrap();
+        watch.end_abandoned();
+        tokio::time::timeout(Duration::from_secs(60), output.read_u8()).await.unwrap().unwrap_err();
     }
 }

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::fs;
 use std::os::unix::fs::MetadataExt as _;
+use std::path::PathBuf;
 
 use rustix::process::{
     Pid, Signal, WaitId, WaitIdOptions, WaitOptions, getpid, kill_process, set_child_subreaper, waitid,
@@ -68,6 +69,10 @@ impl ProcessTree for Linux {
         send(id, Signal::KILL);
     }
 
+    fn home_directory(&self, id: u32) -> Option<PathBuf> {
+        read(id, "environ").split('\0').find_map(|variable| variable.strip_prefix("HOME=")).map(PathBuf::from)
+    }
+
     fn resident_bytes(&self, id: u32) -> u64 {
         sum_of(&read(id, "status"), &["RssAnon:", "RssShmem:"]) << 10
     }
@@ -87,7 +92,10 @@ impl ProcessTree for Linux {
                 file.starts_with(shared_memory::DIRECTORY) || file.to_string_lossy().starts_with("/memfd:")
             })
         });
-        in_memory.flat_map(fs::metadata).map(|file| file.blocks() * BLOCK_BYTES).sum()
+        // Mapping a file often duplicates its descriptor.
+        let blocks: BTreeMap<_, _> =
+            in_memory.flat_map(fs::metadata).map(|file| ((file.dev(), file.ino()), file.blocks())).collect();
+        (blocks.values().sum::<u64>() * BLOCK_BYTES).max(shared_memory::used_by(id).unwrap_or(0))
     }
 
     fn memory_limits(&self) -> Vec<MemoryLimit> {

@@ -1,6 +1,7 @@
 //! Gives a process its own `/dev/shm`, where the C library keeps semaphores and shared memory. Landlock could only open
 //! the host's, with the data of every other process of this user.
 
+use std::os::unix::fs::MetadataExt as _;
 use std::{fs, io};
 
 use rustix::mount::{MountFlags, mount};
@@ -8,6 +9,14 @@ use rustix::process::{getegid, geteuid};
 use rustix::thread::UnshareFlags;
 
 pub(super) const DIRECTORY: &str = "/dev/shm";
+
+/// Returns the bytes in the directory of a process that has its own.
+pub(super) fn used_by(id: u32) -> Option<u64> {
+    let path = format!("/proc/{id}/root{DIRECTORY}");
+    let is_own = fs::metadata(&path).ok()?.dev() != fs::metadata(DIRECTORY).ok()?.dev();
+    let usage = rustix::fs::statvfs(path).ok().filter(|_| is_own)?;
+    Some(usage.f_blocks.saturating_sub(usage.f_bfree).saturating_mul(usage.f_frsize))
+}
 
 pub(super) fn isolate() -> io::Result<()> {
     let (user, group) = (geteuid().as_raw(), getegid().as_raw());

@@ -9,9 +9,9 @@ use http::StatusCode;
 use only1mcp_cluster::UpstreamBinding;
 use only1mcp_design::Tone;
 use only1mcp_domain::decide::upstream_in;
-use only1mcp_domain::ids::{PrincipalId, TenantId, UpstreamId};
+use only1mcp_domain::ids::{ApiKeyId, PrincipalId, TenantId, UpstreamId};
 use only1mcp_domain::limits;
-use only1mcp_domain::model::{Flow, TokenStep, Upstream};
+use only1mcp_domain::model::{ApiKey, Flow, TokenStep, Upstream};
 use only1mcp_identity::reported;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
@@ -55,6 +55,9 @@ struct PendingAuthorization {
     scopes: Vec<String>,
     issuer: String,
     names_itself: bool,
+    /// The key or login that authenticated the person. Earlier releases leave it out.
+    #[serde(default)]
+    credential: Option<String>,
 }
 
 pub(super) type UpstreamPath = Path<(String, String)>;
@@ -115,13 +118,33 @@ impl UpstreamTokens {
         ))
     }
 
+    /// Refuses a step whose key or login has ended since the first one. Its principal may be somebody else by now.
+    pub(super) async fn check_credential(
+        &self,
+        site: &Site,
+        upstream: &Upstream,
+        id: &str,
+    ) -> Result<(), Answer> {
+        if !self.port.catch_up().await {
+            return Err(site.unavailable());
+        }
+        let (state, now) = self.port.state();
+        let key = ApiKeyId::new(id).ok().and_then(|id| state.api_keys.get(&id));
+        if key.is_some_and(|key| key.value.check(now).is_ok()) {
+            Ok(())
+        } else {
+            Err(expired(site, upstream))
+        }
+    }
+
     /// Redirects an authenticated person to the upstream's authorization server, or asks for their key.
     pub(crate) async fn send_to_upstream(
         &self,
         site: &Site,
         asked: &AuthRequest,
-        principal: &PrincipalId,
+        credential: &ApiKey,
     ) -> Result<Answer, Answer> {
+        let principal = &credential.principal;
         let link_request = asked.upstream.as_ref().ok_or_else(|| site.expired())?;
         if link_request.principal.as_ref().is_some_and(|meant| meant != principal.as_str()) {
             return Err(site.refused(
@@ -132,7 +155,7 @@ impl UpstreamTokens {
         let (failed, pages) = (|why: String| failed(site, upstream, &why), pages_of(site, upstream));
         let protected = self.upstreams.protected(upstream).ok_or_else(|| site.unavailable())?;
         if protected.oauth.flow == Flow::PersonalKey {
-            return Ok(asked.forget(site, self.ask_for_key(site, &protected, principal)?));
+            return Ok(asked.forget(site, self.ask_for_key(site, &protected, credential)?));
         }
         let server = protected.discover(&link_request.metadata).await.map_err(failed)?;
         if !protected.may_assume_pkce(&server) {
@@ -154,6 +177,7 @@ impl UpstreamTokens {
             state: fresh.id,
             until: fresh.until,
             principal: principal.to_string(),
+            credential: Some(credential.id.to_string()),
             binding: protected.binding(),
             client: protected.client(&server, &pages).await.map_err(failed)?,
             scopes: scopes.into_iter().collect(),
@@ -241,7 +265,7 @@ pub(crate) async fn with_key(
         .map(|key| &key.value)
         .filter(|key| key.tenant == site.tenant.id && key.run_as.is_none() && !key.is_for_tools_only())
     {
-        Some(key) => Box::pin(upstream_tokens.send_to_upstream(&site, &asked, &key.principal)).await,
+        Some(key) => Box::pin(upstream_tokens.send_to_upstream(&site, &asked, key)).await,
         None => Err(first_page(
             &site,
             &upstream,
@@ -270,6 +294,9 @@ pub(crate) async fn callback(
             && authorization.binding == protected.binding()
     });
     let mut authorization = authorization.ok_or_else(|| expired(site, upstream))?;
+    if let Some(credential) = &authorization.credential {
+        upstream_tokens.check_credential(site, upstream, credential).await?;
+    }
     // Source: RFC 9207.
     if (authorization.names_itself || !(visit.get("iss").is_empty() || authorization.issuer.is_empty()))
         && visit.get("iss") != authorization.issuer

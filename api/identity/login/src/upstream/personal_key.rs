@@ -8,7 +8,7 @@ use http::StatusCode;
 use only1mcp_cluster::{NoToken, TokenRequest, UpstreamBinding};
 use only1mcp_design::Tone;
 use only1mcp_domain::ids::PrincipalId;
-use only1mcp_domain::model::{Flow, TokenStep};
+use only1mcp_domain::model::{ApiKey, Flow, TokenStep};
 use only1mcp_domain::{limits, secret};
 use serde::{Deserialize, Serialize};
 
@@ -32,6 +32,8 @@ struct PendingKey {
     until: u64,
     principal: String,
     binding: String,
+    /// The key or login that authenticated the person.
+    credential: String,
 }
 
 impl UpstreamTokens {
@@ -62,11 +64,17 @@ impl UpstreamTokens {
         &self,
         site: &Site,
         protected: &ProtectedResource<'_>,
-        principal: &PrincipalId,
+        credential: &ApiKey,
     ) -> Result<Answer, Answer> {
+        let (principal, credential) = (&credential.principal, credential.id.to_string());
         let AuthRequest { id, until, .. } = AuthRequest::new(site)?;
-        let pending =
-            PendingKey { id, until, principal: principal.to_string(), binding: protected.binding() };
+        let pending = PendingKey {
+            id,
+            until,
+            principal: principal.to_string(),
+            binding: protected.binding(),
+            credential,
+        };
         let cookie = site.cipher.seal(Purpose::UpstreamKey, &pending).ok_or_else(|| site.unavailable())?;
         let page = self.key_page(site, protected, principal, &pending, "");
         Ok(site.with_cookie(page, (&cookie_of(protected.upstream), &cookie), limits::LOGIN_STEPS_MS / 1_000))
@@ -131,6 +139,7 @@ pub(crate) async fn save_key(
         .filter(|pending| pending.id == visit.get("request") && site.now.0 < pending.until)
         .filter(|pending| pending.binding == protected.binding())
         .ok_or_else(|| expired(site, upstream))?;
+    upstream_tokens.check_credential(site, upstream, &pending.credential).await?;
     let person = (site.tenant.id.clone(), PrincipalId::new(&pending.principal).map_err(|_| site.expired())?);
     let (outcome, result) = if visit.get("do") == "remove" {
         let stored = site.state.upstream_login(&person.0, &person.1, &upstream.id);

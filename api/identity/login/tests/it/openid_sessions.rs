@@ -125,6 +125,16 @@ async fn token_from_before_a_pause_stays_refused() {
 }
 
 #[tokio::test]
+async fn assertion_is_no_access_token() {
+    let setup = trusting_tokens().await;
+    let logins = logins(&setup.world.cluster, setup.idp.clone());
+    let claims = json!({"iss": IDP, "sub": "a", "aud": "agents", "scope": "engineering", "exp": NOW_S + 60});
+    let token = setup.script().key.sign_as("oauth-id-jag+jwt", &claims);
+    let found = logins.by_foreign_token(&TenantId::system(), &Token::parse(&token).unwrap(), None).await;
+    assert_eq!(found.map(drop), Err(TokenError::Assertion));
+}
+
+#[tokio::test]
 async fn cognito_names_its_client_instead_of_an_audience() {
     let setup = trusting_tokens().await;
     let logins = logins(&setup.world.cluster, setup.idp.clone());

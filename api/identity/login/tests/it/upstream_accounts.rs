@@ -5,6 +5,7 @@ use std::sync::Arc;
 use futures_util::future::BoxFuture;
 use http::{Request, Response};
 use only1mcp_cluster::{Challenge, NoToken, TokenRequest};
+use only1mcp_domain::command::Command;
 use only1mcp_domain::limits::{HEADER_VALUE_BYTES_MAX, LOGIN_STEPS_MS};
 use only1mcp_domain::model::{Flow, OAuth, OAuthOptions, Transport, Upstream};
 use only1mcp_identity::Fetch;
@@ -208,6 +209,7 @@ async fn tls_settings_apply_to_the_upstreams_origin_alone() {
 async fn key_is_checked_saved_replaced_and_removed() {
     let mut wiki = Wiki::new(Flow::PersonalKey).await;
     wiki.oauth().key.instructions = "See <Settings>".to_owned();
+    wiki.setup.script().claims = json!({"email_verified": true});
     let (mut browser, longest) = (wiki.begin().await, "k".repeat(HEADER_VALUE_BYTES_MAX));
     browser.says("See &lt;Settings&gt;").says("ann@example.com").says("https://wiki.example");
     for (key, outcome) in [
@@ -226,6 +228,28 @@ async fn key_is_checked_saved_replaced_and_removed() {
     assert_eq!(wiki.token(&longest).await.unwrap(), "second");
     wiki.begin().await.press("Remove", &[]).await.says("is removed");
     assert!(!wiki.is_stored());
+}
+
+#[tokio::test]
+async fn nothing_is_saved_after_the_login_was_revoked() {
+    for flow in [Flow::PersonalKey, Flow::Login] {
+        let wiki = Wiki::new(flow).await;
+        let (mut browser, cluster) = (wiki.begin().await, &wiki.setup.world.cluster);
+        for key in cluster.state().0.api_keys.values().filter(|key| key.value.login.is_some()) {
+            let (tenant, key) = (key.value.tenant.clone(), key.value.id.clone());
+            cluster.command(records::operator(), Command::RevokeApiKey { tenant, key });
+        }
+        if flow == Flow::Login {
+            let back = format!(
+                "{ISSUER}/upstreams/wiki/callback?code=good&state={}",
+                browser.page.parameter("state")
+            );
+            browser.open(&back).await.says("has expired");
+        } else {
+            browser.press("Save", &[("upstream_key", "sample")]).await.says("has expired");
+        }
+        assert!(!wiki.is_stored());
+    }
 }
 
 #[tokio::test]

@@ -38,7 +38,16 @@ impl SentKey {
             return None;
         }
         let in_json = self.key.replace('\\', "\\\\").replace('"', "\\\"");
-        let forms = [&in_json.replace('/', "\\/"), &in_json, &self.key];
+        let in_form: String = url::form_urlencoded::byte_serialize(self.key.as_bytes()).collect();
+        let in_url = in_form.replace('+', "%20").replace("%7E", "~");
+        let forms = [
+            &in_form,
+            &in_url,
+            &in_url.replace("%2F", "/"),
+            &in_json.replace('/', "\\/"),
+            &in_json,
+            &self.key,
+        ];
         Some(forms.into_iter().fold(text.to_owned(), |text, form| text.replace(form, REDACTED)))
     }
 }
@@ -51,6 +60,7 @@ mod tests {
     fn key_is_removed_from_errors() {
         for (key, has_failed, body, is_redacted) in [
             ("sample/1", true, "bad sample/1", true),
+            ("sample/1=", true, "bad sample%2F1%3D or sample/1%3D", true),
             ("sample/", true, "bad sample/", false),
             ("sample/1", false, r#"{"error":{"message":"bad sample\/1"}}"#, true),
             ("sample/1", false, r#"{"result":{"isError": true,"text":"sample/1"}}"#, true),
