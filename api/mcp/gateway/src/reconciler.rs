@@ -168,7 +168,7 @@ impl Reconciler {
                     .entry(session.caller.tenant.clone())
                     .or_insert_with_key(|tenant| self.directory.upstreams(tenant));
                 session.leases.retain(|slot| !slot.is_closed());
-                session.close_slots(|slot| current.iter().any(|known| **known == *slot.state.upstream));
+                session.close_outdated_slots(current);
                 session.policy_changed();
             }
         }

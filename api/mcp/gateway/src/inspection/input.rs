@@ -53,7 +53,7 @@ impl Dispatcher {
 fn asking_items(session: &Session, id: &RequestId) -> Option<BTreeSet<String>> {
     let request = session.server_request(server_request_number(&id.raw)?)?;
     let mut items = BTreeSet::new();
-    for slot in session.slots() {
+    for slot in session.slots_with_draining() {
         // The session may have moved to another replica since the request.
         let asking =
             request.connection.upgrade().filter(|asking| asking.upstream.id == slot.state.upstream.id);

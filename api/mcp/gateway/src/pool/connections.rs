@@ -123,7 +123,7 @@ impl UpstreamPool {
                 }
                 let slot = Slot::new(state, &self.lifecycle.stop);
                 if let Some(old) = upstreams.shared.insert(upstream_key(upstream), slot.clone()) {
-                    old.close();
+                    old.close_outdated(std::slice::from_ref(upstream));
                 }
                 Some(slot)
             }
@@ -247,7 +247,7 @@ impl UpstreamPool {
         let stays = |(owner, _): &UpstreamKey, slot: &mut Arc<Slot>| {
             let stays = stays(owner, &slot.state.upstream);
             if !stays {
-                slot.close();
+                slot.close_outdated(&current);
             }
             stays
         };

@@ -8,6 +8,7 @@ mod leases;
 mod listing;
 mod peer_health;
 mod relay;
+mod rotation;
 mod shared_listing;
 mod slot;
 mod trial;

@@ -7,6 +7,7 @@ use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError, Weak};
 
 use futures_util::FutureExt as _;
 use futures_util::future::{BoxFuture, Shared};
+use only1mcp_domain::model::Upstream;
 use only1mcp_pipeline::CallHandle;
 use serde_json::value::RawValue;
 use tokio::sync::mpsc;
@@ -18,6 +19,7 @@ use crate::json::{Line, Message};
 use crate::mask::hides_data;
 use crate::pool::backoff::HandshakeBackoff;
 use crate::pool::listing::Listings;
+use crate::pool::rotation::is_rotation;
 use crate::session::{EventLog, Session};
 use crate::upstream::{
     Connection, Connector, InitializeParams, Replica, ReplicaId, SUBSCRIPTIONS_MAX, UpstreamError,
@@ -65,6 +67,8 @@ pub(crate) struct Slot {
     backoff: Mutex<HandshakeBackoff>,
     pub(crate) listings: Listings,
     active: Mutex<BTreeMap<u64, ActiveCall>>,
+    /// Delays closing until `active` is empty. Changed only while that is locked.
+    draining: Mutex<Option<Arc<CloseOnDrop>>>,
     /// The number of calls so far, over all connections of the slot.
     entered: AtomicU64,
     /// One of them had masks that hide data.
@@ -107,6 +111,7 @@ impl Slot {
             backoff: Mutex::default(),
             listings: Listings::default(),
             active: Mutex::default(),
+            draining: Mutex::default(),
             entered: AtomicU64::new(0),
             had_masked_call: AtomicBool::new(false),
             masked_unanswered: AtomicU64::new(0),
@@ -320,6 +325,19 @@ impl Slot {
         self.closed.cancel();
     }
 
+    /// Closes a slot whose upstream is no longer among `current`. After a rotation, running calls finish first.
+    pub(crate) fn close_outdated(self: &Arc<Self>, current: &[Arc<Upstream>]) {
+        let closer = Arc::new(CloseOnDrop(self.clone()));
+        if current.iter().any(|new| is_rotation(&self.state.upstream, new)) {
+            for slot in lock(&self.pinned).values().chain([self]) {
+                let active = lock(&slot.active);
+                if !active.is_empty() {
+                    *lock(&slot.draining) = Some(closer.clone());
+                }
+            }
+        }
+    }
+
     pub(crate) fn is_closed(&self) -> bool {
         self.closed.is_cancelled()
     }
@@ -328,6 +346,14 @@ impl Slot {
 impl Drop for Slot {
     fn drop(&mut self) {
         self.closed.cancel();
+    }
+}
+
+struct CloseOnDrop(Arc<Slot>);
+
+impl Drop for CloseOnDrop {
+    fn drop(&mut self) {
+        self.0.close();
     }
 }
 
@@ -343,6 +369,10 @@ pub(crate) struct ActiveCallGuard {
 
 impl Drop for ActiveCallGuard {
     fn drop(&mut self) {
-        lock(&self.slot.active).remove(&self.id);
+        let mut active = lock(&self.slot.active);
+        active.remove(&self.id);
+        if active.is_empty() {
+            *lock(&self.slot.draining) = None;
+        }
     }
 }

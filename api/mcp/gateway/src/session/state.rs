@@ -60,6 +60,8 @@ impl ServerRequest {
 #[derive(Default)]
 struct SessionState {
     slots: HashMap<(TenantId, UpstreamId), Arc<Slot>>,
+    /// Replaced slots, on which calls may still run after the rotation of a secret.
+    draining: Vec<Weak<Slot>>,
     server_requests: BTreeMap<u64, ServerRequest>,
     streams: VecDeque<Arc<EventLog>>,
     log_level: Option<Box<RawValue>>,
@@ -252,7 +254,8 @@ impl Session {
         }
         let slot = make();
         if let Some(old) = parts.slots.insert(key, slot.clone()) {
-            old.close();
+            old.close_outdated(std::slice::from_ref(&slot.state.upstream));
+            parts.draining.push(Arc::downgrade(&old));
         }
         if self.closed.is_cancelled() {
             slot.close();
@@ -269,12 +272,21 @@ impl Session {
         self.lock().slots.values().cloned().collect()
     }
 
-    /// Closes and removes the slots for which `stays` returns false.
-    pub(crate) fn close_slots(&self, stays: impl Fn(&Slot) -> bool) {
-        self.lock().slots.retain(|_, slot| {
-            let stays = stays(slot);
+    /// Returns every slot on which a call of the session may run.
+    pub(crate) fn slots_with_draining(&self) -> Vec<Arc<Slot>> {
+        let parts = self.lock();
+        parts.draining.iter().filter_map(Weak::upgrade).chain(parts.slots.values().cloned()).collect()
+    }
+
+    /// Closes and removes the slots whose upstream is not among `current`.
+    pub(crate) fn close_outdated_slots(&self, current: &[Arc<only1mcp_domain::model::Upstream>]) {
+        let SessionState { slots, draining, .. } = &mut *self.lock();
+        draining.retain(|slot| slot.strong_count() > 0);
+        slots.retain(|_, slot| {
+            let stays = current.contains(&slot.state.upstream);
             if !stays {
-                slot.close();
+                slot.close_outdated(current);
+                draining.push(Arc::downgrade(slot));
             }
             stays
         });
@@ -354,6 +366,7 @@ impl Session {
         for (_, slot) in parts.slots.drain() {
             slot.close();
         }
+        parts.draining.iter().filter_map(Weak::upgrade).for_each(|slot| slot.close());
         for log in parts.streams.drain(..) {
             log.finish();
         }

@@ -6,12 +6,14 @@ use http::Method;
 use only1mcp_domain::activity::CallOutcome;
 use only1mcp_domain::decide::Reason;
 use only1mcp_domain::ids::{PrincipalId, TenantId};
+use only1mcp_domain::model::{HeaderSecret, Upstream};
 use only1mcp_domain::outcome::Effect;
+use only1mcp_domain::secret_reference::Template;
 use serde_json::{Value, json};
 
 use crate::client::{Client, request};
 use crate::real::serve;
-use crate::scripted::{always, text_result};
+use crate::scripted::{Scripted, always, json_body, text_result};
 use crate::world::{World, http, until};
 
 #[tokio::test]
@@ -238,6 +240,49 @@ async fn changed_upstreams_close_connections_and_announce_new_lists() {
     until("the upstream's DELETE", || *upstream.deleted.lock().unwrap() == 1).await;
     assert_eq!(client.call(2, "up__t", json!({})).await["error"]["data"]["code"], "upstream_unknown");
     assert!(world.gateway.upstream_health().is_empty());
+}
+
+#[tokio::test]
+async fn running_call_survives_a_rotated_secret_but_not_a_revoked_one() {
+    let unresolved = Template::parse("${aws:acme/a}").unwrap().to_stored();
+    for (next, survives) in [("second", true), (unresolved.as_str(), false)] {
+        let (release, released) = tokio::sync::watch::channel(false);
+        let server = Scripted::new(move |message: Value| {
+            let mut released = released.clone();
+            Box::pin(async move {
+                let _ =
+                    released.wait_for(|is_released| *is_released || message["method"] != "tools/call").await;
+                json_body(
+                    json!({"jsonrpc": "2.0", "id": message["id"], "result": {"content": []}}).to_string(),
+                )
+            })
+        })
+        .await;
+        let with = |value: &str| Upstream {
+            headers: vec![HeaderSecret { name: "x-secret".into(), value: value.into() }],
+            ..http("up", server.addr)
+        };
+        let world = World::new(vec![with("first")]).await;
+        let client = world.ann().await;
+        let mut stream = client.get().await;
+        let rotate = async {
+            until("the call", || {
+                server.seen.lock().unwrap().iter().any(|(seen, _)| seen["method"] == "tools/call")
+            })
+            .await;
+            *world.fake.upstreams.lock().unwrap() = vec![with(next).into()];
+            world
+                .fake
+                .effects
+                .send(Effect::UpstreamsChanged { tenant: TenantId::new("acme").unwrap() })
+                .unwrap();
+            assert_eq!(stream.message().await["method"], "notifications/tools/list_changed");
+            release.send_replace(survives);
+        };
+        let (answer, ()) = tokio::join!(client.call(1, "up__t", json!({})), rotate);
+        assert_eq!(answer["result"]["content"] == json!([]), survives, "{answer}");
+        until("the old connection's end", || *server.deleted.lock().unwrap() > 0).await;
+    }
 }
 
 #[tokio::test]
