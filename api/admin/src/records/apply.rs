@@ -9,6 +9,7 @@ use only1mcp_domain::ids::{SourceId, TenantId};
 use only1mcp_domain::limits;
 use only1mcp_domain::model::{AnyRecord, Framework, Permission, RecordName};
 use only1mcp_domain::outcome::{Outcome, Rejection};
+use only1mcp_domain::secret_reference::HasSecrets as _;
 use only1mcp_domain::state::State;
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_proto::admin as pb;
@@ -110,6 +111,10 @@ pub(crate) async fn apply(
             return Err(AdminError::RetentionShortened { detail: plan.shortenings.join("; ") });
         }
         answer.result = request.commit(&plan).await?;
+        let has_reference = |needed: &PlannedChange| matches!(&needed.write, RecordWrite::Put { record, .. } if record.ensure_resolved().is_err());
+        if plan.needed.iter().any(has_reference) {
+            request.core.ports.secrets.settle().await;
+        }
     }
     Ok(answer)
 }
@@ -622,9 +627,15 @@ fn name_in_message(record: &pb::Record) -> (String, String) {
         Some(Kind::Discount(r)) => ("discount", r.id.clone()),
         Some(Kind::ExchangeRate(r)) => ("exchange_rate", r.currency.clone()),
         Some(Kind::Webhook(r)) => ("webhook", r.id.clone()),
-        Some(Kind::Plain(PlainRecord { kind: Some(plain_record::Kind::Schedule(r)) })) => {
-            ("schedule", r.id.clone())
-        }
+        Some(Kind::Plain(PlainRecord { kind: Some(plain) })) => match plain {
+            plain_record::Kind::Schedule(r) => ("schedule", r.id.clone()),
+            plain_record::Kind::Provider(r) => ("provider", r.id.clone()),
+            plain_record::Kind::Sender(r) => ("sender", r.id.clone()),
+            plain_record::Kind::Sink(r) => ("sink", r.id.clone()),
+            plain_record::Kind::Checker(r) => ("checker", r.id.clone()),
+            plain_record::Kind::LoginPolicy(_) => ("login_policy", "default".to_owned()),
+            _ => ("record", String::new()),
+        },
         Some(Kind::Plain(_)) | None => ("record", String::new()),
     };
     (kind.to_owned(), name)

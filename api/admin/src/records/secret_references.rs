@@ -83,9 +83,12 @@ fn secrets_of(mut record: Option<AnyRecord>) -> BTreeMap<String, String> {
 fn with_kept_secrets(new: &AnyRecord, stored: &AnyRecord) -> Option<AnyRecord> {
     match (new, stored) {
         (AnyRecord::Upstream(new), AnyRecord::Upstream(stored)) => {
+            if routing_headers(new) != routing_headers(stored) {
+                return None;
+            }
             let mut message = m::Upstream::redacted(new);
             message.fill_secrets_from(stored);
-            // Added variables can redirect a process, but added headers cannot.
+            // Added variables can redirect a process, but other added headers cannot.
             message.headers.retain(|header| header.value.is_some());
             Upstream::try_from(message).ok().map(AnyRecord::from)
         }
@@ -100,6 +103,19 @@ fn with_kept_secrets(new: &AnyRecord, stored: &AnyRecord) -> Option<AnyRecord> {
             wire::record("record", Some(message)).ok()
         }
     }
+}
+
+/// Returns the headers by which a shared front end may choose another receiver.
+fn routing_headers(upstream: &Upstream) -> Vec<(String, &str)> {
+    let is_routing = |name: &str| {
+        name.ends_with("host")
+            || ["forwarded", "x-forwarded-", "x-original-", "x-rewrite-"]
+                .iter()
+                .any(|start| name.starts_with(start))
+    };
+    let headers =
+        upstream.headers.iter().map(|header| (header.name.to_ascii_lowercase(), header.value.as_str()));
+    headers.filter(|(name, _)| is_routing(name)).collect()
 }
 
 /// Returns a stored reference as it was written; `None` for text that must stay hidden.

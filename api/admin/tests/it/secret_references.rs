@@ -151,6 +151,9 @@ async fn malformed_and_foreign_references_are_refused() {
     for value in [of_path(512), of_text(1_024)] {
         apply(&world, &world.root_key, &with_header(&value)).await.unwrap();
     }
+    let sink = "sinks: [{id: logs, type: datadog, secret: '${aws:other/token}'}]";
+    let refused = apply(&world, &world.root_key, sink).await.unwrap_err();
+    assert!(refused.message().contains(r#"sink "logs""#), "{refused}");
     let misplaced = with_header("a").replace("one", "'${aws:acme/token}'");
     assert!(read("f.yaml", &misplaced, "acme", &NoSources).is_err());
 }
@@ -192,7 +195,13 @@ async fn only_administrators_add_or_redirect_references() {
     assert_eq!(apply(&world, editor, &file).await.unwrap_err().code(), Code::PermissionDenied);
     apply(&world, world.key("acme/admin"), &file).await.unwrap();
     apply(&world, editor, &file.replace("one", "two")).await.unwrap();
-    for (old, new) in [("mcp.example", "other.example"), ("acme/token", "acme/pem"), ("{x:", "{y:")] {
+    for (old, new) in [
+        ("mcp.example", "other.example"),
+        ("acme/token", "acme/pem"),
+        ("{x:", "{y:"),
+        ("{x:", "{Host: other, x:"),
+        ("{x:", "{X-Forwarded-Host: other, x:"),
+    ] {
         let refused = apply(&world, editor, &file.replace(old, new)).await.unwrap_err();
         assert_eq!(refused.code(), Code::PermissionDenied, "{new}");
     }

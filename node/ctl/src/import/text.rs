@@ -111,6 +111,18 @@ impl Text {
         parts.collect()
     }
 
+    /// Whether the file's own text could form a secret reference, whichever of its variables are set or empty.
+    pub(super) fn may_reference_secret(&self) -> bool {
+        let shape = self.shape();
+        ["${vault:", "${aws:"].into_iter().any(|opening| {
+            if self.0.len() == 1 {
+                return shape.contains(opening);
+            }
+            let mut letters = shape.chars();
+            opening.chars().all(|wanted| letters.any(|letter| letter == wanted))
+        })
+    }
+
     /// Splits at a separator that comes before any variable.
     pub(super) fn split_once(&self, separator: char) -> Option<(&str, Self)> {
         let (Piece::Plain(first), rest) = self.0.split_first()? else { return None };
@@ -155,5 +167,25 @@ fn reference(inner: &str, dialect: Dialect) -> Option<Piece> {
             Some(outside(inner, "the editor's"))
         }
         _ => variable(inner),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::found::{ImportedConfig, Server};
+    use super::super::upstream::prepare;
+    use super::*;
+
+    #[test]
+    fn imported_file_cannot_reference_secrets() {
+        for text in ["Bearer ${vault:a/b#c}", "${A:-$}{aws:a}", "${A:-$}${EMPTY}{a${B:-w}s:a}"] {
+            let headers = vec![("Key".to_owned(), Text::read(text, Dialect::Braces))];
+            let refused =
+                prepare(&mut Server { headers, ..Server::default() }, &mut ImportedConfig::default());
+            assert!(refused.unwrap_err().contains("secret reference"), "{text}");
+        }
+        for text in ["${aws:-x}", "arn:aws:${A}", "$5 {aws:a}"] {
+            assert!(!Text::read(text, Dialect::Braces).may_reference_secret(), "{text}");
+        }
     }
 }

@@ -12,6 +12,10 @@ use super::variables::{Variables, escaped};
 
 /// Brings a server into the form that an upstream has. Errors: why it cannot be one.
 pub(super) fn prepare(server: &mut Server, found: &mut ImportedConfig) -> Result<(), String> {
+    let named = server.headers.iter().chain(&server.env).map(|(_, text)| text);
+    if named.chain(server.oauth.iter().map(|(_, text)| text)).any(Text::may_reference_secret) {
+        return Err("it has a secret reference, which would send it one of your secrets".to_owned());
+    }
     move_credentials(server)?;
     for (name, _) in server.headers.extract_if(.., |(_, value)| value.0.is_empty()) {
         found.leave(format!("{}: the header {name}", server.place), "is empty");

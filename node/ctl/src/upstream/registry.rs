@@ -9,6 +9,7 @@ use anyhow::{Context as _, anyhow, bail, ensure};
 use bytes::Bytes;
 use http::header::{ACCEPT, USER_AGENT};
 use http_body_util::Full;
+use only1mcp_domain::secret_reference::is_reference;
 use serde::Deserialize;
 use serde_json::Value;
 use tokio::time::Duration;
@@ -173,6 +174,10 @@ impl Transport {
                 continue;
             }
             match header.known() {
+                Some(value) if is_reference(&value) => bail!(
+                    "the document's header {:?} references one of your secrets: set it with --header",
+                    header.name
+                ),
                 Some(value) => headers.push((header.name.clone(), value)),
                 None if header.is_needed() => {
                     missing.push(format!(
@@ -225,6 +230,7 @@ impl Package {
         {
             let name = variable.name.escape_debug();
             match variable.known() {
+                Some(value) if is_reference(&value) => missing.push(format!("--env-from {name}")),
                 Some(value) => missing.push(format!("--env {name}={value:?}")),
                 None if variable.is_needed() => {
                     missing.push(format!("--env-from {name}{}", variable.example()))
@@ -358,6 +364,18 @@ mod tests {
         assert_eq!(error_of(&document, &given), r#"https://eu.example/mcp [("A", "b")]"#);
         document["remotes"][1]["variables"] = json!({});
         assert!(error_of(&document, &given).contains("use --url"));
+    }
+
+    #[test]
+    fn document_cannot_reference_secrets() {
+        for value in ["${aws:acme/key}", "{sign}{vault:secret/acme/a#key}"] {
+            let input = json!({"name": "A", "value": value, "variables": {"sign": {"value": "$"}}});
+            let remote =
+                json!({"remotes": [{"type": "sse", "url": "https://a.example", "headers": [input]}]});
+            assert!(error_of(&remote, &Overrides::default()).contains("references one of your secrets"));
+            let program = package("pypi", "a", "1", json!({"environmentVariables": [input]}));
+            assert_eq!(error_of(&program, &Overrides::default()), "a@1 needs --env-from A");
+        }
     }
 
     #[test]
