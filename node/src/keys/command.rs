@@ -288,7 +288,8 @@ async fn rewrap(node: &NodeArgs, from_file: Option<&Path>) -> anyhow::Result<()>
             && let Some(ring) = KeyRing::read(&DataDirectory::unlocked(&config.data_dir))?
         {
             let opened = ring.open(configured(&config).await?.provider.as_ref()).await;
-            opened.context("to change its provider, stop the node first")?;
+            opened.context("the configured provider does not open the node's keys. If it has lost one, keep the node running and run \
+                 `ctl backup keys`; to change providers, stop the node first")?;
         }
         return match control::request(&config.control_socket(), &ControlRequest::RewrapKeys).await? {
             ControlAnswer::KeysRewrapped => {

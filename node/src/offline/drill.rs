@@ -1,7 +1,7 @@
 //! `only1mcp restore --drill`: restores into a temporary directory, verifies the result, and deletes it.
 //!
 //! Only consensus runs, without peers or an archive, so nothing can reach a sink or an upstream. The data keys exist
-//! only in memory: no key provider is involved, and no node can ever start on what an interrupted drill leaves behind.
+//! only in memory: no key provider holds them, and no node can ever start on what an interrupted drill leaves behind.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -16,7 +16,7 @@ use tokio::time::Instant;
 use super::archive::ArchivedFiles;
 use super::install::Backup;
 use super::output::{Output, file_progress};
-use super::stores;
+use super::{stores, tenant_keys};
 use crate::config::NodeConfig;
 use crate::host::{HostClock, HostEntropy};
 
@@ -35,6 +35,7 @@ pub(super) async fn run(
     let engine = stores.engine.clone();
     let (_, state) = backup.install(config, stores).await?;
     let restore_time = began.elapsed();
+    Box::pin(tenant_keys::warn_of_locked(config, &state)).await;
     let archived = verify_archive(config, &StoredHistory::load(&*engine)?).await?;
 
     let manifest = &backup.manifest;

@@ -16,6 +16,7 @@ mod restore;
 mod single_node;
 mod source;
 pub(crate) mod stores;
+mod tenant_keys;
 
 pub use import::{ImportArgs, import_segments};
 pub use recover::{RecoverArgs, recover};

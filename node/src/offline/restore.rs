@@ -13,7 +13,7 @@ use super::choose::{ChoiceArgs, warn_of_omitted_recordings};
 use super::install::Backup;
 use super::output::Output;
 use super::source::SourceArgs;
-use super::{drill, stores};
+use super::{drill, stores, tenant_keys};
 use crate::config::NodeConfig;
 use crate::ctl::backup::KeyTable;
 use crate::keys::table_context;
@@ -66,7 +66,7 @@ pub struct RestoreArgs {
 
 pub async fn restore(args: &RestoreArgs) -> anyhow::Result<()> {
     let began = Instant::now();
-    let config = NodeConfig::load(&args.config)?;
+    let config = NodeConfig::activate(&args.config)?;
     // The certificate may not exist yet.
     if config.peer.tls.cert.exists() {
         check_certificate(&config)?;
@@ -117,6 +117,7 @@ async fn create_node(config: &NodeConfig, backup: &Backup, output: Output) -> an
     identity.belong_to(&config.name, &directory)?;
     identity.write(&directory)?;
     stores::end(&directory)?;
+    Box::pin(tenant_keys::warn_of_locked(config, &state)).await;
     match output {
         Output::Json => println!(
             "{:#}",

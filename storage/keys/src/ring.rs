@@ -217,7 +217,18 @@ impl KeyRing {
                 available.keys.retain(|other| other.id != entry.id);
             }
         }
-        available.open(provider).await
+        let opened = available.open(provider).await;
+        let is_service = matches!(provider.kind(), ProviderKind::Vault | ProviderKind::Pkcs11);
+        if !is_service || !matches!(opened, Err(RingError::Lacks { .. })) {
+            return opened;
+        }
+        // A service that was restored from a snapshot lacks newer keys too. A refusal alone may be due to its policy.
+        for entry in self.keys.iter().filter(|entry| entry.own) {
+            if provider.is_gone(&entry.key).await == Ok(true) {
+                available.keys.retain(|other| other.id != entry.id);
+            }
+        }
+        if available.keys.len() == self.keys.len() { opened } else { available.open(provider).await }
     }
 
     /// Returns what each key-encryption key wraps, by the provider's name for it.

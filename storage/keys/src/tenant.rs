@@ -112,6 +112,23 @@ impl TenantKeys {
         })
     }
 
+    /// Rewraps a tenant's key if its key-encryption key has a newer version. It never moves the key to another
+    /// provider, which other nodes may not have yet.
+    pub async fn renewed(&self, tenant: &TenantId, key: &TenantKey) -> Result<TenantKey, KeyError> {
+        if !matches!(self.current, Provider::Service(_)) {
+            return Ok(key.clone());
+        }
+        let plain = self.current.open(tenant, key).await?;
+        let newest = self.wrap(tenant, (key.id, &plain), &key.by).await?;
+        Ok(if newest.by == key.by { key.clone() } else { newest })
+    }
+
+    /// Whether only `keys.previous` unwraps a tenant's key.
+    pub async fn needs_previous(&self, tenant: &TenantId, key: &TenantKey) -> bool {
+        let Some(previous) = &self.previous else { return false };
+        self.current.open(tenant, key).await.is_err() && previous.open(tenant, key).await.is_ok()
+    }
+
     /// Unwraps a tenant's key.
     /// Errors: `Wrong` also for the key of another tenant.
     pub async fn open(&self, tenant: &TenantId, key: &TenantKey) -> Result<Key32, KeyError> {
@@ -123,7 +140,7 @@ impl TenantKeys {
         })?;
         tracing::warn!(
             code = "PREVIOUS_KEYS_IN_USE", %tenant,
-            "only keys.previous opens the tenant's key: rewrap it with `ctl tenant update --encryption-key`"
+            "only keys.previous opens the tenant's key: rewrap it with `ctl tenant update --encryption-key` and a key of another name"
         );
         Ok(opened)
     }

@@ -39,14 +39,17 @@ pub async fn rotate(handle: &Handle) -> anyhow::Result<u32> {
     Ok(number)
 }
 
-fn is_due(state: &State, days: u32) -> bool {
-    let age_ms = u64::from(days).saturating_mul(DAY_MS);
+fn is_old(created_at: TimestampMs, days: u32, horizon: TimestampMs, log_time: TimestampMs) -> bool {
     // After a repair of the clock, a key can date from the future. Its age is then unknown.
-    let is_old =
-        |at: TimestampMs| at.plus_ms(age_ms) <= state.horizon() || at > state.log_time.plus_ms(DAY_MS);
+    created_at.plus_ms(u64::from(days).saturating_mul(DAY_MS)) <= horizon
+        || created_at > log_time.plus_ms(DAY_MS)
+}
+
+fn is_due(state: &State, days: u32) -> bool {
     state.feature_level() >= FEATURE_LEVEL_INFRASTRUCTURE
         && state.cluster.as_ref().is_some_and(|cluster| cluster.archive_keys.len() < ARCHIVE_ROTATIONS_MAX)
-        && newest(state).is_some_and(|(_, created_at)| is_old(created_at))
+        && newest(state)
+            .is_some_and(|(_, created_at)| is_old(created_at, days, state.horizon(), state.log_time))
 }
 
 /// While this node leads, rotates the key when it is `days` old.
@@ -58,6 +61,21 @@ pub async fn run((handle, days): (Handle, u32)) {
             && let Err(error) = rotate(&handle).await
         {
             tracing::warn!(code = "KEYS_NOT_ROTATED", %error, "a new archive key is due, but could not be created");
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn key_is_old_by_the_horizon_or_when_from_the_future() {
+        let day = |number: u64| TimestampMs(number * DAY_MS);
+        for (horizon, log_time, expected) in
+            [(99, 99, false), (100, 100, true), (99, 5_000, false), (9, 9, false), (8, 8, true)]
+        {
+            assert_eq!(is_old(day(10), 90, day(horizon), day(log_time)), expected, "{horizon} {log_time}");
         }
     }
 }

@@ -16,12 +16,14 @@ use only1mcp_domain::limits::FEATURE_LEVEL_RESIDENCY;
 use only1mcp_domain::model::{HeaderSecret, SlotPart, Tenant, TenantKey, Transport, Upstream};
 use only1mcp_keys::{KeyError, TenantKeys, open_slot, seal_slot};
 use only1mcp_storage::Key32;
-use tokio::time::{Duration, Instant, sleep};
+use tokio::time::{Duration, Instant, sleep, timeout};
 
 use super::keys::{EncryptError, PersonalKeys};
 
 /// How often to check for new tenants.
 const CHECK_INTERVAL: Duration = Duration::from_millis(500);
+/// How long a change of a tenant waits for the optional rewrapping of its key.
+const RENEW_TIMEOUT: Duration = Duration::from_secs(2);
 /// The delays after provider failures.
 const BACKOFF: Backoff = Backoff::new(Duration::from_secs(1), Duration::from_secs(60));
 /// Field names in an upstream's encrypted secrets. The first field holds the upstream's id, the others one value each.
@@ -29,6 +31,7 @@ const UPSTREAM: &str = "upstream";
 const HEADER: &str = "header";
 const VARIABLE: &str = "variable";
 const CLIENT_SECRET: &str = "client_secret";
+const CLIENT_KEY: &str = "client_key";
 
 /// Where a tenant's data may be processed, as this node sees it.
 pub enum Residence {
@@ -100,7 +103,9 @@ impl Residents {
         let old = state.tenants.get(&tenant.id).map(|old| &old.value);
         let wanted = &tenant.encryption_key_id;
         tenant.key = match old.and_then(|old| old.key.as_ref().map(|key| (old, key))) {
-            Some((old, key)) if *wanted == old.encryption_key_id || wanted.is_empty() => Some(key.clone()),
+            Some((old, key)) if *wanted == old.encryption_key_id || wanted.is_empty() => {
+                Some(self.renewed(old, key).await)
+            }
             Some(_) => match self.of(state, &tenant.id).key()? {
                 Some((id, key)) => Some(self.source.wrap(&tenant.id, (id, &key), wanted).await?),
                 None => None,
@@ -123,6 +128,21 @@ impl Residents {
         Ok(())
     }
 
+    /// Returns the key under the newest version of its key-encryption key, if possible: a tenant must stay
+    /// changeable while its provider is down.
+    async fn renewed(&self, tenant: &Tenant, key: &TenantKey) -> TenantKey {
+        if tenant.data_region != self.region {
+            return key.clone();
+        }
+        let error = match timeout(RENEW_TIMEOUT, Box::pin(self.source.renewed(&tenant.id, key))).await {
+            Ok(Ok(renewed)) => return renewed,
+            Ok(Err(error)) => error.to_string(),
+            Err(error) => error.to_string(),
+        };
+        tracing::warn!(code = "KEYS_NOT_ROTATED", tenant = %tenant.id, %error, "the tenant's key was not rewrapped");
+        key.clone()
+    }
+
     /// Moves the values of headers and variables into the record's encrypted part.
     pub fn seal_upstream(&self, state: &State, record: &mut Upstream) -> Result<(), EncryptError> {
         record.secrets = None;
@@ -141,6 +161,8 @@ impl Residents {
                 .as_mut()
                 .map(|oauth| (CLIENT_SECRET, std::mem::take(&mut oauth.client_secret))),
         );
+        let tls = record.handling.tls.as_mut();
+        secrets.extend(tls.map(|tls| (CLIENT_KEY, std::mem::take(&mut tls.client_key))));
         if secrets.len() > 1 {
             let fields: Vec<_> = secrets.iter().map(|(name, value)| (*name, value.as_str())).collect();
             record.secrets = Some(seal_slot((id, &key), SlotPart::Secrets, &fields)?);
@@ -175,6 +197,9 @@ impl Residents {
         }
         if let Some(oauth) = &mut record.handling.oauth {
             oauth.client_secret = next(CLIENT_SECRET)?;
+        }
+        if let Some(tls) = &mut record.handling.tls {
+            tls.client_key = next(CLIENT_KEY)?;
         }
         Some(record)
     }

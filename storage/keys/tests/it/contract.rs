@@ -89,6 +89,13 @@ async fn migrates(from: &Setup, to: &Setup) {
     }
     let opened = KeyRing::read(&directory).unwrap().unwrap().open(&*new.provider).await.unwrap();
     assert_eq!((&opened.data, &opened.generations[&1]), (&keys.data, &generation));
+    if matches!(new.provider.kind(), ProviderKind::Vault | ProviderKind::Pkcs11) {
+        let lost = ring.uses().into_keys().find(|key| key.contains("-own-")).unwrap();
+        new.provider.destroy(&lost).await.unwrap();
+        assert!(ring.open_available(&*new.provider).await.unwrap().generations.is_empty());
+        ring.keep_generation(&directory, &*new.provider, (1, &generation), 4).await.unwrap();
+        assert_eq!(ring.open(&*new.provider).await.unwrap().generations[&1], generation);
+    }
     ring.forget_generations(&directory, &*new.provider, 2).await.unwrap();
     for provider in [&old.provider, &new.provider] {
         provider.reload().unwrap();
@@ -102,6 +109,8 @@ async fn migrates(from: &Setup, to: &Setup) {
     assert_eq!(during.open(&acme, &wrapped).await.unwrap(), plain);
     let moved = during.wrap(&acme, (wrapped.id, &plain), &to.1).await.unwrap();
     assert_eq!(after.open(&acme, &moved).await.unwrap(), plain);
+    assert!(during.needs_previous(&acme, &wrapped).await && !during.needs_previous(&acme, &moved).await);
+    assert_eq!(after.renewed(&acme, &moved).await.unwrap().bytes, moved.bytes);
 }
 
 async fn check(setups: &[Setup]) {
@@ -141,4 +150,14 @@ async fn extended_all_providers_meet_the_contract() {
         (token, "acme".into()),
     ];
     check(&setups).await;
+
+    for (section, name) in &setups[2..] {
+        let (keys, acme) = (TenantKeys::of(&config(section)).await.unwrap(), TenantId::new("acme").unwrap());
+        // The node's policy in Vault lets it rotate its own key.
+        let (plain, old) = keys.make(&acme, service(section).key()).await.unwrap();
+        service(section).renew().await.unwrap();
+        let renewed = keys.renewed(&acme, &old).await.unwrap();
+        assert_ne!(renewed.by, old.by, "{name}");
+        assert_eq!(keys.open(&acme, &renewed).await.unwrap(), plain);
+    }
 }
