@@ -182,7 +182,7 @@ async fn run(command: Command, restart: &Cell<bool>) -> anyhow::Result<ExitCode>
         Command::Serve(args) => {
             // SIGHUP must not end a node that is still starting.
             let _hangups = Hangups::listen();
-            let mut config = NodeConfig::load(&args.config)?;
+            let mut config = NodeConfig::activate(&args.config)?;
             config.region = args.region.filter(|given| !given.is_empty()).unwrap_or(config.region);
             config.zone = args.zone.filter(|given| !given.is_empty()).unwrap_or(config.zone);
             let next = Box::pin(serve::run(config, args.until_stdin_closes)).await?;
@@ -291,7 +291,9 @@ async fn control(args: &ControlArgs, request: ControlRequest) -> anyhow::Result<
             println!("{} data keys", keys.len());
             Ok(ExitCode::SUCCESS)
         }
-        ControlAnswer::LogLossAccepted { .. } => Ok(ExitCode::SUCCESS),
+        ControlAnswer::LogLossAccepted { .. } | ControlAnswer::ArchiveKeyRotated { .. } => {
+            Ok(ExitCode::SUCCESS)
+        }
         ControlAnswer::Left => {
             print::progress("the node has left the cluster; its data directory can be removed");
             Ok(ExitCode::SUCCESS)

@@ -25,6 +25,8 @@ const SECRET: &[&str] = &[
     ".only1mcp.admin.v1.Webhook",
     ".only1mcp.log.v1.FormCluster",
     ".only1mcp.log.v1.MetaRow",
+    ".only1mcp.log.v1.ArchiveKey",
+    ".only1mcp.log.v1.RotateArchiveKey",
     ".only1mcp.log.v1.OldWebhookKey",
     ".only1mcp.log.v1.Payload",
     ".only1mcp.log.v1.Renewal",
@@ -46,6 +48,7 @@ const SECRET: &[&str] = &[
     ".only1mcp.model.v1.Sink",
     ".only1mcp.model.v1.StdioTransport",
     ".only1mcp.model.v1.UpstreamOauth",
+    ".only1mcp.model.v1.UpstreamTls",
     ".only1mcp.peer.v1.FetchGenerationResponse",
     ".only1mcp.peer.v1.ForwardMcpRequest",
     ".only1mcp.peer.v1.Header",
@@ -99,6 +102,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
         .boxed(".only1mcp.model.v1.DenyRule.when")
         .boxed(".only1mcp.model.v1.ToolRestriction.when")
         .boxed(".only1mcp.model.v1.Upstream.oauth")
+        .boxed(".only1mcp.model.v1.Upstream.tls")
         .boxed(".only1mcp.model.v1.Upstream.sandbox")
         .skip_debug(SECRET)
         .compile_fds(set)?;

@@ -32,6 +32,8 @@ redacted! {
     envoy::HeaderValue { key }
     envoy::HttpRequest { id, method, size }
     log::FormCluster { cluster_id, settings, node, administrator }
+    log::ArchiveKey { after, created_at_ms }
+    log::RotateArchiveKey { number }
     log::MetaRow { cluster_id, settings_revision, settings, next_node }
     log::OldWebhookKey { until_ms }
     log::Payload { kind }
@@ -53,6 +55,7 @@ redacted! {
     model::Sender { tenant, id }
     model::Sink { tenant, id }
     model::StdioTransport { env }
+    model::UpstreamTls { pins }
     model::UpstreamOauth { flow, client_id }
     peer::FetchGenerationResponse { }
     peer::ForwardMcpRequest { from, method, source, tenant, copy }

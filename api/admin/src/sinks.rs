@@ -21,6 +21,8 @@ const TIMED_OUT: &str = "exceeded the request's deadline";
 async fn find(core: &Core, call: &AdminCall, tenant: &str, id: &str) -> Result<(Sink, u64), AdminError> {
     let tenant = call.tenant(tenant)?;
     let (state, id): (_, RecordId) = (core.read(call, None, &tenant).await?.state, wire::id("sink", id)?);
+    core.ports.secrets.settle().await;
+    let state = core.ports.secrets.with_values(&state);
     let sink = &state
         .plain
         .sinks

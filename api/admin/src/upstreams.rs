@@ -4,6 +4,7 @@ use only1mcp_domain::command::{Command, RecordCommand};
 use only1mcp_domain::ids::{TenantId, UpstreamId};
 use only1mcp_domain::limits;
 use only1mcp_domain::model::{AnyRecord, ToolPin, Upstream};
+use only1mcp_domain::secret_reference::HasSecrets as _;
 use only1mcp_domain::state::{State, Versioned};
 use only1mcp_proto::admin as pb;
 use only1mcp_proto::codec::write_plain;
@@ -85,11 +86,17 @@ pub(crate) async fn put(
     let requested = message.upstream.clone().ok_or_else(|| AdminError::invalid("upstream", "is missing"))?;
     let requested = with_defaults(call, requested);
     let (tenant, _) = key_of(&requested)?;
+    let mut has_reference = false;
     let write = core.write(call, &message, tenant, |draft, view| {
         let upstream = Box::new(RecordContext { core, call, view }.upstream(requested)?);
+        has_reference = upstream.ensure_resolved().is_err();
         Ok(Command::Record(RecordCommand::PutUpstream { upstream, if_revision: draft.if_revision }))
     });
-    Ok(pb::PutUpstreamResponse { result: write.await? })
+    let result = write.await?;
+    if has_reference {
+        core.ports.secrets.settle().await;
+    }
+    Ok(pb::PutUpstreamResponse { result })
 }
 
 pub(crate) async fn get_upstream(
@@ -178,6 +185,20 @@ pub(crate) async fn set_tool_enabled(
     Ok(pb::SetToolEnabledResponse { result: write.await? })
 }
 
+pub(crate) async fn reset_upstream(
+    core: &Core,
+    call: &AdminCall,
+    message: pb::ResetUpstreamRequest,
+) -> Result<pb::ResetUpstreamResponse, AdminError> {
+    let tenant = call.tenant(&message.tenant)?;
+    let upstream = wire::id("upstream", &message.upstream)?;
+    let write = core.write(call, &message, tenant.clone(), |_, view| {
+        wire::check_level("resetting an upstream", limits::FEATURE_LEVEL_INFRASTRUCTURE, view)?;
+        Ok(Command::ResetUpstream { tenant, upstream })
+    });
+    Ok(pb::ResetUpstreamResponse { result: write.await? })
+}
+
 pub(crate) async fn try_upstream(
     core: &Core,
     call: &AdminCall,
@@ -197,7 +218,8 @@ pub(crate) async fn try_upstream(
             ..Default::default()
         });
     }
-    let Some(upstream) = core.ports.personal.upstream(&view.state, &record.value) else {
+    core.ports.secrets.settle().await;
+    let Some(upstream) = core.upstream_with_values(&view.state, &record.value) else {
         return Ok(pb::TryUpstreamResponse {
             error: "cannot be tested here: its secrets cannot be decrypted on this node".to_owned(),
             advice: "ask a node in the tenant's region".to_owned(),

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use http::Request;
 use only1mcp_domain::model::Provider;
+use only1mcp_domain::secret_reference::HasSecrets as _;
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_saml::{Assertion, IdentityProvider, LoginRequest, Problems, SamlError, Service, ServiceKey};
 use serde_json::{Map, Value};
@@ -65,6 +66,7 @@ fn as_service<T>(
 
 /// The metadata by which the gateway is registered at the provider.
 pub fn service_metadata(provider: &Provider) -> Result<String, ProviderError> {
+    provider.ensure_resolved().map_err(ProviderError::Unusable)?;
     Ok(as_service(provider, |service| service.metadata())?)
 }
 

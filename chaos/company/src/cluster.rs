@@ -99,6 +99,6 @@ impl Cluster {
     }
 
     pub async fn stop(self) -> Result<()> {
-        self.node.finish(self.service).await
+        Box::pin(self.node.finish(self.service)).await
     }
 }

@@ -75,6 +75,7 @@ mod tests {
             session_key: form.session_key,
             next_node: NodeId(4),
             former_nodes: Default::default(),
+            archive_keys: Default::default(),
             epoch: 1,
         };
         state.cluster = Some(cluster);

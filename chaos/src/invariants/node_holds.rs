@@ -174,6 +174,7 @@ mod tests {
             session_key: Secret32([2; 32]),
             next_node: NodeId(2),
             former_nodes: Default::default(),
+            archive_keys: Default::default(),
             epoch: 1,
         };
         for (reported, is_ok) in [(None, false), (Some(1), false), (Some(2), true)] {

@@ -73,7 +73,7 @@ impl BackupConfig {
         if let Ok(text) = only1mcp_text::read(&self.keys_file)
             && let Ok(keys) = KeysConfig::from_document(&text, &self.keys_file)
         {
-            paths.extend(keys.file);
+            paths.extend(keys.secret_files());
         }
         paths
     }

@@ -11,7 +11,7 @@ use crate::client::session::{Connection, Session};
 use crate::client::wrong_port;
 use crate::conventions::{Invocation, Lazy};
 use crate::identity::{key, login, principal, provider, subject, whoami};
-use crate::integrations::{alert, decoy, sink, webhook};
+use crate::integrations::{alert, decoy, secret, sink, webhook};
 use crate::output::Output;
 use crate::reports::{dashboard, schedule};
 use crate::{
@@ -88,6 +88,9 @@ pub(crate) enum Command {
     /// Budgets, and the usage of every limit.
     #[command(subcommand)]
     Budget(Lazy<budget::Command>),
+    /// References to secrets in Vault and AWS Secrets Manager.
+    #[command(subcommand)]
+    Secret(Lazy<secret::Command>),
     /// Webhooks for budget events.
     #[command(subcommand)]
     Webhook(Lazy<webhook::Command>),
@@ -222,6 +225,7 @@ async fn dispatch(args: CtlArgs) -> anyhow::Result<()> {
         Command::Approval(Lazy(command)) => Box::pin(approval::run(&session, command)).await,
         Command::BreakGlass(args) => Box::pin(ask::break_glass(&session, args)).await,
         Command::Budget(Lazy(command)) => Box::pin(budget::run(&session, command)).await,
+        Command::Secret(Lazy(command)) => Box::pin(secret::run(&session, command)).await,
         Command::Webhook(Lazy(command)) => Box::pin(webhook::run(&session, command)).await,
         Command::Price(Lazy(command)) => Box::pin(price::run(&session, command)).await,
         Command::Cost(Lazy(command)) => Box::pin(cost::run(&session, *command)).await,

@@ -11,7 +11,7 @@ mod threads;
 
 pub use cluster::ConsensusPort;
 pub use front::{DeferredRoutes, http_port, peer_port};
-pub use gateway::GatewayPort;
+pub use gateway::{GatewayPort, Processes};
 pub use home::{ForwardService, PeerHomes};
 pub use journal::JournalFile;
 pub use login::LoginCluster;

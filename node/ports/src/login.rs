@@ -4,7 +4,7 @@ use std::net::IpAddr;
 use std::sync::Arc;
 
 use futures_util::future::BoxFuture;
-use only1mcp_cluster::{Opened, PersonalPort};
+use only1mcp_cluster::{Opened, PersonalPort, SecretsPort};
 use only1mcp_domain::activity::Refusal;
 use only1mcp_domain::command::Entry;
 use only1mcp_domain::ids::{ApiKeyId, NodeId};
@@ -24,6 +24,7 @@ pub struct LoginCluster {
     pub enforcer: Arc<Enforcer>,
     pub cluster: Arc<dyn ClusterPort>,
     pub personal: Arc<dyn PersonalPort>,
+    pub secrets: Arc<dyn SecretsPort>,
 }
 
 impl LoginPort for LoginCluster {
@@ -33,12 +34,16 @@ impl LoginPort for LoginCluster {
 
     fn state(&self) -> (Arc<State>, TimestampMs) {
         let view = self.enforcer.view();
-        (view.state.clone(), view.now())
+        (self.secrets.with_values(&view.state), view.now())
     }
 
     fn policy(&self) -> PolicyView {
         let view = self.enforcer.view();
-        PolicyView { state: view.state.clone(), policy: view.policy.clone(), now: view.now() }
+        PolicyView {
+            state: self.secrets.with_values(&view.state),
+            policy: view.policy.clone(),
+            now: view.now(),
+        }
     }
 
     fn zones(&self) -> &dyn Zones {
@@ -109,7 +114,8 @@ impl LoginPort for LoginCluster {
     }
 
     fn open_upstream(&self, state: &State, upstream: &Upstream) -> Option<Upstream> {
-        self.personal.upstream(state, upstream)
+        let decrypted = Arc::new(self.personal.upstream(state, upstream)?);
+        Some(Arc::unwrap_or_clone(self.secrets.upstream(decrypted)))
     }
 
     fn authenticate(&self, presented: &str, source: Option<IpAddr>) -> Option<ApiKeyId> {

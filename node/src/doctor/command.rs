@@ -76,7 +76,7 @@ async fn keys(args: &DoctorArgs, directory: &Path) -> anyhow::Result<Option<Arc<
     let Ok(view) = DataDirectory::existing(directory) else { return Ok(None) };
     let Some(ring) = KeyRing::read(&view)? else { return Ok(None) };
     let configured = match (&args.config, &args.keys) {
-        (Some(config), _) => NodeConfig::load(config)?.keys,
+        (Some(config), _) => NodeConfig::activate(config)?.keys,
         (None, file) => KeysConfig { file: file.clone(), ..KeysConfig::default() },
     };
     let source = crate::keys::source(&configured).await?;

@@ -37,7 +37,7 @@ pub struct AcceptArgs {
 
 pub async fn accept(args: &AcceptArgs) -> anyhow::Result<()> {
     ensure!(args.is_unsafe, "nothing was done. Confirm with --unsafe; {RISK} (LOG_LOSS_UNCONFIRMED)");
-    let config = NodeConfig::load(&args.config)?;
+    let config = NodeConfig::activate(&args.config)?;
     let node = match control::request(&config.control_socket(), &ControlRequest::AcceptLogLoss).await? {
         ControlAnswer::LogLossAccepted { node } => node,
         ControlAnswer::Failed { code, message } => bail!("{message} ({code})"),

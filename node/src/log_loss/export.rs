@@ -55,7 +55,7 @@ struct Summary {
 }
 
 pub async fn lost_events(args: &LostEventsArgs) -> anyhow::Result<()> {
-    let config = NodeConfig::load(&args.config)?;
+    let config = NodeConfig::activate(&args.config)?;
     let directory = DataDirectory::existing(&config.data_dir).with_context(|| {
         format!("{}: a node is running on it, or it is not a data directory", config.data_dir.display())
     })?;

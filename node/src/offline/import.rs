@@ -42,7 +42,7 @@ pub struct ImportArgs {
 }
 
 pub async fn import_segments(args: &ImportArgs) -> anyhow::Result<()> {
-    let config = NodeConfig::load(&args.config)?;
+    let config = NodeConfig::activate(&args.config)?;
     let directory = stopped_node(&config)?;
     let target = args.source.open(&config).await?;
     let keys = stores::keys(&config, &directory).await?;

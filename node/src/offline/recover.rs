@@ -54,7 +54,7 @@ pub struct RecoverArgs {
 
 pub async fn recover(args: &RecoverArgs) -> anyhow::Result<()> {
     ensure!(args.is_unsafe, "this is unsafe, and requires --unsafe");
-    let config = NodeConfig::load(&args.config)?;
+    let config = NodeConfig::activate(&args.config)?;
     // The certificate may not exist yet.
     if config.peer.tls.cert.exists() {
         check_certificate(&config)?;

@@ -41,6 +41,8 @@ pub enum ControlRequest {
     Status,
     /// Creates and activates a new data key.
     RotateKeys,
+    /// Gives the cluster's archive a new key.
+    RotateArchiveKey,
     /// Wraps every key under the newest key-encryption key.
     RewrapKeys,
     /// Returns the data keys and the re-encryption progress.
@@ -90,11 +92,17 @@ pub enum ControlAnswer {
         data_key: u32,
     },
     KeysRewrapped,
+    ArchiveKeyRotated {
+        number: u32,
+    },
     Keys {
         keys: Vec<DataKeyInfo>,
         /// What each key-encryption key wraps, by the key's name.
         wraps: BTreeMap<String, Vec<String>>,
         resealing: ReencryptionStatus,
+        /// The number of the archive's newest key and its creation time, if an archive is configured.
+        #[serde(default)]
+        archive_key: Option<(u32, u64)>,
     },
     Left,
     LogLossAccepted {

@@ -4,6 +4,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use only1mcp_cluster::{Tasks, Watchdog};
+use only1mcp_node_protocols::encryption::archive_key;
 use only1mcp_node_protocols::encryption::reencrypt::Reencryptor;
 use only1mcp_node_protocols::encryption::rotate::Rotation;
 use only1mcp_node_protocols::encryption::unseal::{self, Unsealed};
@@ -55,6 +56,7 @@ pub enum Next {
 /// Runs one node until it is asked to stop, has to restart, or fails.
 pub async fn run(config: NodeConfig, until_stdin_closes: bool) -> anyhow::Result<Next> {
     let _flush = telemetry::start(&config.log)?;
+    only1mcp_outbound::Settings::current().log();
     crate::confine::warnings().for_each(|warning| tracing::warn!("{warning}"));
     let (directory, disk_low_bytes) = (config.data_dir.clone(), config.disk_low_bytes);
     let (threads, runtimes) = Threads::start()?;
@@ -404,9 +406,19 @@ impl Node {
                     for (key, uses) in member.personal.tenant_wraps() {
                         wraps.entry(key).or_default().extend(uses);
                     }
-                    ControlAnswer::Keys { keys, wraps, resealing: rotation.progress().status() }
+                    let newest = self
+                        .config
+                        .archive
+                        .as_ref()
+                        .and_then(|_| archive_key::newest(&member.handle.state()));
+                    let archive_key = newest.map(|(number, created_at)| (number, created_at.0));
+                    ControlAnswer::Keys { keys, wraps, resealing: rotation.progress().status(), archive_key }
                 }
                 None => failed("PLAINTEXT", "the data directory is not encrypted".to_owned()),
+            },
+            ControlRequest::RotateArchiveKey => match Box::pin(archive_key::rotate(&member.handle)).await {
+                Ok(number) => ControlAnswer::ArchiveKeyRotated { number },
+                Err(error) => failed("KEYS_NOT_ROTATED", format!("{error:#}")),
             },
             ControlRequest::RecoverAdmin { administrator } => {
                 let made = form::recover_administrator(&member.handle, administrator).await;

@@ -67,6 +67,7 @@ mod intrusion;
 mod isolation;
 mod joiner;
 mod joining;
+mod key_services;
 mod kubernetes;
 mod ledger;
 mod lifecycle;
@@ -84,6 +85,7 @@ mod moto;
 #[cfg(target_os = "linux")]
 mod network;
 mod next_start;
+mod outbound;
 mod packages;
 mod packs;
 mod pages;
@@ -110,10 +112,13 @@ mod sandbox;
 mod scripts;
 mod scripts_of_policy;
 mod scrub;
+mod secret_references;
 mod session_quota;
 mod sessions;
 mod shared_clusters;
 mod sick_node;
+#[path = "../../../storage/keys/tests/it/softhsm.rs"]
+mod softhsm;
 #[cfg(feature = "sql")]
 mod sql;
 mod statements;
@@ -125,6 +130,8 @@ mod tour;
 mod upgrade;
 mod upgrade_from_release;
 mod upstreams;
+#[path = "../../../storage/keys/tests/it/vault_server.rs"]
+mod vault_server;
 mod webhook_tls;
 mod webhooks;
 mod withdrawn_calls;

@@ -4,7 +4,8 @@
 use prost_reflect::{EnumDescriptor, FieldDescriptor, Kind as Type, MessageDescriptor};
 
 /// Fields that the server sets and that files omit.
-const STAMPS: [&str; 6] = ["created_at_ms", "created_by", "updated_at_ms", "next_at_ms", "version", "status"];
+const STAMPS: [&str; 7] =
+    ["created_at_ms", "created_by", "updated_at_ms", "reset_at_ms", "next_at_ms", "version", "status"];
 /// Fields that only stored records have, such as encrypted data. Files omit them too.
 const INTERNAL: [&str; 5] = ["value_digest", "personal", "key", "secrets", "issued_by"];
 
@@ -74,6 +75,7 @@ impl Form {
 pub(crate) fn may_be_file(field: &FieldDescriptor) -> bool {
     is_secret(field)
         || matches!(field.name(), "metadata" | "openapi" | "certificate_authority" | "template")
+        || field.full_name() == "only1mcp.model.v1.UpstreamTls.client_certificate"
         || field.parent_message().name() == "ClientDocumentsEntry"
 }
 
@@ -90,6 +92,11 @@ pub(crate) fn is_decimal(field: &FieldDescriptor) -> bool {
     )
 }
 
+/// Whether the server resolves secret references in the field. An exemption stores only a digest of its value.
+pub(crate) fn takes_reference(field: &FieldDescriptor) -> bool {
+    is_secret(field) && field.parent_message().name() != "InspectionExemption"
+}
+
 fn is_secret(field: &FieldDescriptor) -> bool {
     let message = field.parent_message().name().to_owned();
     match field.name() {
@@ -97,6 +104,7 @@ fn is_secret(field: &FieldDescriptor) -> bool {
         "secret" | "query_secret" => matches!(message.as_str(), "Webhook" | "Sink" | "Checker"),
         "client_secret" | "bind_password" => matches!(message.as_str(), "Provider" | "UpstreamOauth"),
         "service_key" => message == "Provider",
+        "client_key" => message == "UpstreamTls",
         "jwt_secret" => message == "LoginPolicy",
         "password" => message == "Sender",
         _ => false,

@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use bytes::Bytes;
+use only1mcp_domain::secret_reference::starts_reference;
 use only1mcp_proto::admin as pb;
 use only1mcp_proto::model as m;
 use prost_reflect::{
@@ -17,6 +18,7 @@ use crate::document::{DesiredRecord, Document};
 use crate::error::{FileError, Position};
 use crate::form::{
     DEFAULTS, Form, Shape, choice_number, choices, fields, is_decimal, is_named_value, may_be_file,
+    takes_reference,
 };
 use crate::kind::{Kind, groups, kinds, record_message};
 use crate::nearest::did_you_mean;
@@ -296,7 +298,7 @@ impl<'r> Reader<'r> {
             }
         };
         set_text(&mut message, "tenant", tenant);
-        let id = node.get("id").and_then(|id| self.text(id, false).ok()).unwrap_or_default();
+        let id = node.get("id").and_then(|id| self.text(id, None).ok()).unwrap_or_default();
         for (of, name, default) in DEFAULTS.iter().filter(|(of, ..)| *of == kind.message.name()) {
             let said = node.get(name).is_some_and(|node| !matches!(node.value, Value::Null));
             let Some(field) = kind.message.get_field_by_name(name).filter(|_| !said) else { continue };
@@ -449,7 +451,7 @@ impl<'r> Reader<'r> {
             let url = self.sources.image(&path).and_then(|bytes| crate::image::data_url(&path, &bytes));
             return url.map(Wire::String).map_err(invalid);
         }
-        let text = self.text(node, may_be_file(field))?;
+        let text = self.text(node, Some(field))?;
         let number = |text: &str| {
             only1mcp_text::whole_number(text)
                 .ok_or_else(|| invalid(format!("{text:?} is not a whole number")))
@@ -503,7 +505,7 @@ impl<'r> Reader<'r> {
     }
 
     pub(crate) fn plain_text(&mut self, node: &Node) -> Option<String> {
-        match self.text(node, false) {
+        match self.text(node, None) {
             Ok(text) => Some(text),
             Err(fault) => {
                 self.report(fault.at, fault.problem);
@@ -517,11 +519,11 @@ impl<'r> Reader<'r> {
     }
 
     /// Returns the text of a value, with what it names: `${NAME}`, and `file:PATH` for a secret or document.
-    fn text(&self, node: &Node, may_be_file: bool) -> Result<String, FileError> {
+    fn text(&self, node: &Node, field: Option<&FieldDescriptor>) -> Result<String, FileError> {
         let Value::Text(text) = &node.value else {
             return Err(self.fault(node.at, format!("is {}, not a string", node.what())));
         };
-        if let Some(path) = text.strip_prefix("file:").filter(|_| may_be_file) {
+        if let Some(path) = text.strip_prefix("file:").filter(|_| field.is_some_and(may_be_file)) {
             let content = self.sources.file(&self.beside_file(path));
             return content
                 .map(|text| text.trim_end().to_owned())
@@ -529,14 +531,21 @@ impl<'r> Reader<'r> {
         }
         let (mut out, mut rest) = (String::with_capacity(text.len()), text.as_str());
         while let Some((before, after)) = rest.split_once("${") {
-            // `$${` stands for `${` itself.
-            if let Some(before) = before.strip_suffix('$') {
+            // `$${` stands for `${` itself. Secret references, also escaped ones, are left to the server.
+            let is_for_server = starts_reference(after) && field.is_some_and(takes_reference);
+            if let Some(before) = if is_for_server { Some(before) } else { before.strip_suffix('$') } {
                 out += before;
                 out += "${";
                 rest = after;
                 continue;
             }
             let Some((name, after)) = after.split_once('}') else { break };
+            if starts_reference(name) {
+                return Err(self.fault(
+                    node.at,
+                    "has a secret reference, which only a field for a secret can have".to_owned(),
+                ));
+            }
             let (name, default) =
                 name.split_once(":-").map_or((name, None), |(name, default)| (name, Some(default)));
             // Looking a variable up copies it.

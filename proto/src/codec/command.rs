@@ -29,6 +29,9 @@ fn write(command: &Command) -> Kind {
         Command::CreateJoinToken(token) => Kind::CreateJoinToken(token.into()),
         Command::BeginEpoch(begin) => Kind::BeginEpoch((&**begin).into()),
         Command::NoteBackup(note) => Kind::NoteBackup(note.into()),
+        Command::RotateArchiveKey { number, key } => {
+            Kind::RotateArchiveKey(super::archive_key::write_rotation(*number, key))
+        }
         Command::RecordBackup(report) => Kind::RecordBackup((&**report).into()),
         Command::AdmitListed { node, replaces } => {
             Kind::AdmitListed(log::AdmitListed { node: Some(node.into()), replaces: replaces.map(|id| id.0) })
@@ -149,6 +152,9 @@ fn write(command: &Command) -> Kind {
                 tenant: tenant.to_wire(),
                 upstream: upstream.to_wire(),
             })
+        }
+        Command::ResetUpstream { tenant, upstream } => {
+            Kind::ResetUpstream(log::ResetUpstream { tenant: tenant.to_wire(), upstream: upstream.to_wire() })
         }
         Command::SetUpstreamEnabled { tenant, upstream, enabled } => {
             Kind::SetUpstreamEnabled(log::SetUpstreamEnabled {
@@ -404,6 +410,7 @@ impl TryFrom<log::Command> for Command {
             Kind::CreateJoinToken(c) => Self::CreateJoinToken(c.try_into()?),
             Kind::BeginEpoch(c) => Self::BeginEpoch(Box::new(c.try_into()?)),
             Kind::NoteBackup(c) => Self::NoteBackup(c.into()),
+            Kind::RotateArchiveKey(c) => super::archive_key::read_rotation(&c)?,
             Kind::RecordBackup(c) => Self::RecordBackup(Box::new(c.try_into()?)),
             Kind::AdmitListed(c) => Self::AdmitListed {
                 node: record("AdmitListed.node", c.node)?,
@@ -500,6 +507,10 @@ impl TryFrom<log::Command> for Command {
                 tenant: text("DeleteUpstream.tenant", &c.tenant)?,
                 upstream: text("DeleteUpstream.upstream", &c.upstream)?,
             }),
+            Kind::ResetUpstream(c) => Self::ResetUpstream {
+                tenant: text("ResetUpstream.tenant", &c.tenant)?,
+                upstream: text("ResetUpstream.upstream", &c.upstream)?,
+            },
             Kind::SetUpstreamEnabled(c) => Self::SetUpstreamEnabled {
                 tenant: text("SetUpstreamEnabled.tenant", &c.tenant)?,
                 upstream: text("SetUpstreamEnabled.upstream", &c.upstream)?,

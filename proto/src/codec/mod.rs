@@ -8,6 +8,7 @@
 mod activity;
 mod alert_evaluation;
 mod approval;
+mod archive_key;
 mod audit_read;
 mod calls;
 mod clock;

@@ -52,6 +52,7 @@ fn write(row: &RowValue) -> Option<Kind> {
             key_hash_key: write_secret(&meta.key_hash_key),
             session_key: write_secret(&meta.session_key),
             next_node: meta.next_node.0,
+            archive_keys: meta.archive_keys.iter().map(super::archive_key::write).collect(),
             former_nodes: meta.former_nodes.iter().map(|(name, id)| (name.clone(), id.0)).collect(),
             epoch: super::epoch::write_epoch(meta.epoch),
         }),
@@ -235,6 +236,7 @@ fn read_meta(wire: log::MetaRow) -> Decoded<MetaRow> {
         key_hash_key: Secret32(fixed("MetaRow.key_hash_key", &wire.key_hash_key)?),
         session_key: Secret32(fixed("MetaRow.session_key", &wire.session_key)?),
         next_node: NodeId(wire.next_node),
+        archive_keys: wire.archive_keys.iter().map(super::archive_key::read).collect::<Decoded<_>>()?,
         former_nodes: wire.former_nodes.into_iter().map(|(name, id)| (name, NodeId(id))).collect(),
         epoch: super::epoch::read_epoch(wire.epoch),
     })

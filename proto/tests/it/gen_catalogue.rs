@@ -37,7 +37,6 @@ impl Gen {
     pub fn catalogue_rows(&self) -> [RowValue; 6] {
         let mut g = self.separate(GROUP + 1);
         let oauth = OAuth {
-            flow: Flow::Login,
             client_id: g.text(),
             client_secret: HIDDEN.to_owned(),
             scopes: g.list(Gen::text),
@@ -46,6 +45,7 @@ impl Gen {
             token_url: g.text(),
             audience: g.text(),
             address: g.text(),
+            ..OAuth::new(Flow::Login)
         };
         let handling = Handling { oauth: Some(Box::new(oauth)), openapi: g.text(), ..Handling::default() };
         let constraints =

@@ -103,6 +103,7 @@ impl Gen {
         entries.push(self.interop_entry());
         entries.push(self.purge_entry());
         entries.push(self.sandbox_entry());
+        entries.push(self.upstream_reset_entry());
         entries.push(self.close_month_entry());
         entries.push(self.review_entry());
         entries.push(self.check_report_entry());
@@ -112,6 +113,7 @@ impl Gen {
         entries.push(separate.entry(Command::EndSessions { tenant, principal }));
         entries.extend(self.clock_entries());
         entries.extend(self.correction_entries());
+        entries.push(self.archive_key_entry());
         entries
     }
 

@@ -35,6 +35,7 @@ impl Gen {
             session_key: g.secret(),
             next_node: g.node_id(),
             former_nodes: Default::default(),
+            archive_keys: Default::default(),
             epoch: g.number().saturating_add(2),
         })]
     }

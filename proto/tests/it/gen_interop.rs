@@ -75,6 +75,7 @@ impl Gen {
             session_key: g.secret(),
             next_node: g.node_id(),
             former_nodes: g.list(|g| (g.text(), g.node_id())).into_iter().collect(),
+            archive_keys: Default::default(),
             epoch: g.number().saturating_add(2),
         }));
         rows

@@ -46,6 +46,7 @@ impl Gen {
         all.extend(self.grant_activity_rows());
         all.push(self.controls_job_row());
         all.push(self.backup_job_row());
+        all.push(self.archive_keys_row());
         all
     }
 
@@ -58,6 +59,7 @@ impl Gen {
                 session_key: self.secret(),
                 next_node: self.node_id(),
                 former_nodes: Default::default(),
+                archive_keys: Default::default(),
                 epoch: 1,
             }),
             RowValue::Head(HeadRow {

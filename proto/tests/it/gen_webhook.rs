@@ -29,6 +29,7 @@ impl Gen {
             description: self.text(),
             created_at: self.time(),
             created_by: self.text(),
+            key_reference: String::new(),
             old_keys: Vec::new(),
             disabled: None,
         }

@@ -12,11 +12,13 @@ mod proposals;
 mod reads;
 mod recordings;
 mod reports;
+mod secrets;
 mod sessions;
 mod sinks;
 mod statements;
 mod supervisor;
 mod tasks;
+mod upstream_binding;
 mod upstream_tokens;
 mod watchdog;
 
@@ -28,6 +30,7 @@ pub use proposals::{Committed, MembershipError, OnSync, ProposeError};
 pub use reads::{AuditReadError, ReadError, RetentionDue, Scrub};
 pub use recordings::{RecordedText, RecordingSearch, RecordingsPort};
 pub use reports::{FileReceiver, Period, ReportAnswer, ReportFailure, ReportFile, ReportPort};
+pub use secrets::{SecretReport, SecretState, SecretStatus, SecretsPort};
 pub use sessions::{DEFAULT_SESSIONS_MAX, DEFAULT_SESSIONS_PER_PRINCIPAL_MAX};
 pub use sinks::{Firing, Lag, Reconciled, Replayed, Resend, SinkAnswer, SinksPort};
 pub use statements::{
@@ -35,5 +38,6 @@ pub use statements::{
 };
 pub use supervisor::{Supervised, Supervisor, TaskHealth, TaskOutput};
 pub use tasks::Tasks;
+pub use upstream_binding::UpstreamBinding;
 pub use upstream_tokens::{Challenge, NoToken, TokenRequest};
 pub use watchdog::{Watchdog, idle, watched};

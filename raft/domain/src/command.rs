@@ -130,6 +130,12 @@ pub enum Command {
     NoteBackup(BackupNote),
     // apply/backup.rs
     RecordBackup(Box<crate::model::BackupReport>),
+    // apply/archive_key.rs
+    RotateArchiveKey {
+        /// The number that the key gets, so that a repeated proposal adds nothing.
+        number: u32,
+        key: Secret32,
+    },
     // apply/member.rs
     RegisterNode(RegisterNode),
     /// Registers a node that the proposer has found at an address of its list of peers. It needs no token.
@@ -270,6 +276,10 @@ pub enum Command {
         tenant: TenantId,
         upstream: UpstreamId,
         enabled: bool,
+    },
+    ResetUpstream {
+        tenant: TenantId,
+        upstream: UpstreamId,
     },
     SetToolEnabled {
         tenant: TenantId,

@@ -328,6 +328,7 @@ pub struct MetaRow {
     pub next_node: NodeId,
     pub epoch: u64,
     pub former_nodes: std::collections::BTreeMap<String, NodeId>,
+    pub archive_keys: Vec<crate::model::ArchiveKey>,
 }
 
 /// The head of the chain, log time and revisions. It is written with every entry.

@@ -154,4 +154,6 @@ pub struct Cluster {
     pub epoch: u64,
     /// The names of the nodes before the last restore, with their last ids. Feature level 18.
     pub former_nodes: std::collections::BTreeMap<String, NodeId>,
+    /// Oldest first. Feature level 31.
+    pub archive_keys: Vector<crate::model::ArchiveKey>,
 }

@@ -75,6 +75,7 @@ fn first_state() -> State {
         session_key: Secret32([2; 32]),
         next_node: NodeId(MEMBERS + 1),
         former_nodes: Default::default(),
+        archive_keys: Default::default(),
         epoch: 1,
     };
     let mut state = State { cluster: Some(cluster), log_time: START, ..State::default() };

@@ -132,6 +132,11 @@ impl Enforcer {
         &self.metrics
     }
 
+    /// Announces that a tenant's upstreams have changed on this node alone, because their secrets have.
+    pub fn announce_upstreams(&self, tenant: &TenantId) {
+        let _ = self.effects.send(Effect::UpstreamsChanged { tenant: tenant.clone() });
+    }
+
     /// Returns the effects of applied entries. Each is sent once decisions reflect it.
     pub fn effects(&self) -> broadcast::Receiver<Effect> {
         self.effects.subscribe()

@@ -74,7 +74,7 @@ async fn list(
     if upstream.is_personal() || place.is_some_and(|place| !place.includes(core.ports.cluster.node())) {
         return None;
     }
-    let with_secrets = core.ports.personal.upstream(&view.state, upstream)?;
+    let with_secrets = core.upstream_with_values(&view.state, upstream)?;
     let names = core.ports.host.try_upstream(with_secrets, deadline).await.tools.ok()?;
     Some(names.iter().map(|name| format!("{}__{name}", upstream.id)).collect())
 }

@@ -2,6 +2,7 @@
 
 use only1mcp_domain::ids::{PrincipalId, TenantId};
 use only1mcp_domain::model::Sender;
+use only1mcp_domain::secret_reference::HasSecrets as _;
 use tokio::time::{Instant, timeout};
 
 use crate::call::AdminCall;
@@ -18,7 +19,8 @@ pub(super) async fn notify(
     text: String,
 ) -> String {
     let state = core.ports.cluster.view().state;
-    let Some(sender) = state.sender(&person.0, Sender::MAIL).cloned() else {
+    let resolved = core.ports.secrets.with_values(&core.ports.cluster.view().state);
+    let Some(sender) = resolved.sender(&person.0, Sender::MAIL).cloned() else {
         return "the tenant has no sender `mail`".to_owned();
     };
     let to = state.principals.get(&person).map(|record| open_principal(core, &state, &record.value).email);
@@ -28,7 +30,10 @@ pub(super) async fn notify(
     let subject = format!("{subject} (MCP gateway, {})", person.0);
     let host = core.ports.host.clone();
     // The notification is sent even if the caller disconnects, and a slow mail server does not fail the request.
-    let sending = tokio::spawn(async move { host.send_mail(sender, Email { to, subject, text }).await });
+    let sending = tokio::spawn(async move {
+        sender.ensure_resolved()?;
+        host.send_mail(sender, Email { to, subject, text }).await
+    });
     match timeout(call.deadline.saturating_duration_since(Instant::now()) / 2, sending).await {
         Ok(Ok(sent)) => sent.err().unwrap_or_default(),
         _ => "the mail server has not answered yet".to_owned(),

@@ -128,6 +128,8 @@ impl Complete for Upstream {
         if is_process(self) && !is_exempt && context.view.state.feature_level() >= FEATURE_LEVEL_PROTECTION {
             self.handling.sandbox.get_or_insert_default();
         }
+        self.keep_reset_of(stored);
+        super::upstream_tls::complete(self)?;
         // Checked here, because `apply` cannot read encrypted headers.
         header_values(self).map_err(AdminError::Rejected)
     }

@@ -8,6 +8,7 @@ use only1mcp_domain::hash::Sha3;
 use only1mcp_domain::limits;
 use only1mcp_domain::model::{AnyRecord, AttributionTarget, Detector, Grant, Tenant, Upstream};
 use only1mcp_domain::secret;
+use only1mcp_domain::secret_reference::is_reference;
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_proto::admin as pb;
 use only1mcp_proto::model as m;
@@ -143,7 +144,8 @@ impl RecordContext<'_> {
         }
         let stored = self.view.state.record(&record.name());
         message.fill_secrets_from(stored.as_ref().map(|stored| &stored.value));
-        wire::record("record", Some(message))
+        let record: AnyRecord = wire::record("record", Some(message))?;
+        self.accept_references(record, stored.as_ref().map(|stored| &stored.value))
     }
 
     fn valid_from(&self, requested: Option<u64>, stored: Option<TimestampMs>) -> TimestampMs {
@@ -167,23 +169,34 @@ impl RecordContext<'_> {
         let key = upstreams::key_of(&message)?;
         let stored = self.view.state.upstreams.get(&key).map(|record| &record.value);
         let personal = &self.core.ports.personal;
-        if let Some(readable) = stored.and_then(|stored| personal.upstream(&self.view.state, stored)) {
-            message.fill_secrets_from(&readable);
+        let readable = stored.and_then(|stored| personal.upstream(&self.view.state, stored));
+        if let Some(readable) = &readable {
+            message.fill_secrets_from(readable);
         }
         let upstream: Upstream = wire::record("upstream", Some(message))?;
-        self.complete(upstream)
+        self.complete(self.accept_references(upstream, readable.map(AnyRecord::from).as_ref())?)
     }
 
     /// A new webhook without a secret gets one. An existing one keeps its own.
     fn webhook(&self, mut message: pb::Webhook) -> Result<Built, AdminError> {
+        let reference = message.secret.take_if(|text| is_reference(text));
         let given = message.secret.take().map(|text| webhook_key(&text)).transpose()?;
         let made = Secret32(self.core.random());
         let mut webhook = webhooks::definitions::from_wire(self.call, Some(message), made)?;
         let stored = self.view.state.webhooks.get(&(webhook.tenant.clone(), webhook.id.clone()));
+        if given.is_none() {
+            let kept = stored.map(|stored| stored.value.key_reference.clone());
+            webhook.key_reference = reference.or(kept).unwrap_or_default();
+            webhook =
+                self.accept_references(webhook, stored.map(|stored| stored.value.clone().into()).as_ref())?;
+        }
+        // A new reference replaces the stored key, which then signs for the usual overlap.
+        let stored = stored.filter(|stored| stored.value.key_reference == webhook.key_reference);
         let mut new_secret = None;
         match (given, stored) {
             (Some(key), _) => webhook.key = key,
             (None, Some(stored)) => webhook.key = stored.value.key.clone(),
+            (None, None) if !webhook.key_reference.is_empty() => {}
             (None, None) => new_secret = Some(secret::format_webhook_secret(&webhook.key)),
         }
         Ok((self.complete(webhook)?.into(), new_secret))

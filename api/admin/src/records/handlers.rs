@@ -14,7 +14,15 @@ pub(crate) async fn try_provider(
 ) -> Result<pb::TryProviderResponse, AdminError> {
     let key = (call.tenant(&message.tenant)?, wire::id("provider", &message.provider)?);
     let view = core.read(call, None, &key.0).await?;
-    let provider = view.state.plain.providers.get(&key).map(|record| record.value.clone());
+    core.ports.secrets.settle().await;
+    let provider = core
+        .ports
+        .secrets
+        .with_values(&view.state)
+        .plain
+        .providers
+        .get(&key)
+        .map(|record| record.value.clone());
     let provider = provider.ok_or_else(|| AdminError::not_found_in("provider", (&key.0, &key.1)))?;
     let only1mcp_identity::Diagnosis { problems, warnings } = core.ports.host.try_provider(provider).await;
     Ok(pb::TryProviderResponse { problems, warnings })

@@ -13,9 +13,11 @@ mod order;
 mod people;
 pub(crate) mod read;
 pub(crate) mod retention;
+pub(crate) mod secret_references;
 mod sink_defaults;
 mod to_wire;
 mod typed;
+mod upstream_tls;
 pub(crate) mod watch;
 
 pub(crate) use apply::{applied_to_copy, name_message};

@@ -9,6 +9,7 @@ use only1mcp_proto::log::any_record::Kind as Stored;
 use only1mcp_proto::model as m;
 use pb::record::Kind;
 
+use super::secret_references::{displayed, with_references};
 use crate::call::AdminCall;
 use crate::core::Core;
 use crate::ports::View;
@@ -77,15 +78,16 @@ impl RecordPresenter<'_> {
             AnyRecord::Webhook(record) => {
                 let shown = webhooks::definitions::to_wire(self.view, &unversioned(record)).webhook;
                 let key = secret::format_webhook_secret(&record.key);
-                let secret = (self.secrets == Secrets::Fingerprints).then(|| self.fingerprint(&key));
+                let fingerprint = (self.secrets == Secrets::Fingerprints).then(|| self.fingerprint(&key));
+                let secret = displayed(&record.key_reference).or(fingerprint);
                 shown.map(|webhook| Kind::Webhook(pb::Webhook { secret, ..webhook }))
             }
             AnyRecord::InspectionExemption(record) => Some(Kind::Plain(self.exemption(record))),
             plain => match only1mcp_proto::log::AnyRecord::from(plain).kind {
                 Some(Stored::Plain(mut record)) => {
                     record.replace_secrets(|value| match self.secrets {
-                        Secrets::Hidden => HIDDEN_SECRET.to_owned(),
-                        Secrets::Fingerprints => self.fingerprint(value),
+                        Secrets::Hidden => displayed(value).unwrap_or_else(|| HIDDEN_SECRET.to_owned()),
+                        Secrets::Fingerprints => displayed(value).unwrap_or_else(|| self.fingerprint(value)),
                     });
                     Some(Kind::Plain(record))
                 }
@@ -101,13 +103,13 @@ impl RecordPresenter<'_> {
             let redacted = upstream.with_redacted_addresses();
             return m::Upstream::redacted(&redacted);
         }
-        if self.secrets == Secrets::Hidden {
-            return m::Upstream::redacted(upstream);
-        }
         let readable = self.core.ports.personal.upstream(state, upstream);
+        if self.secrets == Secrets::Hidden {
+            return with_references(readable.as_ref().unwrap_or(upstream));
+        }
         let mut shown = m::Upstream::with_secrets(readable.as_ref().unwrap_or(upstream));
         shown.secrets = None;
-        shown.replace_secrets(|value| self.fingerprint(value));
+        shown.replace_secrets(|value| displayed(value).unwrap_or_else(|| self.fingerprint(value)));
         shown
     }
 

@@ -119,6 +119,7 @@ services! {
 
     Records in records_methods, request_bytes_max = RECORDS_REQUEST_BYTES_MAX {
         unary TRY_PROVIDER: InTenant(GlobalAdmin) => records::handlers::try_provider;
+        unary GET_SECRET_STATUS: InTenant(GlobalRead) => records::secret_references::get_status;
         // Each record is checked by itself: changes by the domain's table, reading by `records/access.rs`.
         unary APPLY: Member => records::apply::apply, conditional(ApplyRequest);
         unary GET_RECORD: Member => records::read::get;
@@ -170,6 +171,7 @@ services! {
             write(SetUpstreamEnabledRequest);
         unary SET_TOOL_ENABLED: InTenant(ServerModify) => upstreams::set_tool_enabled,
             write(SetToolEnabledRequest);
+        unary RESET_UPSTREAM: InSystem(GlobalAdmin) => upstreams::reset_upstream, write(ResetUpstreamRequest);
         // Only operators may try an upstream that starts a process, as with any change of it.
         unary TRY_UPSTREAM: InTenant(ServerModify) => upstreams::try_upstream;
     }

@@ -44,6 +44,7 @@ pub(crate) fn from_wire(
         description: webhook.description,
         created_at: TimestampMs(0),
         created_by: String::new(),
+        key_reference: String::new(),
         old_keys: Vec::new(),
         disabled: None,
     })

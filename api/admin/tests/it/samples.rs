@@ -205,6 +205,7 @@ pub fn sample(method: &str, tenant: &str) -> Vec<u8> {
         "Records/ListKinds" => pb::ListKindsRequest { tenant: t(), ..Default::default() },
         "Records/DeleteRecord" => pb::DeleteRecordRequest { name: Some(name()), ..Default::default() },
         "Records/WatchRecords" => pb::WatchRecordsRequest { tenant: t(), kinds: vec!["role".into()] },
+        "Records/GetSecretStatus" => pb::GetSecretStatusRequest { tenant: t() },
         "Records/TryProvider" => pb::TryProviderRequest { tenant: t(), provider: "company".into() },
         "Records/GetSchema" => pb::GetSchemaRequest {},
         "Decisions/Check" => pb::CheckRequest { question: question(), ..Default::default() },
@@ -220,6 +221,9 @@ pub fn sample(method: &str, tenant: &str) -> Vec<u8> {
         },
         "Upstreams/ListUpstreams" => pb::ListUpstreamsRequest { tenant: t(), ..Default::default() },
         "Upstreams/DeleteUpstream" => pb::DeleteUpstreamRequest {
+            tenant: t(), upstream: "files".into(), ..Default::default()
+        },
+        "Upstreams/ResetUpstream" => pb::ResetUpstreamRequest {
             tenant: t(), upstream: "files".into(), ..Default::default()
         },
         "Upstreams/SetUpstreamEnabled" => pb::SetUpstreamEnabledRequest {

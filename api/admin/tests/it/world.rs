@@ -33,6 +33,7 @@ use tonic::{Request, Status};
 use tonic_types::StatusExt as _;
 
 use crate::memory::{Memory, NOW_MS, TwoZones};
+use crate::memory_secrets::MemorySecrets;
 
 pub const KEY_HASH_KEY: Secret32 = Secret32([5; 32]);
 
@@ -51,6 +52,7 @@ impl Interceptor for Bearer {
 pub type Api = InterceptedService<Channel, Bearer>;
 
 pub struct World {
+    pub secrets: Arc<MemorySecrets>,
     pub memory: Arc<Memory>,
     pub ports: Ports,
     pub channel: Channel,
@@ -173,7 +175,9 @@ impl World {
         let root_key = form(&memory);
         let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = listener.local_addr().unwrap();
+        let secrets = MemorySecrets::new(memory.clone());
         let ports = Ports {
+            secrets: secrets.start_resolver("{tenant}"),
             cluster: memory.clone(),
             host: memory.clone(),
             backup: memory.clone(),
@@ -192,7 +196,7 @@ impl World {
         let incoming = TcpIncoming::from(listener).with_nodelay(Some(true));
         tokio::spawn(Server::builder().add_routes(routes).serve_with_incoming(incoming));
         let channel = Channel::from_shared(format!("http://{address}")).unwrap().connect().await.unwrap();
-        let mut world = Self { memory, ports, channel, root_key, keys: BTreeMap::new() };
+        let mut world = Self { memory, secrets, ports, channel, root_key, keys: BTreeMap::new() };
         for tenant in ["acme", "other"] {
             world.make_tenant(tenant).await;
         }

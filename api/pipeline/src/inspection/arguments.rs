@@ -8,11 +8,11 @@ use only1mcp_domain::hash::Sha3;
 use only1mcp_domain::inspection::ArgumentReport;
 use only1mcp_domain::model::{InspectionRule, Place, Upstream};
 use only1mcp_domain::time::TimestampMs;
-use only1mcp_inspection::{Exemptions, FoundPlaceholders, Scanner};
+use only1mcp_inspection::{Exemptions, FoundPlaceholders};
 
 use super::checkers::CallCheckers;
-use super::examine::{CallInspection, on_other_thread};
-use crate::ports::CallerInfo;
+use super::examine::CallInspection;
+use super::scanners::compiled;
 use crate::{Call, Pipeline, Protocol};
 
 /// `None` if the call is not inspected. The decision refuses such a call if an enforcing rule applies to it.
@@ -89,24 +89,4 @@ pub(super) fn exemptions(pipeline: &Pipeline, rules: &[Arc<ActiveRule>], item: O
     }
     let now = TimestampMs(pipeline.host.now_ms()).max(pipeline.host.state().log_time);
     Exemptions::new(rules.iter().flat_map(|rule| &rule.exemptions), item, now)
-}
-
-/// The first call under a rule compiles it, on another thread.
-pub(super) async fn compiled(
-    pipeline: &Pipeline,
-    caller: &CallerInfo,
-    rules: &[Arc<ActiveRule>],
-) -> Option<Arc<[Arc<Scanner>]>> {
-    if rules.iter().all(|rule| rule.is_prepared() || !rule.record.scans_values()) {
-        return prepare(rules, &[]);
-    }
-    let (rules, upstreams) = (rules.to_vec(), pipeline.host.upstreams(&caller.tenant));
-    Box::pin(on_other_thread(move || prepare(&rules, &upstreams))).await.flatten()
-}
-
-fn prepare(rules: &[Arc<ActiveRule>], upstreams: &[Arc<Upstream>]) -> Option<Arc<[Arc<Scanner>]>> {
-    rules
-        .iter()
-        .map(|rule| rule.prepared(|record| Arc::new(Scanner::new(record, upstreams))).cloned())
-        .collect()
 }

@@ -13,6 +13,7 @@ mod earlier;
 mod examine;
 mod outside;
 mod placeholders;
+mod scanners;
 mod subjects;
 
 pub(crate) use answers::inspect_answer;

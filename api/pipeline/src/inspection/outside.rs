@@ -5,9 +5,10 @@ use std::sync::{Arc, Mutex};
 use only1mcp_domain::decide::ActiveRule;
 use only1mcp_domain::model::Place;
 
-use super::arguments::{compiled, exemptions};
+use super::arguments::exemptions;
 use super::checkers::CallCheckers;
 use super::examine::CallInspection;
+use super::scanners::compiled;
 use crate::ports::CallerInfo;
 use crate::{CallHandle, Pipeline};
 

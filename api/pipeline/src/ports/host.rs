@@ -20,6 +20,9 @@ pub trait Host: Send + Sync + 'static {
     /// Returns the upstreams that the tenant can use. Inspection rules are compiled with them.
     fn upstreams(&self, tenant: &TenantId) -> Vec<Arc<Upstream>>;
 
+    /// A number that grows whenever the value of a referenced secret changes.
+    fn secrets_generation(&self) -> u64;
+
     fn count_findings(&self, tenant: &TenantId, findings: &[Finding]);
 
     /// Counts a check by an external checker.

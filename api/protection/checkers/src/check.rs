@@ -4,6 +4,7 @@ use http::header::{ACCEPT, AUTHORIZATION, CONTENT_TYPE, HeaderValue};
 use http::{Method, Request};
 use only1mcp_domain::ids::PrincipalId;
 use only1mcp_domain::model::{Checker, CheckerType, InspectionRule, Place};
+use only1mcp_domain::secret_reference::is_stored_reference;
 use only1mcp_inspection::{Cause, Examination};
 
 use crate::error::CheckError;
@@ -46,6 +47,9 @@ impl Check {
         checker: &Checker,
         subject: Subject<'_>,
     ) -> Result<(Self, Vec<Request<String>>), CheckError> {
+        if is_stored_reference(&checker.secret) {
+            return Err(CheckError::NoSecret);
+        }
         let (protocol, bodies) = match CheckerType::parse(&checker.r#type).ok_or(CheckError::Misconfigured)? {
             CheckerType::Presidio => {
                 let document = Document::new(subject)?;

@@ -8,6 +8,8 @@ pub enum CheckError {
     Unknown,
     #[error("has an invalid type, URL or secret")]
     Misconfigured,
+    #[error("cannot be used: its referenced secret is unavailable")]
+    NoSecret,
     /// The HTTP client's description, such as `cannot be reached (no connection)`.
     #[error("{0}")]
     Unreachable(String),

@@ -28,6 +28,10 @@ spec:
       {{- if not $anywhere }}
       to: {{- prepend $policy.peers $nodes | toYaml | nindent 8 }}
       {{- end }}
+    {{- if $policy.eksPodIdentity }}
+    - ports: [{ port: 80 }]
+      to: [{ ipBlock: { cidr: 169.254.170.23/32 } }, { ipBlock: { cidr: 'fd00:ec2::23/128' } }]
+    {{- end }}
     {{- with $policy.egress }}
     {{- toYaml . | nindent 4 }}
     {{- end }}

@@ -10,6 +10,7 @@ mod envoy;
 mod focus;
 mod grpc;
 mod identity;
+mod key_services;
 mod kit;
 mod kubernetes;
 mod lake;
@@ -26,7 +27,9 @@ mod python;
 mod receivers;
 mod redis;
 mod reference_servers;
+mod squid;
 mod trestle;
+mod uv;
 
 use std::path::PathBuf;
 use std::process::ExitCode;
@@ -100,6 +103,10 @@ pub fn ensure_extended() -> Result<Vec<Peer>> {
         grpc::ensure_grpcurl(&kit).context("grpcurl")?,
         presidio::ensure(&kit).context("Presidio")?,
         reference_servers::ensure(&kit).context("the git and SQLite servers")?,
+        uv::ensure(&kit).context("uv")?,
+        key_services::ensure_vault(&kit).context("Vault")?,
+        key_services::ensure_softhsm(&kit).context("SoftHSM")?,
+        squid::ensure(&kit).context("Squid")?,
         trestle::ensure(&kit).context("compliance-trestle")?,
     ];
     kit.record(notice::EXTENDED_RECORD, &found)?;

@@ -18,7 +18,7 @@ const DEFAULT: &str = "
 const EXTENDED: &str = "
   for extended tests, from PyPI and conda-forge: the FOCUS validator, DuckDB, chDB, gRPC tools, Presidio with a
                 spaCy model, the git and SQLite MCP servers, compliance-trestle, llvm-profdata, and linters
-                (also from npm)";
+                (also from npm); from Debian: Squid, Vault, SoftHSM (from Debian)";
 
 /// Returns what will be installed into `dir`; `None` if an earlier run has done that.
 pub fn notice(dir: &Path, with_extended: bool) -> Option<String> {

@@ -5,7 +5,10 @@ use clap::Command;
 const HEADINGS: [(&str, &[&str]); 9] = [
     ("Getting started", &["login", "logout", "whoami", "connect", "tools", "call"]),
     ("Records of any kind", &["apply", "diff", "get", "edit", "delete", "export", "import", "schema"]),
-    ("Tenants, identities and MCP servers", &["tenant", "principal", "provider", "key", "upstream"]),
+    (
+        "Tenants, identities and MCP servers",
+        &["tenant", "principal", "provider", "key", "upstream", "secret"],
+    ),
     (
         "Access control",
         &["role", "grant", "restriction", "deny", "approval", "break-glass", "decide", "policy"],

@@ -132,6 +132,7 @@ pub(super) async fn rehearse(
     if let Some(record) = newer {
         session.require_known_fields(record).await?;
     }
+    crate::integrations::secret::require_support(session, &request.records).await?;
     let request = pb::ApplyRequest { dry_run: true, ..request.clone() };
     let send = || async { session.records().apply(request.clone()).await };
     let mut planned = session.repeat(send).await.map_err(|status| with_place(document, status))?;

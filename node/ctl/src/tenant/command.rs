@@ -114,7 +114,8 @@ pub(crate) struct TenantFields {
     /// tenant has principals or upstreams.
     #[arg(long, value_name = "REGION")]
     data_region: Option<String>,
-    /// The key that wraps the key of that data: an id, ARN or alias in AWS KMS, or the id of a key in a key file for
+    /// The key that wraps the key of that data: an id, ARN or alias in AWS KMS, a key's name in Vault or an HSM,
+    /// or the id of a key in a key file for
     /// tenants (`keys.tenants` in the nodes' configurations). After a change, the new key wraps the same data key.
     #[arg(long, value_name = "ID")]
     encryption_key: Option<String>,

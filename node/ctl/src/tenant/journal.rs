@@ -48,6 +48,7 @@ pub(super) fn everywhere() -> Option<pb::WriteOptions> {
 }
 
 pub(super) async fn apply(session: &Session, request: pb::ApplyRequest) -> Result<pb::ApplyResponse, Status> {
+    crate::integrations::secret::require_support(session, &request.records).await?;
     let request =
         pb::ApplyRequest { options: request.options.clone().or(WriteArgs::default().options()), ..request };
     session.send(|| async { session.records().apply(request.clone()).await }).await

@@ -6,6 +6,7 @@ mod health;
 mod oauth;
 mod registry;
 mod sandbox;
+mod tls;
 mod tools;
 mod trial;
 

@@ -21,7 +21,7 @@ impl ClusterView for GatewayPort {
     }
 
     fn state(&self) -> Arc<State> {
-        self.enforcer.view().state.clone()
+        self.secrets.with_values(&self.enforcer.view().state)
     }
 
     fn serves(&self, tenant: &TenantId) -> bool {

@@ -1,6 +1,5 @@
 //! Implements the gateway's port for upstream definitions and credentials.
 
-use std::path::PathBuf;
 use std::sync::Arc;
 
 use futures_util::future::BoxFuture;
@@ -12,6 +11,7 @@ use only1mcp_domain::model::{Quota, ToolObservation, Upstream};
 use only1mcp_domain::outcome::Outcome;
 use only1mcp_domain::state::State;
 use only1mcp_gateway::ports::{CallerInfo, ClusterView as _, Confinement, UpstreamAccess, UpstreamDirectory};
+use only1mcp_sandbox::Turn;
 use tokio::time::{Instant, timeout};
 
 use super::{GatewayPort, PROPOSAL_DEADLINE};
@@ -19,10 +19,20 @@ use super::{GatewayPort, PROPOSAL_DEADLINE};
 impl GatewayPort {
     /// Returns an upstream with its secrets. `None` if this node has no key for them.
     fn readable(&self, state: &State, upstream: &Arc<Upstream>) -> Option<Arc<Upstream>> {
+        Some(self.secrets.upstream(self.decrypted(state, upstream)?))
+    }
+
+    fn decrypted(&self, state: &State, upstream: &Arc<Upstream>) -> Option<Arc<Upstream>> {
         match &upstream.secrets {
             None => Some(upstream.clone()),
             Some(_) => self.personal.upstream(state, upstream).map(Arc::new),
         }
+    }
+
+    /// Returns an enabled upstream, decrypted but without the values of its secret references.
+    pub(super) fn with_references(&self, tenant: &TenantId, id: &UpstreamId) -> Option<Arc<Upstream>> {
+        let view = self.enforcer.view();
+        self.decrypted(&view.state, view.policy.upstream(tenant, id).filter(|upstream| upstream.enabled)?)
     }
 
     /// Returns the flags of `only1mcp confine` for the tenant's process quotas. Shared upstreams have none.
@@ -43,6 +53,10 @@ impl GatewayPort {
 }
 
 impl UpstreamDirectory for GatewayPort {
+    fn secrets_generation(&self) -> u64 {
+        self.secrets.generation()
+    }
+
     fn upstreams(&self, tenant: &TenantId) -> Vec<Arc<Upstream>> {
         let view = self.enforcer.view();
         let offered = view.policy.upstreams(tenant).into_iter().filter(|upstream| upstream.enabled);
@@ -50,9 +64,7 @@ impl UpstreamDirectory for GatewayPort {
     }
 
     fn upstream(&self, tenant: &TenantId, id: &UpstreamId) -> Option<Arc<Upstream>> {
-        let view = self.enforcer.view();
-        let found = view.policy.upstream(tenant, id).filter(|upstream| upstream.enabled)?;
-        self.readable(&view.state, found)
+        Some(self.secrets.upstream(self.with_references(tenant, id)?))
     }
 
     fn warm_upstreams(&self) -> Vec<Arc<Upstream>> {
@@ -89,26 +101,26 @@ impl UpstreamAccess for GatewayPort {
         Box::pin(self.logins.upstream_token(request))
     }
 
+    fn login_revision(&self, request: &TokenRequest) -> Option<u64> {
+        let (tenant, principal) = request.caller.as_ref()?;
+        Some(self.enforcer.view().state.upstream_login(tenant, principal, &request.upstream.id)?.revision)
+    }
+
     fn identity_token(&self, caller: &CallerInfo, upstream: &Upstream) -> Option<String> {
         self.logins.identity_token((&caller.identity.tenant, &caller.identity.principal), upstream)
     }
 
     fn confinement(&self, upstream: &Upstream) -> Result<Option<Confinement>, String> {
-        let (mut flags, mut variables) = (self.limit_flags(&upstream.tenant), Vec::new());
-        if let Some(policy) = self.sandbox.upstream_policy(upstream) {
-            let text = serde_json::to_string(&policy);
-            let text = text.map_err(|error| format!("its sandbox cannot be set up: {error}"))?;
-            flags.push(format!("--sandbox={text}"));
-            variables = policy.variables();
-        }
-        if flags.is_empty() {
-            return Ok(None);
-        }
-        let args = [self.confine_args.clone(), flags].concat();
-        let program = only1mcp_platform::current().own_binary();
-        let program = program.map_err(|error| format!("the node's own binary cannot be found: {error}"))?;
-        variables
-            .extend(only1mcp_platform::child_variable().map(|(name, value)| (name, PathBuf::from(value))));
-        Ok(Some(Confinement { program, args, variables }))
+        self.processes.confinement(upstream, self.limit_flags(&upstream.tenant)).map(Some)
+    }
+
+    fn start_turn<'a>(&'a self, upstream: &'a Upstream) -> BoxFuture<'a, Option<Turn>> {
+        Box::pin(self.processes.installations.turn(&self.processes.layout, upstream))
+    }
+
+    fn is_current(&self, upstream: &Upstream) -> bool {
+        let view = self.enforcer.view();
+        let stored = view.state.upstreams.get(&(upstream.tenant.clone(), upstream.id.clone()));
+        stored.is_some_and(|stored| stored.value.updated_at == upstream.updated_at)
     }
 }

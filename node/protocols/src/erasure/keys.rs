@@ -145,6 +145,17 @@ impl PersonalKeys {
         self.residents.wraps(&self.handle.state())
     }
 
+    /// Checks that a node with `config` would get the keys of this region's tenants.
+    pub async fn check_tenant_keys(&self, config: &only1mcp_keys::KeysConfig) -> anyhow::Result<()> {
+        let (source, state) = (TenantKeys::of(config).await?, self.handle.state());
+        let tenants = Vec::from_iter(self.residents.regional_tenants(&state));
+        for (tenant, key) in tenants {
+            let opened = source.open(&tenant.id, key).await;
+            opened.map_err(|error| anyhow::anyhow!("the key of tenant {}: {error}", tenant.id))?;
+        }
+        Ok(())
+    }
+
     pub(super) fn handle(&self) -> &Handle {
         &self.handle
     }

@@ -71,6 +71,7 @@ fn certificate(files: &TlsFiles, now_ms: u64) -> anyhow::Result<String> {
 
 /// Checks that the keys open the data directory or, for a new directory, that the key source gives keys.
 pub async fn keys(config: &NodeConfig, directory: &DirectoryState) -> anyhow::Result<String> {
+    config.keys.read_previous().context("keys.previous")?;
     if let Some(file) = &config.keys.tenants {
         KeyFile::open(file).context("keys.tenants")?;
     }

@@ -47,7 +47,7 @@ async fn check_all(config: &NodeConfig, report: &mut CheckReport) {
             report.add("http.domains_dir", Err(problem.into()));
         }
     }
-    report.add("keys", files::keys(config, &directory).await);
+    report.add("keys", Box::pin(files::keys(config, &directory)).await);
     if let Some(apply) = &config.apply {
         report.add("apply", follow_directory::check(apply));
     }
@@ -66,6 +66,9 @@ fn check_files(config: &NodeConfig, directory: &host::DirectoryState, report: &m
     }
     report.add_if_wrong("log", telemetry::filter(&config.log).map(drop));
     files::certificates(config, now_ms, report);
+    // Installed for the checks that connect. A running node keeps the settings with which it started.
+    let outbound = config.outbound_settings().map(only1mcp_outbound::Settings::install);
+    report.add_if_wrong("outbound", outbound.map_err(Into::into));
     if let Some(path) = &config.http.country_database {
         let opened = only1mcp_network::Countries::open(path).map(|_| path.display().to_string());
         report.add("http.country_database", opened.map_err(Into::into));

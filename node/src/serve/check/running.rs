@@ -50,7 +50,9 @@ pub fn local(running: &NodeConfig, next: &NodeConfig, tenant_keys: &[String]) ->
 }
 
 fn has_tenant_keys(next: &NodeConfig, needed: &[String]) -> anyhow::Result<()> {
-    let Some(path) = &next.keys.tenants else { return Ok(()) };
+    let Some(path) = next.keys.tenants.as_ref().filter(|_| next.keys.previous.is_none()) else {
+        return Ok(());
+    };
     let file = KeyFile::open(path)?;
     for id in needed {
         ensure!(file.source_of(id).is_some(), "{} lacks the key {id}, which a tenant uses", path.display());

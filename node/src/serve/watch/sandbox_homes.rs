@@ -1,4 +1,4 @@
-//! Deletes the home directories of sandboxed upstreams that were removed.
+//! Deletes the home directories of sandboxed upstreams that were removed or reset.
 
 use std::sync::Arc;
 

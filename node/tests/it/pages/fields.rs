@@ -3,7 +3,7 @@
 use std::cell::RefCell;
 use std::collections::BTreeSet;
 
-use serde::de::value::Error;
+use serde::de::value::{Error, MapDeserializer};
 use serde::de::{
     DeserializeOwned, DeserializeSeed, Deserializer, Error as _, IntoDeserializer as _, MapAccess, SeqAccess,
     Visitor,
@@ -47,6 +47,7 @@ impl<'de> Deserializer<'de> for Probe<'_> {
         deserialize_u16 => visit_u16(1),
         deserialize_u32 => visit_u32(1),
         deserialize_u64 => visit_u64(1),
+        deserialize_map => visit_map(MapDeserializer::new(std::iter::empty::<((), ())>())),
         // Valid as a text, a path and an address.
         deserialize_str => visit_str("127.0.0.1:1"),
         deserialize_string => visit_str("127.0.0.1:1"),
@@ -84,7 +85,7 @@ impl<'de> Deserializer<'de> for Probe<'_> {
     }
 
     forward_to_deserialize_any! {
-        i8 i16 i32 i64 u8 f32 f64 char bytes byte_buf unit unit_struct newtype_struct tuple tuple_struct map identifier
+        i8 i16 i32 i64 u8 f32 f64 char bytes byte_buf unit unit_struct newtype_struct tuple tuple_struct identifier
         ignored_any
     }
 }

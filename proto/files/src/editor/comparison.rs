@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use only1mcp_proto::admin as pb;
 
-use super::record_file::visit_secrets;
+use super::record_file::{is_displayable_reference, visit_secrets};
 use crate::kind::Kind;
 use crate::write::{SecretPlaceholder, to_value};
 
@@ -55,7 +55,11 @@ fn concealed(
     value.as_object_mut().and_then(|fields| fields.shift_remove("tenant"));
     let mut replaced = BTreeMap::new();
     visit_secrets(kind.fields(), "", &mut value, &mut |path, secret| {
-        let shown = replacement(path, secret).to_owned();
+        let shown = if is_displayable_reference(secret) {
+            secret.clone()
+        } else {
+            replacement(path, secret).to_owned()
+        };
         replaced.insert(path.to_owned(), std::mem::replace(secret, shown));
     });
     (serde_norway::to_string(&value).unwrap_or_default(), replaced)

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
+use only1mcp_domain::secret_reference::Template;
 use only1mcp_proto::admin as pb;
 use serde_json::{Map, Value, json};
 
@@ -64,12 +65,17 @@ impl RecordFile {
         escape_all(&mut value);
         let (mut entered, mut secrets) = (entered.into_iter(), BTreeMap::new());
         visit_secrets(kind.fields(), "", &mut value, &mut |path, secret| {
+            let text = entered.next().unwrap_or_default();
+            if is_displayable_reference(&text) {
+                *secret = text;
+                return;
+            }
             let mut name = path.to_uppercase().replace(|letter: char| !letter.is_ascii_alphanumeric(), "_");
             while secrets.contains_key(&name) {
                 name += &secrets.len().to_string();
             }
             *secret = format!("${{{name}}}");
-            secrets.insert(name, entered.next().unwrap_or_default());
+            secrets.insert(name, text);
         });
         let mut file = Map::new();
         if kind.message.get_field_by_name("tenant").is_some() {
@@ -125,6 +131,11 @@ fn escape_all(value: &mut Value) {
         Value::Object(fields) => fields.values_mut().for_each(escape_all),
         Value::Null | Value::Bool(_) | Value::Number(_) => {}
     }
+}
+
+pub(super) fn is_displayable_reference(text: &str) -> bool {
+    Template::parse(text)
+        .is_ok_and(|template| template.references().next().is_some() && template.displayable().is_some())
 }
 
 type SecretVisitor<'v> = dyn FnMut(&str, &mut String) + 'v;

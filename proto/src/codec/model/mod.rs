@@ -19,4 +19,6 @@ mod rule;
 mod settings;
 mod tenant;
 mod upstream;
+mod upstream_oauth;
+mod upstream_tls;
 mod webhook;

@@ -14,5 +14,6 @@ messages! {
     Webhook <=> log::StoredWebhook {
         tenant: text, id: text, url, key: secret, events: enumeration_list, enabled, description,
         created_at as created_at_ms: number, created_by, old_keys: message_list, disabled: optional_message,
+        key_reference,
     }
 }

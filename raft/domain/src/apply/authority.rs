@@ -71,7 +71,7 @@ pub fn required(state: &State, command: &Command, actor: &Actor) -> Required {
         Command::Record(command) => records::visit_command(command, AuthorityVisitor(state)),
         // Each change is checked individually, see `required_for_change`. Together they need one principal.
         Command::Change(_) => Member { tenant: actor.tenant.clone() },
-        Command::FormCluster(_) => Host,
+        Command::FormCluster(_) | Command::RotateArchiveKey { .. } => Host,
         // No running node offers these. The tools that propose them work on a stopped node's data directory.
         Command::RecoverAdmin { .. } | Command::BeginEpoch(_) | Command::AdoptKeys(_) => LocalSocket,
         Command::Tick { node }
@@ -148,6 +148,7 @@ pub fn required(state: &State, command: &Command, actor: &Actor) -> Required {
         Command::SetTenantStatus { .. } | Command::PurgeTenant { .. } => operator(),
         Command::RotateApiKey { old, new, .. } => own_key(state, &new.tenant, old, actor),
         Command::RevokeApiKey { tenant, key } => own_key(state, tenant, key, actor),
+        Command::ResetUpstream { .. } => operator(),
         Command::SetUpstreamEnabled { tenant, .. } | Command::SetToolEnabled { tenant, .. } => {
             within(tenant, ServerModify)
         }

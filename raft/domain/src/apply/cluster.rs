@@ -48,6 +48,7 @@ pub(super) fn form(change: &mut Change<'_>, form: &FormCluster) -> Result<Report
         session_key: form.session_key.clone(),
         next_node: NodeId(FIRST_NODE.0 + 1),
         former_nodes: Default::default(),
+        archive_keys: Default::default(),
         epoch: 1,
     });
     change.put(system_tenant(change.entry.observed_at));

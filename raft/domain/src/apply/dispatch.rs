@@ -145,6 +145,7 @@ fn run(change: &mut Change<'_>, command: &Command) -> Result<Report, Rejection> 
         Command::CreateJoinToken(token) => cluster::create_join_token(change, token),
         Command::BeginEpoch(begin) => epoch::begin(change, begin),
         Command::NoteBackup(note) => epoch::note_backup(change, note),
+        Command::RotateArchiveKey { number, key } => super::archive_key::rotate(change, *number, key),
         Command::RecordBackup(report) => super::backup::record(change, report),
         Command::AdmitListed { node, replaces } => member::admit_listed(change, node, *replaces),
         Command::RegisterNode(node) => member::register(change, node),
@@ -185,6 +186,7 @@ fn run(change: &mut Change<'_>, command: &Command) -> Result<Report, Rejection> 
         Command::CorrectCosts(batch) => super::corrections::post(change, batch),
         Command::PostOpeningBalances(balances) => super::earlier_usage::post_balances(change, balances),
         Command::CloseMonth(close) => closed_month::close(change, close),
+        Command::ResetUpstream { tenant, upstream } => upstream::reset(change, tenant, upstream),
         Command::SetUpstreamEnabled { tenant, upstream, enabled } => {
             upstream::set_enabled(change, tenant, upstream, *enabled)
         }

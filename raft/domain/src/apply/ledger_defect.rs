@@ -178,6 +178,7 @@ mod tests {
             session_key: Secret32([0; 32]),
             next_node: NodeId(2),
             former_nodes: Default::default(),
+            archive_keys: Default::default(),
             epoch: 1,
         });
         let budget = Budget {

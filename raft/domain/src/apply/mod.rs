@@ -4,6 +4,7 @@
 mod activity;
 mod activity_event;
 mod approvals;
+mod archive_key;
 mod audit;
 mod authority;
 mod backup;

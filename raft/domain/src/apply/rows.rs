@@ -268,6 +268,7 @@ pub(super) fn meta_row(cluster: &Cluster) -> MetaRow {
         session_key: cluster.session_key.clone(),
         next_node: cluster.next_node,
         former_nodes: cluster.former_nodes.clone(),
+        archive_keys: cluster.archive_keys.iter().cloned().collect(),
         epoch: cluster.epoch,
     }
 }
@@ -280,6 +281,7 @@ fn cluster(row: MetaRow) -> Cluster {
         session_key: row.session_key,
         next_node: row.next_node,
         former_nodes: row.former_nodes.clone(),
+        archive_keys: row.archive_keys.into_iter().collect(),
         epoch: row.epoch,
     }
 }

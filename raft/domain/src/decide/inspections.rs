@@ -53,10 +53,6 @@ impl ActiveRule {
     pub fn prepared<T: Any + Send + Sync>(&self, prepare: impl FnOnce(&InspectionRule) -> T) -> Option<&T> {
         self.prepared.get_or_init(|| Box::new(prepare(&self.record))).downcast_ref()
     }
-
-    pub fn is_prepared(&self) -> bool {
-        self.prepared.get().is_some()
-    }
 }
 
 impl PartialEq for ActiveRule {

@@ -49,6 +49,8 @@ pub struct Webhook {
     pub url: String,
     /// The key that signs deliveries. Secret: it is shown once, when it is created.
     pub key: Secret32,
+    /// A stored secret reference whose value signs in place of `key`; empty for none. Feature level 31.
+    pub key_reference: String,
     pub events: Vec<WebhookEvent>,
     /// While a webhook is disabled its cursor is kept. Later events are delivered once it is enabled again.
     pub enabled: bool,

@@ -264,6 +264,7 @@ fn cost_command(dice: &mut Dice<'_>, tenant_name: &str, if_revision: Option<u64>
                 description: String::new(),
                 created_at: valid_from,
                 created_by: String::new(),
+                key_reference: String::new(),
                 old_keys: Vec::new(),
                 disabled: None,
             };

@@ -22,6 +22,7 @@ pub fn webhook(id: &str) -> Webhook {
         description: String::new(),
         created_at: TimestampMs(START_MS),
         created_by: "root".to_owned(),
+        key_reference: String::new(),
         old_keys: Vec::new(),
         disabled: None,
     }

@@ -61,7 +61,7 @@ impl Moto {
     }
 
     pub fn client(&self, region: &'static str) -> Client {
-        let http = aws_smithy_http_client::Builder::new().build_http();
+        let http = only1mcp_keys::aws_http_client();
         let config = aws_sdk_kms::Config::builder()
             .behavior_version(BehaviorVersion::latest())
             .http_client(http)

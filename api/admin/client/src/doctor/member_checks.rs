@@ -163,6 +163,7 @@ pub(super) fn check(member: &Member<'_>, has_quorum: bool, found: &mut Findings)
         super::network::check(name, metrics, found);
         super::next_start::check(name, metrics, found);
         failing(name, metrics, found);
+        super::secrets::check(name, metrics, found);
         super::sandbox::check(name, metrics, found);
         super::not_checked::check(metrics, found);
     }

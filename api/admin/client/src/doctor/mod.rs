@@ -12,6 +12,7 @@ mod next_start;
 mod not_checked;
 mod recovery_point;
 mod sandbox;
+mod secrets;
 
 pub use capacity::{capacity_warnings, check_capacity};
 pub use checks::{Member, check, pending_feature_level};

@@ -9,7 +9,7 @@ use super::references::{PRINCIPAL, referenced_kind};
 use super::words::{choice, hint};
 
 /// Texts and secrets that often have several lines, although they are no documents. An `input` would join them.
-const MULTILINE_FIELDS: [(&str, &str); 8] = [
+const MULTILINE_FIELDS: [(&str, &str); 9] = [
     ("note", "description"),
     ("alert", "text"),
     ("statement_policy", "issuer"),
@@ -17,6 +17,7 @@ const MULTILINE_FIELDS: [(&str, &str); 8] = [
     ("schedule", "query"),
     ("dashboard", "query"),
     ("provider", "service_key"),
+    ("upstream", "client_key"),
     ("login_policy", "jwt_secret"),
 ];
 
@@ -107,6 +108,9 @@ impl Form<'_> {
 
     pub(super) fn hint(&self, field: &Field, scalar: &Scalar, path: &str) -> Markup {
         let addition = match (&scalar.input, path) {
+            (Input::Secret, _) if self.is_new && self.kind.name() != "inspection_exemption" => {
+                "It is never shown again. A reference such as ${vault:PATH#KEY} works too."
+            }
             (Input::Secret, _) if self.is_new => "It is never shown again.",
             (Input::Secret, _) => {
                 "Leave it empty to keep the stored one, unless you change where it is sent."

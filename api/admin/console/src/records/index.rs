@@ -30,6 +30,7 @@ pub(super) fn show(visit: &Visit) -> Outcome {
     };
     Page::new("Configuration")
         .description("Every record of this tenant. A change shows its diff and its effect on past calls before it is saved.")
+        .action(visit.link_button("secrets", "", "Secret references"))
         .add(cards)
         .reply()
 }

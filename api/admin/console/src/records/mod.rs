@@ -17,6 +17,7 @@ mod rehearsal;
 mod replay;
 mod review;
 mod save;
+mod secrets;
 mod show;
 mod submit;
 mod target;
@@ -36,6 +37,8 @@ pub(crate) fn routes() -> Vec<Route> {
         Route::get("records", |visit| Box::pin(async move { index::show(visit) }))
             .guard(|visit, _| visit.kinds.iter().any(|kind| kind.may_read))
             .menu(Section::Administration, "Configuration", icons::LuSlidersHorizontal),
+        Route::get("secrets", |visit| Box::pin(secrets::show(visit)))
+            .needs(&only1mcp_proto::admin::records_methods::GET_SECRET_STATUS),
         Route::get("records/{kind}", |visit| Box::pin(list::show(visit)))
             .guard(|visit, params| allows(visit, params, RecordKind::may_read)),
         Route::get("records/{kind}/{name}", |visit| Box::pin(show::show(visit)))

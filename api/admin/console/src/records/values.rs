@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use maud::{Markup, html};
 use only1mcp_design::{Tone, badge, code_block, facts, format};
+use only1mcp_domain::secret_reference::is_reference;
 use only1mcp_files::editor::{Control, Field, Input};
 use only1mcp_files::values::time_ms;
 use only1mcp_text::visible;
@@ -158,6 +159,7 @@ impl<'v> Values<'v> {
         let text = value.as_str().map_or_else(|| value.to_string(), str::to_owned);
         html! {
             @match input {
+                Input::Secret if is_reference(&text) => code { (text) },
                 // Not even a placeholder or a fingerprint is printed.
                 Input::Secret => (badge(Tone::Neutral, "Hidden")),
                 Input::Flag | Input::OptionalFlag => (if text == "true" { "Yes" } else { "No" }),

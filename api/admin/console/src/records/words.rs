@@ -72,6 +72,7 @@ const LABELS: &[(&str, &str)] = &[
     ("session", "Session length"),
     ("soft", "Soft limit"),
     ("stdio", "Local process (stdio)"),
+    ("tls", "TLS"),
     ("to", "Recipients"),
     ("warm", "Start in advance"),
     ("when", "Only for matching calls"),

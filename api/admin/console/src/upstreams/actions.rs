@@ -58,6 +58,16 @@ pub(super) async fn set_enabled(visit: &Visit) -> Outcome {
     back(visit, format!("{} is {}.", request.upstream, state(request.enabled)))
 }
 
+pub(super) async fn reset(visit: &Visit) -> Outcome {
+    let request = pb::ResetUpstreamRequest {
+        options: Some(visit.write_options()),
+        tenant: visit.tenant.clone(),
+        upstream: visit.params.get("id").to_owned(),
+    };
+    visit.admin.repeat(|| async { visit.admin.upstreams().reset_upstream(request.clone()).await }).await?;
+    back(visit, format!("{} is reset. Its next start installs it again.", request.upstream))
+}
+
 pub(super) async fn set_tool_enabled(visit: &Visit) -> Outcome {
     let request = pb::SetToolEnabledRequest {
         options: Some(visit.write_options()),

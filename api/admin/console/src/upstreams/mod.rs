@@ -33,6 +33,8 @@ pub(crate) fn routes() -> Vec<Route> {
         Route::post("upstreams/{id}", |visit| Box::pin(actions::test(visit))).needs(&methods::TRY_UPSTREAM),
         Route::post("upstreams/{id}/enabled", |visit| Box::pin(actions::set_enabled(visit)))
             .needs(&methods::SET_UPSTREAM_ENABLED),
+        Route::post("upstreams/{id}/reset", |visit| Box::pin(actions::reset(visit)))
+            .needs(&methods::RESET_UPSTREAM),
         Route::post("upstreams/{id}/tools", |visit| Box::pin(actions::set_tool_enabled(visit)))
             .needs(&methods::SET_TOOL_ENABLED),
         // Approving a tool needs the same permission as enabling it.

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use futures_util::future::join_all;
 use only1mcp_domain::limits;
 use only1mcp_domain::model::{AnyRecord, Checker, RecordName};
+use only1mcp_domain::secret_reference::HasSecrets as _;
 use only1mcp_domain::state::State;
 use tokio::time::{Duration, Instant};
 
@@ -23,7 +24,16 @@ pub(crate) async fn checker_warnings(
     let wait = WAIT_MAX.min(call.deadline.saturating_duration_since(Instant::now()) / 4);
     let timeout_ms = u64::try_from(wait.as_millis()).unwrap_or(u64::MAX).max(1);
     let (mut names, mut questions) = (Vec::new(), Vec::new());
+    let stored = core.ports.cluster.view().state;
+    let resolved = core.ports.secrets.with_values(&stored);
     for checker in checkers.into_iter().take(limits::CHECKERS_PER_TENANT_MAX) {
+        // A referenced secret goes only to a checker that is stored as it is.
+        let (tenant, id) = (&checker.tenant, checker.id.as_str());
+        let same = resolved.checker(tenant, id).filter(|_| stored.checker(tenant, id) == Some(&checker));
+        let checker = same.unwrap_or(&checker).clone();
+        if checker.ensure_resolved().is_err() {
+            continue;
+        }
         names.push(AnyRecord::from(checker.clone()).name());
         questions.push(core.ports.gateway.checker_gap(Checker { timeout_ms, ..checker }));
     }

@@ -34,7 +34,7 @@ impl Lint<'_> {
         if !upstream.enabled || !self.spend(STEPS_PER_UPSTREAM) {
             return None;
         }
-        let decrypted = self.core.ports.personal.upstream(self.state, upstream);
+        let decrypted = self.core.upstream_with_values(self.state, upstream);
         let settings = unsearched_settings(decrypted.as_ref().unwrap_or(upstream)).into_iter();
         let names: Vec<String> =
             settings.filter(|(_, class)| counts(*class)).map(|(name, _)| format!("`{name}`")).collect();

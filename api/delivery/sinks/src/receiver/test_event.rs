@@ -6,6 +6,7 @@ use only1mcp_domain::audit::{
 };
 use only1mcp_domain::ids::AuditIndex;
 use only1mcp_domain::model::SinkType;
+use only1mcp_domain::secret_reference::HasSecrets as _;
 use only1mcp_domain::time::TimestampMs;
 
 use super::{Connector, s3};
@@ -14,6 +15,7 @@ use crate::batch::{Batch, Item};
 
 impl Connector {
     pub(crate) async fn test(&self) -> AttemptResult {
+        self.sink.ensure_resolved()?;
         let actions: &[&str] = match self.kind {
             SinkType::S3 => return s3::test(self).await,
             SinkType::PagerDuty | SinkType::Jira | SinkType::ServiceNow => &["alert.raise", "alert.resolve"],

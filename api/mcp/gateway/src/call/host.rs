@@ -17,6 +17,10 @@ pub(crate) struct PipelineHost<N> {
 }
 
 impl<N: ClusterView + UpstreamDirectory> Host for PipelineHost<N> {
+    fn secrets_generation(&self) -> u64 {
+        self.node.secrets_generation()
+    }
+
     fn state(&self) -> Arc<State> {
         self.node.state()
     }

@@ -1,21 +1,28 @@
 //! The port for upstream definitions and credentials.
 
+use std::ffi::OsString;
 use std::path::PathBuf;
 use std::sync::Arc;
 
 use futures_util::future::BoxFuture;
 use only1mcp_domain::ids::{TenantId, UpstreamId};
 use only1mcp_domain::model::{ToolObservation, Upstream};
+use only1mcp_sandbox::{Children, Policy, Turn};
 
 use super::{CallerInfo, NoToken, TokenRequest};
 
 /// How a process gets its resource limits and its sandbox. It is started as `program args -- command`.
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Default)]
 pub struct Confinement {
     pub program: PathBuf,
     pub args: Vec<String>,
     /// They replace the node's variables, but not the upstream's.
-    pub variables: Vec<(&'static str, PathBuf)>,
+    pub variables: Vec<(String, OsString)>,
+    /// The values among them that are removed from the process's standard error.
+    pub secrets: Vec<String>,
+    /// The sandbox that `args` describe.
+    pub policy: Option<Policy>,
+    pub children: Arc<Children>,
 }
 
 impl Confinement {
@@ -28,6 +35,9 @@ impl Confinement {
 pub trait UpstreamDirectory: Send + Sync + 'static {
     /// Returns the enabled upstreams that the tenant can use, its own and the shared ones, ordered by id.
     fn upstreams(&self, tenant: &TenantId) -> Vec<Arc<Upstream>>;
+
+    /// A number that grows whenever the value of a referenced secret changes.
+    fn secrets_generation(&self) -> u64;
 
     /// Returns the one of [`Self::upstreams`] with this id.
     fn upstream(&self, tenant: &TenantId, id: &UpstreamId) -> Option<Arc<Upstream>>;
@@ -56,10 +66,19 @@ pub trait UpstreamAccess: Send + Sync + 'static {
     /// Returns the token for an upstream with OAuth; `None` if the request is to go without one.
     fn upstream_token(&self, request: TokenRequest) -> BoxFuture<'_, Result<Option<String>, NoToken>>;
 
+    /// Returns the revision of the caller's stored login or key at the upstream.
+    fn login_revision(&self, request: &TokenRequest) -> Option<u64>;
+
     /// Signs a JWT that identifies the caller to this upstream.
     fn identity_token(&self, caller: &CallerInfo, upstream: &Upstream) -> Option<String>;
 
-    /// Returns how the upstream's processes are confined; `None` if they have neither limits nor a sandbox.
+    /// Returns how the upstream's processes are confined; `None` if they start directly.
     /// Errors: why no process may start.
     fn confinement(&self, upstream: &Upstream) -> Result<Option<Confinement>, String>;
+
+    /// Waits until a process of the upstream may start. Returns a turn if it has to start alone.
+    fn start_turn<'a>(&'a self, upstream: &'a Upstream) -> BoxFuture<'a, Option<Turn>>;
+
+    /// Whether the upstream still exists, unchanged.
+    fn is_current(&self, upstream: &Upstream) -> bool;
 }

@@ -129,7 +129,7 @@ async fn lists_hide_denied_items_and_name_unavailable_upstreams() {
         listed["tools"].as_array().unwrap().iter().map(|t| t["name"].as_str().unwrap()).collect();
     assert_eq!(names, ["up__echo", "up__progress", "up__ask", "up__fail", "up__touch"]);
     let unavailable = &listed["_meta"]["only1mcp/unavailable"];
-    assert_eq!(*unavailable, json!([{"upstream": "bad", "error": "cannot be reached (no connection)"}]));
+    assert_eq!(*unavailable, json!([{"upstream": "bad", "error": "cannot be reached (connection refused)"}]));
     client.ask(2, "tools/list", json!({})).await;
     let third = client.ask(3, "tools/list", json!({})).await;
     let error = third["result"]["_meta"]["only1mcp/unavailable"][0]["error"].as_str().unwrap().to_owned();

@@ -10,15 +10,20 @@ use super::{check_or_write, table};
 use crate::pages::fields;
 use crate::pages::page::root;
 
-const SOURCES: [&str; 8] = [
+const SOURCES: &[&str] = &[
     "node/config/src/node.rs",
     "node/config/src/archive.rs",
     "node/config/src/backup.rs",
+    "node/config/src/children.rs",
     "node/config/src/cluster.rs",
     "node/config/src/console.rs",
     "node/config/src/proxies.rs",
     "node/config/src/recordings.rs",
+    "node/outbound/src/config.rs",
     "storage/keys/src/config.rs",
+    "storage/keys/src/pkcs11/config.rs",
+    "storage/keys/src/vault/config.rs",
+    "storage/secrets/src/config.rs",
 ];
 
 /// Every section, with only its required fields. Deserializing it fills in the real defaults.
@@ -29,6 +34,7 @@ peer: { listen: '127.0.0.1:1' }
 admin: { listen: '127.0.0.1:1', trusted_proxies: {} }
 http: { listen: '127.0.0.1:1', tls: { cert: x, key: x }, trusted_proxies: {} }
 console: {}
+outbound: { proxy: { url: x }, hosts: [{ host: x }] }
 upstreams: { ca: x }
 webhooks: { ca: x }
 witnesses: [{ url: x, key: x }]
@@ -41,7 +47,12 @@ traces: { url: x }
 archive: { url: x }
 backup: { to: x, keys_file: x, key_table: { to: x, recovery: x } }
 recordings: {}
-keys: { aws_kms: { key_id: x, region: x, fallback: [{ region: x }] } }
+secrets: { aws: {}, vault: { address: x, auth: { approle: { role_id: x, secret_id_file: x }, kubernetes: { role: x } } } }
+children: {}
+keys:
+  aws_kms: { key_id: x, region: x, fallback: [{ region: x }] }
+  vault: { address: x, key: x, auth: { approle: { role_id: x, secret_id_file: x }, kubernetes: { role: x } } }
+  pkcs11: { library: x, pin_file: x, key: x }
 ";
 
 type Structs = BTreeMap<String, Vec<Field>>;
@@ -96,6 +107,7 @@ fn scalar_kind(type_name: &str) -> &'static str {
     match type_name {
         "bool" => "boolean",
         "u16" | "u32" | "u64" | "usize" | "NonZeroU32" => "integer",
+        "String, String" => "mapping",
         "PathBuf" => "path",
         "SocketAddr" => "IP:port",
         _ => "string",

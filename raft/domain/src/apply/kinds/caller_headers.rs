@@ -29,7 +29,7 @@ const RESERVED_PREFIXES: [&str; 4] = ["content-", "mcp-", "x-only1mcp-", "proxy-
 /// Headers that can carry the caller's credential for the gateway.
 const CREDENTIALS: [&str; 3] = ["authorization", "cookie", "x-api-key"];
 
-fn is_reserved(name: &str) -> bool {
+pub(super) fn is_reserved(name: &str) -> bool {
     RESERVED.contains(&name) || RESERVED_PREFIXES.iter().any(|start| name.starts_with(start))
 }
 
@@ -51,7 +51,11 @@ pub(super) fn check(upstream: &Upstream) -> Check {
     let mut names: Vec<String> =
         upstream.headers.iter().map(|header| header.name.to_ascii_lowercase()).collect();
     names.extend(
-        handling.oauth.as_ref().map(|_| "authorization".to_owned()).filter(|name| !names.contains(name)),
+        handling
+            .oauth
+            .as_ref()
+            .map(|oauth| oauth.key.header_name().to_ascii_lowercase())
+            .filter(|name| !names.contains(name)),
     );
     for (field, name) in forwarded.chain(identity) {
         ensure(matches!(upstream.transport, Transport::Http { .. }), field, "needs an upstream with a URL")?;

@@ -1,13 +1,14 @@
 //! Validation and event descriptions of external checkers.
 
 use crate::apply::json::Object;
-use crate::apply::records::{CountBound, Kind, sum, texts};
+use crate::apply::records::{CountBound, Kind, SecretFields, sum, texts};
 use crate::apply::validate::{
     Check, description, distinct, ensure, filled, invalid, list, safe_url, text, url,
 };
 use crate::ids::{RecordId, TenantId};
 use crate::lookup::of_tenant;
 use crate::model::{Checker, CheckerType, KindGroup, KindInfo, Permission, ReplayImpact};
+use crate::secret_reference::HasSecrets as _;
 use crate::state::State;
 use crate::{limits, redact};
 
@@ -24,6 +25,7 @@ impl Kind for Checker {
         );
     /// A checker receives the content of calls.
     const PERMISSION: Permission = Permission::GlobalAdmin;
+    const SECRETS: SecretFields<Self> = Some(Self::secret_fields);
     const BOUND: CountBound = (|_| limits::CHECKERS_PER_TENANT_MAX, "checkers in one tenant");
     const SINCE_LEVEL: u32 = limits::FEATURE_LEVEL_PROTECTION;
 

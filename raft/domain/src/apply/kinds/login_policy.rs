@@ -2,11 +2,12 @@
 
 use crate::apply::json::Object;
 use crate::apply::kinds::role;
-use crate::apply::records::{CountBound, Kind, sum, texts};
+use crate::apply::records::{CountBound, Kind, SecretFields, sum, texts};
 use crate::apply::validate::{Check, distinct, document, ensure, invalid, list, safe_url};
 use crate::ids::{RecordId, RoleId, TenantId};
 use crate::limits;
 use crate::model::{KindGroup, KindInfo, LoginPolicy, Method, Permission, ReplayImpact};
+use crate::secret_reference::HasSecrets as _;
 use crate::state::State;
 
 impl Kind for LoginPolicy {
@@ -17,6 +18,7 @@ impl Kind for LoginPolicy {
         .main("session idle administrator_idle colour mfa_roles mfa_methods")
         .impact(ReplayImpact::Everything);
     const PERMISSION: Permission = Permission::GlobalAdmin;
+    const SECRETS: SecretFields<Self> = Some(Self::secret_fields);
     const BOUND: CountBound = (|_| 1, "login policies in one tenant");
     const SINCE_LEVEL: u32 = limits::FEATURE_LEVEL_PEOPLE;
 

@@ -1,11 +1,12 @@
 //! Validation and event descriptions of senders.
 
 use crate::apply::json::Object;
-use crate::apply::records::{CountBound, Kind, texts};
+use crate::apply::records::{CountBound, Kind, SecretFields, texts};
 use crate::apply::validate::{Check, document, ensure, filled, invalid, safe_url, server, text};
 use crate::ids::{RecordId, TenantId};
 use crate::limits;
 use crate::model::{KindGroup, KindInfo, Permission, ReplayImpact, Sender};
+use crate::secret_reference::HasSecrets as _;
 use crate::state::State;
 
 impl Sender {
@@ -35,6 +36,7 @@ impl Kind for Sender {
         .impact(ReplayImpact::None)
         .not_replayed(KindInfo::NOT_ACCESS);
     const PERMISSION: Permission = Permission::GlobalAdmin;
+    const SECRETS: SecretFields<Self> = Some(Self::secret_fields);
     const BOUND: CountBound = (|_| 2, "senders in one tenant");
     const SINCE_LEVEL: u32 = limits::FEATURE_LEVEL_PEOPLE;
 

@@ -8,7 +8,7 @@ use crate::apply::audit::Report;
 use crate::apply::authority::Required;
 use crate::apply::change::Change;
 use crate::apply::json::Object;
-use crate::apply::records::{CountBound, Kind, WriteMode, sum, texts};
+use crate::apply::records::{CountBound, Kind, SecretFields, WriteMode, sum, texts};
 use crate::apply::singleton_job;
 use crate::apply::validate::{Check, invalid};
 use crate::audit::event_digest;
@@ -18,6 +18,7 @@ use crate::lookup::of_tenant;
 use crate::model::{KindGroup, KindInfo, Permission, ReplayImpact, Sink, SinkType};
 use crate::outcome::Rejection;
 use crate::redact;
+use crate::secret_reference::HasSecrets as _;
 use crate::state::State;
 
 impl Sink {
@@ -43,6 +44,7 @@ impl Kind for Sink {
         .impact(ReplayImpact::None)
         .not_replayed(KindInfo::NOT_ACCESS);
     const PERMISSION: Permission = Permission::GlobalAdmin;
+    const SECRETS: SecretFields<Self> = Some(Self::secret_fields);
     const BOUND: CountBound = (|_| limits::SINKS_PER_TENANT_MAX, "sinks in one tenant");
     const SINCE_LEVEL: u32 = limits::FEATURE_LEVEL_SINKS;
     type Options = ();

@@ -7,7 +7,7 @@ use crate::apply::change::Change;
 use crate::apply::describe::without_query;
 use crate::apply::json::Object;
 use crate::apply::kinds::tenant::{ensure_open, not_found};
-use crate::apply::records::{CountBound, Kind, texts};
+use crate::apply::records::{CountBound, Kind, SecretFields, texts};
 use crate::apply::singleton_job;
 use crate::apply::validate::{Check, at_most, description, distinct, ensure, revision, text, url};
 use crate::audit::Severity;
@@ -16,6 +16,7 @@ use crate::limits;
 use crate::model::{Disabled, JobId, KindGroup, KindInfo, OldKey, Permission, ReplayImpact, Webhook};
 use crate::outcome::Rejection;
 use crate::redact;
+use crate::secret_reference::HasSecrets as _;
 use crate::state::State;
 use crate::time::TimestampMs;
 
@@ -45,6 +46,7 @@ impl Kind for Webhook {
         .impact(ReplayImpact::None)
         .not_replayed(KindInfo::NOT_ACCESS);
     const PERMISSION: Permission = Permission::CostBudgetSet;
+    const SECRETS: SecretFields<Self> = Some(Self::secret_fields);
     const BOUND: CountBound = (|_| limits::WEBHOOKS_PER_TENANT_MAX, "webhooks in one tenant");
 
     type Options = Secret;
@@ -57,8 +59,13 @@ impl Kind for Webhook {
         &self.tenant
     }
 
+    fn since_level(&self) -> u32 {
+        if self.key_reference.is_empty() { 0 } else { limits::FEATURE_LEVEL_INFRASTRUCTURE }
+    }
+
     fn size_bytes(&self) -> usize {
         texts([self.tenant.as_str(), self.id.as_str(), &self.url, &self.description, &self.created_by])
+            .saturating_add(self.key_reference.len())
     }
 
     fn describe(&self, level: u32) -> String {
@@ -108,6 +115,7 @@ impl Kind for Webhook {
             at_most(count, limits::WEBHOOK_OLD_SECRETS_MAX, "old secrets of one webhook that still count")?;
             if secret.keep {
                 new.key = old.key.clone();
+                new.key_reference.clone_from(&old.key_reference);
             }
             new.created_at = old.created_at;
             new.created_by.clone_from(&old.created_by);

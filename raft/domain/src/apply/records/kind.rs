@@ -90,6 +90,8 @@ pub(in crate::apply) trait Kind:
     const SINCE_LEVEL: u32 = 0;
     /// Whether such records can grant or revoke administrator access.
     const GIVES_AUTHORITY: bool = false;
+    /// The fields that take secrets, and so references to them.
+    const SECRETS: super::SecretFields<Self> = None;
 
     /// Write options that are not part of the record.
     type Options: Default;

@@ -9,6 +9,7 @@ mod command;
 mod kind;
 mod read;
 mod references;
+mod secrets;
 mod size;
 mod source;
 mod store;
@@ -22,6 +23,7 @@ pub(in crate::apply) use command::{ChangeVisitor, visit_command};
 pub(in crate::apply) use kind::{CountBound, Key, Kind, Stored};
 pub use read::{KindSummary, NamedRecords};
 pub(super) use references::referrer;
+pub(in crate::apply) use secrets::{SecretFields, with_stand_ins};
 pub(in crate::apply) use size::{
     LINE_BYTES, TEXT_OVERHEAD_BYTES, constraints_bytes, fits_row, networks_bytes, sum, texts,
 };

@@ -65,6 +65,7 @@ mod tests {
             session_key: Secret32([2; 32]),
             next_node: NodeId(1),
             former_nodes: Default::default(),
+            archive_keys: Default::default(),
             epoch: 1,
         };
         State { cluster: Some(cluster), ..State::default() }

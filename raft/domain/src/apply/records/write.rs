@@ -57,6 +57,7 @@ pub(in crate::apply) fn put<T: Kind>(
     let level = change.state.feature_level();
     let report = Report::changed(old.as_ref().map(|old| old.describe(level)), Some(new.describe(level)));
     let report = report.redacted(old.iter().flat_map(|old| new.redacted_changes(old)));
+    let report = super::secrets::report_references(report, &new, level);
     change.put(new.clone());
     let report = new.after_put(change, old.as_ref(), options, report)?;
     escalation::records::check_put(change, &new)?;
@@ -71,7 +72,7 @@ pub(in crate::apply) fn check<T: Kind>(
     old: Option<&T>,
     options: &T::Options,
 ) -> Check {
-    record.check(state, old, options)?;
+    super::with_stand_ins(record, state.feature_level()).check(state, old, options)?;
     call_conditions::check(record.call_conditions())?;
     if state.feature_level() >= T::SIZED_FROM_LEVEL { fits_row(record) } else { Ok(()) }
 }

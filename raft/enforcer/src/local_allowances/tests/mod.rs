@@ -219,6 +219,7 @@ fn first_state() -> State {
             session_key: Secret32([2; 32]),
             next_node: NodeId(9),
             former_nodes: Default::default(),
+            archive_keys: Default::default(),
             epoch: 1,
         }),
         log_time: START,

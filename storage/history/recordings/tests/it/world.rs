@@ -55,6 +55,7 @@ impl World {
             next_node: NodeId(9),
             epoch: 1,
             former_nodes: BTreeMap::new(),
+            archive_keys: Default::default(),
         };
         Arc::new(Self {
             state: Mutex::new(Arc::new(State { cluster: Some(cluster), ..State::default() })),
