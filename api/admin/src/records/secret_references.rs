@@ -83,13 +83,11 @@ fn secrets_of(mut record: Option<AnyRecord>) -> BTreeMap<String, String> {
 fn with_kept_secrets(new: &AnyRecord, stored: &AnyRecord) -> Option<AnyRecord> {
     match (new, stored) {
         (AnyRecord::Upstream(new), AnyRecord::Upstream(stored)) => {
-            if routing_headers(new) != routing_headers(stored) {
+            if !has_same_headers(new, stored) {
                 return None;
             }
             let mut message = m::Upstream::redacted(new);
             message.fill_secrets_from(stored);
-            // Added variables can redirect a process, but other added headers cannot.
-            message.headers.retain(|header| header.value.is_some());
             Upstream::try_from(message).ok().map(AnyRecord::from)
         }
         // A signing key is never sent.
@@ -105,17 +103,20 @@ fn with_kept_secrets(new: &AnyRecord, stored: &AnyRecord) -> Option<AnyRecord> {
     }
 }
 
-/// Returns the headers by which a shared front end may choose another receiver.
-fn routing_headers(upstream: &Upstream) -> Vec<(String, &str)> {
-    let is_routing = |name: &str| {
-        name.ends_with("host")
-            || ["forwarded", "x-forwarded-", "x-original-", "x-rewrite-"]
-                .iter()
-                .any(|start| name.starts_with(start))
+/// A shared front end may choose the receiver by any header, including one that callers supply.
+fn has_same_headers(new: &Upstream, stored: &Upstream) -> bool {
+    let sorted = |upstream: &Upstream| {
+        let mut headers: Vec<_> = upstream
+            .headers
+            .iter()
+            .map(|header| (header.name.to_ascii_lowercase(), header.value.clone()))
+            .collect();
+        headers.sort_by(|a, b| a.0.cmp(&b.0));
+        headers
     };
-    let headers =
-        upstream.headers.iter().map(|header| (header.name.to_ascii_lowercase(), header.value.as_str()));
-    headers.filter(|(name, _)| is_routing(name)).collect()
+    sorted(new) == sorted(stored)
+        && new.handling.forward_headers == stored.handling.forward_headers
+        && new.handling.identity_header == stored.handling.identity_header
 }
 
 /// Returns a stored reference as it was written; `None` for text that must stay hidden.

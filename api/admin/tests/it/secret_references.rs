@@ -199,6 +199,8 @@ async fn only_administrators_add_or_redirect_references() {
         ("mcp.example", "other.example"),
         ("acme/token", "acme/pem"),
         ("{x:", "{y:"),
+        ("{x:", "{X-Backend: other, x:"),
+        ("headers:", "forward_headers: [x-backend], headers:"),
         ("{x:", "{Host: other, x:"),
         ("{x:", "{X-Forwarded-Host: other, x:"),
     ] {

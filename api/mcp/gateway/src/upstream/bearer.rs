@@ -67,8 +67,8 @@ impl Bearer {
             if !insists || !(lacks_scope || rejects_key || status == StatusCode::UNAUTHORIZED) {
                 if let Some(key) = token.filter(|_| is_key) {
                     response.extensions_mut().insert(SentKey {
-                        header: name,
-                        key,
+                        personal: Some((name, key)),
+                        configured: Arc::default(),
                         has_failed: !status.is_success(),
                     });
                 }

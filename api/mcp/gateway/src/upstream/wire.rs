@@ -19,7 +19,7 @@ use crate::cookies::CookieJar;
 use crate::json::{BadMessage, Line, Message, SendState};
 use crate::upstream::bearer::Bearer;
 use crate::upstream::client::host_header;
-use crate::upstream::echoed_key::SentKey;
+use crate::upstream::echoed_key::{SentKey, configured_keys};
 use crate::upstream::redirect::{self, REDIRECTS_MAX};
 use crate::upstream::sse::{MESSAGES, SseEvent, SseParser};
 use crate::upstream::{HttpClient, UpstreamError, UpstreamState};
@@ -40,6 +40,7 @@ pub(crate) struct Wire {
     /// The session is not ended with the connection, because another node may ask for its tasks.
     pub(super) keeps_session: AtomicBool,
     pub(super) secrets: Vec<(HeaderName, HeaderValue)>,
+    configured_keys: Arc<[String]>,
     /// The headers of a POST before and after the upstream has assigned a session, once the version is agreed.
     post_headers: [OnceLock<HeaderMap>; 2],
     pub(crate) state: Arc<UpstreamState>,
@@ -76,6 +77,7 @@ impl Wire {
             client,
             uri,
             secrets: headers,
+            configured_keys: configured_keys(secrets),
             bearer: None,
             cookies: Arc::default(),
             keeps_session: AtomicBool::new(false),
@@ -179,10 +181,19 @@ impl Wire {
     ) -> Result<Response<Incoming>, UpstreamError> {
         let call = request.body().send_state.clone();
         let request = self.with_cookies(request);
-        let response = match &self.bearer {
+        let mut response = match &self.bearer {
             Some(bearer) => Box::pin(bearer.send(&self.client, request, insists)).await?,
             None => self.client.send(request).await?,
         };
+        if !self.configured_keys.is_empty() {
+            let has_failed = !response.status().is_success();
+            let personal = response.extensions_mut().remove::<SentKey>().and_then(|sent| sent.personal);
+            response.extensions_mut().insert(SentKey {
+                personal,
+                configured: self.configured_keys.clone(),
+                has_failed,
+            });
+        }
         let of_call = call.cookies().filter(|_| self.cookies.is_shared());
         let configured =
             self.secrets.iter().find(|(name, _)| *name == HOST).and_then(|(_, host)| host.to_str().ok());
