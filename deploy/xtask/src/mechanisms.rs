@@ -1,8 +1,13 @@
 //! Finds product code that reimplements atomic file writes, backoff or outbound connections. Clippy cannot ban these
 //! calls, because tests and tools use them freely.
 
-/// The files that may rename: the mechanism itself, and log rotation, which replaces no content.
-const MAY_RENAME: [&str; 2] = ["storage/src/atomic_file.rs", "api/delivery/sinks/src/receiver/file.rs"];
+/// The files that may rename: the mechanism itself; log rotation, which replaces no content; and the sandbox directory,
+/// whose files need not survive a crash.
+const MAY_RENAME: [&str; 3] = [
+    "storage/src/atomic_file.rs",
+    "api/protection/sandbox/src/layout.rs",
+    "api/delivery/sinks/src/receiver/file.rs",
+];
 const RENAMES: [&str; 3] = ["fs::rename(", ".persist(", ".persist_noclobber("];
 const CLIENTS: [&str; 4] = ["client::legacy", "hyper_rustls", "reqwest::", "load_native_certs"];
 const DELAYS: [&str; 5] = ["backoff", "delay", "interval", "pause", "wait"];

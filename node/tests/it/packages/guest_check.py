@@ -56,9 +56,8 @@ def check_python_server(key: str, data: Path, main_pid: str, stop: str) -> None:
     cgroup = Path("/sys/fs/cgroup" + sh(f"cut -d: -f3 /proc/{pid}/cgroup"))
     (cgroup / "memory.oom.group").write_text("1")
     expect("a server can use 400 MiB", session.call("py__allocate", processes=2, mib=200), "[0, 0]")
-    expect(
-        "one that uses 2.4 GiB is ended", session.call("py__allocate", processes=4, mib=600), "MEMORY_LOW", exactly=False
-    )
+    refusal = session.call("py__allocate", processes=4, mib=600)
+    expect("one that uses 2.4 GiB is ended", refusal, "NODE_MEMORY_LOW", exactly=False)
     expect("the kernel killed nothing", (cgroup / "memory.events").read_text(), "oom_kill 0", exactly=False)
     expect("the node was not restarted", sh(main_pid), pid)
     sh("only1mcp ctl audit verify")

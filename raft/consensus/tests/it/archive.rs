@@ -8,6 +8,7 @@ use only1mcp_domain::audit::{ChainedEvent, Expired};
 use only1mcp_domain::command::{Command, Secret32, Via};
 use only1mcp_domain::ids::{AuditIndex, NodeId, TenantId};
 use only1mcp_domain::limits::{FEATURE_LEVEL_GROWTH, FEATURE_LEVEL_INFRASTRUCTURE};
+use only1mcp_domain::model::ClockAdjustment;
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_storage::Fault;
 use only1mcp_storage::archive::MemArchive;
@@ -112,6 +113,8 @@ async fn a_state_from_before_a_key_rotation_opens_exactly_its_own_segments() {
     cluster.spender.spend(&mut cluster.world, 12).await;
     wait_until_closed(&cluster.world, 1).await;
     let (all, before) = (files_of_kind(&cluster.world, 1, None), events(&handle).await);
+    let until = TimestampMs(cluster.world.now_ms + (AFTER_DAYS + 2) * DAY_MS);
+    cluster.world.command(1, Command::AdjustClock(ClockAdjustment::Confirm { until }), Via::ApiKey).await;
     cluster.age(AFTER_DAYS + 1).await;
     cluster.wait_until_archived(1).await;
 
@@ -281,11 +284,13 @@ async fn retention_rewrites_archived_segments_and_deletes_the_old_objects_later(
     }
     // Later segments are archived even while deletions fail.
     cluster.archive.content().denies_deletion = true;
+    let handle = cluster.world.handle(1);
+    let earlier = handle.audit_segments().0;
     for _ in 0..12 {
         add_droppable_event(&mut cluster.world).await;
     }
     cluster.age(KEEP_REPLACED_DAYS.max(AFTER_DAYS) + 1).await;
-    cluster.wait_until_archived(1).await;
+    until("a later segment is archived", || handle.history().archived > earlier).await;
     let has = |address| cluster.archive.content().objects.contains_key(address);
     assert!(has(&replaced[0].from));
     cluster.archive.content().denies_deletion = false;
