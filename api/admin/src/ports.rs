@@ -100,6 +100,15 @@ pub enum WriteFailure {
     MembershipRefused { detail: String },
 }
 
+impl WriteFailure {
+    /// The deadline passed while the entry was being encrypted, which waits only for providers of tenants' keys.
+    pub fn key_provider_timeout() -> Self {
+        Self::TenantKey {
+            detail: "the key service did not answer in time, and nothing was changed".to_owned(),
+        }
+    }
+}
+
 impl From<NotEncrypted> for WriteFailure {
     fn from(why: NotEncrypted) -> Self {
         match why {

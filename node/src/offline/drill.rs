@@ -35,7 +35,16 @@ pub(super) async fn run(
     let engine = stores.engine.clone();
     let (_, state) = backup.install(config, stores).await?;
     let restore_time = began.elapsed();
-    Box::pin(tenant_keys::warn_of_locked(config, &state)).await;
+    let unopened = Box::pin(tenant_keys::warn_of_locked(config, &state)).await;
+    if !unopened.refused.is_empty() {
+        bail!(
+            "a restore would leave these tenants locked: {}. Provide the key versions that the backup needs, \
+             or make a new backup (TENANT_KEY_LOCKED)",
+            unopened.refused.join(", ")
+        );
+    }
+    let verdict = if unopened.unchecked.is_empty() { "passed" } else { "incomplete" };
+    let unchecked = [unopened.unchecked, unopened.in_other_regions].concat();
     let archived = verify_archive(config, &StoredHistory::load(&*engine)?).await?;
 
     let manifest = &backup.manifest;
@@ -48,11 +57,11 @@ pub(super) async fn run(
                 "drill": true, "valid": true, "backup": manifest.name(), "cluster_id": manifest.cluster_id,
                 "audit_index": manifest.audit_index, "audit_hash": manifest.audit_hash, "tenants": state.tenants.len(),
                 "personal_keys": persons, "archived_files": archived, "backup_age_seconds": age_seconds,
-                "restore_seconds": restore_time.as_secs_f64(),
+                "restore_seconds": restore_time.as_secs_f64(), "unchecked_tenant_keys": unchecked,
             })
         ),
         Output::Table => println!(
-            "drill passed: backup {} is {age_seconds} s old, and was restored in {:.1} s.\nVerified {} tenants, {} events, \
+            "drill {verdict}: backup {} is {age_seconds} s old, and was restored in {:.1} s.\nVerified {} tenants, {} events, \
              {} personal keys and {archived} files in the archive. Nothing was changed.",
             manifest.name(),
             restore_time.as_secs_f64(),
@@ -60,6 +69,9 @@ pub(super) async fn run(
             manifest.audit_index,
             persons.unwrap_or(0),
         ),
+    }
+    if matches!(output, Output::Table) && !unchecked.is_empty() {
+        println!("The keys of these tenants could not be checked on this host: {}.", unchecked.join(", "));
     }
     Ok(())
 }

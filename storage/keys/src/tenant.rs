@@ -123,6 +123,21 @@ impl TenantKeys {
         Ok(if newest.by == key.by { key.clone() } else { newest })
     }
 
+    /// Whether the configuration names any provider for tenants' keys.
+    pub fn is_configured(&self) -> bool {
+        self.previous.iter().chain([&self.current]).any(|provider| !matches!(provider, Provider::Nobody))
+    }
+
+    /// Fails for a key that [`Self::renewed`] would leave at the previous provider.
+    pub async fn check_renewable(&self, tenant: &TenantId, key: &TenantKey) -> Result<(), KeyError> {
+        if !self.needs_previous(tenant, key).await {
+            return Ok(());
+        }
+        let detail = "only keys.previous opens the tenant's key, and the same name does not move it: \
+                      use --encryption-key with a key of another name";
+        Err(KeyError::Refused { provider: "this node", detail: detail.into() })
+    }
+
     /// Whether only `keys.previous` unwraps a tenant's key.
     pub async fn needs_previous(&self, tenant: &TenantId, key: &TenantKey) -> bool {
         let Some(previous) = &self.previous else { return false };
@@ -171,6 +186,9 @@ mod tests {
         KeyFile::remove_key(&file, &first).unwrap();
         assert_eq!(keys.open(&acme, &again).await.unwrap(), plain);
         assert!(matches!(keys.open(&acme, &wrapped).await, Err(KeyError::Refused { .. })));
+        assert!(
+            keys.is_configured() && !TenantKeys::of(&KeysConfig::default()).await.unwrap().is_configured()
+        );
         assert!(keys.make(&acme, "no-such-key").await.is_err());
         assert!(TenantKeys::of(&KeysConfig::default()).await.unwrap().make(&acme, &second).await.is_err());
     }

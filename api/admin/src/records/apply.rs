@@ -30,7 +30,7 @@ use crate::call::AdminCall;
 use crate::core::Core;
 use crate::error::{self, AdminError};
 use crate::policy::{Lint, checker_warnings, checkers_of_change};
-use crate::ports::{Consistency, DryRun, ProposeError, View, WriteFailure};
+use crate::ports::{Consistency, DryRun, View, WriteFailure};
 use crate::write::Draft;
 use crate::{patterns, wire};
 
@@ -145,7 +145,7 @@ pub(crate) async fn applied_to_copy(
         let sealing = timeout_at(request.call.deadline, request.core.ports.personal.seal_entry(&mut entry));
         let sealed = match sealing.await {
             Ok(sealed) => sealed.map_err(WriteFailure::from),
-            Err(_) => Err(ProposeError::NotReady.into()),
+            Err(_) => Err(WriteFailure::key_provider_timeout()),
         };
         sealed.map_err(|failure| error::proposal(failure, request.draft.command_id))?;
         let dry_run = spawn_blocking(move || state.dry_run(&entry, authorize)).await;

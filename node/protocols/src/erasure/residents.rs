@@ -104,6 +104,10 @@ impl Residents {
         let wanted = &tenant.encryption_key_id;
         tenant.key = match old.and_then(|old| old.key.as_ref().map(|key| (old, key))) {
             Some((old, key)) if *wanted == old.encryption_key_id || wanted.is_empty() => {
+                // An update that changes nothing can only be meant to rewrap the key.
+                if old.data_region == self.region && has_same_settings(old, tenant) {
+                    Box::pin(self.source.check_renewable(&old.id, key)).await?;
+                }
                 Some(self.renewed(old, key).await)
             }
             Some(_) => match self.of(state, &tenant.id).key()? {
@@ -230,6 +234,15 @@ impl Residents {
     ) -> impl Iterator<Item = (&'s Tenant, &'s TenantKey)> + use<'s, '_> {
         let lacks = |id| !self.opened.read().unwrap_or_else(PoisonError::into_inner).contains_key(id);
         self.regional_tenants(state).filter(move |(_, key)| lacks(&key.id))
+    }
+}
+
+fn has_same_settings(old: &Tenant, new: &Tenant) -> bool {
+    *old == Tenant {
+        key: old.key.clone(),
+        created_at: old.created_at,
+        updated_at: old.updated_at,
+        ..new.clone()
     }
 }
 

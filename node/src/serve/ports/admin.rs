@@ -145,7 +145,7 @@ impl ClusterPort for AdminCluster {
             // A key provider may take longer than the caller's deadline.
             match timeout_at(deadline, self.personal.seal_entry(&mut entry)).await {
                 Ok(sealed) => sealed?,
-                Err(_) => return Err(ProposeError::NotReady.into()),
+                Err(_) => return Err(WriteFailure::key_provider_timeout()),
             }
             if self.enforcer.is_disk_low() && !is_allowed_when_disk_low(&entry.command) {
                 return Err(WriteFailure::DiskLow);
@@ -166,7 +166,7 @@ impl ClusterPort for AdminCluster {
         Box::pin(async move {
             match timeout_at(deadline, self.personal.seal_entry(&mut entry)).await {
                 Ok(sealed) => sealed?,
-                Err(_) => return Err(ProposeError::NotReady.into()),
+                Err(_) => return Err(WriteFailure::key_provider_timeout()),
             }
             let signatures = match &entry.command {
                 Command::Change(changes) => changes.list.len().saturating_mul(SIGNATURE_BYTES),

@@ -110,6 +110,8 @@ async fn migrates(from: &Setup, to: &Setup) {
     let moved = during.wrap(&acme, (wrapped.id, &plain), &to.1).await.unwrap();
     assert_eq!(after.open(&acme, &moved).await.unwrap(), plain);
     assert!(during.needs_previous(&acme, &wrapped).await && !during.needs_previous(&acme, &moved).await);
+    assert!(during.check_renewable(&acme, &wrapped).await.unwrap_err().to_string().contains("another name"));
+    during.check_renewable(&acme, &moved).await.unwrap();
     assert_eq!(after.renewed(&acme, &moved).await.unwrap().bytes, moved.bytes);
 }
 

@@ -152,7 +152,7 @@ pub(crate) async fn attempt(dispatcher: &Arc<Dispatcher>, call: &GatewayCall) ->
         dispatcher.pipeline.input_of(&call.as_received(), admitted.handle(), hints, KEPT_ARGUMENTS_BYTES_MAX);
     call.sink.add_origin(Origin::of_call(&admitted, input));
     let sent = SentTo { request: Mutex::default(), state: SendState::tracked() };
-    let end = tokio::select! {
+    let mut end = tokio::select! {
         // Checked first: a closed session closes its connections too, which is not the upstream's failure.
         biased;
         ended = call.flight.ended() => End::Stopped(ended),
@@ -160,6 +160,10 @@ pub(crate) async fn attempt(dispatcher: &Arc<Dispatcher>, call: &GatewayCall) ->
             end.unwrap_or(End::TimedOut { limit: "call_timeout", ms: upstream.call_timeout_ms })
         }
     };
+    if matches!(end, End::Failed(UpstreamError::Closed)) && dispatcher.pool.connector.is_superseded(&upstream)
+    {
+        end = End::Failed(UpstreamError::Superseded);
+    }
     if matches!(end, End::TimedOut { .. })
         && let Some(state) = dispatcher.pool.find_state(&upstream.tenant, &upstream.id)
     {

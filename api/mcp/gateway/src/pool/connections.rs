@@ -67,6 +67,7 @@ impl UpstreamPool {
                 client: shared.client.clone(),
                 config: shared.config.clone(),
                 access: shared.upstream_access.clone(),
+                directory: shared.directory.clone(),
                 tasks: shared.lifecycle.tasks.clone(),
                 stop: shared.lifecycle.stop.clone(),
             },

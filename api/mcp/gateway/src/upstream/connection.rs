@@ -15,7 +15,7 @@ use tokio_util::task::TaskTracker;
 use crate::config::{Config, ms};
 use crate::crypto::random;
 use crate::json::{Line, Message, RawObject, SendState, number, request};
-use crate::ports::UpstreamAccess;
+use crate::ports::{UpstreamAccess, UpstreamDirectory};
 use crate::protocol::{ListKind, Listed, headers};
 use crate::upstream::connection_health::ConnectionHealth;
 use crate::upstream::handshake::{Offers, result_of};
@@ -35,8 +35,16 @@ pub(crate) struct Connector {
     pub(crate) client: HttpClient,
     pub(crate) config: Arc<Config>,
     pub(crate) access: Arc<dyn UpstreamAccess>,
+    pub(crate) directory: Arc<dyn UpstreamDirectory>,
     pub(crate) tasks: TaskTracker,
     pub(crate) stop: CancellationToken,
+}
+
+impl Connector {
+    /// Whether the upstream was changed, disabled or deleted, or one of its secrets was.
+    pub(crate) fn is_superseded(&self, upstream: &Arc<Upstream>) -> bool {
+        self.directory.upstream(&upstream.tenant, &upstream.id).as_ref() != Some(upstream)
+    }
 }
 
 /// Counts a connection as load of its replica, from the start of its handshake.

@@ -36,6 +36,8 @@ pub(crate) enum UpstreamError {
     Closed,
     #[error("closed the connection ({how})")]
     Ended { how: String },
+    #[error("was changed, reset or deleted during the call, or one of its secrets was")]
+    Superseded,
     #[error("ended its session (HTTP {status})")]
     SessionLost { status: u16 },
     #[error("has lost the state of this session; reconnect to start a new one")]
@@ -73,6 +75,7 @@ impl UpstreamError {
             Self::Status { status, .. } => matches!(status, 502..=504),
             Self::BackingOff { .. }
             | Self::Starting
+            | Self::Superseded
             | Self::Unavailable { .. }
             | Self::Redirected { .. }
             | Self::Protocol { .. }

@@ -281,6 +281,7 @@ async fn running_call_survives_a_rotated_secret_but_not_a_revoked_one() {
         };
         let (answer, ()) = tokio::join!(client.call(1, "up__t", json!({})), rotate);
         assert_eq!(answer["result"]["content"] == json!([]), survives, "{answer}");
+        assert_eq!(answer.to_string().contains("one of its secrets"), !survives, "{answer}");
         until("the old connection's end", || *server.deleted.lock().unwrap() > 0).await;
     }
 }

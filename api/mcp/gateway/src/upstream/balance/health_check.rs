@@ -64,7 +64,10 @@ async fn keep_checking(state: Weak<UpstreamState>, replica: Arc<Replica>, connec
         }
         let client = connector.client.for_upstream(&state);
         let wire = Wire::new(client, &replica.url, &state.upstream.headers, state.clone(), 0);
-        let Some(wire) = wire.ok().filter(|_| wanted_at.elapsed() < ms(config.health_check_idle_ms)) else {
+        // Calls and sessions can keep a superseded state alive, with its former secrets.
+        let is_due = wanted_at.elapsed() < ms(config.health_check_idle_ms)
+            && !connector.is_superseded(&state.upstream);
+        let Some(wire) = wire.ok().filter(|_| is_due) else {
             replica.forget();
             break;
         };

@@ -95,6 +95,19 @@ async fn tasks_and_rounds_stay_at_their_replica() {
 }
 
 #[tokio::test]
+async fn checks_end_while_a_superseded_state_is_still_held() {
+    let servers = Server::three();
+    let mut up = over(&servers, "sessions", true);
+    let world = with_quick_checks(up.clone()).await;
+    served_by(&servers, &world.ann().await, "up__who").await;
+    until("a check", || servers[2].count("ping") > 1 && replica_health(&world, 2) == Health::Ok).await;
+    // The change is not announced, so the pool keeps the former state.
+    up.description = "changed".to_owned();
+    *world.fake.upstreams.lock().unwrap() = vec![up.into()];
+    until("the end", || replica_health(&world, 2) == Health::Unknown).await;
+}
+
+#[tokio::test]
 async fn health_becomes_unknown_when_checks_end() {
     let servers = Server::three();
     let world = World::with(1, vec![over(&servers, "sessions", true)], |config| {
