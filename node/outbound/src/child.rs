@@ -4,6 +4,7 @@ use base64::prelude::{BASE64_STANDARD, Engine as _};
 use rustls::pki_types::CertificateDer;
 
 use crate::Settings;
+use crate::pattern::Pattern;
 use crate::reload::Reloaded;
 use crate::settings::variable;
 use crate::tls::Roots;
@@ -33,10 +34,12 @@ impl Settings {
         if all.is_empty() {
             return Vec::new();
         }
-        let mut direct: Vec<_> = self.routes.exceptions.iter().map(|(text, _)| text.as_str()).collect();
-        for local in ["localhost", "127.0.0.1", "::1"] {
-            if !direct.contains(&local) {
-                direct.push(local);
+        let patterns = self.routes.exceptions.iter().flat_map(|(_, pattern)| pattern);
+        let entries: Vec<_> = patterns.flat_map(Pattern::portable_entries).collect();
+        let mut direct = Vec::new();
+        for entry in entries.iter().map(String::as_str).chain(["localhost", "127.0.0.1", "::1"]) {
+            if !direct.contains(&entry) {
+                direct.push(entry);
             }
         }
         // Most programs understand `*` only as the whole value.
@@ -94,6 +97,28 @@ mod tests {
         assert!(plain.contains(&("HTTP_PROXY".into(), "http://p.test:1".into())));
         assert!(!format!("{plain:?} {settings:?}").contains("hush"));
         assert_eq!((settings.proxy_ports(), Settings::default().proxy_variables(true)), (vec![1], vec![]));
+    }
+
+    #[test]
+    fn exceptions_are_translated_for_other_programs() {
+        let translate = |list: &str| {
+            let settings = Settings::from_variables(|name| match name {
+                "ALL_PROXY" => Some("p.test:1".into()),
+                "NO_PROXY" => Some(list.into()),
+                _ => None,
+            });
+            settings.proxy_variables(false).into_iter().find(|(name, _)| name == "NO_PROXY").unwrap().1
+        };
+        for (list, expected) in [
+            ("*.CORP.test corp.test:443 .corp.test https://corp.test./", "corp.test,.corp.test,"),
+            ("a.test:8443 10.0.0.1:81 10.0.0.2/32", "a.test:8443,.a.test:8443,10.0.0.1:81,10.0.0.2,"),
+            ("10.1.* 10.1.2.3/16", "10.1.0.0/16,10.1.0.0-10.1.255.255,"),
+            ("[fd00::1]:443 [fd00::1] fd00:0::1/128", "fd00::1,"),
+            ("fd00::/8 <local> *:80 10.1.*:80 a.test:x a{b.test ..", ""),
+        ] {
+            assert_eq!(translate(list), format!("{expected}localhost,127.0.0.1,::1"), "{list}");
+        }
+        assert_eq!(translate("a.test,*"), "*");
     }
 
     #[test]

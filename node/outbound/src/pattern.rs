@@ -58,6 +58,34 @@ impl Pattern {
         Some(pattern)
     }
 
+    /// Returns this exception as `NO_PROXY` entries for other programs. Each of them ignores the forms that it does not
+    /// know, except httpx, which fails on IPv6 ranges and brackets.
+    pub(crate) fn portable_entries(&self) -> Vec<String> {
+        // httpx never matches a default port.
+        let port = self
+            .port
+            .filter(|port| ![80, 443].contains(port))
+            .map(|port| format!(":{port}"))
+            .unwrap_or_default();
+        let is_plain = |name: &str| {
+            !name.is_empty() && name.chars().all(|c| c.is_ascii_alphanumeric() || "-_.".contains(c))
+        };
+        match &self.hosts {
+            Hosts::All if self.port.is_none() => vec!["*".to_owned()],
+            // Node.js needs the dot to match subdomains; httpx needs the bare name to match the domain itself.
+            Hosts::Domain { name, .. } if is_plain(name) => {
+                vec![format!("{name}{port}"), format!(".{name}{port}")]
+            }
+            Hosts::Network(IpNet::V4(one)) if one.prefix_len() == 32 => vec![format!("{}{port}", one.addr())],
+            Hosts::Network(IpNet::V6(one)) if one.prefix_len() == 128 => vec![one.addr().to_string()],
+            // Node.js reads only the second form.
+            Hosts::Network(IpNet::V4(range)) if self.port.is_none() => {
+                vec![range.trunc().to_string(), format!("{}-{}", range.network(), range.broadcast())]
+            }
+            Hosts::All | Hosts::Unqualified | Hosts::Network(_) | Hosts::Domain { .. } => Vec::new(),
+        }
+    }
+
     pub(crate) fn matches(&self, to: &Destination) -> bool {
         let is_host = match (&self.hosts, &to.host) {
             (Hosts::All, _) => true,
