@@ -3,6 +3,7 @@
 use std::collections::{BTreeSet, VecDeque};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
+use only1mcp_domain::agent::AgentId;
 use only1mcp_domain::decide::CallInput;
 use only1mcp_domain::ids::{RecordId, UpstreamId};
 use only1mcp_domain::model::Upstream;
@@ -163,8 +164,14 @@ fn rename_related(message: &mut RawObject, member: &str, rename: impl Fn(&str) -
     }
 }
 
-/// A task outlives a login, so it belongs to the principal and not to its key.
+/// A task outlives a login, so it belongs to the principal and its agent, or lack of one, and not to a key.
 fn owner(caller: &CallerInfo) -> String {
+    let agent = caller.identity.agent.as_ref().map_or("", AgentId::as_str);
+    format!("agent {} {agent}", owner_before_agents(caller))
+}
+
+/// The owner of the ids that are issued below feature level 31.
+fn owner_before_agents(caller: &CallerInfo) -> String {
     format!("task {} {} {}", caller.tenant, caller.identity.tenant, caller.identity.principal)
 }
 
@@ -227,7 +234,9 @@ impl Dispatcher {
     /// Returns the client's id of a task that the call has made, and lists it in the session.
     pub(crate) fn show_task(&self, call: &GatewayCall, task: &Task) -> Option<String> {
         let task = &Task { owner_since: self.owner_since(&call.caller), ..task.clone() };
-        let shown = self.session_control.token_key()?.encrypt_value(&owner(&call.caller), task)?;
+        let has_agents = call.caller.identity.agent.is_some() || self.cluster.state().records_agents();
+        let bound = if has_agents { owner(&call.caller) } else { owner_before_agents(&call.caller) };
+        let shown = self.session_control.token_key()?.encrypt_value(&bound, task)?;
         if let Some(session) = call.session.as_ref().filter(|_| !call.is_sessionless) {
             session.tasks.add(&shown, task);
             self.store.copy_session(session);
@@ -236,7 +245,9 @@ impl Dispatcher {
     }
 
     pub(super) fn open_task(&self, caller: &CallerInfo, shown: &str) -> Option<Task> {
-        let task: Task = self.session_control.token_key()?.decrypt_value(&owner(caller), shown)?;
+        let key = self.session_control.token_key()?;
+        let open = |bound: String| key.decrypt_value::<Task>(&bound, shown);
+        let task = open(owner(caller)).or_else(|| open(owner_before_agents(caller)))?;
         (task.owner_since.is_none() || task.owner_since == self.owner_since(caller)).then_some(task)
     }
 

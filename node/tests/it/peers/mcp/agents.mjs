@@ -8,8 +8,8 @@ const jwk = await exportJWK(publicKey);
 const issuer = await listen((_, response) => reply(response, 200, { issuer, jwks_uri: `${issuer}/keys`, keys: [jwk] }));
 const names = ['read', 'write'];
 const results = {
-  'initialize': { protocolVersion: OLD, capabilities: { tools: {}, prompts: {}, resources: {} }, serverInfo: { name: 'wiki', version: '1' } },
-  'tools/list': { tools: names.map((name) => ({ name, inputSchema: { type: 'object' } })) },
+  'initialize': { protocolVersion: OLD, capabilities: { tools: {}, prompts: {}, resources: {}, tasks: { requests: { tools: { call: {} } } } }, serverInfo: { name: 'wiki', version: '1' } },
+  'tools/list': { tools: names.map((name) => ({ name, inputSchema: { type: 'object' }, execution: { taskSupport: 'optional' } })) },
   'prompts/list': { prompts: names.map((name) => ({ name })) },
   'resources/list': { resources: names.map((name) => ({ name, uri: `${name}://page` })) },
   'tools/call': { content: [] },
@@ -78,4 +78,22 @@ for (const rows of ['calls WHERE', 'cost_records WHERE total_cost > 0 AND', "aud
 }
 await until(async () => (await own('audit query --kind AccessDenied --where agent=travel')).length === sources.length);
 assert.match(await ctlText('cost report --by agent --tenant agents'), /editor/);
+
+// A task, of an upstream or parked, belongs to its agent, with any token and on any node.
+const task = { taskId: 'one', status: 'working', createdAt: '2026-01-01T00:00:00Z', lastUpdatedAt: '2026-01-01T00:00:00Z', ttl: null };
+Object.assign(results, { 'tools/call': { task }, 'tasks/get': task });
+await own('restriction set review --tools wiki__write --everyone --require-approval --wait');
+/** @type {(node: number, agent: string) => Promise<(method: string, params: object) => Promise<any>>} */
+const open = async (node, agent) => {
+  const key = await redeem({ scope: 'all', act: { sub: agent } });
+  const session = (await post(mcp(node), 'initialize', hello, { key })).headers.get('mcp-session-id');
+  return (method, params) => ask(mcp(node), method, params, { key, session });
+};
+const [creator, later, stranger] = [await open(1, 'editor'), await open(2, 'editor'), await open(1, 'travel')];
+for (const name of names) {
+  const { taskId } = (await creator('tools/call', { name: `wiki__${name}`, task: {} })).task;
+  for (const method of ['get', 'result', 'cancel']) await assert.rejects(stranger(`tasks/${method}`, { taskId }), coded('task_unknown'));
+  assert.deepEqual((await stranger('tasks/list', {})).tasks, []);
+  assert.equal((await later('tasks/get', { taskId })).status, 'working');
+}
 process.exit();
