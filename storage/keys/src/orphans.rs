@@ -7,7 +7,7 @@ use crate::provider::{DedicatedKey, KeyError, KeyProvider};
 use crate::ring::{KeyRing, RingError};
 
 /// Returns a key's id without region and account. The same key may be named in several ways.
-fn id_of(key: &str) -> &str {
+pub(crate) fn id_of(key: &str) -> &str {
     key.rsplit('/').next().unwrap_or(key)
 }
 

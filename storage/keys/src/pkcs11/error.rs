@@ -44,13 +44,28 @@ impl From<Error> for KeyError {
         let detail = format!("C_{function:?} returned {value:?}");
         match (value, function) {
             _ if is_disconnected(value) => unavailable(detail),
-            // Modules disagree on the value for a wrong tag.
-            (_, Function::Decrypt) => wrong(detail),
-            (RvError::GeneralError | RvError::FunctionFailed | RvError::VendorDefined(_), _) => {
+            (RvError::DeviceMemory | RvError::HostMemory | RvError::VendorDefined(_), _) => {
                 unavailable(detail)
             }
+            // Modules disagree on the value for a wrong tag.
+            (_, Function::Decrypt) => wrong(detail),
+            (RvError::GeneralError | RvError::FunctionFailed, _) => unavailable(detail),
             (RvError::MechanismParamInvalid, _) => refused(format!("{detail}: check keys.pkcs11.iv")),
             _ => refused(detail),
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_outage_during_decryption_is_not_taken_for_a_wrong_key() {
+        let is_wrong =
+            |value| matches!(Error::Pkcs11(value, Function::Decrypt).into(), KeyError::Wrong { .. });
+        let values =
+            [RvError::EncryptedDataInvalid, RvError::DeviceMemory, RvError::VendorDefined(0x8000_0001)];
+        assert_eq!(values.map(is_wrong), [true, false, false]);
     }
 }

@@ -6,6 +6,7 @@ use only1mcp_storage::{DataDirectory, EncryptionKeys};
 
 use super::{KeyRing, RingError, not_opened};
 use crate::config::KeysConfig;
+use crate::orphans::id_of;
 use crate::provider::KeyError;
 use crate::source::{Source, source};
 
@@ -43,7 +44,16 @@ impl KeyRing {
         let pending = self.destroying.clone();
         let mut unused =
             self.rewrap(directory, &keys, to.provider.as_ref(), to.recovery.as_deref(), now_ms).await?;
-        let Some(previous) = previous else { return Ok(unused) };
+        let Some(previous) = previous else {
+            Box::pin(self.finish_migration(directory, config)).await.map_err(|error| KeyError::Unavailable {
+                provider: "keys.previous",
+                detail: format!(
+                    "the keys are rewrapped, but generation keys may remain there: try again, or delete them and \
+                     remove keys.previous ({error})"
+                ),
+            })?;
+            return Ok(unused);
+        };
         unused.retain(|key| !pending.contains(key));
         let mut left = Vec::new();
         for key in unused.into_iter().chain(pending) {
@@ -54,6 +64,27 @@ impl KeyRing {
         }
         self.write(directory)?;
         Ok(left)
+    }
+
+    /// Destroys what an interrupted migration left at the previous provider, which may share the current one's service.
+    async fn finish_migration(
+        &mut self,
+        directory: &DataDirectory,
+        config: &KeysConfig,
+    ) -> Result<(), RingError> {
+        let Some(previous) = config.read_previous()? else { return Ok(()) };
+        let Some(previous) = Box::pin(source(&previous)).await? else { return Ok(()) };
+        let mut left = self.list_dedicated_keys(previous.provider.as_ref()).await?;
+        left.retain(|made| {
+            let is_named = self.referenced_keys().any(|named| id_of(named) == id_of(&made.key));
+            self.destroying.contains(&made.key) || (!is_named && made.id <= self.newest_id())
+        });
+        for made in left {
+            let at_ms = previous.provider.destroy(&made.key).await?;
+            self.destroyed_at_ms = self.destroyed_at_ms.max((at_ms > 0).then_some(at_ms));
+            self.write(directory)?;
+        }
+        Ok(())
     }
 
     /// Returns the ring of a backup location, which has no generations, wrapped under the newest key of `to`.

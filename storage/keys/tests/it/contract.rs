@@ -131,6 +131,32 @@ fn key_file(path: &Path) -> Setup {
 }
 
 #[tokio::test]
+async fn repeated_migration_destroys_only_what_an_interrupted_one_left() {
+    let files = tempfile::tempdir().unwrap();
+    let [from, to] = ["a", "b"].map(|name| key_file(&files.path().join(name)).0);
+    let (directory, previous) =
+        (DataDirectory::open(files.path().join("data")).unwrap(), files.path().join("old"));
+    let during = KeysConfig { previous: Some(previous.clone()), ..config(&to) };
+    let old = source(&config(&from)).await.unwrap().unwrap();
+    let new = source(&during).await.unwrap().unwrap();
+    let (mut ring, _) = KeyRing::create(&directory, &*old.provider, &owner(), None, 1).await.unwrap();
+    let generation = Key32::take(&mut [6; 32]);
+    ring.keep_generation(&directory, &*old.provider, (1, &generation), 2).await.unwrap();
+    let keys = ring.open(&*old.provider).await.unwrap();
+    assert_eq!(ring.rewrap(&directory, &keys, &*new.provider, None, 3).await.unwrap().len(), 1);
+
+    assert!(ring.migrate(&directory, &new, &during, 4).await.is_err());
+    for section in [&from, &to] {
+        std::fs::write(&previous, json!({"keys": section}).to_string()).unwrap();
+        ring.migrate(&directory, &new, &during, 4).await.unwrap();
+    }
+    old.provider.reload().unwrap();
+    new.provider.reload().unwrap();
+    assert!(ring.list_dedicated_keys(&*old.provider).await.unwrap().is_empty());
+    assert_eq!(ring.open(&*new.provider).await.unwrap().generations[&1], generation);
+}
+
+#[tokio::test]
 async fn key_files_meet_the_contract() {
     let directory = tempfile::tempdir().unwrap();
     check(&["a", "b"].map(|name| key_file(&directory.path().join(name)))).await;
