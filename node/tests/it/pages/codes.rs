@@ -28,11 +28,26 @@ fn is_upper(text: &str) -> bool {
     text.len() > 3 && text.split('_').all(is_word)
 }
 
-/// Whether the literal belongs to something else: an environment variable, an S3 storage class or a Jira login reason.
+/// Whether the literal belongs to something else: an environment variable, or a code of S3, Jira or Squid.
 fn is_foreign(literal: &Literal<'_>) -> bool {
     let read_by = ["env!(", "env = ", ".env(", "var(", "var_os(", "reason.contains("];
-    let owners = ["ONLY1MCP_", "AWS_", "AZURE_", "KUBERNETES_", "XDG_", "STANDARD_IA"];
+    let owners = [
+        "ONLY1MCP_",
+        "AWS_",
+        "AZURE_",
+        "KUBERNETES_",
+        "XDG_",
+        "STANDARD_IA",
+        "ERR_",
+        "GIT_",
+        "PIP_",
+        "SSL_",
+        "UV_",
+    ];
+    let variables =
+        ["ALL_PROXY", "HTTP_PROXY", "HTTPS_PROXY", "NO_PROXY", "_ENV_PROXY", "_CA_BUNDLE", "_CA_CERTS"];
     owners.iter().any(|owner| literal.text.starts_with(owner))
+        || variables.iter().any(|end| literal.text.ends_with(end))
         || read_by.iter().any(|by| literal.before.ends_with(by))
 }
 
