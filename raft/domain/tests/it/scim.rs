@@ -201,7 +201,7 @@ fn deactivated_user_frees_a_place_and_needs_one_to_return() {
     set_level(&mut older, FEATURE_LEVEL_INFRASTRUCTURE - 1);
     set_level(&mut world, FEATURE_LEVEL_INFRASTRUCTURE);
     assert_eq!([&older, &world].map(|world| world.state.user_count(&acme)), [count, count - 1]);
-    assert_eq!(roles(&world, "eve"), ["auditor"], "the upgrade does not take her for deleted");
+    assert_eq!(roles(&world, "eve"), ["auditor", "developer", "viewer"], "only deletion ends grants");
 
     let mut full = world.state.tenants[&acme].value.clone();
     full.quotas.max_users = Quota::AtMost(count as u64);

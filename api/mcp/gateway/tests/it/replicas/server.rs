@@ -7,7 +7,7 @@ use std::time::Duration;
 use axum::body::Bytes;
 use axum::response::Response;
 use http::request::Parts;
-use only1mcp_domain::model::{Transport, Upstream};
+use only1mcp_domain::model::{SessionMode, Transport, Upstream};
 use only1mcp_gateway::Health;
 use serde_json::{Value, json};
 use tokio::net::TcpSocket;
@@ -161,6 +161,7 @@ pub async fn error_code(client: &Client, tool: &str) -> Value {
 
 /// Creates tasks at one node, and asks for them there and at another one. Only their own server knows them.
 pub async fn assert_tasks_are_found(up: Upstream, is_modern: bool) {
+    let is_shared = up.session_mode == SessionMode::SharedStateless;
     let (world, other) = (World::new(vec![up.clone()]).await, World::with(2, vec![up], |_| {}).await);
     let can = json!({"extensions": {"io.modelcontextprotocol/tasks": {}}});
     for key in ["key-ann", "key-bob", "key-ann-2"] {
@@ -169,7 +170,13 @@ pub async fn assert_tasks_are_found(up: Upstream, is_modern: bool) {
             client.initialize("2025-11-25").await;
         }
         let id = if is_modern {
-            clients[0].ask_sessionless("tools/call", json!({"name": "up__task"}), &can).await["result"]["taskId"].clone()
+            let answer = clients[0].ask_sessionless("tools/call", json!({"name": "up__task"}), &can).await;
+            if is_shared {
+                // On a shared connection, the gateway itself polls the task within the call.
+                assert!(answer["result"]["content"][0]["text"].is_string(), "{answer}");
+                continue;
+            }
+            answer["result"]["taskId"].clone()
         } else {
             clients[0].ask(1, "tools/call", json!({"name": "up__task", "task": {}})).await["result"]["task"]["taskId"].clone()
         };
