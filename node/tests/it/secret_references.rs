@@ -4,9 +4,9 @@ use std::sync::{Arc, Mutex};
 
 use axum::http::{HeaderMap, Method, StatusCode};
 use serde_json::{Value, json};
-use tokio::net::TcpListener;
+use tokio::net::{TcpListener, TcpStream};
 
-use crate::cluster::{Cluster, eventually};
+use crate::cluster::{BINARY, Cluster, eventually};
 use crate::mcp::Client;
 use crate::moto::{Moto, REGION};
 use crate::vault_server::Vault;
@@ -95,6 +95,12 @@ async fn extended_references_follow_vault_and_secrets_manager() {
     std::fs::write(cluster.path("node-1.yaml"), format!("{config}secrets: {section}\n")).unwrap();
     cluster.kill(1);
     cluster.wait_ended(1).await;
+    // `dev` ends with its only node, and its demo server with it.
+    let is_listening = async || TcpStream::connect(("127.0.0.1", BASE_PORT)).await.is_ok();
+    eventually("the demo server has ended", async || !is_listening().await).await;
+    let mut demo = tokio::process::Command::new(BINARY);
+    let _demo = demo.args(["demo", "--port", &BASE_PORT.to_string()]).kill_on_drop(true).spawn().unwrap();
+    eventually("another one listens", is_listening).await;
     cluster.spawn_in(1, &AWS);
     cluster.wait_ready(1).await;
 
@@ -193,9 +199,6 @@ async fn deliveries_wait_for_their_secret(cluster: &Cluster, vault: &Vault) {
     let budget =
         ["budget", "set", "twenty", "--amount", "20calls", "--per-period", "total", "--tenant", "acme"];
     cluster.ctl(1, &budget).await;
-    // This call is not charged, so all twenty that follow fit into the budget.
-    wait_for_answer(&mut cluster.client(1, &cluster.key("admin")).await, "local__who", "is unavailable")
-        .await;
     spend(cluster, 1).await;
     eventually("the webhook shows why it waits", async || {
         delivery(cluster, 1).await.to_string().contains("is unavailable")

@@ -26,7 +26,9 @@ async fn measure(hangs: bool, is_shared: bool, callers: usize) {
         answers
     }));
     let fault = async {
-        until("load", || servers[0].count("tools/call") > 3 * callers).await;
+        while servers[0].count("tools/call") <= callers {
+            sleep(Duration::from_millis(10)).await;
+        }
         let began = Instant::now();
         if hangs {
             servers[0].hangs.send_replace(true);
