@@ -101,7 +101,7 @@ impl Resolver {
                         Err(_) => return,
                     },
                     () = self.wake.notified() => break,
-                    () = sleep_until(next) => break,
+                    () = only1mcp_cluster::idle(sleep_until(next)) => break,
                 }
             }
         }

@@ -128,7 +128,10 @@ async fn administrator_acts_as_pat(office: &mut Office, mailbox: &mut Script) {
     has(mailbox.line().await, &["pat@acme.example", "ticket 4711"]);
     office.gets(&given["key"], "hello").await;
     office
-        .recorded("AccessGranted --principal admin", &[r#""actor":"acme/pat","impersonator":"acme/admin""#])
+        .recorded(
+            "AccessGranted --principal admin",
+            &[r#""actor":"acme/pat""#, r#""impersonator":"acme/admin""#],
+        )
         .await;
     run_as("admin", "8s").await.unwrap();
     office.connect("password").await;
