@@ -14,7 +14,6 @@ use tonic_types::StatusExt as _;
 
 use super::differences::{summary, text, to_json};
 use super::files::{FilesArgs, other_tenants};
-use crate::client::newer_fields::newer_field;
 use crate::client::session::Session;
 use crate::client::write::WriteArgs;
 use crate::error::code;
@@ -126,12 +125,7 @@ pub(super) async fn rehearse(
     document: &Document,
     request: &pb::ApplyRequest,
 ) -> anyhow::Result<pb::ApplyResponse> {
-    let newer = request.records.iter().chain(&request.optional_records).find_map(|wanted| {
-        wanted.record.as_ref()?.kind.as_ref().filter(|record| newer_field(record).is_some())
-    });
-    if let Some(record) = newer {
-        session.require_known_fields(record).await?;
-    }
+    session.require_all_known_fields(request).await?;
     crate::integrations::secret::require_support(session, &request.records).await?;
     let request = pb::ApplyRequest { dry_run: true, ..request.clone() };
     let send = || async { session.records().apply(request.clone()).await };
