@@ -13,4 +13,4 @@ pub use build::Problems;
 pub use comparison::Comparison;
 pub use draft::{Draft, NO_ITEMS, join};
 pub use field::{Control, Field, Input, Scalar};
-pub use record_file::{RecordFile, Secrets, read_record};
+pub use record_file::{RecordFile, Secrets, is_displayable_reference, read_record};

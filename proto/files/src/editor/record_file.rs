@@ -133,7 +133,8 @@ fn escape_all(value: &mut Value) {
     }
 }
 
-pub(super) fn is_displayable_reference(text: &str) -> bool {
+/// Whether the text has a secret reference, and nothing else that could be a secret.
+pub fn is_displayable_reference(text: &str) -> bool {
     Template::parse(text)
         .is_ok_and(|template| template.references().next().is_some() && template.displayable().is_some())
 }

@@ -4,8 +4,7 @@ use std::collections::BTreeSet;
 
 use maud::{Markup, html};
 use only1mcp_design::{Tone, badge, code_block, facts, format};
-use only1mcp_domain::secret_reference::is_reference;
-use only1mcp_files::editor::{Control, Field, Input};
+use only1mcp_files::editor::{Control, Field, Input, is_displayable_reference};
 use only1mcp_files::values::time_ms;
 use only1mcp_text::visible;
 use serde_json::Value;
@@ -159,9 +158,7 @@ impl<'v> Values<'v> {
         let text = value.as_str().map_or_else(|| value.to_string(), str::to_owned);
         html! {
             @match input {
-                Input::Secret if is_reference(&text) => code { (text) },
-                // Not even a placeholder or a fingerprint is printed.
-                Input::Secret => (badge(Tone::Neutral, "Hidden")),
+                Input::Secret => (secret(&text)),
                 Input::Flag | Input::OptionalFlag => (if text == "true" { "Yes" } else { "No" }),
                 Input::Number | Input::Decimal => (format::count(&text)),
                 Input::Usd => { (format::count(&text)) " USD" },
@@ -204,4 +201,22 @@ fn abbreviated(text: &str) -> String {
 
 fn separated(items: impl Iterator<Item = Markup>) -> Markup {
     html! { @for (index, item) in items.enumerate() { @if index > 0 { ", " } (item) } }
+}
+
+/// Not even a placeholder or a fingerprint is printed. A review may pass the text as it was entered.
+fn secret(text: &str) -> Markup {
+    html! { @if is_displayable_reference(text) { code { (text) } } @else { (badge(Tone::Neutral, "Hidden")) } }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn literal_text_beside_a_reference_is_hidden() {
+        assert!(secret("Bearer ${aws:acme/a}").into_string().contains("aws:acme/a"));
+        for text in ["hush", "hush:${aws:acme/a}", "hush${aws:"] {
+            assert!(!secret(text).into_string().contains("hush"), "{text}");
+        }
+    }
 }
