@@ -11,7 +11,6 @@ use only1mcp_domain::secret;
 use only1mcp_domain::secret_reference::is_reference;
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_proto::admin as pb;
-use only1mcp_proto::codec::HIDDEN_SECRET;
 use only1mcp_proto::model as m;
 use pb::record::Kind;
 
@@ -167,9 +166,6 @@ impl RecordContext<'_> {
 
     /// An absent value of a header or variable is that of the stored upstream.
     pub(crate) fn upstream(&self, mut message: m::Upstream) -> Result<Upstream, AdminError> {
-        if let Some(oauth) = &mut message.oauth {
-            oauth.client_secret.take_if(|secret| secret.as_str() == HIDDEN_SECRET);
-        }
         let key = upstreams::key_of(&message)?;
         let stored = self.view.state.upstreams.get(&key).map(|record| &record.value);
         let personal = &self.core.ports.personal;

@@ -10,7 +10,6 @@ use only1mcp_domain::ids::TenantId;
 use only1mcp_domain::limits::FEATURE_LEVEL_INFRASTRUCTURE;
 use only1mcp_domain::model::{AnyRecord, Permission, Upstream};
 use only1mcp_domain::secret_reference::{HasSecrets, Template, is_stored_reference};
-use only1mcp_proto::codec::HIDDEN_SECRET;
 use only1mcp_proto::{admin as pb, log, model as m};
 
 use super::defaults::RecordContext;
@@ -126,7 +125,7 @@ pub(super) fn displayed(stored: &str) -> Option<String> {
 }
 
 /// Returns a decrypted upstream without its literal secrets.
-pub(super) fn with_references(upstream: &Upstream, feature_level: u32) -> m::Upstream {
+pub(super) fn with_references(upstream: &Upstream) -> m::Upstream {
     let mut shown = m::Upstream::redacted(upstream);
     let secrets = secrets_of(Some(upstream.clone().into()));
     let reference = |field: &str| displayed(secrets.get(field)?);
@@ -140,11 +139,7 @@ pub(super) fn with_references(upstream: &Upstream, feature_level: u32) -> m::Ups
             .for_each(|variable| variable.value = reference(&format!("env.{}", variable.name)));
     }
     if let Some(oauth) = &mut shown.oauth {
-        // No other field shows that the client has a secret. An older node would store the marker as its value.
-        let is_marked = feature_level >= FEATURE_LEVEL_INFRASTRUCTURE
-            && secrets.get("oauth.client_secret").is_some_and(|secret| !secret.is_empty());
-        oauth.client_secret =
-            reference("oauth.client_secret").or_else(|| is_marked.then(|| HIDDEN_SECRET.to_owned()));
+        oauth.client_secret = reference("oauth.client_secret");
     }
     if let Some(tls) = &mut shown.tls {
         tls.client_key = reference("tls.client_key");

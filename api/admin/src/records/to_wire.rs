@@ -105,7 +105,7 @@ impl RecordPresenter<'_> {
         }
         let readable = self.core.ports.personal.upstream(state, upstream);
         if self.secrets == Secrets::Hidden {
-            return with_references(readable.as_ref().unwrap_or(upstream), state.feature_level());
+            return with_references(readable.as_ref().unwrap_or(upstream));
         }
         let mut shown = m::Upstream::with_secrets(readable.as_ref().unwrap_or(upstream));
         shown.secrets = None;

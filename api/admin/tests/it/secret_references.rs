@@ -129,29 +129,6 @@ async fn every_secret_field_takes_a_reference() {
 }
 
 #[tokio::test]
-async fn client_secret_of_an_upstream_is_exported_as_a_variable() {
-    let world = world().await;
-    for secret in ["", "hush", "hush-${aws:acme/token}"] {
-        let file = format!(
-            "upstreams: [{{id: web, transport: {{http: 'https://mcp.example'}}, oauth: {{flow: client_credentials, \
-             issuer: 'https://id.example', client_id: a, client_secret: '{secret}'}}}}]"
-        );
-        let name = apply(&world, &world.root_key, &file).await.unwrap().differences.remove(0).name;
-        let request = pb::GetRecordRequest { name, ..Default::default() };
-        let found = world.records(&world.root_key).get_record(request).await.unwrap().into_inner();
-        let record = found.record.unwrap().record;
-        let exported = to_yaml(record.as_slice(), SecretPlaceholder::Variables).unwrap();
-        assert_eq!(exported.contains("${WEB_CLIENT_SECRET}"), !secret.is_empty(), "{exported}");
-        assert!(!exported.contains("hush"), "{exported}");
-
-        let mut unchanged = read("f.yaml", &file, "acme", &NoSources).unwrap().request();
-        unchanged.records[0].record = record;
-        let applied = world.records(&world.root_key).apply(unchanged).await.unwrap().into_inner();
-        assert!(applied.differences.is_empty(), "the marker keeps the stored secret");
-    }
-}
-
-#[tokio::test]
 async fn malformed_and_foreign_references_are_refused() {
     let world = world().await;
     let of_path = |bytes: usize| format!("${{aws:acme/{}}}", "a".repeat(bytes - 5));
