@@ -99,8 +99,8 @@ enum KeysCommand {
     /// this if the previous provider is lost.
     ///
     /// The recovery key cannot unwrap generation keys, so erased personal data stays erased. Once running, the node
-    /// gets the current generation key from another member. If no member has it, restore a backup with `restore
-    /// --key-table` and the key table from `ctl backup keys`.
+    /// gets the current generation key from another member. If no member has it, run `keys restore-generation`
+    /// before you start the node.
     Recover {
         #[command(flatten)]
         node: NodeArgs,
@@ -110,8 +110,8 @@ enum KeysCommand {
     },
     /// Make personal data readable again on a stopped node whose key file is an older copy, from the key table.
     ///
-    /// Needed on one node, and only if `doctor` reports GenerationLocked for all of them. The others then get the key
-    /// from this one. The table must be of the current generation; it may be older than the data.
+    /// Needed on one node, and only if `doctor` reports GenerationLocked for all of them, or all needed `keys recover`.
+    /// The others then get the key from this one. The table must be of the current generation; it may be older than the data.
     RestoreGeneration(locked::RestoreArgs),
     /// Permanently give up the personal data that a stopped node's key file does not open.
     ///
@@ -344,7 +344,7 @@ async fn recover(node: &NodeArgs, private: &Path) -> anyhow::Result<()> {
     if ring.generations() != generations {
         print::progress(
             "personal data becomes readable once another member sends this node the current generation's key; \
-             if no member has it, restore a backup with `restore --key-table`",
+             if no member has it, run `keys restore-generation` before you start the node",
         );
     }
     Ok(())

@@ -2,10 +2,13 @@
 
 use std::collections::BTreeSet;
 use std::path::PathBuf;
+use std::sync::Arc;
 
 use anyhow::ensure;
 use clap::Args;
-use only1mcp_keys::RecoveryKey;
+use only1mcp_consensus::offline::stored_state;
+use only1mcp_keys::{RecoveryKey, generation_check};
+use only1mcp_storage::{DataDirectory, EncryptionKeys, Encryptor, Key32, stores};
 
 use super::command::{NodeArgs, configured, directory_of};
 use super::table_context;
@@ -44,19 +47,33 @@ pub(super) async fn restore(args: &RestoreArgs) -> anyhow::Result<()> {
     let (config, directory, mut ring) = directory_of(&args.node)?;
     let provider = configured(&config).await?.provider;
     // Another node's key file must not receive the key.
-    ring.open_available(provider.as_ref()).await?;
+    let opened = ring.open_available(provider.as_ref()).await?;
     let table = KeyTable::read(&args.key_table)?;
     let (generation, recovery) =
         (table.generation, RecoveryKey::parse(&only1mcp_text::read(&args.private)?)?);
     let key = recovery.unwrap(&table.wrapped_generation()?, &table_context(generation))?;
     // This also keeps a destroyed generation from returning.
     ensure!(
-        ring.is_key_of(generation, &key),
-        "this node does not store the table's generation {generation}: use the newest table of this cluster (KEY_TABLE_MISMATCH)"
+        ring.is_key_of(generation, &key)
+            || (ring.generations().iter().all(|stored| *stored < generation)
+                && is_current(&directory, opened, (generation, &key))?),
+        "this node does not store the table's generation {generation}: use the newest table of this cluster, or restore a backup with `restore --key-table` (KEY_TABLE_MISMATCH)"
     );
     ring.keep_generation(&directory, provider.as_ref(), (generation, &key), HostClock.now_ms()).await?;
     print(args.output, "restored", &BTreeSet::from([generation]));
     Ok(())
+}
+
+/// Checks a key against the replicated state, because `keys recover` removes lost generations from the ring.
+fn is_current(
+    directory: &DataDirectory,
+    opened: EncryptionKeys,
+    (generation, key): (u32, &Key32),
+) -> anyhow::Result<bool> {
+    let encryptor = Arc::new(Encryptor::with_system_randomness(opened)?);
+    let rows = stores::rows(directory.state(), Some(&encryptor))?;
+    let state = stored_state(&*rows)?;
+    Ok(state.erasure.generation == generation && state.erasure.check == Some(generation_check(key)))
 }
 
 pub(super) async fn discard(args: &DiscardArgs) -> anyhow::Result<()> {

@@ -13,7 +13,7 @@ use only1mcp_domain::State;
 use only1mcp_domain::apply::first_node_of_next_epoch;
 use only1mcp_domain::ids::NodeId;
 use only1mcp_domain::model::NodeRole;
-use only1mcp_storage::{LogPosition, SavedVote, SegmentName, StorageError, StoredFile, stored_files};
+use only1mcp_storage::{Engine, LogPosition, SavedVote, SegmentName, StorageError, StoredFile, stored_files};
 use openraft::EntryPayload;
 
 use crate::convert;
@@ -114,13 +114,22 @@ pub struct StoreSurvey {
     pub lacking: Vec<StoredFile>,
 }
 
+fn load_complete(engine: &dyn Engine) -> Result<rows::Loaded, OfflineError> {
+    if !engine.is_complete()? {
+        return refused("its rows are incomplete: installing a snapshot was interrupted");
+    }
+    Ok(rows::load(engine)?)
+}
+
+/// Reads the state from a stopped node's rows. After a crash, they may be behind its log.
+pub fn stored_state(engine: &dyn Engine) -> Result<State, OfflineError> {
+    Ok(load_complete(engine)?.state)
+}
+
 impl StoreSurvey {
     /// Reads the stores without changing them.
     pub fn of(stores: &Stores) -> Result<Self, OfflineError> {
-        if !stores.engine.is_complete()? {
-            return refused("its rows are incomplete: installing a snapshot was interrupted");
-        }
-        let loaded = rows::load(&*stores.engine)?;
+        let loaded = load_complete(&*stores.engine)?;
         let log = stores.log.state()?;
         let index = |position: Option<LogPosition>| position.map_or(0, |position| position.index);
         let lacking =

@@ -99,3 +99,50 @@ async fn extended_single_node_serves_and_gives_up_personal_data_only_on_request(
     create(&cluster, "bob").await;
     assert!(!doctor_says(&cluster, "GenerationLocked").await && !is_readable(&cluster, 1).await);
 }
+
+#[tokio::test]
+async fn extended_key_table_restores_the_generation_after_recovery() {
+    let mut cluster = Cluster::start_at(BASE_PORT + 450, &["--nodes", "1"], &[]).await;
+    create(&cluster, "ann").await;
+    let [private, public, table, config, keys] =
+        ["recovery.pem", "public.pem", "key-table.json", "node-1.yaml", "keys/node-1.json"]
+            .map(|name| file(&cluster, name));
+    assert!(run(&["keys", "recovery-init", "--private", &private, "--public", &public]).await.0);
+    let save = ["backup", "keys", "--to", &table, "--recovery", &public];
+    cluster.ctl(1, &save).await;
+    let outdated = cluster.log("key-table.json");
+    cluster.ctl(1, &["erasure", "renew"]).await;
+    eventually("the renewal completes", async || cluster.log("node-1.log").contains("GENERATION_DESTROYED"))
+        .await;
+    cluster.ctl(1, &save).await;
+    let current = cluster.log("key-table.json");
+    let with_recovery =
+        cluster.log("node-1.yaml").replace("keys:\n", &format!("keys:\n  recovery: {public}\n"));
+    std::fs::write(&config, with_recovery).unwrap();
+    cluster.kill(1);
+    cluster.restart(1).await;
+    assert!(is_readable(&cluster, 1).await);
+    cluster.end(1).await;
+
+    std::fs::remove_file(&keys).unwrap();
+    assert!(run(&["keys", "init", "--file", &keys]).await.0);
+    assert!(run(&["keys", "recover", "--config", &config, "--private", &private]).await.0);
+    let ring = cluster.log("node-1/key-ring");
+    for (content, is_current) in [(outdated, false), (current, true)] {
+        std::fs::write(&table, content).unwrap();
+        let (done, output) = run(&[
+            "keys",
+            "restore-generation",
+            "--config",
+            &config,
+            "--key-table",
+            &table,
+            "--private",
+            &private,
+        ])
+        .await;
+        assert_eq!((done, cluster.log("node-1/key-ring") != ring), (is_current, is_current), "{output}");
+    }
+    cluster.restart(1).await;
+    assert!(is_readable(&cluster, 1).await);
+}

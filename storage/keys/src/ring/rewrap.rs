@@ -9,7 +9,7 @@ use only1mcp_storage::{DataDirectory, EncryptionKeys, Key32};
 use super::dedicated_keys::{WrappedGeneration, settle_ms};
 use super::{Entry, KeyRing, RingError, not_opened};
 use crate::context::KeyContext;
-use crate::provider::{KeyError, KeyProvider, Purpose};
+use crate::provider::{KeyError, KeyProvider, ProviderKind, Purpose};
 use crate::recovery::RecoveryPublic;
 
 /// Returns a generation's key if `provider` can unwrap it.
@@ -32,6 +32,24 @@ async fn open_generation(
         }
         Err(_) => Ok(None),
     }
+}
+
+/// Fails if a key service still lists the dedicated key that it refuses to use, as under a wrong policy.
+async fn ensure_lost(entry: &Entry, provider: &dyn KeyProvider) -> Result<(), KeyError> {
+    let is_service = matches!(entry.provider, ProviderKind::Vault | ProviderKind::Pkcs11);
+    if entry.own
+        && is_service
+        && entry.provider == provider.kind()
+        && provider.is_gone(&entry.key).await == Ok(false)
+    {
+        let detail = format!(
+            "key {} exists, but does not unwrap its generation: allow this node to use the key, or delete it to give \
+             up the generation",
+            entry.key
+        );
+        return Err(KeyError::Refused { provider: provider.kind().name(), detail });
+    }
+    Ok(())
 }
 
 fn is_new(entry: &Entry, provider: &dyn KeyProvider, now_ms: u64) -> bool {
@@ -65,6 +83,7 @@ impl KeyRing {
             let plain = match entry.plain_in(keys).or(opened.as_ref()) {
                 Some(plain) => plain,
                 None if apart => {
+                    ensure_lost(entry, provider).await?;
                     lost.insert(entry.id);
                     if entry.own {
                         left_over.push(std::mem::take(&mut entry.key));
