@@ -3,8 +3,9 @@
 //!
 //! The wrapped keys are stored in the replicated state, bound to the tenant and to an id of their own.
 
+use std::collections::BTreeMap;
 use std::path::PathBuf;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, PoisonError};
 
 use only1mcp_domain::ids::{SubjectKeyId, TenantId};
 use only1mcp_domain::model::TenantKey;
@@ -25,6 +26,8 @@ pub struct TenantKeys {
     current: Provider,
     /// Unwraps the keys that have not been rewrapped since a change of providers.
     previous: Option<Provider>,
+    /// For each key, the wrapped form that the current provider last opened.
+    confirmed: Arc<Mutex<BTreeMap<SubjectKeyId, Vec<u8>>>>,
 }
 
 #[derive(Clone, Debug)]
@@ -83,7 +86,7 @@ impl TenantKeys {
             Some(previous) => Some(Box::pin(Provider::of(&previous)).await?),
             None => None,
         };
-        Ok(Self { current: Box::pin(Provider::of(keys)).await?, previous })
+        Ok(Self { current: Box::pin(Provider::of(keys)).await?, previous, confirmed: Arc::default() })
     }
 
     /// Creates a key for a tenant, wrapped by `key_id`.
@@ -144,10 +147,19 @@ impl TenantKeys {
         self.current.open(tenant, key).await.is_err() && previous.open(tenant, key).await.is_ok()
     }
 
+    /// Whether `keys.previous` is set, and [`Self::open`] has not yet succeeded without it. Sends no request.
+    pub fn may_need_previous(&self, key: &TenantKey) -> bool {
+        let confirmed = self.confirmed.lock().unwrap_or_else(PoisonError::into_inner);
+        self.previous.is_some() && confirmed.get(&key.id) != Some(&key.bytes)
+    }
+
     /// Unwraps a tenant's key.
     /// Errors: `Wrong` also for the key of another tenant.
     pub async fn open(&self, tenant: &TenantId, key: &TenantKey) -> Result<Key32, KeyError> {
         let opened = self.current.open(tenant, key).await;
+        if opened.is_ok() {
+            self.confirmed.lock().unwrap_or_else(PoisonError::into_inner).insert(key.id, key.bytes.clone());
+        }
         let (Err(error), Some(previous)) = (&opened, &self.previous) else { return opened };
         let opened = previous.open(tenant, key).await.map_err(|other| KeyError::Refused {
             provider: "each provider",

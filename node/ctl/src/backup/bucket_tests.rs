@@ -313,3 +313,19 @@ async fn extended_failed_upload_leaves_no_parts() {
         assert!(left.contains(" 200 ") && !left.contains("<Upload>"), "{left}");
     }
 }
+
+#[tokio::test]
+async fn location_needs_previous_keys_until_it_is_rewrapped() {
+    let root = tempfile::tempdir().unwrap();
+    let [at, old, new, previous] =
+        ["backups", "keys.json", "new.json", "previous.yaml"].map(|name| root.path().join(name));
+    let at = at.to_str().unwrap();
+    assert!(!super::Target::create(at, &keys(root.path())).await.unwrap().needs_previous_keys());
+    KeyFile::create(&new).unwrap();
+    std::fs::write(&previous, serde_json::json!({"keys": {"file": old}}).to_string()).unwrap();
+    let during =
+        Protection::from(KeysConfig { file: Some(new), previous: Some(previous), ..KeysConfig::default() });
+    assert!(super::Target::create(at, &during).await.unwrap().needs_previous_keys());
+    protection::rewrap(at, &during).await.unwrap();
+    assert!(!super::Target::create(at, &during).await.unwrap().needs_previous_keys());
+}

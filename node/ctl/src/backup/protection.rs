@@ -95,6 +95,7 @@ pub fn key_uses(at: &str) -> anyhow::Result<BTreeMap<String, Vec<String>>> {
 pub(super) struct OpenKeys {
     pub(super) encryptor: Arc<Encryptor>,
     ring: KeyRing,
+    pub(super) needs_previous: bool,
 }
 
 /// Opens the keys of a place, or creates them if the place is new.
@@ -122,6 +123,7 @@ pub(super) async fn begin(place: &dyn Place, protection: &Protection) -> anyhow:
             return Ok(Some(OpenKeys {
                 encryptor: Arc::new(Encryptor::with_system_randomness(keys)?),
                 ring,
+                needs_previous: false,
             }));
         }
         // Another first backup has stored its key ring meanwhile: this one uses the same keys.
@@ -174,7 +176,11 @@ pub(super) async fn open(place: &dyn Place, protection: &Protection) -> anyhow::
     if previous.is_some() {
         warn(&format!("only keys.previous opens {location}: run `ctl backup rewrap` (PREVIOUS_KEYS_IN_USE)"));
     }
-    Ok(Some(OpenKeys { encryptor: Arc::new(Encryptor::with_system_randomness(keys)?), ring }))
+    Ok(Some(OpenKeys {
+        encryptor: Arc::new(Encryptor::with_system_randomness(keys)?),
+        ring,
+        needs_previous: previous.is_some(),
+    }))
 }
 
 /// Wraps the keys of a place under the newest key of the provider. Returns the key-encryption keys that it needs now.
@@ -211,6 +217,6 @@ pub(super) fn ensure_unchanged(place: &dyn Place, opened: Option<&KeyRing>) -> a
 impl OpenKeys {
     /// Returns the encryptor, and the key ring for [`ensure_unchanged`].
     pub(super) fn split(opened: Option<Self>) -> (Option<Arc<Encryptor>>, Option<KeyRing>) {
-        opened.map_or((None, None), |Self { encryptor, ring }| (Some(encryptor), Some(ring)))
+        opened.map_or((None, None), |Self { encryptor, ring, .. }| (Some(encryptor), Some(ring)))
     }
 }

@@ -32,6 +32,7 @@ pub struct Target {
     stores: Stores,
     /// The key ring as it was when the place was opened for writing.
     ring: Option<KeyRing>,
+    needs_previous_keys: bool,
 }
 
 struct Stores {
@@ -59,17 +60,15 @@ impl Target {
     /// Errors: `protection` does not fit the backups that are there.
     pub async fn create(at: &str, protection: &Protection) -> anyhow::Result<Self> {
         let place = place::create(at)?;
-        let (keys, ring) = OpenKeys::split(protection::begin(&*place, protection).await?);
-        let stores = Stores::open(&*place, keys.as_ref());
-        Ok(Self { place, stores, ring })
+        let opened = protection::begin(&*place, protection).await?;
+        Ok(Self::with_keys(place, opened))
     }
 
     /// Opens a place for reading. Errors: it holds no backups, or the keys do not open them.
     pub async fn existing(at: &str, protection: &Protection) -> anyhow::Result<Self> {
         let place = place::existing(at)?;
-        let (keys, ring) = OpenKeys::split(protection::open(&*place, protection).await?);
-        let stores = Stores::open(&*place, keys.as_ref());
-        Ok(Self { place, stores, ring })
+        let opened = protection::open(&*place, protection).await?;
+        Ok(Self::with_keys(place, opened))
     }
 
     /// Opens a place to read manifests only. This needs no keys, and does not check seals.
@@ -79,7 +78,19 @@ impl Target {
         if protection::is_encrypted(&*place)? {
             stores.seals = Seals::Unopened;
         }
-        Ok(Self { place, stores, ring: None })
+        Ok(Self { place, stores, ring: None, needs_previous_keys: false })
+    }
+
+    fn with_keys(place: Box<dyn Place>, opened: Option<OpenKeys>) -> Self {
+        let needs_previous_keys = opened.as_ref().is_some_and(|opened| opened.needs_previous);
+        let (keys, ring) = OpenKeys::split(opened);
+        let stores = Stores::open(&*place, keys.as_ref());
+        Self { place, stores, ring, needs_previous_keys }
+    }
+
+    /// Whether only `keys.previous` opened the place.
+    pub fn needs_previous_keys(&self) -> bool {
+        self.needs_previous_keys
     }
 
     pub fn location(&self) -> &str {

@@ -140,6 +140,11 @@ impl PersonalKeys {
         self.residents.locked(&self.handle.state()).count()
     }
 
+    /// Returns the number of this region's tenants whose key may need `keys.previous`.
+    pub fn tenants_on_previous(&self) -> usize {
+        self.residents.on_previous(&self.handle.state()).len()
+    }
+
     /// Returns the key-encryption keys that tenants of this region need, and what each wraps.
     pub fn tenant_wraps(&self) -> BTreeMap<String, Vec<String>> {
         self.residents.wraps(&self.handle.state())

@@ -32,6 +32,7 @@ pub async fn run(keys: Arc<PersonalKeys>) {
     let handle = keys.handle().clone();
     tokio::join!(
         watched(generations::run(handle.clone(), keys.clone())),
+        watched(residents::watch_previous(keys.clone())),
         watched(residents::run(handle, keys))
     );
 }

@@ -24,6 +24,8 @@ use super::keys::{EncryptError, PersonalKeys};
 const CHECK_INTERVAL: Duration = Duration::from_millis(500);
 /// How long a change of a tenant waits for the optional rewrapping of its key.
 const RENEW_TIMEOUT: Duration = Duration::from_secs(2);
+/// How often keys that may need `keys.previous` are tried again.
+const PREVIOUS_INTERVAL: Duration = Duration::from_secs(60);
 /// The delays after provider failures.
 const BACKOFF: Backoff = Backoff::new(Duration::from_secs(1), Duration::from_secs(60));
 /// Field names in an upstream's encrypted secrets. The first field holds the upstream's id, the others one value each.
@@ -227,6 +229,11 @@ impl Residents {
         regional_tenants.filter_map(|tenant| Some((tenant, tenant.key.as_ref()?)))
     }
 
+    /// Returns the tenants of this region whose key may need `keys.previous`.
+    pub fn on_previous<'s>(&self, state: &'s State) -> Vec<(&'s Tenant, &'s TenantKey)> {
+        self.regional_tenants(state).filter(|(_, key)| self.source.may_need_previous(key)).collect()
+    }
+
     /// Returns the tenants of this region whose key this node does not have yet.
     pub fn locked<'s>(
         &self,
@@ -279,6 +286,20 @@ pub async fn run(handle: Handle, keys: Arc<PersonalKeys>) {
             }
         }
         sleep(CHECK_INTERVAL).await;
+    }
+}
+
+/// Finds out which tenants no longer need `keys.previous`, and logs the others, until the node stops.
+pub async fn watch_previous(keys: Arc<PersonalKeys>) {
+    let residents = keys.residents();
+    loop {
+        sleep(PREVIOUS_INTERVAL).await;
+        let state = keys.handle().state();
+        for (tenant, key) in residents.on_previous(&state) {
+            if let Err(error) = residents.source.open(&tenant.id, key).await {
+                tracing::warn!(code = "PREVIOUS_KEYS_IN_USE", tenant = %tenant.id, %error, "no provider opens the tenant's key");
+            }
+        }
     }
 }
 

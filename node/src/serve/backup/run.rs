@@ -47,6 +47,7 @@ impl Runner {
     pub(super) async fn run(&mut self, status: &mut BackupStatus, progress: &Notify) -> anyhow::Result<()> {
         let (target, backup) = match self.open().await {
             Ok(target) => {
+                self.node.last.set_needs_previous_keys(target.needs_previous_keys());
                 let backup = self.back_up(&target, status, progress).await;
                 (Some(target), backup)
             }

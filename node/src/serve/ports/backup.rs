@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 use bytes::Bytes;
 use futures_util::StreamExt as _;
@@ -26,13 +26,20 @@ pub struct LastBackup {
     at_ms: AtomicU64,
     /// How many manifests this node's last scheduled run could not read. Not persisted.
     unreadable: AtomicU64,
+    /// Whether that run opened its location through `keys.previous`. Not persisted.
+    needs_previous_keys: AtomicBool,
 }
 
 impl LastBackup {
     pub fn read(data_dir: &Path) -> Arc<Self> {
         let file = data_dir.join("last-backup");
         let at_ms = only1mcp_text::read(&file).ok().and_then(|text| text.trim().parse().ok());
-        Arc::new(Self { file, at_ms: AtomicU64::new(at_ms.unwrap_or(0)), unreadable: AtomicU64::new(0) })
+        Arc::new(Self {
+            file,
+            at_ms: AtomicU64::new(at_ms.unwrap_or(0)),
+            unreadable: AtomicU64::new(0),
+            needs_previous_keys: AtomicBool::new(false),
+        })
     }
 
     /// Units: milliseconds since the Unix epoch; 0 for never.
@@ -46,6 +53,14 @@ impl LastBackup {
 
     pub fn set_unreadable(&self, manifests: usize) {
         self.unreadable.store(u64::try_from(manifests).unwrap_or(u64::MAX), Ordering::Relaxed);
+    }
+
+    pub fn needs_previous_keys(&self) -> bool {
+        self.needs_previous_keys.load(Ordering::Relaxed)
+    }
+
+    pub fn set_needs_previous_keys(&self, needs: bool) {
+        self.needs_previous_keys.store(needs, Ordering::Relaxed);
     }
 
     async fn note(&self) {

@@ -189,3 +189,36 @@ async fn extended_all_providers_meet_the_contract() {
         assert_eq!(keys.open(&acme, &renewed).await.unwrap(), plain);
     }
 }
+
+#[tokio::test]
+async fn extended_recovery_keeps_a_generation_that_only_a_policy_denies() {
+    let (vault, root) = (Vault::start(), tempfile::tempdir().unwrap());
+    let (provider, directory) = (service(&vault.keys_section()), DataDirectory::open(root.path()).unwrap());
+    // Like recovered keys, these include no generation.
+    let (mut ring, keys) = KeyRing::create(&directory, &provider, &owner(), None, 1).await.unwrap();
+    ring.keep_generation(&directory, &provider, (1, &Key32::take(&mut [6; 32])), 2).await.unwrap();
+    let policy = r#"
+        path "transit/*" { capabilities = ["list", "read", "update"] }
+        path "transit/decrypt/only1mcp-own-*" { capabilities = ["deny"] }
+    "#;
+    vault.root("PUT", "sys/policies/acl/only1mcp", json!({"policy": policy}));
+    let error = ring.rewrap(&directory, &keys, &provider, None, 3).await.unwrap_err().to_string();
+    assert!(error.contains("allow this node to use the key"), "{error}");
+    assert_eq!(KeyRing::read(&directory).unwrap().unwrap().generations(), [1].into());
+}
+
+#[tokio::test]
+async fn tenant_key_depends_on_previous_until_the_current_provider_opens_it() {
+    let files = tempfile::tempdir().unwrap();
+    let [(from, old_id), (to, new_id)] = ["a", "b"].map(|name| key_file(&files.path().join(name)));
+    let (previous, acme) = (files.path().join("old"), TenantId::new("acme").unwrap());
+    std::fs::write(&previous, json!({"keys": from}).to_string()).unwrap();
+    let before = TenantKeys::of(&config(&from)).await.unwrap();
+    let during = TenantKeys::of(&KeysConfig { previous: Some(previous), ..config(&to) }).await.unwrap();
+    let (plain, old) = before.make(&acme, &old_id).await.unwrap();
+    let moved = during.wrap(&acme, (old.id, &plain), &new_id).await.unwrap();
+    during.open(&acme, &old).await.unwrap();
+    assert!(during.may_need_previous(&old) && !before.may_need_previous(&old));
+    during.open(&acme, &moved).await.unwrap();
+    assert!(during.may_need_previous(&old) && !during.may_need_previous(&moved));
+}

@@ -65,6 +65,20 @@ const BOUNDS: &[Bound] = &[
         advice: "the log names the key: give the node access to it",
     },
     Bound {
+        metric: "tenant_keys_previous",
+        max: 0.0,
+        problem: (Verdict::Soon, "PreviousKeysInUse"),
+        detail: "a tenant's key may still need keys.previous; the log names the tenant (PREVIOUS_KEYS_IN_USE)",
+        advice: "keep keys.previous, and run `ctl tenant update --encryption-key` with a key of another name",
+    },
+    Bound {
+        metric: "backup_keys_previous",
+        max: 0.0,
+        problem: (Verdict::Soon, "PreviousKeysInUse"),
+        detail: "the last scheduled backup needed keys.previous to open its location",
+        advice: "keep keys.previous, and run `ctl backup rewrap`",
+    },
+    Bound {
         metric: "backup_unreadable",
         max: 0.0,
         problem: (Verdict::Soon, "BackupFailing"),
@@ -225,5 +239,21 @@ fn failing(name: &str, metrics: &Metrics, found: &mut Findings) {
         let [kind, tenant, id] = ["kind", "tenant", "id"].map(|label| sample.label(label));
         let advice = format!("`ctl {kind} show {id} --tenant {tenant}` says why");
         found.wrong("DeliveryFailing", &format!("{kind} {tenant}/{id}"), "its events are queued", &advice);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn use_of_previous_keys_warns() {
+        for (metric, value) in [("tenant", 0), ("tenant", 2), ("backup", 0), ("backup", 1)] {
+            let (status, mut found) = (pb::MemberStatus::default(), Findings::new(String::new()));
+            let metrics = Ok(Metrics(format!("only1mcp_{metric}_keys_previous {value}.0\n")));
+            check(&Member { status: &status, metrics, why_not: None }, true, &mut found);
+            let warns = found.in_order().any(|(problem, _)| *problem == (Verdict::Soon, "PreviousKeysInUse"));
+            assert_eq!(warns, value > 0, "{metric}");
+        }
     }
 }

@@ -30,9 +30,17 @@ pub(super) fn write(sources: &Sources, writer: &mut Writer<'_>) -> fmt::Result {
     let help = "Failed runs of the backup schedule since the last successful one";
     writer.gauge("backup_failures", help, None, f64::from(schedule.failures))?;
     // The count of a former holder of the job is outdated.
-    let unreadable = if schedule.node == sources.handle.node().0 { sources.backup.unreadable() } else { 0 };
+    let holds_job = schedule.node == sources.handle.node().0;
+    let unreadable = if holds_job { sources.backup.unreadable() } else { 0 };
     let help = "Backups whose manifest the schedule cannot read";
     writer.gauge("backup_unreadable", help, None, to_f64(unreadable))?;
+    let help = "1 if only the previous key provider opens the location of scheduled backups";
+    writer.gauge(
+        "backup_keys_previous",
+        help,
+        None,
+        f64::from(holds_job && sources.backup.needs_previous_keys()),
+    )?;
     let help = "Age of the newest verified backup whose key table was saved; absent if unknown";
     writer.family("backup_recovery_point_age", help, unit, MetricType::Gauge, |encoder| {
         schedule.age_ms.map_or(Ok(()), |ms| ConstGauge::new(seconds(ms)).encode(encoder))

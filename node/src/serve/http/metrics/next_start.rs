@@ -16,6 +16,13 @@ impl Sources {
             None,
             count_to_f64(self.personal.locked_generations().len()),
         )?;
+        let help = "Tenants of this region whose key may still need the previous key provider";
+        writer.gauge(
+            "tenant_keys_previous",
+            help,
+            None,
+            count_to_f64(self.personal.tenants_on_previous()),
+        )?;
         let status = self.readiness.next_start().lock();
         let help = "1 while this node could not start again";
         writer.gauge("restart_blocked", help, None, f64::from(!status.blocked.is_empty()))?;
