@@ -48,6 +48,7 @@ const SECRET: &[&str] = &[
     ".only1mcp.model.v1.Sink",
     ".only1mcp.model.v1.StdioTransport",
     ".only1mcp.model.v1.UpstreamOauth",
+    ".only1mcp.model.v1.Upstream",
     ".only1mcp.model.v1.UpstreamTls",
     ".only1mcp.peer.v1.FetchGenerationResponse",
     ".only1mcp.peer.v1.ForwardMcpRequest",

@@ -55,6 +55,7 @@ redacted! {
     model::Sender { tenant, id }
     model::Sink { tenant, id }
     model::StdioTransport { env }
+    model::Upstream { tenant, id, transport, session_mode, headers, enabled, oauth, tls }
     model::UpstreamTls { pins }
     model::UpstreamOauth { flow, client_id }
     peer::FetchGenerationResponse { }

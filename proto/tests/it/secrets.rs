@@ -31,6 +31,16 @@ fn debug_of_entries_and_rows_hides_secrets() {
 }
 
 #[test]
+fn debug_of_an_upstream_hides_its_urls() {
+    let url = format!("https://a.test/?key={HIDDEN}");
+    assert_debug_hides_secret(&model::Upstream {
+        replicas: vec![url.clone()],
+        openapi: url,
+        ..Default::default()
+    });
+}
+
+#[test]
 fn debug_of_responses_hides_new_secrets() {
     let hidden = || HIDDEN.to_owned();
     assert_debug_hides_secret(&admin::CreateKeyResponse { key: hidden(), ..Default::default() });

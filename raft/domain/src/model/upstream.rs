@@ -38,7 +38,7 @@ impl std::fmt::Debug for HeaderSecret {
 }
 
 /// Settings for servers that are slow, stateful, need tokens, or do not speak MCP.
-#[derive(Clone, PartialEq, Eq, Debug, Default)]
+#[derive(Clone, PartialEq, Eq, Default)]
 pub struct Handling {
     /// Its sessions hold state, so a new one never replaces one that was used.
     pub stateful: bool,
@@ -58,6 +58,23 @@ pub struct Handling {
     /// What its process may access. `None` for a stdio upstream from before feature level 23, which runs unrestricted.
     pub sandbox: Option<Box<Sandbox>>,
     pub tls: Option<Box<super::UpstreamTls>>,
+}
+
+impl std::fmt::Debug for Handling {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Handling")
+            .field("stateful", &self.stateful)
+            .field("warm", &self.warm)
+            .field("silence_timeout_ms", &self.silence_timeout_ms)
+            .field("oauth", &self.oauth)
+            .field("openapi", &self.redacted_openapi())
+            .field("forward_headers", &self.forward_headers)
+            .field("identity_header", &self.identity_header)
+            .field("replicas", &self.redacted_replicas())
+            .field("sandbox", &self.sandbox)
+            .field("tls", &self.tls)
+            .finish()
+    }
 }
 
 #[derive(Clone, PartialEq, Eq, Debug)]

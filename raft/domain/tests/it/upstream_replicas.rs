@@ -41,3 +41,11 @@ fn replicas_are_redacted_and_count_for_encryption() {
     assert!(record.is_encrypted_in_transit());
     assert!(!replicated(["http://b.test"]).is_encrypted_in_transit());
 }
+
+#[test]
+fn debug_output_redacts_every_url() {
+    let mut record = replicated(["https://b.test/mcp?key=SAMPLEKEY"]);
+    record.handling.openapi = "https://a.test/openapi.json?key=SAMPLEKEY".into();
+    let shown = format!("{record:?}");
+    assert!(shown.contains("b.test") && !shown.contains("SAMPLEKEY"), "{shown}");
+}
