@@ -124,8 +124,8 @@ impl Load {
         let n = self.next.fetch_add(1, SeqCst);
         let params = json!({"name": "llm__ask", "arguments": {"n": n}, "_meta": {"only1mcp/tags": {"n": n.to_string()}}});
         let exchange = client.try_request("tools/call", params).await.ok()?;
-        let is_admitted = exchange.status == 200
-            && matches!(exchange.refusal(), None | Some("upstream_failed" | "upstream_unavailable"));
+        let is_admitted =
+            exchange.status == 200 && matches!(exchange.refusal(), None | Some("upstream_failed"));
         self.admitted.fetch_add(u64::from(is_admitted), SeqCst);
         assert!(n < 3 * CALLS, "most calls are refused: {}", exchange.answer);
         Some(exchange.receipt().is_some())

@@ -343,10 +343,13 @@ pub(crate) fn upstream_failure(error: &UpstreamError, upstream: &str, session: O
             return crate::catalogue::ask_to_log_in(upstream, url, session);
         }
         UpstreamError::TimedOut => (code::TIMED_OUT, "upstream_timeout"),
-        UpstreamError::Unavailable { .. } => (code::UPSTREAM, "upstream_unavailable"),
         UpstreamError::StateLost => (code::UPSTREAM, "upstream_state_lost"),
         _ => (code::UPSTREAM, "upstream_failed"),
     };
-    RpcError::new(number, format!("upstream {upstream} {error}"))
-        .with_data(serde_json::json!({"code": code, "upstream": upstream}))
+    let data = if matches!(error, UpstreamError::Unavailable { .. }) {
+        serde_json::json!({"code": code, "upstream": upstream, "circuit_open": true})
+    } else {
+        serde_json::json!({"code": code, "upstream": upstream})
+    };
+    RpcError::new(number, format!("upstream {upstream} {error}")).with_data(data)
 }

@@ -29,7 +29,9 @@ async fn hung_upstream_fails_fast_and_recovers() {
             servers[0].hangs.send_replace(true);
             time_out(&client, "up__who").await;
             until("the open circuit", || health().is_circuit_open).await;
-            assert_eq!(error_code(&world.ann().await, "up__who").await, "upstream_unavailable");
+            let answer = world.ann().await.call(1, "up__who", json!({})).await;
+            assert_eq!(answer["error"]["data"]["code"], "upstream_failed");
+            assert_eq!(answer["error"]["data"]["circuit_open"], true);
             assert!(matches!(health().health, Health::Failing { .. }));
             assert_eq!(servers[0].count(method), 6);
             servers[0].hangs.send_replace(false);
@@ -52,6 +54,7 @@ async fn failures_of_one_caller_do_not_open_the_circuit() {
     for status in [401, 429, 500, 502, 503, 504].repeat(5) {
         let answer = client.call(1, "up__status", json!({"status": status})).await;
         assert_eq!(answer["error"]["data"]["code"], "upstream_failed");
+        assert!(answer["error"]["data"]["circuit_open"].is_null());
     }
     served_by(&servers, &world.ann().await, "up__who").await;
     assert_eq!(servers[0].count("initialize"), 1);
