@@ -106,7 +106,20 @@ impl Api {
         secrets: &[(HeaderName, HeaderValue)],
     ) -> Box<RawValue> {
         let declared = self.operation(tool).map(|operation| &operation.response_headers);
-        response::result(response, &Selection { declared, reserved: &self.reserved, secrets })
+        response::result(response, &Selection { declared, reserved: &self.reserved, secrets }, None)
+    }
+
+    /// Like [`Self::result`], for a request with credentials. `redact` gets the decoded body, and returns a replacement
+    /// if it finds any. The body of an error is omitted if it cannot be redacted.
+    pub fn redacted_result(
+        &self,
+        tool: &str,
+        response: Response<'_>,
+        secrets: &[(HeaderName, HeaderValue)],
+        redact: &dyn Fn(&str) -> Option<String>,
+    ) -> Box<RawValue> {
+        let declared = self.operation(tool).map(|operation| &operation.response_headers);
+        response::result(response, &Selection { declared, reserved: &self.reserved, secrets }, Some(redact))
     }
 
     fn operation(&self, tool: &str) -> Option<&Operation> {

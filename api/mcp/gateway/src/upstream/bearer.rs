@@ -10,7 +10,7 @@ use only1mcp_domain::model::Flow;
 
 use crate::json::Line;
 use crate::ports::{Challenge, NoToken, TokenRequest, UpstreamAccess};
-use crate::upstream::echoed_key::SentKey;
+use crate::upstream::echoed_key::{RecentTokens, SentKey};
 use crate::upstream::{HttpClient, UpstreamError};
 
 #[derive(Clone)]
@@ -19,11 +19,12 @@ pub(super) struct Bearer {
     request: TokenRequest,
     /// Of the personal key with which the connection began. Unset if its session has state to keep.
     key_revision: Arc<OnceLock<Option<u64>>>,
+    recent: Arc<RecentTokens>,
 }
 
 impl Bearer {
     pub(super) fn new(access: Arc<dyn UpstreamAccess>, request: TokenRequest) -> Self {
-        Self { access, request, key_revision: Arc::default() }
+        Self { access, request, key_revision: Arc::default(), recent: Arc::default() }
     }
 
     /// Whether the person has replaced or removed their key. The connection's session and lists belong to the old one.
@@ -55,6 +56,9 @@ impl Bearer {
                 value.set_sensitive(true);
                 request.headers_mut().insert(&name, value);
             }
+            if let Some(token) = &token {
+                self.recent.record(token);
+            }
             let mut response = client.send(request).await?;
             let challenges =
                 response.headers().get_all(WWW_AUTHENTICATE).iter().filter_map(|value| value.to_str().ok());
@@ -65,13 +69,12 @@ impl Bearer {
             // Many servers reject a key with 403. From an HTTP API, that is also the result of one operation.
             let rejects_key = is_key && status == StatusCode::FORBIDDEN && handling.openapi.is_empty();
             if !insists || !(lacks_scope || rejects_key || status == StatusCode::UNAUTHORIZED) {
-                if let Some(key) = token.filter(|_| is_key) {
-                    response.extensions_mut().insert(SentKey {
-                        personal: Some((name, key)),
-                        configured: Arc::default(),
-                        has_failed: !status.is_success(),
-                    });
-                }
+                response.extensions_mut().insert(SentKey {
+                    token: token.map(|token| (name, token)),
+                    recent: Some(self.recent.clone()),
+                    configured: Arc::default(),
+                    has_failed: !status.is_success(),
+                });
                 return Ok(response);
             }
             token = self.token(Some(Challenge { header, token, lacks_scope, is_repeated })).await?;

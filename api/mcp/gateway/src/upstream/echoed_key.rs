@@ -1,6 +1,7 @@
 //! Removes a request's credentials from an upstream's errors, which reach callers, logs, health details and recordings.
 
-use std::sync::Arc;
+use std::borrow::Cow;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use bytes::Bytes;
 use bytestring::ByteString;
@@ -13,11 +14,33 @@ use serde_json::Value;
 const KEY_BYTES_MIN: usize = 8;
 /// Longer words and numbers count as secrets under any header name.
 const ORDINARY_LENGTH: usize = 15;
+const RECENT_TOKENS_MAX: usize = 4;
+
+/// The last tokens that a connection sent, newest first. An error may arrive on a stream that was opened with another
+/// token than its request, as with HTTP+SSE after a refresh.
+#[derive(Default)]
+pub(super) struct RecentTokens(Mutex<Vec<String>>);
+
+impl RecentTokens {
+    pub(super) fn record(&self, token: &str) {
+        let mut tokens = self.lock();
+        if !tokens.iter().any(|known| known == token) {
+            tokens.insert(0, token.to_owned());
+            tokens.truncate(RECENT_TOKENS_MAX);
+        }
+    }
+
+    fn lock(&self) -> MutexGuard<'_, Vec<String>> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
 
 /// An extension of a response: the credentials that its request carried.
 #[derive(Clone, Default)]
 pub(super) struct SentKey {
-    pub(super) personal: Option<(HeaderName, String)>,
+    /// An OAuth access token or a personal key.
+    pub(super) token: Option<(HeaderName, String)>,
+    pub(super) recent: Option<Arc<RecentTokens>>,
     /// See [`configured_keys`].
     pub(super) configured: Arc<[String]>,
     /// Whether the response's status is an error.
@@ -26,32 +49,46 @@ pub(super) struct SentKey {
 
 impl SentKey {
     pub(super) fn as_secret(&self) -> Option<(HeaderName, HeaderValue)> {
-        let (header, key) = self.personal.as_ref()?;
+        let (header, key) = self.token.as_ref()?;
         Some((header.clone(), key.parse().ok()?))
     }
 
     pub(super) fn redact_body(&self, body: Bytes) -> Bytes {
-        str::from_utf8(&body).ok().and_then(|text| self.redacted(text)).map_or(body, Bytes::from)
+        let redacted = match str::from_utf8(&body) {
+            Ok(text) => self.redacted(text),
+            Err(_) => self.redacted(&String::from_utf8_lossy(&body)),
+        };
+        redacted.map_or(body, Bytes::from)
     }
 
     pub(super) fn redact_event(&self, data: ByteString) -> ByteString {
         self.redacted(&data).map_or(data, ByteString::from)
     }
 
-    fn redacted(&self, text: &str) -> Option<String> {
-        let is_true = |rest: &str| rest.trim_start_matches([':', ' ']).starts_with("true");
-        let is_error =
-            self.has_failed || text.contains("\"error\"") || text.split("\"isError\"").skip(1).any(is_true);
-        if !is_error {
+    /// Returns `None` if there is nothing to remove.
+    pub(super) fn redacted(&self, text: &str) -> Option<String> {
+        if !self.has_failed && !mentions_error(text) {
             return None;
         }
-        let personal = self.personal.iter().map(|(_, key)| key).filter(|key| key.len() >= KEY_BYTES_MIN);
-        let kept = personal.fold(text.to_owned(), |text, key| without(text, key));
-        let redacted = self.configured.iter().fold(kept.clone(), |text, key| without(text, key));
+        let mut tokens = self.recent.as_ref().map(|recent| recent.lock().clone()).unwrap_or_default();
+        tokens.extend(self.token.iter().map(|(_, token)| token.clone()));
+        tokens.retain(|token| token.len() >= KEY_BYTES_MIN);
+        let kept = without(text, &tokens);
         // Not every header is a secret, so a result that merely mentions an error stays whole.
-        let applies = redacted != kept && (self.has_failed || is_failure(text));
-        Some(if applies { redacted } else { kept })
+        let redacted = without(kept.as_deref().unwrap_or(text), &self.configured);
+        redacted.filter(|_| self.has_failed || is_failure(text)).or(kept)
     }
+}
+
+/// Looks for `"error"` and `"isError": true` in one pass, because successful responses are scanned too.
+fn mentions_error(text: &str) -> bool {
+    const END: &str = "rror\"";
+    memchr::memmem::find_iter(text.as_bytes(), END).any(|at| {
+        let (before, after) =
+            (text.get(..at).unwrap_or_default(), text.get(at + END.len()..).unwrap_or_default());
+        before.ends_with("\"e")
+            || (before.ends_with("\"isE") && after.trim_start_matches([':', ' ']).starts_with("true"))
+    })
 }
 
 /// Returns the values of headers and their parts, such as the token after `Bearer`, longest first. Words, dates and
@@ -94,15 +131,28 @@ fn is_failure(text: &str) -> bool {
     }
 }
 
-fn without(text: String, key: &str) -> String {
+/// Returns `None` if `text` contains none of `keys`.
+fn without(text: &str, keys: &[String]) -> Option<String> {
+    let mut text = Cow::Borrowed(text);
+    for form in keys.iter().map(String::as_str).flat_map(encodings) {
+        if text.contains(form.as_str()) {
+            text = Cow::Owned(text.replace(form.as_str(), REDACTED));
+        }
+    }
+    match text {
+        Cow::Owned(text) => Some(text),
+        Cow::Borrowed(_) => None,
+    }
+}
+
+fn encodings(key: &str) -> Vec<String> {
     let in_json = key.replace('\\', "\\\\").replace('"', "\\\"");
     let in_form: String = url::form_urlencoded::byte_serialize(key.as_bytes()).collect();
     let in_url = in_form.replace('+', "%20").replace("%7E", "~");
-    let forms: [&str; 6] =
-        [&in_form, &in_url, &in_url.replace("%2F", "/"), &in_json.replace('/', "\\/"), &in_json, key];
+    let (in_path, escaped) = (in_url.replace("%2F", "/"), in_json.replace('/', "\\/"));
+    let mut forms = vec![in_form, in_url, in_path, escaped, in_json, key.to_owned()];
+    forms.dedup();
     forms
-        .into_iter()
-        .fold(text, |text, form| if text.contains(form) { text.replace(form, REDACTED) } else { text })
 }
 
 #[cfg(test)]
@@ -127,6 +177,17 @@ mod tests {
     }
 
     #[test]
+    fn tokens_sent_after_a_stream_opened_are_removed() {
+        let recent = Arc::new(RecentTokens::default());
+        let sent = SentKey { recent: Some(recent.clone()), ..SentKey::default() };
+        for number in 0..=RECENT_TOKENS_MAX {
+            recent.record(&format!("sample-{number}"));
+        }
+        let shown = sent.redacted(r#"{"error":"sample-0 sample-1"}"#);
+        assert_eq!(shown.as_deref(), Some(r#"{"error":"sample-0 [redacted]"}"#));
+    }
+
+    #[test]
     fn key_is_removed_from_errors() {
         for (key, has_failed, body, is_redacted) in [
             ("sample/1", true, "bad sample/1", true),
@@ -137,7 +198,7 @@ mod tests {
             ("sample/1", false, r#"{"result":{"isError":false,"text":"sample/1"}}"#, false),
         ] {
             let sent = SentKey {
-                personal: Some((http::header::AUTHORIZATION, key.to_owned())),
+                token: Some((http::header::AUTHORIZATION, key.to_owned())),
                 has_failed,
                 ..SentKey::default()
             };

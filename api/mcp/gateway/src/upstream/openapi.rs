@@ -138,17 +138,22 @@ impl ApiLink {
         request.headers_mut().extend(headers);
         // They replace what an argument has set.
         request.headers_mut().extend(HeaderMap::from_iter(wire.secrets.clone()));
-        let response = wire.send_once(request, true).await?;
+        let mut response = wire.send_once(request, true).await?;
         let status = response.status();
         if status == StatusCode::UNAUTHORIZED {
             return Err(status_error(&response));
         }
         let (headers, body_bytes_max) = (response.headers().clone(), wire.message_bytes_max);
         let mut secrets = wire.secrets.clone();
-        secrets.extend(response.extensions().get().and_then(SentKey::as_secret));
+        // The body is redacted after it is decoded, not as it is read.
+        let sent = response.extensions_mut().remove::<SentKey>();
+        secrets.extend(sent.as_ref().and_then(SentKey::as_secret));
         let body = whole_body(response, body_bytes_max).await?;
         send_state.explained(status, &body);
         let response = Response { status, headers: &headers, body: &body, body_bytes_max };
-        Ok(Message::with_result(api.result(&tool, response, &secrets)))
+        Ok(Message::with_result(match sent {
+            Some(sent) => api.redacted_result(&tool, response, &secrets, &|text: &str| sent.redacted(text)),
+            None => api.result(&tool, response, &secrets),
+        }))
     }
 }

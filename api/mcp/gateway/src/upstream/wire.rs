@@ -187,12 +187,8 @@ impl Wire {
         };
         if !self.configured_keys.is_empty() {
             let has_failed = !response.status().is_success();
-            let personal = response.extensions_mut().remove::<SentKey>().and_then(|sent| sent.personal);
-            response.extensions_mut().insert(SentKey {
-                personal,
-                configured: self.configured_keys.clone(),
-                has_failed,
-            });
+            let sent = response.extensions_mut().get_or_insert_default::<SentKey>();
+            (sent.configured, sent.has_failed) = (self.configured_keys.clone(), has_failed);
         }
         let of_call = call.cookies().filter(|_| self.cookies.is_shared());
         let configured =
@@ -234,10 +230,10 @@ impl Wire {
 }
 
 pub(super) async fn whole_body(
-    response: Response<Incoming>,
+    mut response: Response<Incoming>,
     bytes_max: usize,
 ) -> Result<Bytes, UpstreamError> {
-    let sent_key = response.extensions().get::<SentKey>().cloned().map(Box::new);
+    let sent_key = response.extensions_mut().remove::<SentKey>().map(Box::new);
     let body = Limited::new(response.into_body(), bytes_max).collect().await.map_err(|error| {
         if error.is::<http_body_util::LengthLimitError>() {
             UpstreamError::TooLarge { bytes_max }
@@ -302,8 +298,8 @@ pub(crate) struct SseBody {
 }
 
 impl SseBody {
-    pub(crate) fn new(response: Response<Incoming>, bytes_max: usize) -> Self {
-        let sent_key = response.extensions().get::<SentKey>().cloned().map(Box::new);
+    pub(crate) fn new(mut response: Response<Incoming>, bytes_max: usize) -> Self {
+        let sent_key = response.extensions_mut().remove::<SentKey>().map(Box::new);
         Self { sent_key, body: response.into_body(), parser: SseParser::new(bytes_max), bytes_max }
     }
 

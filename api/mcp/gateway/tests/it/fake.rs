@@ -500,7 +500,7 @@ impl UpstreamAccess for Fake {
     }
 
     fn upstream_token(&self, _: TokenRequest) -> BoxFuture<'_, Result<Option<String>, NoToken>> {
-        Box::pin(async { Ok(Some("token".to_owned())) })
+        Box::pin(async { Ok(Some("sample-token".to_owned())) })
     }
 
     fn identity_token(&self, caller: &CallerInfo, _: &Upstream) -> Option<String> {

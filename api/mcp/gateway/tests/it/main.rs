@@ -22,6 +22,7 @@ mod capabilities;
 mod checkers;
 mod client;
 mod cursors;
+mod echoed_tokens;
 mod endless;
 mod eras;
 mod fake;
