@@ -1,6 +1,6 @@
 //! Finds or opens the connection to an upstream.
 
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 
 use foldhash::HashMap;
 use futures_util::FutureExt as _;
@@ -28,6 +28,8 @@ pub(super) struct PoolTable {
     upstream_states: HashMap<UpstreamKey, Arc<UpstreamState>>,
     /// Slots of upstreams in `SharedStateless` mode: one connection per node.
     shared: HashMap<UpstreamKey, Arc<Slot>>,
+    /// Replaced slots, on which calls may still run after the rotation of a secret.
+    draining: Vec<Weak<Slot>>,
     /// Connections left by trials, see `trial.rs`.
     pub(super) trials: HashMap<UpstreamKey, Arc<Slot>>,
 }
@@ -125,6 +127,7 @@ impl UpstreamPool {
                 let slot = Slot::new(state, &self.lifecycle.stop);
                 if let Some(old) = upstreams.shared.insert(upstream_key(upstream), slot.clone()) {
                     old.close_outdated(std::slice::from_ref(upstream));
+                    upstreams.draining.push(Arc::downgrade(&old));
                 }
                 Some(slot)
             }
@@ -243,17 +246,24 @@ impl UpstreamPool {
         let stays = |owner: &TenantId, upstream: &Arc<Upstream>| {
             owner != tenant || current.iter().any(|known| is_same_upstream(known, upstream))
         };
-        let mut upstreams = self.lock();
-        upstreams.upstream_states.retain(|(owner, _), state| stays(owner, &state.upstream));
-        let stays = |(owner, _): &UpstreamKey, slot: &mut Arc<Slot>| {
+        let PoolTable { upstream_states, shared, draining, trials } = &mut *self.lock();
+        upstream_states.retain(|(owner, _), state| stays(owner, &state.upstream));
+        draining.retain(|slot| slot.strong_count() > 0);
+        for slot in draining.iter().filter_map(Weak::upgrade) {
+            if slot.state.upstream.tenant == *tenant {
+                slot.close_unless_rotated(&current);
+            }
+        }
+        let mut stays = |(owner, _): &UpstreamKey, slot: &mut Arc<Slot>| {
             let stays = stays(owner, &slot.state.upstream);
             if !stays {
                 slot.close_outdated(&current);
+                draining.push(Arc::downgrade(slot));
             }
             stays
         };
-        upstreams.shared.retain(stays);
-        upstreams.trials.retain(stays);
+        shared.retain(&mut stays);
+        trials.retain(stays);
     }
 
     /// Returns `None` if this node has not used the upstream.

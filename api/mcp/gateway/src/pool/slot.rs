@@ -338,6 +338,13 @@ impl Slot {
         }
     }
 
+    /// Closes a draining slot if its upstream has since been edited or removed, or has lost a secret.
+    pub(crate) fn close_unless_rotated(&self, current: &[Arc<Upstream>]) {
+        if !current.iter().any(|new| is_rotation(&self.state.upstream, new)) {
+            self.close();
+        }
+    }
+
     pub(crate) fn is_closed(&self) -> bool {
         self.closed.is_cancelled()
     }

@@ -282,6 +282,7 @@ impl Session {
     pub(crate) fn close_outdated_slots(&self, current: &[Arc<only1mcp_domain::model::Upstream>]) {
         let SessionState { slots, draining, .. } = &mut *self.lock();
         draining.retain(|slot| slot.strong_count() > 0);
+        draining.iter().filter_map(Weak::upgrade).for_each(|slot| slot.close_unless_rotated(current));
         slots.retain(|_, slot| {
             let stays = current.contains(&slot.state.upstream);
             if !stays {

@@ -6,7 +6,7 @@ use http::Method;
 use only1mcp_domain::activity::CallOutcome;
 use only1mcp_domain::decide::Reason;
 use only1mcp_domain::ids::{PrincipalId, TenantId};
-use only1mcp_domain::model::{HeaderSecret, Upstream};
+use only1mcp_domain::model::{HeaderSecret, SessionMode, Upstream};
 use only1mcp_domain::outcome::Effect;
 use only1mcp_domain::secret_reference::Template;
 use serde_json::{Value, json};
@@ -243,9 +243,14 @@ async fn changed_upstreams_close_connections_and_announce_new_lists() {
 }
 
 #[tokio::test]
-async fn running_call_survives_a_rotated_secret_but_not_a_revoked_one() {
+async fn extended_running_call_survives_a_rotated_secret_but_not_a_revoked_one() {
     let unresolved = Template::parse("${aws:acme/a}").unwrap().to_stored();
-    for (next, survives) in [("second", true), (unresolved.as_str(), false)] {
+    for (session_mode, values, survives) in [
+        (SessionMode::PerSession, vec!["second", "third"], true),
+        (SessionMode::PerSession, vec![unresolved.as_str()], false),
+        (SessionMode::PerSession, vec!["second", unresolved.as_str()], false),
+        (SessionMode::SharedStateless, vec!["second", unresolved.as_str()], false),
+    ] {
         let (release, released) = tokio::sync::watch::channel(false);
         let server = Scripted::new(move |message: Value| {
             let mut released = released.clone();
@@ -260,6 +265,7 @@ async fn running_call_survives_a_rotated_secret_but_not_a_revoked_one() {
         .await;
         let with = |value: &str| Upstream {
             headers: vec![HeaderSecret { name: "x-secret".into(), value: value.into() }],
+            session_mode,
             ..http("up", server.addr)
         };
         let world = World::new(vec![with("first")]).await;
@@ -270,13 +276,15 @@ async fn running_call_survives_a_rotated_secret_but_not_a_revoked_one() {
                 server.seen.lock().unwrap().iter().any(|(seen, _)| seen["method"] == "tools/call")
             })
             .await;
-            *world.fake.upstreams.lock().unwrap() = vec![with(next).into()];
-            world
-                .fake
-                .effects
-                .send(Effect::UpstreamsChanged { tenant: TenantId::new("acme").unwrap() })
-                .unwrap();
-            assert_eq!(stream.message().await["method"], "notifications/tools/list_changed");
+            for next in values {
+                *world.fake.upstreams.lock().unwrap() = vec![with(next).into()];
+                world
+                    .fake
+                    .effects
+                    .send(Effect::UpstreamsChanged { tenant: TenantId::new("acme").unwrap() })
+                    .unwrap();
+                while stream.message().await["method"] != "notifications/tools/list_changed" {}
+            }
             release.send_replace(survives);
         };
         let (answer, ()) = tokio::join!(client.call(1, "up__t", json!({})), rotate);
