@@ -28,7 +28,7 @@ async fn start(name: &str, args: &[&str], directory: &Path, address: (&str, u16)
     process
 }
 
-/// Leads only to 127.0.0.2, which it also knows as `inside.test`.
+/// Leads only to 127.0.0.2, which it also knows as `inside.test`, and to 127.0.0.1 by the name `loopback.test`.
 pub struct Squid {
     _process: Child,
     directory: TempDir,
@@ -60,13 +60,13 @@ dns_nameservers 127.0.0.1
 udp_incoming_address 127.0.0.1
 auth_param basic program /bin/sh {dir}/password.sh
 acl known proxy_auth REQUIRED
-acl inside dstdomain -n 127.0.0.2 inside.test
+acl inside dstdomain -n 127.0.0.2 inside.test loopback.test
 http_access deny !known
 http_access allow inside
 http_access deny all
 "
         );
-        let hosts = "127.0.0.1 localhost\n127.0.0.2 inside.test\n";
+        let hosts = "127.0.0.1 localhost loopback.test\n127.0.0.2 inside.test\n";
         for (name, text) in
             [("squid.conf", config.as_str()), ("hosts", hosts), ("password.sh", PASSWORD_HELPER)]
         {
@@ -146,7 +146,8 @@ fn write_certificates(directory: &Path) {
     let authority = CertifiedIssuer::self_signed(params, KeyPair::generate().unwrap()).unwrap();
     write("ca", authority.pem());
     for name in ["server", "client", "stranger"] {
-        let params = CertificateParams::new(["127.0.0.2", "inside.test"].map(String::from)).unwrap();
+        let params =
+            CertificateParams::new(["127.0.0.2", "inside.test", "loopback.test"].map(String::from)).unwrap();
         let key = KeyPair::generate().unwrap();
         let certificate =
             if name == "stranger" { params.self_signed(&key) } else { params.signed_by(&key, &authority) };

@@ -1,10 +1,11 @@
-//! A login, sinks and a checker whose servers only Squid can find, and for which nginx demands a client certificate.
+//! Logins, sinks and a checker whose servers only Squid can find. For HTTP, nginx demands a client certificate.
 
 use serde_json::{Value, json};
 use tokio::io::AsyncReadExt as _;
 use tokio::net::TcpListener;
 
-use super::office::{Office, has};
+use super::office::{Office, Script, has};
+use super::slapd::{self, Slapd};
 use crate::cluster::Cluster;
 use crate::http;
 use crate::outbound::peers::{Nginx, PROXY_PASSWORD, Squid};
@@ -40,6 +41,8 @@ async fn extended_logins_sinks_and_checkers_use_the_proxy_and_client_certificate
     let url = format!("https://inside.test:{RECEIVER_PORT}/");
     checker_decides(&office, &url, &tokens["access_token"]).await;
     sinks_deliver(&office.cluster, &url).await;
+    Box::pin(ldap_is_tunneled(&office)).await;
+    Box::pin(smtp_postgres_and_syslog_are_tunneled(&office, &fronts[1].1)).await;
 
     // Squid does not lead to the admin port.
     let (key, proxy) = (office.cluster.root_key(), squid.url());
@@ -77,6 +80,33 @@ async fn checker_decides(office: &Office, url: &str, token: &Value) {
     let rule = json!({"id": "all", "tools": "demo__echo", "checker": "dlp", "places": ["arguments"], "action": "mask"});
     office.apply(json!({"checkers": [checker], "inspection_rules": [rule]})).await;
     office.gets(token, "checked").await;
+}
+
+async fn ldap_is_tunneled(office: &Office) {
+    let directory = Slapd::start().await;
+    for (id, url) in [("starttls", &directory.ldap), ("ldaps", &directory.ldaps)] {
+        let record = json!({
+            "type": "ldap", "id": id, "server": url.replace("127.0.0.1", "loopback.test"),
+            "certificate_authority": directory.authority, "bind_dn": slapd::BIND_DN, "bind_password": slapd::BIND_PASSWORD,
+            "search_base": slapd::PEOPLE, "search_filter": slapd::SEARCH_FILTER,
+            "group_search_base": slapd::GROUPS, "group_search_filter": slapd::GROUP_SEARCH_FILTER,
+        });
+        office.add_provider(record).await.unwrap();
+    }
+}
+
+/// The receivers use the certificate of `nginx`.
+async fn smtp_postgres_and_syslog_are_tunneled(office: &Office, nginx: &Nginx) {
+    let [ca, cert, key] = ["ca", "server", "server-key"].map(|name| nginx.pem(name));
+    let (peers, dir) = (crate::peers::kit(), office.cluster.path("receivers"));
+    let place = json!({"peers": peers, "dir": dir, "tls": {"ca": ca, "cert": cert, "key": key}}).to_string();
+    let mut receivers = Script::start("node", "node/tests/it/peers/sinks/receivers.mjs", &[&place]).await;
+    let records = receivers.line().await.replace("127.0.0.1", "loopback.test");
+    office.apply(serde_json::from_str(&records).unwrap()).await;
+    for sink in ["postgres", "mail", "rsyslog"] {
+        office.ctl(&format!("sink test {sink}")).await;
+    }
+    has(receivers.line().await, &["on-call@example.com", "sink.test", "audit_log"]);
 }
 
 async fn sinks_deliver(cluster: &Cluster, url: &str) {

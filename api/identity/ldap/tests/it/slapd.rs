@@ -62,7 +62,8 @@ impl Slapd {
         let directory = tempfile::tempdir().unwrap();
         let file = |name: &str| directory.path().join(name);
         let (issuer, key) = (new_authority(), KeyPair::generate().unwrap());
-        let own = CertificateParams::new(["127.0.0.1".to_owned()]).unwrap().signed_by(&key, &issuer).unwrap();
+        let names = ["127.0.0.1", "loopback.test"].map(String::from);
+        let own = CertificateParams::new(names).unwrap().signed_by(&key, &issuer).unwrap();
         fs::write(file("certificate.pem"), own.pem()).unwrap();
         fs::write(file("key.pem"), key.serialize_pem()).unwrap();
         fs::write(file("slapd.conf"), change(configuration(directory.path().to_str().unwrap()))).unwrap();
