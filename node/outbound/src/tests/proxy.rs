@@ -26,9 +26,7 @@ async fn plain_http_is_sent_in_absolute_form_with_the_current_password() {
         await_reload().await;
     }
     let (port, heads) = answering("127.0.0.2", &ok("")).await;
-    get(&Outbound::with(client.connector().clone().without_proxy()), &format!("http://127.0.0.2:{port}"))
-        .await
-        .unwrap();
+    get(&client, &format!("http://127.0.0.2:{port}")).await.unwrap();
     assert_eq!(*heads.lock().unwrap(), [format!("GET / HTTP/1.1\r\nhost: 127.0.0.2:{port}\r\n\r\n")]);
 }
 
@@ -40,6 +38,7 @@ async fn a_tunnel_keeps_the_greeting_of_the_server() {
         ["mail.test", "localhost"].map(|host| through(port).is_tunneled(host, 25)),
         [Ok(true), Ok(false)]
     );
+    assert_eq!(through(port).without_proxy().is_tunneled("mail.test", 25), Ok(false));
     assert!(heads.lock().unwrap()[0].starts_with("CONNECT mail.test:25 HTTP/1.1\r\n"));
 }
 
