@@ -10,7 +10,7 @@ use tokio::net::TcpStream;
 use tokio::time::timeout;
 use tokio_rustls::client::TlsStream;
 
-use crate::destination::{Destination, is_public};
+use crate::destination::{Destination, Host, is_public};
 use crate::proxy::{Protocol, Proxy};
 use crate::tls::{TlsClient, TlsClients};
 use crate::{Cause, OutboundError, Settings, TlsOptions, dial};
@@ -40,6 +40,7 @@ pub struct Connector {
     pub(crate) requester: Requester,
     pub(crate) is_public_only: bool,
     is_direct: bool,
+    allows_remote_http: bool,
     tls: Arc<TlsClients>,
     settings: Option<Arc<Settings>>,
 }
@@ -49,7 +50,15 @@ impl Connector {
     /// time to ask a second server.
     pub fn new(timeout: Duration) -> Self {
         let (requester, tls) = (Requester::default(), Arc::new(TlsClients::new(TlsOptions::default())));
-        Self { timeout, requester, is_public_only: false, is_direct: false, tls, settings: None }
+        Self {
+            timeout,
+            requester,
+            is_public_only: false,
+            is_direct: false,
+            allows_remote_http: false,
+            tls,
+            settings: None,
+        }
     }
 
     /// Adds the CAs of `tls`, and replaces the pins and the client certificate.
@@ -65,6 +74,12 @@ impl Connector {
     /// For endpoints that belong to this host, such as those of cloud credentials.
     pub fn without_proxy(self) -> Self {
         Self { is_direct: true, ..self }
+    }
+
+    /// For callers that accept plain HTTP to any host. Others may send secrets over plain HTTP to 127.0.0.0/8 because they
+    /// stay on this host, so those requests bypass the proxy.
+    pub fn allowing_remote_http(self) -> Self {
+        Self { allows_remote_http: true, ..self }
     }
 
     /// For untrusted URLs, which must neither lead into the operator's network nor get its client certificates.
@@ -120,7 +135,14 @@ impl Connector {
         protocol: Protocol,
         to: &Destination,
     ) -> Result<Option<Arc<Proxy>>, Cause> {
-        if self.is_direct { Ok(None) } else { self.settings().routes.choose(protocol, to) }
+        if self.is_direct {
+            return Ok(None);
+        }
+        let routes = &self.settings().routes;
+        let stays_local = protocol == Protocol::Http
+            && matches!(to.host, Host::Ip(ip) if ip.is_loopback())
+            && !(self.allows_remote_http || routes.includes_localhost);
+        Ok(routes.choose(protocol, to)?.filter(|_| !stays_local))
     }
 
     pub(crate) fn tls_client(&self, to: &Destination) -> Result<Arc<TlsClient>, Cause> {

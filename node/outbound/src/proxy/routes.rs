@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use super::Proxy;
-use crate::destination::{Destination, Host};
+use crate::destination::Destination;
 use crate::pattern::Pattern;
 use crate::{Cause, ProxyConfig, SettingsError};
 
@@ -76,10 +76,9 @@ impl Routes {
             return Err(Cause::IsProxy);
         }
         let mut exceptions = self.exceptions.iter().flat_map(|(_, pattern)| pattern);
-        // Callers allow secrets over plain HTTP to any loopback address, because they stay on this host.
-        let is_local = to.host.is_localhost()
-            || (protocol == Protocol::Http && matches!(to.host, Host::Ip(ip) if ip.is_loopback()));
-        if (is_local && !self.includes_localhost) || exceptions.any(|pattern| pattern.matches(to)) {
+        if (to.host.is_localhost() && !self.includes_localhost)
+            || exceptions.any(|pattern| pattern.matches(to))
+        {
             return Ok(None);
         }
         let choice = match protocol {
@@ -133,12 +132,6 @@ mod tests {
         for host in ["localhost", "a.LOCALHOST.", "127.0.0.1", "[::1]", "0"] {
             assert_eq!(port(variables, Https, host), Ok(None));
         }
-    }
-
-    #[test]
-    fn plain_http_to_any_loopback_address_is_direct() {
-        let chosen = [Http, Https].map(|protocol| port("ALL_PROXY=p:1", protocol, "127.0.1.1").unwrap());
-        assert_eq!(chosen, [None, Some(1)]);
     }
 
     #[test]

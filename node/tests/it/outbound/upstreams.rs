@@ -45,7 +45,7 @@ async fn extended_upstreams_work_through_squid_and_with_client_certificates() {
     closed.bind(([127, 0, 0, 2], 0).into()).unwrap();
     for scheme in ["http", "https"] {
         assert_fails(&cluster, &format!("{scheme}://denied.test/mcp"), &[], "the proxy denies access").await;
-        let url = format!("{scheme}://inside.test:{}/mcp", closed.local_addr().unwrap().port());
+        let url = format!("{scheme}://{}/mcp", closed.local_addr().unwrap());
         assert_fails(&cluster, &url, &[], "the proxy cannot reach it").await;
     }
     records_have_their_own_tls(&cluster, &nginx, &secure).await;

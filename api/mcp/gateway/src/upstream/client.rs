@@ -24,7 +24,7 @@ fn upstream_tls(tls: &UpstreamTls) -> Result<TlsOptions, SettingsError> {
 impl HttpClient {
     pub(crate) fn new(handshake_timeout: Duration, authorities: &[CertificateDer<'static>]) -> Self {
         // Ends before the MCP handshake does, so that the error names the step that hangs.
-        let connector = Connector::new(handshake_timeout - handshake_timeout / 10);
+        let connector = Connector::new(handshake_timeout - handshake_timeout / 10).allowing_remote_http();
         Self(Ok(Outbound::with(connector.with_tls(TlsOptions::trusting(authorities)))))
     }
 
