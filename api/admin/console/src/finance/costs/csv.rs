@@ -63,7 +63,7 @@ pub(super) async fn breakdown(visit: &Visit) -> Outcome {
     })
 }
 
-/// The columns are those of `ctl cost export`, with `unpriced` before the last.
+/// The columns are those of `ctl cost export`, with `unpriced` before `basis`.
 pub(super) async fn records(visit: &Visit) -> Outcome {
     let scope = Scope::of_request(visit)?;
     let TimeRange { from_ms, to_ms } = scope.period.range;
@@ -103,23 +103,20 @@ impl Export {
     async fn next_chunk(&mut self) -> Result<Vec<u8>, Status> {
         let mut chunk = Vec::new();
         while chunk.len() < CHUNK_BYTES && !self.has_ended {
-            let unpriced = match self.parts.message().await?.and_then(|part| part.part) {
-                Some(Part::Header(_)) => self.writer.header(&mut chunk).map(|()| "unpriced")?,
+            match self.parts.message().await?.and_then(|part| part.part) {
+                Some(Part::Header(_)) => {
+                    self.writer.header(&mut chunk)?;
+                    insert_field(&mut chunk, "unpriced", &["basis", "agent"]);
+                }
                 Some(Part::Record(record)) => {
                     let Some(record) = self.select(record) else { continue };
-                    self.writer
-                        .record(&mut chunk, &record)
-                        .map(|()| if record.unpriced { "yes" } else { "no" })?
+                    self.writer.record(&mut chunk, &record)?;
+                    let unpriced = if record.unpriced { "yes" } else { "no" };
+                    insert_field(&mut chunk, unpriced, &[&record.basis, &record.agent]);
                 }
-                Some(Part::Footer(_)) => {
-                    self.has_ended = true;
-                    continue;
-                }
+                Some(Part::Footer(_)) => self.has_ended = true,
                 None => return Err(Status::data_loss("the export ended early")),
-            };
-            // The last field is the basis, which has no comma.
-            let last = chunk.split_off(chunk.iter().rposition(|byte| *byte == b',').unwrap_or_default());
-            chunk.extend(format!(",{unpriced}").bytes().chain(last));
+            }
         }
         Ok(chunk)
     }
@@ -133,5 +130,24 @@ impl Export {
             record.cost = PicoUsd(posted).to_string();
         }
         (record.unpriced || !self.unpriced_only).then_some(record)
+    }
+}
+
+/// Adds a field to the last row, before the fields with which that ends.
+fn insert_field(rows: &mut Vec<u8>, value: &str, before: &[&str]) {
+    let fields_bytes: usize = before.iter().map(|field| ",".len() + csv_field(field).len()).sum();
+    let tail = rows.split_off(rows.len().saturating_sub(fields_bytes + "\n".len()));
+    rows.extend(format!(",{value}").bytes().chain(tail));
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn field_is_not_inserted_into_a_quoted_one() {
+        let mut rows = b"team,hold,\"a,b\"\n".to_vec();
+        insert_field(&mut rows, "no", &["hold", "a,b"]);
+        assert_eq!(rows, b"team,no,hold,\"a,b\"\n");
     }
 }
