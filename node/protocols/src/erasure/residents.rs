@@ -8,6 +8,7 @@
 use std::collections::BTreeMap;
 use std::sync::{Arc, PoisonError, RwLock};
 
+use only1mcp_cluster::idle;
 use only1mcp_consensus::Handle;
 use only1mcp_domain::State;
 use only1mcp_domain::backoff::Backoff;
@@ -293,7 +294,7 @@ pub async fn run(handle: Handle, keys: Arc<PersonalKeys>) {
 pub async fn watch_previous(keys: Arc<PersonalKeys>) {
     let residents = keys.residents();
     loop {
-        sleep(PREVIOUS_INTERVAL).await;
+        idle(sleep(PREVIOUS_INTERVAL)).await;
         let state = keys.handle().state();
         for (tenant, key) in residents.on_previous(&state) {
             if let Err(error) = residents.source.open(&tenant.id, key).await {
