@@ -8,7 +8,7 @@ use only1mcp_domain::model::{CallPart, Upstream};
 use tokio::time::{Duration, Instant};
 
 use crate::inspection::inspect_arguments;
-use crate::ports::{Admission, CallRequest, Refused, Route};
+use crate::ports::{Admission, CallRequest, HeldLimits, Refused, Route};
 use crate::{Admitted, Call, CallHandle, NeedsApproval, Pipeline, Protocol, estimate_tokens};
 
 /// An admitted call, and what it was decided on.
@@ -20,6 +20,7 @@ pub struct Accepted<'a> {
     /// The call's deadline.
     pub until: Instant,
     pub hints: Option<Hints>,
+    pub limits: HeldLimits,
 }
 
 /// Why a call was not admitted. The refusal is recorded, and nothing is held.
@@ -37,7 +38,7 @@ impl Pipeline {
         &'a self,
         admission: &impl Admission,
         protocol: &impl Protocol,
-        call: &Call<'a>,
+        call: &Call<'a, '_>,
     ) -> Result<Accepted<'a>, NotAdmitted> {
         let refuse = |reason| self.policy.refuse(call.caller, call.kind, call.item, reason);
         let is_tool = call.kind == ItemKind::Tool;
@@ -46,6 +47,8 @@ impl Pipeline {
             return Err(NotAdmitted::Refused(refuse(Reason::DecoyTool).await));
         }
         let route = call.upstream.and_then(|id| admission.route(call.caller, id, call.item));
+        let is_model = call.kind == ItemKind::Model;
+        let route = route.filter(|route| route.upstream.is_model_provider() == is_model);
         let own_reason = protocol.is_draining().then_some(Reason::Draining);
         let (Some(Route { upstream, compiled }), None) = (route, own_reason) else {
             return Err(NotAdmitted::Refused(refuse(own_reason.unwrap_or(Reason::UpstreamUnknown)).await));
@@ -74,10 +77,18 @@ impl Pipeline {
                 reason = protocol.abandoned() => return Err(NotAdmitted::Abandoned(reason, refuse(reason).await)),
             }
         };
-        let (arguments, argument_digest) = call.arguments_after(inspection.as_deref());
+        let (ref arguments, argument_digest) = call.arguments_after(inspection.as_deref());
         // Read before the decision, so that this admission counts as outdated if the policy changes meanwhile.
         let policy_version = protocol.policy_version();
-        let until = Instant::now() + Duration::from_millis(upstream.call_timeout_ms);
+        let timeout = Duration::from_millis(upstream.call_timeout_ms);
+        let until = Instant::now() + timeout;
+        let model = call.model.map(|demand| {
+            let mut demand = Box::new(demand.clone());
+            // A placeholder can be longer than the text that it masks.
+            let added = arguments.len().saturating_sub(call.arguments.len());
+            demand.input_tokens_max = demand.input_tokens_max.saturating_add(added as u64);
+            demand
+        });
         let request = CallRequest {
             caller: call.caller.clone(),
             kind: call.kind,
@@ -88,14 +99,12 @@ impl Pipeline {
             tags: call.tags.clone(),
             purpose: call.purpose.to_owned(),
             input_bytes: arguments.len() as u64,
-            argument_tokens: self
-                .host
-                .state()
-                .counts_tokens(&call.caller.tenant)
+            argument_tokens: (!is_model && self.host.state().counts_tokens(&call.caller.tenant))
                 .then(|| estimate_tokens(arguments)),
             arguments: arguments.clone(),
             hints,
             inspection: inspection.clone(),
+            model,
             deadline: until,
         };
         // An abandoned call leaves the queue in which it waits, and is recorded as a refusal. INVARIANT: P3
@@ -106,8 +115,10 @@ impl Pipeline {
         match admitted {
             Ok(port) => {
                 port.record_content(CallPart::Arguments, arguments, false);
+                // Time in the queue must not cut a paid answer short.
+                let (limits, until) = if is_model { (port.held_limits(), Instant::now() + timeout) } else { (HeldLimits::default(), until) };
                 let admitted = Admitted::new(self, call, CallHandle { port });
-                Ok(Accepted { admitted, upstream, policy_version, until, hints })
+                Ok(Accepted { admitted, upstream, policy_version, until, hints, limits })
             }
             Err(refused) if matches!(refused.reason, Reason::ApprovalRequired | Reason::ApprovalRefused) => {
                 Err(NotAdmitted::NeedsApproval(Box::new(NeedsApproval { refused, hints, inspection })))

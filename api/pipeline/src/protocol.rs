@@ -9,11 +9,11 @@ use only1mcp_domain::ids::{Digest, UpstreamId};
 use only1mcp_domain::model::{Mask, Tags, Upstream};
 use only1mcp_inspection::{Cause, Schema};
 
-use crate::ports::CallerInfo;
-use crate::{ArgumentChanges, CallInspection, Withheld};
+use crate::ports::{CallerInfo, ModelDemand};
+use crate::{ArgumentChanges, CallInspection, FindProtected, Withheld};
 
-/// A call as it was received.
-pub struct Call<'a> {
+/// A call as it was received. What it borrows for `'body` may be freed once it is sent.
+pub struct Call<'a, 'body> {
     pub caller: &'a Arc<CallerInfo>,
     pub kind: ItemKind,
     /// The name that policy uses.
@@ -23,21 +23,21 @@ pub struct Call<'a> {
     /// `None` if the call names no upstream.
     pub upstream: Option<&'a UpstreamId>,
     /// Shape: JSON, or empty.
-    pub arguments: &'a ByteString,
+    pub arguments: &'body ByteString,
     /// SHA3-256 of `arguments`.
     pub argument_digest: Digest,
     pub tags: &'a Tags,
     /// Empty if none is stated.
     pub purpose: &'a str,
+    /// Set for a request to a model, and for no other call.
+    pub model: Option<&'body ModelDemand>,
 }
 
-impl<'a> Call<'a> {
+impl Call<'_, '_> {
     /// Returns the arguments that are decided on and sent, and their digest.
-    pub fn arguments_after(&self, inspection: Option<&'a CallInspection>) -> (&'a ByteString, Digest) {
-        match inspection.and_then(|inspection| inspection.changed.as_ref()) {
-            Some((arguments, digest)) => (arguments, *digest),
-            None => (self.arguments, self.argument_digest),
-        }
+    pub fn arguments_after(&self, inspection: Option<&CallInspection>) -> (ByteString, Digest) {
+        let changed = inspection.and_then(CallInspection::changed_arguments);
+        changed.unwrap_or_else(|| (self.arguments.clone(), self.argument_digest))
     }
 }
 
@@ -62,6 +62,9 @@ pub trait Protocol: Sync {
 
     /// For a call whose only input is a URI, returns the JSON that is inspected instead of its arguments.
     fn inspected_uri(&self) -> Option<Box<str>>;
+
+    /// Returns what finds the values that rules must not change, in the arguments and in the answer.
+    fn protected_values(&self) -> Option<FindProtected>;
 
     /// For a call that runs with the arguments of its approval, returns [`crate::NeedsApproval::argument_changes`].
     fn earlier_changes(&self) -> Option<&ArgumentChanges>;

@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use only1mcp_domain::decide::Reason;
 use only1mcp_domain::ids::{AuditIndex, CallId, DecisionId, Digest, NodeId, Revision};
 use only1mcp_domain::ledger::AccountKey;
-use only1mcp_domain::model::{Measure, SealMode};
-use only1mcp_domain::price::{Amounts, Meter};
+use only1mcp_domain::model::{Measure, PeriodKind, SealMode};
+use only1mcp_domain::price::{Amounts, Meter, ServiceMode};
 use only1mcp_domain::time::TimestampMs;
 
 /// Proof that a call was recorded, which travels with its answer in `_meta["only1mcp/receipt"]`.
@@ -35,6 +35,14 @@ pub struct Refused {
     pub limit: Option<(AccountKey, TimestampMs)>,
 }
 
+impl Refused {
+    /// Returns when to retry, if the exhausted limit is one per minute.
+    pub fn rate_limit_ends_at(&self) -> Option<TimestampMs> {
+        let (account, end) = self.limit.as_ref().filter(|_| self.reason == Reason::BudgetExceeded)?;
+        (end.since_ms(account.start) <= PeriodKind::Minute.ms_max()).then_some(*end)
+    }
+}
+
 /// What a call used, as far as that is known. An unknown amount costs what was held for it.
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
 pub struct ReportedUsage {
@@ -43,6 +51,8 @@ pub struct ReportedUsage {
     pub model: Option<String>,
     /// Whether token counts were derived from incomplete or contradictory numbers.
     pub estimated: bool,
+    /// The service tier that a model provider reported.
+    pub service: Option<Box<ServiceMode>>,
 }
 
 impl ReportedUsage {

@@ -3,7 +3,7 @@
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 
-use only1mcp_cluster::{Receipt, Refused, ReportedUsage};
+use only1mcp_cluster::{HeldLimits, Receipt, Refused, ReportedUsage};
 use only1mcp_domain::activity::{Admission, CallOutcome, Completion, Record};
 use only1mcp_domain::audit::{DigestKey, Digested};
 use only1mcp_domain::data_access::{DataAccess, SubjectFinder};
@@ -99,6 +99,12 @@ impl Admitted {
     /// Returns how the usage of the call is found in its response, as configured when the call was admitted.
     pub fn metering(&self) -> Option<&Metering> {
         self.metering.as_deref()
+    }
+
+    /// Returns the limits with which a request to a model must be sent.
+    pub fn held_limits(&self) -> HeldLimits {
+        let held = self.held.lock().unwrap_or_else(PoisonError::into_inner);
+        held.plan.priced.request.as_ref().map(|request| request.limits).unwrap_or_default()
     }
 
     pub fn uses_approval(&self) -> bool {

@@ -11,6 +11,7 @@ use only1mcp_domain::cost::Cost;
 use only1mcp_domain::decide::Evidence;
 use only1mcp_domain::ids::{CallId, TenantId};
 use only1mcp_domain::ledger::Charge;
+use only1mcp_domain::model::Measure;
 use only1mcp_domain::tokens::TokenEstimate;
 use tokio::time::Instant;
 
@@ -18,6 +19,7 @@ use crate::call::{CallToAdmit, NotAdmitted};
 use crate::enforcer::Enforcer;
 use crate::local_allowances::{LocalAllowances, Need, QueueGuard, Shortage};
 use crate::needs::{Plan, Terms};
+use crate::priced::Touched;
 
 /// The longest that a call waits for allowances that are lent to other nodes.
 pub(crate) const WAIT_MAX: Duration = Duration::from_secs(5);
@@ -43,8 +45,18 @@ impl Held {
         self.charged = true;
         let Plan { priced, touched, counting, .. } = &mut self.plan;
         let estimated = counting.as_mut().and_then(|counting| counting.settle(used, priced.quote.as_deref()));
-        let used = estimated.as_ref().unwrap_or(used);
+        let adjusted = estimated.or_else(|| priced.settle_request(&admission.tenant, used));
+        let used = adjusted.as_ref().unwrap_or(used);
         let mut charges = priced.taken(&used.amounts).charges(touched);
+        if priced.request.is_some() && !used.amounts.iter().any(|(meter, _)| meter.is_token()) {
+            // A rate limit may have held less than the bounds, and unknown usage is not an overrun.
+            let on_tokens = |one: &&Touched| one.measure == Measure::Tokens;
+            for charge in &mut charges {
+                if touched.iter().filter(on_tokens).any(|one| one.hold.account == charge.account) {
+                    charge.amount -= std::mem::take(&mut charge.beyond);
+                }
+            }
+        }
         if let Some(counting) = counting {
             charges.extend(counting.take_charges());
         }
@@ -94,7 +106,7 @@ impl Enforcer {
             let plan = terms.plan(call, evidence)?;
             Ok((plan.needs(), plan))
         };
-        let (mut holds, mut plan) = self.wait_in_queue(call.id, deadline, plan).await?;
+        let (mut holds, mut plan) = self.wait_in_queue(call.id, deadline, call.model.is_some(), plan).await?;
         if holds.len() < plan.held().count() {
             plan.drop_lifted_limits(&self.parts.cluster.state(), &holds);
         }
@@ -113,7 +125,7 @@ impl Enforcer {
     pub(crate) async fn hold_session(&self, tenant: &TenantId) -> Result<Vec<Hold>, NotAdmitted> {
         let call = CallId(self.random());
         let permit = |terms: &Terms<'_>| Ok((terms.session_permit(tenant)?, ()));
-        let (permits, ()) = self.wait_in_queue(call, Instant::now() + WAIT_MAX, permit).await?;
+        let (permits, ()) = self.wait_in_queue(call, Instant::now() + WAIT_MAX, false, permit).await?;
         // The session was queued like a call, but unlike a call it must not keep periods open while it lives.
         self.local_allowances.release(call, &[]);
         Ok(permits)
@@ -121,24 +133,26 @@ impl Enforcer {
 
     /// Enters `call`, determines its needs at the time it is given, and waits until it holds them: at most until
     /// `deadline`, and no longer than `WAIT_MAX`. If one of its periods ends meanwhile, it starts over in the next.
+    /// With `can_shrink` it also starts over when other calls have spent too much for its needs.
     async fn wait_in_queue<T>(
         &self,
         call: CallId,
         deadline: Instant,
+        can_shrink: bool,
         needs: impl Fn(&Terms<'_>) -> Result<(Vec<Need>, T), NotAdmitted>,
     ) -> Result<(Vec<Hold>, T), NotAdmitted> {
         let newest = || self.parts.cluster.state();
         let mut started = Instant::now();
         let until = deadline.min(started + WAIT_MAX);
         loop {
-            let (now, entered, needs, plan) = {
+            let (now, planned_at, entered, needs, plan) = {
                 let (state, view) = (newest(), self.view());
                 // The view may lag behind the state, and must not choose a period that is over there.
                 let now = self.local_allowances.enter(call, view.now().max(state.log_time));
                 let entered = EntryGuard { local_allowances: Some(self.local_allowances.clone()), call };
                 let (personal, zones) = (&*self.parts.personal, &*self.parts.zones);
                 let (needs, plan) = needs(&Terms { state: &state, view: &view, personal, zones, now })?;
-                (now, entered, needs, plan)
+                (now, state.last_applied, entered, needs, plan)
             };
             if needs.is_empty() {
                 entered.disarm();
@@ -151,6 +165,9 @@ impl Enforcer {
             entered.disarm();
             match QueueGuard::new(self.local_allowances.clone(), call, answer).wait(until, newest).await {
                 Err(Shortage::PeriodOver { .. }) if Instant::now() < until => started = Instant::now(),
+                Err(Shortage::Exceeded { .. }) if can_shrink && newest().last_applied > planned_at => {
+                    started = Instant::now();
+                }
                 result => return Ok((result?, plan)),
             }
         }

@@ -4,6 +4,7 @@ use std::net::IpAddr;
 use std::sync::Arc;
 
 use bytestring::ByteString;
+use only1mcp_cluster::ModelDemand;
 use only1mcp_domain::activity::{Caller, ItemKind};
 use only1mcp_domain::agent::AgentId;
 use only1mcp_domain::decide::{Denial, Hints, Reason};
@@ -101,6 +102,13 @@ pub(crate) struct CallToAdmit<'a> {
     pub(crate) route: &'a CompiledRoute,
     pub(crate) argument_digest: Digest,
     pub(crate) estimated: Option<Estimated>,
+    pub(crate) model: Option<&'a ModelDemand>,
+}
+
+impl CallToAdmit<'_> {
+    pub(crate) fn provider_tools(&self) -> &[String] {
+        self.model.map(|demand| demand.provider_tools.as_slice()).unwrap_or_default()
+    }
 }
 
 /// Why a call or session was not admitted, and the details returned to the caller.
@@ -148,9 +156,10 @@ impl From<Shortage> for NotAdmitted {
 impl From<QuoteError> for NotAdmitted {
     fn from(fault: QuoteError) -> Self {
         let reason = match fault {
-            QuoteError::NoPrice { .. } | QuoteError::NoRate { .. } | QuoteError::AmbiguousMetering => {
-                Reason::NoPrice
-            }
+            QuoteError::NoPrice { .. }
+            | QuoteError::NoRate { .. }
+            | QuoteError::NoVariant
+            | QuoteError::AmbiguousMetering => Reason::NoPrice,
             QuoteError::NoBound { .. } => Reason::NoBound,
         };
         Self { detail: Some(fault.to_string()), ..reason.into() }

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use only1mcp_content::pointer::scalars_in_arguments;
 use only1mcp_domain::data_access::{DataAccess, DeclaredData, SubjectFinder};
-use only1mcp_domain::decide::{Action, ActiveRule, Evidence, Reason, upstream_in};
+use only1mcp_domain::decide::{Action, ActiveRule, Evidence, Reason};
 use only1mcp_domain::inspection::Objection;
 use only1mcp_domain::limits;
 use only1mcp_domain::model::{CallPart, Recipient};
@@ -60,10 +60,7 @@ impl<'a> Evaluator<'a> {
     ) -> Result<DeclaredCall, NotAdmitted> {
         let (view, facts, key) = (self.view, self.facts, route.key());
         let refuse = |objection: Objection| NotAdmitted::from(self.denial(&objection));
-        // The call is sent to the upstream of its route, even if that has changed since.
-        let upstream = route.upstream.get().map(|upstream| &**upstream);
-        let upstream = upstream.or_else(|| upstream_in(&view.state, key.tenant, key.upstream));
-        let upstream = upstream.ok_or(Reason::UpstreamUnknown)?;
+        let upstream = route.upstream_or_in(&view.state).ok_or(Reason::UpstreamUnknown)?;
         data.check_recipient(Recipient::Upstream(upstream), view.now()).map_err(refuse)?;
         let rules = view.policy.inspection_rules(&route.found, &self.request(Action::Execute(key.item)));
         self.check_checkers(data, &rules).map_err(refuse)?;

@@ -185,6 +185,7 @@ impl Enforcer {
                 route: &route,
                 argument_digest: Digest::default(),
                 estimated: Some(Estimated::Delivered { kind, tokens, is_priced }),
+                model: None,
             };
             let Ok(mut held) = self.hold(&call, &evidence, Instant::now() + WAIT_MAX).await else { continue };
             let admission = self.admission(&call, &held, &evidence, Vec::new(), None);

@@ -4,7 +4,7 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use only1mcp_cluster::Refused;
+use only1mcp_cluster::{ModelDemand, Refused};
 use only1mcp_domain::activity::{Admission, AuditRead, ItemKind, Record, RulesMet, SessionEvent};
 use only1mcp_domain::data_access::DataAccess;
 use only1mcp_domain::decide::{Action, Arguments, Decision, Evidence, Reason};
@@ -42,7 +42,7 @@ use crate::view::{View, ViewCell};
 const EFFECTS_MAX: usize = 1_024;
 
 /// A call that may be admitted.
-struct Allowed {
+pub(crate) struct Allowed {
     held: Held,
     evidence: Evidence,
     /// The approvals that it uses up.
@@ -208,11 +208,20 @@ impl Enforcer {
     pub(crate) fn judge<'a>(&'a self, view: &'a View, facts: &'a CallFacts) -> Evaluator<'a> {
         let (personal, zones) = (&*self.parts.personal, &*self.parts.zones);
         let arguments = facts.arguments.as_deref().map(Arguments::new);
-        Evaluator { view, facts, personal, zones, arguments, approved: Vec::new(), lenient: false }
+        Evaluator {
+            view,
+            facts,
+            personal,
+            zones,
+            arguments,
+            approved: Vec::new(),
+            lenient: false,
+            model: None,
+        }
     }
 
     /// Checks whether this node admits calls of the item at the moment, whoever makes them.
-    fn takes_calls(&self, item: &str) -> Result<(), Reason> {
+    pub(crate) fn takes_calls(&self, item: &str) -> Result<(), Reason> {
         if self.is_draining() {
             return Err(Reason::Draining);
         }
@@ -236,11 +245,24 @@ impl Enforcer {
     }
 
     /// Admits as [`Enforcer::admit`] does, on a route that the caller has looked up. It may be outdated by now.
-    pub async fn admit_on(
+    pub fn admit_on(
         self: &Arc<Self>,
         route: &CompiledRoute,
         facts: &CallFacts,
         kind: ItemKind,
+        argument_digest: Digest,
+        deadline: Instant,
+    ) -> impl Future<Output = Result<Admitted, Refused>> {
+        self.admit_with(route, facts, kind, None, argument_digest, deadline)
+    }
+
+    /// Admits as [`Enforcer::admit_on`] does. A request to a model, and no other call, must state its demand.
+    pub async fn admit_with(
+        self: &Arc<Self>,
+        route: &CompiledRoute,
+        facts: &CallFacts,
+        kind: ItemKind,
+        model: Option<&ModelDemand>,
         argument_digest: Digest,
         deadline: Instant,
     ) -> Result<Admitted, Refused> {
@@ -259,8 +281,13 @@ impl Enforcer {
             route,
             argument_digest,
             estimated: facts.argument_tokens.map(Estimated::Arguments),
+            model,
         };
-        let Allowed { held, evidence, approvals, declared } = match self.allow(&call, deadline).await {
+        let allowed = match model {
+            Some(_) => Box::pin(self.allow_request(&call, deadline)).await,
+            None => self.allow(&call, deadline).await,
+        };
+        let Allowed { held, evidence, approvals, declared } = match allowed {
             Ok(allowed) => allowed,
             Err(why) => return Err(Box::pin(self.refuse_admission(facts, kind, item, why)).await),
         };
@@ -298,14 +325,24 @@ impl Enforcer {
     }
 
     /// Waits for a fresh view, decides on it, and holds what the call needs.
-    async fn allow(&self, call: &CallToAdmit<'_>, deadline: Instant) -> Result<Allowed, NotAdmitted> {
+    pub(crate) async fn allow(
+        &self,
+        call: &CallToAdmit<'_>,
+        deadline: Instant,
+    ) -> Result<Allowed, NotAdmitted> {
         self.takes_calls(call.item)?;
         self.check_disk()?;
         self.wait_until_fresh(&call.facts.tenant, deadline).await?;
         let view = self.view();
+        let is_provider =
+            call.route.upstream_or_in(&view.state).is_some_and(|found| found.is_model_provider());
+        // INVARIANT: P1, P5 (the evaluator does not know the protocol, and a tool's hold would not cover a model)
+        if is_provider != (call.kind == ItemKind::Model) || is_provider != call.model.is_some() {
+            return Err(Reason::UpstreamUnknown.into());
+        }
         let of_call = CallApprovals::find(&view, call.facts, call.item, call.argument_digest);
         let (approved, approvals) = of_call.approved();
-        let judge = Evaluator { approved, ..self.judge(&view, call.facts) };
+        let judge = Evaluator { approved, model: call.model, ..self.judge(&view, call.facts) };
         let (evidence, declared) = judge.may_access(call.route).map_err(|why| of_call.explain(why))?;
         let (held, evidence) = self.hold_by_any_path(&judge, call, evidence, deadline).await?;
         Ok(Allowed { held, evidence, approvals, declared })
@@ -351,6 +388,7 @@ impl Enforcer {
                 recording: recording.map(Box::new),
                 data,
                 encrypted_item: None,
+                provider_tools: evidence.provider_tools.clone(),
             },
         }
     }

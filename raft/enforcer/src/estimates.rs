@@ -83,7 +83,8 @@ impl Counting {
 
     /// Ends the call. Returns `used` with the estimate, if the quote has a price for that.
     pub(crate) fn settle(&mut self, used: &ReportedUsage, quote: Option<&Quote>) -> Option<ReportedUsage> {
-        if Meter::ALL.into_iter().all(|meter| !meter.is_token() || used.amounts.get(meter) == Some(0)) {
+        let is_unused = |meter: Meter| !meter.is_token() || used.amounts.get(meter) == Some(0);
+        if Meter::ORIGINAL.into_iter().all(is_unused) && used.amounts.tokens() == Ok(0) {
             self.tokens = TokenEstimate::default();
             return None;
         }

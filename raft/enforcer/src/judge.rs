@@ -1,7 +1,7 @@
 //! Evaluates a request on one view: whether it is allowed, and by which role path. It never waits and changes nothing.
 //! INVARIANT: P4
 
-use only1mcp_cluster::PersonalPort;
+use only1mcp_cluster::{ModelDemand, PersonalPort};
 use only1mcp_domain::decide::{
     Action, Arguments, CallContext, Context, Decision, Denial, Evidence, Reason, Request, ResolvedRequest,
 };
@@ -23,6 +23,7 @@ pub(crate) struct Evaluator<'a> {
     pub(crate) approved: Vec<RuleId>,
     /// This evaluation admits nothing, so unknown facts are assumed to pass.
     pub(crate) lenient: bool,
+    pub(crate) model: Option<&'a ModelDemand>,
 }
 
 impl<'a> Evaluator<'a> {
@@ -63,6 +64,7 @@ impl<'a> Evaluator<'a> {
             return Ok(());
         };
         let tokens = self.facts.input_bytes.div_ceil(limits::CONTEXT_BYTES_PER_TOKEN);
+        let tokens = self.model.map_or(tokens, |demand| demand.input_tokens_estimate);
         if tokens <= max {
             return Ok(());
         }
@@ -92,6 +94,7 @@ impl<'a> Evaluator<'a> {
                 exposure: self.exposure(),
                 approved: &self.approved,
                 lenient: self.lenient,
+                provider_tools: self.model.map(|demand| demand.provider_tools.as_slice()).unwrap_or_default(),
                 ..CallContext::default()
             },
         };

@@ -29,6 +29,7 @@ mod judge;
 mod key_use;
 mod local_allowances;
 mod metrics;
+mod model_calls;
 #[cfg(feature = "mutants")]
 mod mutants;
 mod needs;

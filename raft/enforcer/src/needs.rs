@@ -14,12 +14,13 @@ use only1mcp_domain::ledger::{
     AccountKey, CallUse, Limit, TouchedLimit, limit_of_account, session_limit, uses,
 };
 use only1mcp_domain::limits;
-use only1mcp_domain::model::{Measure, PeriodKind};
+use only1mcp_domain::model::{Measure, PROVIDER_TOOL_PREFIX, PeriodKind};
 use only1mcp_domain::time::{TimestampMs, Zones};
 
 use crate::call::{CallToAdmit, NotAdmitted};
 use crate::estimates::{Counting, Estimated, check_remainder};
 use crate::local_allowances::Need;
+use crate::model_calls::price_names;
 use crate::priced::{Priced, PricedCall, TagSources, Touched, UTC};
 use crate::routes::{Accounts, RouteKey};
 use crate::view::View;
@@ -54,6 +55,7 @@ impl Terms<'_> {
         // accounts of a tool that has their name.
         let is_current = !is_free_item(call.item)
             && !call.estimated.is_some_and(Estimated::is_definitions)
+            && call.provider_tools().is_empty()
             && self.view.routes.have(call.route)
             && self.view.routes.fit(state);
         let Accounts { metering, limits: found, models, .. } =
@@ -73,21 +75,22 @@ impl Terms<'_> {
         let own_attributes =
             own.and_then(|key| state.principals.get(&key)).map(|caller| &caller.value.attributes);
         let attributes = sealed.as_ref().or(own_attributes);
-        let priced = Priced::of(
-            PricedCall {
-                state,
-                book: &self.view.prices,
-                tenant: &facts.tenant,
-                item: call.item,
-                cost_center: &owner.cost_center,
-                tag_sources: TagSources { attributes, from_call: Some(&facts.tags) },
-                month: month.start,
-                at: self.now,
-                estimated: call.estimated,
-            },
-            metering.clone(),
-            found,
-        )?;
+        let priced_call = PricedCall {
+            state,
+            book: &self.view.prices,
+            tenant: &facts.tenant,
+            item: call.item,
+            cost_center: &owner.cost_center,
+            tag_sources: TagSources { attributes, from_call: Some(&facts.tags) },
+            month: month.start,
+            at: self.now,
+            estimated: call.estimated,
+        };
+        if let Some(demand) = call.model {
+            let (priced, touched) = self.plan_request(call, demand, priced_call, found)?;
+            return self.finish(priced, touched, None, evidence, owner);
+        }
+        let priced = Priced::of(priced_call, metering.clone(), found)?;
         let mut counting = call.estimated.map(|estimated| Counting::new(estimated, metering.as_deref()));
         let is_call = !call.estimated.is_some_and(Estimated::is_delivered);
         let mut touched = Vec::with_capacity(found.len());
@@ -121,12 +124,24 @@ impl Terms<'_> {
                 hard: limit.hard,
             });
         }
+        self.finish(priced, touched, counting, evidence, owner)
+    }
+
+    fn finish(
+        &self,
+        priced: Priced,
+        touched: Vec<Touched>,
+        counting: Option<Counting>,
+        evidence: &Evidence,
+        owner: CostOwner,
+    ) -> Result<Plan, NotAdmitted> {
         if touched.len() + counting.as_ref().map_or(0, |counting| counting.accounts.len())
             > limits::CALL_ACCOUNTS_MAX
         {
             return Err(Reason::BrokenRule.into());
         }
-        let is_recorded = priced.quote.is_some() && state.feature_level() >= limits::FEATURE_LEVEL_ANALYTICS;
+        let is_recorded =
+            priced.quote.is_some() && self.state.feature_level() >= limits::FEATURE_LEVEL_ANALYTICS;
         Ok(Plan {
             priced,
             touched,
@@ -138,8 +153,9 @@ impl Terms<'_> {
 
     fn accounts(&self, call: &CallToAdmit<'_>, evidence: &Evidence, cost_center: &str) -> Accounts {
         let (state, facts) = (self.state, call.facts);
-        let metering = self.view.prices.metering(&facts.tenant, call.item).cloned();
-        let limits_of = |model: &str| {
+        let metering =
+            self.view.prices.metering(&facts.tenant, call.item).filter(|_| call.model.is_none()).cloned();
+        let limits_of_item = |item: &str, model: &str| {
             uses(
                 state,
                 &CallUse {
@@ -147,7 +163,7 @@ impl Terms<'_> {
                     caller_tenant: &facts.caller_tenant,
                     principal: &facts.principal,
                     project: facts.project.as_ref(),
-                    item: call.item,
+                    item,
                     upstream: call.upstream,
                     model,
                     cost_center,
@@ -155,9 +171,22 @@ impl Terms<'_> {
                 },
             )
         };
+        let limits_of = |model: &str| limits_of_item(call.item, model);
         // No model of the upstream serves its definitions.
         let serving = metering.as_ref().filter(|_| !call.estimated.is_some_and(Estimated::is_definitions));
-        let mut limits = limits_of(serving.map_or("", |metering| &metering.model));
+        let model = match call.model {
+            Some(_) => price_names(call.route.upstream_or_in(state), call.item).1,
+            None => serving.map_or("", |metering| &metering.model),
+        };
+        let mut limits = limits_of(model);
+        // A limit on a tool that the provider runs counts the whole request.
+        for tool in call.provider_tools() {
+            for limit in limits_of_item(&format!("{}__{PROVIDER_TOOL_PREFIX}{tool}", call.upstream), model) {
+                if limits.iter().all(|known| known.account.limit != limit.account.limit) {
+                    limits.push(limit);
+                }
+            }
+        }
         let mut models = Vec::new();
         // Any declared model may serve the call, so it is held on the budgets of each. INVARIANT: P1
         if let Some(metering) = serving.filter(|metering| !metering.other_models.is_empty()) {

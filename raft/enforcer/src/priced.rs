@@ -16,6 +16,7 @@ use only1mcp_domain::price::{
 use only1mcp_domain::time::TimestampMs;
 
 use crate::estimates::Estimated;
+use crate::model_calls::ModelPrice;
 use crate::serving_model::{ModelChoice, ServingModel};
 
 /// The time zone whose calendar defines months of usage.
@@ -35,6 +36,17 @@ pub(crate) struct PricedCall<'a> {
     pub(crate) month: TimestampMs,
     pub(crate) at: TimestampMs,
     pub(crate) estimated: Option<Estimated>,
+}
+
+impl PricedCall<'_> {
+    /// Returns the tags of its cost record.
+    fn tags(&self, metering: Option<&Metering>) -> Tags {
+        let none = Tags::new();
+        let Some(tenant) = self.state.tenants.get(self.tenant) else { return none };
+        let measured = metering.map_or(&none, |metering| &metering.tags);
+        let TagSources { attributes, from_call } = self.tag_sources;
+        tenant.value.cost_tags.of_call(measured, attributes.unwrap_or(&none), from_call.unwrap_or(&none))
+    }
 }
 
 /// The sources of a call's tags besides the configuration.
@@ -59,6 +71,8 @@ pub(crate) struct Priced {
     serving: Option<Box<ServingModel>>,
     /// Whether all nodes know [`Cost::estimated`].
     marks_estimates: bool,
+    /// Set for a request to a model.
+    pub(crate) request: Option<Box<ModelPrice>>,
 }
 
 impl Priced {
@@ -70,7 +84,7 @@ impl Priced {
         metering: Option<Arc<Metering>>,
         touched: &[TouchedLimit],
     ) -> Result<Self, QuoteError> {
-        let PricedCall { state, book, tenant, item, cost_center, tag_sources, month, at, estimated } = call;
+        let PricedCall { state, book, tenant, item, cost_center, month, at, estimated, .. } = call;
         let raised = metering.as_ref().and_then(|of| state.raised.get(&(tenant.clone(), of.id.clone())));
         let mut raised = raised.copied().unwrap_or_default();
         let charged_estimate = estimated.filter(|estimated| estimated.is_charged(metering.as_deref()));
@@ -130,29 +144,40 @@ impl Priced {
         };
         let is_recorded = !plain || (charged_estimate.is_some() && touched.iter().any(counts_tokens));
         let quote = is_recorded.then(|| Box::new(quote));
-        let tags = match (&quote, state.tenants.get(tenant)) {
-            (Some(_), Some(tenant)) => {
-                let none = Tags::new();
-                let measured = metering.as_ref().map_or(&none, |metering| &metering.tags);
-                let TagSources { attributes, from_call } = tag_sources;
-                tenant.value.cost_tags.of_call(
-                    measured,
-                    attributes.unwrap_or(&none),
-                    from_call.unwrap_or(&none),
-                )
-            }
-            (None, _) | (_, None) => Tags::new(),
-        };
+        let tags = if is_recorded { call.tags(metering.as_deref()) } else { Tags::new() };
         Ok(Self {
             metering,
             quote,
             cost_center: cost_center.to_owned(),
             choice,
             serving: None,
+            request: None,
             marks_estimates,
             month,
             tags,
         })
+    }
+
+    /// Prices a request to a model. It always gets a cost record, which has its tokens.
+    pub(crate) fn of_request(call: PricedCall<'_>, quote: Quote, price: ModelPrice) -> Self {
+        Self {
+            quote: Some(Box::new(quote)),
+            cost_center: call.cost_center.to_owned(),
+            month: call.month,
+            tags: call.tags(None),
+            marks_estimates: true,
+            request: Some(Box::new(price)),
+            ..Self::default()
+        }
+    }
+
+    /// See [`ModelPrice::settle`]. `None` for other calls.
+    pub(crate) fn settle_request(
+        &mut self,
+        tenant: &TenantId,
+        used: &ReportedUsage,
+    ) -> Option<ReportedUsage> {
+        Some(self.request.as_mut()?.settle(tenant, self.quote.as_mut()?, used))
     }
 
     /// Returns the most that the call may take of a limit; `None` if the limit does not concern it.
@@ -201,6 +226,9 @@ impl Priced {
             if self.marks_estimates {
                 cost.budget_models = serving.budget_models();
             }
+        }
+        if let Some(request) = &self.request {
+            request.record_in(&mut cost);
         }
         cost.estimated = used.estimated && self.marks_estimates;
         cost.at_hold |= used.estimated && !self.marks_estimates;
@@ -285,6 +313,10 @@ pub(crate) fn cost_bytes(cost: &Cost) -> usize {
     let names = cost.cost_center.len() + cost.team.len() + cost.item.len() + cost.provider.len();
     let names = names
         + cost.agent.as_ref().map_or(0, |agent| agent.as_str().len() + 8)
+        + [&cost.service.tier, &cost.service.speed, &cost.service.geography]
+            .map(String::len)
+            .iter()
+            .sum::<usize>()
         + cost.model.len()
         + cost.model_answered.len()
         + (6 + cost.budget_models.len()) * NAME_BYTES_MAX;

@@ -32,6 +32,8 @@ fn price(lines: &[(Meter, &str)], free: Vec<Meter>) -> Arc<PriceEntry> {
         version: 1,
         lines: lines.iter().map(line).collect(),
         free,
+        variants: Vec::new(),
+        token_limits: Default::default(),
     })
 }
 

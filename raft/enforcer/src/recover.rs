@@ -7,9 +7,10 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use only1mcp_domain::activity::{
-    Admission, CallOutcome, Completion, Hold, NoticeKind, Record, keeps_open_calls,
+    Admission, CallOutcome, Completion, Hold, ItemKind, NoticeKind, Record, keeps_open_calls,
 };
 use only1mcp_domain::cost::{Cost, CostSource};
+use only1mcp_domain::decide::upstream_in;
 use only1mcp_domain::ids::{CallId, Digest, Incarnation};
 use only1mcp_domain::ledger::Charge;
 use only1mcp_domain::model::PeriodKind;
@@ -22,6 +23,7 @@ use tokio::sync::oneshot;
 use crate::batcher::{approximate_bytes, is_only_member};
 use crate::incarnation;
 use crate::journal_record::{JournalRecord, NumberedBatch};
+use crate::model_calls::price_names;
 use crate::ports::{JournalPort, Parts};
 use crate::priced::UTC;
 
@@ -125,9 +127,16 @@ fn cost_of_unknown(state: &State, parts: &Parts, admission: &Admission) -> Optio
     let month = parts.zones.period(UTC, PeriodKind::Month, at)?.start;
     // The admission does not contain the metering, so the current one is used.
     let book = PriceBook::of(state);
-    let metering = book.metering(&admission.tenant, &admission.item).map(Arc::as_ref);
+    let is_model = admission.kind == ItemKind::Model;
+    let metering = book.metering(&admission.tenant, &admission.item).filter(|_| !is_model).map(Arc::as_ref);
     let source = CostSource { admission, quote, metering, cost_center, model_answered: "", month };
     let mut cost = Cost::of(source, &Amounts::default()).ok().map(Box::new)?;
+    if is_model {
+        let upstream = upstream_in(state, &admission.tenant, &admission.upstream);
+        let (provider, model) = price_names(upstream, &admission.item);
+        (cost.provider, cost.model) = (provider.to_owned(), model.to_owned());
+        return Some(cost);
+    }
     // The quote is that of the dearest declared model.
     let request = QuoteRequest {
         tenant: &admission.tenant,
@@ -337,6 +346,7 @@ mod tests {
             estimated: false,
             delivered: false,
             budget_models: Vec::new(),
+            service: Default::default(),
             month: TimestampMs(u64::MAX),
             agent: None,
         };

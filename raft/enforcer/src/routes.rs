@@ -7,7 +7,7 @@ use std::sync::{Arc, OnceLock, PoisonError, RwLock};
 
 use foldhash::HashMap;
 use foldhash::quality::RandomState;
-use only1mcp_domain::decide::{ResolvedRequest, RolePath};
+use only1mcp_domain::decide::{ResolvedRequest, RolePath, upstream_in};
 use only1mcp_domain::ids::{ApiKeyId, PrincipalId, ProjectId, TenantId, UpstreamId};
 use only1mcp_domain::ledger::TouchedLimit;
 use only1mcp_domain::model::Upstream;
@@ -69,6 +69,12 @@ impl CompiledRoute {
     /// Whether an inspection rule matches its item. Other calls skip the inspection step.
     pub fn is_inspected(&self) -> bool {
         self.found.is_inspected()
+    }
+
+    /// Returns the upstream that the call is sent to, even if that has changed in `state` since.
+    pub(crate) fn upstream_or_in<'a>(&'a self, state: &'a State) -> Option<&'a Upstream> {
+        let (tenant, id, _) = &self.called;
+        self.upstream.get().map(Arc::as_ref).or_else(|| upstream_in(state, tenant, id))
     }
 
     pub(crate) fn key(&self) -> RouteKey<'_> {

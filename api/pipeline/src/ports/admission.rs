@@ -8,7 +8,7 @@ use only1mcp_domain::decide::{ActiveRule, Hints};
 use only1mcp_domain::ids::{Digest, UpstreamId};
 use only1mcp_domain::model::{Tags, Upstream};
 
-use super::{AdmittedCall, CallerInfo, Refused};
+use super::{AdmittedCall, CallerInfo, ModelDemand, Refused};
 use crate::CallInspection;
 
 /// An inspected call. Only the pipeline can construct one, so no protocol can ask for an admission itself.
@@ -38,6 +38,8 @@ pub struct CallRequest {
     pub hints: Option<Hints>,
     /// `None` for a call without inspection rules. If they changed the arguments, this request has the changed ones.
     pub inspection: Option<Arc<CallInspection>>,
+    /// Set for a request to a model.
+    pub model: Option<Box<ModelDemand>>,
     /// The time until which the caller waits at most.
     pub deadline: tokio::time::Instant,
 }

@@ -10,7 +10,7 @@ use only1mcp_domain::inspection::Finding;
 use only1mcp_domain::model::{CallPart, Mask};
 use only1mcp_domain::price::Metering;
 
-use super::{Receipt, Refused, ReportedUsage};
+use super::{HeldLimits, Receipt, Refused, ReportedUsage};
 use crate::CallInspection;
 
 /// How a call ended.
@@ -42,6 +42,11 @@ pub trait AdmittedCall: Send + Sync {
     /// The metering in force when the call was admitted, which says where its answer states the usage. `None` if
     /// nothing is to be read from the answer.
     fn metering(&self) -> Option<&Metering>;
+
+    /// The limits with which a request to a model must be sent.
+    fn held_limits(&self) -> HeldLimits {
+        HeldLimits::default()
+    }
 
     /// Whether its admission uses an approval up. Of equal calls that try, one may be sent.
     fn uses_approval(&self) -> bool {
@@ -78,6 +83,14 @@ pub trait AdmittedCall: Send + Sync {
     /// Hands over a part of the call, which is stored if a recording rule asks for that. It never waits or fails.
     /// `is_masked`: masks rewrote the text after its digest was taken.
     fn record_content(&self, _part: CallPart, _text: &str, _is_masked: bool) {}
+
+    /// How much of its result is stored; `None` if it is not recorded.
+    fn recorded_bytes_max(&self) -> Option<usize> {
+        None
+    }
+
+    /// Like [`Self::record_content`], for the start of a result of `bytes`.
+    fn record_result_start(&self, _start: &str, _bytes: u64, _is_masked: bool) {}
 
     /// Hands over the tokens of what the client receives. `estimate` runs only if they are counted, and returns `None` for
     /// a deferred result.

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use futures_util::future::BoxFuture;
+use only1mcp_cluster::HeldLimits;
 use only1mcp_domain::data_access::{DataAccess, SubjectFinder};
 use only1mcp_domain::decide::ActiveRule;
 use only1mcp_domain::ids::{CallId, UpstreamId};
@@ -37,6 +38,10 @@ impl AdmittedCall for EnforcedCall {
         self.0.metering()
     }
 
+    fn held_limits(&self) -> HeldLimits {
+        self.0.held_limits()
+    }
+
     fn uses_approval(&self) -> bool {
         self.0.uses_approval()
     }
@@ -68,6 +73,17 @@ impl AdmittedCall for EnforcedCall {
     fn record_content(&self, part: CallPart, text: &str, is_masked: bool) {
         if let Some(recorder) = &self.2 {
             recorder.record(self.0.admission(), part, text, is_masked);
+        }
+    }
+
+    fn recorded_bytes_max(&self) -> Option<usize> {
+        let plan = self.0.admission().rules.recording.as_ref()?.of(CallPart::Result)?;
+        usize::try_from(plan.bytes_max).ok()
+    }
+
+    fn record_result_start(&self, start: &str, bytes: u64, is_masked: bool) {
+        if let Some(recorder) = &self.2 {
+            recorder.record_start(self.0.admission(), CallPart::Result, start, bytes, is_masked);
         }
     }
 
@@ -138,7 +154,7 @@ impl Admission for GatewayPort {
         };
         let admitted = self
             .enforcer
-            .admit_on(&route, &facts, request.kind, request.argument_digest, request.deadline)
+            .admit_with(&route, &facts, request.kind, request.model.as_deref(), request.argument_digest, request.deadline)
             .await?;
         let recorder = admitted.admission().rules.recording.is_some().then(|| self.recorder.clone());
         let call: Arc<dyn AdmittedCall> = Arc::new(EnforcedCall(admitted, request.inspection, recorder));

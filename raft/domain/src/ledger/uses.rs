@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use crate::cost::Cost;
-use crate::decide::RolePath;
+use crate::decide::{RolePath, split_item, upstream_in};
 use crate::ids::{BudgetId, PrincipalId, ProjectId, TenantId, UpstreamId};
 use crate::ledger::key::subject;
 use crate::ledger::limit::{Limit, limit_of};
@@ -28,7 +28,7 @@ pub struct CallUse<'a, Path = &'a RolePath> {
     /// Exposed name.
     pub item: &'a str,
     pub upstream: &'a UpstreamId,
-    /// The model that the item's metering names; empty without one.
+    /// The model that the item's metering or provider prices it as; empty without either.
     pub model: &'a str,
     pub cost_center: &'a str,
     /// The path by which the call was allowed. The limits of its roles and its grant count.
@@ -146,6 +146,18 @@ fn budgets_for<'s, P>(state: &'s State, call: &CallUse<'_, P>) -> Vec<&'s Budget
     budgets.map(|budget| &budget.value).collect()
 }
 
+/// Whether the called item is a provider's model, and `name` is one of the names by which it is requested or priced.
+fn names_declared_model<P>(state: &State, call: &CallUse<'_, P>, name: &str) -> bool {
+    let Some(upstream) = upstream_in(state, call.tenant, call.upstream) else { return false };
+    let declared = split_item(call.item).and_then(|(_, own_name)| upstream.declared_model(own_name));
+    let Some(declared) = declared else { return false };
+    let (provider, model) = upstream.priced_as(declared);
+    let is_own = |name: &str| [declared.name.as_str(), declared.provider_id(), model].contains(&name);
+    let is_after =
+        |prefix: &str| name.strip_prefix(prefix).and_then(|rest| rest.strip_prefix('/')).is_some_and(is_own);
+    name == call.item || is_own(name) || is_after(provider) || is_after(upstream.id.as_str())
+}
+
 /// Returns the subject under which `budget` counts the call; `None` if the budget does not apply to it.
 fn budget_subject<P>(
     state: &State,
@@ -181,7 +193,9 @@ fn budget_subject<P>(
         })
         && scope.tools.as_ref().is_none_or(|tools| tools.restricts(call.item))
         && scope.upstream.as_ref().is_none_or(|upstream| call.upstream == upstream)
-        && scope.model.as_ref().is_none_or(|model| call.model == model || is_full_name(model))
+        && scope.model.as_ref().is_none_or(|model| {
+            call.model == model || names_declared_model(state, call, model) || is_full_name(model)
+        })
         && scope.cost_center.as_ref().is_none_or(|center| call.cost_center == center);
     if !fits {
         return None;

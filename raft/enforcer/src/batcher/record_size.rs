@@ -35,6 +35,8 @@ pub(crate) fn approximate_bytes(record: &Record) -> usize {
                     + (a.holds.len() + a.counts.len()) * ACCOUNT_BYTES
                     + a.quote.as_deref().map_or(0, quote_bytes)
                     + tags_bytes(&a.tags)
+                    + a.rules.provider_tools.iter().map(|tool| tool.role_path.len() + 2).sum::<usize>()
+                        * (limits::NAME_BYTES_MAX + 8)
                     + if a.rules.flow == CallFlow::default() { 0 } else { FLOW_BYTES }
                     + findings_bytes(&a.rules.findings)
                     + a.rules.data.as_deref().map_or(0, data_bytes)

@@ -37,6 +37,8 @@ pub fn price(state: &mut State, usd: &str) {
             version: 1,
             lines: vec![line],
             free: Vec::new(),
+            variants: Vec::new(),
+            token_limits: Default::default(),
         },
     );
 }
@@ -81,7 +83,7 @@ pub fn output(tokens: u64) -> ReportedUsage {
     ReportedUsage {
         amounts: amounts.with(Meter::Second, 5).with(Meter::Byte, 9),
         model: Some("m1-x".to_owned()),
-        estimated: false,
+        ..ReportedUsage::default()
     }
 }
 
@@ -262,6 +264,8 @@ fn free_calls(state: &mut State) {
             version: 1,
             lines: Vec::new(),
             free: vec![Meter::Call],
+            variants: Vec::new(),
+            token_limits: Default::default(),
         },
     );
 }
@@ -274,8 +278,7 @@ async fn unknown_usage_costs_the_hold() {
     // What the gateway reports for an answer without readable usage.
     let counted = ReportedUsage {
         amounts: Amounts::default().with(Meter::Call, 1).with(Meter::Byte, 3),
-        model: None,
-        estimated: false,
+        ..ReportedUsage::default()
     };
     for (outcome, used) in [
         (CallOutcome::Success, &counted),
@@ -300,7 +303,7 @@ async fn unsent_call_costs_only_the_call_itself() {
     end(
         &admitted,
         CallOutcome::UpstreamFailed,
-        &ReportedUsage { amounts: nothing, model: None, estimated: false },
+        &ReportedUsage { amounts: nothing, ..ReportedUsage::default() },
     )
     .await;
     wait_until_posted(&world, 0, 0, 1).await;

@@ -45,6 +45,8 @@ fn price(state: &mut State, meters: &[Meter]) {
         version: 1,
         lines: meters.iter().map(line).collect(),
         free: Vec::new(),
+        variants: Vec::new(),
+        token_limits: Default::default(),
     };
     put_price(state, price);
 }

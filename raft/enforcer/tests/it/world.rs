@@ -263,6 +263,17 @@ impl World {
         Self { cluster, enforcer, parts, journal, running }
     }
 
+    /// Starts another node. It is a learner, so log time follows the first node's clock.
+    pub async fn add_node(&self, id: u64) -> Arc<Enforcer> {
+        let id = NodeId(id);
+        self.cluster.change(|state| {
+            let first = state.nodes[&NodeId(1)].value.clone();
+            state.nodes.insert(id, versioned(NodeRecord { id, role: NodeRole::Learner, ..first }));
+        });
+        let cluster = Arc::new(crate::peer::Peer(id, self.cluster.clone()));
+        start(&Parts { cluster, journal: Arc::new(Journal::default()), ..self.parts.clone() }).await.0
+    }
+
     /// Holds back all journal writes from now on.
     pub fn hold_disk(&self) {
         *self.journal.1.lock().unwrap() = Some(Vec::new());
@@ -348,9 +359,13 @@ impl World {
     }
 
     pub async fn admit(&self) -> Result<Admitted, Refused> {
+        self.admit_within(2).await
+    }
+
+    pub async fn admit_within(&self, seconds: u64) -> Result<Admitted, Refused> {
         self.enforcer.wait_view(self.cluster.state().last_applied).await;
         let upstream = UpstreamId::new("demo").unwrap();
-        let deadline = Instant::now() + Duration::from_secs(2);
+        let deadline = Instant::now() + Duration::from_secs(seconds);
         self.enforcer.admit(&Self::facts(), ItemKind::Tool, TOOL, &upstream, Digest([5; 32]), deadline).await
     }
 

@@ -1,0 +1,40 @@
+//! What a request to a model may use, and the limits with which it is sent.
+
+use only1mcp_domain::price::ServiceMode;
+
+/// The bounds that a request states. Admission combines them with those of the model.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub struct ModelDemand {
+    /// An upper bound of the tokens in its body.
+    pub input_tokens_max: u64,
+    pub input_tokens_estimate: u64,
+    /// Whether the provider adds input, such as a stored conversation or search results.
+    pub provider_adds_input: bool,
+    /// Units: tokens for each choice.
+    pub output_limit: Option<u64>,
+    /// The lowest output limit with which the request is valid.
+    pub output_limit_min: u64,
+    /// The number of answers; 0 for embeddings.
+    pub choices: u64,
+    /// `None` if the request allows any number.
+    pub searches: Option<u64>,
+    pub cache_write: bool,
+    pub cache_write_1h: bool,
+    /// As requested.
+    pub service: ServiceMode,
+    /// The types of the tools that the provider would run.
+    pub provider_tools: Vec<String>,
+    /// Whether it runs no model, as when tokens are counted. It still counts as a request.
+    pub is_free: bool,
+}
+
+/// The limits that the provider must receive for a hold to be sufficient. `None` leaves the request unchanged.
+/// INVARIANT: P1
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub struct HeldLimits {
+    /// Units: tokens for each choice.
+    pub output: Option<u64>,
+    /// Whether `output` is less than the request would get without a hard limit.
+    pub is_lowered: bool,
+    pub searches: Option<u64>,
+}

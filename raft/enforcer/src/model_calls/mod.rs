@@ -1,0 +1,11 @@
+//! Holds for requests to models, whose bounds differ with each request. INVARIANT: P1
+//!
+//! `bounds.rs` finds the most that a request can use, `plan.rs` fits that into its limits, `queue.rs` waits while other
+//! holds are in the way, and `price.rs` settles it.
+
+mod bounds;
+mod plan;
+mod price;
+mod queue;
+
+pub(crate) use price::{ModelPrice, price_names};

@@ -1,0 +1,235 @@
+//! Fits a request into its hard limits. Only what is posted counts here: the holds of other calls make a request wait,
+//! but never shorten or refuse it.
+
+use only1mcp_cluster::{HeldLimits, ModelDemand};
+use only1mcp_domain::activity::Hold;
+use only1mcp_domain::decide::Reason;
+use only1mcp_domain::ledger::{AccountKey, Limit, LimitId, TouchedLimit};
+use only1mcp_domain::model::{DeclaredModel, Measure, PeriodKind};
+use only1mcp_domain::money::PicoUsd;
+use only1mcp_domain::price::{CostError, ModelPricing, PriceBook, Quote, TokenLimits};
+use only1mcp_domain::time::TimestampMs;
+
+use super::bounds::RequestBounds;
+use super::price::{ModelPrice, declared_model, is_output};
+use crate::call::{CallToAdmit, NotAdmitted};
+use crate::local_allowances::Shortage;
+use crate::needs::Terms;
+use crate::priced::{Priced, PricedCall, Touched};
+
+/// An account that a request touches.
+struct Balance<'a> {
+    account: AccountKey,
+    end: TimestampMs,
+    limit: &'a Limit,
+    /// The limit minus what is posted.
+    left: i128,
+}
+
+impl Balance<'_> {
+    fn is_rate_limit(&self) -> bool {
+        self.limit.period == PeriodKind::Minute
+    }
+
+    /// Whether a request is admitted if its estimated input fits. The bound is about four times the real input, so these
+    /// small limits would refuse ordinary prompts with nothing spent.
+    fn accepts_estimate(&self) -> bool {
+        self.limit.measure == Measure::Tokens
+            && (self.is_rate_limit() || self.account.limit == LimitId::QuotaTokens)
+    }
+
+    fn exceeded(&self) -> NotAdmitted {
+        Shortage::Exceeded { account: self.account.clone(), end: self.end }.into()
+    }
+
+    fn describe(&self, amount: i128) -> String {
+        match self.limit.measure {
+            Measure::Cost => format!("{} USD", PicoUsd(amount)),
+            measure @ (Measure::Tokens | Measure::Calls) => format!("{amount} {}", measure.text()),
+        }
+    }
+
+    fn touch(self, most: i128) -> Touched {
+        let Limit { measure, hard, .. } = *self.limit;
+        let amount = if hard && self.accepts_estimate() { most.min(self.left) } else { most };
+        Touched { hold: Hold { account: self.account, end: self.end, amount }, measure, hard, model: None }
+    }
+}
+
+/// A priced request whose output limit is not decided yet.
+struct Request<'a> {
+    demand: &'a ModelDemand,
+    bounds: RequestBounds,
+    quote: Quote,
+}
+
+impl Request<'_> {
+    /// Chooses the output limit, and leaves the quote at it.
+    fn fit(&mut self, balances: &[Balance<'_>]) -> Result<HeldLimits, NotAdmitted> {
+        let has_cost = self.quote.hold()? > PicoUsd::ZERO;
+        let binds = |balance: &&Balance<'_>| match balance.limit.measure {
+            Measure::Cost => balance.limit.hard && has_cost,
+            Measure::Tokens => balance.limit.hard,
+            Measure::Calls => false,
+        };
+        let mut lowest = None;
+        for balance in balances.iter().filter(binds) {
+            lowest = Some(self.output_within(balance, lowest.unwrap_or(self.bounds.output))?);
+        }
+        let Some(output) = lowest else { return Ok(HeldLimits::default()) };
+        self.set_output(output);
+        let (has_output, searches) = (self.demand.choices > 0, Some(self.bounds.usage.searches));
+        Ok(HeldLimits {
+            output: has_output.then_some(output),
+            is_lowered: has_output && output < self.bounds.output_unchanged,
+            searches: searches.filter(|_| searches != self.demand.searches),
+        })
+    }
+
+    /// Returns the highest output limit up to `wanted` that the account allows.
+    fn output_within(&mut self, balance: &Balance<'_>, wanted: u64) -> Result<u64, NotAdmitted> {
+        if !self.bounds.is_input_bounded && !balance.accepts_estimate() {
+            let detail = "the provider adds input to this request, so the model needs context_tokens_max";
+            return Err(NotAdmitted { detail: Some(detail.to_owned()), ..Reason::NoBound.into() });
+        }
+        let found = self.affordable(balance, balance.left, wanted)?;
+        if found == Some(wanted) {
+            return Ok(wanted);
+        }
+        let least = balance.describe(self.need(balance, self.bounds.output_min)?);
+        if !balance.is_rate_limit() {
+            let detail = format!("this request must reserve at least {least}");
+            return found.ok_or_else(|| NotAdmitted { detail: Some(detail), ..balance.exceeded() });
+        }
+        let Some(next_minute) = self.affordable(balance, balance.limit.amount, self.bounds.output)? else {
+            // It names no period, because no retry can succeed.
+            let limit = &balance.account.limit;
+            let detail = format!("this request needs {least}, more than limit {limit} allows in a minute");
+            return Err(NotAdmitted { detail: Some(detail), ..Reason::BudgetExceeded.into() });
+        };
+        // A short wait is better than a truncated answer, unless the request takes most of any minute.
+        let is_large = self.need(balance, wanted)? > balance.limit.amount / 2;
+        found.filter(|output| is_large && *output >= next_minute / 2).ok_or_else(|| balance.exceeded())
+    }
+
+    /// Returns the highest useful output limit up to `wanted` that `amount` pays for.
+    fn affordable(
+        &mut self,
+        balance: &Balance<'_>,
+        amount: i128,
+        wanted: u64,
+    ) -> Result<Option<u64>, CostError> {
+        if self.need(balance, wanted)? <= amount {
+            return Ok(Some(wanted));
+        }
+        let (mut fits, mut exceeds) = (self.bounds.output_min, wanted);
+        if self.need(balance, fits)? > amount {
+            return Ok(None);
+        }
+        while exceeds.saturating_sub(fits) > 1 {
+            let middle = fits.midpoint(exceeds);
+            if self.need(balance, middle)? <= amount {
+                fits = middle;
+            } else {
+                exceeds = middle;
+            }
+        }
+        Ok(Some(fits))
+    }
+
+    /// Returns what must be left of an account of money or tokens.
+    fn need(&mut self, balance: &Balance<'_>, output: u64) -> Result<i128, CostError> {
+        let output = self.set_output(output);
+        if balance.limit.measure == Measure::Cost {
+            return Ok(self.quote.hold()?.0);
+        }
+        let bound = self.bounds.usage.input_tokens;
+        let estimate = self.demand.input_tokens_estimate.max(1).min(bound);
+        Ok(i128::from(if balance.accepts_estimate() { estimate } else { bound }) + i128::from(output))
+    }
+
+    /// Returns the tokens of all choices.
+    fn set_output(&mut self, output: u64) -> u64 {
+        let tokens = output.saturating_mul(self.demand.choices);
+        let lines = self.quote.lines.iter_mut().filter(|line| is_output(line.meter));
+        lines.for_each(|line| line.bound = Some(tokens));
+        tokens
+    }
+}
+
+impl Terms<'_> {
+    /// Returns the price of a request, and the most that it takes of each account.
+    pub(crate) fn plan_request(
+        &self,
+        call: &CallToAdmit<'_>,
+        demand: &ModelDemand,
+        priced_call: PricedCall<'_>,
+        found: &[TouchedLimit],
+    ) -> Result<(Priced, Vec<Touched>), NotAdmitted> {
+        let balances: Result<Vec<_>, _> = found.iter().map(|found| self.balance(found)).collect();
+        let mut balances = balances?;
+        // An exhausted budget is reported first, so that no client retries in vain.
+        balances.sort_by_key(Balance::is_rate_limit);
+        let priced = price(call, demand, priced_call, &balances)?;
+        let mut touched = Vec::with_capacity(balances.len());
+        for balance in balances {
+            if balance.limit.hard && balance.limit.measure == Measure::Calls && balance.left == 0 {
+                return Err(balance.exceeded());
+            }
+            touched.extend(priced.most(balance.limit.measure)?.map(|most| balance.touch(most)));
+        }
+        Ok((priced, touched))
+    }
+
+    fn balance<'a>(&self, TouchedLimit { account, limit }: &'a TouchedLimit) -> Result<Balance<'a>, Reason> {
+        let (account, end) = self.account_now(account, limit)?;
+        let posted = self.state.ledger.accounts.get(&account).map_or(0, |found| found.posted);
+        Ok(Balance { account, end, limit, left: limit.amount.saturating_sub(posted).max(0) })
+    }
+}
+
+fn price(
+    call: &CallToAdmit<'_>,
+    demand: &ModelDemand,
+    priced_call: PricedCall<'_>,
+    balances: &[Balance<'_>],
+) -> Result<Priced, NotAdmitted> {
+    let PricedCall { state, book, tenant, month, at, .. } = priced_call;
+    let upstream = call.route.upstream_or_in(state).ok_or(Reason::UpstreamUnknown)?;
+    let declared = declared_model(upstream, call.item).ok_or(Reason::ModelUnknown)?;
+    if demand.is_free {
+        return Ok(Priced::default());
+    }
+    let (provider, model) = upstream.priced_as(declared);
+    let used_before = state.month_usage.of(tenant, month);
+    let pricing = ModelPricing { tenant, provider, model, used_before: &used_before, at };
+    let bounds = RequestBounds::of(demand, token_limits(book, &pricing, declared));
+    let hard = balances.iter().find(|one| one.limit.hard && one.limit.measure == Measure::Cost);
+    let quote = book.model_hold(&pricing, &bounds.usage, hard.is_some()).map_err(|error| {
+        let limit = hard.map(|one| format!(" under limit {}", one.account.limit)).unwrap_or_default();
+        NotAdmitted { detail: Some(format!("{provider}/{model}{limit}: {error}")), ..error.into() }
+    })?;
+    let mut request = Request { demand, bounds, quote };
+    let limits = request.fit(balances)?;
+    let price = ModelPrice {
+        book: book.clone(),
+        provider: provider.to_owned(),
+        model: model.to_owned(),
+        at,
+        service: request.bounds.usage.service,
+        held: request.quote.hold()?,
+        limits,
+    };
+    Ok(Priced::of_request(priced_call, request.quote, price))
+}
+
+/// Returns the declared limits, or else those that were imported with the price.
+fn token_limits(book: &PriceBook, of: &ModelPricing<'_>, declared: &DeclaredModel) -> TokenLimits {
+    let price = book.model_price(of.tenant, of.provider, of.model, of.at);
+    let imported = price.map(|price| price.token_limits).unwrap_or_default();
+    let either = |declared: u64, imported: u64| if declared > 0 { declared } else { imported };
+    TokenLimits {
+        context: either(declared.context_tokens_max, imported.context),
+        output: either(declared.output_tokens_max, imported.output),
+    }
+}

@@ -1,0 +1,83 @@
+//! Settles a request by its reported usage and service tier, with the prices of its admission.
+
+use std::sync::Arc;
+
+use only1mcp_cluster::{HeldLimits, ReportedUsage};
+use only1mcp_domain::cost::Cost;
+use only1mcp_domain::decide::split_item;
+use only1mcp_domain::ids::TenantId;
+use only1mcp_domain::model::{DeclaredModel, Upstream};
+use only1mcp_domain::money::PicoUsd;
+use only1mcp_domain::price::{Amounts, Meter, ModelPricing, PriceBook, Quote, ServiceMode};
+use only1mcp_domain::time::TimestampMs;
+
+/// What a request keeps from its admission.
+#[derive(Debug)]
+pub(crate) struct ModelPrice {
+    pub(super) book: Arc<PriceBook>,
+    pub(super) provider: String,
+    pub(super) model: String,
+    pub(super) at: TimestampMs,
+    /// As requested, and after settlement as served.
+    pub(super) service: ServiceMode,
+    pub(super) held: PicoUsd,
+    pub(crate) limits: HeldLimits,
+}
+
+impl ModelPrice {
+    /// Replaces the held `quote` by the one that applies to `used`. Returns the usage to charge.
+    pub(crate) fn settle(
+        &mut self,
+        tenant: &TenantId,
+        quote: &mut Quote,
+        used: &ReportedUsage,
+    ) -> ReportedUsage {
+        let mut used = used.clone();
+        if used.estimated && self.limits.output.is_some() {
+            cap_output(&mut used.amounts, quote);
+        }
+        let (provider, model, used_before) = (self.provider.as_str(), self.model.as_str(), quote.used_before);
+        let pricing = ModelPricing { tenant, provider, model, used_before: &used_before, at: self.at };
+        let served = used.service.take().unwrap_or_default();
+        let settled = self.book.model_settlement(&pricing, quote, &used.amounts, &self.service, &served);
+        if settled.quote.cost(&used.amounts).and(settled.quote.hold()).is_err() {
+            return ReportedUsage { amounts: Amounts::default(), ..used };
+        }
+        used.estimated |= settled.estimated;
+        (*quote, self.service) = (settled.quote, settled.service);
+        used
+    }
+
+    pub(crate) fn record_in(&self, cost: &mut Cost) {
+        cost.provider.clone_from(&self.provider);
+        cost.model.clone_from(&self.model);
+        cost.service.clone_from(&self.service);
+        cost.held = self.held;
+    }
+}
+
+/// Lowers estimated output to the limit that the provider received. INVARIANT: P1
+fn cap_output(amounts: &mut Amounts, held: &Quote) {
+    let mut left =
+        held.lines.iter().find(|line| is_output(line.meter)).and_then(|line| line.bound).unwrap_or(0);
+    for meter in [Meter::Reasoning, Meter::Output] {
+        if let Some(units) = amounts.get(meter) {
+            amounts.set(meter, units.min(left));
+            left = left.saturating_sub(units);
+        }
+    }
+}
+
+pub(super) fn is_output(meter: Meter) -> bool {
+    meter.is_token() && !meter.is_input()
+}
+
+pub(super) fn declared_model<'a>(upstream: &'a Upstream, item: &str) -> Option<&'a DeclaredModel> {
+    upstream.declared_model(split_item(item)?.1)
+}
+
+/// Returns the provider and model under which `item` is priced; its own two parts if it is no longer declared.
+pub(crate) fn price_names<'a>(upstream: Option<&'a Upstream>, item: &'a str) -> (&'a str, &'a str) {
+    let declared = upstream.and_then(|upstream| Some(upstream.priced_as(declared_model(upstream, item)?)));
+    declared.or_else(|| split_item(item)).unwrap_or_default()
+}
