@@ -1,0 +1,24 @@
+//! The wire formats of OpenAI's and Anthropic's model APIs: requests, event streams, usage, errors and model lists.
+//!
+//! It does no I/O, knows no policy, and builds no tree of a request or an answer. Start at [`ModelRequest`] and
+//! [`UsageReader`].
+
+mod endpoint;
+mod error;
+mod ids;
+mod json;
+mod list;
+mod request;
+mod splice;
+mod sse;
+mod tier;
+mod usage;
+
+pub use endpoint::{Dialect, Endpoint};
+pub use error::{ApiError, ErrorKind, error_message};
+pub use ids::{replace_ids_in_body, replace_ids_in_event};
+pub use list::{ListedModel, OfferedModel, model_entry, model_list, parse_model_list};
+pub use request::{CacheWrite, ModelRequest, RequestError, Rewrite, Searches};
+pub use sse::{EventTooLarge, SseEvent, SseFramer};
+pub use tier::Tier;
+pub use usage::{EventKind, TokenUsage, UsageReader};

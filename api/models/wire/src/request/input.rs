@@ -1,0 +1,160 @@
+//! Walks messages and their blocks for media, cache writes and references to stored objects. Tool arguments and schemas
+//! are the caller's own data, and are not entered.
+
+use std::collections::BTreeSet;
+
+use super::fields::Fields;
+use super::rewrite::Slot;
+use super::{CacheWrite, RequestError};
+use crate::Endpoint;
+use crate::json::Cursor;
+
+const TYPE_BYTES_MAX: usize = 128;
+const NESTED: &[&str] =
+    &["content", "output", "source", "file", "image_url", "environment", "edits", "tool_changes"];
+const PLAIN: &[&str] = &[
+    "type",
+    "role",
+    "id",
+    "tools",
+    "tool",
+    "file_data",
+    "encrypted_content",
+    "cache_control",
+    "prompt_cache_breakpoint",
+];
+const AUDIO_AND_VIDEO: &[&str] =
+    &["audio", "input_audio", "audio_url", "video", "input_video", "video_url", "input_video_reference"];
+pub const STORED: &[&str] = &["file_id", "file_ids", "container_id", "vector_store_ids"];
+
+/// What the number of input tokens depends on, besides the body's length.
+#[derive(Clone, Copy, Default)]
+pub struct InputSize {
+    /// The bytes of the body that encode images and documents.
+    pub media_bytes: usize,
+    pub images: u64,
+    pub documents: u64,
+    pub has_tools: bool,
+    pub built_in_tools: u64,
+    pub compacts: bool,
+}
+
+/// What has been found in a request's messages and tools.
+pub struct Input {
+    pub endpoint: Endpoint,
+    pub size: InputSize,
+    pub cache_write: CacheWrite,
+    pub deployment_bound: bool,
+    pub provider_tools: BTreeSet<String>,
+    /// `max_uses` of Anthropic's search tool.
+    pub search_tool: Option<(Option<u64>, Slot)>,
+}
+
+impl Input {
+    pub fn new(endpoint: Endpoint) -> Self {
+        let caches_by_default = matches!(endpoint, Endpoint::Chat | Endpoint::Responses);
+        Self {
+            endpoint,
+            size: InputSize::default(),
+            cache_write: if caches_by_default { CacheWrite::Short } else { CacheWrite::None },
+            deployment_bound: false,
+            provider_tools: BTreeSet::new(),
+            search_tool: None,
+        }
+    }
+
+    /// Consumes text, a message, a block, or a list of them. An item is an element of a request's `input`.
+    pub fn content(&mut self, cursor: &mut Cursor<'_>, is_item: bool) -> Result<(), RequestError> {
+        match cursor.peek() {
+            Some(b'[') => cursor.array(|cursor| self.content(cursor, is_item)),
+            Some(b'{') => self.block(cursor, is_item),
+            _ => Ok(cursor.skip()?),
+        }
+    }
+
+    fn block(&mut self, cursor: &mut Cursor<'_>, is_item: bool) -> Result<(), RequestError> {
+        let media_bytes_before = self.size.media_bytes;
+        let block =
+            Fields::read(cursor, &[PLAIN, NESTED, STORED, AUDIO_AND_VIDEO], |cursor, name| match name {
+                // Both vendors let a message add tools.
+                "tools" | "tool" => self.tools(cursor),
+                _ if NESTED.contains(&name) => self.content(cursor, false),
+                _ => Ok(cursor.skip()?),
+            })?;
+        let kind = block.text("type", TYPE_BYTES_MAX)?.unwrap_or_default().to_ascii_lowercase();
+        if let Some(name) = block.any_set(STORED) {
+            return Err(RequestError::stored(name));
+        }
+        if block.any_set(AUDIO_AND_VIDEO).is_some() || AUDIO_AND_VIDEO.contains(&kind.as_str()) {
+            return Err(RequestError::unmetered("audio or video"));
+        }
+        if is_item {
+            check_item(&kind, &block)?;
+            self.deployment_bound |= block.any_set(&["encrypted_content"]).is_some();
+        }
+        self.size.compacts |= kind.starts_with("compact");
+        if let Some(encoded) = self.count_media(&kind, &block)?.and_then(|name| block.get(name)) {
+            // Assigned, so that media nested in media is not subtracted from the text twice.
+            self.size.media_bytes = media_bytes_before + encoded.raw().len();
+        }
+        self.cache_options(&block)
+    }
+
+    /// Counts an image or a document, and returns the member that encodes it.
+    fn count_media(&mut self, kind: &str, block: &Fields<'_>) -> Result<Option<&'static str>, RequestError> {
+        let (count, member) = match kind {
+            "image" => (&mut self.size.images, Some("source")),
+            "image_url" | "input_image" | "computer_screenshot" => (&mut self.size.images, Some("image_url")),
+            "file" => (&mut self.size.documents, Some("file")),
+            "input_file" => (&mut self.size.documents, Some("file_data")),
+            "document" => match block.object("source", &["type"])? {
+                Some(source) if source.has("type", "text") || source.has("type", "content") => {
+                    return Ok(None);
+                }
+                _ => (&mut self.size.documents, Some("source")),
+            },
+            // Some servers infer a missing type.
+            _ if block.get("image_url").is_some() => (&mut self.size.images, None),
+            _ => return Ok(None),
+        };
+        *count += 1;
+        Ok(member)
+    }
+
+    /// Notes the cache lifetime that a request, block or tool asks for.
+    pub fn cache_options(&mut self, fields: &Fields<'_>) -> Result<(), RequestError> {
+        for name in ["cache_control", "prompt_cache_options", "prompt_cache_breakpoint"] {
+            let Some(options) = fields.object(name, &["ttl", "comparison_response_id"])? else { continue };
+            if let Some(name) = options.any_set(&["comparison_response_id"]) {
+                return Err(RequestError::stored(name));
+            }
+            let write = match options.get("ttl") {
+                None => CacheWrite::Short,
+                Some(ttl) if ttl.is("5m") || ttl.is("30m") => CacheWrite::Short,
+                Some(ttl) if ttl.is("1h") => CacheWrite::Long,
+                Some(_) => return Err(RequestError::unmetered("a cache `ttl` other than 5m, 30m or 1h")),
+            };
+            self.cache_write = self.cache_write.max(write);
+        }
+        Ok(())
+    }
+}
+
+/// Refuses an item that the provider would load by its id.
+fn check_item(kind: &str, item: &Fields<'_>) -> Result<(), RequestError> {
+    let lacks = |names: &[&str]| item.get("id").is_some() && item.any_set(names).is_none();
+    match kind {
+        "item_reference" | "image_generation_call" | "file_search_call" => Err(RequestError::stored(kind)),
+        "" | "message" if item.get("id").is_some() && item.get("content").is_none() => {
+            Err(RequestError::stored("id"))
+        }
+        "" if lacks(&["role"]) => Err(RequestError::stored("id")),
+        "reasoning" | "compaction" if lacks(&["content", "encrypted_content"]) => {
+            Err(RequestError::Unsupported(format!(
+                "A {kind} item without content refers to data stored at the provider. Use `previous_response_id`, or \
+                 add `reasoning.encrypted_content` to `include` and send that back."
+            )))
+        }
+        _ => Ok(()),
+    }
+}

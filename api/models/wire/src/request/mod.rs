@@ -1,0 +1,14 @@
+//! Requests: what the gateway decides on, what it refuses, and what it rewrites.
+
+mod error;
+mod fields;
+mod input;
+mod parse;
+mod parsed;
+mod refused;
+mod rewrite;
+mod tools;
+
+pub use error::RequestError;
+pub use parsed::{CacheWrite, ModelRequest, Searches};
+pub use rewrite::Rewrite;

@@ -1,0 +1,129 @@
+//! A request that has been read and accepted.
+
+use bytes::Bytes;
+
+use super::input::InputSize;
+use super::rewrite::Slots;
+use crate::usage::BYTES_PER_TOKEN;
+use crate::{Dialect, Endpoint, Tier};
+
+/// For the chat template and its default system prompt.
+const TEMPLATE_TOKENS_MAX: u64 = 256;
+/// For the instructions that providers add to a request with tools.
+const TOOL_PROMPT_TOKENS_MAX: u64 = 1_024;
+/// For a tool whose definition the provider supplies, such as `computer`.
+const BUILT_IN_TOOL_TOKENS_MAX: u64 = 8_192;
+/// Providers scale images down, so size does not matter. Some small OpenAI models count many cheap tokens for one.
+const OPENAI_IMAGE_TOKENS_MAX: u64 = 50_000;
+const ANTHROPIC_IMAGE_TOKENS_MAX: u64 = 8_192;
+/// The estimate for an image or a document.
+const MEDIA_TOKENS_TYPICAL: u64 = 1_500;
+const RESPONSES_OUTPUT_TOKENS_MIN: u64 = 16;
+const THINKING_TOKENS_MIN: u64 = 1_024;
+
+/// What the gateway decides on, and the body that it was read from.
+#[derive(Clone)]
+pub struct ModelRequest {
+    pub endpoint: Endpoint,
+    /// The caller's text, which may name nothing.
+    pub model: String,
+    pub stream: bool,
+    /// False only for a chat stream without `include_usage`.
+    pub wants_usage: bool,
+    /// Units: tokens for each choice, reasoning included.
+    pub output_limit: Option<u64>,
+    pub choices: u64,
+    pub thinking_budget: Option<u64>,
+    pub tier: Tier,
+    pub cache_write: CacheWrite,
+    /// The types of the tools that the provider would run, sorted and without versions.
+    pub provider_tools: Vec<String>,
+    pub searches: Searches,
+    pub previous_response_id: Option<String>,
+    /// It has encrypted items, which only the deployment that issued them can read.
+    pub deployment_bound: bool,
+    pub(super) body: Bytes,
+    pub(super) size: InputSize,
+    pub(super) slots: Box<Slots>,
+}
+
+/// The most expensive cache write that a request can cause.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub enum CacheWrite {
+    None,
+    /// The default lifetime.
+    Short,
+    /// One hour.
+    Long,
+}
+
+/// How many web searches a request can cause.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Searches {
+    None,
+    AtMost(u64),
+    /// Any number, until a rewrite sets a limit.
+    Unlimited,
+}
+
+impl ModelRequest {
+    pub fn body(&self) -> &Bytes {
+        &self.body
+    }
+
+    /// An upper bound of the input of one model turn, from the rule that a token has at least one byte. If
+    /// `context_tokens` is 0 (unknown), it does not cover what the provider adds.
+    pub fn input_tokens_max(&self, context_tokens: u64) -> u64 {
+        let image_tokens = match self.endpoint.dialect() {
+            Dialect::OpenAi => OPENAI_IMAGE_TOKENS_MAX,
+            Dialect::Anthropic => ANTHROPIC_IMAGE_TOKENS_MAX,
+        };
+        let sent = self.text_bytes()
+            + TEMPLATE_TOKENS_MAX
+            + self.size.images * image_tokens
+            + u64::from(self.size.has_tools) * TOOL_PROMPT_TOKENS_MAX
+            + self.size.built_in_tools * BUILT_IN_TOOL_TOKENS_MAX;
+        // Each input of an embeddings request has a context of its own.
+        if context_tokens == 0 || self.endpoint == Endpoint::Embeddings {
+            sent
+        } else if self.provider_adds_input() {
+            context_tokens
+        } else {
+            sent.min(context_tokens)
+        }
+    }
+
+    /// Whether the body's size says nothing about the input.
+    pub fn provider_adds_input(&self) -> bool {
+        self.size.compacts
+            || self.size.documents > 0
+            || self.previous_response_id.is_some()
+            || !self.provider_tools.is_empty()
+    }
+
+    /// The likely input, without what the provider adds.
+    pub fn input_tokens_estimate(&self) -> u64 {
+        self.text_bytes().div_ceil(BYTES_PER_TOKEN)
+            + (self.size.images + self.size.documents) * MEDIA_TOKENS_TYPICAL
+    }
+
+    /// The lowest output limit that the provider accepts for this request.
+    pub fn output_limit_min(&self) -> u64 {
+        match (self.thinking_budget, self.endpoint) {
+            (Some(budget), _) => budget.min(THINKING_TOKENS_MIN) + 1,
+            (None, Endpoint::Responses) => RESPONSES_OUTPUT_TOKENS_MIN,
+            (None, _) => 1,
+        }
+    }
+
+    fn text_bytes(&self) -> u64 {
+        self.body.len().saturating_sub(self.size.media_bytes) as u64
+    }
+}
+
+/// Leaves out the prompt.
+impl std::fmt::Debug for ModelRequest {
+    fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(formatter, "ModelRequest({:?}, {} bytes)", self.endpoint, self.body.len())
+    }
+}

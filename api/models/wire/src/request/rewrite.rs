@@ -1,0 +1,76 @@
+//! Writes the gateway's decisions into a request.
+
+use std::ops::Range;
+
+use bytes::Bytes;
+
+use super::ModelRequest;
+use crate::json::quoted;
+use crate::splice::{Edit, splice};
+
+/// The values that the provider gets. `None` keeps what the caller sent.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Rewrite<'a> {
+    pub model: &'a str,
+    pub output_limit: Option<u64>,
+    /// Ignored if the request cannot search.
+    pub search_limit: Option<u64>,
+    pub previous_response_id: Option<&'a str>,
+    /// Always writes a chat limit as `max_tokens`, because some servers ignore `max_completion_tokens`.
+    pub legacy_max_tokens: bool,
+}
+
+/// Where a field's value is written.
+#[derive(Clone)]
+pub enum Slot {
+    Replace(Range<usize>),
+    Append { name: &'static str, at: usize, is_first: bool },
+}
+
+impl Slot {
+    fn set(&self, json: impl std::fmt::Display) -> Edit {
+        match self {
+            Self::Replace(range) => (range.clone(), json.to_string()),
+            Self::Append { name, at, is_first } => {
+                (*at..*at, format!("{}\"{name}\":{json}", if *is_first { "" } else { "," }))
+            }
+        }
+    }
+}
+
+/// The slots of one request.
+#[derive(Clone)]
+pub struct Slots {
+    pub model: Slot,
+    pub sent_limits: Vec<Slot>,
+    pub preferred_limit: Option<Slot>,
+    /// `max_tokens` of a chat request that did not set it.
+    pub legacy_limit: Option<Slot>,
+    pub thinking_budget: Option<Slot>,
+    pub search_limit: Option<Slot>,
+    pub previous_response_id: Slot,
+    pub usage: Option<(Slot, &'static str)>,
+}
+
+impl ModelRequest {
+    /// Returns the pieces of the provider's body, which share the caller's bytes. A chat stream always asks for usage.
+    pub fn rewrite(&self, rewrite: &Rewrite<'_>) -> Vec<Bytes> {
+        let slots = &self.slots;
+        let mut edits = vec![slots.model.set(quoted(rewrite.model))];
+        if let Some(limit) = rewrite.output_limit.or(self.output_limit) {
+            let legacy = slots.legacy_limit.as_ref().filter(|_| rewrite.legacy_max_tokens);
+            let added = legacy.or(slots.preferred_limit.as_ref().filter(|_| slots.sent_limits.is_empty()));
+            edits.extend(slots.sent_limits.iter().chain(added).map(|slot| slot.set(limit)));
+            // Anthropic refuses a thinking budget that is not below the limit.
+            if Some(limit) != self.output_limit && self.thinking_budget.is_some_and(|budget| budget >= limit)
+            {
+                edits.extend(slots.thinking_budget.iter().map(|slot| slot.set(limit.saturating_sub(1))));
+            }
+        }
+        edits
+            .extend(slots.search_limit.iter().zip(rewrite.search_limit).map(|(slot, limit)| slot.set(limit)));
+        edits.extend(rewrite.previous_response_id.map(|id| slots.previous_response_id.set(quoted(id))));
+        edits.extend(slots.usage.iter().map(|(slot, json)| slot.set(json)));
+        splice(&self.body, edits)
+    }
+}

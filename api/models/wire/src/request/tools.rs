@@ -1,0 +1,140 @@
+//! Finds the tools that the provider would run. A type that is not known to run in the client counts as one.
+
+use super::RequestError;
+use super::fields::{COUNT_MAX, Fields};
+use super::input::{Input, STORED};
+use crate::json::Cursor;
+use crate::{Dialect, Endpoint};
+
+pub const WEB_SEARCH: &str = "web_search";
+const PROVIDER_TOOLS_MAX: usize = 16;
+const TYPE_BYTES_MAX: usize = 48;
+
+const NESTED: &[&str] = &["tools", "definition", "add", "replace"];
+const PLAIN: &[&str] = &[
+    "type",
+    "name",
+    "function",
+    "remove",
+    "cache_control",
+    "max_uses",
+    "execution",
+    "environment",
+    "container",
+];
+/// The caller's own tools, and wrappers of other tools.
+const CALLER_DEFINED: &[&str] = &["function", "custom", "namespace", "tool_definition", "tool_reference"];
+/// Tools that the vendor defines and the client runs.
+const OPENAI_BUILT_IN: &[&str] = &["apply_patch", "computer", "computer_use", "local_shell"];
+const ANTHROPIC_BUILT_IN: &[&str] =
+    &["bash", "browser_toolset", "computer", "computer_toolset", "memory", "text_editor", "wait"];
+
+impl Input {
+    /// Consumes a tool or a list of tools.
+    pub fn tools(&mut self, cursor: &mut Cursor<'_>) -> Result<(), RequestError> {
+        match cursor.peek() {
+            Some(b'[') => cursor.array(|cursor| self.tools(cursor)),
+            Some(b'{') => self.tool(cursor),
+            Some(b'n') => Ok(cursor.skip()?),
+            _ => Err(RequestError::expected("tools", "a list of objects")),
+        }
+    }
+
+    /// Adds the tools that top-level fields turn on.
+    pub fn implied_tools(&mut self, request: &Fields<'_>) -> Result<(), RequestError> {
+        for (field, tool) in [("mcp_servers", "mcp"), ("web_search_options", WEB_SEARCH)] {
+            if request.any_set(&[field]).is_some() {
+                self.add_provider_tool(tool)?;
+            }
+        }
+        Ok(())
+    }
+
+    fn tool(&mut self, cursor: &mut Cursor<'_>) -> Result<(), RequestError> {
+        let tool = Fields::read(cursor, &[PLAIN, NESTED, STORED], |cursor, name| {
+            if NESTED.contains(&name) { self.tools(cursor) } else { Ok(cursor.skip()?) }
+        })?;
+        self.size.has_tools = true;
+        self.cache_options(&tool)?;
+        check_stored(&tool)?;
+        let Some(written) = tool.text("type", TYPE_BYTES_MAX)? else {
+            let is_known =
+                ["name", "function", "add", "replace", "remove"].iter().any(|name| tool.get(name).is_some());
+            return if is_known { Ok(()) } else { self.add_provider_tool("unknown") };
+        };
+        if CALLER_DEFINED.contains(&written.as_str()) {
+            return Ok(());
+        }
+        if self.runs_in_client(unversioned(&written), &tool)? {
+            self.size.built_in_tools += 1;
+            return Ok(());
+        }
+        let name = written.to_ascii_lowercase().replace(|c: char| !c.is_ascii_alphanumeric(), "_");
+        match unversioned(&name) {
+            // They call a second model, which has other prices and was not authorized.
+            kind @ ("advisor" | "image_generation") => {
+                Err(RequestError::unmetered(&format!("the tool `{kind}`")))
+            }
+            kind @ "file_search" => Err(RequestError::stored(kind)),
+            kind if kind.starts_with("mcp_") => self.add_provider_tool("mcp"),
+            WEB_SEARCH if self.endpoint == Endpoint::Messages => {
+                let limit = (tool.count("max_uses", 1..=COUNT_MAX)?, tool.slot("max_uses"));
+                if self.search_tool.replace(limit).is_some() {
+                    return Err(RequestError::Ambiguous(
+                        "There are two web search tools. Send one.".to_owned(),
+                    ));
+                }
+                self.add_provider_tool(WEB_SEARCH)
+            }
+            kind => self.add_provider_tool(kind),
+        }
+    }
+
+    fn runs_in_client(&self, kind: &str, tool: &Fields<'_>) -> Result<bool, RequestError> {
+        Ok(match (self.endpoint.dialect(), kind) {
+            (Dialect::OpenAi, "shell") => {
+                tool.object("environment", &["type"])?.is_none_or(|place| place.has("type", "local"))
+            }
+            (Dialect::OpenAi, "tool_search") => tool.has("execution", "client"),
+            (Dialect::OpenAi, _) => OPENAI_BUILT_IN.contains(&kind),
+            (Dialect::Anthropic, _) => ANTHROPIC_BUILT_IN.contains(&kind),
+        })
+    }
+
+    fn add_provider_tool(&mut self, kind: &str) -> Result<(), RequestError> {
+        self.provider_tools.insert(kind.to_owned());
+        if self.provider_tools.len() > PROVIDER_TOOLS_MAX {
+            let form = format!("limited to {PROVIDER_TOOLS_MAX} types that the provider runs");
+            return Err(RequestError::expected("tools", &form));
+        }
+        Ok(())
+    }
+}
+
+/// Refuses a tool that names stored files, skills or an existing container.
+fn check_stored(tool: &Fields<'_>) -> Result<(), RequestError> {
+    if tool.get("container").is_some_and(|container| !container.is_object()) {
+        return Err(RequestError::stored("container"));
+    }
+    let mut stored = tool.any_set(STORED);
+    for name in ["container", "environment"] {
+        if tool.get(name).is_some_and(|value| value.is_object())
+            && let Some(place) = tool.object(name, &["type", "container_id", "file_ids", "skills"])?
+            && !place.has("type", "local")
+        {
+            stored = stored.or(place.any_set(&["container_id", "file_ids", "skills"]));
+        }
+    }
+    stored.map_or(Ok(()), |name| Err(RequestError::stored(name)))
+}
+
+/// Removes endings such as `_20250305` and `_preview_2025_03_11`.
+fn unversioned(mut kind: &str) -> &str {
+    while let Some((start, end)) = kind.rsplit_once('_')
+        && !start.is_empty()
+        && (end == "preview" || end.bytes().all(|byte| byte.is_ascii_digit()))
+    {
+        kind = start;
+    }
+    kind
+}

@@ -1,0 +1,136 @@
+//! Turns each API's `usage` object into disjoint counts.
+
+use crate::json::Value;
+use crate::{Dialect, Endpoint, Tier};
+
+/// What a call used. No token is in two counts.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub struct TokenUsage {
+    pub uncached_input: u64,
+    pub cache_read: u64,
+    /// Writes with the default lifetime.
+    pub cache_write: u64,
+    pub cache_write_1h: u64,
+    pub output: u64,
+    pub reasoning: u64,
+    pub searches: u64,
+    /// As served.
+    pub tier: Tier,
+    /// The provider's final counts did not arrive.
+    pub estimated: bool,
+}
+
+impl TokenUsage {
+    pub fn input_total(&self) -> u64 {
+        [self.cache_read, self.cache_write, self.cache_write_1h]
+            .into_iter()
+            .fold(self.uncached_input, u64::saturating_add)
+    }
+
+    pub fn output_total(&self) -> u64 {
+        self.output.saturating_add(self.reasoning)
+    }
+}
+
+/// The counts as the provider states them. An explicit zero differs from an absent count.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Counts {
+    pub input: Option<u64>,
+    pub output: Option<u64>,
+    pub searches: Option<u64>,
+    reasoning: Option<u64>,
+    cache_read: Option<u64>,
+    /// Of every lifetime.
+    cache_write: Option<u64>,
+    cache_write_1h: Option<u64>,
+}
+
+impl Counts {
+    pub fn read(endpoint: Endpoint, usage: Value<'_>) -> Self {
+        let [input, input_details, output, output_details] = match endpoint {
+            Endpoint::Chat | Endpoint::Embeddings => {
+                ["prompt_tokens", "prompt_tokens_details", "completion_tokens", "completion_tokens_details"]
+            }
+            Endpoint::Responses => {
+                ["input_tokens", "input_tokens_details", "output_tokens", "output_tokens_details"]
+            }
+            Endpoint::Messages | Endpoint::CountTokens => {
+                // The top-level counts omit compaction.
+                let iterations =
+                    usage.get("iterations").into_iter().flat_map(Value::items).map(Self::anthropic);
+                let sum = iterations.fold(Self::default(), |sum, next| sum.merge(next, u64::saturating_add));
+                return Self::anthropic(usage).replaced_by(sum);
+            }
+        };
+        let counts = Self {
+            input: usage.count(&[input]),
+            output: usage.count(&[output]),
+            reasoning: usage.count(&[output_details, "reasoning_tokens"]),
+            cache_read: usage.count(&[input_details, "cached_tokens"]),
+            cache_write: usage.count(&[input_details, "cache_write_tokens"]),
+            ..Self::default()
+        };
+        if endpoint == Endpoint::Embeddings {
+            return Self {
+                input: counts.input.or(usage.count(&["total_tokens"])),
+                output: Some(0),
+                ..counts
+            };
+        }
+        counts
+    }
+
+    fn anthropic(usage: Value<'_>) -> Self {
+        let short = usage.count(&["cache_creation", "ephemeral_5m_input_tokens"]);
+        let long = usage.count(&["cache_creation", "ephemeral_1h_input_tokens"]);
+        Self {
+            input: usage.count(&["input_tokens"]),
+            output: usage.count(&["output_tokens"]),
+            searches: usage.count(&["server_tool_use", "web_search_requests"]),
+            reasoning: usage.count(&["output_tokens_details", "thinking_tokens"]),
+            cache_read: usage.count(&["cache_read_input_tokens"]),
+            cache_write: usage
+                .count(&["cache_creation_input_tokens"])
+                .or(short.into_iter().chain(long).reduce(u64::saturating_add)),
+            cache_write_1h: long,
+        }
+    }
+
+    /// Reports are cumulative, and a later one may lower a count. A sum or a maximum would count tokens twice.
+    pub fn replaced_by(self, later: Self) -> Self {
+        self.merge(later, |_, later| later)
+    }
+
+    fn merge(self, other: Self, both: fn(u64, u64) -> u64) -> Self {
+        let merge = |first: Option<u64>, second: Option<u64>| first.into_iter().chain(second).reduce(both);
+        Self {
+            input: merge(self.input, other.input),
+            output: merge(self.output, other.output),
+            searches: merge(self.searches, other.searches),
+            reasoning: merge(self.reasoning, other.reasoning),
+            cache_read: merge(self.cache_read, other.cache_read),
+            cache_write: merge(self.cache_write, other.cache_write),
+            cache_write_1h: merge(self.cache_write_1h, other.cache_write_1h),
+        }
+    }
+
+    pub fn disjoint(self, dialect: Dialect) -> TokenUsage {
+        let [input, output, cache_read, cache_write] =
+            [self.input, self.output, self.cache_read, self.cache_write].map(Option::unwrap_or_default);
+        let cache_write_1h = self.cache_write_1h.unwrap_or(0).min(cache_write);
+        let reasoning = self.reasoning.unwrap_or(0);
+        TokenUsage {
+            uncached_input: match dialect {
+                Dialect::OpenAi => input.saturating_sub(cache_read).saturating_sub(cache_write),
+                Dialect::Anthropic => input,
+            },
+            cache_read,
+            cache_write: cache_write - cache_write_1h,
+            cache_write_1h,
+            output: output.saturating_sub(reasoning),
+            reasoning,
+            searches: self.searches.unwrap_or(0),
+            ..TokenUsage::default()
+        }
+    }
+}

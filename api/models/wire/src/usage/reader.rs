@@ -1,0 +1,224 @@
+//! Follows an answer and collects its usage. Of an ordinary chunk, only the delta is parsed.
+
+use std::sync::LazyLock;
+
+use memchr::memmem::Finder;
+
+use super::TokenUsage;
+use super::counts::Counts;
+use super::estimate::OutputEstimate;
+use crate::json::Value;
+use crate::{Endpoint, ModelRequest, Searches, SseEvent, Tier};
+
+static DELTA: LazyLock<Finder<'static>> = LazyLock::new(|| Finder::new("\"delta\""));
+static USAGE: LazyLock<Finder<'static>> = LazyLock::new(|| Finder::new("\"usage\""));
+static ERROR: LazyLock<Finder<'static>> = LazyLock::new(|| Finder::new("\"error\""));
+
+/// What an event means for the stream.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum EventKind {
+    Forward,
+    /// The usage chunk, which only the gateway asked for.
+    Withhold,
+    /// The regular end.
+    Last,
+    /// The provider's error, which is forwarded too.
+    Error,
+}
+
+/// Collects the usage of one answer, in constant memory.
+#[derive(Clone, Debug)]
+pub struct UsageReader {
+    endpoint: Endpoint,
+    wants_usage: bool,
+    input_estimate: u64,
+    output_estimate: OutputEstimate,
+    output_max: u64,
+    searches_seen: u64,
+    reported: Counts,
+    /// No output has followed the last report.
+    report_is_current: bool,
+    /// The provider has stopped generating.
+    output_is_complete: bool,
+    tier: Tier,
+    ended: bool,
+    failed: bool,
+}
+
+impl UsageReader {
+    pub fn new(request: &ModelRequest) -> Self {
+        Self {
+            endpoint: request.endpoint,
+            wants_usage: request.wants_usage,
+            input_estimate: request.input_tokens_estimate(),
+            output_estimate: OutputEstimate::default(),
+            output_max: request.output_limit.map_or(u64::MAX, |limit| limit.saturating_mul(request.choices)),
+            // A chat completion does not report its search.
+            searches_seen: u64::from(
+                request.endpoint == Endpoint::Chat && request.searches != Searches::None,
+            ),
+            reported: Counts::default(),
+            report_is_current: false,
+            output_is_complete: false,
+            tier: Tier::default(),
+            ended: false,
+            failed: false,
+        }
+    }
+
+    /// Reads the next event of a stream.
+    pub fn event(&mut self, event: &SseEvent) -> EventKind {
+        let data = event.data();
+        let kind = if self.endpoint == Endpoint::Chat {
+            self.chat_chunk(&data)
+        } else {
+            let data = Value::root(&data);
+            let name = event.name().filter(|name| *name != "message").map(str::as_bytes);
+            self.named_event(name.or_else(|| data.get("type")?.unquoted()).unwrap_or_default(), data)
+        };
+        self.output_is_complete |= kind == EventKind::Last;
+        self.ended |= matches!(kind, EventKind::Last | EventKind::Error);
+        self.failed |= kind == EventKind::Error;
+        kind
+    }
+
+    /// Reads a whole answer with a status of 2xx.
+    pub fn body(&mut self, body: &[u8]) {
+        self.answer(Value::root(body));
+        self.ended = true;
+    }
+
+    /// The usage so far.
+    pub fn usage(&self) -> TokenUsage {
+        if self.endpoint == Endpoint::CountTokens {
+            return TokenUsage::default();
+        }
+        let mut counts = self.reported;
+        let is_final = self.is_final();
+        let estimated = !is_final || counts.input.is_none();
+        counts.input.get_or_insert(self.input_estimate);
+        counts.searches.get_or_insert(self.searches_seen);
+        if !is_final {
+            counts.output = counts.output.max(Some(self.output_estimate.tokens().min(self.output_max)));
+            counts.searches = counts.searches.max(Some(self.searches_seen));
+        }
+        TokenUsage { tier: self.tier.clone(), estimated, ..counts.disjoint(self.endpoint.dialect()) }
+    }
+
+    /// Whether the provider has ended the answer, regularly or with an error.
+    pub fn ended(&self) -> bool {
+        self.ended
+    }
+
+    /// Whether an error followed the status 200.
+    pub fn failed(&self) -> bool {
+        self.failed
+    }
+
+    fn is_final(&self) -> bool {
+        self.report_is_current && self.output_is_complete
+    }
+
+    fn chat_chunk(&mut self, data: &[u8]) -> EventKind {
+        if data.trim_ascii() == b"[DONE]" {
+            return EventKind::Last;
+        }
+        // The first chunks are read for the tier, which a cut stream needs too.
+        let is_first = self.output_estimate.tokens() == 0;
+        self.deltas(data);
+        if !is_first && Value::search(data, &USAGE).chain(Value::search(data, &ERROR)).next().is_none() {
+            return EventKind::Forward;
+        }
+        let [usage, tier, error, choices] =
+            Value::root(data).pick(["usage", "service_tier", "error", "choices"]);
+        self.report(usage, tier);
+        let choice = choices.and_then(|choices| choices.items().next());
+        if usage.is_some() {
+            // Some servers report usage in every chunk, or in the last one with content.
+            self.output_is_complete = choice.is_none_or(|choice| choice.get("finish_reason").is_some());
+        }
+        if error.is_some() {
+            EventKind::Error
+        } else if usage.is_some() && choice.is_none() && !self.wants_usage {
+            EventKind::Withhold
+        } else {
+            EventKind::Forward
+        }
+    }
+
+    /// An event of the Messages or the Responses API.
+    fn named_event(&mut self, name: &[u8], data: Value<'_>) -> EventKind {
+        match name {
+            b"message_start" => {
+                self.report(data.get("message").and_then(|message| message.get("usage")), None)
+            }
+            b"message_delta" => {
+                self.report(data.get("usage"), None);
+                self.output_is_complete = true;
+            }
+            b"message_stop" => return EventKind::Last,
+            b"content_block_start" | b"response.output_item.done" => {
+                let [block, item] = data.pick(["content_block", "item"]);
+                self.searches_seen += u64::from(block.or(item).is_some_and(is_search));
+            }
+            b"response.created" => {
+                self.report(None, data.get("response").and_then(|response| response.get("service_tier")))
+            }
+            b"response.completed" | b"response.incomplete" | b"response.failed" => {
+                if let Some(response) = data.get("response") {
+                    self.answer(response);
+                }
+                return if name == b"response.failed" { EventKind::Error } else { EventKind::Last };
+            }
+            b"error" => return EventKind::Error,
+            b"" if data.get("error").is_some() => return EventKind::Error,
+            _ if name.ends_with(b"delta") => self.deltas(data.raw()),
+            _ => {}
+        }
+        EventKind::Forward
+    }
+
+    fn deltas(&mut self, data: &[u8]) {
+        for delta in Value::search(data, &DELTA) {
+            self.report_is_current &= !self.output_estimate.add(delta);
+        }
+    }
+
+    fn answer(&mut self, answer: Value<'_>) {
+        let [usage, tier, error, choices, output, content] =
+            answer.pick(["usage", "service_tier", "error", "choices", "output", "content"]);
+        self.report(usage, tier);
+        self.output_is_complete = true;
+        self.failed |= error.is_some();
+        let Some(output) = choices.or(output).or(content) else { return };
+        self.searches_seen =
+            self.searches_seen.max(output.items().filter(|item| is_search(*item)).count() as u64);
+        if !self.is_final() && self.output_estimate.tokens() == 0 {
+            self.output_estimate.add(output);
+        }
+    }
+
+    fn report(&mut self, usage: Option<Value<'_>>, tier: Option<Value<'_>>) {
+        if let Some(tier) = tier {
+            self.tier.set("service_tier", tier);
+        }
+        let Some(usage) = usage else { return };
+        let counts = Counts::read(self.endpoint, usage);
+        self.report_is_current |= counts.output.is_some();
+        self.reported = self.reported.replaced_by(counts);
+        for name in Tier::FIELDS {
+            if let Some(value) = usage.get(name) {
+                self.tier.set(name, value);
+            }
+        }
+    }
+}
+
+/// Whether an output item is a web search. Opening or reading a page that was found is not one.
+fn is_search(item: Value<'_>) -> bool {
+    if item.has("type", "web_search_call") {
+        return !item.has("status", "failed")
+            && item.get("action").is_none_or(|action| action.has("type", "search"));
+    }
+    item.has("type", "server_tool_use") && item.has("name", "web_search")
+}

@@ -1,0 +1,16 @@
+//! Tests of the model APIs' wire formats.
+#![allow(
+    clippy::unwrap_used,
+    clippy::expect_used,
+    clippy::panic,
+    clippy::indexing_slicing,
+    reason = "tests may fail loudly"
+)]
+
+mod answers;
+mod bounds;
+mod kit;
+mod requests;
+mod rewrites;
+mod sse;
+mod usage;
