@@ -102,8 +102,11 @@ pub(super) async fn serve_http(
     let server = OfficeServer::default();
     let office = StreamableHttpService::new(move || Ok(server.clone()), sessions(), config());
     let people = super::people(listener.local_addr()?.port())?;
-    let mut router =
-        axum::Router::new().nest_service(DEMO_PATH, service).nest_service(OFFICE_PATH, office).merge(people);
+    let mut router = axum::Router::new()
+        .nest_service(DEMO_PATH, service)
+        .nest_service(OFFICE_PATH, office)
+        .merge(people)
+        .merge(super::model::router());
     for (upstream, server) in sample::servers(&sample_tools) {
         let service = StreamableHttpService::new(move || Ok(server.clone()), sessions(), config());
         router = router.nest_service(&format!("{SAMPLE_PATH}/{upstream}"), service);
