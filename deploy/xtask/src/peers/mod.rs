@@ -16,6 +16,7 @@ mod kubernetes;
 mod lake;
 mod linters;
 mod llvm;
+mod models;
 mod monitoring;
 mod node;
 mod notice;
@@ -108,6 +109,8 @@ pub fn ensure_extended() -> Result<Vec<Peer>> {
         key_services::ensure_softhsm(&kit).context("SoftHSM")?,
         squid::ensure(&kit).context("Squid")?,
         trestle::ensure(&kit).context("compliance-trestle")?,
+        models::ensure_sdks_and_model(&kit).context("the model SDKs and SmolLM2")?,
+        models::ensure_server(&kit).context("llama.cpp")?,
     ];
     kit.record(notice::EXTENDED_RECORD, &found)?;
     Ok(found)
