@@ -16,10 +16,10 @@ use tokio::time::timeout;
 use crate::held::{Final, Held};
 use crate::inspection::inspect_answer;
 use crate::ports::{CallCompletion, Receipt, Refused, ReportedUsage};
-use crate::{Admitted, Answer, AnswerFormat, CallHandle, Masked, usage};
+use crate::{Admitted, Answer, AnswerFormat, CallHandle, Generated, Masked, usage};
 
 /// During a call of this length, the exposure from its admission may have expired or been cleared.
-const LONG_CALL: Duration = Duration::from_millis(250);
+pub(crate) const LONG_CALL: Duration = Duration::from_millis(250);
 
 /// An answer that has passed every step, and may leave the node.
 #[non_exhaustive]
@@ -58,15 +58,54 @@ impl Admitted<'_> {
         held: Held<F::Message, Final>,
         took: Duration,
     ) -> Result<Released<F::Answer>, Failure<F::Error>> {
-        let mut answer = match format.read(held.message) {
+        let answer = match format.read(held.message) {
             Ok(answer) => answer,
             Err(error) => {
                 let ending = self.unanswered(CallOutcome::UpstreamFailed);
                 return Err(self.conclude_failure(ending, error).await);
             }
         };
-        let mut ending = self.meter(&answer, took).await;
-        let checked = self.check(format, &mut answer, &mut ending).await;
+        let used = usage::of_answer(self.handle.port.metering(), &answer, took).await;
+        let subjects = if self.handle.records_subjects() {
+            Box::pin(self.handle.record_answer_subjects(&answer)).await
+        } else {
+            Ok(())
+        };
+        self.conclude(format, answer, took, used, subjects).await
+    }
+
+    /// Like [`Self::release`], for a generated answer whose usage the protocol has read.
+    pub async fn release_metered<F: AnswerFormat<Answer: Generated>>(
+        self,
+        format: &F,
+        held: Held<F::Message, Final>,
+        took: Duration,
+        used: ReportedUsage,
+    ) -> Result<Released<F::Answer>, Failure<F::Error>> {
+        let answer = match format.read(held.message) {
+            Ok(answer) => answer,
+            Err(error) => return Err(self.fail_metered(CallOutcome::UpstreamFailed, error, used).await),
+        };
+        let subjects = self.handle.record_generated_subjects(|| answer.texts(), true).await;
+        self.conclude(format, answer, took, used, subjects).await
+    }
+
+    /// `subjects`: the result of recording the answer's data subjects.
+    async fn conclude<F: AnswerFormat>(
+        self,
+        format: &F,
+        mut answer: F::Answer,
+        took: Duration,
+        used: ReportedUsage,
+        subjects: Result<(), Withheld>,
+    ) -> Result<Released<F::Answer>, Failure<F::Error>> {
+        let (result_digest, result_bytes) = (Sha3::digest(answer.body()), answer.body().len() as u64);
+        let mut ending =
+            CallCompletion { result_digest, result_bytes, ..without_result(answer.outcome(), used) };
+        let checked = match subjects {
+            Ok(()) => self.check(format, &mut answer, &mut ending).await,
+            Err(why) => Err(why.into()),
+        };
         let is_masked = match checked {
             Ok(is_masked) => is_masked,
             Err(error) => {
@@ -101,6 +140,16 @@ impl Admitted<'_> {
         let _ = self.complete(self.unanswered(outcome)).await;
     }
 
+    /// Like [`Self::fail`], with the usage that the protocol has read or estimated.
+    pub async fn fail_metered<E>(self, outcome: CallOutcome, error: E, used: ReportedUsage) -> Failure<E> {
+        self.conclude_failure(without_result(outcome, used), error).await
+    }
+
+    /// Like [`Self::stop`], with the usage that the protocol has read or estimated.
+    pub async fn stop_metered(self, outcome: CallOutcome, used: ReportedUsage) {
+        let _ = self.complete(without_result(outcome, used)).await;
+    }
+
     /// A request that was never sent, or was rejected, cost nothing. The cost of any other without an answer is unknown.
     fn unanswered(&self, outcome: CallOutcome) -> CallCompletion {
         without_result(
@@ -109,22 +158,7 @@ impl Admitted<'_> {
         )
     }
 
-    /// Measures the answer as the upstream sent it.
-    async fn meter(&self, answer: &impl Answer, took: Duration) -> CallCompletion {
-        let body = answer.body();
-        let (result_digest, result_bytes) = (Sha3::digest(body), body.len() as u64);
-        let used = usage::of_answer(self.handle.port.metering(), answer, took).await;
-        CallCompletion {
-            outcome: answer.outcome(),
-            result_digest,
-            result_bytes,
-            used,
-            masked: Vec::new(),
-            findings: Vec::new(),
-        }
-    }
-
-    /// Finds the data subjects, then applies masks and inspection rules. Returns whether they changed the answer.
+    /// Applies masks and inspection rules. Returns whether they changed the answer.
     /// Errors: the answer is withheld.
     async fn check<F: AnswerFormat>(
         &self,
@@ -133,9 +167,6 @@ impl Admitted<'_> {
         ending: &mut CallCompletion,
     ) -> Result<bool, F::Error> {
         let port = &self.handle.port;
-        if self.handle.records_subjects() {
-            Box::pin(self.handle.record_answer_subjects(&*answer)).await?;
-        }
         let mut is_masked = false;
         if !port.masks().is_empty() {
             let Masked { answer: masked, taken_out, not_checked } = format.mask(port.masks(), answer).await;
@@ -179,7 +210,7 @@ impl Admitted<'_> {
 
     /// Waits until the answer may leave the node.
     /// Errors: it may not leave, or its admission was not committed in time.
-    async fn wait_until_sealed(&self) -> Result<Receipt, Refused> {
+    pub(crate) async fn wait_until_sealed(&self) -> Result<Receipt, Refused> {
         match timeout(self.pipeline.seal_timeout, self.handle.port.sealed()).await {
             Ok(sealed) => sealed,
             Err(_) => Err(self.refuse_unrecorded().await),
@@ -214,7 +245,7 @@ fn mask_finding(
     Some(Finding { action, ..Finding::not_checked(rule, place, cause.name()) })
 }
 
-fn without_result(outcome: CallOutcome, used: ReportedUsage) -> CallCompletion {
+pub(crate) fn without_result(outcome: CallOutcome, used: ReportedUsage) -> CallCompletion {
     CallCompletion {
         outcome,
         result_digest: Digest::default(),

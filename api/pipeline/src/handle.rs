@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use only1mcp_domain::model::{InspectionRule, Mask};
+use only1mcp_domain::model::{InspectionRule, Mask, Place};
 use tokio::time::timeout;
 
 use crate::held::{Held, Interim};
@@ -27,6 +27,11 @@ impl CallHandle {
     /// Whether its usage is read from its answer.
     pub fn is_metered(&self) -> bool {
         self.port.metering().is_some()
+    }
+
+    /// Whether an inspection rule reads its result or its error.
+    pub fn inspects_answers(&self) -> bool {
+        self.inspection().is_some_and(|rules| rules.inspects(Place::Results) || rules.inspects(Place::Errors))
     }
 
     /// Whether an inspection rule can change or withhold its answer.

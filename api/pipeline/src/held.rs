@@ -17,6 +17,9 @@ impl<T, Kind> Held<T, Kind> {
 /// A call's answer, for [`crate::Admitted::release`].
 pub enum Final {}
 
+/// A part of a streamed answer, for [`crate::OpenStream::pass`].
+pub enum Chunk {}
+
 /// A message before the answer, for [`crate::CallHandle::release_interim`].
 pub enum Interim {}
 

@@ -36,12 +36,12 @@ impl Pipeline {
     /// the conditions on them.
     pub fn input_of(
         &self,
-        call: &Call<'_>,
+        call: &Call<'_, '_>,
         handle: &CallHandle,
         hints: Option<Hints>,
         bytes_max: usize,
     ) -> CallInput {
-        let arguments: &str = call.arguments_after(handle.inspection()).0;
+        let arguments: &str = &call.arguments_after(handle.inspection()).0;
         let kept = if arguments.len() <= bytes_max {
             KeptArguments::Text(arguments.to_owned())
         } else {

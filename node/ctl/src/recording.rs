@@ -80,7 +80,12 @@ fn section(name: &str, content: &pb::RecordedContent) -> String {
     if status != "recorded" {
         return format!("\n{name}: {status}. {explanation}");
     }
-    let shown = visible_json(text, Layout { indented: true, ascii: false });
+    // A streamed answer is not JSON.
+    let shown = if text.trim_start().starts_with(['{', '[']) {
+        visible_json(text, Layout { indented: true, ascii: false })
+    } else {
+        text.lines().map(visible).collect::<Vec<_>>().join("\n")
+    };
     format!("\n{name}: {proof}, {bytes} bytes, expires {}. {explanation}\n{shown}", time_text(*expires_at_ms))
 }
 

@@ -35,10 +35,21 @@ impl CallInspection {
         json: &str,
         rebuild: impl FnOnce(String) -> Option<T>,
     ) -> Result<Option<T>, Objection> {
+        self.pass_with(place, json, true, rebuild).await
+    }
+
+    /// Like [`Self::pass`]. External checkers need not be asked about a message whose texts they get separately.
+    pub async fn pass_with<T>(
+        &self,
+        place: Place,
+        json: &str,
+        asks_checkers: bool,
+        rebuild: impl FnOnce(String) -> Option<T>,
+    ) -> Result<Option<T>, Objection> {
         if !self.inspects(place) {
             return Ok(None);
         }
-        let examination = self.examine(place, json).await;
+        let examination = self.examine(place, json, asks_checkers).await;
         let objection = examination.objections(&self.scanners).into_iter().next();
         let changed_by = examination
             .findings

@@ -19,7 +19,7 @@ use crate::{Call, Pipeline, Protocol};
 pub(crate) async fn inspect_arguments(
     pipeline: &Pipeline,
     protocol: &impl Protocol,
-    call: &Call<'_>,
+    call: &Call<'_, '_>,
     upstream: &Arc<Upstream>,
     rules: Vec<Arc<ActiveRule>>,
     placeholders: Option<FoundPlaceholders>,
@@ -47,6 +47,7 @@ pub(crate) async fn inspect_arguments(
         checkers: CallCheckers::new(pipeline, caller, call.item, &scanners),
         report: Arc::default(),
         changed: None,
+        protected: protocol.protected_values(),
         answer_findings: Mutex::default(),
         host: pipeline.host.clone(),
     };
@@ -59,7 +60,7 @@ pub(crate) async fn inspect_arguments(
     }
     let own_uri = protocol.inspected_uri();
     let json: &str = own_uri.as_deref().unwrap_or(call.arguments);
-    let mut examination = inspection.examine(Place::Arguments, json).await;
+    let mut examination = inspection.examine(Place::Arguments, json, true).await;
     // The upstream gets the URI of a resource from its name, so changing it here would have no effect.
     if own_uri.is_some() && examination.changed.take().is_some() {
         let masking = inspection.rules().filter(|rule| rule.enforces() && rule.inspects(Place::Arguments));
@@ -77,7 +78,7 @@ pub(crate) async fn inspect_arguments(
         Arc::new(ArgumentReport { rules: revisions, findings: examination.findings, objections });
     inspection.changed = examination.changed.map(|json| {
         let digest = Sha3::digest(&json);
-        (json.into(), digest)
+        (Mutex::new(json.into()), digest)
     });
     Some(Arc::new(inspection))
 }

@@ -92,6 +92,7 @@ impl CallInspection {
             checkers: self.checkers.as_ref().map(|checkers| checkers.with_only(scanner)),
             report: Arc::default(),
             changed: None,
+            protected: None,
             answer_findings: Mutex::default(),
             host: self.host.clone(),
         }

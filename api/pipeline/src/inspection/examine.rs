@@ -12,6 +12,7 @@ use only1mcp_inspection::{Cause, Examination, Exemptions, Scanner, Schema};
 use tokio::sync::Semaphore;
 
 use super::checkers::CallCheckers;
+use super::protected::FindProtected;
 use crate::ports::Host;
 
 /// Up to these sizes, a search or a schema check takes less time than handing it to another thread.
@@ -34,7 +35,8 @@ pub struct CallInspection {
     pub(super) checkers: Option<CallCheckers>,
     pub(super) report: Arc<ArgumentReport>,
     /// The arguments and their digest, if a rule has changed them.
-    pub(crate) changed: Option<(ByteString, Digest)>,
+    pub(super) changed: Option<(Mutex<ByteString>, Digest)>,
+    pub(super) protected: Option<FindProtected>,
     pub(super) answer_findings: Mutex<Vec<Finding>>,
     pub(super) host: Arc<dyn Host>,
 }
@@ -62,6 +64,18 @@ impl CallInspection {
         self.changed.is_some()
     }
 
+    pub(crate) fn changed_arguments(&self) -> Option<(ByteString, Digest)> {
+        let (arguments, digest) = self.changed.as_ref()?;
+        Some((arguments.lock().unwrap_or_else(PoisonError::into_inner).clone(), *digest))
+    }
+
+    /// Empties the changed arguments of a call that was sent.
+    pub(crate) fn free_arguments(&self) {
+        if let Some((arguments, _)) = &self.changed {
+            *arguments.lock().unwrap_or_else(PoisonError::into_inner) = ByteString::new();
+        }
+    }
+
     pub(crate) fn rules(&self) -> impl Iterator<Item = &InspectionRule> {
         self.scanners.iter().map(|scanner| &scanner.rule)
     }
@@ -72,17 +86,28 @@ impl CallInspection {
     }
 
     /// Inspects one JSON value of the call.
-    pub(super) async fn examine(&self, place: Place, json: &str) -> Examination {
+    pub(super) async fn examine(&self, place: Place, json: &str, asks_checkers: bool) -> Examination {
+        let examination = match self.protected {
+            Some(find) if self.rules().any(|rule| rule.scans_values() && rule.inspects(place)) => {
+                Box::pin(self.examine_protected(find, place, json, asks_checkers)).await
+            }
+            Some(_) => Examination::default(),
+            None => self.examine_all(place, json, asks_checkers).await,
+        };
+        self.host.count_findings(&self.tenant, &examination.findings);
+        examination
+    }
+
+    pub(super) async fn examine_all(&self, place: Place, json: &str, asks_checkers: bool) -> Examination {
         let mut examination = self.examine_locally(place, json).await;
         if let (Place::Arguments, Err(why)) = (place, &self.schema) {
             for rule in self.rules().filter(|rule| rule.input_schema) {
                 examination.not_checked(rule, place, Cause::ToolNotListed, why);
             }
         }
-        if let Some(checkers) = &self.checkers {
+        if let Some(checkers) = self.checkers.as_ref().filter(|_| asks_checkers) {
             examination = checkers.runner.run(checkers, self, place, json, examination).await;
         }
-        self.host.count_findings(&self.tenant, &examination.findings);
         examination
     }
 
@@ -116,14 +141,16 @@ impl CallInspection {
         let (scanners, json) = (self.scanners.clone(), json.to_owned());
         let examined =
             on_other_thread(move || run(examination, &scanners, schema.as_deref(), place, &json)).await;
-        examined.unwrap_or_else(|| {
-            let mut failed = Examination::default();
-            let rules = self.rules().filter(|rule| rule.inspects(place));
-            rules.for_each(|rule| {
-                failed.not_checked(rule, place, Cause::Interrupted, "the inspection was interrupted")
-            });
-            failed
-        })
+        examined.unwrap_or_else(|| self.interrupted(place))
+    }
+
+    pub(super) fn interrupted(&self, place: Place) -> Examination {
+        let mut failed = Examination::default();
+        let rules = self.rules().filter(|rule| rule.inspects(place));
+        rules.for_each(|rule| {
+            failed.not_checked(rule, place, Cause::Interrupted, "the inspection was interrupted")
+        });
+        failed
     }
 
     /// Adds findings in something that the upstream sent.

@@ -36,6 +36,7 @@ impl Pipeline {
             schema: Ok(None),
             report: Arc::default(),
             changed: None,
+            protected: None,
             answer_findings: Mutex::default(),
             host: self.host.clone(),
         })

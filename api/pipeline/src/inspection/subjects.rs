@@ -7,6 +7,7 @@ use std::sync::Arc;
 use only1mcp_content::pointer::{scalars_in_answer, scalars_in_message};
 use only1mcp_domain::data_access::{DataAccess, SubjectFinder, TooManySubjects};
 use only1mcp_domain::decide::Reason;
+use serde_json::json;
 
 use super::examine::on_other_thread;
 use crate::{Answer, CallHandle, Withheld};
@@ -28,6 +29,21 @@ impl CallHandle {
         let contents = [answer.body().to_owned()].into_iter().chain(answer.extensions()).collect();
         let found = find_subjects(finder, contents, scalars_in_answer).await?;
         if self.port.record_subjects(found, true) { Ok(()) } else { Err(too_many(TooManySubjects)) }
+    }
+
+    /// Like [`Self::record_answer_subjects`], for generated texts. `is_held`: none of them has left yet.
+    pub(crate) async fn record_generated_subjects(
+        &self,
+        texts: impl FnOnce() -> Vec<String>,
+        is_held: bool,
+    ) -> Result<(), Withheld> {
+        let Some(finder) = self.port.subject_finder() else { return Ok(()) };
+        // Notes that content has left, in case its subjects cannot be recorded.
+        self.port.record_subjects(DataAccess::default(), is_held);
+        let blocks: Vec<_> = texts().into_iter().map(|text| json!({"type": "text", "text": text})).collect();
+        let contents = vec![json!({"content": blocks}).to_string()];
+        let found = find_subjects(finder, contents, scalars_in_answer).await?;
+        if self.port.record_subjects(found, is_held) { Ok(()) } else { Err(too_many(TooManySubjects)) }
     }
 
     /// Adds the subjects in the JSON values of a message to the call's completion. Returns whether the message may leave.

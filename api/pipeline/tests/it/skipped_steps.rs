@@ -8,7 +8,7 @@ use std::process::{Command, Stdio};
 use std::{env, fs};
 
 const PRELUDE: &str = "use only1mcp_pipeline::{*, held::*, ports::*}; fn any<T>() -> T { loop {} } fn send(_: SendPermit<'_>) {}";
-const PARAMETERS: &str = "<F: AnswerFormat>(call: Admitted<'_>, format: &F, answer: Held<F::Message, Final>)";
+const PARAMETERS: &str = "<F: AnswerFormat, S: StreamFormat>(stream: OpenStream<S>, call: Admitted<'_>, format: &F, answer: Held<F::Message, Final>)";
 
 /// Function bodies, each with the error that it must cause.
 const CASES: &[(&str, Option<&str>)] = &[
@@ -38,6 +38,10 @@ const CASES: &[(&str, Option<&str>)] = &[
     // Settling without metering, or twice.
     ("call.handle().port.complete(any());", Some("E0616")),
     ("call.stop(any()).await; call.release(format, answer, any()).await;", Some("E0382")),
+    // A chunk before the seal, past the checks, or after the end.
+    ("call.pass(any());", Some("E0599")),
+    ("any::<Clearance>().open(any::<Held<u8, Chunk>>());", Some("E0308")),
+    ("let mut stream = stream; stream.end(any(), any()).await; stream.pass(any()).await;", Some("E0382")),
     // A later read without its checks.
     ("FollowUpPermit {};", Some("E0639")),
     ("Clearance {};", Some("E0639")),

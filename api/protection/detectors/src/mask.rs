@@ -19,7 +19,7 @@ pub fn mask(text: &str, matches: &[Match<'_>]) -> String {
     replace(text, &ranges.zip(placeholders.iter().map(String::as_str)).collect::<Vec<_>>())
 }
 
-/// The placeholder needs no escaping, whatever a pattern is called.
-fn placeholder(kind: &str) -> String {
+/// Returns what replaces a match. It needs no escaping, whatever a pattern is called.
+pub fn placeholder(kind: &str) -> String {
     format!("[masked:{}]", kind.replace(|c: char| c.is_control() || matches!(c, '"' | '\\'), "_"))
 }

@@ -78,6 +78,23 @@ impl Examination {
         }
     }
 
+    /// Like [`Self::add`], for a search whose matches can stand for text that it did not read.
+    pub(crate) fn add_matches(
+        &mut self,
+        rule: &InspectionRule,
+        place: Place,
+        kind: &str,
+        pointer: &str,
+        count: u64,
+    ) {
+        if kind == NOT_CHECKED {
+            let why = "a pattern of the rule takes too many steps on this content";
+            self.not_checked(rule, place, Cause::PatternBudget, why);
+        } else {
+            self.add(rule, place, kind, pointer, count);
+        }
+    }
+
     /// Stops the call, unless `rule` only observes. INVARIANT: P5
     pub fn fail(&mut self, rule: &InspectionRule, why: impl Into<String>) {
         if rule.enforces() && self.failed.is_none() {
@@ -117,12 +134,7 @@ impl Examination {
                 }
                 for same in found.chunk_by(|a, b| a.kind == b.kind) {
                     let kind = same.first().map_or("", |one| one.kind);
-                    if kind == NOT_CHECKED {
-                        let why = "a pattern of the rule takes too many steps on this content";
-                        self.not_checked(&scanner.rule, place, Cause::PatternBudget, why);
-                    } else {
-                        self.add(&scanner.rule, place, kind, value.pointer, same.len() as u64);
-                    }
+                    self.add_matches(&scanner.rule, place, kind, value.pointer, same.len() as u64);
                 }
                 if scanner.rule.action == InspectionAction::Mask {
                     masked.extend(found);

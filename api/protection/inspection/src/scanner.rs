@@ -50,6 +50,17 @@ impl Scanner {
         self.compiled.iter().flat_map(|compiled| &compiled.patterns).map(|(_, regex)| regex)
     }
 
+    /// Returns all matches in `text`, each with its own range.
+    pub(crate) fn find_all(&self, text: &str, is_exempt: IsExempt<'_>) -> Found<'_> {
+        let Ok(Compiled { patterns, detectors }) = &self.compiled else { return Found::default() };
+        let mut found =
+            detectors.as_ref().map(|set| set.search_except("", &[], text, is_exempt)).unwrap_or_default();
+        for (kind, regex) in patterns {
+            regex.find_except(kind, text, is_exempt, &mut found.matches);
+        }
+        found
+    }
+
     /// Returns the matches in `value`. A pattern has at most one, unless the rule masks.
     pub(crate) fn find(&self, value: Value<'_>, is_exempt: Option<IsExempt<'_>>) -> Found<'_> {
         let Ok(Compiled { patterns, detectors }) = &self.compiled else { return Found::default() };

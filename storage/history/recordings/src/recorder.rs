@@ -78,13 +78,25 @@ impl Recorder {
     /// Records a part of a call if its admission asks for that. It never waits: what cannot be taken is a gap.
     /// `is_masked`: the text is not the one whose digest the audit trail has.
     pub fn record(&self, admission: &Admission, part: CallPart, text: &str, is_masked: bool) {
+        self.record_start(admission, part, text, text.len() as u64, is_masked);
+    }
+
+    /// Like [`Self::record`], for the start of a text of `bytes`.
+    pub fn record_start(
+        &self,
+        admission: &Admission,
+        part: CallPart,
+        text: &str,
+        bytes: u64,
+        is_masked: bool,
+    ) {
         let Some(plan) = admission.rules.recording.as_ref().and_then(|plan| plan.of(part)) else { return };
         let end = text.floor_char_boundary(usize::try_from(plan.bytes_max).unwrap_or(usize::MAX));
         let content = RecordedText {
             call: admission.call,
             part,
             text: text.get(..end).unwrap_or_default().to_owned(),
-            bytes: text.len() as u64,
+            bytes,
             is_masked,
         };
         let pending = Pending {

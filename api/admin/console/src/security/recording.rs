@@ -67,8 +67,14 @@ fn part(title: &str, content: &pb::RecordedContent) -> Card {
     if !is_recorded {
         return card.body(callout(tone, content.explanation.as_str()));
     }
+    // A streamed answer is not JSON.
+    let shown = if content.text.trim_start().starts_with(['{', '[']) {
+        visible_json(&content.text, Layout { indented: true, ascii: false })
+    } else {
+        content.text.lines().map(visible).collect::<Vec<_>>().join("\n")
+    };
     card.body(html! {
-        (code_block(title, &visible_json(&content.text, Layout { indented: true, ascii: false })))
+        (code_block(title, &shown))
         (facts([
             ("Proof", html! { (content.explanation) }),
             ("Size", html! { (format::bytes(content.bytes)) }),

@@ -1,5 +1,7 @@
 //! Warns about inspection rules that would act on ordinary text, or that rewrite arguments.
 
+use only1mcp_domain::decide::upstream_in;
+use only1mcp_domain::ids::UpstreamId;
 use only1mcp_domain::model::{InspectionAction, InspectionRule, Place};
 use only1mcp_inspection::{OrdinaryMatch, compile_cost, ordinary_matches};
 
@@ -12,7 +14,10 @@ const COST_BYTES_PER_STEP: usize = 64;
 impl Lint<'_> {
     pub(super) fn of_inspection_rule(&self, rule: &InspectionRule) -> Vec<LintFinding> {
         let mut warnings = self.of_patterns(rule);
-        if rule.action == InspectionAction::Mask && rule.inspects(Place::Arguments) {
+        let id = rule.tools.named_upstream().and_then(|id| UpstreamId::new(id).ok());
+        let upstream = id.and_then(|id| upstream_in(self.state, self.tenant, &id));
+        let covers_tools = upstream.is_none_or(|upstream| !upstream.is_model_provider());
+        if covers_tools && rule.action == InspectionAction::Mask && rule.inspects(Place::Arguments) {
             let text = "the rule rewrites arguments, so a tool that writes would store a placeholder instead of the value: \
                         set `places: [results, errors, progress]`, and add a rule for `arguments` that refuses or requires approval";
             warnings.push((Code::RewritesArguments, text.to_owned(), Vec::new()));

@@ -1,0 +1,18 @@
+//! Applies masks and inspection rules to the content of model calls. The APIs are told apart by the shape of their JSON.
+//!
+//! `protected.rs` says what rules must not change. `whole.rs` is the format of whole answers, and `events.rs` that of
+//! streams: `deltas.rs` finds the pieces of text in an event, and `texts.rs` follows each text across events.
+
+mod deltas;
+mod error;
+mod events;
+mod masks;
+mod protected;
+mod texts;
+mod whole;
+
+pub use error::ContentError;
+pub use events::EventFormat;
+pub use masks::check_masks;
+pub use protected::protected_values;
+pub use whole::{WholeAnswer, WholeFormat, WholeMessage};

@@ -1,0 +1,6 @@
+//! Inspection, masks and the release of answers.
+
+mod calls;
+mod protected;
+mod release;
+mod streams;

@@ -1,0 +1,193 @@
+//! Inspection rules on streamed answers.
+
+use only1mcp_domain::activity::CallOutcome;
+use only1mcp_domain::decide::Reason;
+use only1mcp_domain::model::InspectionAction;
+use proptest::collection::vec;
+use proptest::prelude::*;
+use proptest::sample::select;
+use serde_json::{Value, json};
+
+use super::calls::*;
+
+fn prose(bytes: usize) -> String {
+    "some more text. ".chars().cycle().take(bytes).collect()
+}
+
+#[test]
+fn extended_any_chunking_gives_the_text_that_a_whole_answer_has() {
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_time().build().unwrap();
+    let node = with_rule(|rule| rule.detectors = vec!["secrets".to_owned(), "payment_card".to_owned()]);
+    let lines =
+        noise(1_600).as_bytes().chunks(64).map(String::from_utf8_lossy).collect::<Vec<_>>().join("\n");
+    let key = format!("\n-----BEGIN {0}-----\n{lines}\n-----END {0}-----\n", "PRIVATE KEY");
+    let mut parts = vec![key, prose(90), prose(333), "x".repeat(700), format!("SECRET{}", " 12".repeat(200))];
+    parts.extend(
+        ["SECRET 1 2", "card 4532 0151 1283 0366", "größer 日本語 🙂", "\"quoted\"\n"].map(str::to_owned),
+    );
+    let config = ProptestConfig { cases: 128, failure_persistence: None, ..ProptestConfig::default() };
+    let inputs = (
+        vec(select(parts), 1..12),
+        select(POINTERS.to_vec()),
+        vec(1..200usize, 1..6),
+        1..900usize,
+        any::<bool>(),
+    );
+    proptest!(config, |((parts, pointer, sizes, chunk_bytes, is_json) in inputs)| {
+        let text = parts.join(" and ");
+        let text = if is_json { json!({"a": text}).to_string() } else { text };
+        let answer = runtime.block_on(whole(&node, &json!({"text": text}).to_string())).unwrap();
+        let (received, stopped) = runtime.block_on(stream(&node, &events(pointer, &text, &sizes), chunk_bytes));
+        prop_assert_eq!(stopped, None);
+        prop_assert_eq!(json!({"text": text_at(&received, pointer)}).to_string(), answer);
+        prop_assert!(!received.contains("SECRET") && !received.contains("0151"));
+    });
+}
+
+#[tokio::test]
+async fn every_kind_of_text_is_masked_across_events() {
+    for pointer in POINTERS {
+        let (received, stopped) = stream(&masking(), &events(pointer, "a SECRET 1 2 é", &[1]), 7).await;
+        assert_eq!((text_at(&received, pointer), stopped), (format!("a {MASKED} é"), None));
+        assert!(!received.contains("SECRET"));
+    }
+}
+
+#[tokio::test]
+async fn tool_arguments_stay_valid_json() {
+    let arguments = |n: Value, s: &str| {
+        json!({"a": prose(2_000), "n": n, "s": format!("\"\u{1}{s}\\"), "z": prose(500)}).to_string()
+    };
+    let (received, _) =
+        stream(&masking(), &events(ARGUMENTS, &arguments(json!(-123_456_789), "SECRET"), &[50]), 999).await;
+    assert_eq!(text_at(&received, ARGUMENTS), arguments(json!(MASKED), MASKED));
+}
+
+#[tokio::test]
+async fn chat_texts_keep_their_order_and_interleaved_calls_stay_apart() {
+    let call = |index: u32, piece: &str| {
+        chat(json!({"tool_calls": [{"index": index, "function": {"arguments": piece}}]}))
+    };
+    let sent = [
+        chat(json!({"content": "Calling"})),
+        call(0, r#"{"a":"}SEC"#),
+        call(1, "{}"),
+        call(0, r#"RET"}"#),
+        DONE.to_owned(),
+    ];
+    let (received, _) = stream(&masking(), &sent.concat(), 999).await;
+    let rest = call(0, &json!({"a": format!("}}{MASKED}")}).to_string());
+    let expected = [
+        chat(json!({"content": ""})),
+        sent[0].clone(),
+        call(0, ""),
+        call(1, ""),
+        call(0, ""),
+        rest,
+        call(1, "{}"),
+        DONE.to_owned(),
+    ];
+    assert_eq!(received, expected.concat());
+}
+
+#[tokio::test]
+async fn responses_lose_their_logprobs_and_stay_numbered() {
+    let sent = [
+        json!({"type": "response.output_text.delta", "sequence_number": 4, "item_id": "m", "delta": "SECRET", "logprobs": [{"token": "SEC"}]}),
+        json!({"type": "response.output_item.done", "sequence_number": 5, "item": {"id": "m"}}),
+        json!({"type": "response.completed", "sequence_number": 6, "response": {"output": [{"content": [{"text": "SECRET", "logprobs": ["SEC"]}]}]}}),
+    ];
+    let (received, _) = stream(&masking(), &sent.map(sse).concat(), 999).await;
+    assert_eq!(values_at(&received, "/sequence_number"), [4, 5, 6, 7]);
+    assert_eq!(values_at(&received, "")[1]["delta"], MASKED);
+    assert!(!received.contains("SEC"));
+}
+
+#[tokio::test]
+async fn masked_thinking_never_gets_its_signature() {
+    let signature = block(json!({"type": "signature_delta", "signature": noise(194) + "SECRET"}));
+    for (thought, expected) in [("fine", None), ("SECRET", Some(Reason::InspectionFailed))] {
+        let sent = block(json!({"type": "thinking_delta", "thinking": thought})) + &signature;
+        let (received, stopped) = stream(&masking(), &sent, 50).await;
+        assert_eq!((stopped, received.ends_with(&signature)), (expected, expected.is_none()));
+    }
+}
+
+#[tokio::test]
+async fn a_refusal_stops_the_stream_before_the_match_and_is_charged() {
+    let node = with_rule(|rule| rule.action = InspectionAction::Refuse);
+    let (received, stopped) =
+        stream(&node, &events(CONTENT, &(prose(800) + "SECRET " + &prose(800)), &[11]), 99).await;
+    assert_eq!((text_at(&received, CONTENT), stopped), (prose(768), Some(Reason::ContentNotAllowed)));
+    let ending = node.only_completion();
+    assert_eq!((ending.outcome, ending.used), (CallOutcome::Withheld, used()));
+}
+
+#[tokio::test]
+async fn an_observing_rule_delays_nothing_and_counts_each_match_once() {
+    let mut stream = open(&with_rule(|rule| rule.action = InspectionAction::Observe)).await.unwrap();
+    for event in
+        events(CONTENT, &("SECRET ".to_owned() + &prose(200)).repeat(5), &[17]).split_inclusive("\n\n")
+    {
+        assert_eq!(pass(&mut stream, event).await.unwrap(), event);
+    }
+    let findings: Vec<_> = stream
+        .handle()
+        .inspection()
+        .unwrap()
+        .answer_findings()
+        .into_iter()
+        .map(|one| (one.pointer, one.count))
+        .collect();
+    assert_eq!(findings, [("/choices/*/delta/content".to_owned(), 5)]);
+}
+
+#[tokio::test]
+async fn a_checker_gets_whole_texts_while_pings_flow() {
+    let node = with_checker();
+    let mut stream = open(&node).await.unwrap();
+    let text = |piece: &str| block(json!({"text": piece}));
+    for piece in [prose(999) + "A", "nn".to_owned()] {
+        let pings = sse(json!({"type": "ping"})) + ": alive\n\n";
+        assert_eq!(pass(&mut stream, text(&piece) + &pings).await, Ok(text("") + &pings));
+    }
+    assert!(!node.logged(r#""place":"results""#));
+    assert_eq!(pass(&mut stream, DONE).await, Ok(text(&(prose(999) + "X")) + DONE));
+}
+
+#[tokio::test]
+async fn a_broken_stream_releases_no_half_of_a_secret() {
+    let mut stream = open(&masking()).await.unwrap();
+    let sent = |piece: &str, message: &str| {
+        chat(json!({"content": piece})) + &sse(json!({"error": {"message": message}})) + DONE
+    };
+    assert_eq!(pass(&mut stream, sent("SECRE", "SECRET")).await, Ok(sent("", MASKED)));
+    assert!(stream.end(CallOutcome::UpstreamError, used()).await.unwrap().is_empty());
+    let mut stream = open(&masking()).await.unwrap();
+    assert_eq!(pass(&mut stream, "SECRET\n\n").await.unwrap(), ":\n\n");
+    assert_eq!(pass(&mut stream, "data: SECRET\n\n").await, Err(Reason::InspectionFailed));
+}
+
+#[tokio::test]
+async fn extended_the_bounds_of_a_stream_are_met_on_both_sides() {
+    for (more, expected) in [(0, None), (1, Some(Reason::InspectionFailed))] {
+        let long_match =
+            events(CONTENT, &format!("SECRET {} {}", "1".repeat(16_000 + 400 * more), prose(999)), &[5_000]);
+        let texts = (0..512 + more)
+            .map(|index| sse(json!({"choices": [{"index": index, "delta": {"content": "a"}}]})))
+            .collect();
+        let long_id = sse(
+            json!({"type": "response.x.delta", "output_index": 0, "item_id": "a".repeat(8_000 + 200 * more), "delta": "a"}),
+        );
+        let buffered = chat(json!({"content": "a".repeat((4 << 20) + more)}));
+        for (node, sent) in
+            [(masking(), long_match), (masking(), texts), (masking(), long_id), (with_checker(), buffered)]
+        {
+            assert_eq!(pass(&mut open(&node).await.unwrap(), sent).await.err(), expected);
+        }
+    }
+    let received = pass(&mut open(&masking()).await.unwrap(), chat(json!({"content": "a".repeat(20_000)})))
+        .await
+        .unwrap();
+    assert_eq!(text_at(&received, CONTENT).len(), (16 << 10) - 256);
+}
