@@ -114,6 +114,9 @@ pub(crate) enum Command {
     /// MCP servers behind the gateway.
     #[command(subcommand)]
     Upstream(Lazy<upstream::Command>),
+    /// Model providers, their models, and aliases.
+    #[command(subcommand, after_help = crate::model::EXAMPLE)]
+    Model(Lazy<crate::model::Command>),
     /// List the tools that the gateway offers you.
     Tools(upstream::call::ToolsArgs),
     /// Call a tool as yourself.
@@ -122,7 +125,7 @@ pub(crate) enum Command {
     Call(upstream::call::CallArgs),
     /// Show calls, refusals, errors and latency for up to 30 days.
     Traffic(crate::traffic::TrafficArgs),
-    /// Print the configuration for an MCP client.
+    /// Print the configuration for an MCP client or a model client.
     Connect(connect::ConnectArgs),
     /// Ask whether a request would be allowed, and why.
     #[command(subcommand)]
@@ -236,6 +239,7 @@ async fn dispatch(args: CtlArgs) -> anyhow::Result<()> {
         Command::Upstream(Lazy(command)) => {
             Box::pin(upstream::run(&args.connection, &session, command)).await
         }
+        Command::Model(Lazy(command)) => Box::pin(crate::model::run(&session, command)).await,
         Command::Tools(args) => Box::pin(upstream::call::list(&session, args)).await,
         Command::Call(args) => Box::pin(upstream::call::call(&session, args)).await,
         Command::Traffic(args) => Box::pin(crate::traffic::run(&session, args)).await,

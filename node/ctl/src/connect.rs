@@ -1,11 +1,12 @@
-//! `ctl connect`: finds the gateway's address, and prints the configuration of an MCP client.
+//! `ctl connect`: finds the gateway's address, and prints the configuration of a client.
 
 use anyhow::{Context as _, ensure};
 use clap::Args;
-use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
+use clap::builder::{PossibleValue, PossibleValuesParser};
 use only1mcp_client::connect::{Endpoint, McpClient, origin};
+use only1mcp_client::models::ModelClient;
 use only1mcp_domain::decide::Reason;
-use only1mcp_domain::ids::{TenantId, UpstreamId};
+use only1mcp_domain::ids::{RecordId, TenantId, UpstreamId};
 use only1mcp_files::{SecretPlaceholder, to_value};
 use only1mcp_proto::admin as pb;
 use serde_json::{Value, json};
@@ -23,22 +24,30 @@ Examples:
   only1mcp ctl connect claude-code
   only1mcp ctl connect vscode --tenant acme --login
   only1mcp ctl connect codex --server support >> ~/.codex/config.toml
-  only1mcp ctl connect cursor --address https://mcp.example.com";
+  only1mcp ctl connect cursor --address https://mcp.example.com
+  only1mcp ctl connect claude-code --models
+  only1mcp ctl connect codex --model openai__gpt-5
+  only1mcp ctl connect openai-sdk";
 
-fn client_parser() -> impl TypedValueParser<Value = McpClient> {
+fn client_parser() -> PossibleValuesParser {
     let value = |client: McpClient| {
         PossibleValue::new(client.id()).aliases((client == McpClient::Vscode).then_some("vs-code"))
     };
-    PossibleValuesParser::new(McpClient::ALL.map(value))
-        .map(|id| McpClient::parse(&id).unwrap_or(McpClient::Vscode))
+    let sdks = [ModelClient::OpenAiSdk, ModelClient::AnthropicSdk].map(|sdk| PossibleValue::new(sdk.id()));
+    PossibleValuesParser::new(McpClient::ALL.map(value).into_iter().chain(sdks))
+}
+
+enum Client {
+    Mcp(McpClient),
+    Model(ModelClient),
 }
 
 #[derive(Args, Debug)]
 #[command(after_help = EXAMPLES)]
 pub(super) struct ConnectArgs {
-    /// The MCP client to configure.
+    /// The client to configure.
     #[arg(value_parser = client_parser())]
-    client: McpClient,
+    client: String,
     /// Where clients reach the gateway, without a path; nothing is then checked against the cluster. By default the
     /// address of the tenant's catalogue, of its login provider, its custom domain, or a node.
     #[arg(long, value_name = "URL", value_parser = origin)]
@@ -52,6 +61,24 @@ pub(super) struct ConnectArgs {
     /// The person logs in with a browser, and needs no API key.
     #[arg(long)]
     login: bool,
+    /// Print the settings for model calls instead of MCP. For claude-code and codex; implied for the SDKs.
+    #[arg(long)]
+    models: bool,
+    /// The model or alias that the client uses. Implies --models.
+    #[arg(long, value_name = "NAME", value_parser = |name: &str| RecordId::new(name))]
+    model: Option<RecordId>,
+}
+
+impl ConnectArgs {
+    fn client(&self) -> anyhow::Result<Client> {
+        let mcp = McpClient::parse(&self.client.replace("vs-code", "vscode"));
+        if let Some(client) = mcp.filter(|_| !self.models && self.model.is_none()) {
+            return Ok(Client::Mcp(client));
+        }
+        ensure!(!self.login && self.server.is_none(), "--login and --server apply only to MCP settings");
+        let client = ModelClient::parse(&self.client).map(Client::Model);
+        client.context("model settings exist for claude-code, codex, openai-sdk and anthropic-sdk")
+    }
 }
 
 pub(super) async fn run(
@@ -59,6 +86,7 @@ pub(super) async fn run(
     output: Output,
     mut args: ConnectArgs,
 ) -> anyhow::Result<()> {
+    let client = args.client()?;
     if args.address.is_none() || (args.login && args.tenant.is_none()) {
         let session = Session::open(connection, output).await?;
         if args.tenant.is_none() {
@@ -79,8 +107,13 @@ pub(super) async fn run(
         login_tenant: args.tenant.as_deref().filter(|_| args.login),
         server: args.server.as_deref(),
     };
-    let (url, name) = (endpoint.url(), endpoint.name());
-    let (block, advice) = (args.client.block(&endpoint), args.client.advice(args.login));
+    let (name, address) = (endpoint.name(), endpoint.address);
+    let (url, block, advice) = match client {
+        Client::Mcp(client) => (endpoint.url(), client.block(&endpoint), client.advice(args.login)),
+        Client::Model(client) => {
+            (client.base_url(address), client.block(address, args.model.as_ref()), client.advice())
+        }
+    };
     let printer = Printer::new(output);
     if printer.is_table() {
         eprintln!("{advice}\n");

@@ -14,7 +14,7 @@ use crate::dev::login_links::LoginLinks;
 use crate::dev::plan::{self, Plan};
 use crate::dev::ports::Ports;
 use crate::dev::summary::{self, DevFile, DevNode, SavedKeys};
-use crate::dev::{DevArgs, files, sample, seed};
+use crate::dev::{DevArgs, demo_model, files, sample, seed};
 use crate::serve::control::{self, ControlAnswer, ControlRequest};
 use crate::{pki, print};
 
@@ -94,7 +94,7 @@ impl Cluster {
             ports: plan.ports,
             _directory_lock: directory_lock,
         };
-        if let Err(error) = cluster.bring_up(&plan, &upstreams).await {
+        if let Err(error) = cluster.bring_up(&plan, &upstreams, args.demo_model).await {
             cluster.stop().await;
             return Err(error);
         }
@@ -103,7 +103,12 @@ impl Cluster {
         Ok(cluster)
     }
 
-    async fn bring_up(&mut self, plan: &Plan, upstreams: &[seed::NamedUpstream]) -> anyhow::Result<()> {
+    async fn bring_up(
+        &mut self,
+        plan: &Plan,
+        upstreams: &[seed::NamedUpstream],
+        has_demo_model: bool,
+    ) -> anyhow::Result<()> {
         let noun = if plan.nodes == 1 { "node" } else { "nodes" };
         print::progress(format!("starting {} {noun} in {} …", plan.nodes, self.dir.display()));
         // Members are started together, because they wait for each other.
@@ -134,6 +139,9 @@ impl Cluster {
             self.saved_keys.write(&self.dir)?;
         }
         seed::people(self, plan.ports.demo()).await?;
+        if has_demo_model {
+            Box::pin(demo_model::create(self)).await?;
+        }
         self.login_links = LoginLinks::start(self).await?;
         if is_new { seed::wait_for_voters(self).await } else { Ok(()) }
     }

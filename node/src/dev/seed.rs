@@ -56,7 +56,7 @@ fn parse_upstream(text: &str) -> anyhow::Result<NamedUpstream> {
     Ok(NamedUpstream { name: name.to_owned(), transport })
 }
 
-async fn api(cluster: &Cluster, index: usize) -> anyhow::Result<Api> {
+pub(super) async fn api(cluster: &Cluster, index: usize) -> anyhow::Result<Api> {
     let endpoint = cluster.node(index)?.file.admin_url.clone();
     Connection::with_key(&endpoint, &cluster.ca, &cluster.saved_keys.root_key).api().await
 }

@@ -9,7 +9,7 @@ use only1mcp_storage::atomic_file::{AtomicFile, Temporary};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
-use crate::dev::{Cluster, sample};
+use crate::dev::{Cluster, demo_model, sample};
 
 /// `DIR/dev.json`, written last.
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -127,7 +127,7 @@ fn directory_missing_from_path() -> Option<String> {
     Some(shlex::try_quote(directory.to_str()?).ok()?.into_owned())
 }
 
-pub(super) fn print(cluster: &Cluster) {
+pub(super) fn print(cluster: &Cluster, has_demo_model: bool) {
     let noun = if cluster.nodes.len() == 1 { "node" } else { "nodes" };
     println!("A cluster of {} {noun} is ready after {} ms.\n", cluster.nodes.len(), cluster.ready_after_ms);
     for node in &cluster.nodes {
@@ -158,6 +158,9 @@ pub(super) fn print(cluster: &Cluster) {
             println!("  export PATH={directory}:\"$PATH\"");
         }
         println!("  only1mcp ctl cluster status");
+    }
+    if has_demo_model {
+        demo_model::print_summary(cluster);
     }
     if cluster.saved_keys.has_sample_data {
         sample::print_summary();

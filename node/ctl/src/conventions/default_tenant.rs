@@ -44,9 +44,8 @@ impl Policy {
             "lint" | "rehearse" | "test" => Self::Announce,
             "approve" | "ask" | "break-glass" | "call" | "configure" | "create" | "create-key" | "edit"
             | "enable" | "hold" | "import" | "invite" | "keep" | "open" | "recall" | "reconcile"
-            | "refuse" | "run" | "run-as" | "set" | "start" | "tool-enable" | "unlock" | "update" => {
-                Self::Announce
-            }
+            | "refuse" | "run" | "run-as" | "set" | "start" | "sync" | "tool-enable" | "unlock"
+            | "update" => Self::Announce,
             _ => Self::Refuse,
         }
     }
@@ -87,6 +86,7 @@ impl DefaultTenant {
             "apply" if !given("dry_run") && (given("prune") || given("allow_shorter_retention")) => {
                 Policy::Refuse
             }
+            "model provider sync" if given("prune") => Policy::Refuse,
             // These forms do not read `--tenant`.
             "budget force-close" if !given("limit") => Policy::Ignore,
             "key create" if !given("principal") => Policy::Ignore,

@@ -6,8 +6,8 @@ const HEADINGS: [(&str, &[&str]); 9] = [
     ("Getting started", &["login", "logout", "whoami", "connect", "tools", "call"]),
     ("Records of any kind", &["apply", "diff", "get", "edit", "delete", "export", "import", "schema"]),
     (
-        "Tenants, identities and MCP servers",
-        &["tenant", "principal", "provider", "key", "upstream", "secret"],
+        "Tenants, identities, MCP servers and models",
+        &["tenant", "principal", "provider", "key", "upstream", "model", "secret"],
     ),
     (
         "Access control",

@@ -15,7 +15,7 @@ const VERBS: [(&str, Option<&str>); 6] = [
 ];
 
 /// Each group that manages a kind of record: its path, the kind, and the verbs that it takes from [`Verb`].
-const GROUPS: [(&str, &str, &[&str]); 27] = [
+const GROUPS: [(&str, &str, &[&str]); 29] = [
     ("alert", "alert", &["create", "edit", "delete"]),
     ("budget", "budget", &["edit"]),
     ("compliance evidence", "evidence_document", &["show", "edit"]),
@@ -30,6 +30,8 @@ const GROUPS: [(&str, &str, &[&str]); 27] = [
     ("inspection", "inspection_rule", &["show", "edit"]),
     ("inspection exemption", "inspection_exemption", &["show", "edit", "delete"]),
     ("key", "api_key", &["show"]),
+    ("model alias", "model_alias", &["show", "edit", "delete"]),
+    ("model provider", "upstream", &["show", "edit"]),
     ("price", "price", &["edit"]),
     ("price discount", "discount", &["edit"]),
     ("price metering", "metering", &["edit"]),
@@ -49,6 +51,7 @@ const GROUPS: [(&str, &str, &[&str]); 27] = [
 pub(super) fn complete(path: &str, mut group: Command) -> Command {
     let Some((_, kind, generic)) = GROUPS.iter().find(|(known, ..)| *known == path) else { return group };
     let noun = match *kind {
+        _ if path == "model provider" => path.to_owned(),
         "deny" | "metering" => format!("{kind} rule"),
         _ => kind.replace("api_", "API ").replace('_', " "),
     };

@@ -48,7 +48,7 @@ enum Product {
     Cursor,
     /// .vscode/mcp.json, settings.json, or a workspace file.
     Vscode,
-    /// The proxy's config.yaml.
+    /// The proxy's config.yaml, with its MCP servers and models.
     Litellm,
     /// The config.yaml of a standalone gateway.
     Agentgateway,

@@ -2,8 +2,10 @@
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
+use only1mcp_domain::model::ModelProvider;
 
 use super::fields::{Fields, is_blank};
+use super::models::Alias;
 use super::text::{Dialect, Piece, Text};
 
 pub(super) const NO_EQUAL: &str = "has no equivalent here";
@@ -13,6 +15,7 @@ pub(super) const NO_SERVER: &str = "is not an MCP server";
 pub(super) struct ImportedConfig {
     pub(super) servers: Vec<Server>,
     pub(super) selections: Vec<Selection>,
+    pub(super) aliases: Vec<Alias>,
     /// The place of each field that is not taken over, and why.
     pub(super) left: Vec<(String, String)>,
     pub(super) notes: Vec<String>,
@@ -44,6 +47,8 @@ pub(super) struct Server {
     pub(super) groups: Vec<String>,
     pub(super) timeout_seconds: Option<u64>,
     pub(super) concurrency_max: Option<u64>,
+    /// Set for a model provider.
+    pub(super) models: Option<ModelProvider>,
 }
 
 /// A virtual server.

@@ -3,8 +3,9 @@
 use only1mcp_domain::limits::{CALL_TIMEOUT_MS_MAX, UPSTREAM_CONCURRENCY_MAX};
 use serde_json::Value;
 
-use super::fields::{Fields, has_key};
+use super::fields::{Fields, has_key, is_blank};
 use super::found::{ImportedConfig, NO_EQUAL, NO_SERVER, Server, basic};
+use super::litellm_models;
 use super::text::{Dialect, Text};
 
 /// Fields of a server that restrict nothing.
@@ -27,24 +28,36 @@ pub(super) fn read(mut top: Fields, found: &mut ImportedConfig) -> Result<(), St
             Fields::of(place.clone(), value).and_then(|one| server(&name, one, aliases.as_ref(), found));
         found.add(&place, server);
     }
+    litellm_models::read(&mut top, found)?;
+    let has_models = !found.aliases.is_empty();
+    let mut settings = top.object("litellm_settings")?;
+    if has_models {
+        let mut router = top.object("router_settings")?;
+        litellm_models::fallbacks([&mut router, &mut settings], found)?;
+        found.leave_rest(&mut router, NO_EQUAL);
+    }
     let mut rest = top.object("general_settings")?.rest();
-    rest.extend(top.object("litellm_settings")?.rest());
+    rest.extend(settings.rest());
     rest.extend(top.rest());
     for (name, place, value) in rest {
         let guards_calls = name == "guardrails" && value.to_string().contains("mcp_call");
         if guards_calls || matches!(name.as_str(), "allowed_ips" | "mcp_required_fields") {
             found.servers.iter_mut().for_each(|server| server.held_by.push(place.clone()));
             found.leave(place, "has no equivalent here, and restricts every server");
+        } else if has_models && matches!(name.as_str(), "guardrails" | "max_budget") && !is_blank(&value) {
+            let providers = found.servers.iter_mut().filter(|server| server.models.is_some());
+            providers.for_each(|server| server.held_by.push(place.clone()));
+            found.leave(place, "restricts every model: write a rule or a budget for it");
         } else if name == "include" {
             found.leave(place, "includes other files: import each one separately");
         } else {
-            found.leave(place, NO_SERVER);
+            found.leave(place, if has_models { "is neither an MCP server nor a model" } else { NO_SERVER });
         }
     }
     Ok(())
 }
 
-fn value(fields: &mut Fields, name: &str) -> Result<Option<Text>, String> {
+pub(super) fn value(fields: &mut Fields, name: &str) -> Result<Option<Text>, String> {
     Ok(fields.text(name)?.map(|text| Text::read(text.trim(), Dialect::Environ)))
 }
 

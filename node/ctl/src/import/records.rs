@@ -15,6 +15,7 @@ use super::variables::Variables;
 pub(super) struct Records {
     pub(super) upstreams: Vec<Value>,
     virtual_servers: Vec<Value>,
+    model_aliases: Vec<Value>,
     /// The permissions of each role.
     roles: BTreeMap<String, BTreeSet<String>>,
     restrictions: Vec<Value>,
@@ -63,6 +64,7 @@ pub(super) fn make(
     }
     let by_place = servers.iter().map(|server| server.place.as_str()).zip(&server_ids).collect();
     records.select(found, &by_place);
+    records.model_aliases = super::models::aliases(found, &by_place);
     notes(&servers, is_shared, !records.roles.is_empty(), found);
     records
 }
@@ -101,10 +103,11 @@ impl Records {
         }
     }
 
-    pub(super) fn counts(&self) -> [(&'static str, usize); 4] {
+    pub(super) fn counts(&self) -> [(&'static str, usize); 5] {
         [
             ("upstream", self.upstreams.len()),
             ("virtual server", self.virtual_servers.len()),
+            ("model alias", self.model_aliases.len()),
             ("role", self.roles.len()),
             ("restriction", self.restrictions.len()),
         ]
@@ -117,6 +120,7 @@ impl Records {
             "source": format!("{}{product}", only1mcp_domain::audit::IMPORT_SOURCE_PREFIX),
             "upstreams": self.upstreams,
             "virtual_servers": self.virtual_servers,
+            "model_aliases": self.model_aliases,
             "roles": roles.collect::<Vec<_>>(),
             "restrictions": self.restrictions,
         }));
@@ -155,7 +159,17 @@ fn ids(names: &[&str]) -> Vec<String> {
 /// Differences in behavior that remain although every field was imported.
 fn notes(servers: &[Server], is_shared: bool, has_roles: bool, found: &mut ImportedConfig) {
     let is_local = |url: String| ["//localhost", "//127.", "//[::1]"].iter().any(|host| url.contains(host));
+    let has_models = servers.iter().any(|server| server.models.is_some());
     let all = [
+        (has_models, "models need a role with ModelUse(PROVIDER__*); ToolAll does not include them"),
+        (
+            has_models,
+            "APIs are not translated: a request skips models and fallbacks that do not serve its API",
+        ),
+        (
+            has_models,
+            "after applying, `ctl model provider test ID` tests a provider and names models without a price",
+        ),
         (
             servers.iter().any(|server| server.url.is_none()),
             "commands run on the nodes and see the nodes' files: install them there; only operators can apply them",
@@ -166,7 +180,7 @@ fn notes(servers: &[Server], is_shared: bool, has_roles: bool, found: &mut Impor
         ),
         (has_roles, "nobody has the new roles until `ctl grant create` grants them"),
         (
-            !servers.is_empty(),
+            servers.iter().any(|server| server.models.is_none()),
             "anyone with ToolAll, such as `developer`, can use unrestricted upstreams with these secrets",
         ),
         (

@@ -22,8 +22,11 @@ impl<'r> Report<'r> {
     pub(super) fn lines(&self) -> Vec<String> {
         let counts =
             self.records.counts().into_iter().filter(|(kind, count)| *count > 0 || *kind == "upstream");
-        let counts =
-            counts.map(|(kind, count)| format!("{count} {kind}{}", if count == 1 { "" } else { "s" }));
+        let counts = counts.map(|(kind, count)| match count {
+            1 => format!("1 {kind}"),
+            _ if kind.ends_with('s') => format!("{count} {kind}es"),
+            _ => format!("{count} {kind}s"),
+        });
         let mut lines = vec![format!("Imported: {}", counts.collect::<Vec<_>>().join(", "))];
         let mut section = |heading: &str, items: Vec<String>| {
             if !items.is_empty() {

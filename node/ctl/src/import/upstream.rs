@@ -162,6 +162,7 @@ pub(super) fn record(server: &Server, id: &str, description: String, variables: 
         "disabled_tools": texts(&server.disabled_tools),
         "call_timeout": server.timeout_seconds.map(|seconds| format!("{seconds}s")),
         "concurrency_max": server.concurrency_max,
+        "models": server.models.as_ref().map(super::models::settings),
     }))
 }
 

@@ -14,13 +14,13 @@ use serde_json::{Value, json};
 #[command(next_help_heading = "TLS")]
 pub(crate) struct UpstreamTlsArgs {
     /// CAs to trust for this upstream in addition to the node's, or its self-signed certificate (PEM).
-    #[arg(long, value_name = "FILE", conflicts_with = "command")]
+    #[arg(long, value_name = "FILE")]
     tls_ca: Option<PathBuf>,
     /// Accept only the certificate with this SHA-256 fingerprint, whatever its issuer, name and dates. May be repeated.
-    #[arg(long, value_name = "FINGERPRINT", conflicts_with_all = ["command", "tls_ca"])]
+    #[arg(long, value_name = "FINGERPRINT", conflicts_with = "tls_ca")]
     tls_pin: Vec<String>,
     /// The client certificate chain that the gateway presents to the upstream (PEM).
-    #[arg(long, value_name = "FILE", requires = "tls_key", conflicts_with = "command")]
+    #[arg(long, value_name = "FILE", requires = "tls_key")]
     tls_cert: Option<PathBuf>,
     /// Its private key (PEM), or a secret reference. The key is never shown.
     #[arg(long, value_name = "FILE", requires = "tls_cert")]
@@ -28,7 +28,7 @@ pub(crate) struct UpstreamTlsArgs {
 }
 
 impl UpstreamTlsArgs {
-    pub(super) fn message(&self) -> anyhow::Result<Option<Box<m::UpstreamTls>>> {
+    pub(crate) fn message(&self) -> anyhow::Result<Option<Box<m::UpstreamTls>>> {
         if self.tls_ca.is_none() && self.tls_pin.is_empty() && self.tls_cert.is_none() {
             return Ok(None);
         }

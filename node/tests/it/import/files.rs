@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 use super::{Desk, sample, text};
 use crate::cluster::BINARY;
 
-fn left(records: &Value) -> Vec<&str> {
+pub(super) fn left(records: &Value) -> Vec<&str> {
     let all = records["x-import"]["not_taken_over"].as_array().unwrap();
     all.iter().map(|one| one["field"].as_str().unwrap()).collect()
 }
@@ -27,7 +27,8 @@ fn what_is_not_taken_over_is_named() {
         ("claude", &["mcpServers.bridged.args[5] (--allow-http)"]),
         ("cursor", &["mcpServers.cursor-web.autoApprove", "mcpServers.cursor-login.auth.CLIENT_SECRET"]),
         ("vscode", &["servers.vscode-boxed.sandboxEnabled", "servers.vscode-boxed.envFile"]),
-        ("litellm", &["model_list", "general_settings.master_key", "mcp_servers.lite_few.allowed_tools"]),
+        ("litellm", &["model_list[0].litellm_params.rpm"]),
+        ("litellm", &["general_settings.master_key", "mcp_servers.lite_few.allowed_tools"]),
         // Without a tenant, a restriction would not bind everybody who gets the upstream.
         ("litellm", &["mcp_servers.lite_team.access_groups"]),
         ("agentgateway", &["binds[0].listeners[0].routes[1].policies.mcpAuthorization", "mcp.targets[1]"]),

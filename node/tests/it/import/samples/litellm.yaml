@@ -1,6 +1,6 @@
 model_list:
   - model_name: small
-    litellm_params: { model: openai/small, api_key: hush-model }
+    litellm_params: { model: openai/small, api_key: hush-model, api_base: "http://127.0.0.1:14090/v1", rpm: 60 }
 general_settings:
   master_key: hush-master
 mcp_servers:

@@ -1,0 +1,74 @@
+//! The settings that send a client's model calls through the gateway. They never hold a key.
+
+use only1mcp_domain::ids::RecordId;
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum ModelClient {
+    ClaudeCode,
+    Codex,
+    OpenAiSdk,
+    AnthropicSdk,
+}
+
+impl ModelClient {
+    pub const ALL: [Self; 4] = [Self::ClaudeCode, Self::Codex, Self::OpenAiSdk, Self::AnthropicSdk];
+
+    /// The name on the command line and in URLs.
+    pub fn id(self) -> &'static str {
+        match self {
+            Self::ClaudeCode => "claude-code",
+            Self::Codex => "codex",
+            Self::OpenAiSdk => "openai-sdk",
+            Self::AnthropicSdk => "anthropic-sdk",
+        }
+    }
+
+    pub fn parse(id: &str) -> Option<Self> {
+        Self::ALL.into_iter().find(|client| client.id() == id)
+    }
+
+    /// `address` is a result of [`crate::connect::origin`]. Anthropic's clients add `/v1` themselves.
+    pub fn base_url(self, address: &str) -> String {
+        match self {
+            Self::ClaudeCode | Self::AnthropicSdk => address.to_owned(),
+            Self::Codex | Self::OpenAiSdk => format!("{address}/v1"),
+        }
+    }
+
+    /// Says where the settings go.
+    pub fn advice(self) -> String {
+        let place = match self {
+            Self::ClaudeCode => "Run this in the shell that starts Claude Code.",
+            Self::Codex => "Add this to ~/.codex/config.toml, directly above its first table.",
+            Self::OpenAiSdk | Self::AnthropicSdk => "Run this in the shell that starts your application.",
+        };
+        format!("{place} ONLY1MCP_KEY must hold the client's own API key, not an administrator's.")
+    }
+
+    /// Returns shell commands or a part of a file. An id contains no character that closes a quoted string.
+    pub fn block(self, address: &str, model: Option<&RecordId>) -> String {
+        let url = self.base_url(address);
+        let chosen = |before: &str, after: &str| {
+            model.map(|name| format!("{before}{name}{after}")).unwrap_or_default()
+        };
+        let in_code = chosen("\n# In requests: model=\"", "\"");
+        let exports = |vendor: &str| {
+            format!("export {vendor}_BASE_URL='{url}'\nexport {vendor}_API_KEY=\"$ONLY1MCP_KEY\"{in_code}")
+        };
+        match self {
+            Self::ClaudeCode => format!(
+                "export ANTHROPIC_BASE_URL='{url}'\nexport ANTHROPIC_AUTH_TOKEN=\"$ONLY1MCP_KEY\"{}{}",
+                chosen("\nexport ANTHROPIC_MODEL='", "'"),
+                // For background tasks.
+                chosen("\nexport ANTHROPIC_DEFAULT_HAIKU_MODEL='", "'")
+            ),
+            Self::Codex => format!(
+                "{}model_provider = \"only1mcp\"\n\n[model_providers.only1mcp]\nname = \"Only1MCP\"\n\
+                 base_url = \"{url}\"\nenv_key = \"ONLY1MCP_KEY\"\nwire_api = \"responses\"",
+                chosen("model = \"", "\"\n")
+            ),
+            Self::OpenAiSdk => exports("OPENAI"),
+            Self::AnthropicSdk => exports("ANTHROPIC"),
+        }
+    }
+}

@@ -1,0 +1,152 @@
+//! Builds and reads the records of model providers.
+
+use anyhow::{Context as _, ensure};
+use only1mcp_domain::model::ModelPreset;
+use only1mcp_proto::{admin as pb, model as m};
+use serde::Serialize;
+use tonic::Status;
+
+use crate::{AdminClient, PAGE_SIZE};
+
+/// Returns the record of a provider without models. `key` may be a secret reference. The node fills in the call
+/// timeout and the concurrency that suit models.
+pub fn new_provider(
+    preset: ModelPreset,
+    url: Option<&str>,
+    key: Option<&str>,
+) -> anyhow::Result<m::Upstream> {
+    let url = url.or(preset.default_url()).with_context(|| format!("the preset {preset} needs a URL"))?;
+    let key = key.map(str::trim);
+    ensure!(key != Some(""), "the provider's API key is empty");
+    ensure!(
+        key.is_none_or(|key| key.bytes().all(|byte| byte.is_ascii_graphic())),
+        "the provider's API key has spaces, several lines or non-ASCII characters: give the key alone"
+    );
+    let header = key.map(|key| preset.key_header(key));
+    let http = m::transport::Kind::Http(m::HttpTransport { url: url.to_owned() });
+    Ok(m::Upstream {
+        transport: Some(m::Transport { kind: Some(http) }),
+        headers: header
+            .iter()
+            .map(|one| m::HeaderSecret { name: one.name.clone(), value: Some(one.value.clone()) })
+            .collect(),
+        enabled: true,
+        models: Some(Box::new(m::ModelProvider { preset: preset.name().to_owned(), ..Default::default() })),
+        ..Default::default()
+    })
+}
+
+/// A stored provider, as one tenant sees it.
+#[derive(Clone, Default)]
+pub struct Provider {
+    /// Without secrets.
+    pub upstream: m::Upstream,
+    pub revision: u64,
+    /// One for each declared model.
+    pub(super) prices: Vec<pb::ModelInfo>,
+}
+
+/// A declared model with its price.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize)]
+pub struct ModelRow {
+    /// `provider__name`, as in requests and permissions.
+    pub model: String,
+    /// The provider's own id.
+    pub id: String,
+    pub apis: Vec<String>,
+    pub enabled: bool,
+    /// The `PROVIDER/MODEL` that a price must name.
+    pub priced_as: String,
+    /// The id of that price.
+    pub price: Option<String>,
+    pub context_tokens_max: Option<u64>,
+    pub output_tokens_max: Option<u64>,
+}
+
+pub(super) fn provider_id(model: &m::DeclaredModel) -> &str {
+    or(&model.id, &model.name)
+}
+
+fn or<'a>(text: &'a str, default: &'a str) -> &'a str {
+    if text.is_empty() { default } else { text }
+}
+
+impl Provider {
+    pub fn preset(&self) -> ModelPreset {
+        self.upstream.models.as_ref().and_then(|settings| settings.preset.parse().ok()).unwrap_or_default()
+    }
+
+    pub fn url(&self) -> Option<&str> {
+        match self.upstream.transport.as_ref()?.kind.as_ref()? {
+            m::transport::Kind::Http(http) => Some(&http.url),
+            m::transport::Kind::Stdio(_) => None,
+        }
+    }
+
+    pub fn apis(&self) -> Vec<String> {
+        match &self.upstream.models {
+            Some(settings) if !settings.apis.is_empty() => settings.apis.clone(),
+            _ => self.preset().default_apis().iter().map(ToString::to_string).collect(),
+        }
+    }
+
+    pub fn declared(&self) -> &[m::DeclaredModel] {
+        self.upstream.models.as_ref().map(|settings| settings.models.as_slice()).unwrap_or_default()
+    }
+
+    pub fn rows(&self) -> Vec<ModelRow> {
+        let (upstream, preset) = (&self.upstream, self.preset());
+        let vendor = if preset.needs_key() { preset.name() } else { upstream.id.as_str() };
+        let limit = |declared: u64, priced: u64| [declared, priced].into_iter().find(|tokens| *tokens > 0);
+        let row = |(model, info): (&m::DeclaredModel, &pb::ModelInfo)| ModelRow {
+            model: format!("{}__{}", upstream.id, model.name),
+            id: info.id.clone(),
+            apis: self.apis(),
+            enabled: upstream.enabled && !upstream.disabled_tools.contains(&model.name),
+            priced_as: format!("{}/{}", or(&model.price_provider, vendor), or(&model.price_model, &info.id)),
+            price: Some(info.price.clone()).filter(|id| !id.is_empty()),
+            context_tokens_max: limit(model.context_tokens_max, info.context_tokens_max),
+            output_tokens_max: limit(model.output_tokens_max, info.output_tokens_max),
+        };
+        self.declared().iter().zip(&self.prices).map(row).collect()
+    }
+}
+
+impl AdminClient {
+    /// Errors: there is no such upstream, or it is an MCP server.
+    pub async fn model_provider(&self, tenant: &str, id: &str) -> Result<Provider, Status> {
+        let request = pb::GetUpstreamRequest {
+            consistency: self.consistency(),
+            tenant: tenant.to_owned(),
+            upstream: id.to_owned(),
+            ..Default::default()
+        };
+        let answer = self.upstreams().get_upstream(request).await?.into_inner();
+        let record = answer.record.unwrap_or_default();
+        match record.upstream.filter(|upstream| upstream.models.is_some()) {
+            Some(upstream) => Ok(Provider { upstream, revision: record.revision, prices: answer.models }),
+            None => Err(Status::invalid_argument(format!("{id} is an MCP server, not a model provider"))),
+        }
+    }
+
+    /// Returns the tenant's own providers and the shared ones that it may use.
+    pub async fn model_providers(&self, tenant: &str) -> Result<Vec<Provider>, Status> {
+        let records = self.pages(|page_token| async {
+            let request = pb::ListUpstreamsRequest {
+                consistency: self.consistency(),
+                tenant: tenant.to_owned(),
+                page_size: PAGE_SIZE,
+                page_token,
+                ..Default::default()
+            };
+            self.upstreams().list_upstreams(request).await
+        });
+        let mut providers = Vec::new();
+        for record in records.await? {
+            if let Some(m::Upstream { id, models: Some(_), .. }) = record.upstream {
+                providers.push(self.model_provider(tenant, &id).await?);
+            }
+        }
+        Ok(providers)
+    }
+}

@@ -1,0 +1,163 @@
+//! `ctl model provider add`.
+
+use std::path::PathBuf;
+
+use anyhow::{Context as _, bail, ensure};
+use clap::Args;
+use clap::builder::{PossibleValuesParser, TypedValueParser as _};
+use only1mcp_client::models::new_provider;
+use only1mcp_domain::model::{ModelApi, ModelPreset};
+use only1mcp_domain::secret_reference::is_reference;
+use only1mcp_proto::{admin as pb, model as m};
+
+use super::provider::ModelArgs;
+use super::report;
+use crate::client::session::Session;
+use crate::client::write::WriteArgs;
+use crate::error;
+use crate::parse::duration_or_seconds;
+use crate::upstream::tls::UpstreamTlsArgs;
+
+pub(super) const EXAMPLES: &str = "\
+Without --model, every model that the provider lists is declared. The provider stays stored if its test fails.
+
+Examples:
+  only1mcp ctl model provider add openai --preset openai --api-key-env OPENAI_API_KEY
+  only1mcp ctl model provider add anthropic --preset anthropic --api-key-ref 'vault:secret/acme/anthropic#key'
+  only1mcp ctl model provider add azure --preset azure --url https://example.openai.azure.com \\
+    --api-key-file azure.key --model gpt-5=my-deployment,price=azure/gpt-5
+  only1mcp ctl model provider add local --preset ollama --url http://gpu.example.com:11434";
+
+#[derive(Args, Debug)]
+pub(crate) struct AddArgs {
+    /// The id of the provider. Its models appear as ID__model.
+    id: String,
+    /// The tenant; your own by default, `system` for shared providers.
+    #[arg(long, default_value = "")]
+    tenant: String,
+    /// The kind of provider, which sets the default URL, the header of the key and the APIs.
+    #[arg(long, value_parser = PossibleValuesParser::new(ModelPreset::ALL.map(ModelPreset::name)).try_map(|name| name.parse::<ModelPreset>()))]
+    preset: ModelPreset,
+    /// The base URL, as the nodes reach it. Required for azure and compatible.
+    #[arg(long, required_if_eq_any = [("preset", "azure"), ("preset", "compatible")])]
+    url: Option<String>,
+    /// A file that holds the provider's API key.
+    #[arg(long, value_name = "FILE", group = "api_key")]
+    api_key_file: Option<PathBuf>,
+    /// The name of an environment variable that holds the provider's API key.
+    #[arg(long, value_name = "VARIABLE", group = "api_key")]
+    api_key_env: Option<String>,
+    /// A secret reference to the provider's API key, such as `vault:secret/acme/openai#key`.
+    #[arg(long, value_name = "REFERENCE", group = "api_key")]
+    api_key_ref: Option<String>,
+    #[command(flatten)]
+    models: ModelArgs,
+    /// The APIs that it serves, separated by commas; those of the preset by default.
+    #[arg(long, value_delimiter = ',', value_parser = ModelApi::ALL.map(ModelApi::name))]
+    api: Vec<String>,
+    /// For azure: a dated API version, instead of the v1 API.
+    #[arg(long, default_value = "")]
+    api_version: String,
+    /// The maximum number of concurrent calls from each node. Default: 4096.
+    #[arg(long)]
+    concurrency: Option<u32>,
+    /// Time limit of a whole call, including its stream. Default: 1h.
+    #[arg(long, value_parser = duration_or_seconds)]
+    call_timeout: Option<u64>,
+    /// A free-text description.
+    #[arg(long, default_value = "")]
+    description: String,
+    /// Replace the settings and key of an existing provider. Without --model, its models stay. What is disabled stays so.
+    #[arg(long)]
+    replace: bool,
+    #[command(flatten)]
+    write: WriteArgs,
+    #[command(flatten)]
+    tls: UpstreamTlsArgs,
+}
+
+impl AddArgs {
+    /// Errors never quote an argument, which may be a key that was pasted by mistake.
+    fn key(&self) -> anyhow::Result<Option<String>> {
+        if let Some(file) = &self.api_key_file {
+            ensure!(file.exists(), "the file in --api-key-file does not exist");
+            return Ok(Some(only1mcp_text::read(file)?.to_string()));
+        }
+        if let Some(variable) = &self.api_key_env {
+            let key = std::env::var(variable).ok();
+            return key
+                .context("the variable in --api-key-env is not set: export it, and give its name without `$`")
+                .map(Some);
+        }
+        if let Some(text) = &self.api_key_ref {
+            let reference = if text.starts_with("${") { text.clone() } else { format!("${{{text}}}") };
+            ensure!(
+                is_reference(&reference),
+                "--api-key-ref takes a reference such as vault:secret/acme/openai#key, not a key"
+            );
+            return Ok(Some(reference));
+        }
+        ensure!(
+            !self.preset.needs_key() || (self.url.is_some() && self.preset != ModelPreset::Azure),
+            "{} needs an API key: give --api-key-file, --api-key-env or --api-key-ref",
+            self.preset
+        );
+        Ok(None)
+    }
+
+    fn record(&self, models: Vec<m::DeclaredModel>) -> anyhow::Result<m::Upstream> {
+        ensure!(
+            self.preset != ModelPreset::Azure || !models.is_empty(),
+            "Azure does not list deployments: name each with --model DEPLOYMENT,price=azure/MODEL"
+        );
+        let mut upstream = m::Upstream {
+            tenant: self.tenant.clone(),
+            id: self.id.clone(),
+            description: self.description.clone(),
+            concurrency_max: self.concurrency.unwrap_or_default(),
+            call_timeout_ms: self.call_timeout.unwrap_or_default(),
+            tls: self.tls.message()?,
+            ..new_provider(self.preset, self.url.as_deref(), self.key()?.as_deref())?
+        };
+        let settings = upstream.models.get_or_insert_default();
+        (settings.apis, settings.api_version, settings.models) =
+            (self.api.clone(), self.api_version.clone(), models);
+        Ok(upstream)
+    }
+}
+
+pub(super) async fn run(session: &Session, args: AddArgs) -> anyhow::Result<()> {
+    let (tenant, id, options) = (&args.tenant, &args.id, args.models.options());
+    let stored = Box::pin(store(session, &args, options.declare.clone())).await?;
+    let write = || args.write.with_new_command_id().options();
+    let mut synced = Box::pin(session.sync_model_provider(tenant, id, &options, write)).await.inspect_err(|_| {
+        eprintln!("model provider {id} is stored, but its models are not updated: repeat that with `ctl model provider sync`");
+    })?;
+    synced.written = synced.written.or(stored);
+    report::outcome(session, "is stored", &synced, &report::next_steps(&synced))
+}
+
+async fn store(
+    session: &Session,
+    args: &AddArgs,
+    models: Vec<m::DeclaredModel>,
+) -> anyhow::Result<Option<pb::WriteResult>> {
+    let (upstream, revision) = if args.replace {
+        let old = session.model_provider(&args.tenant, &args.id).await?;
+        let new = args.record(if models.is_empty() { old.declared().to_vec() } else { models })?;
+        let m::Upstream { enabled, disabled_tools, environment, .. } = old.upstream;
+        (m::Upstream { enabled, disabled_tools, environment, ..new }, old.revision)
+    } else {
+        (args.record(models)?, 0)
+    };
+    session.require_known_fields(&pb::record::Kind::Upstream(upstream.clone())).await?;
+    let options =
+        args.write.options().map(|options| pb::WriteOptions { if_revision: Some(revision), ..options });
+    let request = pb::PutUpstreamRequest { options, upstream: Some(upstream) };
+    match session.send(|| async { session.upstreams().put_upstream(request.clone()).await }).await {
+        Err(status) if !args.replace && error::code(&status) == "REVISION_MISMATCH" => {
+            bail!("{} already exists; --replace replaces a provider's settings and key", args.id)
+        }
+        sent => Ok(sent?.result),
+    }
+}

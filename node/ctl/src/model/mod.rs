@@ -1,0 +1,9 @@
+//! `ctl model`: providers, their models, and aliases.
+
+mod add;
+mod alias;
+mod command;
+mod provider;
+mod report;
+
+pub(crate) use command::{Command, EXAMPLE, run};
