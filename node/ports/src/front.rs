@@ -9,6 +9,7 @@ use axum::http::StatusCode;
 use axum::response::{IntoResponse as _, Response};
 use http_body_util::{BodyExt as _, StreamBody};
 use only1mcp_gateway::Gateway;
+use only1mcp_models::ModelProxy;
 use only1mcp_tls::tls::Handler;
 use tokio::sync::mpsc;
 use tokio_util::task::AbortOnDropHandle;
@@ -16,11 +17,11 @@ use tower::ServiceExt as _;
 
 use crate::threads::{Threads, run_on};
 
-/// What is served once the node is a member: MCP, and all routes.
-pub type DeferredRoutes = Arc<OnceLock<(Gateway, Router)>>;
+/// What is served once the node is a member: MCP, the model APIs, and all routes.
+pub type DeferredRoutes = Arc<OnceLock<(Gateway, ModelProxy, Router)>>;
 
-/// The HTTP port. Health is served from the start, and until `later` is there, `why_not` says what the node waits for. MCP
-/// and readiness are answered in place, the rest in the background.
+/// The HTTP port. Health is served from the start, and until `later` is there, `why_not` says what the node waits for. MCP,
+/// models and readiness are answered in place, the rest in the background.
 pub fn http_port(
     health: Router,
     why_not: impl Fn() -> String + Clone + Send + Sync + 'static,
@@ -33,18 +34,21 @@ pub fn http_port(
         async move {
             match later.get() {
                 // The router's service cannot fail.
-                Some((_, router)) => router.clone().oneshot(request).await.into_response(),
+                Some((_, _, router)) => router.clone().oneshot(request).await.into_response(),
                 None => (StatusCode::SERVICE_UNAVAILABLE, why_not()).into_response(),
             }
         }
     };
     let routes = Handler::from(health.fallback(member));
     Handler::new(move |mut request, from| match mcp.get() {
-        Some((gateway, _)) if let Some(cluster) = gateway.dedicated_cluster_of(&request) => {
+        Some((gateway, ..)) if let Some(cluster) = gateway.dedicated_cluster_of(&request) => {
             gateway.proxy(cluster, request, from.remote.ip())
         }
-        Some((gateway, _)) if Gateway::answers(request.uri().path()) => {
+        Some((gateway, ..)) if Gateway::answers(request.uri().path()) => {
             gateway.answer(request, from.remote.ip())
+        }
+        Some((_, models, _)) if ModelProxy::answers(request.uri().path()) => {
+            models.answer(request, from.remote.ip())
         }
         // Background threads may be waiting for a stalled disk, which readiness has to report.
         _ if matches!(request.uri().path(), "/health" | "/health/ready") => routes.answer(request, from),

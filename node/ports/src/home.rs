@@ -11,6 +11,7 @@ use only1mcp_domain::ids::{NodeId, TenantId};
 use only1mcp_domain::model::NodeRole;
 use only1mcp_gateway::Gateway;
 use only1mcp_gateway::ports::{ForwardError, Forwarded, ForwardedAnswer, HomeNodes};
+use only1mcp_models::ModelProxy;
 use only1mcp_proto::peer::{self, forward_mcp_response::Part};
 use tokio::time::{Duration, timeout};
 use tonic::Status;
@@ -104,6 +105,7 @@ impl HomeNodes for PeerHomes {
 #[derive(Clone, Default)]
 pub struct ForwardService {
     pub gateway: Arc<OnceLock<Gateway>>,
+    pub models: Arc<OnceLock<ModelProxy>>,
 }
 
 impl ForwardHandler for ForwardService {
@@ -126,7 +128,14 @@ impl ForwardHandler for ForwardService {
                 tenant,
                 copy: request.copy,
             };
-            let answer = gateway.handle_forwarded(forwarded).await;
+            let source = forwarded.source;
+            let answer: ForwardedAnswer = match forwarded.into_model_request() {
+                Ok(request) => {
+                    let models = self.models.get().ok_or_else(|| Status::unavailable(NOT_STARTED))?;
+                    models.answer_forwarded(request, source).await.into()
+                }
+                Err(forwarded) => gateway.handle_forwarded(forwarded).await,
+            };
             let header = |(name, value): (String, Bytes)| peer::Header { name, value };
             let head = peer::ForwardMcpHead {
                 status: u32::from(answer.status),

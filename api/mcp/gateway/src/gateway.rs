@@ -87,6 +87,11 @@ impl Gateway {
         router(self.frontend.clone())
     }
 
+    /// Returns what the model APIs share with MCP.
+    pub fn handle(&self) -> crate::GatewayHandle {
+        crate::GatewayHandle { shared: self.shared.clone(), frontend: self.frontend.clone() }
+    }
+
     /// Whether [`Gateway::answer`] takes requests for `path`.
     pub fn answers(path: &str) -> bool {
         named_in(path).is_some()

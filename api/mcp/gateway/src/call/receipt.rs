@@ -22,7 +22,8 @@ pub(super) fn add_receipt(result: &mut RawObject, receipt: &Receipt) {
     }
 }
 
-fn push_receipt(json: &mut String, receipt: &Receipt) {
+/// Appends the receipt as a JSON object.
+pub fn push_receipt(json: &mut String, receipt: &Receipt) {
     let mode = match receipt.mode {
         SealMode::Journaled => "journaled",
         SealMode::Sealed => "sealed",

@@ -75,13 +75,14 @@ impl Authenticator {
         self.find_caller(incoming).await.map_err(|refusal| self.add_login(incoming, refusal))
     }
 
-    async fn find_caller(&self, incoming: &mut Incoming) -> Result<CallerInfo, Answer> {
+    pub(super) async fn find_caller(&self, incoming: &mut Incoming) -> Result<CallerInfo, Answer> {
         let headers = &incoming.headers;
         let authority = authority(headers, &incoming.uri);
         let key = presented_key(headers);
         if let Some(token) = key.filter(|text| is_token(text)) {
             let tenant = self.named_tenant(incoming, authority.as_deref())?;
-            let identity = self.authenticate_token(tenant.as_ref(), token, incoming.source).await?;
+            let path = if super::model_path(incoming.uri.path()).is_some() { "v1" } else { "mcp" };
+            let identity = self.authenticate_token(tenant.as_ref(), path, token, incoming.source).await?;
             return self.caller(incoming, authority.as_deref(), identity, tenant);
         }
         let key = key.ok_or(Reason::KeyUnknown);
@@ -133,13 +134,14 @@ unauthenticated(&RpcError { message, ..RpcError::reason(Reason::KeyUnknown) })
     async fn authenticate_token(
         &self,
         tenant: Option<&TenantId>,
+        path: &str,
         token: &str,
         source: Option<IpAddr>,
     ) -> Result<Identity, Answer> {
         let found = match tenant {
             Some(tenant) => self.authentication.authenticate_token(tenant, token, source).await,
             None => {
-                Err(TokenRefused::Invalid("send it to the address of its tenant, /t/TENANT/mcp".to_owned()))
+                Err(TokenRefused::Invalid(format!("send it to the address of its tenant, /t/TENANT/{path}")))
             }
         };
         found.map_err(|why| {

@@ -179,13 +179,7 @@ pub(crate) async fn handle_forwarded(frontend: Arc<Frontend>, request: Forwarded
         let body = stream::iter([Ok(answer.into())]).boxed();
         return ForwardedAnswer { status: StatusCode::OK.as_u16(), headers: Vec::new(), body };
     }
-    let mut headers = HeaderMap::new();
-    for (name, value) in request.headers {
-        let (name, value) = (HeaderName::from_bytes(name.as_bytes()), HeaderValue::from_maybe_shared(value));
-        if let (Ok(name), Ok(value)) = (name, value) {
-            headers.append(name, value);
-        }
-    }
+    let headers = header_map(request.headers);
     let answer = match Method::from_bytes(request.method.as_bytes()) {
         Ok(method) => {
             let incoming = Incoming {
@@ -204,14 +198,40 @@ pub(crate) async fn handle_forwarded(frontend: Arc<Frontend>, request: Forwarded
         }
         Err(_) => empty(StatusCode::METHOD_NOT_ALLOWED),
     };
-    let (parts, body) = answer.into_parts();
-    let headers = parts.headers.iter();
-    let headers =
-        headers.map(|(name, value)| (name.as_str().to_owned(), Bytes::copy_from_slice(value.as_bytes())));
-    ForwardedAnswer {
-        status: parts.status.as_u16(),
-        headers: headers.collect(),
-        body: body.into_data_stream().map(|chunk| chunk.map_err(std::io::Error::other)).boxed(),
+    answer.into()
+}
+
+pub(super) fn header_map(pairs: Vec<(String, Bytes)>) -> HeaderMap {
+    let mut headers = HeaderMap::new();
+    for (name, value) in pairs {
+        let (name, value) = (HeaderName::from_bytes(name.as_bytes()), HeaderValue::from_maybe_shared(value));
+        if let (Ok(name), Ok(value)) = (name, value) {
+            headers.append(name, value);
+        }
+    }
+    headers
+}
+
+impl From<Answer> for ForwardedAnswer {
+    fn from(answer: Answer) -> Self {
+        let (parts, body) = answer.into_parts();
+        let headers = parts.headers.iter();
+        let headers =
+            headers.map(|(name, value)| (name.as_str().to_owned(), Bytes::copy_from_slice(value.as_bytes())));
+        Self {
+            status: parts.status.as_u16(),
+            headers: headers.collect(),
+            body: body.into_data_stream().flat_map(|chunk| stream::iter(split(chunk))).boxed(),
+        }
+    }
+}
+
+/// Splits a chunk into parts that fit a message between nodes.
+fn split(chunk: Result<Bytes, axum::Error>) -> Vec<Result<Bytes, std::io::Error>> {
+    const PART_BYTES_MAX: usize = only1mcp_domain::limits::PEER_MESSAGE_BYTES_MAX / 2;
+    match chunk {
+        Ok(chunk) => chunk.chunks(PART_BYTES_MAX).map(|part| Ok(chunk.slice_ref(part))).collect(),
+        Err(error) => vec![Err(std::io::Error::other(error))],
     }
 }
 

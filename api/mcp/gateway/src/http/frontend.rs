@@ -2,6 +2,9 @@
 
 use std::sync::Arc;
 
+use axum::body::Body;
+use only1mcp_outbound::{Outbound, SettingsError};
+
 use crate::adoption::Adopter;
 use crate::catalogue::Catalogue;
 use crate::config::Config;
@@ -14,7 +17,6 @@ use crate::placement::{Placement, ProxyPermits};
 use crate::ports::{ClusterView, SessionControl, UpstreamDirectory};
 use crate::session::SessionStore;
 use crate::shared::Shared;
-use crate::upstream::HttpClient;
 
 /// Serves the MCP endpoints: authenticates a request, finds its node, and dispatches it.
 pub(crate) struct Frontend {
@@ -24,7 +26,8 @@ pub(crate) struct Frontend {
     pub(super) config: Arc<Config>,
     pub(super) metrics: Arc<Metrics>,
     pub(super) lifecycle: Arc<Lifecycle>,
-    pub(super) client: HttpClient,
+    /// For dedicated clusters.
+    pub(super) client: Result<Outbound<Body>, SettingsError>,
     pub(super) session_control: Arc<dyn SessionControl>,
     pub(super) directory: Arc<dyn UpstreamDirectory>,
     pub(super) cluster: Arc<dyn ClusterView>,
@@ -51,7 +54,7 @@ impl Frontend {
             config: shared.config.clone(),
             metrics: shared.metrics.clone(),
             lifecycle: shared.lifecycle.clone(),
-            client: shared.client.clone(),
+            client: shared.client.unshared(),
             session_control: shared.session_control.clone(),
             directory: shared.directory.clone(),
             cluster: shared.cluster.clone(),

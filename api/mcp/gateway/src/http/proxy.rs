@@ -23,11 +23,12 @@ use crate::http::answer::{Answer, error};
 use crate::http::forward::HOP_BY_HOP;
 use crate::http::headers::authority;
 use crate::http::home::{HOME, unavailable};
-use crate::http::incoming::Incoming;
+use crate::http::incoming::{Incoming, IncomingBody};
 use crate::http::routes::read;
 use crate::json::{RequestId, RpcError};
 use crate::placement::PROXIED_MAX;
 use crate::ports::CallerInfo;
+use crate::upstream::UpstreamError;
 
 /// Marks a proxied request, so that two clusters cannot form a loop.
 const PROXIED: HeaderName = HeaderName::from_static("x-only1mcp-led-on");
@@ -121,7 +122,13 @@ impl Frontend {
         let full =
             || error(StatusCode::SERVICE_UNAVAILABLE, &RpcError::overloaded("led_on", PROXIED_MAX), None);
         let permit = self.proxy_permits.acquire(tenant.clone()).ok_or_else(full)?;
-        let mut onward = http::Request::new(self.body(&mut incoming).await?.into());
+        let mut onward = http::Request::new(match &mut incoming.body {
+            // Too large to buffer for a caller that is not authenticated here.
+            IncomingBody::Streamed(body) if super::model_path(incoming.uri.path()).is_some() => {
+                std::mem::take(body)
+            }
+            _ => Body::from(self.body(&mut incoming).await?),
+        });
         let Incoming { method, mut headers, uri, .. } = incoming;
         let host = authority(&headers, &uri).and_then(|host| HeaderValue::try_from(host).ok());
         for name in HOP_BY_HOP.iter().chain(&[HOST, FORWARDED_FOR]) {
@@ -134,8 +141,11 @@ impl Frontend {
             .parse()
             .map_err(|_| unreachable("the address of the tenant's cluster is not a valid URL"))?;
         (*onward.method_mut(), *onward.headers_mut()) = (method.clone(), headers);
-        let sent = timeout(ANSWER_TIMEOUT, self.client.send(onward)).await;
-        let sent = sent.map_err(|late| late.to_string()).and_then(|sent| sent.map_err(|why| why.to_string()));
+        let client = self.client.as_ref().map_err(|why| unreachable(&why.0))?;
+        let sent = timeout(ANSWER_TIMEOUT, client.send(onward)).await;
+        let sent = sent
+            .map_err(|late| late.to_string())
+            .and_then(|sent| sent.map_err(|why| UpstreamError::Transport(why).to_string()));
         let mut answer =
             sent.map_err(|why| unreachable(&format!("the cluster of {tenant} does not answer: {why}")))?;
         for name in HOP_BY_HOP {

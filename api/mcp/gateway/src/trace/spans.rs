@@ -27,9 +27,11 @@ const INTERVAL: Duration = Duration::from_millis(500);
 const SEND_WITHIN: Duration = Duration::from_secs(2);
 const SAMPLED: u8 = 1;
 const KIND_SERVER: u8 = 2;
+const KIND_CLIENT: u8 = 3;
 const STATUS_ERROR: u8 = 2;
 
-pub(crate) struct Span {
+/// A span that has begun.
+pub struct Span {
     trace: u128,
     parent: Option<u64>,
     id: u64,
@@ -37,14 +39,21 @@ pub(crate) struct Span {
     began: Instant,
 }
 
-fn attributes<const N: usize>(all: [(&str, Option<&str>); N]) -> Value {
+impl Span {
+    /// Returns the `traceparent` that makes this span the parent.
+    pub fn as_parent(&self) -> String {
+        format!("00-{:032x}-{:016x}-{SAMPLED:02x}", self.trace, self.id)
+    }
+}
+
+fn attributes<'a>(all: impl IntoIterator<Item = (&'a str, Option<&'a str>)>) -> Vec<Value> {
     all.into_iter()
         .filter_map(|(key, text)| Some(json!({"key": key, "value": {"stringValue": text?}})))
         .collect()
 }
 
 /// Records a span for each call.
-pub(crate) struct Tracer {
+pub struct Tracer {
     /// Finished spans that wait for export.
     spans: Mutex<Vec<Box<RawValue>>>,
     config: Arc<Config>,
@@ -67,13 +76,20 @@ impl Tracer {
     /// Begins a span, and makes it the upstream's parent. `None` without a collector, or if the client does not sample.
     pub(crate) fn begin_span(&self, params: &mut RawObject) -> Option<Span> {
         self.config.collector.as_ref()?;
-        let (trace, parent) = match params.object("_meta").and_then(|meta| parse(&meta.text(PARENT)?)) {
+        let span = self.begin(params.object("_meta").and_then(|meta| meta.text(PARENT)).as_deref())?;
+        params.set_meta(PARENT, string(&span.as_parent()));
+        Some(span)
+    }
+
+    /// Begins a span below the client's. `None` without a collector, or if the client does not sample.
+    pub fn begin(&self, traceparent: Option<&str>) -> Option<Span> {
+        self.config.collector.as_ref()?;
+        let (trace, parent) = match traceparent.and_then(parse) {
             Some((_, _, flags)) if flags & SAMPLED == 0 => return None,
             Some((trace, parent, _)) => (trace, Some(parent)),
             None => (u128::from_le_bytes(random()?), None),
         };
         let id = u64::from_le_bytes(random()?);
-        params.set_meta(PARENT, string(&format!("00-{trace:032x}-{id:016x}-{SAMPLED:02x}")));
         Some(Span {
             trace,
             parent,
@@ -86,26 +102,60 @@ impl Tracer {
     pub(crate) fn end_span(&self, span: &Span, call: &GatewayCall, outcome: Result<CallOutcome, Reason>) {
         let (target, method) = (&call.target, call.target.method.name());
         let named = |kind| (target.kind == kind).then_some(target.item.as_str());
-        let error =
-            (outcome != Ok(CallOutcome::Success)).then(|| outcome.map_or_else(Reason::code, outcome_name));
         let attributes = attributes([
             ("mcp.method.name", Some(method)),
             ("gen_ai.tool.name", named(ItemKind::Tool)),
             ("gen_ai.prompt.name", named(ItemKind::Prompt)),
-            ("error.type", error),
             ("only1mcp.tenant", Some(call.caller.tenant.as_str())),
             ("only1mcp.upstream", target.upstream.as_ref().map(|id| id.as_str())),
             ("only1mcp.request_id", Some(&call.caller.request_id)),
         ]);
+        let name = if target.kind == ItemKind::Resource {
+            method.to_owned()
+        } else {
+            format!("{method} {}", target.item)
+        };
+        self.finish(span, &name, KIND_SERVER, attributes, outcome);
+    }
+
+    /// Ends the span of a request to another service, with these attributes.
+    pub fn end_client_span(
+        &self,
+        span: &Span,
+        name: &str,
+        texts: &[(&str, &str)],
+        numbers: &[(&str, u64)],
+        outcome: Result<CallOutcome, Reason>,
+    ) {
+        let mut all = attributes(texts.iter().map(|(key, text)| (*key, Some(*text))));
+        all.extend(
+            numbers
+                .iter()
+                .map(|(key, number)| json!({"key": key, "value": {"intValue": number.to_string()}})),
+        );
+        self.finish(span, name, KIND_CLIENT, all, outcome);
+    }
+
+    fn finish(
+        &self,
+        span: &Span,
+        name: &str,
+        kind: u8,
+        mut all: Vec<Value>,
+        outcome: Result<CallOutcome, Reason>,
+    ) {
+        let error =
+            (outcome != Ok(CallOutcome::Success)).then(|| outcome.map_or_else(Reason::code, outcome_name));
+        all.extend(attributes([("error.type", error)]));
         let ended = raw(&json!({
             "traceId": format!("{:032x}", span.trace),
             "spanId": format!("{:016x}", span.id),
             "parentSpanId": span.parent.map(|parent| format!("{parent:016x}")).unwrap_or_default(),
-            "name": if target.kind == ItemKind::Resource { method.to_owned() } else { format!("{method} {}", target.item) },
-            "kind": KIND_SERVER,
+            "name": name,
+            "kind": kind,
             "startTimeUnixNano": span.since_epoch.as_nanos().to_string(),
             "endTimeUnixNano": (span.since_epoch + span.began.elapsed()).as_nanos().to_string(),
-            "attributes": attributes,
+            "attributes": all,
             "status": {"code": error.map_or(0, |_| STATUS_ERROR)},
         }));
         let mut waiting = self.spans.lock().unwrap_or_else(PoisonError::into_inner);

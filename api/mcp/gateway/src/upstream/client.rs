@@ -4,9 +4,11 @@ use std::time::Duration;
 
 use http::{Request, Response};
 use hyper::body::Incoming;
-use only1mcp_domain::model::UpstreamTls;
+use only1mcp_domain::model::{Upstream, UpstreamTls};
 pub(super) use only1mcp_outbound::host_header;
-use only1mcp_outbound::{Attempt, Cause, Connector, Outbound, Requester, SettingsError, TlsOptions};
+use only1mcp_outbound::{
+    Attempt, Cause, Connector, Outbound, RequestBody, Requester, SettingsError, TlsOptions,
+};
 use rustls::pki_types::CertificateDer;
 
 use crate::json::Line;
@@ -36,6 +38,24 @@ impl HttpClient {
             Ok(Outbound::with(shared.connector().clone().with_tls(upstream_tls(tls)?)))
         };
         state.client.get_or_init(|| Self(self.0.clone().and_then(derive))).clone()
+    }
+
+    /// Creates a client with the same settings and its own connections, for another type of body.
+    pub(crate) fn unshared<B: RequestBody>(&self) -> Result<Outbound<B>, SettingsError> {
+        Ok(Outbound::with(self.0.clone()?.connector().clone()))
+    }
+
+    /// Does the same with an upstream's TLS settings, on behalf of its tenant.
+    pub(crate) fn unshared_for<B: RequestBody>(
+        &self,
+        upstream: &Upstream,
+    ) -> Result<Outbound<B>, SettingsError> {
+        let connector =
+            self.0.clone()?.connector().clone().on_behalf_of(Requester::tenant(upstream.tenant.as_str()));
+        Ok(Outbound::with(match &upstream.handling.tls {
+            Some(tls) => connector.with_tls(upstream_tls(tls)?),
+            None => connector,
+        }))
     }
 
     /// Sends a request with an absolute URI. It is retried only if none of it was written.

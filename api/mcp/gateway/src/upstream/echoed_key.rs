@@ -6,7 +6,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use bytes::Bytes;
 use bytestring::ByteString;
 use http::{HeaderName, HeaderValue};
-use only1mcp_domain::model::HeaderSecret;
+use only1mcp_domain::model::{HeaderSecret, Upstream};
 use only1mcp_domain::redact::REDACTED;
 use serde_json::Value;
 
@@ -37,7 +37,7 @@ impl RecentTokens {
 
 /// An extension of a response: the credentials that its request carried.
 #[derive(Clone, Default)]
-pub(super) struct SentKey {
+pub struct SentKey {
     /// An OAuth access token or a personal key.
     pub(super) token: Option<(HeaderName, String)>,
     pub(super) recent: Option<Arc<RecentTokens>>,
@@ -48,12 +48,17 @@ pub(super) struct SentKey {
 }
 
 impl SentKey {
+    /// For an error of an upstream that was sent only its configured headers.
+    pub fn of_failure(upstream: &Upstream) -> Self {
+        Self { configured: configured_keys(&upstream.headers), has_failed: true, ..Self::default() }
+    }
+
     pub(super) fn as_secret(&self) -> Option<(HeaderName, HeaderValue)> {
         let (header, key) = self.token.as_ref()?;
         Some((header.clone(), key.parse().ok()?))
     }
 
-    pub(super) fn redact_body(&self, body: Bytes) -> Bytes {
+    pub fn redact_body(&self, body: Bytes) -> Bytes {
         let redacted = match str::from_utf8(&body) {
             Ok(text) => self.redacted(text),
             Err(_) => self.redacted(&String::from_utf8_lossy(&body)),

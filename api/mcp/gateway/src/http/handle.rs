@@ -1,0 +1,235 @@
+//! What the model APIs share with MCP: authentication, placement, the pipeline, shutdown, metrics and traces.
+
+use std::net::IpAddr;
+use std::sync::Arc;
+use std::time::Duration;
+
+use aws_lc_rs::hmac;
+use axum::body::Body;
+use axum::extract::Request;
+use axum::response::Response;
+use bytes::Bytes;
+use http::request::Parts;
+use http::{HeaderValue, Method, StatusCode};
+use only1mcp_domain::activity::CallOutcome;
+use only1mcp_domain::decide::Reason;
+use only1mcp_domain::ids::{NodeId, TenantId};
+use only1mcp_domain::model::Upstream;
+use only1mcp_outbound::{Outbound, RequestBody, SettingsError};
+use only1mcp_pipeline::{Call, NeedsApproval, Pipeline};
+use tokio_util::sync::CancellationToken;
+
+use crate::http::Frontend;
+use crate::http::forward::{ForwardFailed, header_map};
+use crate::http::incoming::{Incoming, IncomingBody};
+use crate::json::RpcError;
+use crate::metrics::Names;
+use crate::ports::{CallPolicy, CallerInfo, ClusterView, Forwarded};
+use crate::shared::Shared;
+use crate::trace::Tracer;
+
+/// The method of a model request between nodes. MCP forwards no request of a client with it.
+const FORWARDED_METHOD: &str = "MODEL";
+/// Carries the path and query of such a request.
+const TARGET: &str = "x-only1mcp-target";
+
+/// Splits a path of the model APIs into its tenant and the rest, which begins with `/v1/`.
+pub fn model_path(path: &str) -> Option<(Option<&str>, &str)> {
+    let (tenant, rest) = match path.strip_prefix("/t/") {
+        Some(after) => {
+            let (tenant, rest) = after.split_at(after.find('/')?);
+            (Some(tenant), rest)
+        }
+        None => (None, path),
+    };
+    rest.starts_with("/v1/").then_some((tenant, rest))
+}
+
+/// A refusal, for the caller to put into its API's form.
+#[derive(Debug)]
+pub struct Rejection {
+    pub status: StatusCode,
+    pub code: String,
+    pub message: String,
+}
+
+impl Rejection {
+    fn new(status: StatusCode, error: RpcError) -> Self {
+        let code = error.data.as_ref().and_then(|data| data.get("code")?.as_str());
+        Self {
+            status,
+            code: code.unwrap_or(Reason::InvalidRequest.code()).to_owned(),
+            message: error.message,
+        }
+    }
+}
+
+/// The parts of a [`crate::Gateway`] that do not depend on MCP. Cheap to clone.
+#[derive(Clone)]
+pub struct GatewayHandle {
+    pub(crate) shared: Arc<Shared>,
+    pub(crate) frontend: Arc<Frontend>,
+}
+
+impl GatewayHandle {
+    pub fn pipeline(&self) -> &Pipeline {
+        &self.shared.pipeline
+    }
+
+    pub fn policy(&self) -> &dyn CallPolicy {
+        &*self.shared.policy
+    }
+
+    pub fn cluster(&self) -> &dyn ClusterView {
+        &*self.shared.cluster
+    }
+
+    pub fn tracer(&self) -> &Tracer {
+        &self.frontend.dispatcher.tracer
+    }
+
+    /// Determines the caller and the tenant of a request.
+    pub async fn authenticate(&self, head: &Parts, source: Option<IpAddr>) -> Result<CallerInfo, Rejection> {
+        let found = self.frontend.authenticator.find_caller(&mut incoming(head, source)).await;
+        found.map_err(|mut answer| {
+            let error = answer.extensions_mut().remove::<RpcError>();
+            Rejection::new(answer.status(), error.unwrap_or_else(|| RpcError::reason(Reason::KeyUnknown)))
+        })
+    }
+
+    /// Checks that the caller's key, principal and tenant are valid, and that this node may see the tenant's data.
+    pub fn check_caller(&self, caller: &CallerInfo) -> Result<(), Reason> {
+        self.shared.session_control.evaluate_session(caller)
+    }
+
+    /// Whether the tenant's placement includes this node. INVARIANT: P7
+    pub fn runs_here(&self, tenant: &TenantId) -> bool {
+        self.frontend.placement.runs_here(tenant)
+    }
+
+    /// Returns the other nodes that can run the tenant's calls, in random order.
+    pub fn other_nodes(&self, tenant: &TenantId) -> Vec<NodeId> {
+        let (homes, own) = (&self.shared.homes, self.shared.cluster.node());
+        let mut nodes = if self.runs_here(tenant) { homes.in_region_of(own) } else { homes.others() };
+        nodes.retain(|node| *node != own && self.frontend.placement.runs_on(tenant, *node));
+        nodes.sort_by_cached_key(|_| rand::random::<u32>());
+        nodes
+    }
+
+    /// Forwards a POST. `None` if the node did not get it.
+    /// Errors: the request was lost, and may have run.
+    pub async fn forward(
+        &self,
+        node: NodeId,
+        head: &Parts,
+        source: Option<IpAddr>,
+        body: Bytes,
+    ) -> Option<Result<Response, Rejection>> {
+        let mut incoming = incoming(head, source);
+        incoming.method = Method::from_bytes(FORWARDED_METHOD.as_bytes()).ok()?;
+        incoming.headers.insert(TARGET, HeaderValue::from_str(head.uri.path_and_query()?.as_str()).ok()?);
+        let answer = self.frontend.forwarder.forward(node, &mut incoming, body, None).await?;
+        if answer.extensions().get::<ForwardFailed>().is_none() {
+            return Some(Ok(answer));
+        }
+        let message = "a node of the gateway was lost during the request, which may have been charged: retry";
+        Some(Err(Rejection::new(answer.status(), RpcError::unknown("node_lost", message))))
+    }
+
+    /// Requests the approval that a call lacks, and returns the answer for a client that cannot wait.
+    pub async fn request_approval(&self, needed: &NeedsApproval, call: &Call<'_, '_>) -> Rejection {
+        let error = crate::waiting::park_without_waiting(self.policy(), needed, call).await;
+        let may_retry = error.data.as_ref().and_then(|data| data.get("retry")?.as_bool()) == Some(true);
+        Rejection::new(if may_retry { StatusCode::SERVICE_UNAVAILABLE } else { StatusCode::FORBIDDEN }, error)
+    }
+
+    /// Creates a client with connections of its own, for an upstream whose secrets are resolved.
+    pub fn client<B: RequestBody>(&self, upstream: &Upstream) -> Result<Outbound<B>, SettingsError> {
+        self.shared.client.unshared_for(upstream)
+    }
+
+    /// Returns a MAC of `text` that every node computes alike. `None` until the cluster is formed.
+    pub fn mac(&self, purpose: &str, text: &str) -> Option<u128> {
+        let sign =
+            |key: &[u8], text: &str| hmac::sign(&hmac::Key::new(hmac::HMAC_SHA256, key), text.as_bytes());
+        let secret = zeroize::Zeroizing::new(self.shared.session_control.session_key()?);
+        let tag = sign(sign(secret.as_slice(), purpose).as_ref(), text);
+        Some(u128::from_be_bytes(*tag.as_ref().first_chunk()?))
+    }
+
+    pub fn is_draining(&self) -> bool {
+        self.shared.lifecycle.is_draining()
+    }
+
+    /// Runs a call that a drain waits for. It must end when [`Self::stop`] is cancelled.
+    pub fn spawn_call(&self, call: impl Future<Output = ()> + Send + 'static) {
+        self.shared.lifecycle.calls.spawn(call);
+    }
+
+    pub fn stop(&self) -> &CancellationToken {
+        &self.shared.lifecycle.stop
+    }
+
+    pub fn count_refusal(&self, tenant: &TenantId, reason: Reason) {
+        self.shared.metrics.not_admitted(tenant.as_str(), reason);
+    }
+
+    /// Counts an admitted call of the upstream's item `name`.
+    pub fn count_call(
+        &self,
+        tenant: &TenantId,
+        upstream: &Upstream,
+        name: &str,
+        outcome: CallOutcome,
+        took: Duration,
+    ) {
+        let names = Names { tenant: tenant.as_str(), upstream: upstream.id.as_str(), tool: Some(name) };
+        self.shared.metrics.ended(names, outcome, took);
+    }
+}
+
+impl Forwarded {
+    /// Restores a request of [`GatewayHandle::forward`].
+    /// Errors: it is any other request.
+    pub fn into_model_request(self) -> Result<Request, Self> {
+        if self.method != FORWARDED_METHOD {
+            return Err(self);
+        }
+        let mut headers = header_map(self.headers);
+        let uri = headers.remove(TARGET).and_then(|target| target.to_str().ok()?.parse().ok());
+        let mut request = Request::new(Body::from(self.body));
+        *request.method_mut() = Method::POST;
+        *request.uri_mut() = uri.unwrap_or_default();
+        *request.headers_mut() = headers;
+        Ok(request)
+    }
+}
+
+fn incoming(head: &Parts, source: Option<IpAddr>) -> Incoming {
+    Incoming {
+        method: head.method.clone(),
+        headers: head.headers.clone(),
+        uri: head.uri.clone(),
+        body: IncomingBody::Whole(Bytes::new()),
+        source,
+        path_tenant: model_path(head.uri.path()).and_then(|(tenant, _)| tenant.map(str::to_owned)),
+        path_server: None,
+        envelope: None,
+        forwarded: false,
+        copy: false,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn model_paths_do_not_overlap_other_routes() {
+        assert_eq!(model_path("/v1/messages"), Some((None, "/v1/messages")));
+        assert_eq!(model_path("/t/acme/v1/models"), Some((Some("acme"), "/v1/models")));
+        for other in ["/t/v1/mcp", "/s/v1/mcp", "/t/acme/access/v1/evaluation", "/v0.1/servers", "/t/acme"] {
+            assert_eq!(model_path(other), None, "{other}");
+        }
+    }
+}

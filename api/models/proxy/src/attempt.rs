@@ -1,0 +1,404 @@
+//! One call of one target: admission, request, answer and settlement.
+
+use std::convert::Infallible;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use axum::body::Body;
+use axum::extract::Request;
+use axum::response::Response;
+use bytes::Bytes;
+use bytestring::ByteString;
+use futures_util::future::BoxFuture;
+use http::header::CONTENT_LENGTH;
+use http::{HeaderMap, StatusCode};
+use only1mcp_domain::activity::{CallOutcome, ItemKind};
+use only1mcp_domain::decide::{CallInput, ModelTarget, Reason};
+use only1mcp_domain::ids::Digest;
+use only1mcp_domain::model::{ModelEndpoint, ModelPreset, Tags, Upstream};
+use only1mcp_domain::secret_reference::HasSecrets as _;
+use only1mcp_gateway::{SentKey, Span, push_receipt};
+use only1mcp_model_wire::{Endpoint, ModelRequest, Rewrite, TokenUsage, UsageReader, replace_ids_in_body};
+use only1mcp_pipeline::held::Held;
+use only1mcp_pipeline::ports::{HeldLimits, Receipt, ReportedUsage};
+use only1mcp_pipeline::{Accepted, Admitted, Call, Failure, NotAdmitted};
+use tokio::time::{Duration, Instant};
+
+use crate::body::{ANSWER_BYTES_MAX, BodyError};
+use crate::content::{WholeFormat, WholeMessage, check_masks};
+use crate::exchange::{Exchange, Pending};
+use crate::headers::{self, EVENT_STREAM, JSON};
+use crate::metering::{demand, input_only, reported};
+use crate::refusal::Refusal;
+use crate::shares::{Bound, Share};
+use crate::watch::Interruption;
+
+/// How long a call waits at a provider that has reached its `concurrency_max`.
+const SLOT_WAIT: Duration = Duration::from_secs(2);
+
+/// Whether the next target is tried.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Fallback {
+    Never,
+    Unavailable,
+    /// The target cannot take this request. Another target's error is more useful to the client.
+    Unsuitable,
+}
+
+pub(crate) struct Ended {
+    pub(crate) outcome: Result<CallOutcome, Reason>,
+    pub(crate) usage: Option<TokenUsage>,
+    /// `None` after a stream.
+    pub(crate) response: Option<Response>,
+    pub(crate) fallback: Fallback,
+}
+
+/// An admitted call. It keeps nothing of the request's body.
+pub(crate) struct Attempt<'a> {
+    pub(crate) exchange: &'a Exchange,
+    pub(crate) target: &'a ModelTarget,
+    /// With its secrets.
+    pub(crate) provider: Arc<Upstream>,
+    pub(crate) input: CallInput,
+    pub(crate) provider_tools: Vec<String>,
+    pub(crate) is_stream: bool,
+    /// Whether the provider may be running the request.
+    pub(crate) is_sent: AtomicBool,
+    limits: HeldLimits,
+    started: Instant,
+}
+
+/// A provider's answer, with the headers that its caller may see.
+enum Received {
+    Whole(StatusCode, HeaderMap, Bytes),
+    Stream(HeaderMap, Body),
+}
+
+impl Exchange {
+    pub(crate) async fn attempt(
+        &self,
+        target: &ModelTarget,
+        request: ModelRequest,
+        digest: Digest,
+        span: Option<&Span>,
+        pending: &mut Pending,
+    ) -> Ended {
+        let (gateway, tags) = (&self.service.gateway, Tags::default());
+        let effects = gateway.cluster().effects();
+        // The parser has checked the encoding.
+        let arguments = ByteString::try_from(request.body().clone()).unwrap_or_default();
+        let demand = demand(&request);
+        let call = Call {
+            caller: &self.caller,
+            kind: ItemKind::Model,
+            item: &target.item,
+            own_name: &target.model.name,
+            upstream: Some(&target.upstream.id),
+            arguments: &arguments,
+            argument_digest: digest,
+            tags: &tags,
+            purpose: &self.caller.purpose,
+            model: Some(&demand),
+        };
+        let Accepted { admitted, upstream, until, hints, limits, .. } =
+            match self.service.admission.admit_call(gateway.pipeline(), self, &call).await {
+                Ok(accepted) => accepted,
+                Err(why) => return Box::pin(self.not_admitted(why, &call)).await,
+            };
+        let attempt = Attempt {
+            exchange: self,
+            target,
+            provider: upstream,
+            input: gateway.pipeline().input_of(&call, admitted.handle(), hints, 0),
+            provider_tools: request.provider_tools.clone(),
+            is_stream: request.stream,
+            is_sent: AtomicBool::new(false),
+            limits,
+            started: Instant::now(),
+        };
+        let reader = UsageReader::new(&request);
+        let changes = admitted.handle().inspection().filter(|inspection| inspection.has_changed_arguments());
+        let outgoing = attempt.prepare(request, changes.map(|_| call.arguments_after(changes).0), span);
+        drop(arguments);
+        let ended = match outgoing {
+            Ok(outgoing) => {
+                let interrupted = Box::pin(attempt.interrupted(effects, until));
+                attempt.run(admitted, outgoing, reader, interrupted, pending).await
+            }
+            Err(why) => attempt.fail(admitted, why, reader.usage()).await,
+        };
+        if let Ok(outcome) = ended.outcome {
+            let took = attempt.started.elapsed();
+            gateway.count_call(&self.caller.tenant, &target.upstream, &target.model.name, outcome, took);
+        }
+        ended
+    }
+
+    async fn not_admitted(&self, why: NotAdmitted, call: &Call<'_, '_>) -> Ended {
+        let gateway = &self.service.gateway;
+        let (reason, refusal): (Reason, Refusal) = match why {
+            NotAdmitted::Refused(refused) | NotAdmitted::Abandoned(_, refused) => {
+                (refused.reason, refused.into())
+            }
+            NotAdmitted::NeedsApproval(needed) => {
+                (needed.refused.reason, gateway.request_approval(&needed, call).await.into())
+            }
+        };
+        gateway.count_refusal(&self.caller.tenant, reason);
+        Ended { fallback: fallback_after_refusal(reason), ..self.refused(Err(reason), &refusal) }
+    }
+
+    pub(crate) fn refused(&self, outcome: Result<CallOutcome, Reason>, refusal: &Refusal) -> Ended {
+        let response = refusal.response(self.endpoint.dialect(), self.service.gateway.cluster().now_ms());
+        Ended { outcome, usage: None, response: Some(response), fallback: Fallback::Never }
+    }
+}
+
+impl Attempt<'_> {
+    /// Returns the provider's request and its size. `masked`: the body, if inspection has changed it.
+    fn prepare(
+        &self,
+        mut request: ModelRequest,
+        masked: Option<ByteString>,
+        span: Option<&Span>,
+    ) -> Result<(Request, u64), Interruption> {
+        let (exchange, model) = (self.exchange, self.target.model.provider_id());
+        let previous = request.previous_response_id.clone();
+        if let Some(masked) = masked {
+            request = ModelRequest::parse(exchange.endpoint, masked.into_bytes()).map_err(|error| {
+                let why = format!("the request is not valid after masking: {error}");
+                Interruption::withheld(Refusal::because(Reason::ContentNotAllowed, &why))
+            })?;
+        }
+        let preset = self.provider.model_provider().map(|provider| provider.preset);
+        let pieces = request.rewrite(&Rewrite {
+            model,
+            output_limit: self.limits.output,
+            search_limit: self.limits.searches,
+            previous_response_id: previous
+                .as_deref()
+                .and_then(|id| exchange.response_ids(self.target)?.verify(id)),
+            legacy_max_tokens: !matches!(preset, Some(ModelPreset::OpenAi | ModelPreset::Azure)),
+        });
+        let bytes: u64 = pieces.iter().map(|piece| piece.len() as u64).sum();
+        self.provider
+            .ensure_resolved()
+            .map_err(|_| self.failed("it lacks a secret; ask an administrator to restore it"))?;
+        let unusable = || self.failed("its URL or a header is not valid; ask an administrator to correct it");
+        let is_count = exchange.endpoint == Endpoint::CountTokens;
+        let endpoint = if is_count { ModelEndpoint::CountTokens } else { exchange.api().into() };
+        let mut head = headers::provider_request(&self.provider, endpoint, model, &exchange.caller.headers)
+            .ok_or_else(unusable)?;
+        if exchange.is_beta && head.uri().query().is_none() {
+            *head.uri_mut() = format!("{}?beta=true", head.uri()).parse().map_err(|_| unusable())?;
+        }
+        let body = Body::from_stream(futures_util::stream::iter(pieces.into_iter().map(Ok::<_, Infallible>)));
+        let mut outgoing = head.map(|()| body);
+        let all = outgoing.headers_mut();
+        all.insert(CONTENT_LENGTH, bytes.into());
+        if let Some(span) = span {
+            headers::set(all, "traceparent", &span.as_parent());
+        }
+        Ok((outgoing, bytes))
+    }
+
+    async fn run(
+        &self,
+        admitted: Admitted<'_>,
+        outgoing: (Request, u64),
+        reader: UsageReader,
+        mut interrupted: BoxFuture<'_, Interruption>,
+        pending: &mut Pending,
+    ) -> Ended {
+        let Upstream { tenant, id, concurrency_max, .. } = &*self.provider;
+        let bound = Bound::PerOwner(*concurrency_max as usize);
+        let mut slot = self.exchange.service.in_flight.open(format!("{tenant} {id}"), bound);
+        let received = tokio::select! {
+            biased;
+            why = &mut interrupted => Err(why),
+            received = Box::pin(self.send(&admitted, &mut slot, outgoing)) => received,
+        };
+        match received {
+            Ok(Received::Stream(headers, body)) => {
+                Box::pin(self.relay(admitted, headers, body, reader, interrupted, pending)).await
+            }
+            Ok(Received::Whole(status, headers, body)) => {
+                drop(slot);
+                let bytes = body.len() as u64;
+                let ended = Box::pin(self.release(admitted, status, headers, body, reader)).await;
+                let exchange = self.exchange;
+                tokio::select! {
+                    biased;
+                    why = interrupted => match why.outcome {
+                        // INVARIANT: P4
+                        CallOutcome::Withheld => exchange.refused(ended.outcome, &why.refusal),
+                        _ => ended,
+                    },
+                    () = exchange.service.gateway.pipeline().pace(&exchange.caller.tenant, bytes) => ended,
+                }
+            }
+            Err(why) => self.fail(admitted, why, reader.usage()).await,
+        }
+    }
+
+    async fn send(
+        &self,
+        admitted: &Admitted<'_>,
+        slot: &mut Share,
+        (request, bytes): (Request, u64),
+    ) -> Result<Received, Interruption> {
+        let service = &self.exchange.service;
+        check_masks(admitted.handle()).map_err(Interruption::withheld)?;
+        let dispatchable = admitted.dispatchable().await.map_err(|refused| {
+            Interruption::withheld(if admitted.is_overtaken(&refused) {
+                Refusal::because(Reason::Stale, "another call changed what this one was decided on; retry")
+            } else {
+                Refusal::from(refused)
+            })
+        })?;
+        if !slot.grow(1, SLOT_WAIT).await {
+            let why = format!("provider {} has reached its concurrency_max; retry later", self.provider.id);
+            return Err(Interruption::failed(Refusal::because(Reason::Overloaded, &why)));
+        }
+        let permit = dispatchable.permit(bytes).await;
+        let sent = self
+            .unless_silent(service.transport.send(permit, &self.provider, request, &self.is_sent))
+            .await?;
+        let (head, mut body) = sent.map_err(|error| self.failed(error))?.into_parts();
+        let (status, headers) = (head.status, headers::to_caller(&head.headers));
+        self.is_sent.store(status.is_success(), Ordering::Relaxed);
+        // The client would take a 401 for a rejection of its own key, and its body can quote a part of the provider's.
+        if status.is_redirection() || matches!(status.as_u16(), 401 | 407) {
+            let why = format!("it answered HTTP {status}; ask an administrator to check its key and URL");
+            return Err(Interruption::failed(Refusal::provider_failed(&self.provider, why).without_retry()));
+        }
+        let is_stream = headers::has_type(&head.headers, EVENT_STREAM)
+            || (self.is_stream && !headers::has_type(&head.headers, JSON));
+        if status.is_success() && is_stream {
+            return Ok(Received::Stream(headers, body));
+        }
+        match service.answers.read(&self.exchange.caller.tenant, &mut body, ANSWER_BYTES_MAX).await {
+            Ok(body) => Ok(Received::Whole(status, headers, body)),
+            Err(BodyError::Incomplete) => Err(self.failed("its answer is incomplete")),
+            Err(BodyError::NoMemory) => Err(Interruption::withheld(Refusal::because(
+                Reason::Overloaded,
+                "too many large answers are in flight; retry later",
+            ))),
+            Err(BodyError::TooLarge) => {
+                let why = format!("its answer has over {ANSWER_BYTES_MAX} bytes; ask for less");
+                Err(Interruption::withheld(Refusal::provider_failed(&self.provider, why).without_retry()))
+            }
+        }
+    }
+
+    async fn release(
+        &self,
+        admitted: Admitted<'_>,
+        status: StatusCode,
+        mut headers: HeaderMap,
+        mut body: Bytes,
+        mut reader: UsageReader,
+    ) -> Ended {
+        let usage = status.is_success().then(|| {
+            reader.body(&body);
+            reader.usage()
+        });
+        let is_error = !status.is_success() || reader.failed();
+        if is_error {
+            body = SentKey::of_failure(&self.provider).redact_body(body);
+        }
+        if let Some(ids) = self.exchange.response_ids(self.target).filter(|_| status.is_success()) {
+            body = replace_ids_in_body(body, &mut |id| ids.issue(id));
+        }
+        let fallback = fallback_after_answer(status, &body);
+        let used = usage.as_ref().map_or_else(ReportedUsage::nothing, reported);
+        let held = Held::new(WholeMessage { body, is_error });
+        match admitted.release_metered(&WholeFormat, held, self.started.elapsed(), used).await {
+            Ok(released) => {
+                let body = released.answer.into_bytes();
+                let is_json = body.trim_ascii_start().starts_with(b"{");
+                headers::set(&mut headers, "content-type", if is_json { JSON } else { "text/plain" });
+                let mut response = self.response(headers, &released.receipt, body.into());
+                *response.status_mut() = status;
+                let outcome = if is_error { CallOutcome::UpstreamError } else { CallOutcome::Success };
+                Ended { outcome: Ok(outcome), usage, response: Some(response), fallback }
+            }
+            Err(failure) => {
+                let why = Interruption::from(failure);
+                Ended { usage, fallback, ..self.exchange.refused(Ok(why.outcome), &why.refusal) }
+            }
+        }
+    }
+
+    /// Ends a call of which no answer was read.
+    async fn fail(&self, admitted: Admitted<'_>, why: Interruption, estimate: TokenUsage) -> Ended {
+        let used = if !self.is_sent.load(Ordering::Relaxed) {
+            ReportedUsage::nothing()
+        } else if self.is_stream || why.outcome == CallOutcome::UpstreamFailed {
+            reported(&estimate)
+        } else {
+            input_only(&estimate)
+        };
+        let why = Interruption::from(Box::pin(admitted.fail_metered(why.outcome, why.refusal, used)).await);
+        let is_unavailable = matches!(why.outcome, CallOutcome::UpstreamFailed | CallOutcome::TimedOut);
+        let fallback = if is_unavailable { Fallback::Unavailable } else { Fallback::Never };
+        Ended { fallback, ..self.exchange.refused(Ok(why.outcome), &why.refusal) }
+    }
+
+    pub(crate) fn failed(&self, why: impl std::fmt::Display) -> Interruption {
+        Interruption::failed(Refusal::provider_failed(&self.provider, why))
+    }
+
+    /// It takes the receipt, so no header of the provider leaves before the seal. INVARIANT: P2
+    pub(crate) fn response(&self, mut headers: HeaderMap, receipt: &Receipt, body: Body) -> Response {
+        let mut json = String::new();
+        push_receipt(&mut json, receipt);
+        headers::set(&mut headers, headers::RECEIPT, &json);
+        headers::set(&mut headers, headers::MODEL, &self.target.item);
+        headers::set(&mut headers, "cache-control", "no-store");
+        if let Some(limit) = self.limits.output.filter(|_| self.limits.is_lowered) {
+            headers.insert(headers::OUTPUT_LIMIT, limit.into());
+        }
+        let mut response = Response::new(body);
+        *response.headers_mut() = headers;
+        response
+    }
+}
+
+impl<E: Into<Refusal>> From<Failure<E>> for Interruption {
+    fn from(failure: Failure<E>) -> Self {
+        match failure {
+            Failure::Error(error, outcome) => Self { outcome, refusal: error.into() },
+            Failure::Refused(refused) => Self::withheld(refused),
+        }
+    }
+}
+
+/// A refusal of the content, or for want of an approval, is final.
+fn fallback_after_refusal(reason: Reason) -> Fallback {
+    match reason {
+        Reason::BudgetExceeded
+        | Reason::NoPrice
+        | Reason::NoBound
+        | Reason::AgreementRequired
+        | Reason::TlsRequired
+        | Reason::ProviderToolNotAllowed
+        | Reason::ArgumentNotAllowed
+        | Reason::ArgumentMissing
+        | Reason::UpstreamUnknown
+        | Reason::UpstreamDisabled => Fallback::Unsuitable,
+        _ => Fallback::Never,
+    }
+}
+
+fn fallback_after_answer(status: StatusCode, body: &[u8]) -> Fallback {
+    match status.as_u16() {
+        408 | 429 | 500.. => Fallback::Unavailable,
+        402..=404 => Fallback::Unsuitable,
+        // Encrypted reasoning works only where it was issued, which may have been a fallback.
+        400 if String::from_utf8_lossy(body).contains("\"invalid_encrypted_content\"") => {
+            Fallback::Unsuitable
+        }
+        _ => Fallback::Never,
+    }
+}

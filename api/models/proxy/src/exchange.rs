@@ -1,0 +1,237 @@
+//! Runs one request: finds its targets, and tries them in order until one answers.
+
+use std::sync::Arc;
+
+use axum::response::Response;
+use bytes::Bytes;
+use futures_util::future::BoxFuture;
+use http::request::Parts;
+use only1mcp_domain::decide::{Hints, ModelTarget, Reason, UnresolvedModel};
+use only1mcp_domain::hash::Sha3;
+use only1mcp_domain::ids::Digest;
+use only1mcp_domain::model::{ModelApi, Upstream};
+use only1mcp_inspection::Schema;
+use only1mcp_model_wire::{Endpoint, ErrorKind, ModelRequest, RequestError};
+use only1mcp_pipeline::ports::{Admission, CallerInfo};
+use only1mcp_pipeline::{Accepted, ArgumentChanges, Call, FindProtected, NotAdmitted, Pipeline, Protocol};
+use tokio::sync::oneshot;
+use tokio_util::sync::CancellationToken;
+
+use crate::attempt::Fallback;
+use crate::proxy::{NO_MODEL, Service};
+use crate::refusal::Refusal;
+use crate::response_ids::ResponseIds;
+
+/// A larger body is parsed and hashed on another thread, so that it delays no other call.
+const INLINE_BYTES_MAX: usize = 512 << 10;
+
+pub(crate) struct Exchange {
+    pub(crate) service: Arc<Service>,
+    pub(crate) caller: Arc<CallerInfo>,
+    pub(crate) endpoint: Endpoint,
+    /// The query has `beta=true`, the only parameter that is forwarded.
+    pub(crate) is_beta: bool,
+    traceparent: Option<String>,
+    pub(crate) client_gone: CancellationToken,
+}
+
+/// What is kept until the response begins.
+pub(crate) struct Pending {
+    reply: Option<oneshot::Sender<Response>>,
+    /// The request, as long as a fallback may need it.
+    request: Option<ModelRequest>,
+}
+
+impl Pending {
+    pub(crate) fn respond(&mut self, response: Response) {
+        self.request = None;
+        if let Some(reply) = self.reply.take() {
+            let _ = reply.send(response);
+        }
+    }
+}
+
+impl Exchange {
+    pub(crate) fn new(service: Arc<Service>, caller: CallerInfo, endpoint: Endpoint, head: &Parts) -> Self {
+        Self {
+            service,
+            caller: Arc::new(caller),
+            endpoint,
+            is_beta: head.uri.query().is_some_and(|query| query.split('&').any(|pair| pair == "beta=true")),
+            traceparent: head
+                .headers
+                .get("traceparent")
+                .and_then(|value| value.to_str().ok())
+                .map(str::to_owned),
+            client_gone: CancellationToken::new(),
+        }
+    }
+
+    /// Runs the request in a task that outlives its client, so that it is always settled. INVARIANT: P1
+    pub(crate) async fn start(self, body: Bytes) -> Result<Response, Refusal> {
+        let (request, digest) = self.parse(body).await?;
+        let targets = self.targets(&request).await?;
+        let (reply, response) = oneshot::channel();
+        let (gateway, guard) = (self.service.gateway.clone(), self.client_gone.clone().drop_guard());
+        gateway.spawn_call(self.run(targets, digest, Pending { reply: Some(reply), request: Some(request) }));
+        let response = response.await.map_err(|_| internal_error());
+        guard.disarm();
+        response
+    }
+
+    async fn parse(&self, body: Bytes) -> Result<(ModelRequest, Digest), Refusal> {
+        let (endpoint, is_small) = (self.endpoint, body.len() <= INLINE_BYTES_MAX);
+        let parse = move || {
+            ModelRequest::parse(endpoint, body.clone()).map(|request| (request, Sha3::digest(&*body)))
+        };
+        let parsed = if is_small {
+            parse()
+        } else {
+            tokio::task::spawn_blocking(parse).await.map_err(|_| internal_error())?
+        };
+        let error = match parsed {
+            Ok(parsed) => return Ok(parsed),
+            Err(error) => error,
+        };
+        let reason = match error {
+            RequestError::Unsupported(_) => Reason::UnsupportedRequest,
+            RequestError::Invalid(_) | RequestError::Ambiguous(_) => Reason::InvalidRequest,
+        };
+        self.service.refuse(&self.caller, NO_MODEL, reason).await;
+        Err(Refusal::new(ErrorKind::InvalidRequest, error.code(), error.to_string()))
+    }
+
+    /// Returns the targets that the caller may use, or else the first, whose admission will say why not.
+    async fn targets(&self, request: &ModelRequest) -> Result<Vec<ModelTarget>, Refusal> {
+        let (service, caller, name) = (&*self.service, &*self.caller, request.model.as_str());
+        let may_use = |target: &ModelTarget| service.gateway.policy().may_call(caller, &target.item);
+        let mut targets = match service.directory.resolve(&caller.tenant, self.api(), name) {
+            Ok(targets) => targets,
+            Err(UnresolvedModel::OtherApi(targets)) if targets.iter().any(may_use) => {
+                let why = format!(
+                    "the provider of {name} does not serve the {} API; use another API or model",
+                    self.api()
+                );
+                return Err(service.refuse_because(caller, name, Reason::UnsupportedRequest, &why).await);
+            }
+            Err(_) => return Err(service.refuse(caller, name, Reason::ModelUnknown).await),
+        };
+        if let Some(id) = &request.previous_response_id {
+            targets.retain(|target| self.response_ids(target).is_some_and(|ids| ids.verify(id).is_some()));
+            if targets.is_empty() {
+                return Err(service.refuse(caller, name, Reason::ResponseUnknown).await);
+            }
+        }
+        if targets.len() > 1 {
+            let (usable, others): (Vec<_>, Vec<_>) = targets.into_iter().partition(may_use);
+            targets = if usable.is_empty() { others.into_iter().take(1).collect() } else { usable };
+        }
+        Ok(targets)
+    }
+
+    async fn run(self, targets: Vec<ModelTarget>, digest: Digest, mut pending: Pending) {
+        let mut answer = None;
+        for (index, target) in targets.iter().enumerate() {
+            let request =
+                if index + 1 == targets.len() { pending.request.take() } else { pending.request.clone() };
+            let Some(request) = request else { break };
+            let output_limit = request.output_limit;
+            let span = self.service.gateway.tracer().begin(self.traceparent.as_deref());
+            let ended = Box::pin(self.attempt(target, request, digest, span.as_ref(), &mut pending)).await;
+            if let Some(span) = &span {
+                self.end_span(span, target, output_limit, &ended);
+            }
+            if answer.is_none() || ended.fallback != Fallback::Unsuitable {
+                answer = ended.response;
+            }
+            if ended.fallback == Fallback::Never || self.client_gone.is_cancelled() {
+                break;
+            }
+        }
+        if let Some(answer) = answer {
+            pending.respond(answer);
+        }
+    }
+
+    pub(crate) fn api(&self) -> ModelApi {
+        match self.endpoint {
+            Endpoint::Chat => ModelApi::Chat,
+            Endpoint::Responses => ModelApi::Responses,
+            Endpoint::Embeddings => ModelApi::Embeddings,
+            Endpoint::Messages | Endpoint::CountTokens => ModelApi::Messages,
+        }
+    }
+
+    /// `None` for an API without stored responses.
+    pub(crate) fn response_ids(&self, target: &ModelTarget) -> Option<ResponseIds<'_>> {
+        (self.endpoint == Endpoint::Responses)
+            .then(|| ResponseIds::new(&self.service.gateway, &self.caller, &target.upstream))
+    }
+}
+
+fn internal_error() -> Refusal {
+    Refusal::new(ErrorKind::Internal, "internal", "the gateway failed to run the request: retry".to_owned())
+}
+
+impl Protocol for Exchange {
+    /// A request that began before the drain may still use its fallbacks.
+    fn is_draining(&self) -> bool {
+        self.service.gateway.stop().is_cancelled()
+    }
+
+    async fn awaits_pin_approval(&self, _: &Arc<Upstream>) -> bool {
+        false
+    }
+
+    async fn hints(&self, _: &Arc<Upstream>) -> Option<Hints> {
+        None
+    }
+
+    async fn input_schema(&self, _: &Arc<Upstream>, _: bool) -> Result<Option<Arc<Schema>>, &'static str> {
+        Ok(None)
+    }
+
+    fn inspected_uri(&self) -> Option<Box<str>> {
+        None
+    }
+
+    fn protected_values(&self) -> Option<FindProtected> {
+        Some(crate::content::protected_values)
+    }
+
+    fn earlier_changes(&self) -> Option<&ArgumentChanges> {
+        None
+    }
+
+    fn policy_version(&self) -> u64 {
+        0
+    }
+
+    async fn abandoned(&self) -> Reason {
+        tokio::select! {
+            () = self.client_gone.cancelled() => Reason::Withdrawn,
+            () = self.service.gateway.stop().cancelled() => Reason::Draining,
+        }
+    }
+}
+
+/// The object-safe form of [`Admission`].
+pub(crate) trait Admitter: Send + Sync {
+    fn admit_call<'a: 'b, 'b>(
+        &'b self,
+        pipeline: &'a Pipeline,
+        exchange: &'b Exchange,
+        call: &'b Call<'a, 'b>,
+    ) -> BoxFuture<'b, Result<Accepted<'a>, NotAdmitted>>;
+}
+
+impl<A: Admission> Admitter for A {
+    fn admit_call<'a: 'b, 'b>(
+        &'b self,
+        pipeline: &'a Pipeline,
+        exchange: &'b Exchange,
+        call: &'b Call<'a, 'b>,
+    ) -> BoxFuture<'b, Result<Accepted<'a>, NotAdmitted>> {
+        Box::pin(pipeline.admit(self, exchange, call))
+    }
+}

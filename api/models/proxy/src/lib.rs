@@ -1,0 +1,26 @@
+//! Model APIs over HTTP: forwards OpenAI and Anthropic requests to their providers, through the call pipeline.
+//!
+//! Owns endpoints, fallbacks, streams and the memory for bodies. It makes no policy decision, and does not translate between
+//! APIs. Authentication, placement and shutdown come from [`only1mcp_gateway::GatewayHandle`].
+//! A request passes `proxy.rs`, `exchange.rs`, `attempt.rs` and, if its answer is a stream, `relay.rs`.
+
+mod attempt;
+mod body;
+pub mod content;
+mod discover;
+mod exchange;
+mod headers;
+mod list;
+mod metering;
+pub mod ports;
+mod proxy;
+mod refusal;
+mod relay;
+mod response_ids;
+mod shares;
+mod telemetry;
+mod transport;
+mod watch;
+
+pub use discover::discover;
+pub use proxy::ModelProxy;

@@ -1,0 +1,37 @@
+//! Traits through which the proxy uses the node and the network.
+
+use std::sync::atomic::AtomicBool;
+
+use axum::extract::Request;
+use axum::response::Response;
+use futures_util::future::BoxFuture;
+use only1mcp_domain::decide::{ListedModel, ModelTarget, UnresolvedModel};
+use only1mcp_domain::ids::TenantId;
+use only1mcp_domain::model::{ModelApi, Upstream};
+use only1mcp_outbound::OutboundError;
+use only1mcp_pipeline::SendPermit;
+
+/// Looks up a tenant's models, regardless of permissions.
+pub trait ModelDirectory: Send + Sync + 'static {
+    /// Returns the targets of a requested name, in the order of their fallbacks.
+    fn resolve(
+        &self,
+        tenant: &TenantId,
+        api: ModelApi,
+        name: &str,
+    ) -> Result<Vec<ModelTarget>, UnresolvedModel>;
+
+    fn list(&self, tenant: &TenantId) -> Vec<ListedModel>;
+}
+
+/// Sends requests to providers.
+pub trait Transport: Send + Sync + 'static {
+    /// Sends the request once. The future may be dropped, so `is_sent` always says whether the provider may have it.
+    fn send<'a>(
+        &'a self,
+        permit: SendPermit<'a>,
+        provider: &'a Upstream,
+        request: Request,
+        is_sent: &'a AtomicBool,
+    ) -> BoxFuture<'a, Result<Response, OutboundError>>;
+}

@@ -1,0 +1,238 @@
+//! Receives a request: authenticates it, reads its body, and finds the node that runs it.
+
+use std::net::IpAddr;
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::body::Body;
+use axum::extract::Request;
+use axum::response::Response;
+use bytes::Bytes;
+use futures_util::future::BoxFuture;
+use http::Method;
+use http::header::CONTENT_ENCODING;
+use http::request::Parts;
+use only1mcp_domain::activity::ItemKind;
+use only1mcp_domain::decide::Reason;
+use only1mcp_domain::limits::{FEATURE_LEVEL_MODELS, PEER_MESSAGE_BYTES_MAX};
+use only1mcp_gateway::{GatewayHandle, model_path};
+use only1mcp_model_wire::{Dialect, Endpoint, ErrorKind};
+use only1mcp_pipeline::ports::{Admission, CallerInfo};
+use tokio::time::timeout;
+
+use crate::body::{BodyError, BodyMemory, REQUEST_BYTES_MAX, discard};
+use crate::exchange::{Admitter, Exchange};
+use crate::headers::{ANTHROPIC_VERSION, CODE};
+use crate::ports::{ModelDirectory, Transport};
+use crate::refusal::Refusal;
+use crate::shares::Shares;
+use crate::transport::HttpTransport;
+
+const READ_TIMEOUT: Duration = Duration::from_secs(120);
+/// Leaves room for the headers.
+const FORWARDED_BYTES_MAX: usize = PEER_MESSAGE_BYTES_MAX - (1 << 20);
+/// The item in the record of a request that is refused before its model is known.
+pub(crate) const NO_MODEL: &str = "request";
+const SERVED: &str = "the gateway serves only POST /v1/chat/completions, /v1/responses, /v1/embeddings, /v1/messages \
+                      and /v1/messages/count_tokens, and GET /v1/models";
+
+/// One node's model APIs. Cheap to clone; stops with its gateway.
+#[derive(Clone)]
+pub struct ModelProxy(Arc<Service>);
+
+pub(crate) struct Service {
+    pub(crate) gateway: GatewayHandle,
+    pub(crate) admission: Arc<dyn Admitter>,
+    pub(crate) directory: Arc<dyn ModelDirectory>,
+    pub(crate) transport: Box<dyn Transport>,
+    requests: BodyMemory,
+    /// Separate, so that queued requests cannot block the answers that they wait for.
+    pub(crate) answers: BodyMemory,
+    /// Calls in flight, by provider.
+    pub(crate) in_flight: Arc<Shares>,
+    /// Calls that are read without a client, by tenant.
+    pub(crate) abandoned: Arc<Shares>,
+}
+
+#[derive(Clone, Copy)]
+struct Source {
+    ip: Option<IpAddr>,
+    /// Another node forwarded the request, so it is not forwarded again.
+    is_peer: bool,
+}
+
+impl ModelProxy {
+    pub fn new(gateway: GatewayHandle, node: Arc<impl Admission + ModelDirectory>) -> Self {
+        Self::with_transport(gateway.clone(), node, Box::new(HttpTransport::new(gateway)))
+    }
+
+    /// Creates a proxy that reaches providers only through `transport`.
+    pub fn with_transport(
+        gateway: GatewayHandle,
+        node: Arc<impl Admission + ModelDirectory>,
+        transport: Box<dyn Transport>,
+    ) -> Self {
+        Self(Arc::new(Service {
+            gateway,
+            admission: node.clone(),
+            directory: node,
+            transport,
+            requests: BodyMemory::default(),
+            answers: BodyMemory::default(),
+            in_flight: Arc::default(),
+            abandoned: Arc::default(),
+        }))
+    }
+
+    /// Whether `path` is below `/v1/` or `/t/TENANT/v1/`.
+    pub fn answers(path: &str) -> bool {
+        model_path(path).is_some()
+    }
+
+    pub fn answer(&self, request: Request, source: IpAddr) -> BoxFuture<'static, Response> {
+        Box::pin(self.0.clone().answer(request, Source { ip: Some(source), is_peer: false }))
+    }
+
+    /// Answers a request that another node forwarded for its client at `source`.
+    pub fn answer_forwarded(&self, request: Request, source: Option<IpAddr>) -> BoxFuture<'static, Response> {
+        Box::pin(self.0.clone().answer(request, Source { ip: source, is_peer: true }))
+    }
+}
+
+impl Service {
+    async fn answer(self: Arc<Self>, request: Request, source: Source) -> Response {
+        let (head, mut body) = request.into_parts();
+        match self.route(&head, &mut body, source).await {
+            Ok(response) => response,
+            Err(refusal) => {
+                discard(body).await;
+                refusal.response(dialect_of(&head), self.gateway.cluster().now_ms())
+            }
+        }
+    }
+
+    async fn route(
+        self: &Arc<Self>,
+        head: &Parts,
+        body: &mut Body,
+        source: Source,
+    ) -> Result<Response, Refusal> {
+        let caller = self.gateway.authenticate(head, source.ip).await?;
+        // Older nodes could not read the record of this refusal.
+        if self.gateway.cluster().state().feature_level() < FEATURE_LEVEL_MODELS {
+            let why = format!(
+                "model APIs need feature level {FEATURE_LEVEL_MODELS}: ask an operator to finish the upgrade"
+            );
+            return Err(Refusal::because(Reason::UnsupportedRequest, &why));
+        }
+        if let Err(reason) = self.gateway.check_caller(&caller) {
+            return Err(self.refuse(&caller, NO_MODEL, reason).await);
+        }
+        let path = path_of(head);
+        let listed = path.strip_prefix("/v1/models/");
+        if head.method == Method::GET && (path == "/v1/models" || listed.is_some()) {
+            return self.list(&caller, dialect_of(head), listed).await;
+        }
+        let Some(endpoint) = Endpoint::from_path(path).filter(|_| head.method == Method::POST) else {
+            self.refuse(&caller, NO_MODEL, Reason::UnsupportedRequest).await;
+            return Err(Refusal::new(
+                ErrorKind::NotFound,
+                Reason::UnsupportedRequest.code(),
+                SERVED.to_owned(),
+            ));
+        };
+        let body = self.read(&caller, head, body).await?;
+        if self.gateway.is_draining() || !self.gateway.runs_here(&caller.tenant) {
+            return Box::pin(self.forward(&caller, head, body, source)).await;
+        }
+        Exchange::new(self.clone(), caller, endpoint, head).start(body).await
+    }
+
+    async fn read(&self, caller: &CallerInfo, head: &Parts, body: &mut Body) -> Result<Bytes, Refusal> {
+        if head.headers.get(CONTENT_ENCODING).is_some_and(|encoding| encoding != "identity") {
+            let why = "send the body without compression";
+            return Err(self.refuse_because(caller, NO_MODEL, Reason::UnsupportedRequest, why).await);
+        }
+        let read = timeout(READ_TIMEOUT, self.requests.read(&caller.tenant, body, REQUEST_BYTES_MAX)).await;
+        let (reason, why) = match read.unwrap_or(Err(BodyError::Incomplete)) {
+            Ok(body) => return Ok(body),
+            Err(BodyError::TooLarge) => {
+                (Reason::RequestTooLarge, format!("send at most {REQUEST_BYTES_MAX} bytes"))
+            }
+            Err(BodyError::NoMemory) => {
+                (Reason::Overloaded, "too many large requests are in flight; retry later".to_owned())
+            }
+            Err(BodyError::Incomplete) => {
+                (Reason::InvalidRequest, "the body did not arrive completely; send it again".to_owned())
+            }
+        };
+        Err(self.refuse_because(caller, NO_MODEL, reason, &why).await)
+    }
+
+    /// Forwards a request because this node is draining, or is not one of the tenant's.
+    async fn forward(
+        &self,
+        caller: &CallerInfo,
+        head: &Parts,
+        body: Bytes,
+        source: Source,
+    ) -> Result<Response, Refusal> {
+        let fits = body.len() <= FORWARDED_BYTES_MAX;
+        let nodes =
+            if fits && !source.is_peer { self.gateway.other_nodes(&caller.tenant) } else { Vec::new() };
+        for node in nodes {
+            if let Some(response) =
+                self.gateway.forward(node, head, source.ip, body.clone()).await.transpose()?
+                && response.headers().get(CODE).is_none_or(|code| code != Reason::Draining.code())
+            {
+                return Ok(response);
+            }
+        }
+        if self.gateway.runs_here(&caller.tenant) {
+            return Err(self.refuse(caller, NO_MODEL, Reason::Draining).await);
+        }
+        let (reason, why) = if fits {
+            (
+                Reason::Overloaded,
+                "none of the tenant's own nodes is available from here; retry, or call one directly"
+                    .to_owned(),
+            )
+        } else {
+            (
+                Reason::RequestTooLarge,
+                format!("send bodies of over {FORWARDED_BYTES_MAX} bytes to one of the tenant's own nodes"),
+            )
+        };
+        Err(self.refuse_because(caller, NO_MODEL, reason, &why).await)
+    }
+
+    /// Records and counts a refusal. INVARIANT: P3
+    pub(crate) async fn refuse(&self, caller: &CallerInfo, item: &str, reason: Reason) -> Refusal {
+        self.gateway.count_refusal(&caller.tenant, reason);
+        self.gateway.policy().refuse(caller, ItemKind::Model, item, reason).await.into()
+    }
+
+    /// Does the same, with a more specific remedy.
+    pub(crate) async fn refuse_because(
+        &self,
+        caller: &CallerInfo,
+        item: &str,
+        reason: Reason,
+        why: &str,
+    ) -> Refusal {
+        self.refuse(caller, item, reason).await;
+        Refusal::because(reason, why)
+    }
+}
+
+fn path_of(head: &Parts) -> &str {
+    model_path(head.uri.path()).map_or("", |(_, path)| path)
+}
+
+fn dialect_of(head: &Parts) -> Dialect {
+    match Endpoint::from_path(path_of(head)) {
+        Some(endpoint) => endpoint.dialect(),
+        None if head.headers.contains_key(ANTHROPIC_VERSION) => Dialect::Anthropic,
+        None => Dialect::OpenAi,
+    }
+}

@@ -1,0 +1,176 @@
+//! Relays a provider's event stream to the client, and reads its usage.
+
+use std::convert::Infallible;
+
+use axum::body::Body;
+use bytes::Bytes;
+use futures_util::future::BoxFuture;
+use http::HeaderMap;
+use http_body_util::BodyExt as _;
+use only1mcp_domain::activity::CallOutcome;
+use only1mcp_domain::limits::UPSTREAM_MESSAGE_BYTES_MAX;
+use only1mcp_gateway::SentKey;
+use only1mcp_model_wire::{EventKind, SseEvent, SseFramer, UsageReader, replace_ids_in_event};
+use only1mcp_pipeline::held::Held;
+use only1mcp_pipeline::{Admitted, OpenStream};
+use tokio::sync::mpsc;
+use tokio::time::{Duration, timeout};
+
+use crate::attempt::{Attempt, Ended, Fallback};
+use crate::body::discard;
+use crate::content::EventFormat;
+use crate::exchange::Pending;
+use crate::headers::{self, EVENT_STREAM};
+use crate::metering::reported;
+use crate::response_ids::ResponseIds;
+use crate::watch::Interruption;
+
+/// The chunks that wait for a slow client. Beyond them the provider is not read.
+const QUEUED_CHUNKS_MAX: usize = 4;
+/// A client that reads nothing for this time counts as gone.
+const STALL_TIMEOUT: Duration = Duration::from_secs(120);
+/// How long usage may follow an error event.
+const AFTER_ERROR: Duration = Duration::from_secs(1);
+
+struct Relay<'a> {
+    attempt: &'a Attempt<'a>,
+    body: Body,
+    framer: SseFramer,
+    reader: UsageReader,
+    ids: Option<ResponseIds<'a>>,
+    is_over: bool,
+}
+
+impl Attempt<'_> {
+    pub(crate) async fn relay(
+        &self,
+        admitted: Admitted<'_>,
+        mut headers: HeaderMap,
+        body: Body,
+        reader: UsageReader,
+        interrupted: BoxFuture<'_, Interruption>,
+        pending: &mut Pending,
+    ) -> Ended {
+        let exchange = self.exchange;
+        let estimate = reported(&reader.usage());
+        let mut stream = match admitted.open_stream(EventFormat::default(), estimate).await {
+            Ok(stream) => stream,
+            Err(refused) => return exchange.refused(Ok(CallOutcome::Withheld), &refused.into()),
+        };
+        let (client, mut chunks) = mpsc::channel::<Bytes>(QUEUED_CHUNKS_MAX + 1);
+        // Reserved, so that the end of the call never waits for its client.
+        let last_chunk = client.clone().try_reserve_owned().ok();
+        let guard = exchange.client_gone.clone().drop_guard();
+        let chunks = futures_util::stream::poll_fn(move |context| {
+            let _until_dropped = &guard;
+            chunks.poll_recv(context).map(|chunk| chunk.map(Ok::<_, Infallible>))
+        });
+        headers::set(&mut headers, "content-type", EVENT_STREAM);
+        headers::set(&mut headers, "x-accel-buffering", "no");
+        pending.respond(self.response(headers, stream.receipt(), Body::from_stream(chunks)));
+
+        let (framer, ids) = (SseFramer::new(UPSTREAM_MESSAGE_BYTES_MAX), exchange.response_ids(self.target));
+        let mut relay = Relay { attempt: self, body, framer, reader, ids, is_over: false };
+        let copied = tokio::select! {
+            biased;
+            why = interrupted => Err(why),
+            copied = relay.copy(&mut stream, client) => copied,
+        };
+        let usage = relay.reader.usage();
+        let (mut outcome, mut last, mut refusal) = match copied {
+            Err(why) => (why.outcome, Vec::new(), Some(why.refusal)),
+            Ok(_) if exchange.client_gone.is_cancelled() => (CallOutcome::Cancelled, Vec::new(), None),
+            Ok(last) if relay.reader.failed() => (CallOutcome::UpstreamError, last.into(), None),
+            // Some compatible servers end after their usage, without a last event.
+            Ok(last) if relay.reader.ended() || !usage.estimated => (CallOutcome::Success, last.into(), None),
+            Ok(last) => (
+                CallOutcome::UpstreamFailed,
+                last.into(),
+                Some(self.failed("its stream ended early").refusal),
+            ),
+        };
+        // Closing the connection stops the provider. That of a complete answer is used again.
+        let rest = (outcome == CallOutcome::Success).then_some(relay.body);
+        match stream.end(outcome, reported(&usage)).await.map_err(Interruption::from) {
+            Ok(held_back) => last.extend_from_slice(&held_back),
+            Err(why) => (outcome, last, refusal) = (why.outcome, Vec::new(), refusal.or(Some(why.refusal))),
+        }
+        if let Some(refusal) = refusal {
+            last.extend_from_slice(&refusal.event(exchange.endpoint));
+        }
+        if let Some(permit) = last_chunk {
+            permit.send(last.into());
+        }
+        if let Some(rest) = rest {
+            discard(rest).await;
+        }
+        Ended { outcome: Ok(outcome), usage: Some(usage), response: None, fallback: Fallback::Never }
+    }
+}
+
+impl Relay<'_> {
+    /// Sends all chunks but the last, which it returns: a client that sees the end finds its call settled.
+    async fn copy(
+        &mut self,
+        stream: &mut OpenStream<EventFormat>,
+        client: mpsc::Sender<Bytes>,
+    ) -> Result<Bytes, Interruption> {
+        let client_gone = &self.attempt.exchange.client_gone;
+        while !self.is_over {
+            let events = self.next_events().await?;
+            if events.is_empty() || client_gone.is_cancelled() {
+                continue;
+            }
+            let passed = stream.pass(Held::new(events)).await?;
+            if self.is_over {
+                return Ok(passed);
+            }
+            if !passed.is_empty() && client.send_timeout(passed, STALL_TIMEOUT).await.is_err() {
+                client_gone.cancel();
+            }
+        }
+        Ok(Bytes::new())
+    }
+
+    /// Reads a chunk, and returns the events that it completes.
+    async fn next_events(&mut self) -> Result<Bytes, Interruption> {
+        let attempt = self.attempt;
+        let frame = if self.reader.failed() {
+            timeout(AFTER_ERROR, self.body.frame()).await.ok().flatten().filter(Result::is_ok)
+        } else {
+            attempt.unless_silent(self.body.frame()).await?
+        };
+        let Some(frame) = frame else {
+            self.is_over = true;
+            // An unterminated event would corrupt the error that follows it.
+            let rest = self.framer.finish().and_then(|event| self.read(event));
+            return Ok(rest.filter(|_| self.reader.ended()).unwrap_or_default());
+        };
+        self.framer
+            .push(frame.map_err(|_| attempt.failed("its stream broke off"))?.into_data().unwrap_or_default());
+        let mut events = Vec::new();
+        while !self.is_over
+            && let Some(event) =
+                self.framer.next_event().map_err(|_| attempt.failed("it sent an event that is too large"))?
+        {
+            events.extend(self.read(event));
+        }
+        Ok(if events.len() > 1 { events.concat().into() } else { events.pop().unwrap_or_default() })
+    }
+
+    /// Meters an event, and returns what the client gets of it.
+    fn read(&mut self, mut event: SseEvent) -> Option<Bytes> {
+        let kind = self.reader.event(&event);
+        self.is_over |= kind == EventKind::Last;
+        if let Some(ids) = &self.ids {
+            event = replace_ids_in_event(event, &mut |id| ids.issue(id));
+        }
+        match kind {
+            EventKind::Withhold => None,
+            EventKind::Forward | EventKind::Last => Some(event.into_bytes()),
+            EventKind::Error => {
+                Some(SentKey::of_failure(&self.attempt.provider).redact_body(event.into_bytes()))
+            }
+        }
+    }
+}

@@ -1,0 +1,127 @@
+//! What ends an admitted call early: revocation, timeouts, shutdown, or the loss of its client.
+
+use std::sync::atomic::Ordering;
+
+use only1mcp_domain::activity::CallOutcome;
+use only1mcp_domain::decide::{KeptArguments, Reason};
+use only1mcp_domain::model::PROVIDER_TOOL_PREFIX;
+use only1mcp_domain::outcome::Effect;
+use only1mcp_gateway::is_temporary;
+use only1mcp_model_wire::ErrorKind;
+use tokio::sync::broadcast::Receiver;
+use tokio::sync::broadcast::error::RecvError;
+use tokio::time::{Duration, Instant, sleep, sleep_until, timeout, timeout_at};
+
+use crate::attempt::Attempt;
+use crate::refusal::Refusal;
+use crate::shares::Bound;
+
+/// Keys, grants and time windows expire without a log entry.
+const RECHECK_INTERVAL: Duration = Duration::from_secs(2);
+/// The most calls that a node reads to their end without a client, to learn their usage.
+const ABANDONED_MAX: usize = 128;
+const ABANDONED_STREAM_TIMEOUT: Duration = Duration::from_secs(60);
+
+/// Why a call has no complete answer.
+pub(crate) struct Interruption {
+    pub(crate) outcome: CallOutcome,
+    pub(crate) refusal: Refusal,
+}
+
+impl Interruption {
+    pub(crate) fn withheld(refusal: impl Into<Refusal>) -> Self {
+        Self { outcome: CallOutcome::Withheld, refusal: refusal.into() }
+    }
+
+    pub(crate) fn failed(refusal: Refusal) -> Self {
+        Self { outcome: CallOutcome::UpstreamFailed, refusal }
+    }
+
+    fn of(outcome: CallOutcome, reason: Reason) -> Self {
+        Self { outcome, refusal: Refusal::because(reason, reason.ask()) }
+    }
+}
+
+impl Attempt<'_> {
+    /// Resolves when the call must end. `effects`: subscribed before its decision.
+    pub(crate) async fn interrupted(&self, effects: Receiver<Effect>, until: Instant) -> Interruption {
+        tokio::select! {
+            biased;
+            () = self.revoked(effects) => Interruption::of(CallOutcome::Withheld, Reason::RevokedInFlight),
+            () = self.exchange.service.gateway.stop().cancelled() => Interruption::of(CallOutcome::Cancelled, Reason::Draining),
+            () = self.given_up() => Interruption::of(CallOutcome::Cancelled, Reason::Withdrawn),
+            () = sleep_until(until) => self.timed_out("call_timeout", self.provider.call_timeout_ms),
+        }
+    }
+
+    /// Waits for the provider, within its silence timeout.
+    pub(crate) async fn unless_silent<T>(&self, next: impl Future<Output = T>) -> Result<T, Interruption> {
+        match self.provider.handling.silence_timeout_ms {
+            0 => Ok(next.await),
+            ms => timeout(Duration::from_millis(ms), next)
+                .await
+                .map_err(|_| self.timed_out("silence_timeout", ms)),
+        }
+    }
+
+    fn timed_out(&self, limit: &str, ms: u64) -> Interruption {
+        let message = format!("provider {} exceeded its {limit} of {ms} ms", self.provider.id);
+        Interruption {
+            outcome: CallOutcome::TimedOut,
+            refusal: Refusal::new(ErrorKind::Timeout, "upstream_timeout", message),
+        }
+    }
+
+    /// INVARIANT: P4
+    async fn revoked(&self, mut effects: Receiver<Effect>) {
+        let mut next = Instant::now() + RECHECK_INTERVAL;
+        loop {
+            match timeout_at(next, effects.recv()).await {
+                Ok(Ok(effect)) if !self.is_affected_by(&effect) => continue,
+                Ok(Err(RecvError::Closed)) => sleep_until(next).await,
+                Ok(Ok(_) | Err(RecvError::Lagged(_))) | Err(_) => {}
+            }
+            if !self.is_allowed() {
+                return;
+            }
+            next = Instant::now() + RECHECK_INTERVAL;
+        }
+    }
+
+    fn is_affected_by(&self, effect: &Effect) -> bool {
+        match effect {
+            Effect::PolicyChanged { tenant: None } => true,
+            Effect::PolicyChanged { tenant: Some(tenant) } | Effect::UpstreamsChanged { tenant } => {
+                tenant.is_system() || *tenant == self.exchange.caller.tenant
+            }
+            _ => false,
+        }
+    }
+
+    fn is_allowed(&self) -> bool {
+        let (gateway, caller) = (&self.exchange.service.gateway, &*self.exchange.caller);
+        let may_use = |item: &str, arguments| {
+            gateway.policy().may_read(caller, item, arguments, self.input.hints).is_some()
+        };
+        let tool_item = |tool| format!("{}__{PROVIDER_TOOL_PREFIX}{tool}", self.provider.id);
+        gateway.check_caller(caller).err().is_none_or(is_temporary)
+            && may_use(&self.target.item, self.input.arguments.as_ref().map(KeptArguments::to_arguments))
+            && self.provider_tools.iter().all(|tool| may_use(&tool_item(tool), None))
+    }
+
+    /// Resolves when the client is gone, and the provider's usage is no longer waited for.
+    async fn given_up(&self) {
+        let exchange = self.exchange;
+        exchange.client_gone.cancelled().await;
+        let mut share =
+            exchange.service.abandoned.open(exchange.caller.tenant.to_string(), Bound::Fair(ABANDONED_MAX));
+        if self.is_sent.load(Ordering::Relaxed) && share.try_grow(1) {
+            // Only a stream gives a basis for an estimate.
+            if self.is_stream {
+                sleep(ABANDONED_STREAM_TIMEOUT).await
+            } else {
+                std::future::pending::<()>().await
+            }
+        }
+    }
+}

@@ -1,0 +1,46 @@
+// Fallbacks, the errors of providers, and the ids of stored responses.
+import assert from 'node:assert/strict';
+import { at } from '../mcp/kit.mjs';
+import { COST, SECRET, answers, begin, bob, chat, costOf, costs, data, keyOf, ok, provider, put, refused, script, seen, send } from './kit.mjs';
+
+const both = { model: 'both' }, asked = () => seen.splice(0).map(({ url }) => url[1]).join('');
+const fails = (status, code) => answers(status, { error: { message: `bad ${SECRET}`, code } }, { 'retry-after': '7' });
+script.push(fails(400));
+const rejected = await chat(both);
+assert.deepEqual([rejected.status, await rejected.json(), asked()], [400, { error: { message: 'bad [redacted]' } }, 'a']);
+script.push(fails(401));
+assert.doesNotMatch((await refused(chat(), 502, 'upstream_failed')).error.message, /bad/);
+script.push(fails(429), fails(400, 'invalid_encrypted_content'));
+const busy = await chat(both);
+assert.deepEqual([busy.status, busy.headers.get('retry-after'), asked()], [429, '7', 'aab']);
+for (const failure of [fails(429), fails(529), fails(401), fails(307), fails(400, 'invalid_encrypted_content')]) {
+  script.push(failure);
+  assert.deepEqual([(await ok(chat(both))).model, asked()], ['b__m', 'ab']);
+}
+assert.deepEqual([(await ok(chat(both, { key: bob }))).model, asked()], ['b__m', 'b']);
+// Nothing listens on this port of the test's range.
+await put({ upstreams: [provider('a', { transport: { http: at(5) } })] });
+await refused(chat(), 502, 'upstream_failed', true);
+await costOf(await ok(chat(both)));
+assert.deepEqual((await costs()).map(({ micros }) => micros).filter(Boolean), Array(7).fill(COST));
+
+await put({ upstreams: [provider('a', { silence_timeout: '1s' })] });
+script.push(() => {});
+assert.equal((await ok(chat(both))).model, 'b__m');
+await put({ upstreams: [provider('a')] });
+
+const stored = { id: 'resp_1', object: 'response', usage: { input_tokens: 1, output_tokens: 1 } };
+const respond = (more, options) => send('/v1/responses', { ...both, input: 'hi', ...more }, options);
+script.push(fails(500), answers(200, stored));
+const { id } = JSON.parse((await ok(respond())).text);
+assert.match(id, /^resp_1_[0-9a-f]{32}$/);
+asked();
+script.push((response) => begin(response).end(data({ type: 'response.completed', response: { ...stored, id: 'resp_2', previous_response_id: 'resp_1' } })));
+const next = await ok(respond({ previous_response_id: id, stream: true }, { node: 2, key: await keyOf('ann') }));
+assert.match(next.text, new RegExp(`"resp_2_[0-9a-f]{32}".*"${id}"`));
+assert.deepEqual([seen[0].body.previous_response_id, asked()], ['resp_1', 'b']);
+for (const [more, options] of [[{}, { key: bob }], [{ model: 'a/m' }], [{ previous_response_id: 'resp_1' }], [{ previous_response_id: id.replace('1', '2') }]]) {
+  await refused(respond({ previous_response_id: id, ...more }, options), 404, 'response_unknown');
+}
+assert.equal(asked(), '');
+process.exit();
