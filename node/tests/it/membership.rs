@@ -43,7 +43,7 @@ async fn extended_dead_node_is_replaced_and_lost_log_prevents_start() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn cluster_grows_and_shrinks_under_load() {
+async fn extended_cluster_grows_and_shrinks_under_load() {
     let mut cluster = Cluster::start(111).await;
     let load = Load::start(&cluster, &[1, 2], 2).await;
     load.more(20).await;

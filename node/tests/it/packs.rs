@@ -51,7 +51,7 @@ async fn succeed(program: &Path, directory: &Path, args: &[&str]) -> String {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn pack_is_verified_offline_and_refused_after_tampering() {
+async fn extended_pack_is_verified_offline_and_refused_after_tampering() {
     let cluster = Cluster::start_with(95, &["--nodes", "1"]).await;
     let mut client = cluster.client(1, &cluster.key("developer")).await;
     client.call_until_sealed("demo__echo", json!({"text": "x"})).await;

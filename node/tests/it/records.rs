@@ -90,7 +90,7 @@ pub async fn records_are_exported_edited_and_deleted(cluster: &Cluster) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn followed_directory_applies_changes_and_reports_drift() {
+async fn extended_followed_directory_applies_changes_and_reports_drift() {
     let mut cluster = Cluster::start_with(127, &["--nodes", "1"]).await;
     let directory = cluster.path("followed");
     fs::create_dir(&directory).unwrap();

@@ -62,7 +62,7 @@ async fn extended_the_conformance_suite_passes_on_both_sides() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn catalogue_tokens_and_tasks() {
+async fn extended_catalogue_tokens_and_tasks() {
     let mut cluster = start(7).await;
     let config = std::fs::read_to_string(cluster.path("node-3.yaml")).unwrap();
     let traces = format!("traces: {{ url: '{}/v1/traces', headers_file: collector }}\n", cluster.http_url(4));
@@ -87,7 +87,7 @@ async fn extended_sinks_deliver_the_trail_through_faults() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn archives_alerts_and_stories() {
+async fn extended_archives_alerts_and_stories() {
     run(&start(12).await, "sinks", &["stories", "archive", "alerts", "schedules", "dashboards"]).await;
 }
 

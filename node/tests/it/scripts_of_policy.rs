@@ -4,7 +4,7 @@ use crate::cluster::{BINARY, Cluster};
 use crate::scripts::run;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn conditions_masks_questions_and_rehearsals() {
+async fn extended_conditions_masks_questions_and_rehearsals() {
     let cluster = Cluster::start_at(15_000, &[], &[]).await;
     run(
         &cluster,
@@ -25,7 +25,7 @@ async fn conditions_masks_questions_and_rehearsals() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn approvals_for_approvers_and_for_callers() {
+async fn extended_approvals_for_approvers_and_for_callers() {
     let cluster = Cluster::start_at(15_100, &[], &[]).await;
     // The last one kills a node.
     run(&cluster, "policy", &["approvals", "notices", "flow", "wait"]).await;

@@ -67,7 +67,7 @@ impl Provider {
 
 /// One cluster serves both, because starting one takes longer than either does.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn tokens_of_a_provider_prove_keys() {
+async fn extended_tokens_of_a_provider_prove_keys() {
     let cluster = Cluster::start(125).await;
     let back = format!("{}/t/acme/login/company", cluster.http_url(1));
     let provider = Provider::start(32_590, &back).await;

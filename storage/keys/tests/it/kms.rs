@@ -16,7 +16,7 @@ fn assert_reveals_nothing(error: &KeyError, plain: &only1mcp_storage::Key32) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn key_opens_only_for_its_context_despite_failures() {
+async fn extended_key_opens_only_for_its_context_despite_failures() {
     let moto = Moto::start().await;
     let proxy = Proxy::start(&moto).await;
     let arn = moto.key(REGION).await;

@@ -96,7 +96,7 @@ async fn failed_delivery_is_repeated_with_same_id_in_order() {
 }
 
 #[tokio::test]
-async fn slow_answer_counts_and_missing_answer_times_out() {
+async fn extended_slow_answer_counts_and_missing_answer_times_out() {
     let memory = Memory::new();
     let _node = memory.node(1);
     let receiver = Receiver::start(&[Answer::Late(1_500, 200), Answer::Hang]).await;

@@ -11,7 +11,7 @@ use only1mcp_scim::{Request, refusal, serve};
 use crate::memory::Memory;
 
 #[tokio::test]
-async fn scim2_cli_finds_no_fault() {
+async fn extended_scim2_cli_finds_no_fault() {
     let own = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("../../../.peers");
     let peer = std::env::var_os("ONLY1MCP_PEERS").map_or(own, PathBuf::from).join("bin/scim2");
     assert!(peer.exists(), "{} is not there: run `cargo xtask test`, which installs it", peer.display());
