@@ -3,9 +3,13 @@
 use std::sync::Arc;
 
 use only1mcp_domain::command::{Command, RecordCommand};
-use only1mcp_domain::limits::{FEATURE_LEVEL_COST_BASIS, PRICE_LINES_MAX};
+use only1mcp_domain::limits::{
+    FEATURE_LEVEL_COST_BASIS, FEATURE_LEVEL_MODELS, PRICE_LINES_MAX, PRICE_VARIANTS_MAX,
+};
 use only1mcp_domain::model::Glob;
-use only1mcp_domain::price::{Meter, PriceEntry, PriceLine, PriceSubject};
+use only1mcp_domain::price::{
+    Meter, PriceEntry, PriceLine, PriceSubject, PriceVariant, ServiceMode, TokenLimits,
+};
 use only1mcp_domain::state::Versioned;
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_proto::admin as pb;
@@ -31,7 +35,9 @@ pub(crate) fn from_wire(call: &AdminCall, message: Option<pb::Price>) -> Result<
     };
     values::check_length("price.lines", &message.lines, PRICE_LINES_MAX)?;
     values::check_length("price.free", &message.free, PRICE_LINES_MAX)?;
-    let lines = message.lines.iter().enumerate().map(|(n, line)| line_from_wire(n, line));
+    let lines = message.lines.iter().enumerate().map(|(n, line)| line_from_wire("price", n, line));
+    values::check_length("price.variants", &message.variants, PRICE_VARIANTS_MAX)?;
+    let variants = message.variants.into_iter().enumerate().map(|(n, variant)| variant_from_wire(n, variant));
     let free = message.free.iter().enumerate();
     let free = free.map(|(n, meter)| values::meter(&format!("price.free[{n}]"), meter));
     Ok(PriceEntry {
@@ -43,11 +49,27 @@ pub(crate) fn from_wire(call: &AdminCall, message: Option<pb::Price>) -> Result<
         version: 0,
         lines: lines.collect::<Result<_, _>>()?,
         free: free.collect::<Result<_, _>>()?,
+        variants: variants.collect::<Result<_, _>>()?,
+        token_limits: TokenLimits { context: message.context_tokens, output: message.output_tokens_max },
     })
 }
 
-fn line_from_wire(position: usize, line: &pb::PriceLine) -> Result<PriceLine, AdminError> {
-    let path = |field: &str| format!("price.lines[{position}].{field}");
+fn variant_from_wire(position: usize, variant: pb::PriceVariant) -> Result<PriceVariant, AdminError> {
+    let pb::PriceVariant { input_above, service_tier, speed, geography, lines, factor } = variant;
+    let path = format!("price.variants[{position}]");
+    values::check_length(&format!("{path}.lines"), &lines, Meter::ALL.len())?;
+    let lines = lines.iter().enumerate().map(|(n, line)| line_from_wire(&path, n, line));
+    let factor = (!factor.is_empty()).then(|| values::exact(&format!("{path}.factor"), &factor));
+    Ok(PriceVariant {
+        input_above,
+        service: ServiceMode { tier: service_tier, speed, geography },
+        lines: lines.collect::<Result<_, _>>()?,
+        factor: factor.transpose()?,
+    })
+}
+
+fn line_from_wire(parent: &str, position: usize, line: &pb::PriceLine) -> Result<PriceLine, AdminError> {
+    let path = |field: &str| format!("{parent}.lines[{position}].{field}");
     Ok(PriceLine {
         meter: values::meter(&path("meter"), &line.meter)?,
         tier_from: line.tier_from,
@@ -64,6 +86,9 @@ pub(crate) async fn put(
     let mut price = from_wire(call, message.price.clone())?;
     let valid_from = message.price.as_ref().and_then(|price| price.valid_from_ms);
     let write = core.write(call, &message, price.tenant.clone(), |draft, view| {
+        if price.needs_models_level() {
+            wire::check_level("price", FEATURE_LEVEL_MODELS, view)?;
+        }
         price.valid_from = values::valid_from(valid_from, draft);
         let (price, if_revision) = (Box::new(price), draft.if_revision);
         Ok(Command::Record(if message.imported && view.state.feature_level() >= FEATURE_LEVEL_COST_BASIS {
@@ -83,19 +108,30 @@ pub(crate) fn to_wire(record: &Versioned<Arc<PriceEntry>>) -> pb::PriceRecord {
         }
         PriceSubject::Tool(glob) => Subject::Tools(glob.as_str().to_owned()),
     };
-    let lines = price.lines.iter().map(|line| pb::PriceLine {
+    let line = |line: &PriceLine| pb::PriceLine {
         meter: line.meter.code().to_owned(),
         tier_from: line.tier_from,
         unit: line.unit,
         price: line.price.to_string(),
-    });
+    };
+    let variant = |variant: &PriceVariant| pb::PriceVariant {
+        input_above: variant.input_above,
+        service_tier: variant.service.tier.clone(),
+        speed: variant.service.speed.clone(),
+        geography: variant.service.geography.clone(),
+        lines: variant.lines.iter().map(line).collect(),
+        factor: variant.factor.map(|factor| factor.to_string()).unwrap_or_default(),
+    };
     let message = pb::Price {
         tenant: price.tenant.to_string(),
         id: price.id.to_string(),
         subject: Some(subject),
         currency: price.currency.to_string(),
         valid_from_ms: Some(price.valid_from.0),
-        lines: lines.collect(),
+        lines: price.lines.iter().map(line).collect(),
+        variants: price.variants.iter().map(variant).collect(),
+        context_tokens: price.token_limits.context,
+        output_tokens_max: price.token_limits.output,
         free: price.free.iter().map(|meter: &Meter| meter.code().to_owned()).collect(),
         version: price.version,
     };

@@ -2,7 +2,7 @@
 
 use std::sync::atomic::Ordering;
 
-use only1mcp_domain::activity::{Caller, Record};
+use only1mcp_domain::activity::{Caller, ItemKind, Record};
 use only1mcp_domain::ids::PrincipalId;
 use only1mcp_domain::tokens::{DeliveredKind, DeliveredTokens};
 use only1mcp_proto::admin as pb;
@@ -201,4 +201,38 @@ async fn extended_hundred_thousand_records_take_two_hundred_entries() {
     let before = books.0.memory.state().last_applied;
     assert_eq!(books.repair(Reprice, &[]).await, "100000 by 200000");
     assert_eq!(books.0.memory.state().last_applied - before, 200);
+}
+
+#[tokio::test]
+async fn model_request_is_repriced_at_its_variant() {
+    let books = Books::new().await;
+    let price = pb::Price {
+        subject: Some(pb::price::Subject::Model(pb::ModelName {
+            provider: "maker".into(),
+            model: "big".into(),
+        })),
+        lines: vec![pb::PriceLine { meter: "output".into(), price: "1".into(), ..Default::default() }],
+        variants: vec![pb::PriceVariant {
+            service_tier: "priority".into(),
+            factor: "3".into(),
+            ..Default::default()
+        }],
+        valid_from_ms: Some(1),
+        ..crate::samples::price("acme", "varied")
+    };
+    let put = pb::PutPriceRequest { price: Some(price), ..Default::default() };
+    let refused = books.0.prices(books.key()).put_price(put.clone()).await.unwrap_err();
+    // `ctl price import` recognizes these words.
+    assert!(refused.message().contains("needs feature level 32"), "{refused}");
+    crate::retention::set_level(&books.0, only1mcp_domain::limits::FEATURE_LEVEL_MODELS);
+    for (tier, at_hold) in [("priority", false), ("default", false), ("", true)] {
+        let mut call = call("ann", 0, &[]);
+        let cost = call.cost.as_mut().unwrap();
+        (cost.kind, cost.metering, cost.at_hold) = (ItemKind::Model, None, at_hold);
+        cost.service.tier = tier.into();
+        books.end(call);
+    }
+    books.0.prices(books.key()).put_price(put).await.unwrap();
+    assert_eq!(books.repair(Reprice, &[]).await, "2 by 40, 1 variant_unknown");
+    assert_eq!(books.repair(Reprice, &[]).await, "0 by 0, 2 unchanged, 1 variant_unknown");
 }

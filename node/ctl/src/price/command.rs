@@ -8,8 +8,8 @@ use serde_json::{Value, json};
 use tonic::Code;
 
 use super::import::ImportArgs;
-use super::text::{Line, count, line, line_text, meter, unit_of_price, units};
-use super::{discount, import, metering, rate};
+use super::text::{Line, count, line, line_json, line_text, meter, unit_of_price, units};
+use super::{discount, import, metering, rate, variant};
 use crate::client::session::Session;
 use crate::client::write::ConditionalArgs;
 use crate::conventions::verbs::create_only;
@@ -25,13 +25,15 @@ const EXAMPLE: &str = "From a price to a charge:
          --usage output=/structuredContent/usage/output_tokens --bound output=4000
   3. A budget in USD counts the costs and refuses calls above its limit; `ctl cost report` shows what was spent.
 
-Meters: uncached_input, cache_read, cache_write, output, reasoning (tokens); call; second (units are milliseconds);
-byte. Records of the tenant `system` apply to every tenant that does not override them.";
+Meters: uncached_input, cache_read, cache_write, cache_write_1h, output, reasoning (tokens); search; call; second (units are
+milliseconds); byte. Records of the tenant `system` apply to every tenant that does not override them.";
 const SET_EXAMPLE: &str = "Examples:
   A model's prices, each for a million tokens:
     only1mcp ctl price set big --model maker/big-1 --line uncached_input=2.50/1M --line output=10/1M
   The same, one line at a time. The other lines stay as they are:
     only1mcp ctl price set big --model maker/big-1 --meter output --price 10 --unit 1M
+  Other rates for model API requests with long input, and a surcharge for a geography:
+    only1mcp ctl price set big --variant input_above=200k,uncached_input=5/1M,output=15/1M --variant geography=us,factor=1.1
   Cheaper after a million calls in a month, in euros (needs `ctl price rate set EUR …`):
     only1mcp ctl price set search --tools 'search__*' --currency EUR --line call=0.02 --line call=0.015@1M
   From the new year on, with bytes free of charge:
@@ -77,7 +79,7 @@ pub(crate) enum Command {
 }
 
 #[derive(Args, Debug)]
-#[command(group = ArgGroup::new("what").required(true).multiple(true).args(["lines", "free", "meter"]))]
+#[command(group = ArgGroup::new("what").required(true).multiple(true).args(["lines", "free", "meter", "variants"]))]
 pub(crate) struct SetArgs {
     /// The id of the price.
     id: String,
@@ -108,6 +110,10 @@ pub(crate) struct SetArgs {
     /// The tier: the usage in the month after which the line applies, such as 1000000 or 1M units.
     #[arg(long, value_parser = units, requires = "meter", default_value = "0", value_name = "TIER")]
     from: u64,
+    /// A variant, as conditions (input_above, service_tier, speed, geography) and lines or a factor, separated by commas.
+    /// May be repeated. Other variants stay, unless --line or --free is given. Conditions alone remove a variant.
+    #[arg(long = "variant", value_name = "VARIANT", value_parser = variant::parse)]
+    variants: Vec<pb::PriceVariant>,
     /// Currency, such as EUR; USD by default.
     #[arg(long)]
     currency: Option<String>,
@@ -119,6 +125,13 @@ pub(crate) struct SetArgs {
     tenant: String,
     #[command(flatten)]
     write: ConditionalArgs,
+}
+
+impl SetArgs {
+    /// Whether the stored lines and variants stay, apart from those that the arguments name.
+    fn is_partial(&self) -> bool {
+        self.lines.is_empty() && self.free.is_empty()
+    }
 }
 
 /// Returns a model's name from `PROVIDER/MODEL`, or from a provider and the model alone. The model's own name may
@@ -171,13 +184,14 @@ async fn set(session: &Session, args: SetArgs) -> anyhow::Result<()> {
         Err(status) if status.code() == Code::NotFound => None,
         Err(status) => return Err(status.into()),
     };
-    let options = if args.meter.is_some() {
+    let options = if args.is_partial() {
         // The other lines come from the record that was read, so the write must fail if someone changed it meanwhile.
         args.write.options_or(before.as_ref().map_or(0, |record| record.revision))
     } else {
         args.write.options()
     };
     let price = to_message(args, before.and_then(|record| record.price))?;
+    session.require_known_fields(&pb::record::Kind::Price(price.clone())).await?;
     let request = pb::PutPriceRequest { options, price: Some(price), imported: false };
     let send = || async { session.prices().put_price(request.clone()).await };
     session.write_record(("price", &id), "set", send).await?;
@@ -190,14 +204,21 @@ async fn set(session: &Session, args: SetArgs) -> anyhow::Result<()> {
 /// Builds the price to store. Errors: neither the arguments nor an earlier price say what the price is for.
 fn to_message(args: SetArgs, before: Option<pb::Price>) -> anyhow::Result<pb::Price> {
     let before = before.unwrap_or_default();
+    let is_partial = args.is_partial();
     let subject = match (args.model, args.tools) {
         (Some(model), _) => Some(Subject::Model(model_name(args.provider, &model)?)),
         (None, Some(tools)) => Some(Subject::Tools(tools)),
-        (None, None) => before.subject,
+        (None, None) => before.subject.clone(),
     };
-    let (mut lines, mut free) = (args.lines, args.free);
+    let (context_tokens, output_tokens_max) =
+        if subject == before.subject { (before.context_tokens, before.output_tokens_max) } else { (0, 0) };
+    let (mut lines, mut free, mut variants) = if is_partial {
+        (before.lines, before.free, before.variants)
+    } else {
+        (args.lines, args.free, Vec::new())
+    };
+    args.variants.into_iter().for_each(|one| variant::set(&mut variants, one));
     if let (Some(meter), Some(price)) = (args.meter, args.price) {
-        (lines, free) = (before.lines, before.free);
         free.retain(|other| *other != meter);
         lines.retain(|line| (&line.meter, line.tier_from) != (&meter, args.from));
         let line = Line { meter, tier_from: args.from, unit: args.unit, price };
@@ -218,6 +239,9 @@ fn to_message(args: SetArgs, before: Option<pb::Price>) -> anyhow::Result<pb::Pr
         lines,
         free,
         version: 0,
+        variants,
+        context_tokens,
+        output_tokens_max,
     })
 }
 
@@ -258,25 +282,36 @@ fn to_json(record: &pb::PriceRecord) -> Value {
         None => (String::new(), None),
     };
     let tools = if let Some(Subject::Tools(glob)) = &price.subject { Some(glob) } else { None };
-    let lines = price.lines.iter().map(|line| {
-        json!({"meter": line.meter, "tier_from": line.tier_from, "unit": line.unit, "price": line.price})
-    });
-    json!({
+    let texts = price.lines.iter().map(line_text).chain(price.variants.iter().map(variant::text));
+    let mut shown = json!({
         "tenant": price.tenant,
         "id": price.id,
         "for": subject,
         "provider": model.map(|name| &name.provider),
         "model": model.map(|name| &name.model),
         "tools": tools,
-        "price": price.lines.iter().map(line_text).collect::<Vec<_>>().join("\n"),
-        "lines": lines.collect::<Vec<_>>(),
+        "price": texts.collect::<Vec<_>>().join("\n"),
+        "lines": price.lines.iter().map(line_json).collect::<Vec<_>>(),
         "free": price.free,
         "currency": price.currency,
         "valid_from": price.valid_from_ms.map(parse::time_text),
         "valid_from_ms": price.valid_from_ms,
         "version": price.version,
         "revision": record.revision,
-    })
+    });
+    let optional = [
+        (
+            "variants",
+            (!price.variants.is_empty())
+                .then(|| price.variants.iter().map(variant::to_json).collect::<Value>()),
+        ),
+        ("context_tokens", (price.context_tokens > 0).then(|| json!(price.context_tokens))),
+        ("output_tokens_max", (price.output_tokens_max > 0).then(|| json!(price.output_tokens_max))),
+    ];
+    if let Some(fields) = shown.as_object_mut() {
+        fields.extend(optional.into_iter().filter_map(|(name, value)| Some((name.to_owned(), value?))));
+    }
+    shown
 }
 
 /// Prints `1 price` or `2 prices`.

@@ -10,7 +10,7 @@ use clap::Args;
 use futures_util::StreamExt as _;
 use only1mcp_domain::ids::TenantId;
 use only1mcp_domain::model::Glob;
-use only1mcp_domain::price::{PriceEntry, PriceSubject};
+use only1mcp_domain::price::{Meter, PriceEntry, PriceLine, PriceSubject, PriceVariant};
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_proto::admin as pb;
 use pb::price::Subject;
@@ -31,8 +31,8 @@ pub(crate) const EXAMPLE: &str = "Examples:
 A metering names a model as the file does: --model azure_ai/big for \"azure_ai/big\", --model openai/big for \"big\" of openai.
 
 Numbers are read exactly as they are written. Without a price of its own, reasoning costs as much as output. Prices that are
-not understood, or that depend on the size of the context or on the hour, are listed as skipped and never guessed. Models that
-have the same price already are left alone, so the import can be repeated.";
+not understood, or that depend on the hour, are listed as skipped and never guessed. Rates for long input, service tiers, speed
+and geography become variants. Models that have the same price already are left alone, so the import can be repeated.";
 
 /// The number of writes at one time.
 const AT_ONCE: usize = 8;
@@ -73,15 +73,52 @@ enum Change {
 }
 
 pub(crate) async fn run(session: &Session, args: ImportArgs) -> anyhow::Result<()> {
-    let map = read(&args)?;
+    let mut map = read(&args)?;
+    if map.entries.iter().any(|one| one.entry.needs_models_level()) && !knows_variants(session).await? {
+        map.keep_base_prices();
+    }
     let known: BTreeMap<String, pb::PriceRecord> = all(session, &args.tenant)
         .await?
         .into_iter()
         .filter_map(|record| Some((id(&record)?, record)))
         .collect();
+    let (mut counts, mut puts) = plan(&args, &map, &known);
+    let mut failed = Vec::new();
+    if !args.dry_run {
+        // Only operators may read the feature level, so the first write that depends on it is sent alone.
+        if let Some(first) = puts.iter().position(|put| put.price.as_ref().is_some_and(needs_models_level)) {
+            failed = send(session, vec![puts.remove(first)]).await?;
+        }
+        if failed.pop_if(|(_, status)| status.message().contains("needs feature level")).is_some() {
+            map.keep_base_prices();
+            (counts, puts) = plan(&args, &map, &known);
+        }
+        failed.extend(send(session, puts).await?);
+    }
+    report(session, &args, &counts, &map, &failed)?;
+    if failed.is_empty() { Ok(()) } else { bail!("{} could not be set", prices_text(failed.len())) }
+}
+
+/// An older node would drop variants, and report success.
+async fn knows_variants(session: &Session) -> anyhow::Result<bool> {
+    let send = || async { session.records().get_schema(pb::GetSchemaRequest {}).await };
+    Ok(Box::pin(session.repeat(send)).await?.json_schema.contains("\"input_above\":"))
+}
+
+fn needs_models_level(price: &pb::Price) -> bool {
+    !price.variants.is_empty()
+        || (price.context_tokens, price.output_tokens_max) != (0, 0)
+        || price.lines.iter().filter_map(|line| Meter::parse(&line.meter)).any(Meter::needs_models_level)
+}
+
+fn plan(
+    args: &ImportArgs,
+    map: &PriceMap,
+    known: &BTreeMap<String, pb::PriceRecord>,
+) -> (Counts, Vec<pb::PutPriceRequest>) {
     let mut counts = Counts::default();
     let mut puts = Vec::new();
-    for price in wanted(&args, &map, &known) {
+    for price in wanted(args, map, known) {
         match change(&price, known.get(price.id.as_str())) {
             Change::Unchanged => counts.unchanged += 1,
             Change::New => {
@@ -94,9 +131,7 @@ pub(crate) async fn run(session: &Session, args: ImportArgs) -> anyhow::Result<(
             }
         }
     }
-    let failed = if args.dry_run { Vec::new() } else { send(session, puts).await? };
-    report(session, &args, &counts, &map, &failed)?;
-    if failed.is_empty() { Ok(()) } else { bail!("{} could not be set", prices_text(failed.len())) }
+    (counts, puts)
 }
 
 fn read(args: &ImportArgs) -> anyhow::Result<PriceMap> {
@@ -148,19 +183,30 @@ fn price(args: &ImportArgs, entry: &PriceEntry) -> pb::Price {
         }
         PriceSubject::Tool(glob) => Subject::Tools(glob.as_str().to_owned()),
     };
-    let lines = entry.lines.iter().map(|line| pb::PriceLine {
+    let line = |line: &PriceLine| pb::PriceLine {
         meter: line.meter.code().to_owned(),
         tier_from: line.tier_from,
         unit: line.unit,
         price: line.price.to_string(),
-    });
+    };
+    let variant = |variant: &PriceVariant| pb::PriceVariant {
+        input_above: variant.input_above,
+        service_tier: variant.service.tier.clone(),
+        speed: variant.service.speed.clone(),
+        geography: variant.service.geography.clone(),
+        lines: variant.lines.iter().map(line).collect(),
+        factor: variant.factor.map(|factor| factor.to_string()).unwrap_or_default(),
+    };
     pb::Price {
         tenant: args.tenant.clone(),
         id: entry.id.to_string(),
         subject: Some(subject),
         currency: entry.currency.to_string(),
         valid_from_ms: args.valid_from,
-        lines: lines.collect(),
+        lines: entry.lines.iter().map(line).collect(),
+        variants: entry.variants.iter().map(variant).collect(),
+        context_tokens: entry.token_limits.context,
+        output_tokens_max: entry.token_limits.output,
         free: entry.free.iter().map(|meter| meter.code().to_owned()).collect(),
         version: 0,
     }
@@ -174,6 +220,8 @@ fn change(wanted: &pb::Price, known: Option<&pb::PriceRecord>) -> Change {
         moment
             && (&known.subject, &known.currency, &known.lines, &known.free)
                 == (&wanted.subject, &wanted.currency, &wanted.lines, &wanted.free)
+            && (&known.variants, known.context_tokens, known.output_tokens_max)
+                == (&wanted.variants, wanted.context_tokens, wanted.output_tokens_max)
     });
     if same { Change::Unchanged } else { Change::Changed(record.revision) }
 }
@@ -221,7 +269,7 @@ async fn send(session: &Session, puts: Vec<pb::PutPriceRequest>) -> anyhow::Resu
 /// Shows the progress in a line that overwrites itself, on a terminal only.
 fn progress(done: usize, total: usize) -> std::io::Result<()> {
     let mut out = std::io::stderr();
-    if !out.is_terminal() {
+    if total == 1 || !out.is_terminal() {
         return Ok(());
     }
     let end = if done == total { "\n" } else { "" };
@@ -359,7 +407,7 @@ mod tests {
     fn only_filter_matches_names_in_the_file() {
         let file = std::env::temp_dir().join(format!("only1mcp-prices-{}.json", std::process::id()));
         let map = r#"{
-            "azure_ai/big": {"litellm_provider": "azure_ai", "input_cost_per_token": 1, "input_cost_per_token_above_200k_tokens": 2},
+            "azure_ai/big": {"litellm_provider": "azure_ai", "input_cost_per_token": 1, "input_cost_per_pixel": 2},
             "small": {"litellm_provider": "maker", "input_cost_per_token": 1, "input_cost_per_image": 2},
             "free": {"litellm_provider": "maker"}
         }"#;

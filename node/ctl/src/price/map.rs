@@ -9,12 +9,12 @@ use std::fmt;
 
 use only1mcp_domain::ids::{PriceId, TenantId};
 use only1mcp_domain::money::ExactError;
-use only1mcp_domain::price::{Currency, PriceEntry, PriceLine, PriceSubject, ValidationError, model_of};
+use only1mcp_domain::price::{Currency, PriceEntry, PriceSubject, ValidationError, model_of};
 use only1mcp_domain::time::TimestampMs;
 use serde::de::{Deserialize, Deserializer, MapAccess, Visitor};
 use serde_json::value::RawValue;
 
-use super::map_model::{Skip, lines, provider, text};
+use super::map_model::{ModelPrices, Skip, model_prices, provider, text};
 
 /// The error of a file that is not a price map.
 #[derive(Debug, thiserror::Error)]
@@ -29,6 +29,25 @@ pub struct PriceMap {
     /// The ids of all entries of the file, even if the caller removes some from `entries`.
     pub ids: BTreeSet<PriceId>,
     pub skipped: Vec<Skipped>,
+}
+
+impl PriceMap {
+    /// Leaves out what a cluster without model APIs cannot store.
+    pub(super) fn keep_base_prices(&mut self) {
+        for Imported { name, entry } in &mut self.entries {
+            entry.token_limits = Default::default();
+            if entry.needs_models_level() {
+                self.skipped.push(Skipped {
+                    name: name.clone(),
+                    field: None,
+                    reason: SkipReason::FeatureLevel,
+                });
+            }
+            entry.variants.clear();
+            entry.lines.retain(|line| !line.meter.needs_models_level());
+        }
+        self.entries.retain(|one| !one.entry.lines.is_empty());
+    }
 }
 
 /// The price of one model.
@@ -97,8 +116,14 @@ pub enum SkipReason {
     BadNumber(ExactError),
     #[error("is zero: declare the meter free by hand if it is")]
     ZeroPrice,
-    #[error("depends on the context size, and only tiers of monthly volume are supported: skipped")]
+    #[error("depends on the context size, but has no ascending ranges from 0: skipped")]
     ContextSize,
+    #[error("depends on the search context size, which responses do not report: the highest price is used")]
+    SearchSize,
+    #[error("has prices for usage that is not metered: those are skipped")]
+    PartlyUnknown,
+    #[error("has prices for model APIs, which need feature level 32: import again after the upgrade")]
+    FeatureLevel,
     #[error("depends on the time of day, which is not supported: skipped")]
     OffPeak,
     #[error("multiplies the price of some calls by a factor: skipped")]
@@ -125,7 +150,7 @@ pub fn parse(text: &str, tenant: &TenantId, valid_from: TimestampMs) -> Result<P
         let mut name = FileName { provider: None, model: model.clone() };
         let mut fields = Vec::new();
         let read = read_model(&mut name, raw, &by_name, &mut fields)
-            .and_then(|lines| entry(tenant, valid_from, &name, lines));
+            .and_then(|prices| entry(tenant, valid_from, &name, prices));
         let skipped = |(field, reason)| Skipped { name: name.clone(), field, reason };
         map.skipped.extend(fields.into_iter().map(skipped));
         match read {
@@ -150,7 +175,7 @@ fn one_of_two(known: &mut Imported, other: Imported) -> Option<Skipped> {
         // A file may name a model twice.
         return Some(Skipped { name: other.name, field: None, reason: SkipReason::Again });
     }
-    let same = known.entry.lines == other.entry.lines;
+    let same = known.entry.lines == other.entry.lines && known.entry.variants == other.entry.variants;
     let less =
         if other.name.model.len() > known.name.model.len() { std::mem::replace(known, other) } else { other };
     let reason = SkipReason::OtherName { full: known.name.model.clone() };
@@ -163,7 +188,7 @@ fn read_model(
     raw: &RawValue,
     by_name: &BTreeMap<&str, &RawValue>,
     skipped: &mut Vec<Skip>,
-) -> Result<Vec<PriceLine>, Skip> {
+) -> Result<ModelPrices, Skip> {
     let fields: Members<'_> = serde_json::from_str(raw.get()).map_err(|_| (None, SkipReason::NotAnObject))?;
     let fields = match text(&fields, "alias_of") {
         None => fields,
@@ -173,14 +198,14 @@ fn read_model(
         }
     };
     name.provider = provider(&fields);
-    lines(&fields, skipped)
+    model_prices(&fields, skipped)
 }
 
 fn entry(
     tenant: &TenantId,
     valid_from: TimestampMs,
     name: &FileName,
-    lines: Vec<PriceLine>,
+    ModelPrices { lines, variants, token_limits }: ModelPrices,
 ) -> Result<PriceEntry, Skip> {
     let (provider, model) = model_of(name.provider.as_deref().unwrap_or_default(), &name.model);
     let id =
@@ -194,6 +219,8 @@ fn entry(
         version: 0,
         lines,
         free: Vec::new(),
+        variants,
+        token_limits,
     };
     entry.validate(|_| false).map_err(|fault| (None, SkipReason::Invalid(fault)))?;
     Ok(entry)
@@ -201,6 +228,12 @@ fn entry(
 
 /// The members of a JSON object in their order. A name may occur more than once.
 pub(crate) struct Members<'t>(pub(crate) Vec<(String, &'t RawValue)>);
+
+impl<'t> Members<'t> {
+    pub(super) fn get(&self, name: &str) -> Option<&'t RawValue> {
+        self.0.iter().find(|(field, _)| field == name).map(|(_, raw)| *raw)
+    }
+}
 
 impl<'t> Deserialize<'t> for Members<'t> {
     fn deserialize<D: Deserializer<'t>>(deserializer: D) -> Result<Self, D::Error> {

@@ -1,20 +1,24 @@
 //! Reads the prices of one model of a price map. Prices that cannot be stored exactly are left out and reported.
 
 use only1mcp_domain::money::Exact;
-use only1mcp_domain::price::{Meter, PriceLine};
+use only1mcp_domain::price::{Meter, PriceLine, PriceVariant, TokenLimits};
 use serde_json::value::RawValue;
 
 use super::map::{Members, SkipReason};
+use super::map_variant::{conditional_meter, input_ranges, variants};
 
 /// The fields with a price per unit of a meter. Units: USD.
-const PRICES: [(&str, Meter); 6] = [
+const PRICES: [(&str, Meter); 7] = [
     ("input_cost_per_token", Meter::UncachedInput),
     ("cache_read_input_token_cost", Meter::CacheRead),
     ("cache_creation_input_token_cost", Meter::CacheWrite),
+    ("cache_creation_input_token_cost_above_1hr", Meter::CacheWrite1h),
     ("output_cost_per_token", Meter::Output),
     ("output_cost_per_reasoning_token", Meter::Reasoning),
     ("input_cost_per_request", Meter::Call),
 ];
+
+const SEARCH: &str = "search_context_cost_per_query";
 
 /// The modes of models that cost by the token. A model without a mode counts as one of them.
 const TOKEN_MODES: [&str; 4] = ["chat", "completion", "responses", "embedding"];
@@ -22,19 +26,24 @@ const TOKEN_MODES: [&str; 4] = ["chat", "completion", "responses", "embedding"];
 /// A field, or the model itself, and why it is left out.
 pub(crate) type Skip = (Option<String>, SkipReason);
 
+pub(super) struct ModelPrices {
+    pub lines: Vec<PriceLine>,
+    pub variants: Vec<PriceVariant>,
+    pub token_limits: TokenLimits,
+}
+
 /// Returns the provider of a model; `None` if the file names none.
 pub(crate) fn provider(fields: &Members<'_>) -> Option<String> {
     text(fields, "litellm_provider").filter(|provider| !provider.is_empty())
 }
 
 pub(crate) fn text(fields: &Members<'_>, name: &str) -> Option<String> {
-    let raw = fields.0.iter().find(|(field, _)| field == name)?.1;
-    serde_json::from_str(raw.get()).ok()
+    serde_json::from_str(fields.get(name)?.get()).ok()
 }
 
-/// Returns the lines of one model. Single prices that are left out go to `skipped`, in the order of the file. If a
+/// Returns the prices of one model. Single prices that are left out go to `skipped`, in the order of the file. If a
 /// price cannot be read, the whole model is left out, because the other prices alone would make it too cheap.
-pub(crate) fn lines(fields: &Members<'_>, skipped: &mut Vec<Skip>) -> Result<Vec<PriceLine>, Skip> {
+pub(super) fn model_prices(fields: &Members<'_>, skipped: &mut Vec<Skip>) -> Result<ModelPrices, Skip> {
     if let Some(mode) = text(fields, "mode").filter(|mode| !TOKEN_MODES.contains(&mode.as_str())) {
         return Err((None, SkipReason::Mode { mode }));
     }
@@ -42,15 +51,38 @@ pub(crate) fn lines(fields: &Members<'_>, skipped: &mut Vec<Skip>) -> Result<Vec
         return Err((None, SkipReason::NoProvider));
     }
     let prices = prices(fields)?;
+    let variants = variants(fields)?;
     let left_out = fields.0.iter().filter_map(|(field, raw)| {
         let reason = reason_to_skip(field, raw, &prices)?;
         Some((Some(field.clone()), reason))
     });
     skipped.extend(left_out);
+    let lines = paid_lines(prices);
+    if lines.is_empty() {
+        return Err((None, SkipReason::NoPrice));
+    }
+    // `max_tokens` can be either limit, so it is not read.
+    let limit = |name: &str| fields.get(name).and_then(whole_number).unwrap_or(0);
+    let token_limits = TokenLimits { context: limit("max_input_tokens"), output: limit("max_output_tokens") };
+    Ok(ModelPrices { lines, variants, token_limits })
+}
+
+pub(super) fn paid_lines(prices: impl IntoIterator<Item = (Meter, Exact)>) -> Vec<PriceLine> {
     let paid = prices.into_iter().filter(|(_, price)| !price.is_zero());
-    let lines: Vec<_> =
-        paid.map(|(meter, price)| PriceLine { meter, tier_from: 0, unit: 1, price }).collect();
-    if lines.is_empty() { Err((None, SkipReason::NoPrice)) } else { Ok(lines) }
+    paid.map(|(meter, price)| PriceLine { meter, tier_from: 0, unit: 1, price }).collect()
+}
+
+/// Returns the lowest and the highest price of a search.
+fn search_prices(raw: &RawValue) -> Option<(Exact, Exact)> {
+    let all: Vec<Exact> = match object(raw) {
+        Some(sizes) => sizes.0.iter().map(|(_, raw)| number(raw).ok()).collect::<Option<_>>()?,
+        None => vec![number(raw).ok()?],
+    };
+    Some((*all.iter().min()?, *all.iter().max()?))
+}
+
+pub(super) fn whole_number(raw: &RawValue) -> Option<u64> {
+    u64::try_from(number(raw).ok().filter(|number| number.scale() == 0)?.digits()).ok()
 }
 
 /// Returns the price of each meter, even if it is zero.
@@ -64,8 +96,9 @@ fn prices(fields: &Members<'_>) -> Result<Vec<(Meter, Exact)>, Skip> {
         }
         prices.push((meter, number(raw).map_err(skip)?));
     }
-    let tiers = fields.0.iter().find(|(field, _)| field == "tiered_pricing");
-    for (meter, price) in tiers.and_then(|(_, raw)| same_in_all(raw)).unwrap_or_default() {
+    let lowest_range =
+        |raw: &RawValue| same_in_all(raw).or_else(|| Some(input_ranges(raw)?.into_iter().next()?.prices));
+    for (meter, price) in fields.get("tiered_pricing").and_then(lowest_range).unwrap_or_default() {
         if !prices.iter().any(|(other, _)| *other == meter) {
             prices.push((meter, price));
         }
@@ -74,15 +107,16 @@ fn prices(fields: &Members<'_>) -> Result<Vec<(Meter, Exact)>, Skip> {
     let reasoning = prices.iter().any(|(meter, _)| *meter == Meter::Reasoning);
     let output = prices.iter().find(|(meter, _)| *meter == Meter::Output && !reasoning).copied();
     prices.extend(output.map(|(_, price)| (Meter::Reasoning, price)));
+    prices.extend(fields.get(SEARCH).and_then(search_prices).map(|(_, highest)| (Meter::Search, highest)));
     Ok(prices)
 }
 
-fn meter(field: &str) -> Option<Meter> {
+pub(super) fn meter(field: &str) -> Option<Meter> {
     PRICES.iter().find(|(name, _)| *name == field).map(|(_, meter)| *meter)
 }
 
 /// Parses a price from its text.
-fn number(raw: &RawValue) -> Result<Exact, SkipReason> {
+pub(super) fn number(raw: &RawValue) -> Result<Exact, SkipReason> {
     let text = raw.get();
     if !text.starts_with(|first: char| first.is_ascii_digit() || first == '-') {
         return Err(SkipReason::NotANumber);
@@ -96,35 +130,37 @@ fn reason_to_skip(field: &str, raw: &RawValue, prices: &[(Meter, Exact)]) -> Opt
         all.is_some_and(|all| !all.is_empty() && all.iter().all(|one| prices.contains(one)))
     };
     match field {
-        "provider_specific_entry" => {
-            let factors =
-                object(raw).is_some_and(|fields| fields.0.iter().any(|(_, raw)| number(raw).is_ok()));
-            return factors.then_some(SkipReason::Factor);
-        }
+        _ if field.contains("uplift_multiplier") => return Some(SkipReason::Factor),
         _ if !field.contains("cost") && !field.contains("pricing") => return None,
         _ if raw.get() == "null" => return Some(SkipReason::Null),
-        "tiered_pricing" => return (!held(same_in_all(raw))).then_some(SkipReason::ContextSize),
+        "tiered_pricing" => {
+            return match input_ranges(raw) {
+                Some(ranges) => {
+                    ranges.iter().any(|range| range.has_unknown_price).then_some(SkipReason::PartlyUnknown)
+                }
+                None => (!held(same_in_all(raw))).then_some(SkipReason::ContextSize),
+            };
+        }
+        SEARCH => {
+            return match search_prices(raw) {
+                None => Some(SkipReason::NotANumber),
+                Some((_, highest)) if highest.is_zero() => Some(SkipReason::ZeroPrice),
+                Some((lowest, highest)) => (lowest != highest).then_some(SkipReason::SearchSize),
+            };
+        }
         "off_peak_pricing" => {
             let all = object(raw).and_then(|fields| prices_of(&fields));
             return (!held(all)).then_some(SkipReason::OffPeak);
         }
         _ => {}
     }
-    if meter(field).is_some() {
+    if meter(field).is_some() || conditional_meter(field).is_some() {
         return number(raw).is_ok_and(|price| price.is_zero()).then_some(SkipReason::ZeroPrice);
     }
-    // Matches `…_above_200k_tokens`, but neither `…_above_1hr` nor prices of batches.
-    let by_size = field.split_once("_above_").and_then(|(base, size)| {
-        let size =
-            size.strip_suffix("k_tokens").filter(|size| size.bytes().all(|byte| byte.is_ascii_digit()));
-        meter(base).filter(|_| size.is_some())
-    });
-    let Some(meter) = by_size else { return Some(SkipReason::UnknownPrice) };
-    let same = number(raw).is_ok_and(|price| prices.contains(&(meter, price)));
-    (!same).then_some(SkipReason::ContextSize)
+    Some(SkipReason::UnknownPrice)
 }
 
-fn object(raw: &RawValue) -> Option<Members<'_>> {
+pub(super) fn object(raw: &RawValue) -> Option<Members<'_>> {
     serde_json::from_str(raw.get()).ok()
 }
 

@@ -68,8 +68,6 @@ fn everything_left_out_is_reported() {
     let skipped: Vec<String> = sample().skipped.iter().map(Skipped::to_string).collect();
     let expected = [
         r#"notes: is not priced by tokens (mode "one of those below")"#,
-        "big-1, input_cost_per_token_above_200k_tokens: depends on the context size, and only tiers of monthly volume \
-         are supported: skipped",
         "big-1, output_cost_per_reasoning_token: is null, which is not a price: skipped",
         "big-1, input_cost_per_image: is a price for usage that is not metered: skipped",
         "vector, output_cost_per_token: is zero: declare the meter free by hand if it is",
@@ -184,14 +182,7 @@ fn variable_prices_are_skipped_unless_all_are_equal() {
     let flat = r#""input_cost_per_token": 1, "output_cost_per_token": 2"#;
     let all = ["uncached_input 1", "output 2", "reasoning 2"];
     for (more, left_out) in [
-        (
-            r#""input_cost_per_token_above_200k_tokens": 3"#,
-            "input_cost_per_token_above_200k_tokens: depends on the context size",
-        ),
-        (
-            r#""output_cost_per_token_above_128k_tokens": 3.0"#,
-            "output_cost_per_token_above_128k_tokens: depends on the context size",
-        ),
+        (r#""input_cost_per_token_priority": 0"#, "input_cost_per_token_priority: is zero"),
         (
             r#""tiered_pricing": [{"range": [0, 5], "input_cost_per_token": 1}, {"input_cost_per_token": 2}]"#,
             "tiered_pricing: depends on the context size",
@@ -205,11 +196,8 @@ fn variable_prices_are_skipped_unless_all_are_equal() {
             r#""off_peak_pricing": {"hours_utc": "16:30-00:30", "discount": 0.5}"#,
             "off_peak_pricing: depends on the time of day",
         ),
-        (r#""provider_specific_entry": {"us": 1.1}"#, "provider_specific_entry: multiplies the price"),
-        (
-            r#""cache_creation_input_token_cost_above_1hr": 3"#,
-            "cache_creation_input_token_cost_above_1hr: is a price for usage",
-        ),
+        (r#""eu_uplift_multiplier": 1.1"#, "eu_uplift_multiplier: multiplies the price"),
+        (r#""input_cost_per_token_batches": 3"#, "input_cost_per_token_batches: is a price for usage"),
         (r#""cache_read_input_token_cost": null"#, "cache_read_input_token_cost: is null"),
     ] {
         let (lines, skipped) = of_model(&format!("{flat}, {more}"));
@@ -239,8 +227,41 @@ fn tiers_with_equal_prices_are_imported() {
         of_model(r#""tiered_pricing": [{"input_cost_per_token": 1}, {"input_cost_per_token": 4}]"#);
     assert!(lines.is_empty());
     let expected = [
-        "m, tiered_pricing: depends on the context size, and only tiers of monthly volume are supported: skipped",
+        "m, tiered_pricing: depends on the context size, but has no ascending ranges from 0: skipped",
         "m: has no supported price",
     ];
     assert_eq!(skipped, expected);
+}
+
+#[test]
+fn conditional_prices_become_variants() {
+    let mut map = parsed(
+        r#"{"m": {
+            "litellm_provider": "p", "max_input_tokens": 9000, "max_output_tokens": 100.0,
+            "cache_creation_input_token_cost_above_1hr": 2,
+            "cache_creation_input_token_cost_above_1hr_above_2k_tokens": 6,
+            "output_cost_per_token_above_2k_tokens_priority": 8, "input_cost_per_token_flex": 0.5,
+            "provider_specific_entry": {"us": 1.1, "fast": 3},
+            "search_context_cost_per_query": {"search_context_size_low": 4, "search_context_size_high": 5},
+            "tiered_pricing": [
+                {"range": [0, 2000.0], "input_cost_per_token": 1}, {"range": [2000.0, 9000], "input_cost_per_token": 3}
+            ]
+        }}"#,
+    );
+    let entry = &map.entries[0].entry;
+    let lines: Vec<_> = entry.lines.iter().map(|line| format!("{} {}", line.meter, line.price)).collect();
+    assert_eq!(lines, ["cache_write_1h 2", "uncached_input 1", "search 5"]);
+    let expected = [
+        "input above 2000; uncached_input: 3 for 1; cache_write_1h: 6 for 1",
+        "input above 0, service_tier flex; uncached_input: 0.5 for 1",
+        "input above 2000, service_tier priority; output: 8 for 1",
+        "input above 0, speed fast; factor 3",
+        "input above 0, geography us; factor 1.1",
+    ];
+    assert_eq!(entry.variants.iter().map(ToString::to_string).collect::<Vec<_>>(), expected);
+    assert_eq!((entry.token_limits.context, entry.token_limits.output), (9_000, 100));
+    map.keep_base_prices();
+    assert!(!map.entries[0].entry.needs_models_level());
+    let reasons: Vec<_> = map.skipped.into_iter().map(|skipped| skipped.reason).collect();
+    assert_eq!(reasons, [SkipReason::SearchSize, SkipReason::FeatureLevel]);
 }

@@ -80,6 +80,10 @@ pub(crate) fn line_text(line: &Line) -> String {
     text
 }
 
+pub(super) fn line_json(line: &Line) -> serde_json::Value {
+    serde_json::json!({"meter": line.meter, "tier_from": line.tier_from, "unit": line.unit, "price": line.price})
+}
+
 /// Prints a number with its digits in groups of three.
 pub(crate) fn count(number: u64) -> String {
     grouped(&number.to_string())

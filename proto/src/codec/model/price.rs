@@ -5,8 +5,8 @@ use std::sync::Arc;
 use only1mcp_domain::money::Exact;
 use only1mcp_domain::price::{
     Amounts, CacheDiscount, CommitmentDiscount, Currency, Discount, DiscountKind, Discounts, ExchangeRate,
-    HeldDiscount, Meter, Metering, PriceEntry, PriceLine, PriceSubject, Quote, QuoteLine, QuoteRate, Step,
-    UsageSource, VolumeDiscount, VolumeTier,
+    HeldDiscount, Meter, Metering, PriceEntry, PriceLine, PriceSubject, PriceVariant, Quote, QuoteLine,
+    QuoteRate, ServiceMode, Step, TokenLimits, UsageSource, VolumeDiscount, VolumeTier,
 };
 use only1mcp_domain::time::TimestampMs;
 
@@ -18,7 +18,19 @@ wire_enum!(
     Meter,
     model::Meter,
     "Meter",
-    [UncachedInput, CacheRead, CacheWrite, Output, Reasoning, Call, Second, Byte, StoredByte]
+    [
+        UncachedInput,
+        CacheRead,
+        CacheWrite,
+        Output,
+        Reasoning,
+        Call,
+        Second,
+        Byte,
+        StoredByte,
+        CacheWrite1h,
+        Search
+    ]
 );
 
 /// Parses an exact decimal number, as [`Exact`] prints it.
@@ -70,6 +82,14 @@ impl From<&PriceEntry> for model::PriceEntry {
             unit: line.unit,
             price: line.price.to_string(),
         };
+        let variant = |variant: &PriceVariant| model::PriceVariant {
+            input_above: variant.input_above,
+            service_tier: variant.service.tier.clone(),
+            speed: variant.service.speed.clone(),
+            geography: variant.service.geography.clone(),
+            lines: variant.lines.iter().map(line).collect(),
+            factor: variant.factor.map(|factor| factor.to_string()),
+        };
         Self {
             tenant: entry.tenant.to_wire(),
             id: entry.id.to_wire(),
@@ -79,6 +99,9 @@ impl From<&PriceEntry> for model::PriceEntry {
             version: entry.version,
             lines: entry.lines.iter().map(line).collect(),
             free: entry.free.iter().map(|meter| write_meter(*meter)).collect(),
+            variants: entry.variants.iter().map(variant).collect(),
+            context_tokens: entry.token_limits.context,
+            output_tokens_max: entry.token_limits.output,
         }
     }
 }
@@ -104,6 +127,18 @@ impl TryFrom<model::PriceEntry> for PriceEntry {
                 price: exact("PriceLine.price", &line.price)?,
             })
         };
+        let variant = |wire: model::PriceVariant| -> Decoded<PriceVariant> {
+            Ok(PriceVariant {
+                input_above: wire.input_above,
+                service: ServiceMode {
+                    tier: wire.service_tier,
+                    speed: wire.speed,
+                    geography: wire.geography,
+                },
+                lines: wire.lines.into_iter().map(line).collect::<Decoded<_>>()?,
+                factor: wire.factor.map(|factor| exact("PriceVariant.factor", &factor)).transpose()?,
+            })
+        };
         Ok(Self {
             tenant: text("PriceEntry.tenant", &wire.tenant)?,
             id: text("PriceEntry.id", &wire.id)?,
@@ -113,6 +148,8 @@ impl TryFrom<model::PriceEntry> for PriceEntry {
             version: wire.version,
             lines: wire.lines.into_iter().map(line).collect::<Decoded<_>>()?,
             free: wire.free.into_iter().map(|free| meter("PriceEntry.free", free)).collect::<Decoded<_>>()?,
+            variants: wire.variants.into_iter().map(variant).collect::<Decoded<_>>()?,
+            token_limits: TokenLimits { context: wire.context_tokens, output: wire.output_tokens_max },
         })
     }
 }

@@ -7,7 +7,7 @@ use crate::limits::{NAME_BYTES_MAX, PRICE_LINES_MAX, PRICE_MAX, PRICE_UNIT_MAX, 
 use crate::model::Glob;
 use crate::money::Exact;
 use crate::price::validation::{check_text, ensure};
-use crate::price::{Currency, Meter, Problem, ValidationError};
+use crate::price::{Currency, Meter, PriceVariant, Problem, TokenLimits, ValidationError};
 use crate::time::TimestampMs;
 
 /// The model or the tools that a price is for.
@@ -47,6 +47,9 @@ pub struct PriceEntry {
     pub lines: Vec<PriceLine>,
     /// Meters that cost nothing. They are listed, because a price of zero is more likely a mistake.
     pub free: Vec<Meter>,
+    /// Feature level 32, like `token_limits`.
+    pub variants: Vec<PriceVariant>,
+    pub token_limits: TokenLimits,
 }
 
 /// The id of the price with which every cluster begins.
@@ -91,7 +94,15 @@ impl PriceEntry {
             let doubled = Problem::Doubled { meter: *meter };
             ensure(!again && !last_of.contains_key(meter), || format!("free[{position}]"), doubled)?;
         }
-        Ok(())
+        self.validate_variants()
+    }
+
+    /// Whether the entry needs the feature level of model APIs.
+    pub fn needs_models_level(&self) -> bool {
+        let mut meters = self.lines.iter().map(|line| line.meter).chain(self.free.iter().copied());
+        !self.variants.is_empty()
+            || self.token_limits != TokenLimits::default()
+            || meters.any(Meter::needs_models_level)
     }
 
     /// Checks that no other entry of the tenant is valid for the same subject from the same time.
@@ -116,7 +127,7 @@ impl PriceEntry {
     }
 }
 
-fn check_line(
+pub(super) fn check_line(
     line: &PriceLine,
     before: Option<&PriceLine>,
     path: &impl Fn(&str) -> String,

@@ -61,16 +61,43 @@ meters! {
     Byte = 8, "byte", Network;
     /// Bytes that a call left stored at its upstream, as the response reports them.
     StoredByte = 9, "stored_byte", Storage;
+    /// Input tokens written to a cache that keeps them for an hour.
+    CacheWrite1h = 10, "cache_write_1h", Token;
+    /// Web searches that a model provider ran.
+    Search = 11, "search", Compute;
 }
 
 impl Meter {
+    /// The meters that exist at every feature level.
+    pub const ORIGINAL: [Self; 9] = [
+        Self::UncachedInput,
+        Self::CacheRead,
+        Self::CacheWrite,
+        Self::Output,
+        Self::Reasoning,
+        Self::Call,
+        Self::Second,
+        Self::Byte,
+        Self::StoredByte,
+    ];
+
+    /// Whether the meter needs the feature level of model APIs.
+    pub fn needs_models_level(self) -> bool {
+        !Self::ORIGINAL.contains(&self)
+    }
+
+    /// Returns the bound on a list of these meters. Rejections state it, so it is unchanged for lists of earlier levels.
+    pub(crate) fn count_max(mut listed: impl Iterator<Item = Self>) -> usize {
+        if listed.any(Self::needs_models_level) { Self::ALL.len() } else { Self::ORIGINAL.len() }
+    }
+
     pub fn is_token(self) -> bool {
         self.class() == CostClass::Token
     }
 
     /// Whether the meter counts input tokens, cached or not.
     pub fn is_input(self) -> bool {
-        matches!(self, Self::UncachedInput | Self::CacheRead | Self::CacheWrite)
+        matches!(self, Self::UncachedInput | Self::CacheRead | Self::CacheWrite | Self::CacheWrite1h)
     }
 
     /// Whether the gateway counts the meter itself, without regard to the response.
@@ -164,6 +191,8 @@ mod tests {
             (7, "second"),
             (8, "byte"),
             (9, "stored_byte"),
+            (10, "cache_write_1h"),
+            (11, "search"),
         ];
         assert_eq!(all, expected);
         for (position, meter) in Meter::ALL.into_iter().enumerate() {
@@ -171,7 +200,7 @@ mod tests {
             assert_eq!(Meter::from_number(meter.number()), Some(meter));
             assert_eq!(Meter::parse(meter.code()), Some(meter));
         }
-        assert_eq!((Meter::from_number(0), Meter::from_number(10), Meter::parse("Call")), (None, None, None));
+        assert_eq!((Meter::from_number(0), Meter::from_number(12), Meter::parse("Call")), (None, None, None));
     }
 
     #[test]
@@ -185,8 +214,8 @@ mod tests {
     #[test]
     fn totals_count_tokens_only_and_detect_overflow() {
         let all = Meter::ALL.into_iter().fold(Amounts::default(), |all, meter| all.with(meter, 10));
-        assert_eq!((all.tokens(), all.input_tokens()), (Ok(50), Ok(30)));
+        assert_eq!((all.tokens(), all.input_tokens()), (Ok(60), Ok(40)));
         let over = all.with(Meter::Output, u64::MAX);
-        assert_eq!((over.tokens(), over.input_tokens()), (Err(Overflow), Ok(30)));
+        assert_eq!((over.tokens(), over.input_tokens()), (Err(Overflow), Ok(40)));
     }
 }

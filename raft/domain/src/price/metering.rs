@@ -70,6 +70,12 @@ impl Metering {
         self.usage.iter().any(|(meter, _)| meter.is_token())
     }
 
+    /// Whether the metering needs the feature level of model APIs.
+    pub fn needs_models_level(&self) -> bool {
+        self.usage.iter().any(|(meter, _)| meter.needs_models_level())
+            || self.bounds.iter().any(|(meter, _)| meter.needs_models_level())
+    }
+
     /// Checks the metering.
     /// Errors: the first validation error, with its field.
     pub fn validate(&self) -> Result<(), ValidationError> {

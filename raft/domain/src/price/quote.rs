@@ -2,10 +2,8 @@
 
 use crate::ids::PriceId;
 use crate::money::Exact;
-use crate::price::tier::reachable;
-use crate::price::{
-    Amounts, Currency, Discounts, ExchangeRate, Meter, Metering, PriceEntry, PriceLine, UsageSource,
-};
+use crate::price::model_rate::Rate;
+use crate::price::{Amounts, Currency, Discounts, ExchangeRate, Meter, Metering, PriceEntry, UsageSource};
 
 /// The price of one call. It is complete: with the usage it gives the cost.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -58,13 +56,17 @@ pub enum QuoteError {
         "servers may read this URI as resources with different meterings: write it as the server lists it"
     )]
     AmbiguousMetering,
+    #[error("the model's price has no variant for the requested service tier or speed")]
+    NoVariant,
 }
 
 impl QuoteError {
     /// The public code of the refusal.
     pub fn code(self) -> &'static str {
         match self {
-            Self::NoPrice { .. } | Self::NoRate { .. } | Self::AmbiguousMetering => "no_price",
+            Self::NoPrice { .. } | Self::NoRate { .. } | Self::AmbiguousMetering | Self::NoVariant => {
+                "no_price"
+            }
             Self::NoBound { .. } => "no_bound",
         }
     }
@@ -96,7 +98,10 @@ impl Quote {
         for meter in Meter::ALL.into_iter().filter(|meter| found.uses(*meter)) {
             let rate = match found.price(meter) {
                 None => Err(QuoteError::NoPrice { meter }),
-                Some(entry) => rate(entry, meter, found.used_before.get(meter).unwrap_or(0), &rate_of),
+                Some(entry) => {
+                    let rate = Rate::of(&entry.lines, meter, found.used_before.get(meter).unwrap_or(0));
+                    in_usd(entry, rate.unwrap_or(Rate::FREE), &rate_of)
+                }
             };
             let bound = found.bound(meter);
             if hard && bound.is_none() {
@@ -151,10 +156,10 @@ impl ApplicableRecords<'_> {
     }
 }
 
-fn rate<'r>(
+/// Adds the exchange rate and the versions to a rate of `entry`.
+pub(super) fn in_usd<'r>(
     entry: &PriceEntry,
-    meter: Meter,
-    used: u64,
+    Rate { unit, steps }: Rate,
     rate_of: impl Fn(Currency) -> Option<&'r ExchangeRate>,
 ) -> Result<QuoteRate, QuoteError> {
     let currency = entry.currency;
@@ -164,13 +169,11 @@ fn rate<'r>(
         let rate = rate_of(currency).ok_or(QuoteError::NoRate { currency })?;
         (rate.usd_per_unit, rate.version)
     };
-    let lines: Vec<&PriceLine> = entry.lines.iter().filter(|line| line.meter == meter).collect();
-    let left = reachable(&lines, |line| line.tier_from, used);
     Ok(QuoteRate {
         price: entry.id.clone(),
         price_version: entry.version,
-        unit: lines.first().map_or(1, |line| line.unit),
-        steps: left.map(|line| Step { from: line.tier_from, price: line.price }).collect(),
+        unit,
+        steps,
         usd_per_unit,
         exchange_version,
     })

@@ -1,10 +1,11 @@
 //! Quotes a call again from its cost record. Its metering may have changed since, so the record says what was used.
 
+use crate::activity::ItemKind;
 use crate::cost::Cost;
 use crate::ids::{MeteringId, TenantId};
 use crate::model::{Glob, Tags};
 use crate::price::quote::ApplicableRecords;
-use crate::price::{Amounts, Metering, PriceBook, Quote, QuoteRequest, UsageSource};
+use crate::price::{Amounts, Metering, ModelPricing, PriceBook, Quote, QuoteRequest, UsageSource};
 use crate::time::TimestampMs;
 
 impl PriceBook {
@@ -17,6 +18,10 @@ impl PriceBook {
         used_before: &Amounts,
         at: TimestampMs,
     ) -> Option<(Quote, Option<(String, String)>)> {
+        if cost.kind == ItemKind::Model {
+            let of = ModelPricing { tenant, provider: &cost.provider, model: &cost.model, used_before, at };
+            return Some((self.model_recorded(&of, cost)?, None));
+        }
         let recorded = Metering {
             id: MeteringId::new("recorded").ok()?,
             tenant: tenant.clone(),

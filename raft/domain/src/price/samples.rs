@@ -40,6 +40,8 @@ pub(super) fn entry(id: &str, subject: PriceSubject, lines: &[PriceLine]) -> Pri
         version: 1,
         lines: lines.to_vec(),
         free: Vec::new(),
+        variants: Vec::new(),
+        token_limits: Default::default(),
     }
 }
 

@@ -7,8 +7,14 @@ use crate::limits::UNITS_MAX;
 use crate::price::{Amounts, Meter, Metering, UsageSource};
 
 /// The token meters, from the usually dearest to the usually cheapest.
-const DEAREST_FIRST: [Meter; 5] =
-    [Meter::Output, Meter::Reasoning, Meter::CacheWrite, Meter::UncachedInput, Meter::CacheRead];
+const DEAREST_FIRST: [Meter; 6] = [
+    Meter::Output,
+    Meter::Reasoning,
+    Meter::CacheWrite1h,
+    Meter::CacheWrite,
+    Meter::UncachedInput,
+    Meter::CacheRead,
+];
 
 /// The usage of one call.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

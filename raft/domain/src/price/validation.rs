@@ -67,6 +67,18 @@ pub enum Problem {
     ModelTwice,
     #[error("is no key of a tag: letters, digits and _ . - / only, at most {max} bytes")]
     NotATagKey { max: usize },
+    #[error("is only for the price of a model")]
+    NeedsModel,
+    #[error("has no condition: set input_above, service_tier, speed or geography")]
+    NoCondition,
+    #[error("has the same conditions as an earlier variant")]
+    SameConditions,
+    #[error("must be 0: a variant has no monthly tiers")]
+    TierInVariant,
+    #[error("is not a tier that responses name: write priority for fast, and omit auto")]
+    TierAlias,
+    #[error("may have only lowercase letters, digits, _ and -, and at most {max} bytes")]
+    NotAServiceName { max: usize },
 }
 
 /// Checks that a text has 1 to `max` bytes and no control characters.

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use only1mcp_domain::State;
+use only1mcp_domain::activity::ItemKind;
 use only1mcp_domain::cost::{Cost, CostBasis, CostRecord, PricedLine};
 use only1mcp_domain::ids::{DiscountId, PriceId, TenantId};
 use only1mcp_domain::money::PicoUsd;
@@ -75,7 +76,9 @@ impl<'a> Repricer<'a> {
             at = before(self.duration_ms(record.audit_index.0).await?);
             quote = self.quote(cost, at);
         }
-        let Some((mut quote, model)) = quote else { return Ok(Err(Skip::NoPrice)) };
+        let Some((mut quote, model)) = quote else {
+            return Ok(Err(if cost.kind == ItemKind::Model { Skip::VariantUnknown } else { Skip::NoPrice }));
+        };
         // Content outside a call costs only its tokens.
         quote.lines.retain(|line| line.meter == Meter::Output || !cost.delivered);
         Ok(self.balance(cost, now, &quote, at).map(|balance| Balance { model, ..balance }))
@@ -219,6 +222,6 @@ fn prices_of(cost: &Cost, quote: &Quote) -> Result<Prices, Skip> {
 
 /// Whether a meter was recorded because a price named it. If none does any more, it leaves nothing unpriced.
 fn is_from_price(cost: &Cost, meter: Meter) -> bool {
-    (meter.is_counted() || cost.metering.is_none())
+    (meter.is_counted() || (cost.metering.is_none() && cost.kind != ItemKind::Model))
         && cost.lines.iter().any(|line| line.meter == meter && line.price.is_some())
 }

@@ -65,6 +65,10 @@ fn cost_report_is_exact_in_the_file_and_rounded_in_the_summary() {
         report.summary(),
         "Total: $1,235.57\nCost records: 2\n\nBy cost center:\n  =cmd()\\u000ax: $1,234.57\n  (none): <$0.000001\n  and 7 more\n"
     );
+    let mut searched = response.clone();
+    searched.rest.as_mut().unwrap().units.push(pb::CostUnits { meter: "search".into(), units: 3 });
+    let wider = String::from_utf8(CostReport { response: &searched, ..report }.file("r").content).unwrap();
+    assert!(wider.starts_with(&format!("{header},cache_write_1h,search\n")) && wider.ends_with(",0,3\n"));
 }
 
 #[test]

@@ -81,6 +81,9 @@ impl Kind for Arc<Metering> {
     }
 
     fn since_level(&self) -> u32 {
+        if self.needs_models_level() {
+            return limits::FEATURE_LEVEL_MODELS;
+        }
         if self.other_models.is_empty() { Self::SINCE_LEVEL } else { limits::FEATURE_LEVEL_COST_BASIS }
     }
 

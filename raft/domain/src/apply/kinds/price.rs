@@ -37,6 +37,8 @@ pub(in crate::apply) fn free_calls(version: u64) -> Option<PriceEntry> {
         version,
         lines: Vec::new(),
         free: vec![Meter::Call],
+        variants: Vec::new(),
+        token_limits: Default::default(),
     })
 }
 
@@ -67,7 +69,12 @@ impl Kind for Arc<PriceEntry> {
             PriceSubject::Tool(tools) => texts([tools.as_str()]),
         };
         let lines = self.lines.len().saturating_add(self.free.len()).saturating_mul(LINE_BYTES);
-        sum([texts([self.tenant.as_str(), self.id.as_str()]), subject, lines])
+        let variants: usize = self
+            .variants
+            .iter()
+            .map(|variant| texts(variant.service.names()) + (variant.lines.len() + 1) * LINE_BYTES)
+            .sum();
+        sum([texts([self.tenant.as_str(), self.id.as_str()]), subject, lines, variants])
     }
 
     fn describe(&self, _level: u32) -> String {
@@ -81,7 +88,7 @@ impl Kind for Arc<PriceEntry> {
             let PriceLine { meter, tier_from, unit, price } = line;
             format!("{meter} from {tier_from}: {price} for {unit}")
         };
-        Object::new()
+        let object = Object::new()
             .text("id", &self.id)
             .object("subject", object)
             .text("currency", self.currency.to_string())
@@ -89,7 +96,15 @@ impl Kind for Arc<PriceEntry> {
             .number("version", self.version)
             .texts("lines", self.lines.iter().map(line))
             .texts("free", self.free.iter().map(|meter| meter.code()))
-            .bounded()
+            .some_texts("variants", self.variants.iter().map(ToString::to_string));
+        let token_limits =
+            [("context_tokens", self.token_limits.context), ("output_tokens_max", self.token_limits.output)];
+        let known = token_limits.into_iter().filter(|(_, tokens)| *tokens > 0);
+        known.fold(object, |object, (name, tokens)| object.number(name, tokens)).bounded()
+    }
+
+    fn since_level(&self) -> u32 {
+        if self.needs_models_level() { limits::FEATURE_LEVEL_MODELS } else { Self::SINCE_LEVEL }
     }
 
     fn check(&self, state: &State, _old: Option<&Self>, (): &()) -> Check {
