@@ -2,6 +2,7 @@
 
 use only1mcp_domain::model::Checker;
 use only1mcp_domain::model::Incident;
+use only1mcp_domain::model::ModelAlias;
 use only1mcp_domain::model::ProcessingActivity;
 use only1mcp_domain::model::{
     AccessOffer, Alert, AnyRecord, Approval, Attribution, Catalogue, ClosedMonth, Credential, Link,
@@ -86,6 +87,7 @@ plain_records! {
     Project in { tenant, id, environment } { description }
     Attribution in { tenant, id } { cost_center, team, cost_center_attribute, team_attribute }
     EvidenceDocument in { tenant, id } { title, controls, reference, sha256, issuer, expires_at_ms }
+    ModelAlias in { tenant, id } { description, targets }
     Note in { tenant, id } { title, description, link }
     ProcessingActivity in { tenant, id } {
         purpose, legal_basis, controller, contact, upstreams, gateway, data_subjects, data_categories, recipients,
@@ -200,6 +202,7 @@ impl model::PlainRecord {
                 | Kind::CheckResult(_)
                 | Kind::EvidenceDocument(_)
                 | Kind::Mask(_)
+                | Kind::ModelAlias(_)
                 | Kind::Incident(_)
                 | Kind::InspectionRule(_)
                 | Kind::ProcessingActivity(_)

@@ -35,7 +35,20 @@ fn newer_fields(request: &pb::ApplyRequest) -> BTreeSet<&'static str> {
 
 /// Returns the newest field that the record sets. A node that knows it also knows the older ones.
 fn newer_field(record: &Kind) -> Option<&'static str> {
-    field_of_0_31(record).or_else(|| field_of_0_30(record))
+    field_of_0_32(record).or_else(|| field_of_0_31(record)).or_else(|| field_of_0_30(record))
+}
+
+fn field_of_0_32(record: &Kind) -> Option<&'static str> {
+    match record {
+        Kind::Price(price) if !price.variants.is_empty() => Some("variants"),
+        Kind::Price(price) if price.context_tokens > 0 => Some("context_tokens"),
+        Kind::Price(price) if price.output_tokens_max > 0 => Some("output_tokens_max"),
+        Kind::Upstream(upstream) if upstream.models.is_some() => Some("models"),
+        Kind::Plain(m::PlainRecord { kind: Some(m::plain_record::Kind::ModelAlias(_)) }) => {
+            Some("model_aliases")
+        }
+        _ => None,
+    }
 }
 
 fn field_of_0_31(record: &Kind) -> Option<&'static str> {
@@ -106,6 +119,8 @@ mod tests {
             ("upstreams", "oauth: {client_auth: client_secret_post}", "client_auth"),
             ("upstreams", "oauth: {authorize_parameters: {a: b}}", "authorize_parameters"),
             ("upstreams", "oauth: {omit_resource: true}", "omit_resource"),
+            ("upstreams", "replicas: [a], models: {preset: openai}", "models"),
+            ("model_aliases", "targets: [a__b]", "model_aliases"),
         ] {
             let text = format!("budgets: [{{id: b, count_earlier: true}}]\n{group}: [{{id: a, {fields}}}]");
             let document = only1mcp_files::read("f.yaml", &text, "acme", &only1mcp_files::NoSources).unwrap();

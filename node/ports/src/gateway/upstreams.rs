@@ -59,12 +59,19 @@ impl UpstreamDirectory for GatewayPort {
 
     fn upstreams(&self, tenant: &TenantId) -> Vec<Arc<Upstream>> {
         let view = self.enforcer.view();
-        let offered = view.policy.upstreams(tenant).into_iter().filter(|upstream| upstream.enabled);
+        let offered = view.policy.mcp_upstreams(tenant).into_iter().filter(|upstream| upstream.enabled);
+        offered.filter_map(|upstream| self.readable(&view.state, upstream)).collect()
+    }
+
+    fn model_providers(&self, tenant: &TenantId) -> Vec<Arc<Upstream>> {
+        let view = self.enforcer.view();
+        let offered = view.policy.model_providers(tenant).into_iter().filter(|upstream| upstream.enabled);
         offered.filter_map(|upstream| self.readable(&view.state, upstream)).collect()
     }
 
     fn upstream(&self, tenant: &TenantId, id: &UpstreamId) -> Option<Arc<Upstream>> {
-        Some(self.secrets.upstream(self.with_references(tenant, id)?))
+        let upstream = self.with_references(tenant, id).filter(|upstream| !upstream.is_model_provider())?;
+        Some(self.secrets.upstream(upstream))
     }
 
     fn warm_upstreams(&self) -> Vec<Arc<Upstream>> {

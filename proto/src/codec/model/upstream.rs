@@ -10,6 +10,7 @@ use only1mcp_domain::time::TimestampMs;
 use super::upstream_oauth::{read_oauth, write_oauth};
 use super::upstream_tls;
 use crate::codec::error::DecodeError;
+use crate::codec::fields::boxed_message;
 use crate::codec::parts::{Decoded, Text as _, enumeration, record, required, text, wire_enum};
 use crate::model;
 
@@ -101,6 +102,7 @@ impl model::Upstream {
             identity_header: upstream.handling.identity_header.clone(),
             sandbox: upstream.handling.sandbox.as_deref().map(write_sandbox).map(Box::new),
             tls: upstream.handling.tls.as_deref().map(upstream_tls::write),
+            models: boxed_message::write(&upstream.handling.models),
             created_at_ms: upstream.created_at.0,
             updated_at_ms: upstream.updated_at.0,
             secrets: upstream.secrets.as_ref().map(Into::into),
@@ -231,6 +233,7 @@ impl TryFrom<model::Upstream> for Upstream {
                 silence_timeout_ms: wire.silence_timeout_ms,
                 oauth: wire.oauth.map(|oauth| read_oauth(*oauth)).transpose()?,
                 tls: wire.tls.map(|tls| upstream_tls::read(*tls)),
+                models: boxed_message::read("Upstream.models", wire.models)?,
                 openapi: wire.openapi,
                 replicas: wire.replicas,
                 forward_headers: wire.forward_headers,

@@ -7,6 +7,7 @@ use imbl::OrdMap;
 use crate::ids::{RecordId, TenantId};
 use crate::model::Checker;
 use crate::model::Incident;
+use crate::model::ModelAlias;
 use crate::model::ProcessingActivity;
 use crate::model::{
     AccessOffer, Alert, AlertInstance, ApiKey, Approval, Attribution, Budget, Catalogue, ClosedMonth,
@@ -100,6 +101,8 @@ macro_rules! for_all_kinds {
                 Mask(Mask) in masks;
                 /// Alert instances.
                 Matter(AlertInstance) in alert_instances;
+                /// Names for models and their fallbacks.
+                ModelAlias(ModelAlias) in model_aliases;
                 /// Rules on client addresses, all in the tenant `system`.
                 NetworkRule(NetworkRule) in network_rules;
                 /// Notes for administrators.

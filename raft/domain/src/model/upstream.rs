@@ -1,4 +1,4 @@
-//! An MCP server behind the gateway.
+//! An MCP server or a model provider behind the gateway.
 
 use std::collections::BTreeMap;
 
@@ -58,6 +58,8 @@ pub struct Handling {
     /// What its process may access. `None` for a stdio upstream from before feature level 23, which runs unrestricted.
     pub sandbox: Option<Box<Sandbox>>,
     pub tls: Option<Box<super::UpstreamTls>>,
+    /// Set for a model provider, which MCP never lists or calls. Needs feature level 32.
+    pub models: Option<Box<super::ModelProvider>>,
 }
 
 impl std::fmt::Debug for Handling {
@@ -73,6 +75,7 @@ impl std::fmt::Debug for Handling {
             .field("replicas", &self.redacted_replicas())
             .field("sandbox", &self.sandbox)
             .field("tls", &self.tls)
+            .field("models", &self.models)
             .finish()
     }
 }

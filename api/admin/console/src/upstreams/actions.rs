@@ -32,13 +32,11 @@ pub(super) async fn test(visit: &Visit) -> Outcome {
     request.set_timeout(TEST_TIMEOUT);
     let result = visit.admin.upstreams().try_upstream(request).await?.into_inner();
     if result.works {
-        return back(
-            visit,
-            format!(
-                "The connection works. {id} lists {}.",
-                format::quantity(result.tools.into(), "tool", "tools")
-            ),
-        );
+        let listed = match result.models.len() {
+            0 => format::quantity(result.tools.into(), "tool", "tools"),
+            models => format::quantity(models as u64, "model", "models"),
+        };
+        return back(visit, format!("The connection works. {id} lists {listed}."));
     }
     let problem = html! { strong { "The test failed. " } (id) " " (result.error) "." p { "What to do: " (result.advice) "." } };
     detail::page(visit, Some(callout(Tone::Danger, problem))).await?.reply()

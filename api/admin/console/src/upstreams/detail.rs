@@ -104,16 +104,19 @@ pub(super) async fn page(visit: &Visit, problem: Option<Markup>) -> Result<Page,
             callout(health.tone(), html! { strong { "The last connection failed. " } (failure) })
         })
     };
-    let tools = Card::new("Tools").flush(deferred("tools", &visit.here_with(&[(FRAGMENT_PARAM, "tools")])));
+    let items = match &upstream.models {
+        Some(provider) => super::models::card(upstream, provider),
+        None => Card::new("Tools").flush(deferred("tools", &visit.here_with(&[(FRAGMENT_PARAM, "tools")]))),
+    };
     let traffic = recent.map(|recent| {
         Card::new("Last 24 hours")
             .body(facts(["Calls", "Errors"].into_iter().zip(recent.cells(visit, &upstream.id))))
     });
     let content = html! {
         div.with-aside {
-            div.stack { (changes::cards(visit, &subject)) (health::replicas(record)) (tools) }
+            div.stack { (changes::cards(visit, &subject)) (health::replicas(record)) (items) }
             div.stack {
-                (health::by_node(visit, record))
+                @if upstream.models.is_none() { (health::by_node(visit, record)) }
                 @if let Some(traffic) = traffic { (traffic) }
                 (settings::card(visit, &subject))
                 (super::sandbox::card(upstream, record.sandbox_support.as_ref()))
@@ -133,12 +136,12 @@ pub(super) async fn page(visit: &Visit, problem: Option<Markup>) -> Result<Page,
 fn buttons(visit: &Visit, subject: &Subject) -> Markup {
     let (id, may_change) = (&subject.upstream.id, subject.record.may_change);
     let (verb, class, effect) = match subject.upstream.enabled {
-        true => ("Disable", "danger", "Its tools disappear from clients, and every call to it is refused."),
-        false => ("Enable", "", "Its tools are offered to everyone whose roles allow them."),
+        true => ("Disable", "danger", "disappear from clients, and every call to it is refused."),
+        false => ("Enable", "", "are offered to everyone whose roles allow them."),
     };
     let confirmation = html! {
         input type="hidden" name="enabled" value=(!subject.upstream.enabled);
-        p { (effect) }
+        p { @if subject.upstream.models.is_some() { "Its models " } @else { "Its tools " } (effect) }
         (ctl_command(&["upstream", &verb.to_lowercase(), id, "--tenant", &visit.tenant]))
     };
     html! {

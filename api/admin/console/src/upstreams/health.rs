@@ -8,6 +8,7 @@ use crate::visit::Visit;
 
 pub(crate) struct Health<'a> {
     is_enabled: bool,
+    is_model_provider: bool,
     healthy: usize,
     failing_replica: Option<&'a pb::ReplicaHealth>,
     failing: Vec<&'a pb::UpstreamHealth>,
@@ -18,6 +19,7 @@ impl<'a> Health<'a> {
         let with = |status: &'static str| reports(record).filter(move |health| health.status == status);
         Self {
             is_enabled: record.upstream.as_ref().is_some_and(|upstream| upstream.enabled),
+            is_model_provider: record.upstream.as_ref().is_some_and(|upstream| upstream.models.is_some()),
             healthy: with("healthy").count(),
             failing_replica: reports(record)
                 .flat_map(|health| &health.replicas)
@@ -29,6 +31,7 @@ impl<'a> Health<'a> {
     fn status(&self) -> (Tone, &'static str) {
         match (self.healthy, self.failing.len()) {
             _ if !self.is_enabled => (Tone::Neutral, "Disabled"),
+            _ if self.is_model_provider => (Tone::Neutral, "Model provider"),
             (_, 0) if self.failing_replica.is_some() => (Tone::Warning, "Replica failing"),
             (0, 0) => (Tone::Neutral, "Idle"),
             (_, 0) => (Tone::Success, "Healthy"),

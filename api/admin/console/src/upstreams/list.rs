@@ -56,7 +56,7 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
         (Field::checkbox("attention", "Needs attention", request.needing_attention))
     };
     Page::new("Upstreams")
-        .description("The MCP servers behind the gateway.")
+        .description("The MCP servers and model providers behind the gateway.")
         .action(add("primary"))
         .add(visit.filters(filters))
         .add(panel(table.empty(empty)).flush(visit.pagination("", &list.next_page_token)))
@@ -75,7 +75,7 @@ fn row(visit: &Visit, record: &pb::UpstreamRecord, recent: Option<&RecentCalls>)
             (Health::of(record).badge())
             @if record.pending_tools > 0 { " " (badge(Tone::Warning, &format::quantity(record.pending_tools.into(), "tool change", "tool changes"))) }
         },
-        html! { @if let Some(count) = tool_count(record) { (format::count(count)) } @else { span.muted title="Not listed yet" { "–" } } },
+        html! { @if let Some(count) = tool_count(record) { (format::count(count)) } @else if upstream.models.is_none() { span.muted title="Not listed yet" { "–" } } },
     ];
     cells.extend(recent.into_iter().flat_map(|recent| recent.cells(visit, &upstream.id)));
     cells

@@ -16,7 +16,11 @@ pub(super) fn names<'a>(names: impl Iterator<Item = &'a String>) -> Markup {
 fn transport(upstream: &model::Upstream) -> (Markup, Vec<(&'static str, Markup)>) {
     match upstream.transport.as_ref().and_then(|transport| transport.kind.as_ref()) {
         Some(Kind::Http(http)) => {
-            let kind = if upstream.openapi.is_empty() { "MCP over HTTP" } else { "OpenAPI" };
+            let kind = match &upstream.models {
+                Some(provider) => format!("Model provider ({})", provider.preset),
+                None if upstream.openapi.is_empty() => "MCP over HTTP".to_owned(),
+                None => "OpenAPI".to_owned(),
+            };
             let headers = names(upstream.headers.iter().map(|header| &header.name));
             (
                 code_block("URL", &visible(&http.url)),
@@ -48,6 +52,7 @@ fn tls_summary(tls: &model::UpstreamTls) -> String {
 pub(super) fn card(visit: &Visit, subject: &Subject) -> Card {
     let upstream = &subject.upstream;
     let sessions = match upstream.session_mode() {
+        _ if upstream.models.is_some() => "",
         SessionMode::SharedStateless => "One for all clients",
         SessionMode::PerSession | SessionMode::Unspecified if upstream.stateful => "One per client, stateful",
         SessionMode::PerSession | SessionMode::Unspecified => "One per client",
@@ -80,7 +85,7 @@ pub(super) fn card(visit: &Visit, subject: &Subject) -> Card {
         ),
         (
             "Tool changes",
-            html! { @if subject.record.pinned { "Need approval" } @else { "Take effect without review" } },
+            html! { @if subject.record.pinned { "Need approval" } @else if upstream.models.is_none() { "Take effect without review" } },
         ),
         ("Last changed", format::relative(upstream.updated_at_ms, visit.now_ms)),
     ];

@@ -7,7 +7,7 @@ use crate::apply::describe::without_query;
 use crate::apply::json::Object;
 use crate::apply::kinds::tenant::{ensure_open, is_resident, not_found};
 use crate::apply::kinds::{caller_headers, tool_pin, upstream_login, upstream_oauth, upstream_sandbox};
-use crate::apply::kinds::{upstream_replicas, upstream_tls};
+use crate::apply::kinds::{upstream_models, upstream_replicas, upstream_tls};
 use crate::apply::records::{
     CountBound, Kind, SecretFields, WriteMode, fits_row, sum, texts, with_stand_ins,
 };
@@ -28,7 +28,7 @@ use crate::state::State;
 
 impl Kind for Upstream {
     const INFO: KindInfo = KindInfo::new("upstream", "upstream")
-        .summary("The MCP servers and HTTP APIs behind the gateway.")
+        .summary("The MCP servers, HTTP APIs and model providers behind the gateway.")
         .listed(KindGroup::Upstreams, 10)
         .columns("description transport enabled")
         .main("id description transport headers enabled")
@@ -73,6 +73,7 @@ impl Kind for Upstream {
             self.handling.identity_header.len(),
             self.handling.sandbox.as_deref().map_or(0, upstream_sandbox::size_bytes),
             self.handling.tls.as_deref().map_or(0, upstream_tls::size_bytes),
+            self.model_provider().map_or(0, upstream_models::size_bytes),
         ])
     }
 
@@ -123,6 +124,9 @@ impl Kind for Upstream {
         if let Some(tls) = &self.handling.tls {
             described = described.object("tls", upstream_tls::describe(tls));
         }
+        if let Some(provider) = self.model_provider() {
+            described = described.object("models", upstream_models::describe(provider));
+        }
         let identity_header = Some(&self.handling.identity_header).filter(|name| !name.is_empty());
         described
             .some_texts("forward_headers", &self.handling.forward_headers)
@@ -154,6 +158,9 @@ impl Kind for Upstream {
     }
 
     fn since_level(&self) -> u32 {
+        if self.is_model_provider() {
+            return limits::FEATURE_LEVEL_MODELS;
+        }
         if self.handling.oauth.as_ref().is_some_and(|oauth| oauth.has_extensions()) {
             return limits::FEATURE_LEVEL_INFRASTRUCTURE;
         }
@@ -197,7 +204,8 @@ impl Kind for Upstream {
         Required::within(tenant, Permission::ServerDelete)
     }
 
-    fn check(&self, state: &State, _old: Option<&Self>, (): &()) -> Check {
+    fn check(&self, state: &State, old: Option<&Self>, (): &()) -> Check {
+        upstream_models::check_same_protocol(old, self)?;
         check_fields(self, state.feature_level())?;
         let sealed = self.secrets.is_some() || !has_secrets(self);
         ensure(
@@ -306,6 +314,7 @@ fn find(change: &Change<'_>, tenant: &TenantId, id: &UpstreamId) -> Result<Upstr
 
 fn check_fields(upstream: &Upstream, level: u32) -> Check {
     description(&upstream.description)?;
+    upstream_models::check(upstream)?;
     match &upstream.transport {
         Transport::Http { url: address } => url("transport.url", address)?,
         Transport::Stdio { command, args, env } => {

@@ -10,6 +10,7 @@ use crate::model::{
     NetworkConfig, PinKind, Principal, Project, ResourceQuotas, Role, SessionMode, Tenant, TenantTier,
     ToolLabel, ToolPin, ToolRestriction, Transport, Upstream,
 };
+use crate::model::{DeclaredModel, ModelProvider};
 use crate::time::TimestampMs;
 
 const NEVER: TimestampMs = TimestampMs(0);
@@ -109,11 +110,16 @@ impl PolicyRecord for Upstream {
             secrets: None,
             concurrency_max: 0,
             call_timeout_ms: 0,
-            handling: Handling::default(),
+            handling: Handling { models: self.model_provider().map(model_names), ..Handling::default() },
             created_at: NEVER,
             updated_at: NEVER,
         })
     }
+}
+
+fn model_names(provider: &ModelProvider) -> Box<ModelProvider> {
+    let name = |model: &DeclaredModel| DeclaredModel { name: model.name.clone(), ..DeclaredModel::default() };
+    Box::new(ModelProvider { models: provider.models.iter().map(name).collect(), ..ModelProvider::default() })
 }
 
 impl PolicyRecord for Role {

@@ -1,0 +1,70 @@
+//! Model providers and aliases, from a file through the API. No provider is contacted.
+
+use only1mcp_domain::limits::FEATURE_LEVEL_MODELS;
+use only1mcp_proto::admin as pb;
+
+use crate::retention::set_level;
+use crate::secret_references::{apply, stored};
+use crate::world::World;
+
+fn file(key: &str, preset: &str, more: &str) -> String {
+    format!(
+        "upstreams: [{{id: llm, headers: {{Authorization: {key}}}, models: {{preset: {preset}, models: [{{name: large}}]}}{more}}}]"
+    )
+}
+
+pub async fn with_provider() -> World {
+    let world = World::new().await;
+    set_level(&world, FEATURE_LEVEL_MODELS);
+    apply(&world, world.key("acme/admin"), &file("sample", "openai", "")).await.unwrap();
+    world
+}
+
+#[tokio::test]
+async fn provider_gets_the_defaults_of_its_preset() {
+    let world = with_provider().await;
+    let (record, key) = (stored(&world), world.key("acme/admin"));
+    assert_eq!(record.urls().next(), Some("https://api.openai.com/v1"));
+    assert_eq!((record.concurrency_max, record.call_timeout_ms), (4_096, 3_600_000));
+    assert_eq!(apply(&world, key, &file("~", "openai", "")).await.unwrap().unchanged, 1);
+    let error = apply(&world, key, &file("sample", "azure", "")).await.unwrap_err();
+    assert!(error.message().contains("needs the provider's base URL"), "{error}");
+}
+
+#[tokio::test]
+async fn key_does_not_follow_a_changed_url() {
+    let world = with_provider().await;
+    let key = world.key("acme/admin");
+    for moved in
+        [file("~", "openai", ", transport: {http: 'https://other.test'}"), file("~", "anthropic", "")]
+    {
+        let error = apply(&world, key, &moved).await.unwrap_err();
+        assert!(error.message().contains("value"), "{error}");
+    }
+    apply(&world, key, &file("~", "openai", "").replace("large", "small")).await.unwrap();
+    assert_eq!(stored(&world).headers[0].value, "sample");
+}
+
+#[tokio::test]
+async fn released_client_cannot_turn_a_provider_into_an_mcp_server() {
+    let world = with_provider().await;
+    let mut client = world.upstreams(world.key("acme/admin"));
+    let request = pb::GetUpstreamRequest { upstream: "llm".into(), all_nodes: true, ..Default::default() };
+    let record = client.get_upstream(request).await.unwrap().into_inner().record.unwrap();
+    assert_eq!((record.health, record.nodes.len(), record.pinned), (None, 0, false));
+    let mut upstream = record.upstream.unwrap();
+    assert_eq!(upstream.models.take().unwrap().preset, "openai");
+    let request = pb::PutUpstreamRequest { options: None, upstream: Some(upstream) };
+    let error = client.put_upstream(request).await.unwrap_err();
+    assert!(error.message().contains("is a model provider"), "{error}");
+}
+
+#[tokio::test]
+async fn undeclared_models_get_warnings() {
+    let world = with_provider().await;
+    let text = "model_aliases: [{id: smart, targets: [llm__large, llm__lrage]}]\n\
+                roles: [{id: r, permissions: [ModelUse(llm__l*), ModelUse(llm__huge), ProviderToolUse(llm__tool.mcp)]}]";
+    let warnings = apply(&world, world.key("acme/admin"), text).await.unwrap().warnings.join("\n");
+    assert!(warnings.contains("no provider declares the model llm__lrage"), "{warnings}");
+    assert!(warnings.contains("llm__huge") && warnings.lines().count() == 2, "{warnings}");
+}

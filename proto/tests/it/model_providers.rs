@@ -1,0 +1,35 @@
+//! The stored form of a model provider.
+
+use only1mcp_domain::model::{DeclaredModel, Handling, ModelApi, ModelPreset, ModelProvider, Upstream};
+use only1mcp_proto::model;
+
+use crate::flow::assert_stored;
+use crate::random::Gen;
+
+#[test]
+fn model_provider_keeps_its_bytes() {
+    let mut g = Gen::full().separate(1_760);
+    let declared = DeclaredModel {
+        name: g.text(),
+        id: g.text(),
+        price_provider: g.text(),
+        price_model: g.text(),
+        context_tokens_max: g.number(),
+        output_tokens_max: g.number(),
+    };
+    let (apis, models) = (ModelApi::ALL.into(), vec![declared]);
+    let provider = ModelProvider { preset: ModelPreset::LlamaCpp, apis, api_version: g.text(), models };
+    let handling = Handling { models: Some(Box::new(provider)), ..Handling::default() };
+    assert_stored("upstream_models", Upstream { handling, ..g.upstream() });
+}
+
+#[test]
+fn presets_keep_their_names() {
+    let read = |preset: &str| {
+        ModelProvider::try_from(model::ModelProvider { preset: preset.into(), ..Default::default() })
+    };
+    let names = ["openai", "anthropic", "azure", "vllm", "ollama", "llama.cpp", "compatible"];
+    assert_eq!(names.map(|name| read(name).unwrap().preset), ModelPreset::ALL);
+    assert_eq!(read("").unwrap().preset, ModelPreset::Compatible);
+    assert!(read("other").unwrap_err().to_string().contains(&names.join(", ")));
+}

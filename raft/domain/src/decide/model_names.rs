@@ -1,0 +1,131 @@
+//! Resolves the model name of a request to declared models. This allows nothing: each target needs its own decision.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use crate::decide::{CompiledPolicy, split_item};
+use crate::ids::{RecordId, TenantId, UpstreamId};
+use crate::limits;
+use crate::lookup::of_tenant;
+use crate::model::{DeclaredModel, ModelAlias, ModelApi, Upstream};
+use crate::state::State;
+
+/// A declared model with its provider.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct ModelTarget {
+    /// The stored record, whose secrets may be encrypted or references.
+    pub upstream: Arc<Upstream>,
+    pub model: DeclaredModel,
+    /// `PROVIDER__NAME`
+    pub item: String,
+}
+
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum UnresolvedModel {
+    Unknown,
+    /// The name means these models, but none of their providers serves the API.
+    OtherApi(Vec<ModelTarget>),
+}
+
+/// A name that requests can use: an alias, or `PROVIDER__NAME`.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct ListedModel {
+    pub name: String,
+    pub targets: Vec<ModelTarget>,
+}
+
+impl ModelTarget {
+    fn new(upstream: &Arc<Upstream>, model: &DeclaredModel) -> Self {
+        let item = format!("{}__{}", upstream.id, model.name);
+        Self { upstream: upstream.clone(), model: model.clone(), item }
+    }
+
+    /// Finds a model by its name, or else by the provider's id for it.
+    fn find(upstream: &Arc<Upstream>, name: &str) -> Option<Self> {
+        let provider = upstream.model_provider()?;
+        let by_id = || provider.models.iter().find(|model| model.provider_id() == name);
+        Some(Self::new(upstream, provider.model(name).or_else(by_id)?))
+    }
+
+    fn is_disabled(&self) -> bool {
+        !self.upstream.enabled || self.upstream.disabled_tools.contains(&self.model.name)
+    }
+}
+
+impl CompiledPolicy {
+    /// Returns the models to try, in order; at least one. `requested` is an alias, or else `PROVIDER__NAME` or
+    /// `PROVIDER/NAME`, or else a name or id at any provider. Disabled models come last, so that a refusal can say why.
+    pub fn resolve_model(
+        &self,
+        state: &State,
+        tenant: &TenantId,
+        api: ModelApi,
+        requested: &str,
+    ) -> Result<Vec<ModelTarget>, UnresolvedModel> {
+        let named = self
+            .by_alias(state, tenant, requested)
+            .or_else(|| self.by_qualified_name(tenant, requested).map(|target| vec![target]))
+            .unwrap_or_else(|| {
+                let providers = self.model_providers(tenant).into_iter();
+                providers.filter_map(|upstream| ModelTarget::find(upstream, requested)).collect()
+            });
+        if named.is_empty() {
+            return Err(UnresolvedModel::Unknown);
+        }
+        let (mut targets, others): (Vec<_>, Vec<_>) = named.into_iter().partition(|target| {
+            target.upstream.model_provider().is_some_and(|provider| provider.serves(api))
+        });
+        targets.sort_by_key(ModelTarget::is_disabled);
+        targets.truncate(limits::MODEL_ALIAS_TARGETS_MAX);
+        if targets.is_empty() { Err(UnresolvedModel::OtherApi(others)) } else { Ok(targets) }
+    }
+
+    /// Returns the tenant's aliases that have a target, then its declared models, enabled or not.
+    pub fn listed_models(&self, state: &State, tenant: &TenantId) -> Vec<ListedModel> {
+        let (all, system) = (&state.plain.model_aliases, TenantId::system());
+        let aliases: BTreeMap<_, _> =
+            of_tenant(all, &system).chain(of_tenant(all, tenant)).map(|alias| (&alias.id, alias)).collect();
+        let mut listed: Vec<_> = aliases
+            .into_values()
+            .map(|alias| ListedModel {
+                name: alias.id.to_string(),
+                targets: self.alias_targets(tenant, alias),
+            })
+            .filter(|alias| !alias.targets.is_empty())
+            .collect();
+        for upstream in self.model_providers(tenant) {
+            for model in upstream.model_provider().into_iter().flat_map(|provider| &provider.models) {
+                let target = ModelTarget::new(upstream, model);
+                listed.push(ListedModel { name: target.item.clone(), targets: vec![target] });
+            }
+        }
+        listed
+    }
+
+    /// A shared alias does not exist for a tenant that sees none of its targets.
+    fn by_alias(&self, state: &State, tenant: &TenantId, name: &str) -> Option<Vec<ModelTarget>> {
+        let id = RecordId::new(name).ok()?;
+        let of = |owner: TenantId| {
+            let alias = state.plain.model_aliases.get(&(owner, id.clone()))?;
+            Some(self.alias_targets(tenant, &alias.value))
+        };
+        of(tenant.clone()).or_else(|| of(TenantId::system()).filter(|targets| !targets.is_empty()))
+    }
+
+    fn alias_targets(&self, tenant: &TenantId, alias: &ModelAlias) -> Vec<ModelTarget> {
+        alias.targets.iter().filter_map(|item| self.by_item(tenant, item)).collect()
+    }
+
+    fn by_item(&self, tenant: &TenantId, item: &str) -> Option<ModelTarget> {
+        let (id, name) = split_item(item)?;
+        let upstream = self.upstream(tenant, &UpstreamId::new(id).ok()?)?;
+        Some(ModelTarget::new(upstream, upstream.declared_model(name)?))
+    }
+
+    fn by_qualified_name(&self, tenant: &TenantId, name: &str) -> Option<ModelTarget> {
+        self.by_item(tenant, name).or_else(|| {
+            let (id, name) = name.split_once('/')?;
+            ModelTarget::find(self.upstream(tenant, &UpstreamId::new(id).ok()?)?, name)
+        })
+    }
+}

@@ -1,0 +1,132 @@
+//! Model providers: upstreams that serve model APIs instead of MCP.
+
+use crate::limits;
+use crate::model::{ModelApi, ModelEndpoint, ModelPreset, Upstream};
+
+/// Starts the name of a tool that a provider runs itself, as in `openai__tool.web_search`.
+pub const PROVIDER_TOOL_PREFIX: &str = "tool.";
+
+/// What a provider has besides the base URL, headers and limits of its [`Upstream`].
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub struct ModelProvider {
+    pub preset: ModelPreset,
+    /// Empty: those of the preset.
+    pub apis: Vec<ModelApi>,
+    /// A dated version of Azure OpenAI's API. Empty: its v1 API.
+    pub api_version: String,
+    /// The only models that can be called.
+    pub models: Vec<DeclaredModel>,
+}
+
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub struct DeclaredModel {
+    /// Policy and the audit trail know the model as `PROVIDER__NAME`.
+    pub name: String,
+    /// What the provider calls it. Empty: `name`.
+    pub id: String,
+    /// For the defaults of this field and the next, see [`Upstream::priced_as`].
+    pub price_provider: String,
+    pub price_model: String,
+    /// 0 if unknown.
+    pub context_tokens_max: u64,
+    /// 0 if unknown.
+    pub output_tokens_max: u64,
+}
+
+impl ModelProvider {
+    pub fn served_apis(&self) -> &[ModelApi] {
+        if self.apis.is_empty() { self.preset.default_apis() } else { &self.apis }
+    }
+
+    pub fn serves(&self, api: ModelApi) -> bool {
+        self.served_apis().contains(&api)
+    }
+
+    pub fn model(&self, name: &str) -> Option<&DeclaredModel> {
+        self.models.iter().find(|model| model.name == name)
+    }
+
+    /// The result always starts with `base`, so no setting here sends the key elsewhere.
+    fn url(&self, base: &str, endpoint: ModelEndpoint, provider_id: &str) -> String {
+        let (base, path, version) = (base.trim_end_matches('/'), endpoint.path(), &self.api_version);
+        // `None` for a URL without a path.
+        let last_segment = base.split('/').skip(3).last();
+        let openai = if last_segment == Some("openai") { "" } else { "/openai" };
+        match (self.preset, last_segment) {
+            (ModelPreset::Azure, _) if !version.is_empty() => match endpoint {
+                ModelEndpoint::Chat | ModelEndpoint::Embeddings => {
+                    format!("{base}{openai}/deployments/{provider_id}/{path}?api-version={version}")
+                }
+                _ => format!("{base}{openai}/{path}?api-version={version}"),
+            },
+            (_, Some("v1")) => format!("{base}/{path}"),
+            (ModelPreset::Azure, _) => format!("{base}{openai}/v1/{path}"),
+            (ModelPreset::Anthropic, _) | (_, None) => format!("{base}/v1/{path}"),
+            (_, Some(_)) => format!("{base}/{path}"),
+        }
+    }
+}
+
+impl DeclaredModel {
+    /// The value of `model` in requests to the provider.
+    pub fn provider_id(&self) -> &str {
+        non_empty(&self.id).unwrap_or(&self.name)
+    }
+
+    /// A valid name is never a URI, a dot segment, free text or the name of a provider's tool.
+    pub fn is_valid_name(name: &str) -> bool {
+        name.len() <= limits::NAME_BYTES_MAX
+            && name.starts_with(|first: char| first.is_ascii_alphanumeric())
+            && name.chars().all(is_name_character)
+            && !name.starts_with(PROVIDER_TOOL_PREFIX)
+    }
+
+    /// Derives a valid name from a provider's id. Different ids can give the same name.
+    pub fn name_for(id: &str) -> String {
+        let id = id.trim_start_matches(|c: char| !c.is_ascii_alphanumeric());
+        let characters = id.chars().map(|c| if is_name_character(c) { c } else { '-' });
+        match characters.take(limits::NAME_BYTES_MAX).collect::<String>() {
+            name if name.is_empty() => "model".to_owned(),
+            name if name.starts_with(PROVIDER_TOOL_PREFIX) => name.replacen('.', "-", 1),
+            name => name,
+        }
+    }
+}
+
+impl Upstream {
+    pub fn is_model_provider(&self) -> bool {
+        self.handling.models.is_some()
+    }
+
+    pub fn model_provider(&self) -> Option<&ModelProvider> {
+        self.handling.models.as_deref()
+    }
+
+    pub fn declared_model(&self, name: &str) -> Option<&DeclaredModel> {
+        self.model_provider()?.model(name)
+    }
+
+    /// Returns the provider and model of the price. They default to the preset's vendor, or else this upstream's id, and
+    /// to the provider's id of the model.
+    pub fn priced_as<'a>(&'a self, model: &'a DeclaredModel) -> (&'a str, &'a str) {
+        let vendor = self.model_provider().and_then(|provider| provider.preset.vendor());
+        (
+            non_empty(&model.price_provider).or(vendor).unwrap_or(self.id.as_str()),
+            non_empty(&model.price_model).unwrap_or(model.provider_id()),
+        )
+    }
+
+    /// Returns the URL of an endpoint; `None` for an MCP server. Only Azure's dated API uses `provider_id`, which must be
+    /// that of a declared model.
+    pub fn model_url(&self, endpoint: ModelEndpoint, provider_id: &str) -> Option<String> {
+        Some(self.model_provider()?.url(self.urls().next()?, endpoint, provider_id))
+    }
+}
+
+fn is_name_character(c: char) -> bool {
+    c.is_ascii_alphanumeric() || "._-".contains(c)
+}
+
+fn non_empty(text: &str) -> Option<&str> {
+    (!text.is_empty()).then_some(text)
+}
