@@ -7,7 +7,8 @@ use std::time::Duration;
 
 use only1mcp_domain::agent::AgentId;
 use only1mcp_domain::decide::{
-    Action, Arguments, CallContext, Context, Decision, Hints, Reason, Request, UnspecifiedContext, split_item,
+    Action, Arguments, CallContext, Context, Decision, Hints, ItemClass, Reason, Request, UnspecifiedContext,
+    split_item,
 };
 use only1mcp_domain::ids::{ApiKeyId, PrincipalId, ProjectId, RecordId, RuleId, TenantId};
 use only1mcp_domain::inspection::{Finding, Objection};
@@ -171,7 +172,10 @@ impl ExternalQuery<'_> {
             }
         };
         // The gateway refuses such a name before it asks.
-        if self.action.item().is_some_and(|item| split_item(item).is_none()) {
+        let is_mcp = |item: &str| {
+            split_item(item).is_some() && ItemClass::of(&view.state, self.tenant, item) == ItemClass::Mcp
+        };
+        if !self.action.item().is_none_or(is_mcp) {
             return Err(Reason::UpstreamUnknown.into());
         }
         let is_declared = self.action.item().is_some_and(|item| view.state.declares_data(self.tenant, item));

@@ -5,7 +5,8 @@ use only1mcp_domain::model::{Glob, Permission};
 use crate::error::AdminError;
 
 /// The permissions that carry a pattern.
-const WITH_PATTERN: [&str; 2] = ["ToolExecute(PATTERN)", "ToolView(PATTERN)"];
+const WITH_PATTERN: [&str; 4] =
+    ["ModelUse(PATTERN)", "ProviderToolUse(PATTERN)", "ToolExecute(PATTERN)", "ToolView(PATTERN)"];
 /// Characters of a name that an error repeats and compares.
 const CHARS_MAX: usize = 64;
 
@@ -19,8 +20,9 @@ pub(crate) fn check(permissions: &[String]) -> Result<(), AdminError> {
     let Some(wrong) = permissions.iter().find(|text| Permission::parse(text).is_none()) else {
         return Ok(());
     };
-    let pattern =
-        ["ToolExecute(", "ToolView("].iter().find_map(|kind| wrong.strip_prefix(kind)?.strip_suffix(')'));
+    let pattern = WITH_PATTERN
+        .iter()
+        .find_map(|kind| wrong.strip_prefix(kind.strip_suffix("PATTERN)")?)?.strip_suffix(')'));
     if let Some(Err(fault)) = pattern.map(Glob::new) {
         return Err(AdminError::invalid("role", format!("Role.permissions: {fault}")));
     }

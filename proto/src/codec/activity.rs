@@ -5,8 +5,8 @@ use std::mem::take;
 
 use bytes::Buf;
 use only1mcp_domain::activity::{
-    Admission, Batch, CallOutcome, Caller, Completion, ItemKind, NoticeKind, Record, Refusal, RulesMet,
-    SessionEvent, Unauthenticated,
+    Admission, Batch, CallOutcome, Caller, Completion, ItemKind, NoticeKind, ProviderToolAccess, Record,
+    Refusal, RulesMet, SessionEvent, Unauthenticated,
 };
 use only1mcp_domain::cost::CostOwner;
 use only1mcp_domain::decide::Reason;
@@ -33,7 +33,7 @@ use crate::{log, model};
 /// The tag of `log::Records.records`.
 const RECORDS: u32 = 1;
 
-wire_enum!(ItemKind, log::ItemKind, "ItemKind", [Tool, Prompt, Resource, Administration, ApiKey]);
+wire_enum!(ItemKind, log::ItemKind, "ItemKind", [Tool, Prompt, Resource, Administration, ApiKey, Model]);
 wire_enum!(NoticeKind, log::NoticeKind, "NoticeKind", [Startup, Shutdown, Alarm, Keys]);
 wire_enum!(
     CallOutcome,
@@ -179,6 +179,7 @@ messages! {
         tenant: text, principal: text, key: optional_text, session: optional_raw, project: optional_text,
         ip: optional_parsed, user_agent, personal: optional_message, request_id, agent: optional_text,
     }
+    ProviderToolAccess <=> log::ProviderToolAccess { tool, grant: text, role_path: text_list }
     SessionEvent <=> log::SessionEvent {
         caller: message, tenant: text, client_name, client_version, protocol_version,
         observed_at as observed_at_ms: number,
@@ -209,8 +210,17 @@ impl From<&Admission> for log::Admission {
 
 /// Converts only the fields that `calls.rs` does not write.
 pub(super) fn admission_extras(admission: &Admission) -> log::Admission {
-    let RulesMet { approvals, flow, conditional, observed, findings, recording, data, encrypted_item } =
-        &admission.rules;
+    let RulesMet {
+        approvals,
+        flow,
+        conditional,
+        observed,
+        findings,
+        recording,
+        data,
+        encrypted_item,
+        provider_tools,
+    } = &admission.rules;
     log::Admission {
         quote: admission.quote.as_deref().map(Into::into),
         tags: admission.tags.clone(),
@@ -227,6 +237,7 @@ pub(super) fn admission_extras(admission: &Admission) -> log::Admission {
         recording: recording.as_deref().map(Into::into),
         data: data.as_deref().map(Into::into),
         encrypted_item: encrypted_item.clone(),
+        provider_tools: message_list::write(provider_tools),
         ..log::Admission::default()
     }
 }
@@ -270,6 +281,7 @@ pub(super) fn with_admission_extras(admission: Admission, wire: log::Admission) 
             observed: text_list("Admission.observed", &wire.observed)?,
             findings: message_list::read("Admission.findings", wire.findings)?,
             encrypted_item: wire.encrypted_item,
+            provider_tools: message_list::read("Admission.provider_tools", wire.provider_tools)?,
             recording: wire.recording.map(TryInto::try_into).transpose()?.map(Box::new),
             data: wire.data.map(TryInto::try_into).transpose()?.map(Box::new),
         },

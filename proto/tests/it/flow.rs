@@ -1,6 +1,6 @@
 //! The stored forms of flow rules and of the pins of prompts, which feature level 23 adds.
 
-use only1mcp_domain::activity::{Admission, Record, RulesMet};
+use only1mcp_domain::activity::{Admission, ItemKind, ProviderToolAccess, Record, RulesMet};
 use only1mcp_domain::command::Command;
 use only1mcp_domain::ids::CallId;
 use only1mcp_domain::model::{
@@ -78,6 +78,20 @@ fn admissions_keep_the_exposure_that_they_were_decided_on() {
         Record::Admission(Box::new(Admission { rules, ..g.admission() }))
     });
     let stored = golden("records.flow.v1.hex", &encode_records(&records));
+    assert_eq!(decode_records(&stored).unwrap(), records);
+}
+
+#[test]
+fn model_admissions_keep_their_provider_tools() {
+    let admission = generator().admission();
+    let access = ProviderToolAccess {
+        tool: "web_search".to_owned(),
+        grant: admission.grant.clone(),
+        role_path: admission.role_path.clone(),
+    };
+    let rules = RulesMet { provider_tools: vec![access], ..RulesMet::default() };
+    let records = [Record::Admission(Box::new(Admission { kind: ItemKind::Model, rules, ..admission }))];
+    let stored = golden("records.provider_tools.v1.hex", &encode_records(&records));
     assert_eq!(decode_records(&stored).unwrap(), records);
 }
 

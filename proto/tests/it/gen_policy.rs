@@ -57,6 +57,7 @@ impl Gen {
             recording: None,
             data: None,
             encrypted_item: None,
+            provider_tools: Vec::new(),
         };
         let records = vec![
             Record::Admission(Box::new(Admission { rules, ..g.admission() })),

@@ -30,6 +30,17 @@ pub const KEY_REFUSED_ACTION: &str = "admin.api_key.use";
 pub const KEY_RESUMED_ACTION: &str = "admin.api_key.resume";
 /// The action of the event for a key that is exposed by content of an earlier call.
 pub const KEY_EXPOSED_ACTION: &str = "admin.api_key.expose";
+/// The action of the event that admits or refuses a request to a model API.
+pub const MODEL_CALL_ACTION: &str = "models/call";
+/// The actions of the events that admit or refuse a call, as a pattern for audit filters.
+pub const CALL_ACTIONS: &str = "tools/call|prompts/get|resources/read|models/call";
+/// The detail of a model call's event that lists the types of its provider tools, separated by spaces.
+pub const PROVIDER_TOOLS_DETAIL: &str = "provider_tools";
+
+/// Whether `action` is one of [`CALL_ACTIONS`].
+pub fn is_call_action(action: &str) -> bool {
+    matches!(action, "tools/call" | "prompts/get" | "resources/read" | MODEL_CALL_ACTION)
+}
 
 /// A batch of activity records, identified by `(node, incarnation, sequence)`. `apply` accepts only the next sequence.
 #[derive(Clone, PartialEq, Debug)]
@@ -106,6 +117,8 @@ pub enum ItemKind {
     Administration,
     /// A revoked or decoy key that was presented. Nodes report only refusals of these. Feature level 23.
     ApiKey,
+    /// A model of a model provider. Feature level 32.
+    Model,
 }
 
 /// The authenticated caller and where the request came from.
@@ -178,6 +191,17 @@ pub struct RulesMet {
     pub data: Option<Box<DataAccess>>,
     /// The item as its event shows it, if a part of it is erasable text. Feature level 26.
     pub encrypted_item: Option<String>,
+    /// The tools that the provider may run for a model call. Feature level 32.
+    pub provider_tools: Vec<ProviderToolAccess>,
+}
+
+/// A provider tool of a model call, and the role path that allows it.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct ProviderToolAccess {
+    /// Its type, such as `web_search`.
+    pub tool: String,
+    pub grant: GrantId,
+    pub role_path: Vec<RoleId>,
 }
 
 impl Admission {

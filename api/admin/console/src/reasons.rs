@@ -91,6 +91,14 @@ fn refusal(reason: Reason) -> &'static str {
         }
         Reason::PurposeRequired => "The call states none of the purposes that its data is declared for.",
         Reason::TooManySubjects => "The call concerns more patients or customers than one event can list.",
+        Reason::ModelUnknown => "No provider declares this model for this API.",
+        Reason::ProviderToolNotAllowed => "The request enables a provider tool that the caller may not use.",
+        Reason::UnsupportedRequest => {
+            "The gateway cannot authorize or meter this path or mode of a model API."
+        }
+        Reason::ResponseUnknown => "The id of a stored response is invalid, or belongs to someone else.",
+        Reason::InvalidRequest => "The model request is malformed or ambiguous.",
+        Reason::RequestTooLarge => "The model request is too large.",
         Reason::MaskRequired => "The response must be masked, which only the gateway can do.",
     }
 }

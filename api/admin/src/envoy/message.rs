@@ -121,7 +121,7 @@ fn used<'a>(method: &str, params: &Members<'a>) -> Result<Option<RequestedItem<'
     };
     let (member, bytes_max) = match kind {
         ItemKind::Resource => ("uri", limits::RESOURCE_URI_BYTES_MAX),
-        ItemKind::Tool | ItemKind::Prompt | ItemKind::Administration | ItemKind::ApiKey => {
+        ItemKind::Tool | ItemKind::Prompt | ItemKind::Model | ItemKind::Administration | ItemKind::ApiKey => {
             ("name", limits::TOOL_NAME_BYTES_MAX)
         }
     };

@@ -132,7 +132,12 @@ impl Impact {
         }
         let asked = self.asked_roles.iter().filter(|(tools, _)| matches(tools));
         let asked: BTreeSet<&RoleId> = asked.flat_map(|(_, roles)| roles).collect();
-        let counts = |role: &Role| asked.contains(&role.id) || item.is_none_or(|item| names_item(role, item));
+        let counts = |role: &Role| {
+            asked.contains(&role.id)
+                || item.is_none_or(|item| {
+                    self.states.iter().any(|state| names_item(state, &self.tenant, role, item))
+                })
+        };
         let leads_to_item = |id: &RoleId| {
             self.states.iter().any(|state| with_inherited(state, home, [id]).into_values().any(counts))
         };
@@ -153,7 +158,8 @@ impl Impact {
     fn role_differs(&self, tenant: &TenantId, id: &RoleId, item: Option<&str>) -> bool {
         let [old, new] = self.states.each_ref().map(|state| {
             let role = role(state, tenant, id)?;
-            let permits = item.map(|item| names_item(role, item)).ok_or(&role.permissions);
+            let permits =
+                item.map(|item| names_item(state, &self.tenant, role, item)).ok_or(&role.permissions);
             Some((permits, &role.inherits_from, for_item(&role.constraints, item)))
         });
         old != new

@@ -2,6 +2,7 @@
 
 use std::net::IpAddr;
 
+use only1mcp_domain::activity::PROVIDER_TOOLS_DETAIL;
 use only1mcp_domain::agent::{AGENT_DETAIL, AgentId};
 use only1mcp_domain::audit::{AuditEvent, EventKind};
 use only1mcp_domain::decide::Reason;
@@ -47,8 +48,10 @@ pub(super) struct RecordedCall<'e> {
     /// `None` also if the key is no longer on record.
     pub(super) key: Option<ApiKeyId>,
     pub(super) item: &'e str,
-    /// False for a prompt or a resource.
+    /// False for a prompt, a resource or a model.
     pub(super) is_tool: bool,
+    /// Their types. Only admissions record them.
+    pub(super) provider_tools: Vec<String>,
     pub(super) project: Option<ProjectId>,
     /// `None` if it cannot be opened.
     pub(super) ip: Option<IpAddr>,
@@ -77,6 +80,10 @@ impl<'e> RecordedCall<'e> {
             key: key.filter(|id| state.api_keys.contains_key(id)),
             item: &event.resource.id,
             is_tool: event.resource.kind == "tool",
+            provider_tools: details(event, PROVIDER_TOOLS_DETAIL)
+                .flat_map(|types| types.split(' '))
+                .map(str::to_owned)
+                .collect(),
             project: details(event, "project").find_map(|project| ProjectId::new(project).ok()),
             ip: event.ip_address.or_else(|| sealed_address(event, state, personal)),
             outcome,
@@ -106,7 +113,7 @@ pub(super) fn is_admission(event: &AuditEvent) -> bool {
 }
 
 fn is_of_item(event: &AuditEvent) -> bool {
-    ["tool", "prompt", "resource"].contains(&event.resource.kind.as_str())
+    ["tool", "prompt", "resource", "model"].contains(&event.resource.kind.as_str())
 }
 
 pub(super) fn details<'e>(event: &'e AuditEvent, name: &'e str) -> impl Iterator<Item = &'e str> {

@@ -5,7 +5,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use only1mcp_domain::audit::AuditEvent;
-use only1mcp_domain::decide::{Action, CallContext, Context, Hints, Request, UnspecifiedContext};
+use only1mcp_domain::decide::{
+    Action, CallContext, Context, Hints, Request, UnspecifiedContext, provider_tool_item, split_item,
+};
 use only1mcp_domain::ids::{PrincipalId, TenantId};
 use only1mcp_proto::admin as pb;
 use pb::rehearse_policy_response::Part;
@@ -117,6 +119,12 @@ impl Replay {
         kept(&mut self.borne, key, |(caller, item)| self.impact.affects(caller, item.as_deref()))
     }
 
+    fn affects_items_of(&mut self, call: &RecordedCall<'_>) -> bool {
+        let (provider, _) = split_item(call.item).unwrap_or_default();
+        let mut tools = call.provider_tools.iter().map(|tool| provider_tool_item(provider, tool));
+        self.is_affected(call, Some(call.item)) || tools.any(|item| self.is_affected(call, Some(&item)))
+    }
+
     /// Returns the decision with what differs; `None` if it stays as it is.
     fn decide(&mut self, event: &AuditEvent, call: &RecordedCall<'_>) -> Option<pb::RehearsedDecision> {
         let hints = match call.is_tool {
@@ -147,23 +155,28 @@ impl Replay {
                 project: call.project.as_ref(),
                 server: None,
                 zones: &*zones,
-                call: CallContext { hints, unknown, agent: call.agent.as_ref(), ..CallContext::default() },
+                call: CallContext {
+                    hints,
+                    unknown,
+                    agent: call.agent.as_ref(),
+                    provider_tools: &call.provider_tools,
+                    ..CallContext::default()
+                },
             },
         });
         let [old, new] = self.views.each_ref().map(|view| view.policy.clone());
         let (today, changed) = (PartialDecision::of(&old, &as_today), PartialDecision::of(&new, &as_changed));
         let may_run = *changed.range().end() != Outcome::Deny;
         let content = (may_run && inspection_differs(&self.views, &as_changed)).then_some("content");
-        let lacking =
-            match compare(call.outcome, &today, &changed, || self.is_affected(call, Some(call.item))) {
-                Finding::Unchanged => BTreeSet::from([content?]),
-                Finding::Altered => BTreeSet::new(),
-                Finding::Undecidable => {
-                    let of_policy =
-                        today.lacking(&old, &as_today).into_iter().chain(changed.lacking(&new, &as_changed));
-                    of_policy.chain(content).collect()
-                }
-            };
+        let lacking = match compare(call.outcome, &today, &changed, || self.affects_items_of(call)) {
+            Finding::Unchanged => BTreeSet::from([content?]),
+            Finding::Altered => BTreeSet::new(),
+            Finding::Undecidable => {
+                let of_policy =
+                    today.lacking(&old, &as_today).into_iter().chain(changed.lacking(&new, &as_changed));
+                of_policy.chain(content).collect()
+            }
+        };
         Some(pb::RehearsedDecision {
             item: call.item.to_owned(),
             count: 1,

@@ -3,8 +3,9 @@
 use std::collections::BTreeMap;
 
 use imbl::OrdMap;
+use only1mcp_domain::decide::ItemClass;
 use only1mcp_domain::ids::{RoleId, TenantId};
-use only1mcp_domain::model::{BUILT_IN_ROLES, Permission, Role};
+use only1mcp_domain::model::{BUILT_IN_ROLES, Role};
 use only1mcp_domain::state::{State, Versioned};
 
 use crate::wire::{self, TextId};
@@ -42,9 +43,7 @@ pub(super) fn with_inherited<'s>(
 }
 
 /// Whether the role itself has a permission that is about calling the item.
-pub(super) fn names_item(role: &Role, item: &str) -> bool {
-    role.permissions.iter().any(|permission| match permission {
-        Permission::ToolExecute(pattern) => pattern.allows(item),
-        other => matches!(other, Permission::ToolAll | Permission::GlobalAdmin),
-    })
+pub(super) fn names_item(state: &State, tenant: &TenantId, role: &Role, item: &str) -> bool {
+    let class = ItemClass::of(state, tenant, item);
+    role.permissions.iter().any(|permission| class.is_allowed_by(permission, |pattern| pattern.allows(item)))
 }

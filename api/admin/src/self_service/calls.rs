@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use only1mcp_domain::activity::AuditReadKind;
+use only1mcp_domain::activity::{AuditReadKind, CALL_ACTIONS, is_call_action};
 use only1mcp_domain::audit::{AuditEvent, EventKind, EventOutcome};
 use only1mcp_domain::ids::CallId;
 use only1mcp_index::{Probe, Selector, Span};
@@ -19,7 +19,6 @@ use crate::page::{Cursor, filter_digest, page_size};
 
 /// Events that one page examines for calls, and again for their results. Skipped segments count too.
 const LOOKED_AT_MAX: usize = 10_000;
-const ACTIONS: &str = "tools/call|prompts/get|resources/read";
 const COMPLETION: &str = "call.complete";
 
 pub(crate) async fn list(
@@ -81,7 +80,7 @@ struct CallSearch<'a> {
 impl CallSearch<'_> {
     /// Reads `left` backwards until it has `size` calls, and returns the range that remains.
     async fn find_calls(&mut self, core: &Core, mut left: Span, size: usize) -> Result<Span, AdminError> {
-        let selector = Selector::tenants([&self.identity.tenant]).field("action", ACTIONS);
+        let selector = Selector::tenants([&self.identity.tenant]).field("action", CALL_ACTIONS);
         let selector = selector.actor_and_item(Some(self.identity.principal.as_str()), None, false);
         let selector = if self.refused_only { selector.field("outcome", "denied") } else { selector };
         let probe = Probe::from(selector).during(self.from_ms, u64::MAX);
@@ -137,7 +136,7 @@ impl CallSearch<'_> {
         matches!(event.kind, EventKind::AccessGranted | EventKind::AccessDenied)
             && event.tenant == *tenant
             && (event.actor.tenant.as_str(), event.actor.id.as_str()) == (tenant.as_str(), principal.as_str())
-            && ACTIONS.split('|').any(|action| action == event.action)
+            && is_call_action(&event.action)
             && self.via.as_ref().is_none_or(|via| *via == event.actor.via)
             && (!self.refused_only || event.outcome == EventOutcome::Denied)
     }

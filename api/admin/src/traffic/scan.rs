@@ -2,6 +2,7 @@
 
 use std::ops::Range;
 
+use only1mcp_domain::activity::is_call_action;
 use only1mcp_domain::audit::{AuditEvent, ChainedEvent, EventKind, EventOutcome};
 use only1mcp_domain::ids::{CallId, TenantId};
 use only1mcp_index::{Probe, Selector, Span};
@@ -14,7 +15,8 @@ use crate::audit_event::{decode_event_borrowed, decode_in_order};
 use crate::core::Core;
 use crate::error::AdminError;
 
-const CALL_ACTIONS: [&str; 3] = ["tools/call", "prompts/get", "resources/read"];
+/// The kinds of items that summaries list by name.
+const NAMED_KINDS: [&str; 2] = ["tool", "model"];
 
 /// The observations of consecutive events.
 #[derive(Default)]
@@ -96,12 +98,12 @@ impl TrailScan {
     ) -> Result<Option<Observation>, AdminError> {
         let number = |name| event.detail(name).and_then(|text| text.parse::<u64>().ok());
         let mut observation = Observation { at_ms: event.log_time.0, ..Observation::default() };
-        let is_call = CALL_ACTIONS.contains(&event.action);
+        let is_call = is_call_action(event.action);
         if is_call && event.kind == EventKind::AccessGranted {
             observation.counts = Counts { calls: 1, ..Counts::default() };
             observation.principal = principal(&event.tenant, event.actor.tenant, event.actor.id);
             event.resource.id.clone_into(&mut observation.item);
-            observation.is_tool = event.resource.kind == "tool";
+            observation.is_tool = NAMED_KINDS.contains(&event.resource.kind);
         } else if is_call && event.kind == EventKind::AccessDenied {
             observation.counts = Counts { refusals: number("count").unwrap_or(1), ..Counts::default() };
             observation.principal = principal(&event.tenant, event.actor.tenant, event.actor.id);
@@ -114,7 +116,8 @@ impl TrailScan {
                 event.reason.clone_into(&mut observation.reason);
                 if let Some(origin) = Box::pin(self.origin(core, chained.index.0, call)).await? {
                     observation.principal = principal(&event.tenant, &origin.caller_tenant, &origin.caller);
-                    (observation.item, observation.is_tool) = (origin.item, origin.item_kind == "tool");
+                    observation.is_tool = NAMED_KINDS.contains(&origin.item_kind.as_str());
+                    observation.item = origin.item;
                 }
             }
             self.admissions.forget(call);

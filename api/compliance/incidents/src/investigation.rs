@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use only1mcp_domain::activity::is_call_action;
 use only1mcp_domain::audit::{AuditEvent, EventKind, EventOutcome};
 use only1mcp_domain::data_access::{DataAccess, named_classes, unknown_classes};
 use only1mcp_domain::ids::CallId;
@@ -14,7 +15,6 @@ use crate::scope::{Scope, key_of};
 use crate::tally::{ClassTally, Tallies};
 use crate::timeline::Timeline;
 
-const CALL_ACTIONS: [&str; 3] = ["tools/call", "prompts/get", "resources/read"];
 const OUTCOME_ACTION: &str = "call.complete";
 const KEY_ACTIONS: [&str; 2] = ["api_key.create", "api_key.rotate"];
 
@@ -99,7 +99,7 @@ impl Investigation {
         // One event stands for a flood of refusals.
         let folded = event.detail("count").filter(|_| is_refusal).and_then(|count| count.parse::<u64>().ok());
         let count = folded.unwrap_or(1);
-        if is_own && CALL_ACTIONS.contains(&event.action.as_str()) {
+        if is_own && is_call_action(&event.action) {
             if is_refusal {
                 self.report.refusals += count;
                 self.items.of_refused(&event.resource.id).refusals += count;

@@ -89,7 +89,9 @@ pub(crate) fn key_of(event: &AuditEvent) -> &str {
 /// A refusal names only the item, which begins with its upstream.
 fn upstream_of(event: &AuditEvent) -> Option<&str> {
     event.detail("upstream").or_else(|| match event.resource.kind.as_str() {
-        "tool" | "prompt" | "resource" => split_item(&event.resource.id).map(|(upstream, _)| upstream),
+        "tool" | "prompt" | "resource" | "model" => {
+            split_item(&event.resource.id).map(|(upstream, _)| upstream)
+        }
         _ => None,
     })
 }

@@ -58,7 +58,7 @@ pub async fn usage_by_model<S: Source<Error: From<ChargebackError>>>(
 fn names(cost: &Cost) -> (String, String) {
     match cost.kind {
         _ if !cost.model.is_empty() => (cost.provider.clone(), cost.model.clone()),
-        ItemKind::Tool => (cost.upstream.to_string(), cost.item.clone()),
+        ItemKind::Tool | ItemKind::Model => (cost.upstream.to_string(), cost.item.clone()),
         kind => (cost.upstream.to_string(), request_type(kind).to_owned()),
     }
 }

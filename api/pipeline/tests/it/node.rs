@@ -10,6 +10,7 @@ use futures_util::future::BoxFuture;
 use only1mcp_checkers::CheckError;
 use only1mcp_domain::State;
 use only1mcp_domain::activity::ItemKind;
+use only1mcp_domain::data_access::{DataAccess, SubjectFinder};
 use only1mcp_domain::decide::{ActiveRule, Arguments, Decision, Denial, Evidence, Hints, Reason, RolePath};
 use only1mcp_domain::ids::*;
 use only1mcp_domain::inspection::Finding;
@@ -31,6 +32,12 @@ pub struct Node {
     pub rules: Vec<Arc<ActiveRule>>,
     pub masks: Vec<Arc<Mask>>,
     pub metering: Option<Metering>,
+    pub seal_mode: Option<SealMode>,
+    pub recorded_bytes_max: Option<usize>,
+    pub finder: Option<Arc<SubjectFinder>>,
+    pub state: Arc<State>,
+    /// Returns a checker's response to a request.
+    pub checker: Option<fn(&str) -> String>,
     pub log: Arc<Mutex<Vec<String>>>,
     pub completions: Arc<Mutex<Vec<CallCompletion>>>,
 }
@@ -171,7 +178,7 @@ impl AdmittedCall for OpenCall {
     fn sealed(&self) -> BoxFuture<'_, Result<Receipt, Refused>> {
         Box::pin(async {
             self.node.step("seal").await?;
-            let (call, mode) = (self.call(), SealMode::Sealed);
+            let (call, mode) = (self.call(), self.node.seal_mode.unwrap_or(SealMode::Sealed));
             Ok(Receipt { call, node: NodeId(1), epoch: 1, revision: Revision(1), mode, audit: None })
         })
     }
@@ -194,6 +201,23 @@ impl AdmittedCall for OpenCall {
 
     fn record_content(&self, part: CallPart, text: &str, _: bool) {
         self.node.log(format!("record {part:?} {text}"));
+    }
+
+    fn recorded_bytes_max(&self) -> Option<usize> {
+        self.node.recorded_bytes_max
+    }
+
+    fn record_result_start(&self, start: &str, bytes: u64, is_masked: bool) {
+        self.node.log(format!("record {start} of {bytes}, masked: {is_masked}"));
+    }
+
+    fn subject_finder(&self) -> Option<&Arc<SubjectFinder>> {
+        self.node.finder.as_ref()
+    }
+
+    fn record_subjects(&self, found: DataAccess, _: bool) -> bool {
+        self.node.log(format!("record {} subjects", found.subject_count()));
+        true
     }
 
     fn complete(&self, ending: CallCompletion) -> BoxFuture<'_, Result<(), Refused>> {
@@ -232,6 +256,7 @@ impl CallPolicy for Node {
             conditional: Vec::new(),
             flow: Default::default(),
             observed: Vec::new(),
+            provider_tools: Vec::new(),
             inspection_rules: self.rules.clone(),
         })
     }
@@ -309,7 +334,7 @@ impl Host for Node {
     }
 
     fn state(&self) -> Arc<State> {
-        Arc::default()
+        self.state.clone()
     }
 
     fn upstreams(&self, _: &TenantId) -> Vec<Arc<Upstream>> {
@@ -324,7 +349,8 @@ impl Host for Node {
 }
 
 impl CheckerTransport for Node {
-    async fn send(&self, _: &Checker, _: http::Request<String>) -> Result<Bytes, CheckError> {
-        Err(CheckError::Unknown)
+    async fn send(&self, _: &Checker, request: http::Request<String>) -> Result<Bytes, CheckError> {
+        self.log(format!("checker gets {}", request.body()));
+        self.checker.map(|respond| respond(request.body()).into()).ok_or(CheckError::Unknown)
     }
 }

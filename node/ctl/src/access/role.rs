@@ -59,7 +59,7 @@ pub(crate) struct SetArgs {
     /// A free-text description.
     #[arg(long, default_value = "")]
     description: String,
-    /// Permission, such as ServerView, ToolAll, or ToolExecute(github__*). May be repeated.
+    /// Permission, such as ServerView, ToolAll, ToolExecute(github__*), or ModelUse(openai__*). May be repeated.
     #[arg(long)]
     permission: Vec<String>,
     /// A role whose permissions and conditions are inherited. May be repeated.

@@ -4,6 +4,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, bail, ensure};
 use clap::{ArgGroup, Args};
+use only1mcp_domain::activity::CALL_ACTIONS;
 use only1mcp_domain::hash::Sha3;
 use only1mcp_proto::admin as pb;
 use serde_json::{Value, json};
@@ -49,7 +50,7 @@ pub(crate) async fn run(session: &Session, args: CheckArgs) -> anyhow::Result<()
             )
         })
     };
-    let admission_index = index_of("admission", "tools/call|prompts/get|resources/read").await?;
+    let admission_index = index_of("admission", CALL_ACTIONS).await?;
     let completion_index =
         if args.result.is_some() { index_of("completion", "call.complete").await? } else { 0 };
     let request =

@@ -17,7 +17,7 @@ use super::reasons::{NOT_STORED, encrypt};
 fn is_free_text(kind: ItemKind, item: &str) -> bool {
     match kind {
         ItemKind::Resource => true,
-        ItemKind::Tool | ItemKind::Prompt => is_free_name(item),
+        ItemKind::Tool | ItemKind::Prompt | ItemKind::Model => is_free_name(item),
         ItemKind::Administration | ItemKind::ApiKey => false,
     }
 }
@@ -28,6 +28,7 @@ fn is_invented(state: &State, refusal: &Refusal) -> bool {
     let kind = match refusal.kind {
         ItemKind::Tool => PinKind::Tool,
         ItemKind::Prompt => PinKind::Prompt,
+        ItemKind::Model => return !is_declared_model(state, refusal) && !refusal.item.is_empty(),
         ItemKind::Resource | ItemKind::Administration | ItemKind::ApiKey => return false,
     };
     let is_unknown = |(upstream, name): (&str, &str)| {
@@ -44,6 +45,13 @@ fn is_invented(state: &State, refusal: &Refusal) -> bool {
     state.feature_level() >= limits::FEATURE_LEVEL_SUCCESSION
         && refusal.reason != Reason::DecoyTool
         && split_item(&refusal.item).is_some_and(is_unknown)
+}
+
+fn is_declared_model(state: &State, refusal: &Refusal) -> bool {
+    split_item(&refusal.item).is_some_and(|(upstream, name)| {
+        let upstream = UpstreamId::new(upstream).ok().and_then(|id| upstream_in(state, &refusal.tenant, &id));
+        upstream.is_some_and(|upstream| upstream.declared_model(name).is_some())
+    })
 }
 
 fn has_key(state: &State, tenant: &TenantId, principal: &PrincipalId) -> bool {

@@ -91,7 +91,9 @@ pub fn json_rpc_numbers() -> BTreeSet<String> {
 fn every_permission_and_built_in_role_is_documented() {
     let page = Page::read("deploy/manual/guides/access-control.md");
     let plain = Permission::PLAIN.iter().map(|permission| permission.name().to_owned());
-    let patterned = ["ToolExecute(PATTERN)", "ToolView(PATTERN)"].map(str::to_owned);
+    let patterned =
+        ["ToolExecute(PATTERN)", "ToolView(PATTERN)", "ModelUse(PATTERN)", "ProviderToolUse(PATTERN)"]
+            .map(str::to_owned);
     assert_documented(&page, "permission", &plain.chain(patterned).collect());
     assert_documented(&page, "role", &BUILT_IN_ROLES.map(str::to_owned).into());
 }

@@ -161,6 +161,11 @@ fn check(batch: &Batch, level: u32, now: TimestampMs) -> Check {
             list_of("conditional", admission.rules.conditional.len(), limits::RULES_OF_CALL_MAX)?;
             list_of("observed", admission.rules.observed.len(), limits::RULES_OF_CALL_MAX)?;
             list_of("findings", admission.rules.findings.len(), limits::FINDINGS_MAX)?;
+            list_of("provider_tools", admission.rules.provider_tools.len(), limits::PROVIDER_TOOLS_MAX)?;
+            for access in &admission.rules.provider_tools {
+                ensure(access.tool.len() <= limits::PROVIDER_TOOL_BYTES_MAX, "tool", "is too long")?;
+                list_of("role_path", access.role_path.len(), limits::ROLE_DEPTH_MAX)?;
+            }
             data_event::check(admission.rules.data.as_deref())?;
             list_of("tags", admission.tags.len(), limits::COST_TAGS_MAX)?;
             let owner = admission.owner.iter().flat_map(|owner| [&owner.cost_center, &owner.team]);

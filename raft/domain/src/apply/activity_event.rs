@@ -4,7 +4,8 @@ use std::borrow::Cow;
 
 use crate::activity::{
     Admission, AuditRead, AuditReadKind, CallOutcome, Caller, Completion, ItemKind, KEY_EXPOSED_ACTION,
-    KEY_REFUSED_ACTION, NoticeKind, Refusal, RulesMet, SessionEvent, Unauthenticated, trail,
+    KEY_REFUSED_ACTION, MODEL_CALL_ACTION, NoticeKind, PROVIDER_TOOLS_DETAIL, Refusal, RulesMet,
+    SessionEvent, Unauthenticated, trail,
 };
 use crate::agent::AGENT_DETAIL;
 use crate::apply::audit::cut;
@@ -67,7 +68,12 @@ pub(super) fn admission<'a>(
         call_detail("upstream", admission.upstream.as_str()),
     ]);
     details.extend(agent_detail(change, &admission.caller).map(owned));
-    let RulesMet { approvals, observed, .. } = &admission.rules;
+    let RulesMet { approvals, observed, provider_tools, .. } = &admission.rules;
+    if !provider_tools.is_empty() {
+        // Not truncated, so that long names cannot hide a tool.
+        let types: Vec<&str> = provider_tools.iter().map(|access| access.tool.as_str()).collect();
+        details.push((PROVIDER_TOOLS_DETAIL.into(), types.join(" ").into()));
+    }
     details.extend(joined("approval", approvals).map(owned));
     details.extend(joined("would_refuse", observed).map(owned));
     details.extend(flow_details(change, admission).into_iter().map(owned));
@@ -485,6 +491,7 @@ fn action<'a, T: EventText<'a>>(kind: ItemKind, name: &str) -> T {
         ItemKind::Tool => "tools/call".into(),
         ItemKind::Prompt => "prompts/get".into(),
         ItemKind::Resource => "resources/read".into(),
+        ItemKind::Model => MODEL_CALL_ACTION.into(),
         ItemKind::Administration => format!("admin.{}", rpc(name).0).into(),
         ItemKind::ApiKey => KEY_REFUSED_ACTION.into(),
     }
@@ -495,6 +502,7 @@ fn item<'a, T: EventText<'a>>(kind: ItemKind, name: &'a str) -> EventResource<T>
         ItemKind::Tool => ("tool", name),
         ItemKind::Prompt => ("prompt", name),
         ItemKind::Resource => ("resource", name),
+        ItemKind::Model => ("model", name),
         ItemKind::Administration => ("rpc", rpc(name).0),
         ItemKind::ApiKey => ("api_key", name),
     };

@@ -7,8 +7,9 @@ use crate::activity::{Admission, AuditRead, AuditReadKind};
 use crate::apply::authority::{Required, required, required_for_change};
 use crate::apply::change::Change;
 use crate::apply::holdings::{grants, reachable_roles, role};
-use crate::apply::recheck::executes;
+use crate::apply::recheck::{executes, provider_tool_uses};
 use crate::command::{Command, Entry, Via};
+use crate::decide::ItemClass;
 use crate::ids::{GrantId, PrincipalId, TenantId};
 use crate::limits;
 use crate::model::{Grant, GrantActivity, GrantActivityRow, GrantUsage, Permission};
@@ -58,25 +59,31 @@ pub(super) fn permissions_of<'s>(state: &'s State, grant: &Grant) -> BTreeSet<&'
 /// FNV-1a of the permission's name and pattern. Persisted.
 fn fingerprint(permission: &Permission) -> u64 {
     let pattern = match permission {
-        Permission::ToolExecute(glob) => glob.as_str(),
+        Permission::ToolExecute(glob) | Permission::ModelUse(glob) | Permission::ProviderToolUse(glob) => {
+            glob.as_str()
+        }
         _ => "",
     };
     let bytes = permission.name().bytes().chain(pattern.bytes());
     bytes.fold(0xcbf2_9ce4_8422_2325, |hash, byte| (hash ^ u64::from(byte)).wrapping_mul(0x0100_0000_01b3))
 }
 
-/// Runs for every admitted call, and allocates nothing unless it writes. Only the first permission that covers the call
-/// counts, so one that is redundant shows as unused.
+/// Runs for every admitted call. Without provider tools it allocates nothing unless it writes. Only the first permission
+/// that covers the call counts, so one that is redundant shows as unused.
 pub(super) fn record_call(change: &mut Change<'_>, admission: &Admission) {
+    record_use(change, admission, ItemClass::of_call(admission.kind));
+    provider_tool_uses(admission).for_each(|tool| record_use(change, &tool, ItemClass::ProviderTool));
+}
+
+fn record_use(change: &mut Change<'_>, admission: &Admission, class: ItemClass) {
     let (state, tenant) = (&*change.state, &admission.caller.tenant);
     if state.grant_activity.since.is_none() {
         return;
     }
     let key = (tenant.clone(), admission.grant.clone());
     let deciding = admission.role_path.last().and_then(|id| role(state, tenant, id));
-    let is_cross_tenant = *tenant != admission.tenant;
     let mut held = deciding.into_iter().flat_map(|role| &role.permissions);
-    let used = held.find(|permission| executes(state, permission, &admission.item, is_cross_tenant));
+    let used = held.find(|permission| executes(state, permission, admission, class));
     if let Some(activity) = after_use(state, &key, used.into_iter()) {
         put(change, key, activity);
     }

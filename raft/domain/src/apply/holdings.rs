@@ -83,6 +83,7 @@ impl Holdings {
             }
             Permission::CostViewOwn => self.has(&Permission::CostView),
             Permission::ToolExecute(_) | Permission::ToolAll => self.has_every_tool(),
+            Permission::ModelUse(_) | Permission::ProviderToolUse(_) => self.has_wider(permission),
             Permission::ToolView(glob) => {
                 let execute = Permission::ToolExecute(glob.clone());
                 any(&[Permission::GlobalRead, execute])
@@ -95,9 +96,12 @@ impl Holdings {
 
     /// Whether `permission` is for a part of what a held pattern of the form `prefix*` matches.
     pub(super) fn has_wider(&self, permission: &Permission) -> bool {
-        use Permission::{ToolExecute, ToolView};
+        use Permission::{ModelUse, ProviderToolUse, ToolExecute, ToolView};
         self.0.iter().any(|held| match (held, permission) {
-            (ToolExecute(wide), ToolExecute(part) | ToolView(part)) | (ToolView(wide), ToolView(part)) => {
+            (ToolExecute(wide), ToolExecute(part) | ToolView(part))
+            | (ToolView(wide), ToolView(part))
+            | (ModelUse(wide), ModelUse(part))
+            | (ProviderToolUse(wide), ProviderToolUse(part)) => {
                 let prefix = wide.as_str().strip_suffix('*').filter(|prefix| !prefix.contains('*'));
                 prefix.is_some_and(|prefix| part.as_str().starts_with(prefix))
             }

@@ -10,10 +10,10 @@ use std::collections::BTreeSet;
 
 use crate::activity::{Admission, Caller};
 use crate::apply::holdings::{grants, is_built_in, is_past, reachable_roles, role};
-use crate::decide::{CallDestination, Matching, split_item, upstream_in};
+use crate::decide::{CallDestination, ItemClass, Matching, provider_tool_item, split_item, upstream_in};
 use crate::ids::{GrantId, ProjectId, RoleId, RuleId, TenantId};
 use crate::lookup::{of_tenant, records_of_tenant};
-use crate::model::{CallConditions, Constraints, DenySubject, Grant, Permission, Role};
+use crate::model::{CallConditions, Constraints, DenySubject, Grant, Permission, Role, Upstream};
 use crate::standing::CallerId;
 use crate::state::State;
 
@@ -21,12 +21,27 @@ use crate::state::State;
 pub(super) fn stands(state: &State, admission: &Admission) -> bool {
     admission.revision == state.policy_revision
         || (tenant_stands(state, admission)
-            && identity_stands(state, &admission.caller, &admission.item)
-            && path_stands(state, admission)
-            && item_stands(state, admission)
-            && labels_stand(state, admission)
-            && Conditions::of(state, admission).hold_on_path()
-            && rules_allow(state, admission))
+            && use_stands(state, admission, ItemClass::of_call(admission.kind))
+            && provider_tool_uses(admission).all(|tool| use_stands(state, &tool, ItemClass::ProviderTool)))
+}
+
+/// Returns each provider tool of a model call as if it had been admitted by itself.
+pub(super) fn provider_tool_uses(admission: &Admission) -> impl Iterator<Item = Admission> {
+    admission.rules.provider_tools.iter().map(move |access| Admission {
+        item: provider_tool_item(admission.upstream.as_str(), &access.tool),
+        grant: access.grant.clone(),
+        role_path: access.role_path.clone(),
+        ..admission.clone()
+    })
+}
+
+fn use_stands(state: &State, admission: &Admission, class: ItemClass) -> bool {
+    identity_stands(state, &admission.caller, &admission.item, class)
+        && path_stands(state, admission, class)
+        && item_stands(state, admission, class)
+        && labels_stand(state, admission)
+        && Conditions::of(state, admission).hold_on_path()
+        && rules_allow(state, admission)
 }
 
 /// Whether the call is made in another tenant than the caller's, as only operators may.
@@ -46,27 +61,30 @@ fn tenant_allows(state: &State, tenant: &TenantId, caller: &Caller) -> bool {
         && record.is_some_and(|tenant| project_allowed(&tenant.constraints, caller.project.as_ref()))
 }
 
-fn identity_stands(state: &State, caller: &Caller, item: &str) -> bool {
+fn identity_stands(state: &State, caller: &Caller, item: &str, class: ItemClass) -> bool {
     let (tenant, principal, key) = (&caller.tenant, &caller.principal, caller.key.as_ref());
     let record = state.principals.get(&(tenant.clone(), principal.clone())).map(|record| &record.value);
     let has_project = |project| record.is_some_and(|principal| principal.projects.contains(project));
     state.check_caller(CallerId { tenant, principal, key }, state.log_time).is_ok()
         && tenant_allows(state, tenant, caller)
         && caller.project.as_ref().is_none_or(has_project)
-        && key.is_none_or(|_| key_covers(state, caller, item))
+        && key.is_none_or(|_| key_covers(state, caller, item, class))
 }
 
-fn key_covers(state: &State, caller: &Caller, item: &str) -> bool {
+fn key_covers(state: &State, caller: &Caller, item: &str, class: ItemClass) -> bool {
     let key = caller.key.as_ref().and_then(|id| state.api_keys.get(id)).map(|record| &record.value);
     key.is_some_and(|key| {
-        let tool =
-            key.tools.is_empty() || key.tools.iter().any(|glob| Matching::of(state).allows(glob, item));
+        let tool = key.tools.is_empty()
+            || key
+                .tools
+                .iter()
+                .any(|glob| class.accepts_scope(glob) && Matching::of(state).allows(glob, item));
         tool && in_scope(&key.projects, caller.project.as_ref())
     })
 }
 
 /// Whether the deciding grant and every role of its path still exist and still cover the call.
-fn path_stands(state: &State, admission: &Admission) -> bool {
+fn path_stands(state: &State, admission: &Admission, class: ItemClass) -> bool {
     let Caller { tenant, principal, project, .. } = &admission.caller;
     let grant = state.grants.get(&(tenant.clone(), admission.grant.clone())).map(|record| &record.value);
     let grant_stands = grant.is_some_and(|grant| {
@@ -81,20 +99,21 @@ fn path_stands(state: &State, admission: &Admission) -> bool {
         .iter()
         .zip(admission.role_path.iter().skip(1))
         .all(|(role, next)| role.inherits_from.contains(next));
-    let covers = |permission| executes(state, permission, &admission.item, is_cross_tenant(admission));
+    let covers = |permission| executes(state, permission, admission, class);
     grant_stands
         && linked
         && roles.iter().all(|role| project_allowed(&role.constraints, project.as_ref()))
         && roles.last().is_some_and(|last| last.permissions.iter().any(covers))
 }
 
-pub(super) fn executes(state: &State, permission: &Permission, item: &str, cross_tenant: bool) -> bool {
-    match permission {
-        Permission::GlobalAdmin => true,
-        Permission::ToolAll => !cross_tenant,
-        Permission::ToolExecute(glob) => !cross_tenant && Matching::of(state).allows(glob, item),
-        _ => false,
-    }
+pub(super) fn executes(
+    state: &State,
+    permission: &Permission,
+    admission: &Admission,
+    class: ItemClass,
+) -> bool {
+    class.is_allowed_by(permission, |glob| Matching::of(state).allows(glob, &admission.item))
+        && (*permission == Permission::GlobalAdmin || !is_cross_tenant(admission))
 }
 
 fn grant_allows(grant: &Grant, project: Option<&ProjectId>) -> bool {
@@ -180,10 +199,17 @@ impl<'s> Conditions<'s> {
     }
 }
 
-fn item_stands(state: &State, admission: &Admission) -> bool {
+fn item_stands(state: &State, admission: &Admission, class: ItemClass) -> bool {
     let upstream = upstream_in(state, &admission.tenant, &admission.upstream);
     let own_name = split_item(&admission.item).map_or(admission.item.as_str(), |(_, name)| name);
-    upstream.is_some_and(|up| up.enabled && !up.disabled_tools.iter().any(|tool| tool == own_name))
+    let has_item = |upstream: &Upstream| match class {
+        ItemClass::Mcp => !upstream.is_model_provider(),
+        ItemClass::Model => upstream.declared_model(own_name).is_some(),
+        ItemClass::ProviderTool => upstream.is_model_provider(),
+    };
+    upstream.is_some_and(|up| {
+        up.enabled && has_item(up) && !up.disabled_tools.iter().any(|tool| tool == own_name)
+    })
 }
 
 /// Whether the item has no label that the admitting node did not know of. INVARIANT: P9

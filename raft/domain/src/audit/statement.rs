@@ -79,7 +79,7 @@ impl Proposed {
 
 /// The actions of events that nodes report and no command proposes. Of these only [`FOLLOWING`] are signed. An entry
 /// that ends with a dot represents all actions that begin with it, except those in [`SIGNED`].
-const REPORTED: [&str; 24] = [
+const REPORTED: [&str; 25] = [
     "admin.",
     "audit.export",
     "audit.query",
@@ -92,6 +92,7 @@ const REPORTED: [&str; 24] = [
     "cost.export",
     "cost.report",
     "ledger.broken",
+    "models/call",
     "node.alarm",
     "node.keys",
     "node.lost",

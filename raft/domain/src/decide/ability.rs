@@ -120,7 +120,7 @@ fn conditions(policy: &CompiledPolicy, state: &State, strict: &Request<'_>) -> O
         hoped,
         feared,
     };
-    let wanted = HashedAction::new(strict.action);
+    let wanted = HashedAction::new(strict.action, named.offered.class);
     let paths = open.caller.paths(wanted, &open.hoped);
     let paths = paths.filter(|path| path.permission.is_some() && path.failures.is_empty());
     let mut found = one_of(paths.map(|path| open.unmet(&path.proof())).collect());

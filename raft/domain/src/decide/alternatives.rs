@@ -11,7 +11,7 @@ impl CompiledPolicy {
         let named = self.named_by(request);
         let facts = named.facts(request);
         let Ok(caller) = named.identify(request, &facts) else { return Vec::new() };
-        let others = caller.paths(HashedAction::new(request.action), &facts);
+        let others = caller.paths(HashedAction::new(request.action, named.offered.class), &facts);
         let others = others.filter(|other| other.failures.is_empty() && other.proof() != first.path);
         let mut others: Vec<_> = others
             .filter_map(|other| {

@@ -22,7 +22,7 @@ pub fn failed_clause(
 ) -> Option<String> {
     let named = match denial.reason {
         Reason::NoPermission => {
-            Some(format!("no grant leads to a role with {}", needed_permission(request.action)))
+            Some(format!("no grant leads to a role with {}", needed_permission(state, request)))
         }
         _ if denial.rule.is_some() => rule_text(state, request, denial),
         // Nothing is disclosed about a tenant that the caller cannot reach.

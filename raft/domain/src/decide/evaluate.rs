@@ -12,11 +12,12 @@
 //!    For administration by operators only the conditions of `system` count, so that they can help a tenant that locked
 //!    itself out;
 //! 7. explicit denies, lowest rule id first;
-//! 8. the item's upstream: known, enabled, the item not disabled, its URI not ambiguous;
+//! 8. the item's upstream: known, enabled, the item not disabled, a model declared, its URI not ambiguous;
 //! 9. role paths. If none allows, the path that is nearest to allowing gives its hardest failure, in the order of
 //!    `Failures::REASONS`. If none covers the action the reason is `NoPermission`, or `CrossTenant` in another tenant;
 //! 10. tool restrictions, lowest rule id first;
-//! 11. for calls: restrictions that ask for an approval which the call lacks, lowest rule id first.
+//! 11. for calls: restrictions that ask for an approval which the call lacks, lowest rule id first;
+//! 12. for model calls: all of these steps for each provider tool (`provider_tools.rs`).
 //!
 //! Steps 7, 10 and 11 are in `tool_rules.rs`, conditions on calls in `calls.rs`.
 
@@ -30,7 +31,9 @@ use crate::decide::resolved_request::RequestRecords;
 use crate::decide::roles::InheritancePath;
 use crate::decide::tenant::{CompiledGrant, CompiledPrincipal, CompiledTenant};
 use crate::decide::uri::ambiguity;
-use crate::decide::{Action, CompiledPolicy, Decision, Denial, Evidence, Reason, Request, RolePath};
+use crate::decide::{
+    Action, CompiledPolicy, Decision, Denial, Evidence, ItemClass, Reason, Request, RolePath,
+};
 use crate::ids::{ProjectId, RuleId};
 use crate::model::{ApiKey, InspectionRule, Permission};
 use crate::standing;
@@ -107,7 +110,7 @@ impl CompiledPolicy {
     fn judge(&self, named: RequestRecords<'_>, request: &Request<'_>) -> Result<Evidence, DenialDetail> {
         let facts = named.facts(request);
         let caller = named.identify(request, &facts)?;
-        let wanted = HashedAction::new(request.action);
+        let wanted = HashedAction::new(request.action, named.offered.class);
         let item = wanted.item();
         caller.check_tenant_conditions(item.is_some(), &facts)?;
         if let Some(item) = item {
@@ -122,8 +125,8 @@ impl CompiledPolicy {
         }
         let chosen = caller.choose_path(wanted, &facts)?;
         let passed = item.map(|item| caller.pass_restrictions(item, &facts)).transpose()?.unwrap_or_default();
-        let called = item.filter(|_| matches!(wanted, HashedAction::Execute(_)));
-        Ok(Evidence {
+        let called = item.filter(|_| matches!(wanted, HashedAction::Execute(..)));
+        let evidence = Evidence {
             path: chosen.proof,
             permission: chosen.permission,
             revision: self.revision(),
@@ -136,7 +139,13 @@ impl CompiledPolicy {
             conditional: passed.conditional,
             flow: facts.target.as_ref().map(|target| target.flow).unwrap_or_default(),
             observed: called.map(|item| caller.observed(request, item, &facts)).unwrap_or_default(),
-        })
+            provider_tools: Vec::new(),
+        };
+        if request.context.call.provider_tools.is_empty() {
+            Ok(evidence)
+        } else {
+            self.pass_provider_tools(request, evidence)
+        }
     }
 }
 
@@ -145,6 +154,7 @@ impl<'p> RequestRecords<'p> {
     pub(super) fn facts<'r>(&self, request: &Request<'r>) -> Facts<'r> {
         let mut facts = Facts::new(&request.context);
         facts.mfa |= self.key.is_some_and(ApiKey::shows_second_factor);
+        facts.call.hints = self.offered.class.hints().or(facts.call.hints);
         facts.login_agent = self.key.and_then(ApiKey::agent).cloned();
         let of_project = |id: &ProjectId| self.home.and_then(|home| home.projects.get(id.as_str())).copied();
         // A project that is not known may be any of the principal's.
@@ -183,7 +193,7 @@ impl<'p> RequestRecords<'p> {
         standing::check_principal(Some(principal.enabled))?;
         let key = request.caller().check_key(facts.now, |_| self.key)?;
         if let Some(key) = key {
-            check_scope(key, request, facts)?;
+            check_scope(key, request, self.offered.class, facts)?;
         }
         if facts.project.is_some() && !names_one(&principal.projects, facts.project) {
             return Err(Reason::ProjectNotAllowed.into());
@@ -192,12 +202,20 @@ impl<'p> RequestRecords<'p> {
     }
 }
 
-fn check_scope(key: &ApiKey, request: &Request<'_>, facts: &Facts<'_>) -> Result<(), Reason> {
+fn check_scope(
+    key: &ApiKey,
+    request: &Request<'_>,
+    class: ItemClass,
+    facts: &Facts<'_>,
+) -> Result<(), Reason> {
     let project = key.projects.is_empty()
         || (facts.call.unknown.project && facts.call.lenient)
         || facts.project.is_some_and(|p| key.projects.contains(p));
     let tool = key.tools.is_empty()
-        || request.action.item().is_some_and(|item| key.tools.iter().any(|glob| glob.allows(item)));
+        || request
+            .action
+            .item()
+            .is_some_and(|item| key.tools.iter().any(|glob| class.accepts_scope(glob) && glob.allows(item)));
     let administers = key.self_service.is_some() && matches!(request.action, Action::Administer(_));
     if project && tool && !administers { Ok(()) } else { Err(Reason::KeyScope) }
 }
@@ -277,7 +295,7 @@ impl<'p> IdentifiedCaller<'p> {
     ) -> impl Iterator<Item = PathOutcome<'p>> {
         let demanded = self.demanded_factor(wanted, facts);
         let (principal, known) =
-            (self.principal, self.executing.filter(|_| matches!(wanted, HashedAction::Execute(_))));
+            (self.principal, self.executing.filter(|_| matches!(wanted, HashedAction::Execute(..))));
         let mut kept = known.unwrap_or_default().iter().filter_map(|candidate| candidate.of(principal));
         let mut searched = known.is_none().then(|| principal.covering_paths(wanted, self.cross_tenant));
         let candidates = std::iter::from_fn(move || match &mut searched {

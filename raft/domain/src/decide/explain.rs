@@ -39,7 +39,8 @@ pub fn explain(policy: &CompiledPolicy, state: &State, request: &Request<'_>) ->
     let named = policy.named_by(request);
     let facts = named.facts(request);
     let caller = named.identify(request, &facts).ok();
-    let paths = caller.map(|caller| reports(&caller, request, &facts)).unwrap_or_default();
+    let wanted = HashedAction::new(request.action, named.offered.class);
+    let paths = caller.map(|caller| reports(&caller, wanted, &facts)).unwrap_or_default();
     Explanation {
         summary: summary(request, &decision),
         remedies: match &decision {
@@ -51,8 +52,7 @@ pub fn explain(policy: &CompiledPolicy, state: &State, request: &Request<'_>) ->
     }
 }
 
-fn reports(caller: &IdentifiedCaller<'_>, request: &Request<'_>, facts: &Facts<'_>) -> Vec<PathReport> {
-    let wanted = HashedAction::new(request.action);
+fn reports(caller: &IdentifiedCaller<'_>, wanted: HashedAction<'_>, facts: &Facts<'_>) -> Vec<PathReport> {
     let demanded = caller.demanded_factor(wanted, facts);
     let mut considered: Vec<PathOutcome<'_>> = Vec::new();
     for grant in caller.grants() {

@@ -1,11 +1,11 @@
-//! Items (tools, prompts, resources) by exposed name, and the upstreams behind them as one tenant sees them.
+//! Items (tools, prompts, resources, models) by exposed name, and the upstreams behind them as one tenant sees them.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use crate::decide::index::Index;
 use crate::decide::uri::Resource;
-use crate::decide::{CompiledPolicy, Reason};
+use crate::decide::{CompiledPolicy, ItemClass, Reason};
 use crate::ids::{RecordId, TenantId, UpstreamId};
 use crate::model::{Environment, Tenant, Upstream, VirtualServer};
 use crate::state::State;
@@ -26,6 +26,7 @@ struct CompiledUpstream {
     record: Arc<Upstream>,
     /// Of the record, which a decision need not read.
     enabled: bool,
+    is_model_provider: bool,
     environment: Environment,
     disabled_tools: Index<String, ()>,
 }
@@ -46,6 +47,8 @@ impl CompiledUpstream {
 #[derive(Clone, Debug, Default)]
 pub(super) struct Upstreams {
     own: Index<UpstreamId, CompiledUpstream>,
+    /// The model providers among `own`, by id.
+    providers: Vec<Arc<Upstream>>,
     /// `None`: all.
     shared: Option<Index<UpstreamId, ()>>,
 }
@@ -55,12 +58,16 @@ impl Upstreams {
         let compiled = |upstream: &Upstream| CompiledUpstream {
             record: Arc::new(upstream.clone()),
             enabled: upstream.enabled,
+            is_model_provider: upstream.is_model_provider(),
             environment: upstream.environment,
             disabled_tools: Index::new(upstream.disabled_tools.iter().map(|tool| (tool.clone(), ()))),
         };
         let shared = tenant.shared_upstreams.as_ref();
+        let own: Vec<CompiledUpstream> = own.map(compiled).collect();
+        let records = own.iter().map(|upstream| &upstream.record);
         Self {
-            own: Index::new(own.map(|upstream| (upstream.id.clone(), compiled(upstream)))),
+            providers: records.filter(|record| record.is_model_provider()).cloned().collect(),
+            own: Index::new(own.into_iter().map(|upstream| (upstream.record.id.clone(), upstream))),
             shared: shared.map(|ids| Index::new(ids.iter().map(|id| (id.clone(), ())))),
         }
     }
@@ -81,12 +88,16 @@ impl Upstreams {
         let Some(upstream) = self.find(shared, id) else {
             return ItemAvailability::without_upstream(Err(Reason::UpstreamUnknown));
         };
+        let class = if upstream.is_model_provider { ItemClass::at_provider(name) } else { ItemClass::Mcp };
         let usable = match upstream.enabled {
             false => Err(Reason::UpstreamDisabled),
             true if upstream.disables(item, name) => Err(Reason::ToolDisabled),
+            true if class == ItemClass::Model && upstream.record.declared_model(name).is_none() => {
+                Err(Reason::ModelUnknown)
+            }
             true => Ok(()),
         };
-        ItemAvailability { usable, environment: upstream.environment }
+        ItemAvailability { usable, class, environment: upstream.environment }
     }
 }
 
@@ -95,19 +106,20 @@ impl Upstreams {
 pub(super) struct ItemAvailability {
     /// The upstream exists and is enabled, and the item is not disabled.
     pub(super) usable: Result<(), Reason>,
+    pub(super) class: ItemClass,
     pub(super) environment: Environment,
 }
 
 impl ItemAvailability {
     pub(super) fn without_upstream(usable: Result<(), Reason>) -> Self {
-        Self { usable, environment: Environment::Production }
+        Self { usable, class: ItemClass::Mcp, environment: Environment::Production }
     }
 }
 
 impl CompiledPolicy {
     /// Checks whether `item` can be called from `tenant` by anybody: its upstream exists and is enabled, and the item
     /// is not disabled. An item without an upstream's prefix passes.
-    /// Errors: `TenantUnknown`, `UpstreamUnknown`, `UpstreamDisabled`, `ToolDisabled`.
+    /// Errors: `TenantUnknown`, `UpstreamUnknown`, `UpstreamDisabled`, `ToolDisabled`, `ModelUnknown`.
     pub fn check_item(&self, tenant: &TenantId, item: &str) -> Result<(), Reason> {
         let upstreams = &self.tenant(tenant).ok_or(Reason::TenantUnknown)?.upstreams;
         upstreams.offer(self.shared_upstreams(), item).usable
@@ -127,6 +139,19 @@ impl CompiledPolicy {
         let by_id: BTreeMap<&UpstreamId, &Arc<Upstream>> =
             visible.chain(own.own.iter()).map(|(id, upstream)| (id, &upstream.record)).collect();
         by_id.into_values().collect()
+    }
+
+    /// Returns those of [`Self::upstreams`] that are not model providers.
+    pub fn mcp_upstreams(&self, tenant: &TenantId) -> Vec<&Arc<Upstream>> {
+        self.upstreams(tenant).into_iter().filter(|upstream| !upstream.is_model_provider()).collect()
+    }
+
+    /// Returns the model providers that the tenant can use, enabled or not: its own by id, then the shared ones.
+    pub fn model_providers(&self, tenant: &TenantId) -> Vec<&Arc<Upstream>> {
+        let Some(own) = self.tenant(tenant).map(|tenant| &tenant.upstreams) else { return Vec::new() };
+        let shared = self.shared_upstreams().into_iter().flat_map(|shared| &shared.providers);
+        let is_visible = |id: &str| own.sees_shared(id) && own.own.get(id).is_none();
+        own.providers.iter().chain(shared.filter(|upstream| is_visible(upstream.id.as_str()))).collect()
     }
 
     pub(super) fn shared_upstreams(&self) -> Option<&Upstreams> {
@@ -150,7 +175,8 @@ impl State {
             return Some(found.value.clone());
         }
         self.catalogue(tenant)?.published.iter().find(|id| *id == name)?;
-        let description = upstream_in(self, tenant, &UpstreamId::new(name).ok()?)?.description.clone();
+        let upstream = upstream_in(self, tenant, &UpstreamId::new(name).ok()?);
+        let description = upstream.filter(|upstream| !upstream.is_model_provider())?.description.clone();
         Some(VirtualServer { description, ..VirtualServer::of_upstream(key.0, key.1) })
     }
 }

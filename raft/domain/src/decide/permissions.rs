@@ -1,8 +1,10 @@
 //! The permissions of a role as sets, and the search for one that covers an action.
 
-use crate::decide::Action;
+use std::collections::BTreeSet;
+
 use crate::decide::index::{Hashed, Index, head};
 use crate::decide::uri::{Resource, is_uri};
+use crate::decide::{Action, ItemClass};
 use crate::model::{Glob, Permission};
 
 /// The administrative permissions that `GlobalRead` covers.
@@ -11,23 +13,23 @@ const READS: [Permission; 3] = [Permission::ServerView, Permission::AuditView, P
 /// An action whose item is hashed.
 #[derive(Clone, Copy)]
 pub(super) enum HashedAction<'a> {
-    Execute(Hashed<'a>),
-    View(Hashed<'a>),
+    Execute(Hashed<'a>, ItemClass),
+    View(Hashed<'a>, ItemClass),
     Administer(&'a Permission),
 }
 
 impl<'a> HashedAction<'a> {
-    pub(super) fn new(action: Action<'a>) -> Self {
+    pub(super) fn new(action: Action<'a>, class: ItemClass) -> Self {
         match action {
-            Action::Execute(item) => Self::Execute(Hashed::new(item)),
-            Action::View(item) => Self::View(Hashed::new(item)),
+            Action::Execute(item) => Self::Execute(Hashed::new(item), class),
+            Action::View(item) => Self::View(Hashed::new(item), class),
             Action::Administer(permission) => Self::Administer(permission),
         }
     }
 
     pub(super) fn item(self) -> Option<Hashed<'a>> {
         match self {
-            Self::Execute(item) | Self::View(item) => Some(item),
+            Self::Execute(item, _) | Self::View(item, _) => Some(item),
             Self::Administer(_) => None,
         }
     }
@@ -48,6 +50,8 @@ pub(super) struct PermissionSet {
     tool_all: bool,
     execute: ToolPatterns,
     view: ToolPatterns,
+    /// Of models and provider tools, for the filters only. `None` for most roles.
+    of_providers: Option<Box<ToolPatterns>>,
 }
 
 /// Tool patterns. Plain names are kept apart, so that a thousand of them cost one lookup.
@@ -123,7 +127,12 @@ impl PermissionSet {
     pub(super) fn new(permissions: &[Permission]) -> Self {
         let all = super::guard::sorted(permissions);
         let has = |permission| all.binary_search(permission).is_ok();
+        let of_providers: BTreeSet<&Glob> =
+            all.iter().filter(|one| one.is_for_providers()).filter_map(Permission::pattern).collect();
+        let of_providers =
+            (!of_providers.is_empty()).then(|| Box::new(ToolPatterns::new(of_providers.into_iter())));
         Self {
+            of_providers,
             global_admin: has(&Permission::GlobalAdmin),
             global_read: has(&Permission::GlobalRead),
             tool_all: has(&Permission::ToolAll),
@@ -144,20 +153,24 @@ impl PermissionSet {
         self.global_admin || self.global_read || self.tool_all
     }
 
+    fn patterns(&self) -> impl Iterator<Item = &ToolPatterns> {
+        [&self.execute, &self.view].into_iter().chain(self.of_providers.as_deref())
+    }
+
     /// Returns the tags of the items that the set names without a pattern.
     pub(super) fn names(&self) -> impl Iterator<Item = u32> {
-        let exact = self.execute.exact.iter().chain(self.view.exact.iter());
+        let exact = self.patterns().flat_map(|patterns| patterns.exact.iter());
         exact.map(|(glob, ())| Hashed::new(glob.as_str()).tag())
     }
 
     /// Returns the patterns that are no plain names.
     pub(super) fn globs(&self) -> impl Iterator<Item = &Glob> {
-        self.execute.globs.iter().chain(&self.view.globs).map(|pattern| &pattern.glob)
+        self.patterns().flat_map(|patterns| patterns.globs.iter()).map(|pattern| &pattern.glob)
     }
 
     /// Returns the beginnings of the other items that the set may cover.
     pub(super) fn prefixes(&self) -> impl Iterator<Item = Prefix> {
-        self.execute.globs.iter().chain(&self.view.globs).map(|pattern| pattern.prefix)
+        self.patterns().flat_map(|patterns| patterns.globs.iter()).map(|pattern| pattern.prefix)
     }
 
     /// Returns the least permission of this set that covers `action`. `global_only`: an operator acts in another
@@ -167,8 +180,8 @@ impl PermissionSet {
             return Some(Permission::GlobalAdmin);
         }
         let read = match action {
-            HashedAction::Execute(_) => false,
-            HashedAction::View(_) => true,
+            HashedAction::Execute(..) => false,
+            HashedAction::View(..) => true,
             HashedAction::Administer(permission) => READS.contains(permission),
         };
         if read && self.global_read {
@@ -179,12 +192,15 @@ impl PermissionSet {
                 let reaches = !global_only || matches!(permission, Permission::GlobalRead);
                 (reaches && self.all.binary_search(permission).is_ok()).then(|| permission.clone())
             }
-            HashedAction::Execute(_) | HashedAction::View(_) if global_only => None,
-            HashedAction::Execute(item) => self.execution(item).or_else(|| self.every_tool()),
-            HashedAction::View(item) => self
+            HashedAction::Execute(..) | HashedAction::View(..) if global_only => None,
+            HashedAction::Execute(item, ItemClass::Mcp) => self.execution(item).or_else(|| self.every_tool()),
+            HashedAction::View(item, ItemClass::Mcp) => self
                 .execution(item)
                 .or_else(|| self.view.first(item).cloned().map(Permission::ToolView))
                 .or_else(|| self.every_tool()),
+            HashedAction::Execute(item, class) | HashedAction::View(item, class) => {
+                self.all.iter().find(|one| class.is_allowed_by(one, |glob| glob.matches(item.text))).cloned()
+            }
         }
     }
 
@@ -202,7 +218,7 @@ mod tests {
     use super::*;
 
     fn may(set: &PermissionSet, action: Action<'_>, global_only: bool) -> Option<Permission> {
-        set.covering(HashedAction::new(action), global_only)
+        set.covering(HashedAction::new(action, ItemClass::Mcp), global_only)
     }
 
     fn glob(text: &str) -> Glob {

@@ -123,4 +123,13 @@ reasons! {
     /// The input for a tool has a placeholder that masking put in place of a value.
     PlaceholderNotAllowed = 156, "placeholder_not_allowed", "the gateway showed you a placeholder instead of a hidden value, and writing it would destroy that value, so this input was not sent. Edit only the other lines or fields, or ask the user to make the change. Do not guess the value, and do not rewrite the whole content without it";
     AgentNotAllowed = 170, "agent_not_allowed", "call through an agent that your role allows, or ask for a role that allows this one";
+    ModelUnknown = 180, "model_unknown", "check the model's name; GET /v1/models lists those that you may use";
+    /// The request enables a tool that the model provider would run itself.
+    ProviderToolNotAllowed = 181, "provider_tool_not_allowed", "remove the tool from the request, or ask for a role with ProviderToolUse for it";
+    /// A path or a mode of a model API that the gateway cannot authorize or meter.
+    UnsupportedRequest = 182, "unsupported_request", "use an endpoint and options that the gateway supports";
+    /// The id of a stored response is invalid, or belongs to another principal.
+    ResponseUnknown = 183, "response_unknown", "use the id of a response that you created through this gateway";
+    InvalidRequest = 184, "invalid_request", "correct the request, and send it again";
+    RequestTooLarge = 185, "request_too_large", "send a smaller request";
 }

@@ -7,7 +7,7 @@ use crate::decide::guard::{Facts, Failures, Guard, names_one, normalised, within
 use crate::decide::permissions::{HashedAction, PermissionSet};
 use crate::decide::roles::role_in;
 use crate::decide::scan::of_tenant;
-use crate::decide::{Action, Denial, Reason, Request, RolePath, split_item};
+use crate::decide::{Action, Denial, ItemClass, Reason, Request, RolePath, split_item};
 use crate::ids::{ProjectId, RoleId, TenantId};
 use crate::model::{Constraints, Grant, Permission, TimeWindow};
 use crate::state::State;
@@ -43,6 +43,10 @@ pub(super) fn remedies(
         Reason::UpstreamDisabled => {
             upstream.map(|(id, _)| format!("enable upstream {id}")).into_iter().collect()
         }
+        Reason::ModelUnknown => upstream
+            .map(|(id, name)| format!("declare the model {name} in provider {id}"))
+            .into_iter()
+            .collect(),
         Reason::ToolDisabled => {
             upstream.map(|(id, name)| format!("enable {name} of upstream {id}")).into_iter().collect()
         }
@@ -57,8 +61,15 @@ pub(super) fn remedies(
     }
 }
 
-pub(super) fn needed_permission(action: Action<'_>) -> String {
-    match action {
+pub(super) fn needed_permission(state: &State, request: &Request<'_>) -> String {
+    let class = ItemClass::of_request(state, request);
+    match request.action {
+        Action::Execute(item) | Action::View(item) if class == ItemClass::Model => {
+            format!("ModelUse({item})")
+        }
+        Action::Execute(item) | Action::View(item) if class == ItemClass::ProviderTool => {
+            format!("ProviderToolUse({item})")
+        }
         Action::Execute(item) => format!("ToolExecute({item})"),
         Action::View(item) => format!("ToolView({item})"),
         Action::Administer(permission) => permission.text(),
@@ -66,7 +77,7 @@ pub(super) fn needed_permission(action: Action<'_>) -> String {
 }
 
 fn grant_a_role(state: &State, request: &Request<'_>) -> String {
-    let needed = needed_permission(request.action);
+    let needed = needed_permission(state, request);
     let examples = covering_roles(state, request);
     if examples.is_empty() {
         format!("grant a role with {needed}")
@@ -81,7 +92,7 @@ fn covering_roles(state: &State, request: &Request<'_>) -> Vec<String> {
     let own = of_tenant(&state.roles, request.tenant).filter(|(_, role)| !role.tenant.is_system());
     let mut names = Vec::new();
     let mut administrators = Vec::new();
-    let wanted = HashedAction::new(request.action);
+    let wanted = HashedAction::new(request.action, ItemClass::of_request(state, request));
     for (id, role) in of_tenant(&state.roles, &system).chain(own) {
         if role_in(state, request.tenant, id) != Some(role) {
             continue;

@@ -3,6 +3,7 @@
 use std::net::IpAddr;
 use std::sync::Arc;
 
+use crate::activity::ProviderToolAccess;
 use crate::agent::AgentId;
 use crate::decide::{ActiveRule, Arguments, Hints, Reason};
 use crate::ids::{ApiKeyId, GrantId, PrincipalId, ProjectId, RecordId, Revision, RoleId, RuleId, TenantId};
@@ -12,7 +13,7 @@ use crate::time::{TimestampMs, Zones};
 /// What the caller wants to do in `Request::tenant`.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Action<'a> {
-    /// Call a tool, get a prompt, read a resource: by exposed name (`upstream__name`).
+    /// Call a tool or a model, get a prompt, read a resource: by exposed name (`upstream__name`).
     Execute(&'a str),
     /// See it in a list.
     View(&'a str),
@@ -56,6 +57,8 @@ pub struct CallContext<'a> {
     pub agent: Option<&'a AgentId>,
     /// The restrictions under which this very call is approved.
     pub approved: &'a [RuleId],
+    /// The types of the tools that the provider would run for a model call.
+    pub provider_tools: &'a [String],
     pub unknown: UnspecifiedContext,
     /// Unknown facts are assumed to pass. Used only to query what could be allowed, never to admit a call.
     pub lenient: bool,
@@ -117,6 +120,8 @@ pub struct Evidence {
     pub flow: CallFlow,
     /// The rules that only observe and would have refused the call, ascending.
     pub observed: Vec<RuleId>,
+    /// The provider tools of a model call, by type.
+    pub provider_tools: Vec<ProviderToolAccess>,
 }
 
 #[derive(Clone, PartialEq, Eq, Debug)]

@@ -72,7 +72,7 @@ impl CompiledPolicy {
     pub fn find(&self, caller: CallerId<'_>, tenant: &TenantId, item: &str) -> ResolvedRequest {
         let RequestRecords { home, target, principal, key, offered, .. } =
             self.named(caller, tenant, Some(item));
-        let wanted = HashedAction::new(Action::Execute(item));
+        let wanted = HashedAction::new(Action::Execute(item), offered.class);
         ResolvedRequest {
             revision: self.revision(),
             is_inspected: target

@@ -7,7 +7,7 @@ use crate::decide::ability::if_approved;
 use crate::decide::permissions::{HashedAction, PermissionSet};
 use crate::decide::roles::role_in;
 use crate::decide::scan::of_tenant;
-use crate::decide::{Action, CompiledPolicy, Decision, Denial, Reason, Request};
+use crate::decide::{Action, CompiledPolicy, Decision, Denial, ItemClass, Reason, Request};
 use crate::ids::{GrantId, RoleId, RuleId, TenantId};
 use crate::limits;
 use crate::model::{BUILT_IN_ROLES, Constraints, Glob, Grant, Permission, Role};
@@ -175,7 +175,7 @@ impl<'t> GrantSimulation<'t> {
 
     /// Returns those of the roles that have the permission, or inherit it.
     fn covering(&self, mut ids: BTreeSet<RoleId>) -> BTreeSet<RoleId> {
-        let wanted = HashedAction::new(self.request.action);
+        let wanted = HashedAction::new(self.request.action, ItemClass::of_request(&self.state, self.request));
         let covers = |role: &&Role| PermissionSet::new(&role.permissions).covering(wanted, false).is_some();
         let all = ids.iter().filter_map(|id| role_in(&self.state, self.request.caller_tenant, id));
         let own: BTreeSet<&RoleId> = all.filter(covers).map(|role| &role.id).collect();
@@ -200,7 +200,10 @@ impl<'t> GrantSimulation<'t> {
         let all: BTreeSet<&Permission> =
             self.reached(id).into_iter().flat_map(|role| &role.permissions).collect();
         let is_wide = |permission: &&Permission| match permission {
-            Permission::ToolExecute(glob) | Permission::ToolView(glob) => glob.as_str() == "*",
+            Permission::ToolExecute(glob)
+            | Permission::ToolView(glob)
+            | Permission::ModelUse(glob)
+            | Permission::ProviderToolUse(glob) => glob.as_str() == "*",
             Permission::ServerView | Permission::CostView | Permission::CostViewOwn => false,
             other => self.request.action != Action::Administer(other),
         };
@@ -229,9 +232,14 @@ fn unrevised<T>(value: T) -> Versioned<T> {
 /// Returns a free id, and the permission for just this action; `None` if there is no such permission.
 fn new_role(state: &State, request: &Request<'_>) -> Option<(RoleId, Permission)> {
     let exactly = |item| Glob::new(item).ok().filter(Glob::is_exact);
+    let class = ItemClass::of_request(state, request);
     let (name, permission) = match request.action {
-        Action::Execute(item) => (format!("call-{item}"), Permission::ToolExecute(exactly(item)?)),
-        Action::View(item) => (format!("see-{item}"), Permission::ToolView(exactly(item)?)),
+        Action::View(item) if class == ItemClass::Mcp => {
+            (format!("see-{item}"), Permission::ToolView(exactly(item)?))
+        }
+        Action::Execute(item) | Action::View(item) => {
+            (format!("call-{item}"), class.permission(exactly(item)?))
+        }
         Action::Administer(permission) => (format!("may-{}", permission.name()), permission.clone()),
     };
     let plain = |c: char| if c.is_ascii_alphanumeric() || c == '_' { c } else { '-' };

@@ -64,11 +64,11 @@ pub fn held(policy: &CompiledPolicy, state: &State, request: &Request<'_>) -> Ve
 }
 
 fn concerns_items(permission: &Permission) -> bool {
-    use Permission::{GlobalAdmin, GlobalRead, ToolAll, ToolExecute, ToolView};
-    matches!(permission, GlobalAdmin | GlobalRead | ToolAll | ToolExecute(_) | ToolView(_))
+    permission.allows_calls() || matches!(permission, Permission::GlobalRead | Permission::ToolView(_))
 }
 
-/// Returns the exposed names of the tools that are pinned in the request's tenant, and of those that `held` names.
+/// Returns the exposed names of the pinned tools and the models in the request's tenant, and of the tools that
+/// `held` names.
 pub fn known_tools(
     policy: &CompiledPolicy,
     state: &State,
@@ -76,15 +76,20 @@ pub fn known_tools(
     held: &[HeldPermission],
 ) -> BTreeSet<String> {
     let named = held.iter().filter_map(|held| match &held.permission {
-        Permission::ToolExecute(glob) if glob.is_exact() => Some(glob.to_string()),
+        Permission::ToolExecute(glob) | Permission::ProviderToolUse(glob) if glob.is_exact() => {
+            Some(glob.to_string())
+        }
         _ => None,
     });
     // A caller without permissions here, such as one from another tenant, must not learn tool names from the pages.
     let upstreams = if held.is_empty() { Vec::new() } else { policy.upstreams(request.tenant) };
-    let pins = upstreams
-        .into_iter()
-        .flat_map(|upstream| under(&state.plain.tool_pins, &upstream.tenant, &upstream.id));
+    let models = upstreams.iter().flat_map(|upstream| {
+        let declared = upstream.model_provider().into_iter().flat_map(|provider| &provider.models);
+        declared.map(move |model| format!("{}__{}", upstream.id, model.name))
+    });
+    let pins =
+        upstreams.iter().flat_map(|upstream| under(&state.plain.tool_pins, &upstream.tenant, &upstream.id));
     let pinned =
         pins.filter(|pin| !pin.approved.is_empty()).map(|pin| format!("{}__{}", pin.upstream, pin.tool));
-    named.chain(pinned).collect()
+    named.chain(pinned).chain(models).collect()
 }

@@ -50,6 +50,11 @@ impl Glob {
         literal.starts_with(&start) || (!self.is_exact() && start.starts_with(literal))
     }
 
+    /// The upstream that it names in full, as `openai__*` does.
+    pub fn named_upstream(&self) -> Option<&str> {
+        self.0.split_once("__").map(|(upstream, _)| upstream).filter(|upstream| !upstream.contains('*'))
+    }
+
     /// Compares literally. An item may be a URI, so decisions use [`Glob::allows`] and [`Glob::restricts`].
     pub fn matches(&self, name: &str) -> bool {
         Self::text_matches(&self.0, name)
@@ -128,6 +133,10 @@ pub enum Permission {
     CostViewOwn,
     /// Reads the recorded arguments and results of calls. `GlobalRead` does not include it. Feature level 23.
     RecordingView,
+    /// Calls and lists matching models. `ToolAll` does not include it. Feature level 32.
+    ModelUse(Glob),
+    /// Lets a model provider run matching tools of its own (`provider__tool.TYPE`). Feature level 32.
+    ProviderToolUse(Glob),
 }
 
 impl Permission {
@@ -156,24 +165,43 @@ impl Permission {
             Self::UserImpersonate => "UserImpersonate",
             Self::CostViewOwn => "CostViewOwn",
             Self::RecordingView => "RecordingView",
+            Self::ModelUse(_) => "ModelUse",
+            Self::ProviderToolUse(_) => "ProviderToolUse",
         }
     }
 
     /// The name, with the pattern where there is one.
     pub fn text(&self) -> String {
+        self.pattern().map_or_else(|| self.name().to_owned(), |glob| format!("{}({glob})", self.name()))
+    }
+
+    /// The pattern of the items that it is for, if it has one.
+    pub fn pattern(&self) -> Option<&Glob> {
         match self {
-            Self::ToolExecute(glob) | Self::ToolView(glob) => format!("{}({glob})", self.name()),
-            _ => self.name().to_owned(),
+            Self::ToolExecute(glob)
+            | Self::ToolView(glob)
+            | Self::ModelUse(glob)
+            | Self::ProviderToolUse(glob) => Some(glob),
+            _ => None,
         }
+    }
+
+    /// Whether it is for the models or the tools of model providers.
+    pub fn is_for_providers(&self) -> bool {
+        matches!(self, Self::ModelUse(_) | Self::ProviderToolUse(_))
+    }
+
+    /// Whether it allows calls of some item.
+    pub fn allows_calls(&self) -> bool {
+        matches!(self, Self::GlobalAdmin | Self::ToolAll | Self::ToolExecute(_)) || self.is_for_providers()
     }
 
     /// Reads what [`Permission::text`] writes; `None` for anything else.
     pub fn parse(text: &str) -> Option<Self> {
-        if let Some(pattern) = text.strip_prefix("ToolExecute(").and_then(|t| t.strip_suffix(')')) {
-            return Glob::new(pattern).ok().map(Self::ToolExecute);
-        }
-        if let Some(pattern) = text.strip_prefix("ToolView(").and_then(|t| t.strip_suffix(')')) {
-            return Glob::new(pattern).ok().map(Self::ToolView);
+        if let Some((name, pattern)) = text.strip_suffix(')').and_then(|text| text.split_once('(')) {
+            let glob = Glob::new(pattern).ok()?;
+            let kinds = [Self::ToolExecute, Self::ToolView, Self::ModelUse, Self::ProviderToolUse];
+            return kinds.into_iter().map(|kind| kind(glob.clone())).find(|one| one.name() == name);
         }
         Self::PLAIN.iter().find(|p| p.name() == text).cloned()
     }

@@ -129,6 +129,7 @@ impl OwnedRequest {
                     hints: self.hints,
                     exposure: None,
                     approved: &self.approved,
+                    provider_tools: &[],
                     unknown: self.unknown,
                     lenient: self.lenient,
                     agent: None,

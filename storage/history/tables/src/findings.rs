@@ -48,7 +48,7 @@ columns! { row: FindingRow;
     timestamp: Timestamp, "When it was recorded." => row.at;
     tenant_id: Text, "The tenant in which the call was made." => row.tenant.as_str();
     user_id: Text, "The caller; TENANT/PRINCIPAL for one of another tenant." => row.user.as_str();
-    tool_name: Text, "The tool, prompt or resource." => row.item.as_str();
+    tool_name: Text, "The tool, prompt, resource or model." => row.item.as_str();
     call_id: Text, "The call. NULL if it was refused." => row.call.as_str();
     rule_id: Text, "The inspection rule." => row.finding.rule.as_str();
     rule_action: Text, "observe, mask, require_approval or refuse." => row.finding.action.name();

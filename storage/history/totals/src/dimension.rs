@@ -136,6 +136,7 @@ pub fn request_type(kind: ItemKind) -> &'static str {
         ItemKind::Tool => "tool",
         ItemKind::Prompt => "prompt",
         ItemKind::Resource => "resource",
+        ItemKind::Model => "model",
         ItemKind::Administration => "administration",
         ItemKind::ApiKey => "api_key",
     }

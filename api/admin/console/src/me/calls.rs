@@ -130,6 +130,9 @@ fn next_step(visit: &Visit, call: &pb::OwnCall) -> Markup {
     let is = |reason: &Reason| call.reason == reason.code();
     if call.kind == "tool" && LIFTED_BY_ACCESS.iter().any(is) {
         request_access(visit, &call.item, "small")
+    } else if call.kind == "model" && (LIFTED_BY_ACCESS.iter().any(is) || is(&Reason::ProviderToolNotAllowed))
+    {
+        visit.link_button("me/access", "small", "Request access")
     } else if is(&Reason::ApprovalRequired) || is(&Reason::ApprovalRefused) {
         visit.link_button("approvals", "small", "View approvals")
     } else if is(&Reason::BudgetExceeded) {

@@ -9,8 +9,10 @@ use only1mcp_text::visible;
 pub(super) fn describe(text: &str) -> Markup {
     let Some(permission) = Permission::parse(text) else { return html! { code { (visible(text)) } } };
     let words = match &permission {
-        Permission::ToolExecute(pattern) => return tools("Call", pattern),
-        Permission::ToolView(pattern) => return tools("See", pattern),
+        Permission::ToolExecute(pattern) => return items("Call", "tool", pattern),
+        Permission::ToolView(pattern) => return items("See", "tool", pattern),
+        Permission::ModelUse(pattern) => return items("Use", "model", pattern),
+        Permission::ProviderToolUse(pattern) => return items("Let model providers run", "tool", pattern),
         Permission::GlobalAdmin => "Do everything in the tenant",
         Permission::GlobalRead => "Read all records, audit events and costs",
         Permission::ServerCreate => "Add upstreams",
@@ -43,11 +45,11 @@ pub(super) fn describe(text: &str) -> Markup {
     html! { (words) @if is_privileged { " " (badge(Tone::Warning, "Privileged")) } }
 }
 
-fn tools(verb: &str, pattern: &Glob) -> Markup {
+fn items(verb: &str, noun: &str, pattern: &Glob) -> Markup {
     html! {
         (verb)
-        @if pattern.as_str() == "*" { " every tool" } @else {
-            @if pattern.is_exact() { " " } @else { " tools that match " }
+        @if pattern.as_str() == "*" { " every " (noun) } @else {
+            @if pattern.is_exact() { " " } @else { " " (noun) "s that match " }
             code { (visible(pattern.as_str())) }
         }
     }

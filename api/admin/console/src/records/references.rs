@@ -110,7 +110,11 @@ async fn ids_of(visit: &Visit, kind: &str) -> Vec<String> {
     let mut ids: Vec<String> = match kind {
         PERMISSION => {
             let plain = Permission::PLAIN.map(|permission| permission.name().to_owned());
-            ["ToolExecute(*)", "ToolView(*)"].map(str::to_owned).into_iter().chain(plain).collect()
+            ["ToolExecute(*)", "ToolView(*)", "ModelUse(*)", "ProviderToolUse(*)"]
+                .map(str::to_owned)
+                .into_iter()
+                .chain(plain)
+                .collect()
         }
         "role" => BUILT_IN_ROLES.map(str::to_owned).into(),
         _ => Vec::new(),

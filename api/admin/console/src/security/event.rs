@@ -105,7 +105,7 @@ fn summary(visit: &Visit, event: &Event) -> Card {
         ("project", event.detail("project")),
         ("ip", address.as_str()),
     ];
-    let why = visit.link("access", &question).filter(|_| kind == "tool" && is_refusal);
+    let why = visit.link("access", &question).filter(|_| matches!(kind, "tool" | "model") && is_refusal);
     let reason = html! {
         @if content.outcome != EventOutcome::Success {
             (reasons::sentence(&content.reason)) " " code.muted { (content.reason) }

@@ -41,7 +41,10 @@ const CATEGORIES: [(&str, &str, Conditions); 8] = [
     (
         "calls",
         "Calls",
-        &[NO_SUCCESSFUL_RESULTS, ("action", "tools/call|prompts/get|resources/read|call.complete")],
+        &[
+            NO_SUCCESSFUL_RESULTS,
+            ("action", "tools/call|prompts/get|resources/read|models/call|call.complete"),
+        ],
     ),
     ("access", "Access changes", &[("kind", "PermissionChanged|Role*")]),
     (

@@ -195,6 +195,7 @@ impl Narrator {
                 return ("stopped checking controls", "stop checking controls", Markup::default());
             }
             "tools/call" => return ("called", "call", code(&resource.id)),
+            "models/call" => return ("called model", "call model", code(&resource.id)),
             "prompts/get" => return ("got prompt", "get prompt", code(&resource.id)),
             "resources/read" => return ("read", "read", code(&resource.id)),
             "grant.create" | "grant.put" if !role.is_empty() => {

@@ -5,6 +5,7 @@ use std::ops::Bound;
 
 use only1mcp_domain::decide::{split_item, upstream_in};
 use only1mcp_domain::ids::{RecordId, TenantId};
+use only1mcp_domain::model::PROVIDER_TOOL_PREFIX;
 use only1mcp_domain::model::{AnyRecord, CallConditions, Constraints, Glob, Permission, PinKind};
 use only1mcp_domain::price::PriceSubject;
 use only1mcp_domain::state::State;
@@ -18,14 +19,25 @@ pub(super) struct KnownTargets {
     /// Each with whether its tools are known, from their pins or from a list that this node has seen.
     upstreams: BTreeMap<String, bool>,
     tools: BTreeSet<String>,
+    /// The upstreams that are model providers. Their declared models are among `tools`.
+    providers: BTreeSet<String>,
 }
 
 impl KnownTargets {
     pub(super) fn new(core: &Core, state: &State, tenant: &TenantId) -> Self {
-        let mut known = Self { upstreams: BTreeMap::new(), tools: BTreeSet::new() };
+        let mut known =
+            Self { upstreams: BTreeMap::new(), tools: BTreeSet::new(), providers: BTreeSet::new() };
         for owner in BTreeSet::from([tenant, &TenantId::system()]) {
             let is_meant = |id| upstream_in(state, tenant, id).is_some_and(|found| found.tenant == *owner);
             for upstream in of_tenant(&state.upstreams, owner).filter(|upstream| is_meant(&upstream.id)) {
+                if let Some(provider) = upstream.model_provider() {
+                    known.upstreams.insert(upstream.id.to_string(), true);
+                    known.providers.insert(upstream.id.to_string());
+                    known.tools.extend(
+                        provider.models.iter().map(|model| format!("{}__{}", upstream.id, model.name)),
+                    );
+                    continue;
+                }
                 let seen = core.ports.host.known_tools(owner, &upstream.id);
                 known.upstreams.insert(upstream.id.to_string(), seen.is_some());
                 known.tools.extend(seen.iter().flat_map(|tools| tools.iter().cloned()));
@@ -41,6 +53,10 @@ impl KnownTargets {
         known
     }
 
+    fn has_model(&self, item: &str) -> bool {
+        self.tools.contains(item) && split_item(item).is_some_and(|(id, _)| self.providers.contains(id))
+    }
+
     pub(super) fn unlisted(&self) -> impl Iterator<Item = &str> {
         self.upstreams.iter().filter(|(_, is_listed)| !**is_listed).map(|(id, _)| id.as_str())
     }
@@ -49,6 +65,10 @@ impl KnownTargets {
 impl Lint<'_> {
     /// Returns a sentence for each name in the record that leads nowhere.
     pub(super) fn unmatched(&self, record: &AnyRecord) -> Vec<String> {
+        if let AnyRecord::ModelAlias(alias) = record {
+            let missing = alias.targets.iter().filter(|item| !self.known().has_model(item));
+            return missing.map(|item| format!("no provider declares the model {item}")).collect();
+        }
         let Names { tools, upstreams, servers } = Names::of(record);
         let tools = tools.iter().filter(|pattern| !self.may_match(pattern));
         let upstreams = upstreams.iter().filter(|id| !self.known().upstreams.contains_key(**id));
@@ -67,6 +87,14 @@ impl Lint<'_> {
         }
         let (known, start) = (self.known(), beginning(pattern));
         let is_undecidable = match split_item(start) {
+            // There is no list of the tools that a provider runs.
+            Some((id, name)) if known.providers.contains(id) => name.starts_with(PROVIDER_TOOL_PREFIX),
+            None if split_item(pattern.as_str())
+                .is_some_and(|(_, name)| name.starts_with(PROVIDER_TOOL_PREFIX))
+                && !known.providers.is_empty() =>
+            {
+                true
+            }
             // Resources are matched by their addresses, of which there is no list.
             Some((id, name)) => {
                 known.upstreams.get(id).is_some_and(|is_listed| !is_listed || name.contains(':'))
@@ -98,7 +126,7 @@ impl<'r> Names<'r> {
             AnyRecord::Tenant(tenant) => names.constraints(&tenant.constraints),
             AnyRecord::Grant(grant) => names.constraints(&grant.conditions),
             AnyRecord::Role(role) => {
-                names.tools.extend(role.permissions.iter().filter_map(pattern).cloned());
+                names.tools.extend(role.permissions.iter().filter_map(Permission::pattern).cloned());
                 names.constraints(&role.constraints);
             }
             AnyRecord::Restriction(rule) => names.rule(&rule.tools, rule.when.as_deref()),
@@ -141,12 +169,5 @@ impl<'r> Names<'r> {
         self.tools.extend(calls.arguments.iter().filter_map(|one| one.tools.clone()));
         self.upstreams.extend(calls.upstreams.iter().map(|id| id.as_str()));
         self.servers.extend(&calls.servers);
-    }
-}
-
-pub(super) fn pattern(permission: &Permission) -> Option<&Glob> {
-    match permission {
-        Permission::ToolExecute(pattern) | Permission::ToolView(pattern) => Some(pattern),
-        _ => None,
     }
 }

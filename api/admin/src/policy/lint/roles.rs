@@ -2,12 +2,12 @@
 
 use std::collections::BTreeSet;
 
-use only1mcp_domain::ids::RoleId;
+use only1mcp_domain::decide::upstream_in;
+use only1mcp_domain::ids::{RoleId, UpstreamId};
 use only1mcp_domain::model::{Constraints, DenySubject, Glob, Grant, Permission, RecordName, Role, Tenant};
 
 use super::check::{Code, Lint, LintFinding, covers};
 use super::conditions::{conflict, excluded_upstream, steps};
-use super::known::pattern;
 use crate::policy::tenant_records::role;
 
 /// The conditions of a role on a path of inheritance.
@@ -100,9 +100,27 @@ impl<'l> Lint<'l> {
         None
     }
 
+    /// Explains why a permission cannot apply to the upstream that its pattern names.
+    fn class_mismatch(&self, permission: &Permission, pattern: &Glob) -> Option<String> {
+        let id = UpstreamId::new(pattern.named_upstream()?).ok()?;
+        match (upstream_in(self.state, self.tenant, &id)?.is_model_provider(), permission.is_for_providers())
+        {
+            (true, false) => Some(format!("{id} is a model provider, which needs ModelUse")),
+            (false, true) => Some(format!("{id} is not a model provider")),
+            (true, true) | (false, false) => None,
+        }
+    }
+
     fn of_permission(&self, role: &Role, permission: &Permission) -> Option<LintFinding> {
         let all = || (*permission == Permission::ToolAll).then(|| Glob::new("*").ok()).flatten();
-        let tools = pattern(permission).cloned().or_else(all)?;
+        let tools = permission.pattern().cloned().or_else(all)?;
+        if let Some(why) = self.class_mismatch(permission, &tools) {
+            return Some((
+                Code::Contradiction,
+                format!("{} allows nothing: {why}", permission.text()),
+                Vec::new(),
+            ));
+        }
         if let Some(upstream) =
             role.constraints.calls.as_deref().and_then(|calls| excluded_upstream(&tools, calls))
         {

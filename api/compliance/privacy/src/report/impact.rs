@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use only1mcp_domain::apply::Holdings;
+use only1mcp_domain::decide::ItemClass;
 use only1mcp_domain::ids::RoleId;
 use only1mcp_domain::limits::PAGE_ROWS_MAX;
 use only1mcp_domain::lookup::{self, of_tenant};
@@ -129,10 +130,9 @@ fn tools_section(inventory: &Inventory<'_>, tools: &[DeclaredTool<'_>]) -> Secti
     }
     let held: BTreeSet<&RoleId> = holders.keys().flatten().collect();
     let rows = tools.iter().map(|tool| {
-        let allows = |permission: &Permission| match permission {
-            Permission::ToolExecute(tools) => tools.matches(tool.name),
-            other => matches!(other, Permission::GlobalAdmin | Permission::ToolAll),
-        };
+        let class = ItemClass::of(state, tenant, tool.name);
+        let allows =
+            |permission: &Permission| class.is_allowed_by(permission, |tools| tools.matches(tool.name));
         let roles = held.iter().filter_map(|id| lookup::role(state, tenant, id));
         let roles: BTreeSet<&RoleId> =
             roles.filter(|role| role.permissions.iter().any(allows)).map(|role| &role.id).collect();

@@ -27,7 +27,8 @@ pub(super) async fn read(
     }
     let wants = |event: &AuditEvent| {
         let shown = shared.decrypted(event);
-        let is_use = event.kind == EventKind::AccessGranted && event.resource.kind == "tool";
+        let is_use = event.kind == EventKind::AccessGranted
+            && matches!(event.resource.kind.as_str(), "tool" | "model");
         // Alerting on alert notifications would loop forever.
         (is_use || source == AlertSource::Events)
             && selection.holds(|name| shown.field(name))
@@ -35,7 +36,8 @@ pub(super) async fn read(
     };
     let mut selector = selection.selector();
     if source != AlertSource::Events {
-        selector = selector.field("kind", EventKind::AccessGranted.name()).field("resource_kind", "tool");
+        selector =
+            selector.field("kind", EventKind::AccessGranted.name()).field("resource_kind", "tool|model");
     }
     Batch::read(port, range, EVENTS_MAX, &selector.into(), wants).await
 }

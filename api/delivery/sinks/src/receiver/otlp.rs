@@ -3,6 +3,7 @@
 use std::borrow::Cow;
 
 use http::Method;
+use only1mcp_domain::activity::MODEL_CALL_ACTION;
 use only1mcp_domain::audit::Severity;
 use serde::{Serialize, Serializer as _};
 
@@ -63,6 +64,8 @@ fn record<'a>(link: &Connector, item: &'a Item) -> LogRecord<'a> {
             attribute("mcp.method.name", &event.action),
             attribute("gen_ai.tool.name", &event.resource.id),
         ]);
+    } else if event.action == MODEL_CALL_ACTION {
+        attributes.push(attribute("gen_ai.request.model", &event.resource.id));
     }
     let severity = match event.severity {
         Severity::Info => 9,

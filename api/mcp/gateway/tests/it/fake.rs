@@ -352,6 +352,7 @@ impl CallPolicy for Fake {
             conditional: Vec::new(),
             flow: Default::default(),
             observed: Vec::new(),
+            provider_tools: Vec::new(),
             inspection_rules: self.inspection_rules.lock().unwrap().clone(),
         })
     }
@@ -466,6 +467,10 @@ impl SessionControl for Fake {
 }
 
 impl UpstreamDirectory for Fake {
+    fn model_providers(&self, _tenant: &TenantId) -> Vec<Arc<Upstream>> {
+        Vec::new()
+    }
+
     fn secrets_generation(&self) -> u64 {
         0
     }

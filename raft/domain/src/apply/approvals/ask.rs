@@ -12,6 +12,7 @@ use crate::apply::records::Kind as _;
 use crate::apply::validate::{Check, at_most, ensure, invalid, stated_reason};
 use crate::audit::Severity;
 use crate::command::Via;
+use crate::decide::ItemClass;
 use crate::ids::{Digest, PrincipalId, RuleId, TenantId};
 use crate::limits;
 use crate::lookup::records_of_tenant;
@@ -100,6 +101,10 @@ impl State {
         wanted: &ApprovalSubject,
         for_ms: u64,
     ) -> Result<&'s Versioned<AccessOffer>, Rejection> {
+        if let ApprovalSubject::Tool(item) = wanted {
+            let is_mcp = ItemClass::of(self, tenant, item) == ItemClass::Mcp;
+            ensure(is_mcp, "tool", "belongs to a model provider: request a role that allows it")?;
+        }
         let offers: Vec<_> = records_of_tenant(&self.plain.access_offers, tenant)
             .map(|(_, offer)| offer)
             .filter(|offer| offer.value.offers(wanted) && is_asker(self, &offer.value, asker))

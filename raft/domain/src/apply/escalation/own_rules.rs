@@ -209,7 +209,9 @@ impl Binding<'_> {
             glob.as_str().bytes().take_while(|byte| byte.is_ascii_alphanumeric() || b"_-".contains(byte))
         }
         match permission {
-            Permission::ToolExecute(glob) => {
+            Permission::ToolExecute(glob)
+            | Permission::ModelUse(glob)
+            | Permission::ProviderToolUse(glob) => {
                 start(glob).zip(start(self.tools())).all(|(one, other)| one.eq_ignore_ascii_case(&other))
             }
             other => matches!(other, Permission::GlobalAdmin | Permission::ToolAll),

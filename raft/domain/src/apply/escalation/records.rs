@@ -146,6 +146,7 @@ fn check(change: &Change<'_>, record: &AnyRecord) -> Check {
         // These give no principal a permission or a credential.
         R::Upstream(_)
         | R::VirtualServer(_)
+        | R::ModelAlias(_)
         | R::Catalogue(_)
         | R::Price(_)
         | R::Metering(_)

@@ -6,10 +6,13 @@ use std::collections::BTreeMap;
 use super::terms::{Carrier, Terms, lower};
 use crate::apply::holdings::{Holdings, is_past, role};
 use crate::apply::validate::{Check, at_most};
+use crate::decide::{ItemClass, upstream_in};
 use crate::ids::{PrincipalId, RecordId, RoleId, TenantId};
 use crate::limits;
 use crate::lookup::of_tenant;
-use crate::model::{AccessOffer, Approvers, ConditionsMet, Glob, Grant, InspectionAction, Permission};
+use crate::model::{
+    AccessOffer, Approvers, ConditionsMet, Glob, Grant, InspectionAction, Permission, Upstream,
+};
 use crate::outcome::Rejection;
 use crate::state::State;
 use crate::time::TimestampMs;
@@ -221,7 +224,7 @@ impl<'s> Rights<'s> {
         }
         for (rule, tools, approvers) in self.approval_rules() {
             if is_named(approvers)? {
-                rights.push(of_approver(rule, tools, &always));
+                rights.push(self.of_approver(rule, tools, &always)?);
             }
         }
         for review in of_tenant(&plain.access_reviews, self.tenant) {
@@ -279,7 +282,9 @@ impl<'s> Rights<'s> {
             }
         }
         for (rule, tools, approvers) in self.approval_rules() {
-            reached.extend(members(&approvers.roles)?.iter().map(|member| of_approver(rule, tools, member)));
+            for member in members(&approvers.roles)? {
+                reached.push(self.of_approver(rule, tools, member)?);
+            }
         }
         let exempt = of_tenant(&self.state.restrictions, tenant).map(|rule| &rule.allowed_roles);
         let exempt = exempt.chain(of_tenant(&plain.masks, tenant).map(|mask| &mask.except_roles));
@@ -317,11 +322,37 @@ impl<'s> Rights<'s> {
         let restrictions = restrictions.map(|rule| (rule.id.as_str(), &rule.tools, &rule.approvers));
         restrictions.chain(inspections.map(|rule| (rule.id.as_str(), &rule.tools, &rule.approvers)))
     }
-}
 
-/// An approver lifts a rule for calls, and sees their arguments. The calls count toward their callers' limits.
-fn of_approver<'s>(rule: &'s str, tools: &Glob, member: &Right<'s>) -> Right<'s> {
-    let permissions = [Permission::RoleAssign, Permission::ToolExecute(tools.clone())];
-    let terms = Terms::until(member.terms.ends_at).without_calls_of_its_own();
-    Right::new(permissions, terms, Source::Direct).reached_by(member, Source::Approver(rule))
+    /// Whether the tenant can use a model provider whose items `pattern` may match.
+    pub(super) fn reaches_provider(self, pattern: &Glob) -> Result<bool, Rejection> {
+        let Self { state, tenant, steps } = self;
+        if state.feature_level() < limits::FEATURE_LEVEL_MODELS {
+            return Ok(false);
+        }
+        if pattern.named_upstream().is_some() {
+            return Ok(ItemClass::of(state, tenant, pattern.as_str()) != ItemClass::Mcp);
+        }
+        let system = TenantId::system();
+        for upstream in of_tenant(&state.upstreams, tenant).chain(of_tenant(&state.upstreams, &system)) {
+            steps.take(1)?;
+            if upstream.is_model_provider()
+                && pattern.can_match_items_of(&upstream.id)
+                && upstream_in(state, tenant, &upstream.id).is_some_and(Upstream::is_model_provider)
+            {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
+    /// An approver lifts a rule for calls, and sees their arguments. The calls count toward their callers' limits.
+    fn of_approver(self, rule: &'s str, tools: &Glob, member: &Right<'s>) -> Result<Right<'s>, Rejection> {
+        let has_models = self.reaches_provider(tools)?;
+        let has_tools = !has_models || tools.named_upstream().is_none();
+        let mut permissions = vec![Permission::RoleAssign];
+        permissions.extend(has_tools.then(|| Permission::ToolExecute(tools.clone())));
+        permissions.extend(has_models.then(|| Permission::ModelUse(tools.clone())));
+        let terms = Terms::until(member.terms.ends_at).without_calls_of_its_own();
+        Ok(Right::new(permissions, terms, Source::Direct).reached_by(member, Source::Approver(rule)))
+    }
 }

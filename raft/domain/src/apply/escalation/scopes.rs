@@ -16,14 +16,30 @@ use crate::outcome::Rejection;
 type Move = (Environment, Environment);
 
 pub(super) fn check_upstream(change: &Change<'_>, old: &Upstream, new: &Upstream) -> Check {
-    check_move(change, &new.tenant, (old.environment, new.environment), calls_of(&format!("{}__*", new.id)))
+    let items = format!("{}__*", new.id);
+    let calls = match Glob::new(&items) {
+        Ok(items) if new.is_model_provider() => provider_calls(items),
+        _ => vec![calls_of(&items)],
+    };
+    check_move(change, &new.tenant, (old.environment, new.environment), &calls)
 }
 
 pub(super) fn check_project(change: &Change<'_>, tenant: &TenantId, moved: Move) -> Check {
-    check_move(change, tenant, moved, Permission::ToolAll)
+    let mut calls = vec![Permission::ToolAll];
+    if moved.0 != moved.1
+        && let Ok(all) = Glob::new("*")
+        && change.rights(tenant).reaches_provider(&all)?
+    {
+        calls.extend(provider_calls(all));
+    }
+    check_move(change, tenant, moved, &calls)
 }
 
-fn check_move(change: &Change<'_>, tenant: &TenantId, (from, to): Move, calls: Permission) -> Check {
+fn provider_calls(items: Glob) -> Vec<Permission> {
+    vec![Permission::ModelUse(items.clone()), Permission::ProviderToolUse(items)]
+}
+
+fn check_move(change: &Change<'_>, tenant: &TenantId, (from, to): Move, calls: &[Permission]) -> Check {
     if from == to {
         return Ok(());
     }
@@ -38,7 +54,7 @@ fn check_move(change: &Change<'_>, tenant: &TenantId, (from, to): Move, calls: P
         let roles = of_tenant(&state.roles, user).map(|role| role.constraints.calls.as_deref());
         let grants = of_tenant(&state.grants, user).map(|grant| grant.conditions.calls.as_deref());
         if any_names(change, roles.chain(grants), to, from)? {
-            given.push(calls.clone());
+            given.extend_from_slice(calls);
         }
         let denies = of_tenant(&state.denies, user).map(|rule| rule.when.as_deref());
         let restrictions = of_tenant(&state.restrictions, user).map(|rule| rule.when.as_deref());

@@ -107,8 +107,8 @@ impl<'s> Terms<'s> {
         given: &Self,
         permission: &Permission,
     ) -> Option<&'static str> {
-        use Permission::{GlobalAdmin, GlobalRead, ToolAll, ToolExecute, ToolView};
-        let calls = matches!(permission, GlobalAdmin | ToolAll | ToolExecute(_));
+        use Permission::{GlobalRead, ToolView};
+        let calls = permission.allows_calls();
         let lists = calls || matches!(permission, GlobalRead | ToolView(_));
         first_missing([
             (is_within(given.ends_at, self.ends_at), "expiry"),
@@ -122,7 +122,7 @@ impl<'s> Terms<'s> {
 
     /// Whether calls under `given` count toward the same hourly and daily limits as calls under these terms.
     pub(super) fn share_counters_with(&self, given: &Self, permission: &Permission) -> bool {
-        !matches!(permission, Permission::GlobalAdmin | Permission::ToolAll | Permission::ToolExecute(_))
+        !permission.allows_calls()
             || given.requests_per_hour == Some(0)
             || self.counters.iter().all(|(carrier, held)| {
                 given.counters.iter().any(|(other, new)| {

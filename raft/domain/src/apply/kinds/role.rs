@@ -45,10 +45,7 @@ impl Kind for Role {
 
     fn size_bytes(&self) -> usize {
         let permissions = self.permissions.iter().map(|permission| {
-            let pattern = match permission {
-                Permission::ToolExecute(glob) | Permission::ToolView(glob) => glob.as_str().len(),
-                _ => 0,
-            };
+            let pattern = permission.pattern().map_or(0, |glob| glob.as_str().len());
             pattern.saturating_add(TEXT_OVERHEAD_BYTES)
         });
         sum([
@@ -81,6 +78,9 @@ impl Kind for Role {
     }
 
     fn since_level(&self) -> u32 {
+        if self.permissions.iter().any(Permission::is_for_providers) {
+            return limits::FEATURE_LEVEL_MODELS;
+        }
         if self.permissions.contains(&Permission::RecordingView) {
             return limits::FEATURE_LEVEL_PROTECTION;
         }

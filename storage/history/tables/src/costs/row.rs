@@ -97,9 +97,9 @@ columns! { row: CostRow;
     cost_center: Text, "The cost center at the time of the call." => row.call().map(|cost| cost.cost_center.as_str());
     team: Text, "The team at the time of the call." => row.call().map(|cost| cost.team.as_str());
     tags: Json, "The call's tags, as an object of strings." => row.call().map(|cost| Value::object(&cost.tags));
-    request_type: Text, "tool, prompt or resource." => row.call().map(|cost| request_type(cost.kind));
+    request_type: Text, "tool, prompt, resource or model." => row.call().map(|cost| request_type(cost.kind));
     backend_server: Text, "The upstream." => row.call().map(|cost| cost.upstream.as_str());
-    tool_name: Text, "The tool, prompt or resource." => row.call().map(|cost| cost.item.as_str());
+    tool_name: Text, "The tool, prompt, resource or model." => row.call().map(|cost| cost.item.as_str());
     input_tokens: Bigint, "Input tokens, including cached ones." => row.units(Meter::is_input);
     output_tokens: Bigint, "Output tokens, including reasoning."
         => row.units(|meter| meter.is_token() && !meter.is_input());
