@@ -29,5 +29,10 @@ async fn extended_model_apis_with_a_scripted_provider() {
     cluster.wait_ended(3).await;
     cluster.restart(3).await;
     // The last one stops a node.
-    scripts::run(&cluster, "model_proxy", &["requests", "fallbacks", "streams", "limits", "nodes"]).await;
+    scripts::run(
+        &cluster,
+        "model_proxy",
+        &["requests", "fallbacks", "streams", "content", "limits", "stored", "stale", "nodes"],
+    )
+    .await;
 }

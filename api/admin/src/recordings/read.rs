@@ -96,7 +96,9 @@ impl RecordedCall<'_> {
         let digest = digested.and_then(|one| one.event.detail(name));
         let is_withheld = digested.is_some_and(|one| one.event.outcome == EventOutcome::Denied);
         let is_empty = digest.and_then(Digest::parse_hex) == Some(Digest::default());
-        let found = if part == CallPart::Result && (is_withheld || is_empty) {
+        // A stream can be withheld after its start has left. Only that start is stored.
+        let can_stream = self.admission.event.resource.kind == "model";
+        let found = if part == CallPart::Result && (is_empty || (is_withheld && !can_stream)) {
             Err(Absence::NoResult)
         } else {
             self.decrypt(part, TimestampMs(expires_at_ms)).await
@@ -104,6 +106,7 @@ impl RecordedCall<'_> {
         let content = match found {
             Ok(recorded) => self.prove(&recorded, what, digest).describe(recorded.text, recorded.bytes),
             Err(Absence::Missing) if digested.is_none() => Absence::Pending.describe(),
+            Err(Absence::Missing) if part == CallPart::Result && is_withheld => Absence::NoResult.describe(),
             Err(absence) => absence.describe(),
         };
         pb::RecordedContent { expires_at_ms, audit_index: digested.map_or(0, |one| one.index), ..content }

@@ -4,7 +4,7 @@ use std::ops::Range;
 
 use only1mcp_domain::model::{InspectionAction, Place};
 use only1mcp_inspection::{Cause, Examination};
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use super::examine::{CallInspection, SCAN_IN_PLACE_BYTES_MAX, on_other_thread};
 
@@ -67,6 +67,9 @@ impl CallInspection {
         asks_checkers: bool,
     ) -> Examination {
         let Some(protected) = run(find, place, json).await else {
+            if place == Place::Errors {
+                return Box::pin(self.examine_text(place, json, asks_checkers)).await;
+            }
             // What a rule lets pass unchecked still gets the checks that are possible.
             let mut examination = self.examine_all(place, json, false).await;
             for rule in self.rules().filter(|rule| rule.scans_values() && rule.inspects(place)) {
@@ -88,6 +91,20 @@ impl CallInspection {
         if let Some(changed) = examination.changed.take() {
             let moved = run(find, place, &changed).await;
             examination.changed = moved.and_then(|moved| restore(json, protected, &changed, moved));
+            if examination.changed.is_none() {
+                self.refuse_change(place, &mut examination);
+            }
+        }
+        examination
+    }
+
+    /// Inspects a body, such as a proxy's error page, as one text.
+    async fn examine_text(&self, place: Place, text: &str, asks_checkers: bool) -> Examination {
+        let json = json!({"text": text}).to_string();
+        let mut examination = self.examine_all(place, &json, asks_checkers && !text.is_empty()).await;
+        if let Some(changed) = examination.changed.take() {
+            let changed: Value = serde_json::from_str(&changed).unwrap_or_default();
+            examination.changed = changed.get("text").and_then(Value::as_str).map(str::to_owned);
             if examination.changed.is_none() {
                 self.refuse_change(place, &mut examination);
             }

@@ -4,6 +4,8 @@ use std::mem::take;
 
 use serde_json::{Map, Value, json};
 
+use super::openings::{Opening, openings};
+
 /// A piece of a text.
 pub(super) struct Delta {
     /// The choice, content block or output item of the text.
@@ -14,6 +16,8 @@ pub(super) struct Delta {
     pub(super) pointer: String,
     pub(super) piece: String,
     pub(super) is_last: bool,
+    /// For a piece of an opening event: a delta event of the same text, and the pointer into it.
+    pub(super) continuation: Option<(Value, String)>,
 }
 
 #[derive(Default)]
@@ -75,6 +79,7 @@ impl Deltas {
         } else if let Some(Value::Array(choices)) = event.get_mut("choices") {
             choices.iter_mut().enumerate().for_each(|(at, choice)| found.of_choice(at, choice));
         }
+        found.all.extend(openings(&kind, event).into_iter().filter_map(|one| Delta::opening(one, event)));
         for delta in &mut found.all {
             delta.is_last |= found.ended.contains(&delta.group);
         }
@@ -97,6 +102,7 @@ impl Deltas {
                 pointer: "/delta".to_owned(),
                 piece: take(piece),
                 is_last: false,
+                continuation: None,
             });
         }
     }
@@ -158,6 +164,7 @@ impl Deltas {
                         pointer,
                         piece: take(piece),
                         is_last: false,
+                        continuation: None,
                     });
                 }
                 _ => self.collect(group, &key, &pointer, member),
@@ -167,12 +174,23 @@ impl Deltas {
 }
 
 impl Delta {
+    /// Takes the start of a text, under the group and key of its later pieces.
+    fn opening(Opening { pointer, mut continuation }: Opening, event: &mut Value) -> Option<Self> {
+        let Value::String(piece) = event.pointer_mut(&pointer).filter(|piece| is_filled(piece))? else {
+            return None;
+        };
+        let later = Deltas::take(&mut continuation).all.pop()?;
+        Some(Self { pointer, piece: take(piece), continuation: Some((continuation, later.pointer)), ..later })
+    }
+
     /// Returns the pointer for findings, which has only the APIs' own names.
     pub(super) fn finding_pointer(&self) -> String {
         let is_known = |step: &str| {
             is_text_member(step) || matches!(step, "" | "choices" | "delta" | "tool_calls" | "function")
         };
-        self.pointer
+        self.continuation
+            .as_ref()
+            .map_or(&self.pointer, |(_, pointer)| pointer)
             .split('/')
             .map(|step| if is_known(step) { step } else { "*" })
             .collect::<Vec<_>>()
@@ -181,6 +199,9 @@ impl Delta {
 
     /// Returns an event that can carry more of this text and repeats nothing else of `event`, and the pointer into it.
     pub(super) fn template(&self, event: &Value) -> Option<(Value, String)> {
+        if self.continuation.is_some() {
+            return self.continuation.clone();
+        }
         let mut pointer = String::new();
         let mut template = only_path(event, &mut self.pointer.split('/').skip(1), &mut pointer)?;
         if let Some(Value::Object(choice)) = template.pointer_mut("/choices/0") {

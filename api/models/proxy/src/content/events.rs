@@ -138,8 +138,8 @@ impl EventFormat {
             let deltas = Deltas::take(&mut event);
             let rest = (!deltas.all.is_empty()).then(|| event.to_string());
             let inspected = rest.as_deref().or(changed.as_deref()).unwrap_or(json);
-            let masked =
-                inspect(call, Place::Results, inspected, rest.is_none() && stage != Stage::Ping).await?;
+            let is_delta = deltas.all.iter().any(|delta| delta.continuation.is_none());
+            let masked = inspect(call, Place::Results, inspected, !is_delta && stage != Stage::Ping).await?;
             if let Some(masked) = masked {
                 (event, changed) = (parse(&masked)?, Some(masked));
             }

@@ -7,6 +7,7 @@ mod deltas;
 mod error;
 mod events;
 mod masks;
+mod openings;
 mod protected;
 mod texts;
 mod whole;

@@ -41,7 +41,12 @@ impl AnswerFormat for WholeFormat {
     type Error = ContentError;
 
     fn read(&self, WholeMessage { body, is_error }: WholeMessage) -> Result<WholeAnswer, ContentError> {
-        let body = ByteString::try_from(body).map_err(|_| ContentError::not_checked("it is not UTF-8"))?;
+        let body = match ByteString::try_from(body.clone()) {
+            Ok(text) => text,
+            // A proxy's error page can have any encoding, and the client needs its status.
+            Err(_) if is_error => String::from_utf8_lossy(&body).into_owned().into(),
+            Err(_) => return Err(ContentError::not_checked("it is not UTF-8")),
+        };
         Ok(WholeAnswer { body, is_error })
     }
 

@@ -11,9 +11,11 @@ use only1mcp_domain::data_access::DeclaredData;
 use only1mcp_domain::decide::Reason;
 use only1mcp_domain::hash::Sha3;
 use only1mcp_domain::ids::{Digest, NodeId, RecordId};
-use only1mcp_domain::model::{CallPart, ClusterSettings, DataClass, DataDeclaration, Glob, Mask, SealMode};
+use only1mcp_domain::model::{
+    CallPart, ClusterSettings, DataClass, DataDeclaration, Glob, InspectionAction, Mask, SealMode,
+};
 use only1mcp_domain::state::{Cluster, Versioned};
-use only1mcp_models::content::{EventFormat, check_masks};
+use only1mcp_models::content::{EventFormat, WholeFormat, WholeMessage, check_masks};
 use only1mcp_pipeline::held::Held;
 use serde_json::json;
 
@@ -79,6 +81,27 @@ async fn a_masked_stream_keeps_no_request_and_is_recorded_as_released() {
         node.logged(&format!("record {received} of {}, masked: true", received.len()))
             && !node.logged("SECRET")
     );
+}
+
+#[tokio::test]
+async fn an_error_that_is_not_json_is_inspected_as_text() {
+    async fn error(node: Node, body: &'static [u8]) -> Result<Bytes, Reason> {
+        let held = Held::new(WholeMessage { body: body.into(), is_error: true });
+        let released = admit(&node, "{}", async move |_, call| {
+            call.release_metered(&WholeFormat, held, Duration::ZERO, used()).await
+        })
+        .await;
+        released.map(|released| released.answer.into_bytes()).map_err(reason)
+    }
+    for body in ["", "Too Many Requests", "503", "\"busy\"", "<p id=\"a\">\nSECRET</p>", "{\"cut\": \"SECRET"]
+    {
+        assert_eq!(error(masking(), body.as_bytes()).await.unwrap(), body.replace("SECRET", MASKED));
+    }
+    assert_eq!(error(Node::default(), b"occup\xe9").await.unwrap(), "occup\u{fffd}");
+    assert_eq!(error(with_checker(), b"ask Ann").await.unwrap(), "ask X");
+    let refusing = with_rule(|rule| rule.action = InspectionAction::Refuse);
+    assert_eq!(error(refusing, b"SECRET").await, Err(Reason::ContentNotAllowed));
+    assert_eq!(whole(&masking(), "not an error").await, Err(Reason::InspectionFailed));
 }
 
 #[tokio::test]

@@ -54,6 +54,56 @@ async fn every_kind_of_text_is_masked_across_events() {
 }
 
 #[tokio::test]
+async fn a_text_that_starts_in_its_opening_event_is_masked_with_its_deltas() {
+    let mut cases = Vec::new();
+    for name in ["text", "thinking"] {
+        cases.push((
+            json!({"type": "content_block_start", "index": 2, "content_block": {"type": name, name: "a SEC"}}),
+            json!({"type": "content_block_delta", "index": 2, "delta": {"type": format!("{name}_delta"), name: "RET"}}),
+        ));
+    }
+    let item = |item: Value| json!({"type": "response.output_item.added", "output_index": 2, "item": item});
+    let delta = |stem: &str| json!({"type": format!("response.{stem}.delta"), "output_index": 2, "item_id": "m", "delta": "RET"});
+    for (kind, name) in [
+        ("function_call", "arguments"),
+        ("mcp_call", "arguments"),
+        ("custom_tool_call", "input"),
+        ("code_interpreter_call", "code"),
+    ] {
+        cases.push((item(json!({"id": "m", "type": kind, name: "a SEC"})), delta(&format!("{kind}_{name}"))));
+    }
+    for (added, list, kind, name, stem) in [
+        ("content", "content", "output_text", "text", "output_text"),
+        ("content", "content", "refusal", "refusal", "refusal"),
+        ("content", "content", "reasoning_text", "text", "reasoning_text"),
+        ("reasoning_summary", "summary", "summary_text", "text", "reasoning_summary_text"),
+    ] {
+        let (part, index, mut next) =
+            (json!({"type": kind, name: "a SEC"}), format!("{list}_index"), delta(stem));
+        next[&index] = json!(1);
+        if kind == "output_text" {
+            next["logprobs"] = json!([]);
+        }
+        cases.push((item(json!({"id": "m", list: [{}, part]})), next.clone()));
+        let added = format!("response.{added}_part.added");
+        cases.push((json!({"type": added, "output_index": 2, "item_id": "m", index: 1, "part": part}), next));
+    }
+    let (masks, observes) = (masking(), with_rule(|rule| rule.action = InspectionAction::Observe));
+    for (opening, next) in cases {
+        let (opening, next) = (sse(opening), sse(next));
+        let with = |text: &str| next.replace("RET", text);
+        for (deltas, expected) in
+            [(next.as_str(), with("") + &with(&format!("a {MASKED}"))), ("", with("a SEC"))]
+        {
+            let sent = format!("{opening}{deltas}{DONE}");
+            let (received, _) = stream(&masks, &sent, 99).await;
+            assert_eq!(values_at(&received, ""), values_at(&(opening.replace("a SEC", "") + &expected), ""));
+            assert_eq!(stream(&observes, &sent, 99).await, (sent.clone(), None));
+        }
+    }
+}
+
+#[tokio::test]
 async fn tool_arguments_stay_valid_json() {
     let arguments = |n: Value, s: &str| {
         json!({"a": prose(2_000), "n": n, "s": format!("\"\u{1}{s}\\"), "z": prose(500)}).to_string()

@@ -1,0 +1,45 @@
+// Recordings of answers that the gateway withholds, and error pages under inspection.
+import assert from 'node:assert/strict';
+import { until } from '../mcp/kit.mjs';
+import { END, answers, begin, chat, delta, keyOf, ok, open, own, put, receipt, refused, script } from './kit.mjs';
+
+await put({
+  roles: [{ id: 'analyst', permissions: ['AuditView', 'RecordingView'] }],
+  grants: [{ principal: 'eve', role: 'analyst' }],
+  recording_rules: [{ id: 'all', tools: '*' }],
+  inspection_rules: [{ id: 'badges', tools: 'b__*', patterns: ['HUSH-[0-9]+'], action: 'refuse' }],
+});
+const analyst = await keyOf('eve'), key = await keyOf('ann'), inspected = { model: 'b/m', stream: true };
+async function recorded(answer, status) {
+  let result;
+  await until(async () => {
+    ({ result } = await own(`recording show ${receipt(answer).call} --key ${analyst}`));
+    return Number(result.audit_index) && result.status === status;
+  });
+  return result.text;
+}
+
+const revoked = await open({}, { key });
+await own(`key revoke ${key.split('_')[1]} --wait`);
+assert.match(await revoked.rest(), /revoked_in_flight/);
+assert.equal(await recorded(revoked, 'recorded'), delta('x'.repeat(400)));
+
+let server;
+script.push((response) => (server = begin(response)).write(delta('word '.repeat(200))));
+const late = await chat(inspected), reader = late.body.getReader();
+const next = async () => Buffer.from((await reader.read()).value).toString(), delivered = await next();
+server.end(delta('HUSH-1') + END);
+assert.match(await next(), /^data: {"error".*content_not_allowed/);
+assert.equal(await recorded(late, 'recorded'), delivered);
+
+script.push((response) => begin(response).end(delta('HUSH-1') + END));
+await recorded(await ok(chat(inspected)), 'no_result');
+
+for (const [status, page] of [[503, '<html>busy</html>'], [429, 'Too Many Requests'], [503, '']]) {
+  script.push((response) => response.writeHead(status).end(page));
+  const answer = await chat(inspected);
+  assert.deepEqual([answer.status, await answer.text()], [status, page]);
+}
+script.push(answers(503, 'HUSH-1'));
+await refused(chat(inspected), 403, 'content_not_allowed');
+process.exit();
