@@ -119,13 +119,15 @@ pub(crate) struct NotAdmitted {
     pub(crate) denial: Option<Denial>,
     /// The exhausted limit, and the start of its next period.
     pub(crate) limit: Option<(AccountKey, TimestampMs)>,
+    /// The request needs more than the whole limit, so no later period admits it.
+    pub(crate) never_fits: bool,
     /// Extra detail for the caller, such as a pricing error.
     pub(crate) detail: Option<String>,
 }
 
 impl From<Reason> for NotAdmitted {
     fn from(reason: Reason) -> Self {
-        Self { reason, denial: None, limit: None, detail: None }
+        Self { reason, denial: None, limit: None, never_fits: false, detail: None }
     }
 }
 

@@ -35,7 +35,7 @@ impl NotAdmitted {
 
 impl Enforcer {
     /// Holds for the call as [`Enforcer::hold`] does, on the first allowing path whose limits are not exhausted.
-    /// Errors: those of the deciding path.
+    /// Errors: those of the deciding path, unless only another can admit the call in a later period.
     pub(crate) async fn hold_by_any_path(
         &self,
         judge: &Evaluator<'_>,
@@ -43,7 +43,7 @@ impl Enforcer {
         decided: Evidence,
         deadline: Instant,
     ) -> Result<(Held, Evidence), NotAdmitted> {
-        let exceeded = match self.hold(call, &decided, deadline).await {
+        let mut exceeded = match self.hold(call, &decided, deadline).await {
             Ok(held) => return Ok((held, decided)),
             Err(why) if why.depends_on_path() => why,
             Err(why) => return Err(why),
@@ -52,6 +52,7 @@ impl Enforcer {
         for other in others.into_iter().take(limits::PATHS_TRIED_MAX) {
             match self.hold(call, &other, deadline).await {
                 Ok(held) => return Ok((held, other)),
+                Err(why) if why.depends_on_path() && exceeded.never_fits && !why.never_fits => exceeded = why,
                 Err(why) if why.depends_on_path() => {}
                 Err(why) => return Err(why),
             }

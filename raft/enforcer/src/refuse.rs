@@ -74,10 +74,14 @@ impl Enforcer {
         item: &str,
         why: NotAdmitted,
     ) -> Refused {
-        let NotAdmitted { reason, denial, limit, detail } = why;
+        let NotAdmitted { reason, denial, limit, never_fits, detail } = why;
         let (mut refused, mut refusal) = self.describe_refusal(facts, kind, item, reason, denial.as_ref());
         refusal.limit.clone_from(&limit);
         self.write_durably(refusal).await;
+        if never_fits {
+            refused.message =
+                refused.message.replace(reason.ask(), "send a smaller request, or ask for a higher limit");
+        }
         let named = limit.as_ref().map(|(account, _)| {
             let of = if account.subject.is_empty() { "" } else { " of " };
             format!("limit {}{of}{}", account.limit, account.subject)
@@ -85,7 +89,7 @@ impl Enforcer {
         for detail_text in named.into_iter().chain(detail) {
             refused.message = format!("{} ({detail_text})", refused.message);
         }
-        refused.limit = limit;
+        refused.limit = limit.filter(|_| !never_fits);
         refused
     }
 

@@ -83,7 +83,8 @@ pub(crate) async fn show(session: &Session, args: ShowArgs) -> anyhow::Result<()
         session.require_match(&accounts, &args.tenant, &args.of).await?;
     }
     let drawn = session.printer.is_table() && std::io::stdout().is_terminal();
-    let records = accounts.iter().map(|account| to_json(account, drawn)).collect();
+    let record = if session.printer.is_table() { to_row } else { to_json };
+    let records = accounts.iter().map(|account| record(account, drawn)).collect();
     let columns = [
         ("LIMIT", "limit"),
         ("OF", "of"),
@@ -97,7 +98,26 @@ pub(crate) async fn show(session: &Session, args: ShowArgs) -> anyhow::Result<()
         ("NEXT RESET", "next_reset"),
         ("EARLIER USAGE", "earlier_usage"),
     ];
-    session.list_with_names(&args.tenant, &columns, records).await
+    session.list_with_names(&args.tenant, &columns, records).await?;
+    if session.printer.is_table() && accounts.iter().any(|account| account.measure.is_empty()) {
+        writeln!(
+            std::io::stderr(),
+            "note: a deleted limit's unit is not stored; its amounts are calls, tokens or units of 1e-12 USD"
+        )?;
+    }
+    Ok(())
+}
+
+/// Marks the amounts of a deleted limit, which would otherwise read as USD.
+fn to_row(account: &pb::Account, drawn: bool) -> Value {
+    let mut account = account.clone();
+    if account.measure.is_empty() {
+        let lent = account.lent.iter_mut().map(|lent| &mut lent.outstanding);
+        for amount in lent.chain([&mut account.posted, &mut account.outstanding]) {
+            amount.push_str(" (unit unknown)");
+        }
+    }
+    to_json(&account, drawn)
 }
 
 /// Returns the name of a limit; a budget may be given by its id alone.
@@ -331,6 +351,16 @@ fn confirm(what: &str) -> anyhow::Result<()> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_tables_mark_an_unknown_unit() {
+        for (measure, shown) in [("", "5000 (unit unknown)"), ("cost", "5000")] {
+            let account =
+                pb::Account { measure: measure.into(), posted: "5000".into(), ..Default::default() };
+            assert_eq!(to_row(&account, false)["posted"], shown);
+            assert_eq!(to_json(&account, false)["posted"], "5000");
+        }
+    }
 
     #[test]
     fn plain_id_names_a_budget() {

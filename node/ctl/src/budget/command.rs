@@ -121,7 +121,7 @@ pub(crate) struct SetArgs {
     /// Only calls of this upstream.
     #[arg(long)]
     upstream: Option<String>,
-    /// Only calls of this model, as `price metering` names it for the tool: MODEL or PROVIDER/MODEL.
+    /// Only calls of this model, as its provider or `price metering` names it: MODEL or PROVIDER/MODEL.
     #[arg(long)]
     model: Option<String>,
     /// Only calls that are charged to this cost center.

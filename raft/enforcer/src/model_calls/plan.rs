@@ -72,6 +72,7 @@ impl Request<'_> {
             Measure::Tokens => balance.limit.hard,
             Measure::Calls => false,
         };
+        balances.iter().filter(binds).try_for_each(|balance| self.check_whole_limit(balance))?;
         let mut lowest = None;
         for balance in balances.iter().filter(binds) {
             lowest = Some(self.output_within(balance, lowest.unwrap_or(self.bounds.output))?);
@@ -86,27 +87,33 @@ impl Request<'_> {
         })
     }
 
-    /// Returns the highest output limit up to `wanted` that the account allows.
-    fn output_within(&mut self, balance: &Balance<'_>, wanted: u64) -> Result<u64, NotAdmitted> {
+    /// Refuses a request that the account would not allow even with nothing spent.
+    fn check_whole_limit(&mut self, balance: &Balance<'_>) -> Result<(), NotAdmitted> {
         if !self.bounds.is_input_bounded && !balance.accepts_estimate() {
             let detail = "the provider adds input to this request, so the model needs context_tokens_max";
             return Err(NotAdmitted { detail: Some(detail.to_owned()), ..Reason::NoBound.into() });
         }
+        let least = self.need(balance, self.bounds.output_min.min(self.bounds.output))?;
+        if least <= balance.limit.amount {
+            return Ok(());
+        }
+        let [least, whole] = [least, balance.limit.amount].map(|amount| balance.describe(amount));
+        let detail = format!("this request must reserve at least {least}, but the whole limit is {whole}");
+        Err(NotAdmitted { detail: Some(detail), never_fits: true, ..balance.exceeded() })
+    }
+
+    /// Returns the highest output limit up to `wanted` that the account allows.
+    fn output_within(&mut self, balance: &Balance<'_>, wanted: u64) -> Result<u64, NotAdmitted> {
         let found = self.affordable(balance, balance.left, wanted)?;
         if found == Some(wanted) {
             return Ok(wanted);
         }
-        let least = balance.describe(self.need(balance, self.bounds.output_min)?);
         if !balance.is_rate_limit() {
+            let least = balance.describe(self.need(balance, self.bounds.output_min)?);
             let detail = format!("this request must reserve at least {least}");
             return found.ok_or_else(|| NotAdmitted { detail: Some(detail), ..balance.exceeded() });
         }
-        let Some(next_minute) = self.affordable(balance, balance.limit.amount, self.bounds.output)? else {
-            // It names no period, because no retry can succeed.
-            let limit = &balance.account.limit;
-            let detail = format!("this request needs {least}, more than limit {limit} allows in a minute");
-            return Err(NotAdmitted { detail: Some(detail), ..Reason::BudgetExceeded.into() });
-        };
+        let next_minute = self.affordable(balance, balance.limit.amount, self.bounds.output)?.unwrap_or(0);
         // A short wait is better than a truncated answer, unless the request takes most of any minute.
         let is_large = self.need(balance, wanted)? > balance.limit.amount / 2;
         found.filter(|output| is_large && *output >= next_minute / 2).ok_or_else(|| balance.exceeded())

@@ -24,6 +24,7 @@ const SETTINGS: &[&str] = &[
     "n",
     "thinking",
     "tools",
+    "tool_choice",
     "functions",
     "mcp_servers",
     "web_search_options",

@@ -24,6 +24,8 @@ const PLAIN: &[&str] = &[
 ];
 /// The caller's own tools, and wrappers of other tools.
 const CALLER_DEFINED: &[&str] = &["function", "custom", "namespace", "tool_definition", "tool_reference"];
+/// Types of `tool_choice` that are not types of tools.
+const CHOICE_MODES: &[&str] = &["auto", "any", "none", "required", "tool", "allowed_tools"];
 /// Tools that the vendor defines and the client runs.
 const OPENAI_BUILT_IN: &[&str] = &["apply_patch", "computer", "computer_use", "local_shell"];
 const ANTHROPIC_BUILT_IN: &[&str] =
@@ -47,7 +49,21 @@ impl Input {
                 self.add_provider_tool(tool)?;
             }
         }
-        Ok(())
+        self.chosen_tools(request)
+    }
+
+    /// A provider may run a tool that only `tool_choice` names.
+    fn chosen_tools(&mut self, request: &Fields<'_>) -> Result<(), RequestError> {
+        let Some(value) = request.get("tool_choice").filter(|value| value.unquoted().is_none()) else {
+            return Ok(());
+        };
+        let Some(choice) = request.object("tool_choice", &["type", "tools", "allowed_tools"])? else {
+            return Ok(());
+        };
+        let is_mode = choice.get("type").is_none_or(|kind| CHOICE_MODES.iter().any(|mode| kind.is(mode)));
+        let named = if is_mode { choice.get("tools") } else { Some(value) };
+        let allowed = choice.object("allowed_tools", &["tools"])?.and_then(|allowed| allowed.get("tools"));
+        named.into_iter().chain(allowed).try_for_each(|tools| self.tools(&mut tools.cursor()))
     }
 
     fn tool(&mut self, cursor: &mut Cursor<'_>) -> Result<(), RequestError> {

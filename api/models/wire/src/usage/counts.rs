@@ -77,7 +77,16 @@ impl Counts {
                 ..counts
             };
         }
-        counts
+        counts.with_total(usage.count(&["total_tokens"]))
+    }
+
+    /// Some providers count reasoning in the total, but not in the output.
+    fn with_total(self, total: Option<u64>) -> Self {
+        let generated = total.zip(self.input).map_or(0, |(total, input)| total.saturating_sub(input));
+        match generated.saturating_sub(self.output.unwrap_or(0)) {
+            0 => self,
+            omitted => Self { output: Some(generated), reasoning: self.reasoning.max(Some(omitted)), ..self },
+        }
     }
 
     fn anthropic(usage: Value<'_>) -> Self {

@@ -14,6 +14,18 @@ static DELTA: LazyLock<Finder<'static>> = LazyLock::new(|| Finder::new("\"delta\
 static USAGE: LazyLock<Finder<'static>> = LazyLock::new(|| Finder::new("\"usage\""));
 static ERROR: LazyLock<Finder<'static>> = LazyLock::new(|| Finder::new("\"error\""));
 
+/// Events that do not show that the model has read the request.
+const STATUS_EVENTS: &[&[u8]] = &[
+    b"",
+    b"ping",
+    b"keepalive",
+    b"error",
+    b"response.queued",
+    b"response.created",
+    b"response.in_progress",
+    b"response.failed",
+];
+
 /// What an event means for the stream.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum EventKind {
@@ -41,6 +53,8 @@ pub struct UsageReader {
     /// The provider has stopped generating.
     output_is_complete: bool,
     tier: Tier,
+    /// The provider has begun an answer or reported usage.
+    started: bool,
     ended: bool,
     failed: bool,
 }
@@ -61,6 +75,7 @@ impl UsageReader {
             report_is_current: false,
             output_is_complete: false,
             tier: Tier::default(),
+            started: false,
             ended: false,
             failed: false,
         }
@@ -88,9 +103,9 @@ impl UsageReader {
         self.ended = true;
     }
 
-    /// The usage so far.
+    /// The usage so far. An error in place of an answer uses nothing.
     pub fn usage(&self) -> TokenUsage {
-        if self.endpoint == Endpoint::CountTokens {
+        if self.endpoint == Endpoint::CountTokens || (self.failed && !self.started) {
             return TokenUsage::default();
         }
         let mut counts = self.reported;
@@ -133,6 +148,7 @@ impl UsageReader {
             Value::root(data).pick(["usage", "service_tier", "error", "choices"]);
         self.report(usage, tier);
         let choice = choices.and_then(|choices| choices.items().next());
+        self.started |= self.output_estimate.tokens() > 0 || (choice.is_some() && error.is_none());
         if usage.is_some() {
             // Some servers report usage in every chunk, or in the last one with content.
             self.output_is_complete = choice.is_none_or(|choice| choice.get("finish_reason").is_some());
@@ -148,6 +164,7 @@ impl UsageReader {
 
     /// An event of the Messages or the Responses API.
     fn named_event(&mut self, name: &[u8], data: Value<'_>) -> EventKind {
+        self.started |= !STATUS_EVENTS.contains(&name);
         match name {
             b"message_start" => {
                 self.report(data.get("message").and_then(|message| message.get("usage")), None)
@@ -191,6 +208,7 @@ impl UsageReader {
         self.output_is_complete = true;
         self.failed |= error.is_some();
         let Some(output) = choices.or(output).or(content) else { return };
+        self.started |= output.items().next().is_some();
         self.searches_seen =
             self.searches_seen.max(output.items().filter(|item| is_search(*item)).count() as u64);
         if !self.is_final() && self.output_estimate.tokens() == 0 {
@@ -204,6 +222,7 @@ impl UsageReader {
         }
         let Some(usage) = usage else { return };
         let counts = Counts::read(self.endpoint, usage);
+        self.started |= counts.input.or(counts.output).is_some();
         self.report_is_current |= counts.output.is_some();
         self.reported = self.reported.replaced_by(counts);
         for name in Tier::FIELDS {

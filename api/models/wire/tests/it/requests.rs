@@ -191,3 +191,25 @@ proptest! {
         assert_agrees_with_serde(value.as_bytes());
     }
 }
+
+#[test]
+fn tool_choice_enables_provider_tools() {
+    for (endpoint, choice, expected) in [
+        (Responses, r#"{"type":"web_search_preview"}"#, "web_search"),
+        (Responses, r#"{"type":"allowed_tools","tools":[{"type":"function"},{"type":"mcp"}]}"#, "mcp"),
+        (Chat, r#"{"type":"allowed_tools","allowed_tools":{"tools":[{"type":"new"}]}}"#, "new"),
+        (Responses, r#"{"type":"apply_patch"}"#, ""),
+        (Chat, r#"{"type":"function","function":{"name":"web_search"}}"#, ""),
+        (Chat, r#""required""#, ""),
+        (Chat, "null", ""),
+        (Messages, r#"{"type":"tool","name":"f"}"#, ""),
+        (Messages, r#"{"type":"any"}"#, ""),
+    ] {
+        let found = request(endpoint, &format!(r#""tool_choice":{choice}"#));
+        assert_eq!(found.provider_tools.join(" "), expected, "{choice}");
+    }
+    for choice in [r#"{"type":"image_generation"}"#, r#"{"type":"auto","Type":"mcp"}"#, r#"[{"type":"mcp"}]"#]
+    {
+        assert!(parse(Responses, &format!(r#""tool_choice":{choice}"#)).is_err(), "{choice}");
+    }
+}

@@ -212,3 +212,42 @@ fn embeddings_have_only_input_and_counting_is_free() {
     assert_eq!(whole(Embeddings, json!({"data": [], "usage": {"prompt_tokens": 8}})), exact(8, 0));
     assert_eq!(whole(CountTokens, json!({"input_tokens": 8})), exact(0, 0));
 }
+
+#[test]
+fn reasoning_outside_the_output_count_is_charged() {
+    for (total, stated, output, reasoning) in [
+        (Some(2_000), Some(900), 100, 900),
+        (Some(2_000), None, 100, 900),
+        (Some(1_130), Some(30), 100, 30),
+        (Some(1_100), Some(30), 70, 30),
+        (Some(0), None, 100, 0),
+        (None, Some(30), 70, 30),
+    ] {
+        let answer = |input: &str, output: &str| {
+            json!({"usage": {
+                input: 1_000, output: 100, "total_tokens": total,
+                format!("{output}_details"): {"reasoning_tokens": stated},
+            }})
+        };
+        let expected = TokenUsage { reasoning, ..exact(1_000, output) };
+        assert_eq!(streamed(Chat, &[answer("prompt_tokens", "completion_tokens")]), expected);
+        assert_eq!(whole(Responses, answer("input_tokens", "output_tokens")), expected);
+    }
+}
+
+#[test]
+fn an_error_is_free_only_before_the_answer_begins() {
+    let error = json!({"type": "error", "error": {"type": "overloaded_error"}});
+    let failed = json!({"type": "response.failed", "response": {"output": [], "usage": null}});
+    for (endpoint, first, last, expected) in [
+        (Messages, json!({"type": "ping"}), &error, exact(0, 0)),
+        (Messages, start(json!({"input_tokens": 50})), &error, estimated(50, 0)),
+        (Chat, json!({"choices": []}), &error, exact(0, 0)),
+        (Chat, chunk("a"), &error, estimated(INPUT, 1)),
+        (Responses, json!({"type": "response.created"}), &failed, exact(0, 0)),
+        (Responses, json!({"type": "response.output_item.added"}), &failed, estimated(INPUT, 0)),
+    ] {
+        assert_eq!(streamed(endpoint, &[first, last.clone()]), expected);
+        assert_eq!(whole(endpoint, error.clone()), exact(0, 0));
+    }
+}

@@ -24,7 +24,7 @@ await put({ budgets: [{ id: 'all', amount: 0.02, period: 'month', measure: 'cost
 script.push((response) => answers(200, { usage: { prompt_tokens: 10, completion_tokens: seen.at(-1).body.max_tokens } })(response));
 const limit = Number((await ok(chat({ max_tokens: 4_000 }))).headers.get('x-only1mcp-output-limit'));
 assert(limit >= 256 && limit < 2_000 && limit === seen.at(-1).body.max_tokens, `lowered to ${limit}`);
-await put({ budgets: [{ id: 'all', amount: 0.001, period: 'month', measure: 'cost' }] });
+await put({ budgets: [{ id: 'all', amount: 0.01, period: 'month', measure: 'cost' }] });
 for (const [path, type] of [['chat/completions', 'insufficient_quota'], ['messages', 'billing_error']]) {
   const { error, headers } = await refused(send(`/v1/${path}`, { ...prompt(), max_tokens: 4_000 }), 429, 'budget_exceeded');
   assert.deepEqual([error.type, headers.has('retry-after')], [type, true]);

@@ -162,3 +162,18 @@ async fn smallest_default_quotas_admit_a_coding_agent() {
     }
     assert_eq!(world.posted()["quota/tokens"], (100_000, 0));
 }
+
+#[tokio::test(start_paused = true)]
+async fn waiting_is_advised_only_if_the_whole_limit_suffices() {
+    for period in [PeriodKind::Minute, PeriodKind::Hour] {
+        let world = world(3_150, |state| budget_of(state, "b").period = period).await;
+        end(admitted(&world, request(1_000, 10)).await, usage(1_000, 10)).await;
+        for (input, remedy, resets) in
+            [(1_000, ": wait for", true), (1_001, ": send a smaller request", false)]
+        {
+            let found = refused(&world, request(input, 10)).await;
+            assert_eq!((found.reason, found.limit.is_some()), (Reason::BudgetExceeded, resets));
+            assert!(found.message.contains(remedy) && found.message.contains("budget/b"), "{found:?}");
+        }
+    }
+}
