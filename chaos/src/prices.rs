@@ -86,7 +86,7 @@ pub fn draw(rng: &mut Rng) -> Option<u64> {
 pub fn reported_usage(tokens: Option<u64>) -> ReportedUsage {
     let counted = Counted { duration: Duration::ZERO, result_bytes: RESULT_BYTES }.amounts();
     let amounts = tokens.map_or(counted, |tokens| counted.with(Meter::Output, tokens));
-    ReportedUsage { amounts, model: None, estimated: false }
+    ReportedUsage { amounts, ..ReportedUsage::default() }
 }
 
 /// Returns the commands that store the price and the metering.
@@ -107,6 +107,8 @@ pub fn put() -> Result<[Command; 2], String> {
         version: 0,
         lines: vec![line(Meter::Output, TOKENS, TOKENS_USD)?, line(Meter::Call, 1, CALL_USD)?],
         free: Vec::new(),
+        variants: Vec::new(),
+        token_limits: Default::default(),
     };
     let metering = Metering {
         id: MeteringId::new(METERING).map_err(|error| text(&error))?,

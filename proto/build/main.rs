@@ -102,6 +102,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
         .boxed(".only1mcp.model.v1.Constraints.calls")
         .boxed(".only1mcp.model.v1.DenyRule.when")
         .boxed(".only1mcp.model.v1.ToolRestriction.when")
+        .boxed(".only1mcp.model.v1.Upstream.models")
         .boxed(".only1mcp.model.v1.Upstream.oauth")
         .boxed(".only1mcp.model.v1.Upstream.tls")
         .boxed(".only1mcp.model.v1.Upstream.sandbox")

@@ -321,6 +321,8 @@ impl UpstreamHealth {
 pub struct UpstreamTest {
     /// The upstream's tools, by the names that the upstream gives them.
     pub tools: Result<Vec<String>, UpstreamTestFailure>,
+    /// What a model provider lists, without prices. It has no tools.
+    pub models: Vec<only1mcp_proto::admin::ModelInfo>,
     /// As in [`UpstreamHealth`].
     pub left_out: Vec<String>,
 }

@@ -3,7 +3,7 @@
 use only1mcp_domain::command::{Command, RecordCommand};
 use only1mcp_domain::ids::{TenantId, UpstreamId};
 use only1mcp_domain::limits;
-use only1mcp_domain::model::{AnyRecord, ToolPin, Upstream};
+use only1mcp_domain::model::{AnyRecord, ModelPreset, ToolPin, Upstream};
 use only1mcp_domain::secret_reference::HasSecrets as _;
 use only1mcp_domain::state::{State, Versioned};
 use only1mcp_proto::admin as pb;
@@ -13,6 +13,7 @@ use only1mcp_proto::model as m;
 use crate::call::AdminCall;
 use crate::core::Core;
 use crate::error::AdminError;
+use crate::model_info::PriceMatcher;
 use crate::page::Listing;
 use crate::ports::{UpstreamTest, UpstreamTestFailure};
 use crate::records::{RecordContext, delete_handler};
@@ -21,9 +22,11 @@ use crate::wire;
 
 /// Concurrent calls per node, if the request names no number.
 const CONCURRENCY_DEFAULT: u32 = 64;
+/// The same for a model provider, whose calls are long streams.
+const PROVIDER_CONCURRENCY_DEFAULT: u32 = 4_096;
 /// Timeout of a call, if the request names none.
 const CALL_TIMEOUT_MS_DEFAULT: u64 = 60_000;
-/// The same for an upstream that limits silence.
+/// The same for an upstream that limits silence, and for a model provider.
 const LIVELY_CALL_TIMEOUT_MS_DEFAULT: u64 = 3_600_000;
 
 type UpstreamTable = imbl::OrdMap<(TenantId, UpstreamId), Versioned<Upstream>>;
@@ -57,12 +60,15 @@ pub(crate) fn with_defaults(call: &AdminCall, mut upstream: m::Upstream) -> m::U
     if upstream.session_mode == m::SessionMode::Unspecified as i32 {
         upstream.session_mode = m::SessionMode::PerSession.into();
     }
+    fill_provider_url(&mut upstream);
+    let is_provider = upstream.models.is_some();
     if upstream.concurrency_max == 0 {
-        upstream.concurrency_max = CONCURRENCY_DEFAULT;
+        upstream.concurrency_max =
+            if is_provider { PROVIDER_CONCURRENCY_DEFAULT } else { CONCURRENCY_DEFAULT };
     }
     if upstream.call_timeout_ms == 0 {
         upstream.call_timeout_ms = match upstream.silence_timeout_ms {
-            0 => CALL_TIMEOUT_MS_DEFAULT,
+            0 if !is_provider => CALL_TIMEOUT_MS_DEFAULT,
             silence => silence.max(LIVELY_CALL_TIMEOUT_MS_DEFAULT),
         };
     }
@@ -72,6 +78,19 @@ pub(crate) fn with_defaults(call: &AdminCall, mut upstream: m::Upstream) -> m::U
         sandbox.mode = m::SandboxMode::Required.into();
     }
     upstream
+}
+
+/// Gives a model provider without a URL that of its preset, if there is one.
+fn fill_provider_url(upstream: &mut m::Upstream) {
+    use m::transport::Kind;
+    let Some(provider) = &upstream.models else { return };
+    let kind = &mut upstream.transport.get_or_insert_default().kind;
+    if let Kind::Http(http) = kind.get_or_insert_with(|| Kind::Http(m::HttpTransport::default()))
+        && http.url.is_empty()
+        && let Some(url) = provider.preset.parse().ok().and_then(ModelPreset::default_url)
+    {
+        http.url = url.to_owned();
+    }
 }
 
 pub(crate) fn key_of(upstream: &m::Upstream) -> Result<(TenantId, UpstreamId), AdminError> {
@@ -113,7 +132,9 @@ pub(crate) async fn get_upstream(
     let builder = RecordBuilder { core, call, view: &view };
     let pins = if message.with_tool_changes { builder.tool_changes(&record.value) } else { Vec::new() };
     let tool_changes = pins.into_iter().filter_map(pin_to_wire).collect();
-    Ok(pb::GetUpstreamResponse { read, record: Some(builder.build(record, &nodes)), tool_changes })
+    let prices = PriceMatcher::new(core, &view.state, &key.0, &record.value);
+    let models = prices.map(PriceMatcher::declared).unwrap_or_default();
+    Ok(pb::GetUpstreamResponse { read, record: Some(builder.build(record, &nodes)), tool_changes, models })
 }
 
 fn pin_to_wire(pin: &ToolPin) -> Option<m::ToolPin> {
@@ -226,10 +247,13 @@ pub(crate) async fn try_upstream(
             ..Default::default()
         });
     };
-    let UpstreamTest { tools, left_out } = core.ports.host.try_upstream(upstream, call.deadline).await;
+    let UpstreamTest { tools, models, left_out } =
+        core.ports.host.try_upstream(upstream, call.deadline).await;
+    let prices = PriceMatcher::new(core, &view.state, &key.0, &record.value);
     Ok(match tools {
         Ok(names) => pb::TryUpstreamResponse {
             works: true,
+            models: prices.map(|prices| prices.listed(models)).unwrap_or_default(),
             tools: u32::try_from(names.len()).unwrap_or(u32::MAX),
             tool_names: names.into_iter().take(limits::LIST_MAX).collect(),
             left_out,

@@ -116,7 +116,11 @@ impl Pipeline {
             Ok(port) => {
                 port.record_content(CallPart::Arguments, arguments, false);
                 // Time in the queue must not cut a paid answer short.
-                let (limits, until) = if is_model { (port.held_limits(), Instant::now() + timeout) } else { (HeldLimits::default(), until) };
+                let (limits, until) = if is_model {
+                    (port.held_limits(), Instant::now() + timeout)
+                } else {
+                    (HeldLimits::default(), until)
+                };
                 let admitted = Admitted::new(self, call, CallHandle { port });
                 Ok(Accepted { admitted, upstream, policy_version, until, hints, limits })
             }

@@ -33,7 +33,7 @@ pub struct SendPermit<'a> {
 }
 
 impl<'a> Admitted<'a> {
-    pub(crate) fn new(pipeline: &'a Pipeline, call: &Call<'a>, handle: CallHandle) -> Self {
+    pub(crate) fn new(pipeline: &'a Pipeline, call: &Call<'a, '_>, handle: CallHandle) -> Self {
         let Call { caller, kind, item, .. } = *call;
         Self { pipeline, caller, kind, item, handle, is_sent: AtomicBool::new(false) }
     }

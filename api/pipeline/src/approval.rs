@@ -26,11 +26,11 @@ impl NeedsApproval {
     pub async fn park(
         &self,
         approvals: &dyn Approvals,
-        call: &Call<'_>,
+        call: &Call<'_, '_>,
     ) -> Result<Option<PendingApproval>, (RuleId, ApprovalError)> {
         let (caller, item) = (call.caller, call.item);
         let (hints, inspection) = (self.hints, self.inspection.as_deref());
-        let (arguments, argument_digest) = call.arguments_after(inspection);
+        let (ref arguments, argument_digest) = call.arguments_after(inspection);
         approvals.park(ApprovalRequest { caller, item, arguments, argument_digest, hints, inspection }).await
     }
 }

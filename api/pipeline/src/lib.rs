@@ -5,6 +5,7 @@
 //! ```text
 //! Pipeline::admit -> Admitted -> Dispatchable -> SendPermit -> the protocol's transport -> Held
 //! Admitted::release(Held) -> Released
+//! Admitted::open_stream -> OpenStream::pass(Held), for each chunk -> OpenStream::end
 //! ```
 //!
 //! It knows no wire format, opens no socket and decides nothing. A protocol implements [`Protocol`], [`AnswerFormat`] and
@@ -23,6 +24,7 @@ mod origin;
 mod pipeline;
 pub mod ports;
 mod protocol;
+mod stream;
 mod tokens;
 mod usage;
 
@@ -31,9 +33,12 @@ pub use admitted::{Admitted, Dispatchable, SendPermit};
 pub use approval::NeedsApproval;
 pub use conclude::{Failure, Released, Withheld};
 pub use handle::CallHandle;
-pub use inspection::{ArgumentChanges, CallInspection, EarlierRules};
+pub use inspection::{
+    ArgumentChanges, CallInspection, EarlierRules, FindProtected, Protected, Protection, StreamedText,
+};
 pub use later::{Clearance, FollowUpPermit, NotReleased};
 pub use origin::{Checks, Origin, Origins};
 pub use pipeline::Pipeline;
 pub use protocol::{Answer, AnswerFormat, Call, InterimFormat, Masked, Protocol, Work};
+pub use stream::{Generated, OpenStream, StreamFormat};
 pub use tokens::estimate_tokens;

@@ -130,7 +130,7 @@ impl Calls {
             result_digest: Digest(random.random()),
             result_bytes,
             outcome: if random.random_ratio(1, 50) { CallOutcome::ToolError } else { CallOutcome::Success },
-            used: ReportedUsage { amounts, model: None, estimated: false },
+            used: ReportedUsage { amounts, ..ReportedUsage::default() },
         };
         Ok((call, random.random_range(0..=gap_ms_max)))
     }

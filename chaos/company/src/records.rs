@@ -143,6 +143,8 @@ pub fn prices(tenant: &TenantId) -> Result<Vec<Command>> {
                 line(Meter::Call, 1, "0.0005")?,
             ],
             free: Vec::new(),
+            variants: Vec::new(),
+            token_limits: Default::default(),
         });
         commands.push(Command::Record(RecordCommand::PutPrice { price, if_revision: None }));
     }

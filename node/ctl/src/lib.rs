@@ -25,6 +25,7 @@ mod identity;
 mod import;
 mod inspection;
 mod integrations;
+mod model;
 mod names;
 mod output;
 mod parse;

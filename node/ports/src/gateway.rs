@@ -4,6 +4,7 @@ mod admission;
 mod approvals;
 mod authentication;
 mod cluster;
+mod models;
 mod policy;
 mod processes;
 mod sessions;

@@ -172,7 +172,7 @@ fn to_call(tenant: &TenantId, sample: &SampleCall) -> Call {
         result_digest: sample.result_digest,
         result_bytes: sample.result_bytes,
         outcome: sample.outcome,
-        used: ReportedUsage { amounts: sample.used, model: None, estimated: false },
+        used: ReportedUsage { amounts: sample.used, ..ReportedUsage::default() },
     }
 }
 

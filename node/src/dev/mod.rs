@@ -3,6 +3,7 @@
 
 mod child;
 mod cluster;
+mod demo_model;
 mod files;
 mod fill;
 mod fill_controls;
@@ -46,6 +47,9 @@ pub struct DevArgs {
     /// Start a new cluster with 90 days of generated calls and costs: a company of 200 people, in the tenant `sample`.
     #[arg(long)]
     sample_data: bool,
+    /// Add a demo model with a made-up price, for the admin and developer keys. It repeats its input.
+    #[arg(long)]
+    demo_model: bool,
     /// Run the README's tour against the cluster, then exit. Fails if any step has an unexpected result.
     #[arg(long)]
     tour: bool,
@@ -56,7 +60,7 @@ pub async fn run(args: DevArgs) -> anyhow::Result<ExitCode> {
         started = Cluster::start(&args) => started?,
         () = serve::signals::ended() => return Ok(ExitCode::FAILURE),
     };
-    summary::print(&cluster);
+    summary::print(&cluster, args.demo_model);
     if cfg!(debug_assertions) {
         print::progress("note: this is a debug build; for production or benchmarks, use `cargo xtask dist`");
     }

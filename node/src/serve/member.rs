@@ -376,7 +376,9 @@ impl Joined {
             ..only1mcp_gateway::Config::default()
         };
         let homes = Arc::new(PeerHomes::new(self.handle.clone()));
-        let gateway = Gateway::new(gateway_port, homes, limits);
+        let gateway = Gateway::new(gateway_port.clone(), homes, limits);
+        let models = only1mcp_models::ModelProxy::new(gateway.handle(), gateway_port);
+        let _ = self.forwarded.models.set(models.clone());
         let _ = self.forwarded.gateway.set(gateway.clone());
 
         let alarm = enforcer.clone();
@@ -480,8 +482,8 @@ impl Joined {
         let routes = only1mcp_admin::routes(ports)?;
         let console =
             super::ports::console::routes(config, self.handle.clone(), routes.clone(), console_logins);
-        let _ =
-            later.set((gateway.clone(), gateway.router().merge(login).merge(scraped).merge(console.http)));
+        let router = gateway.router().merge(login).merge(scraped).merge(console.http);
+        let _ = later.set((gateway.clone(), models, router));
         if let Some(config) = config.apply.clone() {
             let (handle, routes) = (self.handle.clone(), routes.clone());
             let follower = Follower { config, handle, routes, status: followed };

@@ -3,6 +3,7 @@
 
 mod applied;
 mod files;
+mod models;
 
 use std::path::PathBuf;
 use std::process::{Command, Output, Stdio};

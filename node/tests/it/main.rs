@@ -78,6 +78,9 @@ mod mail_addresses;
 mod mcp;
 mod membership;
 mod metered_run;
+mod model_sdks;
+mod model_setup;
+mod models;
 mod monitoring;
 #[path = "../../../storage/keys/tests/it/moto.rs"]
 #[expect(dead_code, reason = "only the tests of the key providers use all of it")]

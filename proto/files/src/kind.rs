@@ -53,6 +53,7 @@ fn kind(path: Vec<FieldDescriptor>) -> Option<Kind> {
     let name = last.name().to_owned();
     let group = match name.strip_suffix('y').filter(|stem| !stem.ends_with(['a', 'e', 'o', 'u'])) {
         Some(stem) => format!("{stem}ies"),
+        None if name.ends_with('s') => format!("{name}es"),
         None => format!("{name}s"),
     };
     Some(Kind {
@@ -133,7 +134,7 @@ mod tests {
              exchange_rates webhooks notes providers links login_policies senders virtual_servers catalogues sinks alerts \
              projects masks access_offers attributions statement_policies schedules dashboards inspection_rules \
              inspection_exemptions checkers network_rules tool_labels decoys recording_rules frameworks retention_policies incidents \
-             data_declarations agreements evidence_documents access_reviews processing_activities"
+             data_declarations agreements evidence_documents access_reviews processing_activities model_aliases"
         );
         assert_eq!(kind_named("Denies").unwrap().name, "deny");
         assert_eq!(kind_named("exchange-rate").unwrap().group, "exchange_rates");

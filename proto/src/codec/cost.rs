@@ -5,7 +5,7 @@ use only1mcp_domain::cost::{Cost, CostCharge, CostKind, CostPosition, CostRecord
 use only1mcp_domain::ids::{AuditIndex, DiscountId, NodeId};
 use only1mcp_domain::model::Measure;
 use only1mcp_domain::money::PicoUsd;
-use only1mcp_domain::price::Amounts;
+use only1mcp_domain::price::{Amounts, ServiceMode};
 use only1mcp_domain::row::RowValue;
 use only1mcp_domain::time::TimestampMs;
 
@@ -47,6 +47,9 @@ impl From<&Cost> for log::Cost {
             estimated: cost.estimated,
             delivered: cost.delivered,
             budget_models: cost.budget_models.clone(),
+            service_tier: cost.service.tier.clone(),
+            speed: cost.service.speed.clone(),
+            geography: cost.service.geography.clone(),
             month_ms: cost.month.0,
             tags: cost.tags.clone(),
         }
@@ -78,6 +81,7 @@ impl TryFrom<log::Cost> for Cost {
             estimated: wire.estimated,
             delivered: wire.delivered,
             budget_models: wire.budget_models,
+            service: ServiceMode { tier: wire.service_tier, speed: wire.speed, geography: wire.geography },
             month: TimestampMs(wire.month_ms),
             tags: wire.tags,
         })

@@ -74,6 +74,8 @@ impl Gen {
                 price: g.exact(),
             }),
             free: self.list(Gen::meter),
+            variants: Vec::new(),
+            token_limits: Default::default(),
         }
     }
 
@@ -188,6 +190,7 @@ impl Gen {
             estimated: false,
             delivered: false,
             budget_models: Vec::new(),
+            service: Default::default(),
             month: self.time(),
             tags: Tags::new(),
             agent: None,

@@ -6,6 +6,7 @@
 
 mod background;
 mod calls;
+mod model_demand;
 mod notes;
 mod personal;
 mod proposals;
@@ -24,6 +25,7 @@ mod watchdog;
 
 pub use background::Background;
 pub use calls::{NodeRecall, Recalled, Receipt, Refused, ReportedUsage};
+pub use model_demand::{HeldLimits, ModelDemand};
 pub use notes::{AppliedNote, BatchNote};
 pub use personal::{Encrypting, NoEncryption, NotEncrypted, Opened, PersonalPort, WrappedGenerationKey};
 pub use proposals::{Committed, MembershipError, OnSync, ProposeError};

@@ -10,6 +10,7 @@ mod frameworks;
 mod incidents;
 mod inspection;
 mod intrusion;
+mod model_providers;
 mod network;
 mod privacy;
 mod raised;
@@ -26,6 +27,7 @@ pub use frameworks::*;
 pub use incidents::*;
 pub use inspection::*;
 pub use intrusion::*;
+pub use model_providers::*;
 pub use network::*;
 pub use privacy::*;
 pub use raised::*;
@@ -273,7 +275,7 @@ pub const HEARTBEAT_MS_MIN: u64 = 10;
 pub const ELECTION_MS_MAX: u64 = 60_000;
 pub const STALENESS_MS_MAX: u64 = 60_000;
 /// The newest feature level that this binary supports.
-pub const FEATURE_LEVEL_MAX: u32 = 31;
+pub const FEATURE_LEVEL_MAX: u32 = 32;
 /// The feature level from which nodes have signing keys, and events name the signers.
 pub const FEATURE_LEVEL_SIGNING: u32 = 3;
 /// The feature level from which the number of users is limited, and members report when a destroyed generation key is
@@ -366,6 +368,8 @@ pub const FEATURE_LEVEL_CONTENT: u32 = 29;
 pub const FEATURE_LEVEL_COST_BASIS: u32 = 30;
 /// The level from which upstreams have replicas and TLS settings, secrets can be references, and calls name their agent.
 pub const FEATURE_LEVEL_INFRASTRUCTURE: u32 = 31;
+/// The level from which upstreams can be model providers, with their permissions, meters and prices.
+pub const FEATURE_LEVEL_MODELS: u32 = 32;
 /// The feature level from which an adopted key table never returns the key of an erased user.
 pub const FEATURE_LEVEL_FINAL_ERASURES: u32 = 8;
 /// A signed note: a checkpoint with all its signatures.
@@ -405,6 +409,12 @@ pub const DECIMAL_SCALE_MAX: u8 = 30;
 pub const DECIMAL_BYTES_MAX: usize = 80;
 /// Lines of one price entry, including its free meters.
 pub const PRICE_LINES_MAX: usize = 64;
+/// Variants of one price entry.
+pub const PRICE_VARIANTS_MAX: usize = 16;
+/// The highest factor of a price variant.
+pub const PRICE_FACTOR_MAX: u64 = 1_000;
+/// The name of a service tier, a speed or a geography.
+pub const SERVICE_NAME_BYTES_MAX: usize = 32;
 /// Tiers of one meter in a price entry, and of one volume discount.
 pub const TIERS_MAX: usize = 16;
 /// The highest number of units that a price may be for: a million tokens and much more.
@@ -537,6 +547,10 @@ pub const PATTERN_INPUT_BYTES_MAX: usize = 64 * 1_024;
 pub const ARGUMENT_MEMBERS_MAX: usize = 1_024;
 /// The restrictions with `when` that apply to one call, and the observing rules that its admission names.
 pub const RULES_OF_CALL_MAX: usize = 32;
+/// The types of provider tools that one model call uses.
+pub const PROVIDER_TOOLS_MAX: usize = 16;
+/// The length of a provider tool's type.
+pub const PROVIDER_TOOL_BYTES_MAX: usize = 64;
 /// The pointers in each list of a mask.
 pub const MASK_POINTERS_MAX: usize = 64;
 /// Lines in a completion that describe what masks removed.

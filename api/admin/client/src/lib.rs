@@ -13,6 +13,7 @@ pub mod doctor;
 mod frameworks;
 pub mod incident;
 pub mod inspection;
+pub mod models;
 mod pager;
 pub mod provisioning;
 mod query;

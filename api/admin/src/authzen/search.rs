@@ -105,7 +105,8 @@ impl Evaluator<'_> {
     /// Returns the tools that are pinned or that this node has seen, and of how many enabled upstreams it knows neither.
     fn known_tools(&self, tenant: &TenantId) -> (BTreeSet<String>, usize) {
         let (mut tools, mut unlisted) = (BTreeSet::new(), 0);
-        for upstream in self.view.policy.upstreams(tenant).into_iter().filter(|upstream| upstream.enabled) {
+        for upstream in self.view.policy.mcp_upstreams(tenant).into_iter().filter(|upstream| upstream.enabled)
+        {
             let pins = self.pins(upstream);
             if pins.is_empty() {
                 match self.core.ports.host.known_tools(&upstream.tenant, &upstream.id) {

@@ -30,7 +30,7 @@ pub(super) async fn of_unpinned_upstreams(
 ) -> ToolListing {
     let (state, is_elsewhere) = (&view.state, asked.tenant != asked.principal_tenant);
     let holdings = Holdings::of(state, &asked.principal_tenant, &asked.principal, view.now);
-    let mut upstreams = view.policy.upstreams(&asked.tenant);
+    let mut upstreams = view.policy.mcp_upstreams(&asked.tenant);
     // INVARIANT: P7
     let may_reach = !is_elsewhere || asked.principal_tenant.is_system();
     upstreams.retain(|upstream| {

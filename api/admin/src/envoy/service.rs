@@ -166,6 +166,9 @@ impl ProxiedRequest<'_> {
     fn decide(&self, core: &Core, view: &View) -> Result<(), ExternalDenial> {
         let Identity { tenant, principal, key, .. } = &self.caller;
         core.ports.personal.serves(&view.state, tenant)?;
+        if view.policy.upstream(tenant, &self.upstream).is_some_and(|upstream| upstream.is_model_provider()) {
+            return Err(Reason::UpstreamUnknown.into());
+        }
         let Some(used) = self.used else {
             view.policy.check_caller(CallerId { tenant, principal, key: key.as_ref() }, view.now)?;
             return Ok(view.policy.check_item(tenant, &self.item)?);

@@ -24,7 +24,7 @@ pub(crate) async fn get(
     let domain = state.tenants.get(tenant).and_then(|record| record.value.custom_domain.as_ref());
     let of_domain = domain.map(|domain| format!("https://{domain}"));
     let holdings = Holdings::of(state, tenant, principal, view.now);
-    let mut upstreams = view.policy.upstreams(tenant);
+    let mut upstreams = view.policy.mcp_upstreams(tenant);
     upstreams.retain(|upstream| holdings.sees_some_item_of(&upstream.id, false));
     let servers = state.plain.virtual_servers.range((wire::start(tenant, None)?, Bound::Unbounded));
     let servers = servers.take_while(|((owner, _), _)| owner == tenant).map(|(_, record)| &record.value);

@@ -68,6 +68,7 @@ pub fn call(index: u64, hours: u64, principal: &str, tool: &str, pico: i128) -> 
         estimated: false,
         delivered: false,
         budget_models: Vec::new(),
+        service: Default::default(),
         month: TimestampMs(START),
         agent: None,
     };

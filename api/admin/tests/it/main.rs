@@ -35,6 +35,7 @@ mod memory;
 mod memory_indexes;
 mod memory_secrets;
 mod memory_totals;
+mod model_providers;
 mod no_recordings;
 mod no_sinks;
 mod outside;

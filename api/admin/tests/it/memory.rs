@@ -371,7 +371,7 @@ impl HostPort for Memory {
         let works = upstream.id.as_str() == "files";
         let failure = UpstreamTestFailure { error: "cannot be reached".into(), advice: "start it".into() };
         let tools = if works { Ok(vec!["read".to_owned()]) } else { Err(failure) };
-        async move { UpstreamTest { tools, left_out: Vec::new() } }.boxed()
+        async move { UpstreamTest { tools, models: Vec::new(), left_out: Vec::new() } }.boxed()
     }
 
     fn send_mail(

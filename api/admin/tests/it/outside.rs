@@ -59,6 +59,12 @@ async fn envoy_needs_credentials_and_global_read_in_the_tenant() {
     assert_eq!(check(&world, Some(world.key("acme/admin")), &upstream).await, Ok(None));
 }
 
+#[tokio::test]
+async fn envoy_passes_nothing_to_a_model_provider() {
+    let world = crate::model_providers::with_provider().await;
+    assert_eq!(check(&world, Some(world.key("acme/admin")), "llm").await, Ok(Some(403)));
+}
+
 // INVARIANT: P4
 #[tokio::test]
 async fn stale_node_answers_no_question() {

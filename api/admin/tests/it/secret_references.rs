@@ -51,7 +51,7 @@ async fn world() -> World {
     world
 }
 
-async fn apply(world: &World, key: &str, text: &str) -> Result<pb::ApplyResponse, Status> {
+pub async fn apply(world: &World, key: &str, text: &str) -> Result<pb::ApplyResponse, Status> {
     let request = read("f.yaml", text, "acme", &NoSources).unwrap().request();
     world.records(key).apply(request).await.map(tonic::Response::into_inner)
 }
@@ -62,7 +62,7 @@ fn with_header(value: &str) -> String {
     )
 }
 
-fn stored(world: &World) -> Upstream {
+pub fn stored(world: &World) -> Upstream {
     world.memory.state().upstreams.values().next().unwrap().value.clone()
 }
 

@@ -86,8 +86,16 @@ pub struct CostReport<'r> {
 impl CostReport<'_> {
     /// Returns the exact amounts. They add up to the total, which has no row of its own.
     pub fn file(&self, name: &str) -> ReportFile {
-        let meters = Meter::ALL.map(Meter::code);
+        let meters = Meter::ORIGINAL.map(Meter::code);
+        // Later meters come last, and only if one was used, so that existing columns keep their positions.
+        let mut later: Vec<&str> =
+            Meter::ALL.into_iter().filter(|meter| meter.needs_models_level()).map(Meter::code).collect();
+        let mut used = self.response.groups.iter().chain(&self.response.rest).flat_map(|group| &group.units);
+        if !used.any(|units| later.contains(&units.meter.as_str())) {
+            later.clear();
+        }
         let shares = Shares::COLUMNS.map(|(_, cost, calls)| format!("{cost},{calls}")).join(",");
+        let shares = later.iter().fold(shares, |cells, meter| format!("{cells},{meter}"));
         let heading = csv_cells(self.by.iter().map(|by| heading(by, "_")).collect());
         let mut text = format!("{heading},records,cost_usd,corrected_usd,{},{shares}\n", meters.join(","));
         let groups = self.response.groups.iter().map(|group| (self.names(group), group));
@@ -97,19 +105,20 @@ impl CostReport<'_> {
             (names, rest)
         });
         for (names, group) in groups.chain(rest) {
-            let units = meters.map(|meter| {
+            let units_of = |meter: &str| {
                 group
                     .units
                     .iter()
                     .find(|units| units.meter == meter)
                     .map_or(0, |units| units.units)
                     .to_string()
-            });
+            };
             let shares = Shares(&group.shares);
             let shares = Shares::COLUMNS
                 .map(|(basis, ..)| format!("{},{}", shares.cost(basis), shares.calls(basis)))
                 .join(",");
-            let (names, units) = (csv_cells(names), units.join(","));
+            let shares = later.iter().fold(shares, |cells, meter| format!("{cells},{}", units_of(meter)));
+            let (names, units) = (csv_cells(names), meters.map(units_of).join(","));
             let _ = writeln!(
                 text,
                 "{names},{},{},{},{units},{shares}",

@@ -267,10 +267,9 @@ impl FocusWriter {
 fn quantity(meter: Meter, units: u128) -> (String, &'static str) {
     let unit = match meter {
         Meter::Second => return (format!("{}.{:03}", units / 1_000, units % 1_000), "Seconds"),
-        Meter::UncachedInput | Meter::CacheRead | Meter::CacheWrite | Meter::Output | Meter::Reasoning => {
-            "Tokens"
-        }
-        Meter::Call => "Requests",
+        Meter::UncachedInput | Meter::Output | Meter::Reasoning => "Tokens",
+        Meter::CacheRead | Meter::CacheWrite | Meter::CacheWrite1h => "Tokens",
+        Meter::Call | Meter::Search => "Requests",
         Meter::Byte | Meter::StoredByte => "B",
     };
     (with_point(units.to_string()), unit)

@@ -190,6 +190,8 @@ fn unpriced_row(line: &Line) -> Row {
             "uncached_input" => "input token",
             "cache_read" => "cache read token",
             "cache_write" => "cache write token",
+            "cache_write_1h" => "one-hour cache write token",
+            "search" => "search request",
             "output" => "output token",
             "reasoning" => "reasoning token",
             "second" => "millisecond",

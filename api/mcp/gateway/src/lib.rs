@@ -39,10 +39,13 @@ mod trace;
 mod upstream;
 mod waiting;
 
-pub use self::http::DedicatedCluster;
+pub use self::http::{DedicatedCluster, GatewayHandle, Rejection, model_path};
+pub use call::push_receipt;
 pub use config::{Collector, Config};
 pub use gateway::Gateway;
+pub use json::is_temporary;
 pub use metrics::{CallsByName, LATENCY_BUCKETS_MS, MetricsSnapshot, TenantCalls, ToolCalls, UpstreamCalls};
 pub use only1mcp_inspection::SchemaGap;
 pub use probe::{Probe, ProbeFailure};
-pub use upstream::{Health, ReplicaHealth, UpstreamHealth};
+pub use trace::{Span, Tracer};
+pub use upstream::{Health, ReplicaHealth, SentKey, UpstreamHealth};

@@ -30,6 +30,7 @@ use crate::exchange::{Exchange, Pending};
 use crate::headers::{self, EVENT_STREAM, JSON};
 use crate::metering::{demand, input_only, reported};
 use crate::refusal::Refusal;
+use crate::response_ids::Conversation;
 use crate::shares::{Bound, Share};
 use crate::watch::Interruption;
 
@@ -61,6 +62,7 @@ pub(crate) struct Attempt<'a> {
     pub(crate) provider: Arc<Upstream>,
     pub(crate) input: CallInput,
     pub(crate) provider_tools: Vec<String>,
+    pub(crate) conversation: Conversation,
     pub(crate) is_stream: bool,
     /// Whether the provider may be running the request.
     pub(crate) is_sent: AtomicBool,
@@ -87,7 +89,9 @@ impl Exchange {
         let effects = gateway.cluster().effects();
         // The parser has checked the encoding.
         let arguments = ByteString::try_from(request.body().clone()).unwrap_or_default();
-        let demand = demand(&request);
+        let previous =
+            request.previous_response_id.as_deref().and_then(|id| self.response_ids(target)?.verify(id));
+        let demand = demand(&request, previous.as_ref().and_then(|previous| previous.tokens_max));
         let call = Call {
             caller: &self.caller,
             kind: ItemKind::Model,
@@ -105,12 +109,16 @@ impl Exchange {
                 Ok(accepted) => accepted,
                 Err(why) => return Box::pin(self.not_admitted(why, &call)).await,
             };
+        let output_max = limits.output.or(request.output_limit).unwrap_or(target.model.output_tokens_max);
+        let tokens_max = (output_max > 0 && !demand.provider_adds_input)
+            .then(|| demand.input_tokens_max.saturating_add(output_max));
         let attempt = Attempt {
             exchange: self,
             target,
             provider: upstream,
             input: gateway.pipeline().input_of(&call, admitted.handle(), hints, 0),
             provider_tools: request.provider_tools.clone(),
+            conversation: Conversation { previous, tokens_max },
             is_stream: request.stream,
             is_sent: AtomicBool::new(false),
             limits,
@@ -163,7 +171,7 @@ impl Attempt<'_> {
         span: Option<&Span>,
     ) -> Result<(Request, u64), Interruption> {
         let (exchange, model) = (self.exchange, self.target.model.provider_id());
-        let previous = request.previous_response_id.clone();
+        let previous = self.conversation.previous.as_ref();
         if let Some(masked) = masked {
             request = ModelRequest::parse(exchange.endpoint, masked.into_bytes()).map_err(|error| {
                 let why = format!("the request is not valid after masking: {error}");
@@ -175,9 +183,7 @@ impl Attempt<'_> {
             model,
             output_limit: self.limits.output,
             search_limit: self.limits.searches,
-            previous_response_id: previous
-                .as_deref()
-                .and_then(|id| exchange.response_ids(self.target)?.verify(id)),
+            previous_response_id: previous.map(|previous| previous.provider_id.as_str()),
             legacy_max_tokens: !matches!(preset, Some(ModelPreset::OpenAi | ModelPreset::Azure)),
         });
         let bytes: u64 = pieces.iter().map(|piece| piece.len() as u64).sum();
@@ -227,14 +233,18 @@ impl Attempt<'_> {
                 let bytes = body.len() as u64;
                 let ended = Box::pin(self.release(admitted, status, headers, body, reader)).await;
                 let exchange = self.exchange;
+                if ended.outcome == Ok(CallOutcome::Withheld) {
+                    return ended;
+                }
                 tokio::select! {
                     biased;
-                    why = interrupted => match why.outcome {
-                        // INVARIANT: P4
-                        CallOutcome::Withheld => exchange.refused(ended.outcome, &why.refusal),
-                        _ => ended,
-                    },
-                    () = exchange.service.gateway.pipeline().pace(&exchange.caller.tenant, bytes) => ended,
+                    _ = interrupted => {}
+                    () = exchange.service.gateway.pipeline().pace(&exchange.caller.tenant, bytes) => {}
+                }
+                // Inspection, settlement and pacing can take seconds.
+                match self.confirm_access().await {
+                    Ok(()) => ended,
+                    Err(why) => Ended { usage: ended.usage, ..exchange.refused(ended.outcome, &why.refusal) },
                 }
             }
             Err(why) => self.fail(admitted, why, reader.usage()).await,
@@ -265,7 +275,7 @@ impl Attempt<'_> {
             .unless_silent(service.transport.send(permit, &self.provider, request, &self.is_sent))
             .await?;
         let (head, mut body) = sent.map_err(|error| self.failed(error))?.into_parts();
-        let (status, headers) = (head.status, headers::to_caller(&head.headers));
+        let (status, headers) = (head.status, headers::to_caller(&self.provider, &head.headers));
         self.is_sent.store(status.is_success(), Ordering::Relaxed);
         // The client would take a 401 for a rejection of its own key, and its body can quote a part of the provider's.
         if status.is_redirection() || matches!(status.as_u16(), 401 | 407) {
@@ -308,10 +318,17 @@ impl Attempt<'_> {
             body = SentKey::of_failure(&self.provider).redact_body(body);
         }
         if let Some(ids) = self.exchange.response_ids(self.target).filter(|_| status.is_success()) {
-            body = replace_ids_in_body(body, &mut |id| ids.issue(id));
+            // Usage may omit what the provider's tools have added.
+            let counted = usage.as_ref().filter(|_| self.provider_tools.is_empty());
+            body = replace_ids_in_body(body, &mut |id| ids.replace(id, &self.conversation, counted));
         }
         let fallback = fallback_after_answer(status, &body);
         let used = usage.as_ref().map_or_else(ReportedUsage::nothing, reported);
+        if let Err(why) = self.pause_while_stale().await {
+            let ended = Ended { usage, ..self.exchange.refused(Ok(why.outcome), &why.refusal) };
+            let _ = Box::pin(admitted.fail_metered(why.outcome, why.refusal, used)).await;
+            return ended;
+        }
         let held = Held::new(WholeMessage { body, is_error });
         match admitted.release_metered(&WholeFormat, held, self.started.elapsed(), used).await {
             Ok(released) => {

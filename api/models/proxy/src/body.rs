@@ -16,6 +16,7 @@ pub(crate) const REQUEST_BYTES_MAX: usize = 32 << 20;
 pub(crate) const ANSWER_BYTES_MAX: usize = 64 << 20;
 const MEMORY_BYTES_MAX: usize = 512 << 20;
 const MEMORY_WAIT: Duration = Duration::from_secs(20);
+const READ_TIMEOUT: Duration = Duration::from_secs(120);
 const DISCARD_TIMEOUT: Duration = Duration::from_secs(1);
 
 #[derive(PartialEq, Eq, Debug)]
@@ -34,6 +35,13 @@ struct Buffer {
 }
 
 impl BodyMemory {
+    /// Reads within a deadline, so that a stalled client cannot keep its share.
+    pub(crate) async fn read_request(&self, tenant: &TenantId, body: &mut Body) -> Result<Bytes, BodyError> {
+        timeout(READ_TIMEOUT, self.read(tenant, body, REQUEST_BYTES_MAX))
+            .await
+            .unwrap_or(Err(BodyError::Incomplete))
+    }
+
     /// The result counts against the tenant's share until its last slice is dropped.
     pub(crate) async fn read(
         &self,
@@ -86,6 +94,18 @@ pub(crate) async fn discard(mut body: Body) {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn a_stalled_request_loses_its_share() {
+        use futures_util::stream::{StreamExt as _, iter, pending};
+        let (memory, tenant) = (BodyMemory::default(), TenantId::system());
+        let mut body = Body::from_stream(iter([Ok::<_, std::io::Error>("abcd")]).chain(pending()));
+        let read = timeout(2 * READ_TIMEOUT, memory.read_request(&tenant, &mut body)).await;
+        assert_eq!(read.unwrap(), Err(BodyError::Incomplete));
+        assert!(
+            memory.0.open(tenant.to_string(), Bound::Fair(MEMORY_BYTES_MAX)).try_grow(MEMORY_BYTES_MAX / 2)
+        );
+    }
 
     #[tokio::test]
     async fn the_size_is_bounded_with_and_without_a_declared_length() {

@@ -165,7 +165,7 @@ impl Exchange {
     /// `None` for an API without stored responses.
     pub(crate) fn response_ids(&self, target: &ModelTarget) -> Option<ResponseIds<'_>> {
         (self.endpoint == Endpoint::Responses)
-            .then(|| ResponseIds::new(&self.service.gateway, &self.caller, &target.upstream))
+            .then(|| ResponseIds::new(&self.service.gateway, &self.caller, target))
     }
 }
 

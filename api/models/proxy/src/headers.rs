@@ -6,6 +6,7 @@ use bytes::Bytes;
 use http::header::CONTENT_TYPE;
 use http::{HeaderMap, HeaderName, HeaderValue, Method, Request};
 use only1mcp_domain::model::{ModelEndpoint, ModelPreset, Upstream};
+use only1mcp_gateway::SentKey;
 
 pub(crate) const CODE: &str = "x-only1mcp-code";
 pub(crate) const MODEL: &str = "x-only1mcp-model";
@@ -83,7 +84,12 @@ pub(crate) fn provider_request(
     Some(request)
 }
 
-pub(crate) fn to_caller(from_provider: &HeaderMap) -> HeaderMap {
-    let copy = |name: &'static str| Some((HeaderName::from_static(name), from_provider.get(name)?.clone()));
+/// Returns the headers that pass, with the provider's secrets redacted.
+pub(crate) fn to_caller(provider: &Upstream, from_provider: &HeaderMap) -> HeaderMap {
+    let key = std::cell::LazyCell::new(|| SentKey::of_failure(provider));
+    let copy = |name: &'static str| {
+        let value = Bytes::copy_from_slice(from_provider.get(name)?.as_bytes());
+        Some((HeaderName::from_static(name), HeaderValue::from_maybe_shared(key.redact_body(value)).ok()?))
+    };
     FROM_PROVIDER.into_iter().filter_map(copy).collect()
 }

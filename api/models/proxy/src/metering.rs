@@ -4,7 +4,17 @@ use only1mcp_domain::price::{Amounts, Meter, ServiceMode};
 use only1mcp_model_wire::{CacheWrite, Endpoint, ModelRequest, Searches, Tier, TokenUsage};
 use only1mcp_pipeline::ports::{ModelDemand, ReportedUsage};
 
-pub(crate) fn demand(request: &ModelRequest) -> ModelDemand {
+/// `stored_tokens`: an upper bound of the stored response that the request continues, if one is known.
+pub(crate) fn demand(request: &ModelRequest, stored_tokens: Option<u64>) -> ModelDemand {
+    if let Some(stored_tokens) = stored_tokens {
+        let mut alone = request.clone();
+        alone.previous_response_id = None;
+        let alone = demand(&alone, None);
+        return ModelDemand {
+            input_tokens_max: alone.input_tokens_max.saturating_add(stored_tokens),
+            ..alone
+        };
+    }
     ModelDemand {
         // Admission applies the context window.
         input_tokens_max: request.input_tokens_max(0),

@@ -24,6 +24,12 @@ pub trait ModelDirectory: Send + Sync + 'static {
     fn list(&self, tenant: &TenantId) -> Vec<ListedModel>;
 }
 
+/// Says whether the node may have missed a revocation.
+pub trait Freshness: Send + Sync + 'static {
+    /// Whether its policy is within the staleness bound. Called for each chunk of a stream.
+    fn is_fresh(&self) -> bool;
+}
+
 /// Sends requests to providers.
 pub trait Transport: Send + Sync + 'static {
     /// Sends the request once. The future may be dropped, so `is_sent` always says whether the provider may have it.

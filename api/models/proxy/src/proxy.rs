@@ -2,7 +2,6 @@
 
 use std::net::IpAddr;
 use std::sync::Arc;
-use std::time::Duration;
 
 use axum::body::Body;
 use axum::extract::Request;
@@ -18,17 +17,15 @@ use only1mcp_domain::limits::{FEATURE_LEVEL_MODELS, PEER_MESSAGE_BYTES_MAX};
 use only1mcp_gateway::{GatewayHandle, model_path};
 use only1mcp_model_wire::{Dialect, Endpoint, ErrorKind};
 use only1mcp_pipeline::ports::{Admission, CallerInfo};
-use tokio::time::timeout;
 
 use crate::body::{BodyError, BodyMemory, REQUEST_BYTES_MAX, discard};
 use crate::exchange::{Admitter, Exchange};
 use crate::headers::{ANTHROPIC_VERSION, CODE};
-use crate::ports::{ModelDirectory, Transport};
+use crate::ports::{Freshness, ModelDirectory, Transport};
 use crate::refusal::Refusal;
 use crate::shares::Shares;
 use crate::transport::HttpTransport;
 
-const READ_TIMEOUT: Duration = Duration::from_secs(120);
 /// Leaves room for the headers.
 const FORWARDED_BYTES_MAX: usize = PEER_MESSAGE_BYTES_MAX - (1 << 20);
 /// The item in the record of a request that is refused before its model is known.
@@ -43,6 +40,7 @@ pub struct ModelProxy(Arc<Service>);
 pub(crate) struct Service {
     pub(crate) gateway: GatewayHandle,
     pub(crate) admission: Arc<dyn Admitter>,
+    pub(crate) freshness: Arc<dyn Freshness>,
     pub(crate) directory: Arc<dyn ModelDirectory>,
     pub(crate) transport: Box<dyn Transport>,
     requests: BodyMemory,
@@ -62,19 +60,20 @@ struct Source {
 }
 
 impl ModelProxy {
-    pub fn new(gateway: GatewayHandle, node: Arc<impl Admission + ModelDirectory>) -> Self {
+    pub fn new(gateway: GatewayHandle, node: Arc<impl Admission + Freshness + ModelDirectory>) -> Self {
         Self::with_transport(gateway.clone(), node, Box::new(HttpTransport::new(gateway)))
     }
 
     /// Creates a proxy that reaches providers only through `transport`.
     pub fn with_transport(
         gateway: GatewayHandle,
-        node: Arc<impl Admission + ModelDirectory>,
+        node: Arc<impl Admission + Freshness + ModelDirectory>,
         transport: Box<dyn Transport>,
     ) -> Self {
         Self(Arc::new(Service {
             gateway,
             admission: node.clone(),
+            freshness: node.clone(),
             directory: node,
             transport,
             requests: BodyMemory::default(),
@@ -153,8 +152,7 @@ impl Service {
             let why = "send the body without compression";
             return Err(self.refuse_because(caller, NO_MODEL, Reason::UnsupportedRequest, why).await);
         }
-        let read = timeout(READ_TIMEOUT, self.requests.read(&caller.tenant, body, REQUEST_BYTES_MAX)).await;
-        let (reason, why) = match read.unwrap_or(Err(BodyError::Incomplete)) {
+        let (reason, why) = match self.requests.read_request(&caller.tenant, body).await {
             Ok(body) => return Ok(body),
             Err(BodyError::TooLarge) => {
                 (Reason::RequestTooLarge, format!("send at most {REQUEST_BYTES_MAX} bytes"))

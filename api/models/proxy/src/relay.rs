@@ -95,6 +95,12 @@ impl Attempt<'_> {
             Ok(held_back) => last.extend_from_slice(&held_back),
             Err(why) => (outcome, last, refusal) = (why.outcome, Vec::new(), refusal.or(Some(why.refusal))),
         }
+        // The last checks and the settlement can take seconds.
+        if !last.is_empty()
+            && let Err(why) = self.confirm_access().await
+        {
+            (last, refusal) = (Vec::new(), Some(why.refusal));
+        }
         if let Some(refusal) = refusal {
             last.extend_from_slice(&refusal.event(exchange.endpoint));
         }
@@ -123,9 +129,16 @@ impl Relay<'_> {
             }
             let passed = stream.pass(Held::new(events)).await?;
             if self.is_over {
+                self.attempt.pause_while_stale().await?;
                 return Ok(passed);
             }
-            if !passed.is_empty() && client.send_timeout(passed, STALL_TIMEOUT).await.is_err() {
+            if passed.is_empty() {
+                continue;
+            }
+            if let Ok(Ok(room)) = timeout(STALL_TIMEOUT, client.reserve()).await {
+                self.attempt.pause_while_stale().await?;
+                room.send(passed);
+            } else {
                 client_gone.cancel();
             }
         }
@@ -163,7 +176,7 @@ impl Relay<'_> {
         let kind = self.reader.event(&event);
         self.is_over |= kind == EventKind::Last;
         if let Some(ids) = &self.ids {
-            event = replace_ids_in_event(event, &mut |id| ids.issue(id));
+            event = replace_ids_in_event(event, &mut |id| ids.replace(id, &self.attempt.conversation, None));
         }
         match kind {
             EventKind::Withhold => None,

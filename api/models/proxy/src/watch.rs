@@ -1,4 +1,4 @@
-//! What ends an admitted call early: revocation, timeouts, shutdown, or the loss of its client.
+//! What ends an admitted call early: revocation, staleness, timeouts, shutdown, or the loss of its client.
 
 use std::sync::atomic::Ordering;
 
@@ -18,6 +18,8 @@ use crate::shares::Bound;
 
 /// Keys, grants and time windows expire without a log entry.
 const RECHECK_INTERVAL: Duration = Duration::from_secs(2);
+/// Paused answers poll, so that they take no place in the bounded queue of requests that wait for freshness.
+const FRESHNESS_INTERVAL: Duration = Duration::from_millis(50);
 /// The most calls that a node reads to their end without a client, to learn their usage.
 const ABANDONED_MAX: usize = 128;
 const ABANDONED_STREAM_TIMEOUT: Duration = Duration::from_secs(60);
@@ -52,6 +54,34 @@ impl Attempt<'_> {
             () = self.given_up() => Interruption::of(CallOutcome::Cancelled, Reason::Withdrawn),
             () = sleep_until(until) => self.timed_out("call_timeout", self.provider.call_timeout_ms),
         }
+    }
+
+    /// Waits until the node is fresh, then checks that the caller may still get the answer. INVARIANT: P4
+    pub(crate) async fn confirm_access(&self) -> Result<(), Interruption> {
+        let (service, paused) = (&self.exchange.service, Instant::now());
+        while !service.freshness.is_fresh() {
+            let wait_ms = service
+                .gateway
+                .cluster()
+                .state()
+                .cluster
+                .as_ref()
+                .map_or(0, |cluster| cluster.settings.value.stale_wait_ms_max);
+            if paused.elapsed() >= Duration::from_millis(wait_ms) {
+                return Err(Interruption::of(CallOutcome::Withheld, Reason::Stale));
+            }
+            sleep(FRESHNESS_INTERVAL).await;
+        }
+        if self.is_allowed() {
+            Ok(())
+        } else {
+            Err(Interruption::of(CallOutcome::Withheld, Reason::RevokedInFlight))
+        }
+    }
+
+    /// The cheap form, for use while [`Self::interrupted`] is polled.
+    pub(crate) async fn pause_while_stale(&self) -> Result<(), Interruption> {
+        if self.exchange.service.freshness.is_fresh() { Ok(()) } else { self.confirm_access().await }
     }
 
     /// Waits for the provider, within its silence timeout.

@@ -13,7 +13,9 @@ mod earlier;
 mod examine;
 mod outside;
 mod placeholders;
+mod protected;
 mod scanners;
+mod streamed;
 mod subjects;
 
 pub(crate) use answers::inspect_answer;
@@ -25,3 +27,5 @@ pub use earlier::EarlierRules;
 pub use examine::CallInspection;
 pub(crate) use examine::on_other_thread;
 pub(crate) use placeholders::RecentMasking;
+pub use protected::{FindProtected, Protected, Protection};
+pub use streamed::StreamedText;

@@ -50,6 +50,7 @@ impl Lines {
             argument_digest: Sha3::digest(self.request),
             tags: &tags,
             purpose: "",
+            model: None,
         };
         let ended = match pipeline.admit(node, self, &call).await {
             Ok(accepted) => self.exchange(node, &call, accepted.admitted).await,
@@ -71,14 +72,14 @@ impl Lines {
     async fn exchange(
         &self,
         node: &Node,
-        call: &Call<'_>,
+        call: &Call<'_, '_>,
         admitted: Admitted<'_>,
     ) -> Result<Reply, Failure<Error>> {
         let last = async {
             let (request, _) = call.arguments_after(admitted.handle().inspection());
             let dispatchable = admitted.dispatchable().await?;
             let permit = dispatchable.permit(request.len() as u64).await;
-            for received in self.send(permit, node, request).await {
+            for received in self.send(permit, node, &request).await {
                 match received {
                     Received::Last(held) => return Ok(Some(held)),
                     Received::Part(held) => {
@@ -128,6 +129,10 @@ impl Protocol for Lines {
 
     async fn input_schema(&self, _: &Arc<Upstream>, _: bool) -> Result<Option<Arc<Schema>>, &'static str> {
         Ok(None)
+    }
+
+    fn protected_values(&self) -> Option<only1mcp_pipeline::FindProtected> {
+        None
     }
 
     fn inspected_uri(&self) -> Option<Box<str>> {

@@ -18,7 +18,7 @@ mod upstream_secrets;
 pub use budgeted::{BudgetedRegex, NOT_CHECKED, RegexError};
 pub use cost::compile_cost;
 pub use error::CompileError;
-pub use mask::mask;
+pub use mask::{mask, placeholder};
 pub use matches::{Found, Match};
 pub use patterns::Pattern;
 pub use set::DetectorSet;

@@ -9,11 +9,13 @@ mod duplicates;
 mod examination;
 mod exemptions;
 mod ordinary;
+mod partial_json;
 mod placeholders;
 mod pointer;
 mod scanner;
 mod schema;
 mod walk;
+mod window;
 
 pub use cause::Cause;
 pub use examination::Examination;
@@ -24,3 +26,4 @@ pub use placeholders::{FoundPlaceholders, PLACEHOLDER_RULE, Placeholders};
 pub use scanner::Scanner;
 pub use schema::{Schema, SchemaGap, Undecided, Verdict, Violation};
 pub use walk::{Part, Unreadable, Value, rewrite};
+pub use window::TextWindow;

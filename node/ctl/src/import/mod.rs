@@ -11,6 +11,8 @@ mod contextforge;
 mod fields;
 mod found;
 mod litellm;
+mod litellm_models;
+mod models;
 mod parse;
 mod records;
 mod redaction;

@@ -120,7 +120,7 @@ pub(crate) struct AddArgs {
     #[arg(long, value_name = "FILE|URL", requires = "url", conflicts_with = "stateful")]
     openapi: Option<String>,
     /// Command to start on the node that serves a session. For operators only.
-    #[arg(long, group = "transport")]
+    #[arg(long, group = "transport", conflicts_with_all = ["tls_ca", "tls_pin", "tls_cert"])]
     command: Option<String>,
     /// A server.json, or a registry's entry for one server. Uses its remote address, or else its npm, pypi or oci
     /// package, which the nodes run with npx, uvx or docker. Supply required values with --header-env or --env-from.
@@ -455,6 +455,7 @@ fn to_json(record: &pb::UpstreamRecord) -> Value {
             }
         };
     let mode = match upstream.session_mode() {
+        _ if upstream.models.is_some() => "none",
         m::SessionMode::Unspecified => "unspecified",
         m::SessionMode::PerSession => "per_session",
         m::SessionMode::SharedStateless => "shared_stateless",
@@ -481,6 +482,7 @@ fn to_json(record: &pb::UpstreamRecord) -> Value {
         "oauth": upstream.oauth.as_deref().map(oauth::to_json),
         "openapi": (!upstream.openapi.is_empty()).then_some(document),
         "tls": upstream.tls.as_deref().map(tls::to_json),
+        "model_preset": upstream.models.as_ref().map(|provider| &provider.preset),
         "forward_headers": upstream.forward_headers,
         "identity_header": Some(&upstream.identity_header).filter(|name| !name.is_empty()),
         "sandbox": record.sandbox_support.as_ref().map(|support| sandbox::to_json(upstream, support)),

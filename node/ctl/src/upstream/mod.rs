@@ -6,7 +6,7 @@ mod health;
 mod oauth;
 mod registry;
 mod sandbox;
-mod tls;
+pub(crate) mod tls;
 mod tools;
 mod trial;
 

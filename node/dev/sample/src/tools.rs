@@ -185,6 +185,8 @@ fn price(tenant: &TenantId, id: &str, subject: PriceSubject, lines: Vec<PriceLin
         version: 0,
         lines,
         free: Vec::new(),
+        variants: Vec::new(),
+        token_limits: Default::default(),
     });
     Ok(Command::Record(RecordCommand::PutPrice { price, if_revision: None }))
 }

@@ -154,7 +154,14 @@ impl Admission for GatewayPort {
         };
         let admitted = self
             .enforcer
-            .admit_with(&route, &facts, request.kind, request.model.as_deref(), request.argument_digest, request.deadline)
+            .admit_with(
+                &route,
+                &facts,
+                request.kind,
+                request.model.as_deref(),
+                request.argument_digest,
+                request.deadline,
+            )
             .await?;
         let recorder = admitted.admission().rules.recording.is_some().then(|| self.recorder.clone());
         let call: Arc<dyn AdmittedCall> = Arc::new(EnforcedCall(admitted, request.inspection, recorder));

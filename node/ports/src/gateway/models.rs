@@ -1,11 +1,17 @@
-//! Implements the model proxy's port for model names.
+//! Implements the model proxy's ports.
 
 use only1mcp_domain::decide::{ListedModel, ModelTarget, UnresolvedModel};
 use only1mcp_domain::ids::TenantId;
 use only1mcp_domain::model::ModelApi;
-use only1mcp_models::ports::ModelDirectory;
+use only1mcp_models::ports::{Freshness, ModelDirectory};
 
 use super::GatewayPort;
+
+impl Freshness for GatewayPort {
+    fn is_fresh(&self) -> bool {
+        self.enforcer.is_fresh()
+    }
+}
 
 impl ModelDirectory for GatewayPort {
     fn resolve(

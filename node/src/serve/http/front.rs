@@ -51,7 +51,8 @@ impl Front {
         };
         let guard = network::guard(config, tasks)?;
         let proxies = ProxiesConfig::trusted(config.http.trusted_proxies.as_ref());
-        let port = Port::http(proxies, guard.clone(), Gateway::answers);
+        let checks_keys = |path: &str| Gateway::answers(path) || only1mcp_models::ModelProxy::answers(path);
+        let port = Port::http(proxies, guard.clone(), checks_keys);
         let _with_calls = threads.calls.enter();
         let incoming =
             tls::accept_screened(listener, server_tls, port.clone(), AcceptLimits::default(), stop.clone());

@@ -24,9 +24,10 @@ use only1mcp_enforcer::Enforcer;
 use only1mcp_gateway::{Gateway, ProbeFailure};
 use only1mcp_identity::{Diagnosis, Fetch, try_provider};
 use only1mcp_index::{Probe, Span, Step};
+use only1mcp_models::discover;
 use only1mcp_node_protocols::members::{recall, timing_change};
 use only1mcp_outbound::{Connector, Requester};
-use only1mcp_proto::admin::MemberMetrics;
+use only1mcp_proto::admin::{MemberMetrics, ModelInfo};
 use only1mcp_proto::model::CapacityUsage;
 use only1mcp_proto::{codec, peer};
 use only1mcp_senders::{CONNECT_TIMEOUT, Letter, Mail, MailClient};
@@ -483,12 +484,22 @@ impl HostPort for AdminHost {
 
     fn try_upstream(&self, upstream: Upstream, deadline: Instant) -> BoxFuture<'_, UpstreamTest> {
         Box::pin(async move {
-            let probe = self.gateway.probe(upstream, deadline).await;
-            let tools = probe.tools.map_err(|ProbeFailure { error, advice }| UpstreamTestFailure {
-                error,
-                advice: advice.to_owned(),
+            let failure =
+                |ProbeFailure { error, advice }| UpstreamTestFailure { error, advice: advice.to_owned() };
+            if !upstream.is_model_provider() {
+                let probe = self.gateway.probe(upstream, deadline).await;
+                let tools = probe.tools.map_err(failure);
+                return UpstreamTest { tools, models: Vec::new(), left_out: probe.left_out };
+            }
+            let listed = discover(&self.gateway.handle(), &upstream, deadline).await;
+            let models = listed.iter().flatten().map(|model| ModelInfo {
+                id: model.id.clone(),
+                price: String::new(),
+                context_tokens_max: model.context_tokens.unwrap_or_default(),
+                output_tokens_max: model.output_tokens.unwrap_or_default(),
             });
-            UpstreamTest { tools, left_out: probe.left_out }
+            let models = models.collect();
+            UpstreamTest { tools: listed.map(|_| Vec::new()).map_err(failure), models, left_out: Vec::new() }
         })
     }
 }

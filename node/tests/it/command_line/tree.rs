@@ -92,6 +92,7 @@ fn every_kind_has_the_same_verbs() {
             | "ctl backup"
             | "ctl compliance report"
             | "ctl flow"
+            | "ctl model"
             | "ctl secret"
             | "ctl statement" => continue,
             "ctl tenant" | "ctl compliance incident" => &["delete"],

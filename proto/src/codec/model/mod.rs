@@ -9,6 +9,7 @@ mod event;
 mod grant;
 mod inspection;
 mod issuer;
+mod model_provider;
 mod node;
 mod policy;
 pub(crate) mod price;

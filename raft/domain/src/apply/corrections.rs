@@ -102,7 +102,8 @@ fn check(state: &State, CorrectCosts { tenant, if_revision, corrections, reason 
     corrections.iter().try_for_each(|Correction { record, adjustment, charges }| {
         state.ensure_cost_record_kept(tenant, *record)?;
         ensure(adjustment.action != AdjustmentKind::OpeningBalance, "action", "corrects no record")?;
-        list_of("lines", adjustment.lines.len(), Meter::ALL.len())?;
+        let lines_max = Meter::count_max(adjustment.lines.iter().map(|line| line.meter));
+        list_of("lines", adjustment.lines.len(), lines_max)?;
         let fits =
             |(provider, model): &(String, String)| provider.len().max(model.len()) <= limits::NAME_BYTES_MAX;
         ensure(adjustment.model.as_ref().is_none_or(fits), "model", "is too long")?;

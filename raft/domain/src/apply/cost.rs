@@ -33,7 +33,7 @@ fn ensure_positive(field: &str, amount: i128) -> Check {
 /// Checks that a call's cost is well formed. The numbers themselves are the node's and are not checked.
 pub(super) fn check(completion: &Completion, now: TimestampMs) -> Check {
     let Some(cost) = &completion.cost else { return Ok(()) };
-    list_of("cost.lines", cost.lines.len(), Meter::ALL.len())?;
+    list_of("cost.lines", cost.lines.len(), Meter::count_max(cost.lines.iter().map(|line| line.meter)))?;
     check_item(&cost.item)?;
     let near = cost.month.0 <= now.0.saturating_add(MONTH_AHEAD_MS);
     ensure(near, "cost.month", "has not begun")?;

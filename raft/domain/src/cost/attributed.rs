@@ -8,7 +8,7 @@ use crate::ids::{DiscountId, MeteringId, PriceId, PrincipalId, ProjectId, Tenant
 use crate::limits::{COST_TAGS_MAX, LABEL_BYTES_MAX, NAME_BYTES_MAX};
 use crate::model::{Tags, is_tag_key, is_tag_value};
 use crate::money::{Overflow, PicoUsd};
-use crate::price::{Amounts, CostClass, CostError, Meter, Metering, Quote};
+use crate::price::{Amounts, CostClass, CostError, Meter, Metering, Quote, ServiceMode};
 use crate::time::TimestampMs;
 
 /// All units of one meter in one call.
@@ -60,6 +60,8 @@ pub struct Cost {
     /// The models whose budgets counted the call, unless that was just `model` or every declared one. Empty below
     /// feature level 30.
     pub budget_models: Vec<String>,
+    /// How the provider served a model API request, which selects the variants of its price.
+    pub service: ServiceMode,
     /// The beginning of the admission's month, in UTC.
     pub month: TimestampMs,
     pub tags: Tags,
@@ -120,6 +122,7 @@ impl Cost {
             estimated: false,
             delivered: false,
             budget_models: Vec::new(),
+            service: Default::default(),
             month,
             tags: admission.tags.clone(),
         })
@@ -154,6 +157,7 @@ impl Cost {
             && self.cost_center.len() <= LABEL_BYTES_MAX
             && self.team.len() <= LABEL_BYTES_MAX
             && self.discounts.len() <= 3
+            && self.service.is_valid()
             && self.budget_models.len() <= 2
             && self.budget_models.iter().all(|model| model.len() <= NAME_BYTES_MAX)
             && self.tags.len() <= COST_TAGS_MAX;

@@ -22,11 +22,14 @@ mod guard;
 mod hints;
 mod index;
 mod inspections;
+mod item_class;
 mod items;
 mod keys;
 mod matched;
+mod model_names;
 mod path_filter;
 mod permissions;
+mod provider_tools;
 mod reason;
 mod remedy;
 mod request;
@@ -53,7 +56,10 @@ pub(crate) use directory::Directory;
 pub use explain::{Explanation, PathReport, explain};
 pub use hints::Hints;
 pub use inspections::ActiveRule;
+pub use item_class::ItemClass;
 pub use items::{split_item, upstream_in};
+pub use model_names::{ListedModel, ModelTarget, UnresolvedModel};
+pub use provider_tools::provider_tool_item;
 pub use reason::Reason;
 pub use request::{
     Action, CallContext, Context, Decision, Denial, Evidence, Request, RolePath, UnspecifiedContext,

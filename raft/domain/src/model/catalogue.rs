@@ -55,6 +55,7 @@ impl State {
     pub fn is_pinned(&self, upstream: &Upstream) -> bool {
         let catalogue = self.catalogue(&upstream.tenant);
         self.feature_level() >= limits::FEATURE_LEVEL_CATALOGUE
+            && !upstream.is_model_provider()
             && catalogue
                 .and_then(|one| one.pin_tools)
                 .unwrap_or(upstream.tenant.is_system() && !upstream.is_personal())

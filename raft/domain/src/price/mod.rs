@@ -1,6 +1,6 @@
 //! Computes what a call costs from what it used.
 //!
-//! **Records.** Everything that a call uses is counted on nine disjoint meters (`meter.rs`). A price entry (`entry.rs`)
+//! **Records.** Everything that a call uses is counted on disjoint meters (`meter.rs`). A price entry (`entry.rs`)
 //! states what the units of some meters cost, for one model or for the tools of one pattern, from a certain time on. A
 //! metering (`metering.rs`) states, for the tools of one pattern, which model they use, where a response contains their
 //! usage, and the most that one call can use. `names.rs` knows the names of one model. A discount (`discount.rs`)
@@ -13,6 +13,9 @@
 //! The quote is complete and travels with the hold, so a later change of a price does not affect a call in progress.
 //! `Quote::hold` is the cost of the bounds, `usage.rs` reads the usage from the response, and `Quote::cost` is its cost
 //! (`cost.rs`).
+//!
+//! **Model API requests** have no metering. They bring their own bounds (`model_call.rs`), and their size and service
+//! select among the variants of the model's price (`variant.rs`, `model_rate.rs`).
 //!
 //! **Tiers are marginal.** A tier counts the units of its own meter that the tenant used this month before the call;
 //! the units of a call that crosses a tier are split there. A volume discount counts all tokens of the month the same
@@ -34,6 +37,8 @@ mod discount;
 mod entry;
 mod meter;
 mod metering;
+mod model_call;
+mod model_rate;
 mod models;
 mod names;
 mod quote;
@@ -45,6 +50,7 @@ mod samples;
 mod tier;
 mod usage;
 mod validation;
+mod variant;
 
 pub use book::{PriceBook, QuoteRequest};
 pub use cost::{CostError, CostLine, Costed};
@@ -56,8 +62,10 @@ pub use discount::{
 pub use entry::{FREE_CALLS, PriceEntry, PriceLine, PriceSubject};
 pub use meter::{Amounts, CostClass, Meter};
 pub use metering::{Metering, UsageSource};
+pub use model_call::{ModelBounds, ModelPricing, ModelSettlement};
 pub use models::ModelQuote;
 pub use names::model_of;
 pub use quote::{Quote, QuoteError, QuoteLine, QuoteRate, Step};
 pub use usage::{Counted, Usage, read_usage};
 pub use validation::{Problem, ValidationError};
+pub use variant::{PriceVariant, ServiceMode, TokenLimits};

@@ -205,7 +205,7 @@ fn cost_command(dice: &mut Dice<'_>, tenant_name: &str, if_revision: Option<u64>
     let tenant = tenant_id(tenant_name);
     let id = dice.pick(&["x", "y"]);
     let currency = Currency::parse(dice.pick(&["USD", "EUR"])).unwrap();
-    let meter = dice.pick(&Meter::ALL);
+    let meter = dice.pick(&Meter::ORIGINAL);
     let tools = dice.pick(&["*", "files__*"]);
     let text = dice.pick(&["0", "0.5", "1", "1000000001"]);
     let exact = Exact::parse(text).unwrap();

@@ -35,6 +35,8 @@ pub fn price(tenant: &str, id: &str, tools: &str, meter: Meter, text: &str) -> P
         version: 0,
         lines: vec![PriceLine { meter, tier_from: 0, unit: 1, price: exact(text) }],
         free: Vec::new(),
+        variants: Vec::new(),
+        token_limits: Default::default(),
     }
 }
 
@@ -290,6 +292,7 @@ fn cost(output: u64, pico_usd: i128) -> Cost {
         estimated: false,
         delivered: false,
         budget_models: Vec::new(),
+        service: Default::default(),
         month: MONTH,
         agent: None,
     }

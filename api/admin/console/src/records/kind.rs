@@ -48,7 +48,8 @@ impl RecordKind {
 
     pub(super) fn plural_noun(self) -> String {
         let noun = self.noun();
-        noun.strip_suffix("cy").map_or_else(|| format!("{noun}s"), |stem| format!("{stem}cies"))
+        let ending = if noun.ends_with("alias") { "es" } else { "s" };
+        noun.strip_suffix("cy").map_or_else(|| format!("{noun}{ending}"), |stem| format!("{stem}cies"))
     }
 
     /// For a heading, as `Deny rules`.

@@ -17,6 +17,7 @@ pub(super) enum Skip {
     NoPrice,
     PriceOverwritten,
     UsageUnknown,
+    VariantUnknown,
     CorrectedMeanwhile,
 }
 
@@ -36,6 +37,9 @@ impl Skip {
             ),
             Self::UsageUnknown => {
                 ("usage_unknown", "the price names a meter that was not recorded for the call")
+            }
+            Self::VariantUnknown => {
+                ("variant_unknown", "it was charged at its hold, so the variant of its price is unknown")
             }
             Self::CorrectedMeanwhile => {
                 ("corrected_meanwhile", "another request corrected it after the preview")

@@ -16,7 +16,7 @@ use crate::records::name_message;
 /// The warnings of one answer.
 const WARNINGS_MAX: usize = 1_000;
 /// The kinds of records that are looked at.
-const KINDS: [&str; 10] = [
+const KINDS: [&str; 11] = [
     "tenant",
     "role",
     "deny",
@@ -26,6 +26,7 @@ const KINDS: [&str; 10] = [
     "tool_label",
     "access_offer",
     "virtual_server",
+    "model_alias",
     "grant",
 ];
 

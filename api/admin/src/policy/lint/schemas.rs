@@ -53,7 +53,7 @@ impl Lint<'_> {
     /// Reads the lists that this node has seen, or else the pins.
     fn find_gaps(&self) -> SchemaGaps {
         let mut all = Vec::new();
-        for upstream in self.base.policy.upstreams(self.tenant) {
+        for upstream in self.base.policy.mcp_upstreams(self.tenant) {
             let (owner, id) = (&upstream.tenant, &upstream.id);
             let gaps = self.core.ports.host.schema_gaps(owner, id).unwrap_or_else(|| {
                 let pins = of_tenant(&self.state.plain.tool_pins, owner).take_while(|_| self.spend(1));

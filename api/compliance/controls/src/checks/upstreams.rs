@@ -19,7 +19,7 @@ const NO_UPSTREAM: Exception = Exception {
 pub(crate) const DRIFT: Definition = Definition {
     name: "drift",
     title: "Configuration drift",
-    claim: "Every upstream is pinned, no tool differed from its pin when it was last listed, and no record \
+    claim: "Every MCP upstream is pinned, no tool differed from its pin when it was last listed, and no record \
             differs from a followed directory.",
     not_covered: "What an upstream does behind unchanged definitions, its resources, and records that no \
                   followed directory has.",
@@ -31,7 +31,7 @@ pub(crate) const DRIFT: Definition = Definition {
             remedy: "Set `pin_tools: true` in the tenant's catalogue record, and remove them from \
                      `unpinned`.",
             find: |subject| {
-                upstreams(subject, |one| one.tenant == *subject.tenant && !subject.state.is_pinned(one))
+                mcp_upstreams(subject, |one| one.tenant == *subject.tenant && !subject.state.is_pinned(one))
             },
         },
         Exception {
@@ -41,7 +41,7 @@ pub(crate) const DRIFT: Definition = Definition {
             remedy: "An operator must pin them in the catalogue record of `system`, or leave them out of \
                      the tenant's `shared_upstreams`.",
             find: |subject| {
-                upstreams(subject, |one| one.tenant != *subject.tenant && !subject.state.is_pinned(one))
+                mcp_upstreams(subject, |one| one.tenant != *subject.tenant && !subject.state.is_pinned(one))
             },
         },
         Exception {
@@ -98,7 +98,7 @@ pub(crate) const DRIFT: Definition = Definition {
             finding: "The tools of these upstreams have not been listed since pinning began: {}.",
             remedy: "List them once with `ctl tools`, or disable an upstream that does not answer.",
             find: |subject| {
-                upstreams(subject, |one| subject.state.tool_pins(&one.tenant, &one.id).is_empty())
+                mcp_upstreams(subject, |one| subject.state.tool_pins(&one.tenant, &one.id).is_empty())
             },
         },
         NO_UPSTREAM,
@@ -145,4 +145,9 @@ pub(crate) const TRANSPORT: Definition = Definition {
 
 fn upstreams(subject: &Subject<'_>, applies: impl Fn(&Upstream) -> bool) -> Option<String> {
     names(subject.upstreams().filter(|one| one.enabled && applies(one)).map(|one| &one.id))
+}
+
+/// Model providers have no tools to pin.
+fn mcp_upstreams(subject: &Subject<'_>, applies: impl Fn(&Upstream) -> bool) -> Option<String> {
+    upstreams(subject, |one| !one.is_model_provider() && applies(one))
 }

@@ -46,6 +46,7 @@ fn spend(memory: &Memory, days_ago: u64, [team, principal, tool]: [&str; 3], usd
         estimated: false,
         delivered: false,
         budget_models: Vec::new(),
+        service: Default::default(),
         month: TimestampMs(0),
         tags: Default::default(),
         agent: None,

@@ -99,6 +99,7 @@ impl World {
             estimated: false,
             delivered: false,
             budget_models: Vec::new(),
+            service: Default::default(),
             month: TimestampMs(0),
             tags: BTreeMap::new(),
             agent: None,

@@ -86,6 +86,10 @@ impl Protocol for Mcp<'_> {
         input_schema(self.dispatcher, self.call, upstream, may_fetch).await
     }
 
+    fn protected_values(&self) -> Option<only1mcp_pipeline::FindProtected> {
+        None
+    }
+
     fn inspected_uri(&self) -> Option<Box<str>> {
         inspected_uri(&self.call.target)
     }

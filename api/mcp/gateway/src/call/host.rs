@@ -30,7 +30,7 @@ impl<N: ClusterView + UpstreamDirectory> Host for PipelineHost<N> {
     }
 
     fn upstreams(&self, tenant: &TenantId) -> Vec<Arc<Upstream>> {
-        self.node.upstreams(tenant)
+        [self.node.upstreams(tenant), self.node.model_providers(tenant)].concat()
     }
 
     fn count_findings(&self, tenant: &TenantId, findings: &[Finding]) {

@@ -44,7 +44,7 @@ pub(crate) struct GatewayCall {
 
 impl GatewayCall {
     /// Describes the call to the pipeline.
-    pub(crate) fn as_received(&self) -> Call<'_> {
+    pub(crate) fn as_received(&self) -> Call<'_, '_> {
         let target = &self.target;
         Call {
             caller: &self.caller,
@@ -56,6 +56,7 @@ impl GatewayCall {
             argument_digest: target.argument_digest,
             tags: &target.tags,
             purpose: self.purpose(),
+            model: None,
         }
     }
 
@@ -142,7 +143,7 @@ pub(crate) async fn answer(dispatcher: &Arc<Dispatcher>, call: &mut GatewayCall)
 
 pub(crate) async fn attempt(dispatcher: &Arc<Dispatcher>, call: &GatewayCall) -> Attempt {
     let started = Instant::now();
-    let Accepted { admitted, upstream, policy_version, until, hints } =
+    let Accepted { admitted, upstream, policy_version, until, hints, .. } =
         match dispatcher.admission.admit_call(dispatcher, call).await {
             Ok(admitted) => admitted,
             Err(attempt) => return attempt,

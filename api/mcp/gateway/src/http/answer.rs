@@ -25,6 +25,8 @@ pub(crate) fn json(status: StatusCode, body: impl Into<Line>) -> Answer {
 /// Returns a refusal with an HTTP status and a JSON-RPC error.
 pub(crate) fn error(status: StatusCode, error: &RpcError, id: Option<&RawValue>) -> Answer {
     let mut answer = json(status, error.to_response(id));
+    // For `handle.rs`, whose callers answer in another form.
+    answer.extensions_mut().insert(error.clone());
     if matches!(status, StatusCode::SERVICE_UNAVAILABLE | StatusCode::TOO_MANY_REQUESTS) {
         answer.headers_mut().insert(RETRY_AFTER, HeaderValue::from_static("1"));
     }

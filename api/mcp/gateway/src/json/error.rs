@@ -36,7 +36,7 @@ pub(crate) struct RpcError {
 }
 
 /// Whether a refusal may pass by itself, as opposed to one for lack of permission.
-pub(crate) fn is_temporary(reason: Reason) -> bool {
+pub fn is_temporary(reason: Reason) -> bool {
     matches!(
         reason,
         Reason::Stale

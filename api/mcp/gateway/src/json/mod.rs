@@ -11,7 +11,8 @@ mod object;
 mod send_state;
 
 pub(crate) use depth::too_deep;
-pub(crate) use error::{RpcError, code, is_temporary};
+pub use error::is_temporary;
+pub(crate) use error::{RpcError, code};
 pub(crate) use line::Line;
 pub(crate) use message::{
     BadMessage, CANCELLED, Kind, Message, RequestId, notification, request, request_line, response, tool_text,

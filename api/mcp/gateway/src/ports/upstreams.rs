@@ -33,8 +33,11 @@ impl Confinement {
 
 /// Looks up upstreams and records their tools.
 pub trait UpstreamDirectory: Send + Sync + 'static {
-    /// Returns the enabled upstreams that the tenant can use, its own and the shared ones, ordered by id.
+    /// Returns the enabled MCP upstreams that the tenant can use, its own and the shared ones, ordered by id.
     fn upstreams(&self, tenant: &TenantId) -> Vec<Arc<Upstream>>;
+
+    /// Returns the enabled model providers that the tenant can use, so that inspection knows their keys.
+    fn model_providers(&self, tenant: &TenantId) -> Vec<Arc<Upstream>>;
 
     /// A number that grows whenever the value of a referenced secret changes.
     fn secrets_generation(&self) -> u64;

@@ -4,4 +4,5 @@ mod context;
 mod spans;
 
 pub(crate) use context::{headers, take_headers};
-pub(crate) use spans::{Tracer, export};
+pub(crate) use spans::export;
+pub use spans::{Span, Tracer};

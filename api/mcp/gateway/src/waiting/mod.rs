@@ -13,7 +13,7 @@ mod wait;
 
 pub(crate) use client::Client;
 use only1mcp_pipeline::ports::{ApprovalError, PendingApproval, Verdict};
-pub(crate) use park::with_approval;
+pub(crate) use park::{park_without_waiting, with_approval};
 pub(crate) use question::{Questions, own_question};
 pub(crate) use results::{RESULTS, Results};
 pub(crate) use rounds::Round;

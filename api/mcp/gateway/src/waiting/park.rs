@@ -4,7 +4,8 @@
 use std::sync::Arc;
 
 use only1mcp_domain::decide::Reason;
-use only1mcp_pipeline::NeedsApproval;
+use only1mcp_pipeline::ports::CallPolicy;
+use only1mcp_pipeline::{Call, NeedsApproval};
 
 use super::client::WaitMode;
 use super::messages::ApprovalMessages as _;
@@ -89,6 +90,23 @@ pub(crate) async fn with_approval(
         }
     }
     failed(RpcError::overloaded("approvals_of_one_call", ATTEMPTS_MAX))
+}
+
+/// Parks the call of a client that can only repeat it, and returns its error.
+pub(crate) async fn park_without_waiting(
+    policy: &dyn CallPolicy,
+    needed: &NeedsApproval,
+    call: &Call<'_, '_>,
+) -> RpcError {
+    let (item, refused) = (call.item, &needed.refused);
+    let Some(approvals) = policy.approvals() else { return RpcError::refused(refused) };
+    match needed.park(approvals, call).await {
+        Ok(Some(pending)) if pending.verdict == Verdict::Waiting => pending.required(item, refused),
+        Ok(Some(pending)) if pending.verdict == Verdict::Refused => pending.refusal(item, Some(refused)),
+        Ok(_) => RpcError::new(crate::json::code::REFUSED, format!("{item} has just been approved: retry"))
+            .with_data(serde_json::json!({"code": refused.reason.code(), "retry": true})),
+        Err(why) => messages::not_parked(item, refused, &why),
+    }
 }
 
 impl Dispatcher {

@@ -8,6 +8,11 @@ const fails = (status, code) => answers(status, { error: { message: `bad ${SECRE
 script.push(fails(400));
 const rejected = await chat(both);
 assert.deepEqual([rejected.status, await rejected.json(), asked()], [400, { error: { message: 'bad [redacted]' } }, 'a']);
+for (const [status, type] of [[200, 'application/json'], [400, 'application/json'], [200, 'text/event-stream']]) {
+  script.push((response) => response.writeHead(status, { 'content-type': type, 'x-request-id': `of ${SECRET}` }).end('{}'));
+  assert.equal((await send('/v1/messages/count_tokens', { model: 'a/m', messages: [] })).headers.get('x-request-id'), 'of [redacted]');
+}
+asked();
 script.push(fails(401));
 assert.doesNotMatch((await refused(chat(), 502, 'upstream_failed')).error.message, /bad/);
 script.push(fails(429), fails(400, 'invalid_encrypted_content'));
@@ -33,11 +38,11 @@ const stored = { id: 'resp_1', object: 'response', usage: { input_tokens: 1, out
 const respond = (more, options) => send('/v1/responses', { ...both, input: 'hi', ...more }, options);
 script.push(fails(500), answers(200, stored));
 const { id } = JSON.parse((await ok(respond())).text);
-assert.match(id, /^resp_1_[0-9a-f]{32}$/);
+assert.match(id, /^resp_1_[0-9a-f]+_[0-9a-f]{32}$/);
 asked();
 script.push((response) => begin(response).end(data({ type: 'response.completed', response: { ...stored, id: 'resp_2', previous_response_id: 'resp_1' } })));
 const next = await ok(respond({ previous_response_id: id, stream: true }, { node: 2, key: await keyOf('ann') }));
-assert.match(next.text, new RegExp(`"resp_2_[0-9a-f]{32}".*"${id}"`));
+assert.match(next.text, new RegExp(`"resp_2_[0-9a-f]+_[0-9a-f]{32}".*"${id}"`));
 assert.deepEqual([seen[0].body.previous_response_id, asked()], ['resp_1', 'b']);
 for (const [more, options] of [[{}, { key: bob }], [{ model: 'a/m' }], [{ previous_response_id: 'resp_1' }], [{ previous_response_id: id.replace('1', '2') }]]) {
   await refused(respond({ previous_response_id: id, ...more }, options), 404, 'response_unknown');

@@ -49,6 +49,15 @@ upstreams:
     stateful: true
     warm: true
     silence_timeout: 30s
+  - id: llm
+    transport: {http: https://acme.openai.azure.example}
+    models:
+      preset: azure
+      apis: [chat, responses]
+      api_version: 2024-10-21
+      models:
+        - {name: large, id: prod, price_provider: example, price_model: large, context_tokens_max: 8192, output_tokens_max: 512}
+        - {name: small}
 budgets:
   - id: month
     scope: {project: alpha}
@@ -190,3 +199,5 @@ access_reviews:
   - { id: quarterly, frequency: quarterly, roles: [night], reviewers: [ada], team_reviewers: { core: ada }, duration_days: 21, revoke_unreviewed: true }
 processing_activities:
   - { id: support, purpose: Answer customers, legal_basis: Contract, upstreams: [crm], gateway: true, data_subjects: [customers] }
+model_aliases:
+  - { id: smart, description: With a fallback, targets: [llm__large, llm__small] }

@@ -39,6 +39,9 @@ impl Decoy {
             .into_iter()
             .find(|owner| state.upstreams.contains_key(&(owner.clone(), upstream.clone())))
             .ok_or_else(|| not_found("upstream", upstream.as_str()))?;
+        let record = state.upstreams.get(&(owner.clone(), upstream.clone()));
+        let is_provider = record.is_some_and(|record| record.value.is_model_provider());
+        ensure(!is_provider, "tool", "belongs to a model provider: choose an MCP server")?;
         let is_real = state.tool_pin(&owner, &upstream, name).is_some();
         ensure(!is_real, "tool", "is a real tool of the upstream: choose another name")
     }

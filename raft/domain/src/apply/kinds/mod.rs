@@ -38,6 +38,7 @@ mod link;
 mod login_policy;
 mod mask;
 mod metering;
+mod model_alias;
 mod network_rule;
 mod note;
 pub(in crate::apply) mod price;
@@ -65,6 +66,7 @@ mod tool_label;
 pub(in crate::apply) mod tool_pin;
 pub(in crate::apply) mod upstream;
 pub(in crate::apply) mod upstream_login;
+mod upstream_models;
 mod upstream_oauth;
 mod upstream_oauth_options;
 mod upstream_replicas;
@@ -84,6 +86,7 @@ use crate::ids::{
 };
 use crate::model::Checker;
 use crate::model::Incident;
+use crate::model::ModelAlias;
 use crate::model::ProcessingActivity;
 use crate::model::{
     AccessOffer, Alert, AlertInstance, AnyRecord, ApiKey, Approval, Attribution, Budget, Catalogue,

@@ -184,6 +184,6 @@ without_references! {
     model::DataDeclaration, model::Decoy, model::EvidenceDocument, model::Framework, model::NetworkRule, model::Note,
     Principal, model::ProcessingActivity, model::Project, model::RetentionPolicy, model::ScheduleState,
     model::ScimGroup, model::Sender, model::StatementPolicy, model::Tenant, model::ToolLabel, model::ToolPin,
-    model::Upstream, model::VirtualServer, model::Webhook, model::InspectionExemption,
+    model::Upstream, model::VirtualServer, model::Webhook, model::InspectionExemption, model::ModelAlias,
     Arc<price::Discount>, price::ExchangeRate, Arc<price::Metering>, Arc<price::PriceEntry>,
 }

@@ -127,6 +127,11 @@ mod tests {
     }
 
     #[test]
+    fn bound_of_model_aliases_holds_on_both_sides() {
+        assert_bound::<crate::model::ModelAlias>(1_000, 1_000);
+    }
+
+    #[test]
     fn bound_of_incidents_holds_on_both_sides() {
         assert_bound::<crate::model::Incident>(1_000, 1_000);
     }

@@ -80,11 +80,16 @@ async fn tool_call_passes_waiting_requests_and_abandoned_ones_hold_nothing() {
     assert_eq!(world.posted()["budget/b"], (5_000 * MICRO, 0));
 }
 
-/// Sends requests until one is refused, and returns why.
+/// Sends requests until one is refused, and returns why. The last of the budget serves one request at a time, so the queue
+/// can time out. Like the SDKs, the agent retries that twice.
 async fn agent(node: Arc<Enforcer>, number: u64) -> Reason {
+    let mut retries = 0..2;
     loop {
         let call = match admit(&node, request(100_000 + 1_000 * number, 64_000)).await.unwrap() {
             Ok(call) => call,
+            Err(refused) if refused.reason == Reason::BudgetUnavailable && retries.next().is_some() => {
+                continue;
+            }
             Err(refused) => return refused.reason,
         };
         pass(5 + number).await;

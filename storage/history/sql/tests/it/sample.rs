@@ -76,6 +76,7 @@ fn call(number: u64, at: TimestampMs) -> CostRecord {
         estimated: false,
         delivered: false,
         budget_models: Vec::new(),
+        service: Default::default(),
         month: at,
         agent: None,
     };

@@ -211,6 +211,7 @@ pub fn call(at: u64, index: u64, mut seed: u64) -> CostRecord {
         estimated: index % 4 == 2,
         delivered: false,
         budget_models: Vec::new(),
+        service: Default::default(),
         month: TimestampMs(0),
         agent: (pico % 3 == 1).then(|| only1mcp_domain::agent::AgentId::named("bot")),
     };

@@ -1,0 +1,31 @@
+// What the continuation of a stored response holds. The budget covers half of the context window.
+import assert from 'node:assert/strict';
+import { answers, begin, data, ok, provider, put, refused, script, send } from './kit.mjs';
+
+const a = provider('a'), { models } = a.models;
+models.push({ ...models[0], name: 'other', id: 'real:2' });
+await put({ upstreams: [a] });
+const respond = (more) => send('/v1/responses', { model: 'a/m', input: 'hi', max_output_tokens: 100, ...more });
+let count = 0;
+const stored = (input_tokens) => ({ id: `resp_${++count}`, usage: { input_tokens, output_tokens: 10 } });
+async function whole(tokens, more) {
+  script.push(answers(200, stored(tokens)));
+  return JSON.parse((await ok(respond(more))).text).id;
+}
+async function streamed(more) {
+  const response = stored(10);
+  script.push((server) => begin(server).end(data({ type: 'response.created', response: { id: response.id } }) + data({ type: 'response.completed', response })));
+  const [first, last] = (await ok(respond({ stream: true, ...more }))).text.match(/resp_\w+/g);
+  assert.equal(first, last);
+  return first;
+}
+
+const small = [await whole(10, { max_output_tokens: 4_000, input: 'x'.repeat(2_000) }), await streamed()];
+const large = [await whole(9_000), await streamed({ max_output_tokens: 4_000, input: 'x'.repeat(2_000) })];
+large.push(await streamed({ previous_response_id: large[0] }));
+await put({ budgets: [{ id: 'all', amount: 0.005, period: 'month', measure: 'cost' }] });
+for (const id of small) await whole(10, { previous_response_id: id });
+for (const id of large) await refused(respond({ previous_response_id: id }), 429, 'budget_exceeded');
+await refused(respond({ previous_response_id: small[0], model: 'a/other' }), 429, 'budget_exceeded');
+await refused(respond({ previous_response_id: large[0].replace('9010_', '10_') }), 404, 'response_unknown');
+process.exit();
