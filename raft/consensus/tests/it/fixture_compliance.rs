@@ -49,7 +49,7 @@ fn principal_id(text: &str) -> PrincipalId {
     PrincipalId::new(text).unwrap()
 }
 
-fn role() -> Role {
+pub fn role() -> Role {
     Role {
         tenant: TenantId::system(),
         id: RoleId::new(ROLE).unwrap(),

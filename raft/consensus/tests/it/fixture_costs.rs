@@ -57,6 +57,8 @@ pub async fn add(world: &mut World) {
         version: 0,
         lines: Vec::new(),
         free: vec![Meter::Call],
+        variants: Vec::new(),
+        token_limits: Default::default(),
     };
     let (id, earlier) = (BudgetId::new("late").unwrap(), Some(EarlierUsage::requested(ALWAYS)));
     let late = Budget { id: id.clone(), earlier, ..budget(&handle, "money") };

@@ -30,6 +30,8 @@ mod fixture_identity;
 mod fixture_infrastructure;
 mod fixture_interop;
 mod fixture_listed;
+mod fixture_logins;
+mod fixture_models;
 mod fixture_policy;
 mod fixture_protection;
 mod fixture_redating;

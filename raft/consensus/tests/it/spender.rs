@@ -61,6 +61,7 @@ fn completion(call: u64, now: TimestampMs) -> Record {
         estimated: false,
         delivered: false,
         budget_models: Vec::new(),
+        service: Default::default(),
         month: TimestampMs(0),
         tags: Default::default(),
         agent: None,
