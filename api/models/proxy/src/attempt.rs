@@ -282,12 +282,20 @@ impl Attempt<'_> {
             let why = format!("it answered HTTP {status}; ask an administrator to check its key and URL");
             return Err(Interruption::failed(Refusal::provider_failed(&self.provider, why).without_retry()));
         }
+        // Such a page comes from a proxy or a wrong URL, so no model has run.
+        if status.is_success() && headers::has_type(&head.headers, "text/html") {
+            self.is_sent.store(false, Ordering::Relaxed);
+            return Err(self.failed("it answered with a web page; ask an administrator to check its URL"));
+        }
         let is_stream = headers::has_type(&head.headers, EVENT_STREAM)
             || (self.is_stream && !headers::has_type(&head.headers, JSON));
         if status.is_success() && is_stream {
             return Ok(Received::Stream(headers, body));
         }
         match service.answers.read(&self.exchange.caller.tenant, &mut body, ANSWER_BYTES_MAX).await {
+            Ok(body) if status.is_success() && !body.trim_ascii_start().starts_with(b"{") => {
+                Err(self.failed("its answer is not a JSON object"))
+            }
             Ok(body) => Ok(Received::Whole(status, headers, body)),
             Err(BodyError::Incomplete) => Err(self.failed("its answer is incomplete")),
             Err(BodyError::NoMemory) => Err(Interruption::withheld(Refusal::because(

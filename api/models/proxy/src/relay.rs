@@ -180,8 +180,11 @@ impl Relay<'_> {
         }
         match kind {
             EventKind::Withhold => None,
-            EventKind::Forward | EventKind::Last => Some(event.into_bytes()),
-            EventKind::Error => {
+            EventKind::Forward | EventKind::Last if event.data().starts_with(b"{") => {
+                Some(event.into_bytes())
+            }
+            // Text that is not JSON may be an error too.
+            EventKind::Forward | EventKind::Last | EventKind::Error => {
                 Some(SentKey::of_failure(&self.attempt.provider).redact_body(event.into_bytes()))
             }
         }

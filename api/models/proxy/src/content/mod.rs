@@ -1,4 +1,4 @@
-//! Applies masks and inspection rules to the content of model calls. The APIs are told apart by the shape of their JSON.
+//! Applies masks and inspection rules to the content of model calls. The APIs are distinguished by the shape of their JSON.
 //!
 //! `protected.rs` says what rules must not change. `whole.rs` is the format of whole answers, and `events.rs` that of
 //! streams: `deltas.rs` finds the pieces of text in an event, and `texts.rs` follows each text across events.

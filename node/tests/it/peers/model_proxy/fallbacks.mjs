@@ -34,6 +34,14 @@ script.push(() => {});
 assert.equal((await ok(chat(both))).model, 'b__m');
 await put({ upstreams: [provider('a')] });
 
+const page = (type) => (response) => response.writeHead(200, { 'content-type': type }).end(`key ${SECRET}\n\n`);
+for (const [type, stream] of [['text/html', false], ['text/html', true], ['text/plain', false]]) {
+  script.push(page(type));
+  assert.equal((await ok(chat({ ...both, stream }))).model, 'b__m');
+}
+script.push(page('text/plain'));
+assert.match(await (await chat({ stream: true })).text(), /^key \[redacted\]/);
+
 const stored = { id: 'resp_1', object: 'response', usage: { input_tokens: 1, output_tokens: 1 } };
 const respond = (more, options) => send('/v1/responses', { ...both, input: 'hi', ...more }, options);
 script.push(fails(500), answers(200, stored));
