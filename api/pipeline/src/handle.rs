@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use only1mcp_domain::ids::CallId;
 use only1mcp_domain::model::{InspectionRule, Mask, Place};
 use tokio::time::timeout;
 
@@ -16,6 +17,10 @@ pub struct CallHandle {
 }
 
 impl CallHandle {
+    pub fn call(&self) -> CallId {
+        self.port.call()
+    }
+
     pub fn masks(&self) -> &[Arc<Mask>] {
         self.port.masks()
     }

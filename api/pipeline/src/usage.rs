@@ -110,7 +110,7 @@ fn from_answer(
         Some(Reported::Text(text)) if is_model_name(text) => Some(text.clone()),
         _ => None,
     };
-    ReportedUsage { amounts, model, estimated, service: None }
+    ReportedUsage { amounts, model, estimated, ..ReportedUsage::default() }
 }
 
 fn pointers(metering: &Metering) -> Vec<&str> {

@@ -46,6 +46,10 @@ impl ClusterPort for ConsensusPort {
         self.0.changes()
     }
 
+    fn call_tokens(&self, call: only1mcp_domain::ids::CallId) -> Option<u64> {
+        self.0.call_tokens(call)
+    }
+
     fn propose(
         &self,
         entry: Entry,

@@ -32,7 +32,19 @@ async fn extended_model_apis_with_a_scripted_provider() {
     scripts::run(
         &cluster,
         "model_proxy",
-        &["requests", "fallbacks", "streams", "content", "limits", "stored", "stale", "nodes"],
+        &[
+            "requests",
+            "fallbacks",
+            "streams",
+            "content",
+            "codex",
+            "limits",
+            "stored",
+            "tools",
+            "sessions",
+            "stale",
+            "nodes",
+        ],
     )
     .await;
 }

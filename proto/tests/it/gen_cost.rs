@@ -189,11 +189,13 @@ impl Gen {
             at_hold: self.flag(),
             estimated: false,
             delivered: false,
+            composite: false,
             budget_models: Vec::new(),
             service: Default::default(),
             month: self.time(),
             tags: Tags::new(),
             agent: None,
+            agent_session: String::new(),
         }
     }
 

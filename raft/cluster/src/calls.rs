@@ -53,6 +53,8 @@ pub struct ReportedUsage {
     pub estimated: bool,
     /// The service tier that a model provider reported.
     pub service: Option<Box<ServiceMode>>,
+    /// The parts of `amounts`, if a model provider reported several iterations.
+    pub iterations: Vec<Amounts>,
 }
 
 impl ReportedUsage {

@@ -8,7 +8,7 @@ pub struct ModelDemand {
     /// An upper bound of the tokens in its body.
     pub input_tokens_max: u64,
     pub input_tokens_estimate: u64,
-    /// Whether the provider adds input, such as a stored conversation or search results.
+    /// Whether the provider adds input of unknown size before the first iteration, such as a document.
     pub provider_adds_input: bool,
     /// Units: tokens for each choice.
     pub output_limit: Option<u64>,
@@ -26,6 +26,24 @@ pub struct ModelDemand {
     pub provider_tools: Vec<String>,
     /// Whether it runs no model, as when tokens are counted. It still counts as a request.
     pub is_free: bool,
+    pub tool_loop: Option<ToolLoop>,
+    /// Whether the provider may summarize the context before an iteration.
+    pub compacts: bool,
+}
+
+/// How often the provider may run the model again, with the results of its own tools.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub struct ToolLoop {
+    /// The number of limits on tool calls that the request can state.
+    pub limits: u64,
+    /// The highest of them; `None` if one is not set.
+    pub calls: Option<u64>,
+    /// The iterations that those limits do not prevent.
+    pub extra_iterations: u64,
+    /// The provider's own limit.
+    pub iterations_max: Option<u64>,
+    /// What one call can add to the context; `None` if it can fill the window.
+    pub result_tokens_max: Option<u64>,
 }
 
 /// The limits that the provider must receive for a hold to be sufficient. `None` leaves the request unchanged.
@@ -36,5 +54,6 @@ pub struct HeldLimits {
     pub output: Option<u64>,
     /// Whether `output` is less than the request would get without a hard limit.
     pub is_lowered: bool,
-    pub searches: Option<u64>,
+    /// For each limit on the provider's tools, if that is less than the request allows.
+    pub tool_calls: Option<u64>,
 }

@@ -217,6 +217,11 @@ impl Handle {
         self.shared.published.changes()
     }
 
+    /// Returns the tokens of a model call that was settled recently; 0 if they were not reported.
+    pub fn call_tokens(&self, call: only1mcp_domain::ids::CallId) -> Option<u64> {
+        self.shared.published.call_sizes.get(call)
+    }
+
     /// Returns audit events from `from` on, as stored here, in segments or rows: at most `limit` of them.
     pub fn audit_events(&self, from: AuditIndex, limit: usize) -> Result<Vec<ChainedEvent>, TrailError> {
         self.shared.trail.events(from, limit)

@@ -8,6 +8,7 @@ use only1mcp_domain::limits;
 use tokio::sync::{SetOnce, broadcast, watch};
 
 use crate::AppliedNote;
+use crate::call_sizes::CallSizes;
 use crate::compare_states::DigestPoint;
 use crate::network::UrgentCommits;
 
@@ -26,6 +27,7 @@ pub struct Published {
     /// Why this node stopped applying entries permanently.
     fault: SetOnce<String>,
     pub urgent_commits: UrgentCommits,
+    pub call_sizes: CallSizes,
 }
 
 impl Published {
@@ -39,6 +41,7 @@ impl Published {
             digest_points: watch::Sender::new(None),
             fault: SetOnce::new(),
             urgent_commits: UrgentCommits::default(),
+            call_sizes: CallSizes::default(),
         }
     }
 

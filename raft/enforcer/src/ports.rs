@@ -6,7 +6,7 @@ use bytes::Bytes;
 use futures_util::future::BoxFuture;
 use only1mcp_cluster::{AppliedNote, Background, OnSync, PersonalPort, ProposeError};
 use only1mcp_domain::command::Entry;
-use only1mcp_domain::ids::NodeId;
+use only1mcp_domain::ids::{CallId, NodeId};
 use only1mcp_domain::outcome::{Outcome, Rejection};
 use only1mcp_domain::{State, time::Zones};
 use tokio::sync::{broadcast, watch};
@@ -43,6 +43,10 @@ pub trait ClusterPort: Send + Sync + 'static {
     fn notes(&self) -> broadcast::Receiver<Arc<AppliedNote>>;
     /// The notes that have effects, or ask for a resync.
     fn changes(&self) -> broadcast::Receiver<Arc<AppliedNote>>;
+    /// The tokens of a model call that any node settled recently; 0 if they were not reported.
+    fn call_tokens(&self, _call: CallId) -> Option<u64> {
+        None
+    }
     fn propose(
         &self,
         entry: Entry,

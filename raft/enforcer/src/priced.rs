@@ -185,6 +185,7 @@ impl Priced {
         let Some(quote) = &self.quote else { return Ok((measure == Measure::Calls).then_some(1)) };
         match measure {
             Measure::Calls => Ok(Some(1)),
+            Measure::Cost if self.request.is_some() => Ok(Some(quote.hold_for_any_split()?.0)),
             Measure::Cost => Ok(Some(quote.hold()?.0)),
             Measure::Tokens if tokens_of(quote).next().is_none() => Ok(None),
             Measure::Tokens => Ok(Some(tokens(quote, &Amounts::default()))),
@@ -319,6 +320,7 @@ pub(crate) fn cost_bytes(cost: &Cost) -> usize {
             .sum::<usize>()
         + cost.model.len()
         + cost.model_answered.len()
+        + cost.agent_session.len()
         + (6 + cost.budget_models.len()) * NAME_BYTES_MAX;
     (cost.lines.len() + cost.discounts.len() + 1) * LINE_BYTES + names + tags_bytes(&cost.tags)
 }

@@ -345,10 +345,12 @@ mod tests {
             at_hold: true,
             estimated: false,
             delivered: false,
+            composite: false,
             budget_models: Vec::new(),
             service: Default::default(),
             month: TimestampMs(u64::MAX),
             agent: None,
+            agent_session: String::new(),
         };
         Record::Completion(Completion {
             call: CallId(n.to_be_bytes()),

@@ -67,10 +67,12 @@ pub fn call(index: u64, hours: u64, principal: &str, tool: &str, pico: i128) -> 
         at_hold: false,
         estimated: false,
         delivered: false,
+        composite: false,
         budget_models: Vec::new(),
         service: Default::default(),
         month: TimestampMs(START),
         agent: None,
+        agent_session: String::new(),
     };
     CostRecord {
         tenant: tenant(),

@@ -11,6 +11,7 @@ use only1mcp_gateway::SentKey;
 pub(crate) const CODE: &str = "x-only1mcp-code";
 pub(crate) const MODEL: &str = "x-only1mcp-model";
 pub(crate) const OUTPUT_LIMIT: &str = "x-only1mcp-output-limit";
+pub(crate) const TOOL_CALL_LIMIT: &str = "x-only1mcp-tool-call-limit";
 pub(crate) const RECEIPT: &str = "x-only1mcp-receipt";
 pub(crate) const SHOULD_RETRY: &str = "x-should-retry";
 pub(crate) const ANTHROPIC_VERSION: &str = "anthropic-version";

@@ -2,7 +2,7 @@
 
 use only1mcp_domain::price::{Amounts, Meter, ServiceMode};
 use only1mcp_model_wire::{CacheWrite, Endpoint, ModelRequest, Searches, Tier, TokenUsage};
-use only1mcp_pipeline::ports::{ModelDemand, ReportedUsage};
+use only1mcp_pipeline::ports::{ModelDemand, ReportedUsage, ToolLoop};
 
 /// `stored_tokens`: an upper bound of the stored response that the request continues, if one is known.
 pub(crate) fn demand(request: &ModelRequest, stored_tokens: Option<u64>) -> ModelDemand {
@@ -33,6 +33,14 @@ pub(crate) fn demand(request: &ModelRequest, stored_tokens: Option<u64>) -> Mode
         service: service(&request.tier),
         provider_tools: request.provider_tools.clone(),
         is_free: request.endpoint == Endpoint::CountTokens,
+        tool_loop: request.tool_calls.map(|tools| ToolLoop {
+            limits: tools.limits,
+            calls: tools.calls,
+            extra_iterations: tools.extra_iterations,
+            iterations_max: tools.iterations_max,
+            result_tokens_max: tools.result_tokens_max,
+        }),
+        compacts: request.compacts(),
     }
 }
 
@@ -47,16 +55,17 @@ pub(crate) fn reported(usage: &TokenUsage) -> ReportedUsage {
 /// For an answer that was generated but not read. Its output and searches cost what was held.
 pub(crate) fn input_only(usage: &TokenUsage) -> ReportedUsage {
     let amounts = Amounts::default()
-        .with(Meter::Call, 1)
+        .with(Meter::Call, u64::from(!usage.is_rejected))
         .with(Meter::UncachedInput, usage.uncached_input)
         .with(Meter::CacheRead, usage.cache_read)
         .with(Meter::CacheWrite, usage.cache_write)
         .with(Meter::CacheWrite1h, usage.cache_write_1h);
     ReportedUsage {
         amounts,
-        model: None,
+        model: usage.model.clone(),
         estimated: usage.estimated,
         service: Some(Box::new(service(&usage.tier))),
+        iterations: usage.iterations.iter().map(|one| reported(one).amounts).collect(),
     }
 }
 

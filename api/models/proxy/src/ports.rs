@@ -6,7 +6,7 @@ use axum::extract::Request;
 use axum::response::Response;
 use futures_util::future::BoxFuture;
 use only1mcp_domain::decide::{ListedModel, ModelTarget, UnresolvedModel};
-use only1mcp_domain::ids::TenantId;
+use only1mcp_domain::ids::{CallId, TenantId};
 use only1mcp_domain::model::{ModelApi, Upstream};
 use only1mcp_outbound::OutboundError;
 use only1mcp_pipeline::SendPermit;
@@ -22,6 +22,11 @@ pub trait ModelDirectory: Send + Sync + 'static {
     ) -> Result<Vec<ModelTarget>, UnresolvedModel>;
 
     fn list(&self, tenant: &TenantId) -> Vec<ListedModel>;
+
+    /// Returns the reported input and output of a recent call of any node.
+    fn call_tokens(&self, _call: CallId) -> BoxFuture<'_, Option<u64>> {
+        Box::pin(std::future::ready(None))
+    }
 }
 
 /// Says whether the node may have missed a revocation.

@@ -1,7 +1,8 @@
 //! Implements the model proxy's ports.
 
+use futures_util::future::BoxFuture;
 use only1mcp_domain::decide::{ListedModel, ModelTarget, UnresolvedModel};
-use only1mcp_domain::ids::TenantId;
+use only1mcp_domain::ids::{CallId, TenantId};
 use only1mcp_domain::model::ModelApi;
 use only1mcp_models::ports::{Freshness, ModelDirectory};
 
@@ -27,5 +28,9 @@ impl ModelDirectory for GatewayPort {
     fn list(&self, tenant: &TenantId) -> Vec<ListedModel> {
         let view = self.enforcer.view();
         view.policy.listed_models(&view.state, tenant)
+    }
+
+    fn call_tokens(&self, call: CallId) -> BoxFuture<'_, Option<u64>> {
+        Box::pin(self.enforcer.call_tokens(call))
     }
 }

@@ -132,6 +132,7 @@ impl StateMachine {
     async fn write(&mut self, pending: PendingBatch) -> Result<(), io::Error> {
         let PendingBatch { state, meta, produced, is_administered, notes, replies, digest_point, .. } =
             pending;
+        self.published.call_sizes.record(&produced.rows);
         let Some(last) = meta.last_log_id else {
             return Ok(());
         };

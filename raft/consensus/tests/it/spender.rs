@@ -60,11 +60,13 @@ fn completion(call: u64, now: TimestampMs) -> Record {
         at_hold: false,
         estimated: false,
         delivered: false,
+        composite: false,
         budget_models: Vec::new(),
         service: Default::default(),
         month: TimestampMs(0),
         tags: Default::default(),
         agent: None,
+        agent_session: String::new(),
     };
     Record::Completion(Completion {
         call: CallId(u128::from(call).to_be_bytes()),

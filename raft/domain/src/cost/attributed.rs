@@ -34,6 +34,8 @@ pub struct Cost {
     pub team: String,
     /// Feature level 31.
     pub agent: Option<AgentId>,
+    /// In its [stored form](crate::agent_session); empty if there is none. Feature level 33.
+    pub agent_session: String,
     pub kind: ItemKind,
     /// Exposed name.
     pub item: String,
@@ -57,6 +59,8 @@ pub struct Cost {
     pub estimated: bool,
     /// True for tool definitions and task results, which arrive outside a call. False below feature level 30.
     pub delivered: bool,
+    /// True if a line combines the rates of several iterations, or includes fees of provider tools. Feature level 33.
+    pub composite: bool,
     /// The models whose budgets counted the call, unless that was just `model` or every declared one. Empty below
     /// feature level 30.
     pub budget_models: Vec<String>,
@@ -108,6 +112,7 @@ impl Cost {
             cost_center: owner.map_or(cost_center, |owner| &owner.cost_center).to_owned(),
             team: owner.map(|owner| owner.team.clone()).unwrap_or_default(),
             agent: admission.caller.agent.clone(),
+            agent_session: admission.caller.agent_session.clone(),
             kind: admission.kind,
             item: admission.item.clone(),
             upstream: admission.upstream.clone(),
@@ -121,6 +126,7 @@ impl Cost {
             at_hold: costed.at_hold,
             estimated: false,
             delivered: false,
+            composite: false,
             budget_models: Vec::new(),
             service: Default::default(),
             month,

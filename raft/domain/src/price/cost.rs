@@ -56,6 +56,18 @@ impl Quote {
         Ok(self.cost(&Amounts::default())?.total)
     }
 
+    /// Like [`Self::hold`], for a quote without tiers whose units may be settled in several lines. Each of them is rounded
+    /// up, so this rounds up the price of each unit.
+    /// INVARIANT: P1
+    pub fn hold_for_any_split(&self) -> Result<PicoUsd, CostError> {
+        let factor = self.discounts.for_hold(self.used_before.tokens()?)?;
+        self.lines.iter().try_fold(PicoUsd::ZERO, |sum, line| {
+            let Some((rate, units)) = line.rate.as_ref().zip(line.bound) else { return Ok(sum) };
+            let amount = rate.cost(0, 1, factor)?.0.checked_mul(i128::from(units)).ok_or(Overflow)?;
+            Ok(sum.checked_add(PicoUsd(amount))?)
+        })
+    }
+
     /// Returns the cost of `usage`. A meter that it lacks counts its bound, and the discounts are then those of the hold.
     pub fn cost(&self, usage: &Amounts) -> Result<Costed, CostError> {
         let at_hold = self.lines.iter().any(|line| usage.get(line.meter).is_none());
@@ -108,7 +120,7 @@ impl Costed {
 
 impl QuoteRate {
     /// Computes one cost line: exactly, then rounded up to a pico-USD.
-    fn cost(&self, before: u64, units: u64, factor: Multiplier) -> Result<PicoUsd, CostError> {
+    pub(super) fn cost(&self, before: u64, units: u64, factor: Multiplier) -> Result<PicoUsd, CostError> {
         let unit = NonZeroU64::new(self.unit).ok_or(CostError::Malformed)?;
         let (full, scale) = self.full(before, units)?;
         let scale = scale + u32::from(self.usd_per_unit.scale()) + factor.scale;

@@ -90,7 +90,7 @@ impl PriceBook {
 
     /// Returns the quote to hold. It has input and output once each, at the dearest rate that the request can reach.
     /// Errors: if `hard`, a reachable meter without a price or a bound, or a requested service without a variant.
-    /// INVARIANT: P1, but for the rounding of each settled line to a pico-USD
+    /// INVARIANT: P1, with [`Quote::hold_for_any_split`]
     pub fn model_hold(
         &self,
         of: &ModelPricing<'_>,
@@ -142,10 +142,10 @@ impl PriceBook {
         ModelSettlement { quote: prices.quote(lines), service, estimated }
     }
 
-    /// Quotes a recorded request again. Returns `None` if it was charged at its hold, so that its variant is unknown.
+    /// Quotes a recorded request again. Returns `None` if the record does not say which rates apply.
     pub(super) fn model_recorded(&self, of: &ModelPricing<'_>, cost: &Cost) -> Option<Quote> {
         let (prices, mut used) = (Prices::of(self, of), cost.usage());
-        if cost.at_hold && prices.entry.is_some_and(|entry| !entry.variants.is_empty()) {
+        if cost.composite || (cost.at_hold && prices.entry.is_some_and(|entry| !entry.variants.is_empty())) {
             return None;
         }
         if used.tokens() != Ok(0) {

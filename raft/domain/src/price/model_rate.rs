@@ -30,7 +30,7 @@ impl Rate {
     }
 
     /// Returns `None` if a product has too many digits to be exact.
-    fn times(mut self, factor: Exact) -> Option<Self> {
+    pub(super) fn times(mut self, factor: Exact) -> Option<Self> {
         for Step { price, .. } in &mut self.steps {
             let digits = price.digits().checked_mul(factor.digits())?;
             *price = Exact::from_parts(digits, price.scale().checked_add(factor.scale())?).ok()?;

@@ -204,22 +204,49 @@ fn new_meters_and_fields_need_their_feature_level() {
     }
 }
 
+#[test]
+fn iterations_combine_units_tiers_and_free_meters() {
+    let line = |meter, tier_from, unit, price: u64| PriceLine { meter, tier_from, unit, price: price.into() };
+    let long = vec![line(UncachedInput, 0, 3, 24), line(Output, 0, 1, 5)];
+    let entry = PriceEntry {
+        lines: vec![line(UncachedInput, 0, 2, 8), line(UncachedInput, 210, 2, 2)],
+        free: vec![Output],
+        variants: vec![PriceVariant { lines: long, ..variant(100, "", &[]) }],
+        ..plain()
+    };
+    let used = |input, output| Amounts::default().with(UncachedInput, input).with(Output, output);
+    with_book(&entry, |book, of| {
+        let held = book.model_hold(of, &bounds(230, ""), true).unwrap();
+        let mut settled = book.model_settlement(of, &held, &used(230, 3), &mode(""), &mode(""));
+        assert!(book.price_iterations(of, &mut settled, &[used(200, 1), used(30, 2)]));
+        assert_eq!(settled.quote.cost(&used(230, 3)).unwrap().total.to_string(), "1665");
+    });
+}
+
 proptest! {
     /// INVARIANT: P1
     #[test]
     fn no_split_of_the_bounds_costs_more_than_the_hold(
         units in proptest::array::uniform6(0..60_u64),
         prices in proptest::collection::vec(1..50_u64, 18),
+        per in proptest::sample::select(vec![1, 7, 1_000_000, 999_999_999_999_u64]),
+        is_flat: bool,
         served in proptest::sample::select(vec!["", "flex", "priority//us", "/standard", "other"]),
     ) {
         let mut entry = varied();
         entry.lines.extend(lines(&[(UncachedInput, 1), (Output, 1)]).into_iter().map(|line| PriceLine { tier_from: 20, ..line }));
         let of_variants = entry.variants.iter_mut().flat_map(|variant| &mut variant.lines);
-        entry.lines.iter_mut().chain(of_variants).zip(prices).for_each(|(line, price)| line.price = price.into());
+        entry.lines.iter_mut().chain(of_variants).zip(prices).for_each(|(line, price)| {
+            (line.price, line.unit) = (Exact::from(if is_flat { 1 } else { price }), per);
+        });
+        if is_flat {
+            entry.variants = vec![factor("/fast", "1")];
+            entry.lines.push(PriceLine { meter: CacheWrite1h, tier_from: 0, unit: per, price: Exact::ONE });
+        }
         let mut bounds = bounds(units[..4].iter().sum(), "/fast");
         (bounds.output_tokens, bounds.cache_write_1h) = (units[4] + units[5], true);
         let meters = [UncachedInput, CacheRead, CacheWrite, CacheWrite1h, Output, Reasoning];
         let used: Vec<_> = meters.into_iter().zip(units).collect();
-        prop_assert!(settle(&entry, &bounds, served, &used).0.total <= hold(&entry, &bounds).unwrap().hold().unwrap());
+        prop_assert!(settle(&entry, &bounds, served, &used).0.total <= hold(&entry, &bounds).unwrap().hold_for_any_split().unwrap());
     }
 }

@@ -1,17 +1,19 @@
 //! Fits a request into its hard limits. Only what is posted counts here: the holds of other calls make a request wait,
-//! but never shorten or refuse it.
+//! but never refuse it.
 
 use only1mcp_cluster::{HeldLimits, ModelDemand};
 use only1mcp_domain::activity::Hold;
 use only1mcp_domain::decide::Reason;
 use only1mcp_domain::ledger::{AccountKey, Limit, LimitId, TouchedLimit};
+use only1mcp_domain::limits::FEATURE_LEVEL_AGENT_SESSIONS;
 use only1mcp_domain::model::{DeclaredModel, Measure, PeriodKind};
 use only1mcp_domain::money::PicoUsd;
 use only1mcp_domain::price::{CostError, ModelPricing, PriceBook, Quote, TokenLimits};
 use only1mcp_domain::time::TimestampMs;
 
-use super::bounds::RequestBounds;
+use super::bounds::{RequestBounds, tool_calls_wanted};
 use super::price::{ModelPrice, declared_model, is_output};
+use super::share::Share;
 use crate::call::{CallToAdmit, NotAdmitted};
 use crate::local_allowances::Shortage;
 use crate::needs::Terms;
@@ -24,6 +26,7 @@ struct Balance<'a> {
     limit: &'a Limit,
     /// The limit minus what is posted.
     left: i128,
+    share: Option<Share>,
 }
 
 impl Balance<'_> {
@@ -49,9 +52,10 @@ impl Balance<'_> {
         }
     }
 
-    fn touch(self, most: i128) -> Touched {
+    fn touch(self, most: i128, tokens_expected: Option<u64>) -> Touched {
         let Limit { measure, hard, .. } = *self.limit;
-        let amount = if hard && self.accepts_estimate() { most.min(self.left) } else { most };
+        let expected = tokens_expected.map_or(most, i128::from).min(most);
+        let amount = if hard && self.accepts_estimate() { expected.min(self.left) } else { most };
         Touched { hold: Hold { account: self.account, end: self.end, amount }, measure, hard, model: None }
     }
 }
@@ -77,14 +81,34 @@ impl Request<'_> {
         for balance in balances.iter().filter(binds) {
             lowest = Some(self.output_within(balance, lowest.unwrap_or(self.bounds.output))?);
         }
-        let Some(output) = lowest else { return Ok(HeldLimits::default()) };
+        let Some(mut output) = lowest else { return Ok(HeldLimits::default()) };
+        let least = Share::output_min(output).max(self.bounds.output_min).min(output);
+        for balance in balances.iter().filter(binds) {
+            output = self.output_within_share(balance, output)?.max(least);
+        }
         self.set_output(output);
-        let (has_output, searches) = (self.demand.choices > 0, Some(self.bounds.usage.searches));
+        let (has_output, stated) =
+            (self.demand.choices > 0, self.demand.tool_loop.and_then(|tools| tools.calls));
         Ok(HeldLimits {
             output: has_output.then_some(output),
             is_lowered: has_output && output < self.bounds.output_unchanged,
-            searches: searches.filter(|_| searches != self.demand.searches),
+            tool_calls: self.bounds.tool_calls.filter(|calls| Some(*calls) != stated),
         })
+    }
+
+    /// Whether its hold leaves enough of each budget to other calls.
+    fn leaves_room(&mut self, balances: &[Balance<'_>]) -> Result<bool, CostError> {
+        // Some agents enable search in every request, without a limit, and rarely use it.
+        let parts = if self.demand.tool_loop.is_some_and(|tools| tools.calls.is_some()) { 2 } else { 5 };
+        for balance in balances {
+            let Limit { measure, hard, amount, .. } = *balance.limit;
+            let left = if balance.is_rate_limit() { amount } else { balance.left };
+            let holds_bound = hard && measure != Measure::Calls && !balance.accepts_estimate();
+            if holds_bound && self.need(balance, self.bounds.output)? > left / parts {
+                return Ok(false);
+            }
+        }
+        Ok(true)
     }
 
     /// Refuses a request that the account would not allow even with nothing spent.
@@ -119,6 +143,15 @@ impl Request<'_> {
         found.filter(|output| is_large && *output >= next_minute / 2).ok_or_else(|| balance.exceeded())
     }
 
+    /// Returns the highest output limit up to `wanted` that leaves enough of the account to other calls.
+    fn output_within_share(&mut self, balance: &Balance<'_>, wanted: u64) -> Result<u64, CostError> {
+        let Some(share) = balance.share else { return Ok(wanted) };
+        if !share.is_forced && self.need(balance, self.bounds.output)? <= balance.left {
+            return Ok(wanted);
+        }
+        Ok(self.affordable(balance, share.amount, wanted)?.unwrap_or(0))
+    }
+
     /// Returns the highest useful output limit up to `wanted` that `amount` pays for.
     fn affordable(
         &mut self,
@@ -129,35 +162,30 @@ impl Request<'_> {
         if self.need(balance, wanted)? <= amount {
             return Ok(Some(wanted));
         }
-        let (mut fits, mut exceeds) = (self.bounds.output_min, wanted);
-        if self.need(balance, fits)? > amount {
+        let least = self.bounds.output_min;
+        if self.need(balance, least)? > amount {
             return Ok(None);
         }
-        while exceeds.saturating_sub(fits) > 1 {
-            let middle = fits.midpoint(exceeds);
-            if self.need(balance, middle)? <= amount {
-                fits = middle;
-            } else {
-                exceeds = middle;
-            }
-        }
-        Ok(Some(fits))
+        highest(least, wanted, |output| self.need(balance, output).map(|need| need <= amount)).map(Some)
     }
 
     /// Returns what must be left of an account of money or tokens.
     fn need(&mut self, balance: &Balance<'_>, output: u64) -> Result<i128, CostError> {
-        let output = self.set_output(output);
+        let all_output = self.set_output(output);
         if balance.limit.measure == Measure::Cost {
-            return Ok(self.quote.hold()?.0);
+            return Ok(self.quote.hold_for_any_split()?.0);
         }
         let bound = self.bounds.usage.input_tokens;
         let estimate = self.demand.input_tokens_estimate.max(1).min(bound);
-        Ok(i128::from(if balance.accepts_estimate() { estimate } else { bound }) + i128::from(output))
+        let answers = output.saturating_mul(self.demand.choices);
+        let (input, output) =
+            if balance.accepts_estimate() { (estimate, answers) } else { (bound, all_output) };
+        Ok(i128::from(input) + i128::from(output))
     }
 
-    /// Returns the tokens of all choices.
+    /// Returns the tokens of all choices and summaries.
     fn set_output(&mut self, output: u64) -> u64 {
-        let tokens = output.saturating_mul(self.demand.choices);
+        let tokens = output.saturating_mul(self.bounds.outputs);
         let lines = self.quote.lines.iter_mut().filter(|line| is_output(line.meter));
         lines.for_each(|line| line.bound = Some(tokens));
         tokens
@@ -173,25 +201,31 @@ impl Terms<'_> {
         priced_call: PricedCall<'_>,
         found: &[TouchedLimit],
     ) -> Result<(Priced, Vec<Touched>), NotAdmitted> {
-        let balances: Result<Vec<_>, _> = found.iter().map(|found| self.balance(found)).collect();
+        let balances: Result<Vec<_>, _> = found.iter().map(|found| self.balance(call, found)).collect();
         let mut balances = balances?;
         // An exhausted budget is reported first, so that no client retries in vain.
         balances.sort_by_key(Balance::is_rate_limit);
         let priced = price(call, demand, priced_call, &balances)?;
+        let expected = priced.request.as_ref().and_then(|request| request.tokens_expected);
         let mut touched = Vec::with_capacity(balances.len());
         for balance in balances {
             if balance.limit.hard && balance.limit.measure == Measure::Calls && balance.left == 0 {
                 return Err(balance.exceeded());
             }
-            touched.extend(priced.most(balance.limit.measure)?.map(|most| balance.touch(most)));
+            touched.extend(priced.most(balance.limit.measure)?.map(|most| balance.touch(most, expected)));
         }
         Ok((priced, touched))
     }
 
-    fn balance<'a>(&self, TouchedLimit { account, limit }: &'a TouchedLimit) -> Result<Balance<'a>, Reason> {
+    fn balance<'a>(
+        &self,
+        call: &CallToAdmit<'_>,
+        TouchedLimit { account, limit }: &'a TouchedLimit,
+    ) -> Result<Balance<'a>, Reason> {
         let (account, end) = self.account_now(account, limit)?;
         let posted = self.state.ledger.accounts.get(&account).map_or(0, |found| found.posted);
-        Ok(Balance { account, end, limit, left: limit.amount.saturating_sub(posted).max(0) })
+        let left = limit.amount.saturating_sub(posted).max(0);
+        Ok(Balance { share: Share::of(call.crowding, &account, limit, left), account, end, limit, left })
     }
 }
 
@@ -210,24 +244,62 @@ fn price(
     let (provider, model) = upstream.priced_as(declared);
     let used_before = state.month_usage.of(tenant, month);
     let pricing = ModelPricing { tenant, provider, model, used_before: &used_before, at };
-    let bounds = RequestBounds::of(demand, token_limits(book, &pricing, declared));
+    let model_limits = token_limits(book, &pricing, declared);
     let hard = balances.iter().find(|one| one.limit.hard && one.limit.measure == Measure::Cost);
-    let quote = book.model_hold(&pricing, &bounds.usage, hard.is_some()).map_err(|error| {
-        let limit = hard.map(|one| format!(" under limit {}", one.account.limit)).unwrap_or_default();
-        NotAdmitted { detail: Some(format!("{provider}/{model}{limit}: {error}")), ..error.into() }
-    })?;
-    let mut request = Request { demand, bounds, quote };
+    let fees = book.tool_fees(&pricing, upstream.id.as_str(), &demand.provider_tools);
+    if let Some(item) = fees.unpriced.as_ref().filter(|_| hard.is_some()) {
+        let detail = format!("the fee of {item} is unknown; set it with `ctl price set ID --tools {item}`");
+        return Err(NotAdmitted { detail: Some(detail), ..Reason::NoPrice.into() });
+    }
+    let with_tool_calls = |calls: Option<u64>| {
+        let bounds = RequestBounds::of(demand, model_limits, calls);
+        let mut quote = book.model_hold(&pricing, &bounds.usage, hard.is_some()).map_err(|error| {
+            let limit = hard.map(|one| format!(" under limit {}", one.account.limit)).unwrap_or_default();
+            NotAdmitted { detail: Some(format!("{provider}/{model}{limit}: {error}")), ..error.into() }
+        })?;
+        fees.add_to(&pricing, &mut quote);
+        Ok::<_, NotAdmitted>(Request { demand, bounds, quote })
+    };
+    let mut request = with_tool_calls(tool_calls_wanted(demand))?;
+    if let Some(wanted) = request.bounds.tool_calls
+        && !request.leaves_room(balances)?
+    {
+        let fits = |calls| with_tool_calls(Some(calls))?.leaves_room(balances).map_err(NotAdmitted::from);
+        request = with_tool_calls(Some(highest(1, wanted, fits)?))?;
+    }
     let limits = request.fit(balances)?;
+    let answers = limits.output.unwrap_or(0).saturating_mul(demand.choices);
     let price = ModelPrice {
         book: book.clone(),
         provider: provider.to_owned(),
         model: model.to_owned(),
         at,
         service: request.bounds.usage.service,
-        held: request.quote.hold()?,
+        held: request.quote.hold_for_any_split()?,
+        tokens_expected: request.bounds.input_expected.map(|input| input.saturating_add(answers)),
+        is_composite: !fees.is_empty(),
+        marks_composite: state.feature_level() >= FEATURE_LEVEL_AGENT_SESSIONS,
+        fees,
         limits,
     };
     Ok(Priced::of_request(priced_call, request.quote, price))
+}
+
+/// Returns the highest number below `exceeds` that `allows` accepts, and at least `fits`.
+fn highest<E>(
+    mut fits: u64,
+    mut exceeds: u64,
+    mut allows: impl FnMut(u64) -> Result<bool, E>,
+) -> Result<u64, E> {
+    while exceeds.saturating_sub(fits) > 1 {
+        let middle = fits.midpoint(exceeds);
+        if allows(middle)? {
+            fits = middle;
+        } else {
+            exceeds = middle;
+        }
+    }
+    Ok(fits)
 }
 
 /// Returns the declared limits, or else those that were imported with the price.

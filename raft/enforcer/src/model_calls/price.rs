@@ -8,7 +8,7 @@ use only1mcp_domain::decide::split_item;
 use only1mcp_domain::ids::TenantId;
 use only1mcp_domain::model::{DeclaredModel, Upstream};
 use only1mcp_domain::money::PicoUsd;
-use only1mcp_domain::price::{Amounts, Meter, ModelPricing, PriceBook, Quote, ServiceMode};
+use only1mcp_domain::price::{Amounts, Meter, ModelPricing, PriceBook, Quote, ServiceMode, ToolFees};
 use only1mcp_domain::time::TimestampMs;
 
 /// What a request keeps from its admission.
@@ -21,6 +21,12 @@ pub(crate) struct ModelPrice {
     /// As requested, and after settlement as served.
     pub(super) service: ServiceMode,
     pub(super) held: PicoUsd,
+    /// What a request with several iterations holds of a limit that accepts estimates.
+    pub(super) tokens_expected: Option<u64>,
+    pub(super) fees: ToolFees,
+    pub(super) is_composite: bool,
+    /// Whether all nodes know [`Cost::composite`].
+    pub(super) marks_composite: bool,
     pub(crate) limits: HeldLimits,
 }
 
@@ -39,7 +45,11 @@ impl ModelPrice {
         let (provider, model, used_before) = (self.provider.as_str(), self.model.as_str(), quote.used_before);
         let pricing = ModelPricing { tenant, provider, model, used_before: &used_before, at: self.at };
         let served = used.service.take().unwrap_or_default();
-        let settled = self.book.model_settlement(&pricing, quote, &used.amounts, &self.service, &served);
+        let mut settled = self.book.model_settlement(&pricing, quote, &used.amounts, &self.service, &served);
+        self.is_composite |= self.book.price_iterations(&pricing, &mut settled, &used.iterations);
+        if used.amounts.get(Meter::Call) == Some(1) {
+            self.fees.add_to(&pricing, &mut settled.quote);
+        }
         if settled.quote.cost(&used.amounts).and(settled.quote.hold()).is_err() {
             return ReportedUsage { amounts: Amounts::default(), ..used };
         }
@@ -53,6 +63,7 @@ impl ModelPrice {
         cost.model.clone_from(&self.model);
         cost.service.clone_from(&self.service);
         cost.held = self.held;
+        cost.composite = self.is_composite && self.marks_composite;
     }
 }
 

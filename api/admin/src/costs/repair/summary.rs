@@ -39,7 +39,7 @@ impl Skip {
                 ("usage_unknown", "the price names a meter that was not recorded for the call")
             }
             Self::VariantUnknown => {
-                ("variant_unknown", "it was charged at its hold, so the variant of its price is unknown")
+                ("variant_unknown", "it was charged at its hold, by iteration or with tool fees")
             }
             Self::CorrectedMeanwhile => {
                 ("corrected_meanwhile", "another request corrected it after the preview")

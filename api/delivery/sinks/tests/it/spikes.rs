@@ -45,11 +45,13 @@ fn spend(memory: &Memory, days_ago: u64, [team, principal, tool]: [&str; 3], usd
         at_hold: false,
         estimated: false,
         delivered: false,
+        composite: false,
         budget_models: Vec::new(),
         service: Default::default(),
         month: TimestampMs(0),
         tags: Default::default(),
         agent: None,
+        agent_session: String::new(),
     };
     let mut records = memory.cost_records.lock().unwrap();
     let at = TimestampMs(NOW_MS - days_ago * DAY_MS + records.len() as u64);

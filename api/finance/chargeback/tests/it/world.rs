@@ -44,6 +44,7 @@ pub struct World {
     /// Whether months are closed with the terms of an older version.
     pub bills_recovery: bool,
     pub shows_basis: bool,
+    pub counts_estimates: bool,
     issued_terms: BTreeMap<String, Terms>,
     totals: Mutex<BTreeMap<TotalsKey, Vec<u8>>>,
 }
@@ -194,11 +195,13 @@ impl World {
             at_hold: false,
             estimated: false,
             delivered: false,
+            composite: false,
             budget_models: Vec::new(),
             service: Default::default(),
             month: TimestampMs(0),
             tags: Default::default(),
             agent: None,
+            agent_session: String::new(),
         }))
     }
 
@@ -212,6 +215,7 @@ impl World {
         let mut terms = Terms::new(&self.state, &acme(), month(name), Purpose::Close)?;
         terms.waives_recovery &= !self.bills_recovery;
         terms.shows_basis |= self.shows_basis;
+        terms.counts_estimates = self.counts_estimates;
         Ok(terms)
     }
 

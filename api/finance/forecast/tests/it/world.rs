@@ -98,11 +98,13 @@ impl World {
             at_hold: false,
             estimated: false,
             delivered: false,
+            composite: false,
             budget_models: Vec::new(),
             service: Default::default(),
             month: TimestampMs(0),
             tags: BTreeMap::new(),
             agent: None,
+            agent_session: String::new(),
         };
         let record = CostRecord {
             tenant: self.tenant.clone(),

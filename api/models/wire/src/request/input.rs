@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 
 use super::fields::Fields;
-use super::rewrite::Slot;
+use super::tool_calls::CallLimit;
 use super::{CacheWrite, RequestError};
 use crate::Endpoint;
 use crate::json::Cursor;
@@ -36,7 +36,10 @@ pub struct InputSize {
     pub documents: u64,
     pub has_tools: bool,
     pub built_in_tools: u64,
+    /// The request turns compaction on.
     pub compacts: bool,
+    /// It has the result of an earlier compaction, whose size only the provider knows.
+    pub has_encrypted_summary: bool,
 }
 
 /// What has been found in a request's messages and tools.
@@ -46,8 +49,10 @@ pub struct Input {
     pub cache_write: CacheWrite,
     pub deployment_bound: bool,
     pub provider_tools: BTreeSet<String>,
-    /// `max_uses` of Anthropic's search tool.
-    pub search_tool: Option<(Option<u64>, Slot)>,
+    pub call_limits: Vec<CallLimit>,
+    /// A web tool may run code over its results, in further iterations.
+    pub filters_results: bool,
+    is_in_settings: bool,
 }
 
 impl Input {
@@ -59,7 +64,9 @@ impl Input {
             cache_write: if caches_by_default { CacheWrite::Short } else { CacheWrite::None },
             deployment_bound: false,
             provider_tools: BTreeSet::new(),
-            search_tool: None,
+            call_limits: Vec::new(),
+            filters_results: false,
+            is_in_settings: false,
         }
     }
 
@@ -70,6 +77,14 @@ impl Input {
             Some(b'{') => self.block(cursor, is_item),
             _ => Ok(cursor.skip()?),
         }
+    }
+
+    /// Consumes `context_management`.
+    pub fn context_settings(&mut self, cursor: &mut Cursor<'_>) -> Result<(), RequestError> {
+        self.is_in_settings = true;
+        let result = self.content(cursor, false);
+        self.is_in_settings = false;
+        result
     }
 
     fn block(&mut self, cursor: &mut Cursor<'_>, is_item: bool) -> Result<(), RequestError> {
@@ -92,7 +107,10 @@ impl Input {
             check_item(&kind, &block)?;
             self.deployment_bound |= block.any_set(&["encrypted_content"]).is_some();
         }
-        self.size.compacts |= kind.starts_with("compact");
+        if kind.starts_with("compact") {
+            self.size.compacts |= self.is_in_settings || kind != "compaction";
+            self.size.has_encrypted_summary |= block.any_set(&["encrypted_content"]).is_some();
+        }
         if let Some(encoded) = self.count_media(&kind, &block)?.and_then(|name| block.get(name)) {
             // Assigned, so that media nested in media is not subtracted from the text twice.
             self.size.media_bytes = media_bytes_before + encoded.raw().len();

@@ -5,8 +5,7 @@ use bytes::Bytes;
 use super::fields::{COUNT_MAX, Fields};
 use super::input::Input;
 use super::rewrite::{Slot, Slots};
-use super::tools::WEB_SEARCH;
-use super::{ModelRequest, RequestError, Searches, refused};
+use super::{ModelRequest, RequestError, refused};
 use crate::json::{Cursor, Malformed};
 use crate::{Endpoint, Tier};
 
@@ -44,6 +43,7 @@ impl ModelRequest {
         let (mut cursor, mut input) = (Cursor::new(&body, DEPTH_MAX), Input::new(endpoint));
         let fields = Fields::read(&mut cursor, KNOWN, |cursor, name| match name {
             "tools" | "functions" => input.tools(cursor),
+            "context_management" => input.context_settings(cursor),
             _ if CONTENT.contains(&name) => input.content(cursor, name == "input"),
             _ => Ok(cursor.skip()?),
         })?;
@@ -67,7 +67,8 @@ impl ModelRequest {
             return Err(RequestError::stored("previous_response_id"));
         }
         let (thinking_budget, thinking_slot) = thinking_budget(&fields)?.unzip();
-        let (searches, search_slot) = searches(&fields, &mut input)?;
+        let tool_calls = input.tool_calls(&fields)?;
+        let searches = input.searches();
         let sent_limits = endpoint.limit_fields().iter().filter(|name| fields.get(name).is_some());
         let slots = Slots {
             model: fields.slot("model"),
@@ -76,7 +77,7 @@ impl ModelRequest {
             legacy_limit: (endpoint == Endpoint::Chat && fields.get("max_tokens").is_none())
                 .then(|| fields.slot("max_tokens")),
             thinking_budget: thinking_slot,
-            search_limit: search_slot,
+            call_limits: input.call_limits,
             previous_response_id: fields.slot("previous_response_id"),
             usage: if stream && endpoint == Endpoint::Chat { usage_option(&fields)? } else { None },
         };
@@ -92,6 +93,7 @@ impl ModelRequest {
             cache_write: input.cache_write,
             provider_tools: input.provider_tools.into_iter().collect(),
             searches,
+            tool_calls,
             previous_response_id,
             deployment_bound: input.deployment_bound,
             body: body.clone(),
@@ -127,23 +129,6 @@ fn thinking_budget(fields: &Fields<'_>) -> Result<Option<(u64, Slot)>, RequestEr
     }
     let Some(thinking) = fields.object("thinking", &["budget_tokens"])? else { return Ok(None) };
     Ok(thinking.count("budget_tokens", 0..=COUNT_MAX)?.map(|budget| (budget, thinking.slot("budget_tokens"))))
-}
-
-fn searches(fields: &Fields<'_>, input: &mut Input) -> Result<(Searches, Option<Slot>), RequestError> {
-    if !input.provider_tools.contains(WEB_SEARCH) || !input.endpoint.generates() {
-        return Ok((Searches::None, None));
-    }
-    let limit = match input.endpoint {
-        Endpoint::Responses => {
-            Some((fields.count("max_tool_calls", 1..=COUNT_MAX)?, fields.slot("max_tool_calls")))
-        }
-        _ => input.search_tool.take(),
-    };
-    Ok(match limit {
-        Some((count, slot)) => (count.map_or(Searches::Unlimited, Searches::AtMost), Some(slot)),
-        // A chat completion searches once.
-        None => (Searches::AtMost(1), None),
-    })
 }
 
 /// What to write so that a chat stream reports usage, unless it does already.

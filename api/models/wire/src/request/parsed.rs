@@ -5,7 +5,7 @@ use bytes::Bytes;
 use super::input::InputSize;
 use super::rewrite::Slots;
 use crate::usage::BYTES_PER_TOKEN;
-use crate::{Dialect, Endpoint, Tier};
+use crate::{Dialect, Endpoint, Tier, ToolCalls};
 
 /// For the chat template and its default system prompt.
 const TEMPLATE_TOKENS_MAX: u64 = 256;
@@ -39,6 +39,7 @@ pub struct ModelRequest {
     /// The types of the tools that the provider would run, sorted and without versions.
     pub provider_tools: Vec<String>,
     pub searches: Searches,
+    pub tool_calls: Option<ToolCalls>,
     pub previous_response_id: Option<String>,
     /// It has encrypted items, which only the deployment that issued them can read.
     pub deployment_bound: bool,
@@ -71,7 +72,7 @@ impl ModelRequest {
         &self.body
     }
 
-    /// An upper bound of the input of one model turn, from the rule that a token has at least one byte. If
+    /// An upper bound of the input of the first iteration, from the rule that a token has at least one byte. If
     /// `context_tokens` is 0 (unknown), it does not cover what the provider adds.
     pub fn input_tokens_max(&self, context_tokens: u64) -> u64 {
         let image_tokens = match self.endpoint.dialect() {
@@ -82,7 +83,7 @@ impl ModelRequest {
             + TEMPLATE_TOKENS_MAX
             + self.size.images * image_tokens
             + u64::from(self.size.has_tools) * TOOL_PROMPT_TOKENS_MAX
-            + self.size.built_in_tools * BUILT_IN_TOOL_TOKENS_MAX;
+            + (self.size.built_in_tools + self.provider_tools.len() as u64) * BUILT_IN_TOOL_TOKENS_MAX;
         // Each input of an embeddings request has a context of its own.
         if context_tokens == 0 || self.endpoint == Endpoint::Embeddings {
             sent
@@ -93,12 +94,23 @@ impl ModelRequest {
         }
     }
 
-    /// Whether the body's size says nothing about the input.
+    /// Whether the body's size says nothing about the input of the first iteration.
     pub fn provider_adds_input(&self) -> bool {
-        self.size.compacts
+        self.size.has_encrypted_summary
             || self.size.documents > 0
             || self.previous_response_id.is_some()
-            || !self.provider_tools.is_empty()
+            || self.tool_calls.is_some_and(|tools| tools.result_tokens_max.is_none())
+    }
+
+    /// Whether the provider may summarize the context, in an iteration of its own.
+    pub fn compacts(&self) -> bool {
+        self.size.compacts && self.endpoint.generates()
+    }
+
+    /// Whether the input may include images or documents.
+    pub fn may_have_media(&self) -> bool {
+        self.size.images + self.size.documents > 0
+            || self.tool_calls.is_some_and(|tools| tools.result_tokens_max.is_none())
     }
 
     /// The likely input, without what the provider adds.

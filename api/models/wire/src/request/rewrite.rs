@@ -5,6 +5,7 @@ use std::ops::Range;
 use bytes::Bytes;
 
 use super::ModelRequest;
+use super::tool_calls::CallLimit;
 use crate::json::quoted;
 use crate::splice::{Edit, splice};
 
@@ -13,8 +14,8 @@ use crate::splice::{Edit, splice};
 pub struct Rewrite<'a> {
     pub model: &'a str,
     pub output_limit: Option<u64>,
-    /// Ignored if the request cannot search.
-    pub search_limit: Option<u64>,
+    /// Lowers each limit on the calls of the provider's tools.
+    pub tool_call_limit: Option<u64>,
     pub previous_response_id: Option<&'a str>,
     /// Always writes a chat limit as `max_tokens`, because some servers ignore `max_completion_tokens`.
     pub legacy_max_tokens: bool,
@@ -47,7 +48,7 @@ pub struct Slots {
     /// `max_tokens` of a chat request that did not set it.
     pub legacy_limit: Option<Slot>,
     pub thinking_budget: Option<Slot>,
-    pub search_limit: Option<Slot>,
+    pub call_limits: Vec<CallLimit>,
     pub previous_response_id: Slot,
     pub usage: Option<(Slot, &'static str)>,
 }
@@ -67,8 +68,11 @@ impl ModelRequest {
                 edits.extend(slots.thinking_budget.iter().map(|slot| slot.set(limit.saturating_sub(1))));
             }
         }
-        edits
-            .extend(slots.search_limit.iter().zip(rewrite.search_limit).map(|(slot, limit)| slot.set(limit)));
+        if let Some(most) = rewrite.tool_call_limit {
+            let higher =
+                slots.call_limits.iter().filter(|limit| limit.stated.is_none_or(|calls| calls > most));
+            edits.extend(higher.map(|limit| limit.slot.set(most)));
+        }
         edits.extend(rewrite.previous_response_id.map(|id| slots.previous_response_id.set(quoted(id))));
         edits.extend(slots.usage.iter().map(|(slot, json)| slot.set(json)));
         splice(&self.body, edits)

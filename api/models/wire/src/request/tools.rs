@@ -1,12 +1,16 @@
 //! Finds the tools that the provider would run. A type that is not known to run in the client counts as one.
 
 use super::RequestError;
-use super::fields::{COUNT_MAX, Fields};
+use super::fields::Fields;
 use super::input::{Input, STORED};
+use super::tool_calls::CallLimit;
 use crate::json::Cursor;
 use crate::{Dialect, Endpoint};
 
 pub const WEB_SEARCH: &str = "web_search";
+pub const WEB_FETCH: &str = "web_fetch";
+/// Later versions may run code over their results.
+const PLAIN_WEB_TOOLS: &[&str] = &[WEB_SEARCH, WEB_FETCH, "web_search_20250305", "web_fetch_20250910"];
 const PROVIDER_TOOLS_MAX: usize = 16;
 const TYPE_BYTES_MAX: usize = 48;
 
@@ -93,14 +97,15 @@ impl Input {
             }
             kind @ "file_search" => Err(RequestError::stored(kind)),
             kind if kind.starts_with("mcp_") => self.add_provider_tool("mcp"),
-            WEB_SEARCH if self.endpoint == Endpoint::Messages => {
-                let limit = (tool.count("max_uses", 1..=COUNT_MAX)?, tool.slot("max_uses"));
-                if self.search_tool.replace(limit).is_some() {
-                    return Err(RequestError::Ambiguous(
-                        "There are two web search tools. Send one.".to_owned(),
-                    ));
+            kind @ (WEB_SEARCH | WEB_FETCH) if self.endpoint == Endpoint::Messages => {
+                let limit = CallLimit::read(&tool, "max_uses", kind == WEB_SEARCH)?;
+                if self.call_limits.iter().any(|other| other.limits_searches == limit.limits_searches) {
+                    let kind = kind.replace('_', " ");
+                    return Err(RequestError::Ambiguous(format!("There are two {kind} tools. Send one.")));
                 }
-                self.add_provider_tool(WEB_SEARCH)
+                self.call_limits.push(limit);
+                self.filters_results |= !PLAIN_WEB_TOOLS.contains(&name.as_str());
+                self.add_provider_tool(kind)
             }
             kind => self.add_provider_tool(kind),
         }

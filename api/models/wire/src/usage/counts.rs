@@ -3,6 +3,9 @@
 use crate::json::Value;
 use crate::{Dialect, Endpoint, Tier};
 
+/// Further iterations are priced as the last of these.
+const ITERATIONS_KEPT: usize = 32;
+
 /// What a call used. No token is in two counts.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct TokenUsage {
@@ -16,8 +19,14 @@ pub struct TokenUsage {
     pub searches: u64,
     /// As served.
     pub tier: Tier,
+    /// The model that the answer names.
+    pub model: Option<String>,
     /// The provider's final counts did not arrive.
     pub estimated: bool,
+    /// An error took the place of the answer, and no token was used.
+    pub is_rejected: bool,
+    /// The parts of these counts, if the provider lists them.
+    pub iterations: Vec<TokenUsage>,
 }
 
 impl TokenUsage {
@@ -78,6 +87,12 @@ impl Counts {
             };
         }
         counts.with_total(usage.count(&["total_tokens"]))
+    }
+
+    pub fn iterations(endpoint: Endpoint, usage: Value<'_>) -> Option<Vec<TokenUsage>> {
+        let listed = (endpoint == Endpoint::Messages).then(|| usage.get("iterations"))??.items();
+        let read = |one| Self::anthropic(one).disjoint(Dialect::Anthropic);
+        Some(listed.take(ITERATIONS_KEPT).map(read).collect())
     }
 
     /// Some providers count reasoning in the total, but not in the output.

@@ -44,9 +44,10 @@ fn text_cannot_be_hidden_as_media() {
 fn input_that_the_provider_adds_is_bounded_by_the_context() {
     for (endpoint, members) in [
         (Responses, r#""previous_response_id":"r""#),
-        (Responses, r#""tools":[{"type":"web_search"}]"#),
+        (Responses, r#""tools":[{"type":"mcp"}]"#),
+        (Chat, r#""web_search_options":{}"#),
         (Responses, r#""input":[{"content":[{"type":"input_file","file_url":"u"}]}]"#),
-        (Messages, r#""context_management":{"edits":[{"type":"compact_20260112"}]}"#),
+        (Responses, r#""input":[{"type":"compaction","encrypted_content":"A"}]"#),
         (Messages, &message(r#"{"type":"document","source":{"type":"base64","data":"A"}}"#)),
     ] {
         assert_eq!(request(endpoint, members).input_tokens_max(CONTEXT), CONTEXT, "{members}");
@@ -80,5 +81,29 @@ fn searches_are_bounded_by_each_apis_own_field() {
         (Responses, r#""max_tool_calls":3"#, Searches::None),
     ] {
         assert_eq!(request(endpoint, members).searches, expected, "{members}");
+    }
+}
+
+#[test]
+fn only_a_setting_turns_compaction_on() {
+    assert!(request(Messages, r#""context_management":{"edits":[{"type":"compact_20260112"}]}"#).compacts());
+    assert!(request(Responses, r#""context_management":[{"type":"compaction","content":"a"}]"#).compacts());
+    assert!(!request(Messages, &message(r#"{"type":"compaction","content":"a"}"#)).compacts());
+}
+
+#[test]
+fn each_tool_loop_has_a_limit_or_a_fixed_length() {
+    for (endpoint, kind, expected) in [
+        (Responses, "web_search", (1, 0, Some(128_000))),
+        (Responses, "code_interpreter", (1, 0, None)),
+        (Messages, "web_search_20250305", (1, 1, Some(128_000))),
+        (Messages, "web_search_20260209", (1, 10, Some(128_000))),
+        (Messages, "web_fetch_20250910", (1, 1, None)),
+        (Messages, "code_execution_20250825", (0, 10, None)),
+        (Chat, "web_search", (0, 0, None)),
+        (Chat, "other", (0, 10, None)),
+    ] {
+        let tools = request(endpoint, &format!(r#""tools":[{{"type":"{kind}"}}]"#)).tool_calls.unwrap();
+        assert_eq!((tools.limits, tools.extra_iterations, tools.result_tokens_max), expected, "{kind}");
     }
 }

@@ -71,9 +71,11 @@ fn a_chat_stream_always_asks_for_usage() {
 #[test]
 fn search_limits_and_stored_ids_are_written() {
     let search = r#""tools":[{"type":"web_search"}]"#;
-    let rewrite = Rewrite { search_limit: Some(5), ..Rewrite::default() };
+    let rewrite = Rewrite { tool_call_limit: Some(5), ..Rewrite::default() };
     assert_eq!(rewritten(Messages, search, rewrite), r#""tools":[{"type":"web_search","max_uses":5}]"#);
     assert_eq!(rewritten(Responses, search, rewrite), format!("{search},\"max_tool_calls\":5"));
+    let two = r#""tools":[{"type":"web_search","max_uses":2},{"type":"web_fetch","max_uses":9}]"#;
+    assert_eq!(rewritten(Messages, two, rewrite), two.replace('9', "5"));
     let rewrite = Rewrite { previous_response_id: Some("b"), ..rewrite };
     assert_eq!(
         rewritten(Responses, r#""previous_response_id":"a""#, rewrite),

@@ -114,9 +114,19 @@ fn a_later_count_may_be_lower() {
 #[test]
 fn compaction_iterations_are_summed() {
     let both = json!([{"input_tokens": 900, "output_tokens": 40}, {"input_tokens": 50, "output_tokens": 9}]);
-    for (iterations, expected) in [(both, exact(950, 49)), (json!([]), exact(50, 9))] {
+    let sum = TokenUsage { iterations: vec![exact(900, 40), exact(50, 9)], ..exact(950, 49) };
+    for (iterations, expected) in [(both, sum), (json!([]), exact(50, 9))] {
         let usage = json!({"input_tokens": 50, "output_tokens": 9, "iterations": iterations});
         assert_eq!(streamed(Messages, &[end(usage)]), expected);
+    }
+}
+
+#[test]
+fn all_iterations_count_but_only_32_are_kept() {
+    for count in [32, 33] {
+        let iterations = vec![json!({"input_tokens": 1, "output_tokens": 1}); count];
+        let usage = streamed(Messages, &[end(json!({"iterations": iterations}))]);
+        assert_eq!((usage.output, usage.iterations.len()), (count as u64, 32));
     }
 }
 
@@ -237,17 +247,34 @@ fn reasoning_outside_the_output_count_is_charged() {
 
 #[test]
 fn an_error_is_free_only_before_the_answer_begins() {
+    let rejected = || TokenUsage { is_rejected: true, ..exact(0, 0) };
     let error = json!({"type": "error", "error": {"type": "overloaded_error"}});
     let failed = json!({"type": "response.failed", "response": {"output": [], "usage": null}});
     for (endpoint, first, last, expected) in [
-        (Messages, json!({"type": "ping"}), &error, exact(0, 0)),
+        (Messages, json!({"type": "ping"}), &error, rejected()),
         (Messages, start(json!({"input_tokens": 50})), &error, estimated(50, 0)),
-        (Chat, json!({"choices": []}), &error, exact(0, 0)),
+        (Chat, json!({"choices": []}), &error, rejected()),
         (Chat, chunk("a"), &error, estimated(INPUT, 1)),
-        (Responses, json!({"type": "response.created"}), &failed, exact(0, 0)),
+        (Responses, json!({"type": "response.created"}), &failed, rejected()),
         (Responses, json!({"type": "response.output_item.added"}), &failed, estimated(INPUT, 0)),
     ] {
         assert_eq!(streamed(endpoint, &[first, last.clone()]), expected);
-        assert_eq!(whole(endpoint, error.clone()), exact(0, 0));
+        assert_eq!(whole(endpoint, error.clone()), rejected());
+    }
+}
+
+#[test]
+fn answers_name_their_model_from_the_first_event() {
+    let (longest, too_long) = ("m".repeat(128), "m".repeat(129));
+    for (name, is_kept) in [("org/big:8b", true), (&*longest, true), (&*too_long, false), ("Dear Ann", false)]
+    {
+        for usage in [
+            whole(Embeddings, json!({"model": name})),
+            streamed(Chat, &[json!({"model": "", "choices": []}), json!({"model": name, "choices": []})]),
+            streamed(Messages, &[json!({"type": "message_start", "message": {"model": name}})]),
+            streamed(Responses, &[json!({"type": "response.created", "response": {"model": name}})]),
+        ] {
+            assert_eq!(usage.model.as_deref(), is_kept.then_some(name));
+        }
     }
 }

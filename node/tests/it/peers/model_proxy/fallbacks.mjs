@@ -42,15 +42,16 @@ for (const [type, stream] of [['text/html', false], ['text/html', true], ['text/
 script.push(page('text/plain'));
 assert.match(await (await chat({ stream: true })).text(), /^key \[redacted\]/);
 
+// LiteLLM #22651, Higress #3841: a continuation went to another deployment.
 const stored = { id: 'resp_1', object: 'response', usage: { input_tokens: 1, output_tokens: 1 } };
 const respond = (more, options) => send('/v1/responses', { ...both, input: 'hi', ...more }, options);
 script.push(fails(500), answers(200, stored));
 const { id } = JSON.parse((await ok(respond())).text);
-assert.match(id, /^resp_1_[0-9a-f]+_[0-9a-f]{32}$/);
+assert.match(id, /^resp_1_[0-9a-f]+-t_[0-9a-f]{32}$/);
 asked();
 script.push((response) => begin(response).end(data({ type: 'response.completed', response: { ...stored, id: 'resp_2', previous_response_id: 'resp_1' } })));
 const next = await ok(respond({ previous_response_id: id, stream: true }, { node: 2, key: await keyOf('ann') }));
-assert.match(next.text, new RegExp(`"resp_2_[0-9a-f]+_[0-9a-f]{32}".*"${id}"`));
+assert.match(next.text, new RegExp(`"resp_2_[0-9a-f]+-t-[0-9a-f]{32}_[0-9a-f]{32}".*"${id}"`));
 assert.deepEqual([seen[0].body.previous_response_id, asked()], ['resp_1', 'b']);
 for (const [more, options] of [[{}, { key: bob }], [{ model: 'a/m' }], [{ previous_response_id: 'resp_1' }], [{ previous_response_id: id.replace('1', '2') }]]) {
   await refused(respond({ previous_response_id: id, ...more }, options), 404, 'response_unknown');

@@ -5,27 +5,31 @@ import { answers, begin, data, ok, provider, put, refused, script, send } from '
 const a = provider('a'), { models } = a.models;
 models.push({ ...models[0], name: 'other', id: 'real:2' });
 await put({ upstreams: [a] });
-const respond = (more) => send('/v1/responses', { model: 'a/m', input: 'hi', max_output_tokens: 100, ...more });
+const respond = ({ node, ...more } = {}) => send('/v1/responses', { model: 'a/m', input: 'hi', max_output_tokens: 100, ...more }, { node });
 let count = 0;
 const stored = (input_tokens) => ({ id: `resp_${++count}`, usage: { input_tokens, output_tokens: 10 } });
 async function whole(tokens, more) {
   script.push(answers(200, stored(tokens)));
   return JSON.parse((await ok(respond(more))).text).id;
 }
-async function streamed(more) {
-  const response = stored(10);
+async function streamed(tokens, more) {
+  const response = stored(tokens);
   script.push((server) => begin(server).end(data({ type: 'response.created', response: { id: response.id } }) + data({ type: 'response.completed', response })));
-  const [first, last] = (await ok(respond({ stream: true, ...more }))).text.match(/resp_\w+/g);
+  const [first, last] = (await ok(respond({ stream: true, ...more }))).text.match(/resp_[\w-]+/g);
   assert.equal(first, last);
   return first;
 }
 
-const small = [await whole(10, { max_output_tokens: 4_000, input: 'x'.repeat(2_000) }), await streamed()];
-const large = [await whole(9_000), await streamed({ max_output_tokens: 4_000, input: 'x'.repeat(2_000) })];
-large.push(await streamed({ previous_response_id: large[0] }));
+const wide = { max_output_tokens: 4_000, input: 'x'.repeat(2_000) };
+const small = [await whole(10, wide), await streamed(10, wide), await streamed(undefined)];
+const large = [await whole(9_000), await streamed(9_000), await streamed(undefined, wide)];
+const image = await whole(10, { input: [{ role: 'user', content: [{ type: 'input_image', image_url: 'data:,' }] }] });
 await put({ budgets: [{ id: 'all', amount: 0.005, period: 'month', measure: 'cost' }] });
 for (const id of small) await whole(10, { previous_response_id: id });
 for (const id of large) await refused(respond({ previous_response_id: id }), 429, 'budget_exceeded');
-await refused(respond({ previous_response_id: small[0], model: 'a/other' }), 429, 'budget_exceeded');
-await refused(respond({ previous_response_id: large[0].replace('9010_', '10_') }), 404, 'response_unknown');
+let last = small[1];
+for (let turn = 0; turn < 9; turn++) last = await streamed(10, { previous_response_id: last, max_output_tokens: 4_000, node: 1 + turn % 3 });
+await whole(10, { previous_response_id: last, model: 'a/other' });
+await refused(respond({ previous_response_id: await whole(10, { previous_response_id: image }), model: 'a/other' }), 429, 'budget_exceeded');
+await refused(respond({ previous_response_id: large[0].replace('9010-', '10-') }), 404, 'response_unknown');
 process.exit();

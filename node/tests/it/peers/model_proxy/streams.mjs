@@ -39,7 +39,7 @@ for (const [fail, expected] of [
   assert.equal(seen.length, requests, 'a fallback after the first byte');
 }
 
-// A node reads 64 abandoned streams of a tenant to their end, and estimates the next.
+// A node reads 64 abandoned streams of a tenant to their end, and estimates the next. See LiteLLM #36008.
 const abandoned = [];
 for (let count = 0; count <= 64; count++) abandoned.push(await open());
 abandoned.forEach((stream) => stream.abort());

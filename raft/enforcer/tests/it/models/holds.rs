@@ -11,14 +11,13 @@ use super::setup::*;
 use crate::world::{NOW, TOOL, World, acme, budget};
 
 fn limits(output: u64, is_lowered: bool) -> HeldLimits {
-    HeldLimits { output: Some(output), is_lowered, searches: None }
+    HeldLimits { output: Some(output), is_lowered, tool_calls: None }
 }
 
 #[tokio::test(start_paused = true)]
 async fn hold_follows_the_request() {
     let world = world(2_000_000_000, |_| {}).await;
     let (small, same) = (|| request(1_000, 100), limits(100, false));
-    let searching = |searches| ModelDemand { searches, ..small() };
     for (demand, hold, sent) in [
         (small(), 4_500, same),
         (ModelDemand { choices: 3, ..small() }, 7_500, same),
@@ -34,9 +33,6 @@ async fn hold_follows_the_request() {
         (request(2_000_000, 100), 12_003_000, same),
         (ModelDemand { provider_adds_input: true, ..small() }, 2_403_000, same),
         (ModelDemand { choices: 0, ..request(500_000, None) }, 3_000_000, HeldLimits::default()),
-        (searching(None), 104_500, HeldLimits { searches: Some(10), ..same }),
-        (searching(Some(1_000)), 10_004_500, same),
-        (searching(Some(1_001)), 10_004_500, HeldLimits { searches: Some(1_000), ..same }),
     ] {
         let call = admitted(&world, demand.clone()).await;
         assert_eq!((held(&call), call.held_limits()), (hold, sent), "{demand:?}");
@@ -47,7 +43,7 @@ async fn hold_follows_the_request() {
 async fn output_is_lowered_to_the_remainder_but_not_below_its_minimum() {
     for (left, output_limit_min, requested, expected) in [
         (30_000, 1, 2_000, Some(limits(2_000, false))),
-        (29_999, 1, 2_000, Some(limits(1_999, true))),
+        (29_999, 1, 2_000, Some(limits(1_889, true))),
         (3_840, 1, 2_000, Some(limits(256, true))),
         (3_839, 1, 2_000, None),
         (15_375, 1_025, 2_000, Some(limits(1_025, true))),

@@ -75,10 +75,12 @@ fn call(number: u64, at: TimestampMs) -> CostRecord {
         at_hold: false,
         estimated: false,
         delivered: false,
+        composite: false,
         budget_models: Vec::new(),
         service: Default::default(),
         month: at,
         agent: None,
+        agent_session: String::new(),
     };
     CostRecord {
         tenant: tenant(),

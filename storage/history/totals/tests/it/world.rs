@@ -210,10 +210,12 @@ pub fn call(at: u64, index: u64, mut seed: u64) -> CostRecord {
         at_hold: index % 5 == 1,
         estimated: index % 4 == 2,
         delivered: false,
+        composite: false,
         budget_models: Vec::new(),
         service: Default::default(),
         month: TimestampMs(0),
         agent: (pico % 3 == 1).then(|| only1mcp_domain::agent::AgentId::named("bot")),
+        agent_session: if pico % 5 < 2 { String::new() } else { format!("run-{}", pico % 5) },
     };
     let charges = [
         charge("budget/a", Measure::Cost, pico),
