@@ -132,7 +132,7 @@ pub(crate) async fn get_upstream(
     let builder = RecordBuilder { core, call, view: &view };
     let pins = if message.with_tool_changes { builder.tool_changes(&record.value) } else { Vec::new() };
     let tool_changes = pins.into_iter().filter_map(pin_to_wire).collect();
-    let prices = PriceMatcher::new(core, &view.state, &key.0, &record.value);
+    let prices = PriceMatcher::new(core, call, &view, &key.0, &record.value);
     let models = prices.map(PriceMatcher::declared).unwrap_or_default();
     Ok(pb::GetUpstreamResponse { read, record: Some(builder.build(record, &nodes)), tool_changes, models })
 }
@@ -159,6 +159,7 @@ pub(crate) async fn list_upstreams(
     if !search.is_empty() || message.needing_attention {
         filters.extend([search.as_str(), if message.needing_attention { "attention" } else { "" }]);
     }
+    filters.extend(message.model_providers_only.then_some("models"));
     // Later pages come from an older state, but the newest one decides what the caller may see.
     let newest = view.clone();
     let list = Listing::start(&core.pins, call, view, message.page_size, &message.page_token, &filters)?;
@@ -168,6 +169,7 @@ pub(crate) async fn list_upstreams(
     let matches = |record: &Versioned<Upstream>| {
         let upstream = &record.value;
         [upstream.id.as_str(), &upstream.description].iter().any(|text| text.to_lowercase().contains(&search))
+            && (!message.model_providers_only || upstream.is_model_provider())
             && (!message.needing_attention || builder.needs_attention(upstream, &nodes))
     };
     let (rows, next_page_token) =
@@ -249,7 +251,7 @@ pub(crate) async fn try_upstream(
     };
     let UpstreamTest { tools, models, left_out } =
         core.ports.host.try_upstream(upstream, call.deadline).await;
-    let prices = PriceMatcher::new(core, &view.state, &key.0, &record.value);
+    let prices = PriceMatcher::new(core, call, &view, &key.0, &record.value);
     Ok(match tools {
         Ok(names) => pb::TryUpstreamResponse {
             works: true,

@@ -41,6 +41,7 @@ pub struct Cluster {
     pub saved_keys: SavedKeys,
     pub ready_after_ms: u128,
     pub(super) login_links: LoginLinks,
+    pub(super) has_demo_model: bool,
     ports: Ports,
     demo: Process,
     /// The lock on `dir`, because two clusters in one directory would undo each other's work.
@@ -88,6 +89,7 @@ impl Cluster {
             saved_keys,
             ca,
             ready_after_ms: 0,
+            has_demo_model: false,
             login_links: LoginLinks::default(),
             demo,
             dir,
@@ -107,7 +109,7 @@ impl Cluster {
         &mut self,
         plan: &Plan,
         upstreams: &[seed::NamedUpstream],
-        has_demo_model: bool,
+        adds_demo_model: bool,
     ) -> anyhow::Result<()> {
         let noun = if plan.nodes == 1 { "node" } else { "nodes" };
         print::progress(format!("starting {} {noun} in {} …", plan.nodes, self.dir.display()));
@@ -139,9 +141,7 @@ impl Cluster {
             self.saved_keys.write(&self.dir)?;
         }
         seed::people(self, plan.ports.demo()).await?;
-        if has_demo_model {
-            Box::pin(demo_model::create(self)).await?;
-        }
+        self.has_demo_model = Box::pin(demo_model::set_up(self, is_new, adds_demo_model)).await?;
         self.login_links = LoginLinks::start(self).await?;
         if is_new { seed::wait_for_voters(self).await } else { Ok(()) }
     }

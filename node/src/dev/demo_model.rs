@@ -1,23 +1,39 @@
-//! `dev --demo-model`: a scripted model with a made-up price, and a role for the tenants' admins and developers.
+//! The demo model of `dev`: a scripted model with a made-up price, and a role for the tenants' admins and developers.
 
 use anyhow::Context as _;
 use only1mcp_domain::model::{ModelApi, ModelPreset};
 use only1mcp_proto::admin::record::Kind;
 use only1mcp_proto::admin::records_client::RecordsClient;
+use only1mcp_proto::admin::upstreams_client::UpstreamsClient;
 use only1mcp_proto::{admin as pb, model as m};
 
-use crate::demo;
 use crate::dev::{Cluster, seed};
+use crate::{demo, print};
 
-const PROVIDER: &str = "demo-model";
-const MODEL: &str = "echo";
+pub(super) const PROVIDER: &str = "demo-model";
+pub(super) const MODEL: &str = "echo";
 const ROLE: &str = "model-user";
 /// Units: USD per million tokens.
-const INPUT_PRICE: &str = "3";
-const OUTPUT_PRICE: &str = "15";
+pub(super) const INPUT_PRICE: u64 = 3;
+pub(super) const OUTPUT_PRICE: u64 = 15;
 
-/// Creates the records that are missing, so that a user's changes survive a restart.
-pub(super) async fn create(cluster: &Cluster) -> anyhow::Result<()> {
+/// Returns whether the cluster has the demo model. An existing cluster gets it only on request: its feature level may
+/// be too low, and what its user has deleted must stay deleted.
+pub(super) async fn set_up(cluster: &Cluster, is_new: bool, is_requested: bool) -> anyhow::Result<bool> {
+    if is_requested {
+        create(cluster)
+            .await
+            .context("cannot add the demo model: omit --demo-model, or use another --dir")?;
+    } else if is_new && let Err(error) = create(cluster).await {
+        print::progress(format!("warning: cannot add the demo model: {error}"));
+    }
+    let request = pb::GetUpstreamRequest { upstream: PROVIDER.to_owned(), ..Default::default() };
+    let found = UpstreamsClient::new(seed::api(cluster, 0).await?).get_upstream(request).await;
+    Ok(found.is_ok_and(|found| !found.get_ref().models.is_empty()))
+}
+
+/// Creates the records that are missing, so that a user's changes survive.
+async fn create(cluster: &Cluster) -> anyhow::Result<()> {
     let mut records = vec![Kind::Upstream(provider(cluster.demo_port())), Kind::Price(price())];
     for tenant in seed::TENANTS {
         records.push(Kind::Role(m::Role {
@@ -41,10 +57,7 @@ pub(super) async fn create(cluster: &Cluster) -> anyhow::Result<()> {
     let request =
         pb::ApplyRequest { records: records.into_iter().map(wanted).collect(), ..Default::default() };
     let applied = RecordsClient::new(seed::api(cluster, 0).await?).apply(request).await;
-    applied
-        .map(drop)
-        .map_err(|status| anyhow::anyhow!("{}", status.message()))
-        .context("cannot add the demo model: omit --demo-model, or use another --dir")
+    applied.map(drop).map_err(|status| anyhow::anyhow!("{}", status.message()))
 }
 
 fn provider(port: u16) -> m::Upstream {
@@ -74,10 +87,10 @@ fn provider(port: u16) -> m::Upstream {
 }
 
 fn price() -> pb::Price {
-    let line = |meter: &str, price: &str| pb::PriceLine {
+    let line = |meter: &str, price: u64| pb::PriceLine {
         meter: meter.to_owned(),
         unit: 1_000_000,
-        price: price.to_owned(),
+        price: price.to_string(),
         ..Default::default()
     };
     let model = pb::ModelName { provider: PROVIDER.to_owned(), model: MODEL.to_owned() };

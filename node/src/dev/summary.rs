@@ -127,7 +127,7 @@ fn directory_missing_from_path() -> Option<String> {
     Some(shlex::try_quote(directory.to_str()?).ok()?.into_owned())
 }
 
-pub(super) fn print(cluster: &Cluster, has_demo_model: bool) {
+pub(super) fn print(cluster: &Cluster) {
     let noun = if cluster.nodes.len() == 1 { "node" } else { "nodes" };
     println!("A cluster of {} {noun} is ready after {} ms.\n", cluster.nodes.len(), cluster.ready_after_ms);
     for node in &cluster.nodes {
@@ -159,7 +159,7 @@ pub(super) fn print(cluster: &Cluster, has_demo_model: bool) {
         }
         println!("  only1mcp ctl cluster status");
     }
-    if has_demo_model {
+    if cluster.has_demo_model {
         demo_model::print_summary(cluster);
     }
     if cluster.saved_keys.has_sample_data {

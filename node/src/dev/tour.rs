@@ -61,10 +61,13 @@ pub(super) async fn play(cluster: &mut Cluster) -> anyhow::Result<()> {
     step(5, "A web page tells an agent to mail out the customer list; a flow rule stops the mail");
     Box::pin(super::tour_flow::play(cluster, &tenant)).await?;
 
-    step(6, "The leader is killed while calls continue");
+    step(6, "An agent calls a model in an endless loop; its budget stops it");
+    Box::pin(super::tour_budget::play(cluster, &tenant)).await?;
+
+    step(7, "The leader is killed while calls continue");
     failover(cluster, &tenant.keys.developer).await?;
 
-    step(7, "The audit chain is verified, online and from an export without any server");
+    step(8, "The audit chain is verified, online and from an export without any server");
     let index = cluster.running_node().context("no node is left")?;
     print_lines(&cluster.ctl(index, &["audit", "verify"]).await?);
     let file = cluster.dir.join("audit-export.jsonl");

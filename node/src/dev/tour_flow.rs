@@ -64,7 +64,7 @@ pub(super) async fn play(cluster: &Cluster, tenant: &DevTenant) -> anyhow::Resul
 }
 
 /// Runs a command whose arguments have no spaces, and prints its output.
-async fn ctl(cluster: &Cluster, tenant: &DevTenant, line: &str) -> anyhow::Result<String> {
+pub(super) async fn ctl(cluster: &Cluster, tenant: &DevTenant, line: &str) -> anyhow::Result<String> {
     let args: Vec<&str> = line.split_whitespace().chain(["--tenant", tenant.id.as_str()]).collect();
     let output = cluster.ctl(0, &args).await?;
     print_lines(&output);

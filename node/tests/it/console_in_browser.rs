@@ -13,6 +13,7 @@ async fn extended_each_audience_completes_a_task() {
         "people",
         "records",
         "upstreams",
+        "models",
         "security",
         "finance",
         "operator",

@@ -234,7 +234,8 @@ async fn repeated_price_import_changes_nothing(cluster: &Cluster) {
     let dry = cluster.ctl(1, &[&import[..], &["--dry-run"]].concat()).await;
     assert_eq!((&dry["new"], &dry["skipped"][0]["model"]), (&json!(2), &json!("painter")));
     let listed = cluster.ctl(1, &["price", "list", "--tenant", "system"]).await;
-    assert_eq!((listed.as_array().unwrap().len(), &listed[0]["id"]), (1, &json!("free-calls")));
+    let ids: Vec<_> = listed.as_array().unwrap().iter().map(|price| &price["id"]).collect();
+    assert_eq!(json!(ids), json!(["demo-model", "free-calls"]));
     let first = cluster.ctl(1, &import).await;
     assert_eq!((&first["new"], &first["failed"]), (&json!(2), &json!([])));
     let shown = cluster.ctl(2, &["price", "show", "maker/big-1", "--tenant", "system"]).await;

@@ -1,4 +1,4 @@
-//! `ctl model`, the model settings of `ctl connect`, and `dev --demo-model`.
+//! `ctl model`, the model settings of `ctl connect`, and the demo model of `dev`.
 
 use hyper::Method;
 use serde_json::{Value, json};
@@ -52,7 +52,7 @@ async fn chat(cluster: &Cluster, role: &str, model: &str) -> http::Answer {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn extended_provider_is_added_tested_priced_and_used() {
-    let cluster = Cluster::start_at(BASE_PORT, &["--nodes", "1", "--demo-model"], &[]).await;
+    let cluster = Cluster::start_at(BASE_PORT, &["--nodes", "1"], &[]).await;
     assert_eq!(ctl(&cluster, "model list").await.unwrap()[0]["price"], "demo-model");
     let answer = chat(&cluster, "developer", "demo-model__echo").await.text();
     assert!(answer.contains("not a language model"), "{answer}");
@@ -117,6 +117,10 @@ async fn printed_steps_allow_a_call(cluster: &Cluster) {
     assert_eq!(chat(cluster, "developer", "smart").await.status, 200);
     ctl(cluster, "model alias delete smart").await.unwrap();
     assert_eq!(ctl(cluster, "model alias list").await.unwrap(), json!([]));
+    cluster.ctl(1, &["model", "alias", "set", "common", "demo-model__echo", "--tenant", "system"]).await;
+    let shared =
+        json!([{"id": "common", "targets": ["demo-model__echo"], "description": "", "tenant": "system"}]);
+    assert_eq!(ctl(cluster, "model alias list").await.unwrap(), shared);
 }
 
 #[tokio::test]
@@ -126,6 +130,7 @@ async fn extended_connect_prints_model_settings_only_on_request() {
         ("vs-code", true, ".vscode/mcp.json"),
         ("claude-code --models", true, "ANTHROPIC_BASE_URL='https://a.test'\nexport ANTHROPIC_AUTH_TOKEN="),
         ("codex --model smart", true, "model = \"smart\"\nmodel_provider = \"only1mcp\""),
+        ("codex --model smart", true, "\nweb_search = \"disabled\"\n"),
         ("openai-sdk", true, "OPENAI_BASE_URL='https://a.test/v1'\nexport OPENAI_API_KEY=\"$ONLY1MCP_KEY\""),
         ("anthropic-sdk", true, "ANTHROPIC_BASE_URL='https://a.test'\nexport ANTHROPIC_API_KEY="),
         ("cursor --models", false, "model settings exist for"),

@@ -10,5 +10,9 @@ async fn every_step_of_the_tour_succeeds() {
     assert!(succeeded, "{output}");
     assert!(output.contains("export PATH=") && !output.contains("has no sandbox"), "{output}");
     assert!(output.contains("No further mail was sent."), "{output}");
+    assert!(
+        output.contains("budget_exceeded") && output.contains("The agent was stopped at 0.00"),
+        "{output}"
+    );
     assert!(output.contains("Every step came out as expected."), "{output}");
 }

@@ -172,7 +172,22 @@ document.addEventListener('click', (event) => {
   else target?.showModal();
 });
 
+/**
+ * Puts the text of the chosen file into the field that `data-file-into` names, because forms are sent URL-encoded.
+ * @param {HTMLInputElement} input
+ */
+async function readFile(input) {
+  const field = input.form?.elements.namedItem(input.closest('[data-file-into]')?.getAttribute('data-file-into') ?? '');
+  if (!input.form || !(field instanceof HTMLInputElement)) return;
+  const buttons = all('button', input.form);
+  buttons.forEach((button) => button.setAttribute('disabled', ''));
+  field.value = (await input.files?.[0]?.text().catch(() => '')) ?? '';
+  buttons.forEach((button) => button.removeAttribute('disabled'));
+}
+
 document.addEventListener('change', (event) => {
+  const file = source(event, '[data-file-into] input');
+  if (file instanceof HTMLInputElement) readFile(file);
   source(event, ':is([data-filters], [data-submit]) :is(select, [type=checkbox])')?.closest('form')?.requestSubmit();
 });
 

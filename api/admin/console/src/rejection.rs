@@ -22,6 +22,10 @@ impl Rejection {
         Self { status: StatusCode::BAD_REQUEST, field, message: message.into(), ..Self::default() }
     }
 
+    pub(crate) fn above(status: StatusCode, callout: Markup) -> Self {
+        Self { status, callout, ..Self::default() }
+    }
+
     /// Places an error of the API. `fields` pairs the API's names of fields with the form's.
     /// Errors: the outcome is unknown. The same form must be sent again, so no new one may be shown. INVARIANT: P8
     pub(crate) fn of(status: Status, fields: &[(&str, &'static str)]) -> Result<Self, ConsoleError> {
@@ -36,7 +40,7 @@ impl Rejection {
         if error.status().is_server_error() {
             return Err(error);
         }
-        Ok(Self { status: error.status(), callout: error.callout(), ..Self::default() })
+        Ok(Self::above(error.status(), error.callout()))
     }
 
     /// Returns what is wrong with `field`; empty if nothing is.

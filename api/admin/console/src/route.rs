@@ -11,7 +11,8 @@ use crate::params::{Params, decode_segment};
 use crate::reply::Outcome;
 use crate::visit::Visit;
 use crate::{
-    approvals, compliance, finance, me, operations, overview, people, records, search, security, upstreams,
+    approvals, compliance, finance, me, models, operations, overview, people, records, search, security,
+    upstreams,
 };
 
 pub(crate) type Handler = for<'a> fn(&'a Visit) -> BoxFuture<'a, Outcome>;
@@ -128,6 +129,7 @@ pub(crate) static ROUTES: LazyLock<Vec<Route>> = LazyLock::new(|| {
         approvals::routes,
         overview::routes,
         upstreams::routes,
+        models::routes,
         people::routes,
         records::routes,
         security::routes,

@@ -96,6 +96,7 @@ services! {
         unary LIST_OWN_LIMITS: Authenticated => crate::self_service::limits::list;
         unary LIST_OWN_CALLS: Authenticated => crate::self_service::calls::list;
         unary GET_OWN_ENDPOINTS: Authenticated => crate::self_service::endpoints::get;
+        unary LIST_OWN_MODELS: Authenticated => crate::self_service::models::list;
         stream EXPORT_OWN_DATA: Authenticated => crate::privacy::handlers::export_own;
     }
 
@@ -165,6 +166,7 @@ services! {
         unary PUT_UPSTREAM: OfCommand(ServerCreate) => upstreams::put, conditional(PutUpstreamRequest);
         unary GET_UPSTREAM: InTenant(ServerView) => upstreams::get_upstream;
         unary LIST_UPSTREAMS: InTenant(ServerView) => upstreams::list_upstreams;
+        unary LIST_MODEL_ALIASES: InTenant(ServerView) => crate::model_aliases::list;
         unary DELETE_UPSTREAM: InTenant(ServerDelete) => upstreams::delete_upstream,
             write(DeleteUpstreamRequest);
         unary SET_UPSTREAM_ENABLED: InTenant(ServerModify) => upstreams::set_upstream_enabled,

@@ -27,13 +27,14 @@ const OPEN: [&str; 10] = [
     "Records/ListKinds",
 ];
 /// RPCs that a viewer may also call, because it has ServerView or they list only its own.
-const VIEWER: [&str; 7] = [
+const VIEWER: [&str; 8] = [
     "Tools/ListTools",
     "Tools/CallTool",
     "AccessReviews/ListCampaigns",
     "Approvals/ListApprovals",
     "Approvals/ListOffers",
     "Upstreams/GetUpstream",
+    "Upstreams/ListModelAliases",
     "Upstreams/ListUpstreams",
 ];
 /// RPCs that name no tenant and that any tenant's administrator may call, because the chain's state, the retention

@@ -18,7 +18,7 @@ use crate::samples::sample;
 use crate::world::{World, code, key_id};
 
 /// The RPCs that a scoped key reaches. They concern the caller itself, or the product.
-const FOR_SCOPED_KEYS: [&str; 22] = [
+const FOR_SCOPED_KEYS: [&str; 23] = [
     "Decisions/Check",
     "Decisions/CheckMany",
     "Decisions/Explain",
@@ -37,6 +37,7 @@ const FOR_SCOPED_KEYS: [&str; 22] = [
     "SelfService/ListOwnConnections",
     "SelfService/ListOwnKeys",
     "SelfService/ListOwnLimits",
+    "SelfService/ListOwnModels",
     "Sql/DescribeTables",
     "Tenants/ListTemplates",
     "Tools/CallTool",

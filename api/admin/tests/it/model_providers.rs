@@ -68,3 +68,67 @@ async fn undeclared_models_get_warnings() {
     assert!(warnings.contains("no provider declares the model llm__lrage"), "{warnings}");
     assert!(warnings.contains("llm__huge") && warnings.lines().count() == 2, "{warnings}");
 }
+
+/// A shared provider with two models, and aliases in both tenants. The viewer may use one model.
+async fn with_aliases() -> World {
+    let world = World::new().await;
+    set_level(&world, FEATURE_LEVEL_MODELS);
+    let shared = "upstreams: [{tenant: system, id: llm, transport: {http: 'http://127.0.0.1:1'}, models: {models: [{name: a}, {name: b}]}}]\n\
+                  prices: [{tenant: system, id: p, model: {provider: llm, model: a}, context_tokens: 900, free: [output]}]\n\
+                  model_aliases: [{tenant: system, id: both, targets: [hidden__x, llm__b, llm__a]}, \
+                  {tenant: system, id: none, targets: [hidden__x]}, {tenant: system, id: own, targets: [llm__a]}]";
+    apply(&world, &world.root_key, shared).await.unwrap();
+    let own = "model_aliases: [{id: own, targets: [llm__b, llm__c]}]\n\
+               roles: [{id: r, permissions: [ModelUse(llm__a)]}]\ngrants: [{principal: viewer, role: r}]";
+    apply(&world, world.key("acme/admin"), own).await.unwrap();
+    world
+}
+
+#[tokio::test]
+async fn shared_aliases_show_only_visible_targets() {
+    let world = with_aliases().await;
+    let mut client = world.upstreams(world.key("acme/viewer"));
+    let listed =
+        client.list_model_aliases(pb::ListModelAliasesRequest::default()).await.unwrap().into_inner();
+    let texts = listed.entries.into_iter().map(|entry| {
+        let alias = entry.alias.unwrap();
+        format!(
+            "{}/{} {} ({})",
+            alias.tenant,
+            alias.id,
+            alias.targets.join(","),
+            entry.unknown_targets.join(",")
+        )
+    });
+    assert_eq!(
+        texts.collect::<Vec<_>>(),
+        ["system/both llm__b,llm__a ()", "acme/own llm__b,llm__c (llm__c)"]
+    );
+}
+
+#[tokio::test]
+async fn own_models_follow_permissions() {
+    let world = with_aliases().await;
+    for (caller, expected) in [("acme/viewer", "both [llm__a] 900; llm__a [] 900"), ("acme/developer", "")] {
+        let mut client = crate::self_service::client(&world, world.key(caller));
+        let models =
+            client.list_own_models(pb::ListOwnModelsRequest::default()).await.unwrap().into_inner().models;
+        let texts = models
+            .iter()
+            .map(|one| format!("{} [{}] {}", one.name, one.targets.join(","), one.context_tokens_max));
+        assert_eq!(texts.collect::<Vec<_>>().join("; "), expected);
+    }
+}
+
+#[tokio::test]
+async fn rates_need_cost_view_and_a_missing_one_is_not_zero() {
+    let world = with_aliases().await;
+    let rates =
+        pb::ModelRates { currency: "USD".into(), input: String::new(), output: "0".into(), varies: false };
+    for (caller, expected) in [("acme/admin", Some(rates)), ("acme/viewer", None)] {
+        let request = pb::GetUpstreamRequest { upstream: "llm".into(), ..Default::default() };
+        let models =
+            world.upstreams(world.key(caller)).get_upstream(request).await.unwrap().into_inner().models;
+        assert_eq!((models[0].price.as_str(), &models[0].rates, &models[1].rates), ("p", &expected, &None));
+    }
+}

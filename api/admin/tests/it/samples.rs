@@ -145,6 +145,7 @@ pub fn sample(method: &str, tenant: &str) -> Vec<u8> {
         "SelfService/DisconnectUpstream" => pb::DisconnectUpstreamRequest { upstream: "files".into(), options: None },
         "SelfService/ListOwnLimits" => pb::ListOwnLimitsRequest::default(),
         "SelfService/ListOwnCalls" => pb::ListOwnCallsRequest::default(),
+        "SelfService/ListOwnModels" => pb::ListOwnModelsRequest::default(),
         "SelfService/GetOwnEndpoints" => pb::GetOwnEndpointsRequest::default(),
         "Principals/WhoAmI" => pb::WhoAmIRequest::default(),
         "Roles/PutRole" => pb::PutRoleRequest {
@@ -219,6 +220,7 @@ pub fn sample(method: &str, tenant: &str) -> Vec<u8> {
         "Upstreams/GetUpstream" => pb::GetUpstreamRequest {
             tenant: t(), upstream: "files".into(), ..Default::default()
         },
+        "Upstreams/ListModelAliases" => pb::ListModelAliasesRequest { tenant: t(), ..Default::default() },
         "Upstreams/ListUpstreams" => pb::ListUpstreamsRequest { tenant: t(), ..Default::default() },
         "Upstreams/DeleteUpstream" => pb::DeleteUpstreamRequest {
             tenant: t(), upstream: "files".into(), ..Default::default()

@@ -14,7 +14,7 @@ use crate::records::Nothing;
 use crate::retention::set_level;
 use crate::world::{Api, World, code, key_id};
 
-fn client(world: &World, key: &str) -> SelfServiceClient<Api> {
+pub fn client(world: &World, key: &str) -> SelfServiceClient<Api> {
     SelfServiceClient::new(world.api(Some(key)))
 }
 

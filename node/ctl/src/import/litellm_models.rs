@@ -38,7 +38,8 @@ fn deployment(mut entry: Fields, found: &mut ImportedConfig) -> Result<(), Strin
             "it has a wildcard: `ctl model provider add` declares all models of a provider".to_owned()
         );
     }
-    if info.text("mode")?.is_some_and(|mode| !["chat", "responses", "embedding"].contains(&mode.as_str())) {
+    let mode = info.text("mode")?;
+    if mode.as_ref().is_some_and(|mode| !["chat", "responses", "embedding"].contains(&mode.as_str())) {
         return Err("its mode is not chat, responses or embedding".to_owned());
     }
     let base_model = info.text("base_model")?.or(params.text("base_model")?).unwrap_or_default();
@@ -57,6 +58,12 @@ fn deployment(mut entry: Fields, found: &mut ImportedConfig) -> Result<(), Strin
         output_tokens_max: info.number("max_output_tokens", MODEL_TOKENS_MAX).unwrap_or_default(),
     };
     let mut server = provider(preset, &entry.place, &mut params, found)?;
+    if let Some(settings) = &mut server.models
+        && settings.preset == ModelPreset::Compatible
+        && mode.as_deref() == Some("responses")
+    {
+        settings.apis = ModelPreset::OpenAi.default_apis().to_vec();
+    }
     let is_dated = server.models.as_ref().is_some_and(|settings| !settings.api_version.is_empty());
     let is_v1 = server.url.as_ref().is_some_and(|url| url.shape().trim_end_matches('/').ends_with("/v1"));
     if is_dated && (is_v1 || model.id != model.name) {
@@ -124,7 +131,8 @@ fn provider(
         return Err("it has named credentials: put api_base and api_key into its litellm_params".to_owned());
     }
     let base = value(params, "api_base")?.or(value(params, "base_url")?);
-    let is_elsewhere = base.as_ref().is_some_and(|url| !url.shape().starts_with("https://api.openai.com/"));
+    let is_elsewhere =
+        base.as_ref().is_some_and(|url| !format!("{}/", url.shape()).starts_with("https://api.openai.com/"));
     let preset = if preset == ModelPreset::OpenAi && is_elsewhere { ModelPreset::Compatible } else { preset };
     let from_environment = |part: &str| {
         Text::read(&format!("os.environ/{}_API_{part}", preset.name().to_uppercase()), Dialect::Environ)
@@ -134,7 +142,10 @@ fn provider(
         (None, ModelPreset::Azure) => from_environment("BASE"),
         (None, _) => Text::plain(preset.default_url().ok_or("it has no api_base")?),
     };
-    if url.shape().contains('?') || url.shape().contains("/deployments/") {
+    if ["?", "/deployments/", "/v1/messages", "/chat/completions"]
+        .iter()
+        .any(|part| url.shape().contains(*part))
+    {
         return Err("its api_base is not a base URL".to_owned());
     }
     let mut server = Server::new(preset.name(), place);
@@ -176,6 +187,7 @@ fn declare(mut new: Server, model: DeclaredModel, servers: &mut Vec<Server>) -> 
         let is_declared = settings.models.contains(&model);
         let fits = settings.model(&name).is_none() && settings.models.len() < MODELS_PER_PROVIDER_MAX;
         if settings.preset == wanted.preset
+            && settings.apis == wanted.apis
             && settings.api_version == wanted.api_version
             && (is_declared || fits)
         {

@@ -33,7 +33,12 @@ pub(super) fn settings(provider: &ModelProvider) -> Value {
         }))
     });
     let models: Vec<Value> = models.collect();
-    filled(json!({"preset": provider.preset.name(), "api_version": provider.api_version, "models": models}))
+    filled(json!({
+        "preset": provider.preset.name(),
+        "apis": provider.apis.iter().map(|api| api.name()).collect::<Vec<_>>(),
+        "api_version": provider.api_version,
+        "models": models,
+    }))
 }
 
 /// `by_place` has the ids of the imported upstreams.

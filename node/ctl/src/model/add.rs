@@ -2,10 +2,10 @@
 
 use std::path::PathBuf;
 
-use anyhow::{Context as _, bail, ensure};
+use anyhow::{Context as _, anyhow, bail, ensure};
 use clap::Args;
 use clap::builder::{PossibleValuesParser, TypedValueParser as _};
-use only1mcp_client::models::new_provider;
+use only1mcp_client::models::{SetupError, new_provider};
 use only1mcp_domain::model::{ModelApi, ModelPreset};
 use only1mcp_domain::secret_reference::is_reference;
 use only1mcp_proto::{admin as pb, model as m};
@@ -97,19 +97,10 @@ impl AddArgs {
             );
             return Ok(Some(reference));
         }
-        ensure!(
-            !self.preset.needs_key() || (self.url.is_some() && self.preset != ModelPreset::Azure),
-            "{} needs an API key: give --api-key-file, --api-key-env or --api-key-ref",
-            self.preset
-        );
         Ok(None)
     }
 
     fn record(&self, models: Vec<m::DeclaredModel>) -> anyhow::Result<m::Upstream> {
-        ensure!(
-            self.preset != ModelPreset::Azure || !models.is_empty(),
-            "Azure does not list deployments: name each with --model DEPLOYMENT,price=azure/MODEL"
-        );
         let mut upstream = m::Upstream {
             tenant: self.tenant.clone(),
             id: self.id.clone(),
@@ -117,13 +108,23 @@ impl AddArgs {
             concurrency_max: self.concurrency.unwrap_or_default(),
             call_timeout_ms: self.call_timeout.unwrap_or_default(),
             tls: self.tls.message()?,
-            ..new_provider(self.preset, self.url.as_deref(), self.key()?.as_deref())?
+            ..new_provider(self.preset, self.url.as_deref(), self.key()?.as_deref(), models)
+                .map_err(with_flag)?
         };
         let settings = upstream.models.get_or_insert_default();
-        (settings.apis, settings.api_version, settings.models) =
-            (self.api.clone(), self.api_version.clone(), models);
+        (settings.apis, settings.api_version) = (self.api.clone(), self.api_version.clone());
         Ok(upstream)
     }
+}
+
+fn with_flag(error: SetupError) -> anyhow::Error {
+    let remedy = match error {
+        SetupError::MissingUrl(_) => "--url is empty",
+        SetupError::MissingKey(_) => "give --api-key-file, --api-key-env or --api-key-ref",
+        SetupError::MissingDeployments => "name each with --model DEPLOYMENT,price=azure/MODEL",
+        SetupError::EmptyKey | SetupError::MalformedKey => return error.into(),
+    };
+    anyhow!("{error}: {remedy}")
 }
 
 pub(super) async fn run(session: &Session, args: AddArgs) -> anyhow::Result<()> {

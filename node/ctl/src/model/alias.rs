@@ -25,7 +25,7 @@ pub(crate) enum Command {
     /// Creates an alias, or replaces it.
     #[command(after_help = EXAMPLE)]
     Set(SetArgs),
-    /// Lists the tenant's own aliases.
+    /// Lists the tenant's own aliases and the shared ones that apply to it.
     List(TenantArgs),
 }
 
@@ -93,12 +93,20 @@ fn warnings(targets: &[String], providers: &[Provider]) -> Vec<String> {
 }
 
 async fn list(session: &Session, tenant: &str) -> anyhow::Result<()> {
-    let rows = crate::records::list(session, KIND, tenant).await?.into_iter().filter_map(|known| {
-        let pb::record::Kind::Plain(plain) = known.record?.kind? else { return None };
-        let m::plain_record::Kind::ModelAlias(alias) = plain.kind? else { return None };
-        Some(json!({"id": alias.id, "targets": alias.targets, "description": alias.description}))
-    });
-    session
-        .printer
-        .list(&[("ID", "id"), ("TARGETS", "targets"), ("DESCRIPTION", "description")], rows.collect())
+    let aliases: Vec<m::ModelAlias> = match session.model_aliases(tenant).await {
+        Err(status) if status.code() == tonic::Code::Unimplemented => {
+            eprintln!("warning: this node is older than 0.33, and does not list shared aliases");
+            crate::records::list(session, KIND, tenant).await?.into_iter().filter_map(alias_of).collect()
+        }
+        entries => entries?.into_iter().filter_map(|entry| entry.alias).collect(),
+    };
+    let row = |m::ModelAlias { tenant, id, description, targets }| json!({"id": id, "targets": targets, "description": description, "tenant": tenant});
+    let columns = [("ID", "id"), ("TARGETS", "targets"), ("DESCRIPTION", "description"), ("OWNER", "tenant")];
+    session.printer.list(&columns, aliases.into_iter().map(row).collect())
+}
+
+fn alias_of(known: pb::KnownRecord) -> Option<m::ModelAlias> {
+    let pb::record::Kind::Plain(plain) = known.record?.kind? else { return None };
+    let m::plain_record::Kind::ModelAlias(alias) = plain.kind? else { return None };
+    Some(alias)
 }

@@ -2,9 +2,8 @@
 
 use anyhow::ensure;
 use clap::{Args, Subcommand};
-use only1mcp_client::models::{SyncOptions, Synced};
+use only1mcp_client::models::{SyncOptions, Synced, parse_model};
 use only1mcp_domain::limits::MODEL_TOKENS_MAX;
-use only1mcp_domain::model::DeclaredModel;
 use only1mcp_proto::{admin as pb, model as m};
 use serde_json::json;
 
@@ -56,7 +55,7 @@ pub(crate) struct SyncArgs {
 pub(super) struct ModelArgs {
     /// A model to declare, as [NAME=]ID[,price=PROVIDER/MODEL]. ID is the provider's own id, or an Azure deployment.
     /// May be repeated.
-    #[arg(long, value_parser = model)]
+    #[arg(long, value_parser = parse_model)]
     model: Vec<m::DeclaredModel>,
     /// The context window of the models in --model, or else of all. By default from the provider or the price.
     #[arg(long, value_name = "TOKENS", value_parser = clap::value_parser!(u64).range(1..=MODEL_TOKENS_MAX))]
@@ -79,39 +78,6 @@ impl ModelArgs {
             ..SyncOptions::default()
         }
     }
-}
-
-fn model(text: &str) -> Result<m::DeclaredModel, String> {
-    let (text, (price_provider, price_model)) = match text.split_once(',') {
-        None => (text, ("", "")),
-        Some((text, rest)) => {
-            let price = rest.strip_prefix("price=").and_then(|price| price.split_once('/'));
-            let price = price.filter(|(provider, model)| !provider.is_empty() && !model.is_empty());
-            (
-                text,
-                price.ok_or(
-                    "expected price=PROVIDER/MODEL after the comma; repeat --model for several models",
-                )?,
-            )
-        }
-    };
-    let (name, id) = match text.split_once('=') {
-        Some((name, id)) => (name.to_owned(), id),
-        None => (DeclaredModel::name_for(text), text),
-    };
-    if id.is_empty() || id.contains('*') || !DeclaredModel::is_valid_name(&name) {
-        return Err(
-            "expected ID or NAME=ID; a name has letters, digits and ._- and does not start with `tool.`"
-                .to_owned(),
-        );
-    }
-    Ok(m::DeclaredModel {
-        id: if name == text { String::new() } else { id.to_owned() },
-        name,
-        price_provider: price_provider.to_owned(),
-        price_model: price_model.to_owned(),
-        ..Default::default()
-    })
 }
 
 pub(super) async fn run(session: &Session, command: Command) -> anyhow::Result<()> {
@@ -150,20 +116,4 @@ fn finish(session: &Session, done: &str, synced: &Synced) -> anyhow::Result<()> 
     report::outcome(session, done, synced, &[])?;
     ensure!(synced.test.as_ref().is_none_or(|test| test.works), "the provider failed its test");
     Ok(())
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn model_has_an_optional_name_and_price() {
-        let parts = |text| model(text).map(|one| [one.name, one.id, one.price_provider, one.price_model]);
-        assert_eq!(parts("big").unwrap(), ["big", "", "", ""]);
-        assert_eq!(parts("llama3:8b").unwrap(), ["llama3-8b", "llama3:8b", "", ""]);
-        assert_eq!(parts("a=b,price=azure/eu/big").unwrap(), ["a", "b", "azure", "eu/big"]);
-        for bad in ["", "a=", "=b", "a,b", "a,price=b", "tool.x=b", "gpt-*"] {
-            assert!(parts(bad).is_err(), "{bad}");
-        }
-    }
 }

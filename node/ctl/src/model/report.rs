@@ -1,7 +1,6 @@
 //! Prints providers, their models, and what is left to do.
 
-use only1mcp_client::models::{Comparison, ModelRow, Provider, Synced};
-use only1mcp_domain::model::ModelPreset;
+use only1mcp_client::models::{Comparison, ModelClient, ModelRow, Provider, Synced};
 use serde_json::json;
 
 use crate::client::session::Session;
@@ -50,6 +49,9 @@ pub(super) fn models(session: &Session, rows: &[ModelRow]) -> anyhow::Result<()>
         ("OUTPUT", "output_tokens_max"),
         ("ENABLED", "enabled"),
         ("APIS", "apis"),
+        ("IN/1M", "input_rate"),
+        ("OUT/1M", "output_rate"),
+        ("CURRENCY", "currency"),
     ];
     session.printer.list(&columns, rows.iter().map(|row| json!(row)).collect())
 }
@@ -151,7 +153,7 @@ pub(super) fn next_steps(Synced { provider, test, .. }: &Synced) -> Vec<String> 
     // Each tenant grants a shared provider's models itself.
     let tenant = Some(provider.upstream.tenant.as_str()).filter(|id| *id != "system").unwrap_or("TENANT");
     let client =
-        if provider.preset() == ModelPreset::Anthropic { "claude-code --models" } else { "openai-sdk" };
+        if ModelClient::OpenAiSdk.can_use(&provider.apis()) { "openai-sdk" } else { "claude-code --models" };
     vec![
         format!("only1mcp ctl role create {id}-user --tenant {tenant} --permission 'ModelUse({id}__*)'"),
         format!("only1mcp ctl grant create --tenant {tenant} --role {id}-user --principal PRINCIPAL"),

@@ -8,9 +8,10 @@ use std::path::PathBuf;
 use anyhow::{Context as _, bail};
 use clap::Args;
 use futures_util::StreamExt as _;
+use only1mcp_client::price_map::{self as map, FileName, PriceMap, Skipped};
 use only1mcp_domain::ids::TenantId;
 use only1mcp_domain::model::Glob;
-use only1mcp_domain::price::{Meter, PriceEntry, PriceLine, PriceSubject, PriceVariant};
+use only1mcp_domain::price::{Meter, PriceEntry};
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_proto::admin as pb;
 use pb::price::Subject;
@@ -18,7 +19,6 @@ use serde_json::json;
 use tonic::Status;
 
 use super::command::{all, prices_text};
-use super::map::{self, FileName, PriceMap, Skipped};
 use crate::client::session::Session;
 use crate::{error, parse};
 
@@ -177,39 +177,7 @@ fn wanted(args: &ImportArgs, map: &PriceMap, known: &BTreeMap<String, pb::PriceR
 }
 
 fn price(args: &ImportArgs, entry: &PriceEntry) -> pb::Price {
-    let subject = match &entry.subject {
-        PriceSubject::Model { provider, model } => {
-            Subject::Model(pb::ModelName { provider: provider.clone(), model: model.clone() })
-        }
-        PriceSubject::Tool(glob) => Subject::Tools(glob.as_str().to_owned()),
-    };
-    let line = |line: &PriceLine| pb::PriceLine {
-        meter: line.meter.code().to_owned(),
-        tier_from: line.tier_from,
-        unit: line.unit,
-        price: line.price.to_string(),
-    };
-    let variant = |variant: &PriceVariant| pb::PriceVariant {
-        input_above: variant.input_above,
-        service_tier: variant.service.tier.clone(),
-        speed: variant.service.speed.clone(),
-        geography: variant.service.geography.clone(),
-        lines: variant.lines.iter().map(line).collect(),
-        factor: variant.factor.map(|factor| factor.to_string()).unwrap_or_default(),
-    };
-    pb::Price {
-        tenant: args.tenant.clone(),
-        id: entry.id.to_string(),
-        subject: Some(subject),
-        currency: entry.currency.to_string(),
-        valid_from_ms: args.valid_from,
-        lines: entry.lines.iter().map(line).collect(),
-        variants: entry.variants.iter().map(variant).collect(),
-        context_tokens: entry.token_limits.context,
-        output_tokens_max: entry.token_limits.output,
-        free: entry.free.iter().map(|meter| meter.code().to_owned()).collect(),
-        version: 0,
-    }
+    map::to_message(entry, &args.tenant, args.valid_from)
 }
 
 /// Compares a price with the stored one. Both write numbers the same way: in lowest terms, without an exponent.

@@ -495,6 +495,7 @@ impl HostPort for AdminHost {
             let models = listed.iter().flatten().map(|model| ModelInfo {
                 id: model.id.clone(),
                 price: String::new(),
+                rates: None,
                 context_tokens_max: model.context_tokens.unwrap_or_default(),
                 output_tokens_max: model.output_tokens.unwrap_or_default(),
             });

@@ -29,6 +29,7 @@ fn url(route: &RouteInfo) -> String {
             _ if is_form => "99",
             (_, "{index}") | ("nodes", _) => "1",
             ("upstreams", _) => "demo",
+            ("models", _) => "demo-model",
             ("tenants", _) => "acme",
             ("tools", _) => "demo__echo",
             _ => "developer",

@@ -60,6 +60,16 @@ fn repeated_names_and_fallbacks_become_aliases() {
 }
 
 #[test]
+fn compatible_server_keeps_the_responses_api() {
+    let config = "model_list: [{model_name: a, model_info: {mode: responses}, \
+                  litellm_params: {model: openai/a, api_base: 'http://127.0.0.1:1'}}, \
+                  {model_name: b, litellm_params: {model: anthropic/b, api_base: 'http://127.0.0.1:1/v1/messages'}}]";
+    let records = Desk::new().records("litellm", config);
+    assert_eq!(records["upstreams"][0]["models"]["apis"], json!(["chat", "responses", "embeddings"]));
+    assert_eq!(left(&records), ["model_list[1]"]);
+}
+
+#[test]
 fn guardrails_and_budgets_disable_providers() {
     for config in
         [format!("{CONFIG}guardrails: [{{guardrail_name: a}}]"), CONFIG.replace("rpm", "max_budget")]

@@ -1,6 +1,7 @@
 //! The settings that send a client's model calls through the gateway. They never hold a key.
 
 use only1mcp_domain::ids::RecordId;
+use only1mcp_domain::model::ModelApi;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum ModelClient {
@@ -21,6 +22,24 @@ impl ModelClient {
             Self::OpenAiSdk => "openai-sdk",
             Self::AnthropicSdk => "anthropic-sdk",
         }
+    }
+
+    pub fn title(self) -> &'static str {
+        match self {
+            Self::ClaudeCode => "Claude Code",
+            Self::Codex => "Codex",
+            Self::OpenAiSdk => "OpenAI SDK",
+            Self::AnthropicSdk => "Anthropic SDK",
+        }
+    }
+
+    /// Whether it can call a model that serves these APIs.
+    pub fn can_use(self, apis: &[String]) -> bool {
+        apis.iter().filter_map(|api| api.parse::<ModelApi>().ok()).any(|api| match self {
+            Self::ClaudeCode | Self::AnthropicSdk => api == ModelApi::Messages,
+            Self::Codex => api == ModelApi::Responses,
+            Self::OpenAiSdk => api != ModelApi::Messages,
+        })
     }
 
     pub fn parse(id: &str) -> Option<Self> {
@@ -63,7 +82,9 @@ impl ModelClient {
                 chosen("\nexport ANTHROPIC_DEFAULT_HAIKU_MODEL='", "'")
             ),
             Self::Codex => format!(
-                "{}model_provider = \"only1mcp\"\n\n[model_providers.only1mcp]\nname = \"Only1MCP\"\n\
+                "{}model_provider = \"only1mcp\"\n\
+                 # Remove the next line if you have ProviderToolUse for web search.\n\
+                 web_search = \"disabled\"\n\n[model_providers.only1mcp]\nname = \"Only1MCP\"\n\
                  base_url = \"{url}\"\nenv_key = \"ONLY1MCP_KEY\"\nwire_api = \"responses\"",
                 chosen("model = \"", "\"\n")
             ),

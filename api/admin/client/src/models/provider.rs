@@ -1,6 +1,5 @@
-//! Builds and reads the records of model providers.
+//! Reads the records of model providers.
 
-use anyhow::{Context as _, ensure};
 use only1mcp_domain::model::ModelPreset;
 use only1mcp_proto::{admin as pb, model as m};
 use serde::Serialize;
@@ -8,40 +7,14 @@ use tonic::Status;
 
 use crate::{AdminClient, PAGE_SIZE};
 
-/// Returns the record of a provider without models. `key` may be a secret reference. The node fills in the call
-/// timeout and the concurrency that suit models.
-pub fn new_provider(
-    preset: ModelPreset,
-    url: Option<&str>,
-    key: Option<&str>,
-) -> anyhow::Result<m::Upstream> {
-    let url = url.or(preset.default_url()).with_context(|| format!("the preset {preset} needs a URL"))?;
-    let key = key.map(str::trim);
-    ensure!(key != Some(""), "the provider's API key is empty");
-    ensure!(
-        key.is_none_or(|key| key.bytes().all(|byte| byte.is_ascii_graphic())),
-        "the provider's API key has spaces, several lines or non-ASCII characters: give the key alone"
-    );
-    let header = key.map(|key| preset.key_header(key));
-    let http = m::transport::Kind::Http(m::HttpTransport { url: url.to_owned() });
-    Ok(m::Upstream {
-        transport: Some(m::Transport { kind: Some(http) }),
-        headers: header
-            .iter()
-            .map(|one| m::HeaderSecret { name: one.name.clone(), value: Some(one.value.clone()) })
-            .collect(),
-        enabled: true,
-        models: Some(Box::new(m::ModelProvider { preset: preset.name().to_owned(), ..Default::default() })),
-        ..Default::default()
-    })
-}
-
 /// A stored provider, as one tenant sees it.
 #[derive(Clone, Default)]
 pub struct Provider {
     /// Without secrets.
     pub upstream: m::Upstream,
     pub revision: u64,
+    /// Whether the caller may change and test it.
+    pub may_change: bool,
     /// One for each declared model.
     pub(super) prices: Vec<pb::ModelInfo>,
 }
@@ -59,6 +32,13 @@ pub struct ModelRow {
     pub priced_as: String,
     /// The id of that price.
     pub price: Option<String>,
+    /// The currency of the rates; `None` without a price, or without the permission to see costs.
+    pub currency: Option<String>,
+    /// Units: per million tokens, before discounts.
+    pub input_rate: Option<String>,
+    pub output_rate: Option<String>,
+    /// The price has variants or monthly tiers.
+    pub rates_vary: bool,
     pub context_tokens_max: Option<u64>,
     pub output_tokens_max: Option<u64>,
 }
@@ -98,13 +78,18 @@ impl Provider {
         let (upstream, preset) = (&self.upstream, self.preset());
         let vendor = if preset.needs_key() { preset.name() } else { upstream.id.as_str() };
         let limit = |declared: u64, priced: u64| [declared, priced].into_iter().find(|tokens| *tokens > 0);
+        let given = |text: &str| (!text.is_empty()).then(|| text.to_owned());
         let row = |(model, info): (&m::DeclaredModel, &pb::ModelInfo)| ModelRow {
             model: format!("{}__{}", upstream.id, model.name),
             id: info.id.clone(),
             apis: self.apis(),
             enabled: upstream.enabled && !upstream.disabled_tools.contains(&model.name),
             priced_as: format!("{}/{}", or(&model.price_provider, vendor), or(&model.price_model, &info.id)),
-            price: Some(info.price.clone()).filter(|id| !id.is_empty()),
+            price: given(&info.price),
+            currency: info.rates.as_ref().map(|rates| rates.currency.clone()),
+            input_rate: info.rates.as_ref().and_then(|rates| given(&rates.input)),
+            output_rate: info.rates.as_ref().and_then(|rates| given(&rates.output)),
+            rates_vary: info.rates.as_ref().is_some_and(|rates| rates.varies),
             context_tokens_max: limit(model.context_tokens_max, info.context_tokens_max),
             output_tokens_max: limit(model.output_tokens_max, info.output_tokens_max),
         };
@@ -124,9 +109,24 @@ impl AdminClient {
         let answer = self.upstreams().get_upstream(request).await?.into_inner();
         let record = answer.record.unwrap_or_default();
         match record.upstream.filter(|upstream| upstream.models.is_some()) {
-            Some(upstream) => Ok(Provider { upstream, revision: record.revision, prices: answer.models }),
+            Some(upstream) => Ok(Provider {
+                upstream,
+                revision: record.revision,
+                may_change: record.may_change,
+                prices: answer.models,
+            }),
             None => Err(Status::invalid_argument(format!("{id} is an MCP server, not a model provider"))),
         }
+    }
+
+    /// Returns the tenant's own aliases and the shared ones that apply to it.
+    pub async fn model_aliases(
+        &self,
+        tenant: &str,
+    ) -> Result<Vec<pb::list_model_aliases_response::Entry>, Status> {
+        let request =
+            pb::ListModelAliasesRequest { consistency: self.consistency(), tenant: tenant.to_owned() };
+        Ok(self.upstreams().list_model_aliases(request).await?.into_inner().entries)
     }
 
     /// Returns the tenant's own providers and the shared ones that it may use.
@@ -137,6 +137,7 @@ impl AdminClient {
                 tenant: tenant.to_owned(),
                 page_size: PAGE_SIZE,
                 page_token,
+                model_providers_only: true,
                 ..Default::default()
             };
             self.upstreams().list_upstreams(request).await

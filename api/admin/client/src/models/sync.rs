@@ -186,7 +186,13 @@ mod tests {
     use super::*;
 
     fn info(id: &str, price: &str) -> pb::ModelInfo {
-        pb::ModelInfo { id: id.into(), price: price.into(), context_tokens_max: 900, output_tokens_max: 90 }
+        pb::ModelInfo {
+            id: id.into(),
+            price: price.into(),
+            context_tokens_max: 900,
+            output_tokens_max: 90,
+            rates: None,
+        }
     }
 
     fn provider(preset: &str, names: &[&str]) -> Provider {
@@ -201,7 +207,12 @@ mod tests {
             ..Default::default()
         };
         let upstream = m::Upstream { models: Some(Box::new(settings)), ..Default::default() };
-        Provider { upstream, revision: 1, prices: names.iter().map(|name| info(name, "p")).collect() }
+        Provider {
+            upstream,
+            revision: 1,
+            may_change: true,
+            prices: names.iter().map(|name| info(name, "p")).collect(),
+        }
     }
 
     fn names(provider: &Provider, models: Vec<pb::ModelInfo>, all: bool, prune: bool) -> Vec<String> {

@@ -100,6 +100,10 @@ fn control_at<'f>(fields: &'f [Field], path: &str) -> Option<&'f Control> {
         (Control::Group(inner) | Control::OneOf { variants: inner, .. }, Some(rest)) => {
             control_at(inner, rest)
         }
+        (Control::List { item, .. }, Some(rest)) => match (&**item, rest.split_once('.')?) {
+            (Control::Group(inner), (row, rest)) if row.parse::<u8>().is_ok() => control_at(inner, rest),
+            _ => None,
+        },
         _ => None,
     }
 }

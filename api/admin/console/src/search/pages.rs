@@ -11,7 +11,7 @@ use crate::records::kind_title;
 use crate::visit::Visit;
 
 /// The pages that are not in the menu, as path, title and icon.
-static OTHER_PAGES: [(&str, &str, Icon); 12] = [
+static OTHER_PAGES: [(&str, &str, Icon); 13] = [
     ("me/access", "Request access", icons::LuHand),
     ("me/connect", "Connect a client", icons::LuPlug),
     ("me/keys", "My keys", icons::LuKeyRound),
@@ -20,6 +20,7 @@ static OTHER_PAGES: [(&str, &str, Icon); 12] = [
     ("me/calls", "My calls", icons::LuHistory),
     ("approvals/history", "History of approvals", icons::LuHistory),
     ("people/-/new", "Add a person or service account", icons::LuUserPlus),
+    ("models/-/new", "Add a model provider", icons::LuPlus),
     ("groups", "Groups", icons::LuUsersRound),
     ("playground", "Playground", icons::LuPlay),
     ("audit/live", "Live audit events", icons::LuScrollText),

@@ -12,8 +12,8 @@ use crate::people;
 use crate::visit::Visit;
 
 const HITS: u32 = 8;
-/// The API searches all texts of an upstream, such as its address. Of so many, those with a matching id or description
-/// are shown.
+/// The API searches all texts of an upstream, such as its address. Of so many, those with a matching id, description
+/// or model are shown.
 const UPSTREAM_CANDIDATES: u32 = 100;
 
 /// Returns the link to the whole list, if it has more to show.
@@ -84,9 +84,15 @@ pub(super) async fn upstreams(visit: &Visit, query: &str) -> Result<Hits, Status
     let found = visit.admin.records().list_records(request).await?.into_inner();
     let hit = |known: &pb::KnownRecord| {
         let Some(pb::record::Kind::Upstream(upstream)) = &known.record.as_ref()?.kind else { return None };
-        let url = visit.link(&format!("upstreams/{}", segment(&upstream.id)), &[])?;
-        let is_found = has_words(&format!("{} {}", upstream.id, upstream.description), query);
-        is_found.then(|| Hit::new(url, icons::LuServer, &upstream.id, &upstream.description))
+        let (path, icon) = match upstream.models {
+            Some(_) => (crate::models::path(&upstream.id), icons::LuBrain),
+            None => (crate::upstreams::path(&upstream.id), icons::LuServer),
+        };
+        let url = visit.link(&path, &[])?;
+        let models = upstream.models.iter().flat_map(|provider| &provider.models);
+        let mut names = models.map(|model| model.name.as_str()).chain([upstream.description.as_str()]);
+        let is_found = names.any(|text| has_words(&format!("{} {text}", upstream.id), query));
+        is_found.then(|| Hit::new(url, icon, &upstream.id, &upstream.description))
     };
     let mut hits = found.records.iter().filter_map(hit);
     let list = hits.by_ref().take(HITS as usize).collect();

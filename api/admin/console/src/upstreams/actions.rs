@@ -33,6 +33,7 @@ pub(super) async fn test(visit: &Visit) -> Outcome {
     let result = visit.admin.upstreams().try_upstream(request).await?.into_inner();
     if result.works {
         let listed = match result.models.len() {
+            0 if result.tools == 0 => "nothing".to_owned(),
             0 => format::quantity(result.tools.into(), "tool", "tools"),
             models => format::quantity(models as u64, "model", "models"),
         };

@@ -8,6 +8,7 @@ use super::health::{self, Health};
 use super::{changes, settings, tools};
 use crate::dispatch::ROOT;
 use crate::error::ConsoleError;
+use crate::models;
 use crate::overview::{audit_link, summarize};
 use crate::page::Page;
 use crate::params::segment;
@@ -105,7 +106,12 @@ pub(super) async fn page(visit: &Visit, problem: Option<Markup>) -> Result<Page,
         })
     };
     let items = match &upstream.models {
-        Some(provider) => super::models::card(upstream, provider),
+        Some(_) => {
+            let rows = Box::pin(visit.admin.model_provider(&visit.tenant, &upstream.id)).await?.rows();
+            Card::new("Models")
+                .action(visit.link_button(&models::path(&upstream.id), "small", "Prices and access"))
+                .flush(models::models_table(visit, &upstream.id, &rows))
+        }
         None => Card::new("Tools").flush(deferred("tools", &visit.here_with(&[(FRAGMENT_PARAM, "tools")]))),
     };
     let traffic = recent.map(|recent| {

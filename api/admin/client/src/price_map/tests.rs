@@ -4,7 +4,7 @@ use only1mcp_domain::ids::TenantId;
 use only1mcp_domain::price::{Currency, PriceSubject};
 use only1mcp_domain::time::TimestampMs;
 
-use super::map::*;
+use super::file::*;
 
 const SAMPLE: &str = r#"{
     "notes": { "mode": "one of those below", "litellm_provider": "any", "input_cost_per_token": 0 },

@@ -4,8 +4,8 @@ use only1mcp_domain::money::Exact;
 use only1mcp_domain::price::{Meter, PriceLine, PriceVariant, TokenLimits};
 use serde_json::value::RawValue;
 
-use super::map::{Members, SkipReason};
-use super::map_variant::{conditional_meter, input_ranges, variants};
+use super::file::{Members, SkipReason};
+use super::variant::{conditional_meter, input_ranges, variants};
 
 /// The fields with a price per unit of a meter. Units: USD.
 const PRICES: [(&str, Meter); 7] = [

@@ -14,7 +14,7 @@ use only1mcp_domain::time::TimestampMs;
 use serde::de::{Deserialize, Deserializer, MapAccess, Visitor};
 use serde_json::value::RawValue;
 
-use super::map_model::{ModelPrices, Skip, model_prices, provider, text};
+use super::model::{ModelPrices, Skip, model_prices, provider, text};
 
 /// The error of a file that is not a price map.
 #[derive(Debug, thiserror::Error)]
@@ -33,7 +33,7 @@ pub struct PriceMap {
 
 impl PriceMap {
     /// Leaves out what a cluster without model APIs cannot store.
-    pub(super) fn keep_base_prices(&mut self) {
+    pub fn keep_base_prices(&mut self) {
         for Imported { name, entry } in &mut self.entries {
             entry.token_limits = Default::default();
             if entry.needs_models_level() {

@@ -4,8 +4,8 @@ use only1mcp_domain::money::Exact;
 use only1mcp_domain::price::{Meter, PriceVariant, ServiceMode};
 use serde_json::value::RawValue;
 
-use super::map::{Members, SkipReason};
-use super::map_model::{Skip, meter, number, object, paid_lines, whole_number};
+use super::file::{Members, SkipReason};
+use super::model::{Skip, meter, number, object, paid_lines, whole_number};
 
 /// The service tiers that end the names of fields. The gateway does not forward batches.
 const SERVICE_TIERS: [&str; 4] = ["priority", "flex", "ultrafast", "balanced"];

@@ -1,0 +1,91 @@
+//! The models that the caller may use, and the settings of a client for one of them.
+
+use maud::{Markup, html};
+use only1mcp_client::models::ModelClient;
+use only1mcp_design::{Card, Empty, Field, Table, code_block, format, icons, tabs};
+use only1mcp_domain::ids::RecordId;
+use only1mcp_proto::admin as pb;
+
+use super::connect::{address, endpoints};
+use super::tools::Access;
+use crate::models::tokens;
+use crate::page::Page;
+use crate::reply::Outcome;
+use crate::text::capitalized;
+use crate::visit::Visit;
+use crate::widgets::{PAGE_PARAM, PAGE_ROWS, ctl_command, panel};
+
+pub(super) async fn show(visit: &Visit) -> Outcome {
+    let request = pb::ListOwnModelsRequest::default();
+    let models = visit.admin.self_service().list_own_models(request).await?.into_inner().models;
+    let page = Page::new("My models")
+        .description("The models that you can call through the gateway, with the same key as your tools.")
+        .action(visit.link_button("me/access", "", "Request access"));
+    let Some(chosen) = models.iter().find(|one| one.name == visit.query.get("model")).or(models.first())
+    else {
+        let text = "Models appear here when one of your roles allows them.";
+        return page.add(panel(Empty::new(icons::LuBrain, "You have no models yet", text))).reply();
+    };
+    let (address, warning) = address(visit, &endpoints(visit).await?.address);
+    let search = Field::input("search", "q", "Search").placeholder("Name").value(visit.query.get("q"));
+    page.add(visit.filters(search))
+        .add(list(visit, &models))
+        .add(warning)
+        .add(settings(visit, chosen, &address))
+        .reply()
+}
+
+fn list(visit: &Visit, models: &[pb::OwnModel]) -> Card {
+    let query = visit.query.get("q").to_lowercase();
+    let found: Vec<_> = models.iter().filter(|one| one.name.to_lowercase().contains(&query)).collect();
+    let start: usize = visit.query.get(PAGE_PARAM).parse().unwrap_or_default();
+    let end = start.saturating_add(PAGE_ROWS as usize);
+    let mut table = Table::new("Models")
+        .column("Model")
+        .column("APIs")
+        .number("Context window")
+        .number("Output limit")
+        .column("Access");
+    for model in found.iter().take(end).skip(start) {
+        let access = if model.needs_approval { Access::NeedsApproval } else { Access::Allowed };
+        table.push([
+            html! {
+                a href={ (visit.here_with(&[("model", &model.name)])) "#connect" } { (model.name) }
+                bdi.subtext.clamp {
+                    @if model.targets.is_empty() { (capitalized(&model.description)) } @else { "Alias of " (model.targets.join(", then ")) }
+                }
+            },
+            html! { (model.apis.join(", ")) },
+            tokens(model.context_tokens_max),
+            tokens(model.output_tokens_max),
+            access.badge(),
+        ]);
+    }
+    let next = if end < found.len() { end.to_string() } else { String::new() };
+    let empty = Empty::new(
+        icons::LuSearchX,
+        "No model matches",
+        "Models that your roles do not allow are not listed.",
+    );
+    panel(table.empty(empty))
+        .flush(visit.pagination(&format::quantity(found.len() as u64, "model", "models"), &next))
+}
+
+/// Offers only the clients that speak one of the model's APIs.
+fn settings(visit: &Visit, model: &pb::OwnModel, address: &str) -> Markup {
+    let clients: Vec<_> = ModelClient::ALL.into_iter().filter(|client| client.can_use(&model.apis)).collect();
+    let chosen = clients.iter().find(|client| client.id() == visit.query.get("client"));
+    let Some(&client) = chosen.or(clients.first()) else { return Markup::default() };
+    let tab = |one: &ModelClient| {
+        (one.title(), visit.here_with(&[("client", one.id())]) + "#connect", *one == client)
+    };
+    let block = client.block(address, RecordId::new(model.name.as_str()).ok().as_ref());
+    let card = Card::new(&format!("Connect to {}", model.name)).body(html! {
+        (tabs("Client", clients.iter().map(tab)))
+        p { (client.advice()) }
+        (code_block(&format!("Settings of {}", client.title()), &block))
+        p.muted { "You can find and create keys under " (visit.anchor("me/keys", "My keys")) "." }
+        (ctl_command(&["connect", client.id(), "--model", &model.name, "--address", address]))
+    });
+    html! { div id="connect" { (card) } }
+}

@@ -1,0 +1,208 @@
+//! Adds a provider and tests it, as `ctl model provider add` does. Its key is never rendered.
+
+use http::StatusCode;
+use maud::{Markup, html};
+use only1mcp_client::error_code;
+use only1mcp_client::models::{SetupError, new_provider, parse_model};
+use only1mcp_design::{Card, Field, Tone, callout};
+use only1mcp_domain::ids::UpstreamId;
+use only1mcp_domain::limits::SLUG_BYTES_MAX;
+use only1mcp_domain::model::ModelPreset;
+use only1mcp_proto::{admin as pb, model as m};
+
+use super::provider;
+use crate::page::Page;
+use crate::rejection::Rejection;
+use crate::reply::Outcome;
+use crate::text::{as_sentence, with_code};
+use crate::visit::Visit;
+use crate::widgets::ctl_command;
+
+pub(super) const PATH: &str = "models/-/new";
+/// The API's names of fields, and the form's.
+const FIELDS: [(&str, &str); 11] = [
+    ("id", "id"),
+    ("transport.url", "url"),
+    ("headers.authorization", "key"),
+    ("headers.x-api-key", "key"),
+    ("headers.api-key", "key"),
+    ("headers.value", "key"),
+    ("models.models", "models"),
+    ("models.models.name", "models"),
+    ("models.models.id", "models"),
+    ("models.models.price_provider", "models"),
+    ("models.models.price_model", "models"),
+];
+
+pub(super) fn preset_title(preset: ModelPreset) -> &'static str {
+    match preset {
+        ModelPreset::OpenAi => "OpenAI",
+        ModelPreset::Anthropic => "Anthropic",
+        ModelPreset::Azure => "Azure OpenAI",
+        ModelPreset::Vllm => "vLLM",
+        ModelPreset::Ollama => "Ollama",
+        ModelPreset::LlamaCpp => "llama.cpp",
+        ModelPreset::Compatible => "OpenAI-compatible server",
+    }
+}
+
+pub(super) fn show(visit: &Visit) -> Outcome {
+    page(visit, 0, &Rejection::default())
+}
+
+/// `revision` is that of the provider after a failed test, which the form then replaces; otherwise 0.
+fn page(visit: &Visit, revision: u64, rejection: &Rejection) -> Outcome {
+    let card = Card::new("").body(visit.post_form(PATH, fields(visit, revision, rejection)));
+    Page::new("Add a model provider")
+        .status(rejection.status)
+        .parent("Models", visit.url("models"))
+        .description("The gateway requests its list of models and looks up their prices. No model is called.")
+        .add(html! { div.stack.narrow { (card) } })
+        .reply()
+}
+
+fn fields(visit: &Visit, revision: u64, rejection: &Rejection) -> Markup {
+    let filled = |field: Field, name| field.value(visit.form.get(name)).error(rejection.error(name));
+    // No default, so that a key cannot go to a vendor that was not chosen.
+    let presets =
+        [("", "Choose…")].into_iter().chain(ModelPreset::ALL.map(|one| (one.name(), preset_title(one))));
+    let url = Field::text("url", "Base URL")
+        .code()
+        .hint("As the nodes reach it. Leave it empty for OpenAI's or Anthropic's own service.")
+        .value(&without_credentials(visit.form.get("url")))
+        .error(rejection.error("url"));
+    let key = Field::new_secret("key", "API key").error(rejection.error("key")).rich_hint(html! {
+        @if !visit.form.get("key").is_empty() { strong { "Enter it again. " } }
+        (with_code("It is never shown. A secret reference such as `${vault:secret/acme/openai#key}` works too."))
+    });
+    let mut name = filled(Field::text("id", "ID").code(), "id").rich_hint(with_code(
+        "Optional; the preset's name by default. Clients request its models as `ID__MODEL`.",
+    ));
+    if revision > 0 {
+        name = name.value(&id(visit)).read_only(true);
+    }
+    let models = Field::text_area("models", "Models", 2).code().rich_hint(with_code(
+        "Optional; all that it lists by default. One on each line. For Azure, name each deployment: \
+         `my-deployment,price=azure/gpt-5`.",
+    ));
+    html! {
+        (rejection.callout)
+        input type="hidden" name="revision" value=(revision);
+        (filled(Field::select("preset", "Preset", presets), "preset").required())
+        (url) (key) (name) (filled(models, "models"))
+        div.actions {
+            @if revision == 0 {
+                button.button.primary { "Add and test" }
+                (visit.link_button("models", "", "Cancel"))
+            } @else {
+                button.button.primary { "Save and test again" }
+                (visit.link_button(&provider::path(&id(visit)), "", "Keep it as it is"))
+            }
+        }
+        (ctl_command(&["model", "provider", "add", "ID", "--preset", "PRESET", "--api-key-file", "FILE", "--tenant", &visit.tenant]))
+    }
+}
+
+/// Returns what may be shown again of the URL field, into which a key may have been pasted. Text never becomes empty,
+/// which would stand for the vendor's address.
+fn without_credentials(text: &str) -> String {
+    match url::Url::parse(text) {
+        Ok(url) if url.has_host() => {
+            format!("{}://{}", url.scheme(), &url[url::Position::BeforeHost..url::Position::AfterPath])
+        }
+        _ if text.is_empty() => String::new(),
+        _ => "https://".to_owned(),
+    }
+}
+
+fn id(visit: &Visit) -> String {
+    match visit.form.get("id") {
+        "" => visit.form.get("preset").replace('.', "-"),
+        id => id.to_owned(),
+    }
+}
+
+fn read_form(visit: &Visit) -> Result<m::Upstream, Rejection> {
+    let given = |name| Some(visit.form.get(name)).filter(|text| !text.is_empty());
+    let preset: ModelPreset =
+        visit.form.get("preset").parse().map_err(|_| Rejection::at("preset", "Choose a preset."))?;
+    let is_base_url = |text: &str| {
+        !text.contains(['@', '?', '#'])
+            && url::Url::parse(text).is_ok_and(|url| matches!(url.scheme(), "http" | "https"))
+    };
+    // The default URLs of other presets are on each node's own host.
+    if !given("url").map_or(preset.needs_key(), is_base_url) {
+        return Err(Rejection::at(
+            "url",
+            "Enter a URL such as https://llm.example.com/v1, without a user or a query.",
+        ));
+    }
+    let id = id(visit);
+    if UpstreamId::new(id.as_str()).is_err() {
+        let rule = format!(
+            "Use up to {SLUG_BYTES_MAX} lowercase letters, digits and hyphens, and begin with a letter or digit."
+        );
+        return Err(Rejection::at("id", rule));
+    }
+    let lines = visit.form.get("models").lines().map(str::trim).filter(|line| !line.is_empty());
+    let models = lines.map(parse_model).collect::<Result<Vec<_>, String>>();
+    let models = models.map_err(|problem| Rejection::at("models", as_sentence(&problem)))?;
+    let record = new_provider(preset, given("url"), given("key"), models).map_err(|error| match error {
+        SetupError::MissingUrl(_) => Rejection::at("url", "Enter the provider's base URL."),
+        SetupError::MissingKey(_) | SetupError::EmptyKey => {
+            Rejection::at("key", "Enter the provider's API key.")
+        }
+        SetupError::MalformedKey => Rejection::at("key", as_sentence(&error.to_string())),
+        SetupError::MissingDeployments => Rejection::at("models", format!("{error}. Enter at least one.")),
+    })?;
+    Ok(m::Upstream { tenant: visit.tenant.clone(), id, ..record })
+}
+
+pub(super) async fn submit(visit: &Visit) -> Outcome {
+    let revision: u64 = visit.form.get("revision").parse().unwrap_or_default();
+    let options = Some(pb::WriteOptions { if_revision: Some(revision), ..visit.write_options() });
+    let request = match read_form(visit) {
+        Ok(upstream) => pb::PutUpstreamRequest { options, upstream: Some(upstream) },
+        Err(rejection) => return page(visit, revision, &rejection),
+    };
+    // A tenant's own upstream would silently take the place of a shared one.
+    let taken = Rejection::at("id", "A provider or MCP server with this ID exists. Enter another ID.");
+    if revision == 0 && Box::pin(is_shared(visit)).await {
+        return page(visit, 0, &taken);
+    }
+    let send = || async { visit.admin.upstreams().put_upstream(request.clone()).await };
+    match Box::pin(visit.admin.repeat(send)).await {
+        Ok(_) => {}
+        Err(status) if revision == 0 && error_code(&status) == "REVISION_MISMATCH" => {
+            return page(visit, 0, &taken);
+        }
+        Err(status) => return page(visit, revision, &Rejection::of(status, &FIELDS)?),
+    }
+    let synced = provider::sync(visit, &id(visit), false).await?;
+    let Some(problem) = provider::failure(&synced) else {
+        return provider::report_success(visit, &synced.provider);
+    };
+    let problem = html! { (problem) p { "The provider is stored. Correct it here, or keep it and discover its models later." } };
+    page(visit, synced.provider.revision, &Rejection::above(StatusCode::OK, callout(Tone::Danger, problem)))
+}
+
+async fn is_shared(visit: &Visit) -> bool {
+    let request =
+        pb::GetUpstreamRequest { tenant: visit.tenant.clone(), upstream: id(visit), ..Default::default() };
+    let found = visit.admin.upstreams().get_upstream(request).await.ok();
+    found.and_then(|found| found.into_inner().record?.upstream).is_some_and(|one| one.tenant != visit.tenant)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn url_is_shown_again_without_a_pasted_key() {
+        for (entered, shown) in
+            [("http://u:hush@a.test:81/v1?key=hush", "http://a.test:81/v1"), ("hush", "https://"), ("", "")]
+        {
+            assert_eq!(without_credentials(entered), shown);
+        }
+    }
+}

@@ -1,0 +1,131 @@
+//! The page of one provider: its models, and what is left to do before the first call.
+
+use maud::{Markup, html};
+use only1mcp_client::models::{Provider, SyncOptions, Synced};
+use only1mcp_design::{Card, Tone, badge, callout, format};
+use only1mcp_proto::admin as pb;
+use only1mcp_text::visible;
+
+use super::{add, import, models_table};
+use crate::error::ConsoleError;
+use crate::page::Page;
+use crate::params::segment;
+use crate::rejection::Rejection;
+use crate::reply::{Outcome, Reply};
+use crate::text::{as_sentence, with_code};
+use crate::upstreams;
+use crate::visit::Visit;
+use crate::widgets::{ctl_command, panel};
+
+pub(crate) fn path(id: &str) -> String {
+    format!("models/{}", segment(id))
+}
+
+pub(super) async fn load(visit: &Visit) -> Result<Box<Provider>, ConsoleError> {
+    Ok(Box::new(Box::pin(visit.admin.model_provider(&visit.tenant, visit.params.get("id"))).await?))
+}
+
+pub(super) fn unpriced(provider: &Provider) -> u64 {
+    provider.rows().iter().filter(|row| row.price.is_none()).count() as u64
+}
+
+pub(super) fn summary(provider: &Provider) -> String {
+    let kind = format!("{}. APIs: {}.", add::preset_title(provider.preset()), provider.apis().join(", "));
+    match provider.upstream.description.as_str() {
+        "" => kind,
+        text => format!("{} {kind}", as_sentence(&visible(text))),
+    }
+}
+
+pub(super) fn badges(visit: &Visit, provider: &Provider) -> Markup {
+    let unpriced = unpriced(provider);
+    html! {
+        @if !provider.upstream.enabled { (badge(Tone::Neutral, "Disabled")) }
+        @if provider.upstream.tenant != visit.tenant { (badge(Tone::Neutral, "Shared")) }
+        @if unpriced > 0 { (badge(Tone::Warning, &format!("{unpriced} unpriced"))) }
+    }
+}
+
+pub(super) async fn show(visit: &Visit) -> Outcome {
+    page(visit, &*load(visit).await?, Markup::default(), &Rejection::default())
+}
+
+/// `rejection` is that of the form for prices.
+pub(super) fn page(visit: &Visit, provider: &Provider, notice: Markup, rejection: &Rejection) -> Outcome {
+    let id = provider.upstream.id.as_str();
+    let effect = html! {
+        p { "This tests the provider and declares every model that it lists. Roles with "
+            code { "ModelUse(" (id) "__*)" } " can use the new ones immediately." }
+        (ctl_command(&["model", "provider", "sync", id, "--all", "--tenant", &visit.tenant]))
+    };
+    let buttons = html! {
+        @if let Some(url) = visit.link("costs", &[("upstream", id), ("by", "model")]) { a.button href=(url) { "Spend" } }
+        @if provider.may_change && provider.upstream.tenant == visit.tenant {
+            (visit.confirm(&path(id), "", "Discover models", &format!("Discover the models of {id}?"), effect))
+        }
+        (visit.link_button(&upstreams::path(id), "", "Settings"))
+    };
+    Page::new(id)
+        .status(rejection.status)
+        .parent("Models", visit.url("models"))
+        .badge(badges(visit, provider))
+        .description(summary(provider))
+        .action(buttons)
+        .add(notice)
+        .add(import::card(visit, provider, rejection))
+        .add(panel(models_table(visit, id, &provider.rows())))
+        .add(access(visit, id))
+        .reply()
+}
+
+fn access(visit: &Visit, id: &str) -> Card {
+    let (role, permission) = (format!("{id}-user"), format!("ModelUse({id}__*)"));
+    let create = visit.link(
+        "new/role",
+        &[("id", &role), ("permissions", &permission), ("return", &format!("roles/{role}"))],
+    );
+    // Each tenant grants a shared provider's models itself.
+    let is_shared_from_here = visit.tenant == "system";
+    Card::new("Access").body(html! {
+        p {
+            "To use these models, people and agents need a role with " code { (permission) }
+            @if is_shared_from_here { " in their own tenant" } ". Permissions for tools do not include models."
+        }
+        div.actions {
+            @if let Some(url) = create.filter(|_| !is_shared_from_here) { a.button href=(url) { "Create a role" } }
+            (visit.link_button("me/models", "", "Connect a client"))
+        }
+    })
+}
+
+pub(super) async fn discover(visit: &Visit) -> Outcome {
+    let synced = sync(visit, visit.params.get("id"), true).await?;
+    match failure(&synced) {
+        Some(problem) => page(visit, &synced.provider, callout(Tone::Danger, problem), &Rejection::default()),
+        None => report_success(visit, &synced.provider),
+    }
+}
+
+/// Tests a provider. Its listed models are declared with `all`, or if it has none.
+pub(super) async fn sync(visit: &Visit, id: &str, all: bool) -> Result<Box<Synced>, ConsoleError> {
+    let options = SyncOptions { all, ..SyncOptions::default() };
+    let write = || Some(visit.write_options());
+    Ok(Box::new(Box::pin(visit.admin.sync_model_provider(&visit.tenant, id, &options, write)).await?))
+}
+
+pub(super) fn failure(synced: &Synced) -> Option<Markup> {
+    let pb::TryUpstreamResponse { error, advice, .. } = synced.test.as_ref().filter(|test| !test.works)?;
+    Some(html! {
+        strong { "The test failed. " } "The provider " (visible(error)) ". " (with_code(&as_sentence(advice)))
+    })
+}
+
+pub(super) fn report_success(visit: &Visit, provider: &Provider) -> Outcome {
+    let (id, count) = (&provider.upstream.id, provider.declared().len() as u64);
+    let (models, priced) =
+        (format::quantity(count, "model", "models"), count.saturating_sub(unpriced(provider)));
+    Reply::redirect(
+        visit.url(&path(id)),
+        format!("The connection works. {id} has {models}, {priced} with a price."),
+    )
+}
