@@ -5,10 +5,14 @@
 #
 # The patterns refuse only text that has no ordinary use, so they stop careless attacks, not determined ones. To limit what
 # a tool can reach, use conditions on its arguments.
+#
+# No rule refuses a prompt, because a client repeats it in every later request. No rule changes a model's output, which
+# may be code that an agent writes to a file.
 inspection_rules:
   - id: sql-injection
     description: Text that breaks out of a quoted SQL value. Ordinary queries pass.
     tools: "*"
+    only: mcp
     places: [arguments]
     action: refuse
     patterns:
@@ -21,6 +25,7 @@ inspection_rules:
   - id: path-traversal
     description: Paths that climb to a system directory, or that hide the climb in URL encoding.
     tools: "*"
+    only: mcp
     places: [arguments]
     action: refuse
     patterns:
@@ -30,6 +35,7 @@ inspection_rules:
   - id: credential-files
     description: A value that is the path of a well-known file of credentials.
     tools: "*"
+    only: mcp
     places: [arguments]
     action: refuse
     patterns:
@@ -41,6 +47,7 @@ inspection_rules:
   - id: dangerous-urls
     description: A value that is the URL of a cloud's instance metadata, or a script.
     tools: "*"
+    only: mcp
     places: [arguments]
     action: refuse
     patterns:
@@ -50,6 +57,7 @@ inspection_rules:
   - id: remote-shell
     description: Commands that run a download or open a remote shell. Installation guides have them too.
     tools: "*"
+    only: mcp
     places: [arguments]
     action: observe
     patterns:
@@ -59,6 +67,7 @@ inspection_rules:
   - id: secrets
     description: Keys, tokens and passwords do not reach models.
     tools: "*"
+    only: mcp
     places: [results, errors, progress]
     action: mask
     detectors: [secrets, credentials]
@@ -66,6 +75,7 @@ inspection_rules:
   - id: secrets-in-arguments
     description: Keys and tokens do not reach upstreams. Masking them would change what a tool writes.
     tools: "*"
+    only: mcp
     places: [arguments]
     action: refuse
     detectors: [secrets]
@@ -76,6 +86,23 @@ inspection_rules:
     places: [arguments]
     action: observe
     detectors: [credentials]
+
+  - id: secrets-in-prompts
+    description: Keys and tokens do not reach model providers. A model's own signed reasoning goes back to it unchanged.
+    tools: "*"
+    only: models
+    places: [arguments, errors]
+    action: mask
+    detectors: [secrets]
+    not_checked: allow
+
+  - id: secrets-in-model-output
+    description: Models make up keys for tests and examples. Review the findings.
+    tools: "*"
+    only: models
+    places: [results]
+    action: observe
+    detectors: [secrets]
 
   - id: personal-data
     description: Review the findings, then mask for the tools and roles that do not need this data.

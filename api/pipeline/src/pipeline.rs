@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use only1mcp_domain::decide::{Decision, Evidence, Hints};
 
-use crate::inspection::{CheckerExchange, CheckerRunner, RecentMasking};
+use crate::inspection::{CheckerExchange, CheckerRunner, InspectionMemory, RecentMasking};
 use crate::ports::{CallPolicy, CallerInfo, CheckerTransport, Host};
 
 /// The entry point for calls, lists and later reads.
@@ -15,6 +15,7 @@ pub struct Pipeline {
     pub(crate) checkers: Arc<dyn CheckerRunner>,
     pub(crate) seal_timeout: Duration,
     pub(crate) recent_masking: RecentMasking,
+    pub(crate) memory: InspectionMemory,
 }
 
 impl Pipeline {
@@ -31,6 +32,7 @@ impl Pipeline {
             checkers: Arc::new(CheckerExchange::new(checkers)),
             seal_timeout,
             recent_masking: RecentMasking::default(),
+            memory: InspectionMemory::default(),
         }
     }
 

@@ -7,7 +7,7 @@ use only1mcp_domain::activity::{CallOutcome, ItemKind};
 use only1mcp_domain::decide::Reason;
 use only1mcp_domain::hash::Sha3;
 use only1mcp_domain::ids::{Digest, TenantId};
-use only1mcp_domain::model::SealMode;
+use only1mcp_domain::model::{REST_OF_STREAM, SealMode};
 use tokio::time::{Duration, Instant, timeout};
 
 use crate::conclude::{LONG_CALL, without_result};
@@ -61,6 +61,7 @@ pub struct OpenStream<F> {
     exposed_at: Option<Instant>,
     digest: Sha3,
     received_bytes: u64,
+    has_released: bool,
     recording: Option<Box<Recording>>,
 }
 
@@ -87,7 +88,7 @@ impl Admitted<'_> {
     pub async fn open_stream<F: StreamFormat>(
         self,
         format: F,
-        used_if_withheld: ReportedUsage,
+        used_if_withheld: impl Future<Output = ReportedUsage>,
     ) -> Result<OpenStream<F>, Refused> {
         if let Some(inspection) = self.handle.inspection() {
             inspection.free_arguments();
@@ -96,7 +97,7 @@ impl Admitted<'_> {
         let receipt = match sealed {
             Ok(receipt) => receipt,
             Err(refused) => {
-                self.stop_metered(CallOutcome::Withheld, used_if_withheld).await;
+                self.stop_metered(CallOutcome::Withheld, used_if_withheld.await).await;
                 return Err(refused);
             }
         };
@@ -119,6 +120,7 @@ impl Admitted<'_> {
             exposed_at: None,
             digest: Sha3::default(),
             received_bytes: 0,
+            has_released: false,
         })
     }
 }
@@ -161,7 +163,10 @@ impl<F: StreamFormat> OpenStream<F> {
             let text = start.utf8_chunks().next().map_or("", |chunk| chunk.valid());
             self.handle.port.record_result_start(text, bytes, digest.finish() != result_digest);
         }
-        let ending = CallCompletion { result_digest, result_bytes, ..without_result(outcome, used) };
+        let mut ending = CallCompletion { result_digest, result_bytes, ..without_result(outcome, used) };
+        if outcome == CallOutcome::Withheld && self.has_released {
+            ending.masked.push((REST_OF_STREAM.to_owned(), 1));
+        }
         let recorded = match timeout(self.seal_timeout, self.handle.port.complete(ending)).await {
             Ok(recorded) => recorded,
             Err(_) => {
@@ -204,6 +209,7 @@ impl<F: StreamFormat> OpenStream<F> {
             self.policy.expose(&self.caller, self.kind, &self.item).await.map_err(Failure::Refused)?;
             self.exposed_at = Some(Instant::now());
         }
+        self.has_released = true;
         if let Some(recording) = &mut self.recording {
             let free = recording.bytes_max - recording.start.len();
             recording.start.extend_from_slice(bytes.get(..free).unwrap_or(&bytes));

@@ -31,3 +31,8 @@ async fn extended_planted_values_are_masked_in_files_git_and_sqlite() {
 async fn extended_presidio_finds_as_much_in_text_as_in_structured_content() {
     measure("recall.py", 15_600).await;
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn extended_model_calls_pass_presidio_the_recommended_rules_and_flow_rules() {
+    measure("models.py", 15_650).await;
+}

@@ -5,8 +5,8 @@ use only1mcp_domain::decide::Reason;
 use only1mcp_domain::ids::{RecordId, RoleId, TenantId};
 use only1mcp_domain::inspection::Finding;
 use only1mcp_domain::model::{
-    Approvers, CustomDetector, Glob, InspectionAction, InspectionExemption, InspectionRule, NotChecked,
-    Place, ValueDigest,
+    Approvers, CustomDetector, Glob, InspectedCalls, InspectionAction, InspectionExemption, InspectionRule,
+    NotChecked, Place, ValueDigest,
 };
 use only1mcp_domain::row::RowValue;
 use only1mcp_domain::state::Versioned;
@@ -40,9 +40,12 @@ fn inspection_rule_keeps_its_bytes() {
         description: "all fields".into(),
         not_checked: None,
         allow_placeholders: false,
+        only: None,
     };
     let newer =
         InspectionRule { not_checked: Some(NotChecked::Allow), allow_placeholders: true, ..rule.clone() };
+    let limited = InspectionRule { only: Some(InspectedCalls::Models), ..newer.clone() };
+    assert_row("row.inspection_rule.v3.hex", Versioned { revision: 7, value: limited }.into());
     assert_row("row.inspection_rule.v1.hex", Versioned { revision: 7, value: rule }.into());
     assert_row("row.inspection_rule.v2.hex", Versioned { revision: 7, value: newer }.into());
 }

@@ -5,7 +5,7 @@ use only1mcp_domain::activity::AuditReadKind;
 use only1mcp_domain::audit::{Digested, EventOutcome};
 use only1mcp_domain::hash::Sha3;
 use only1mcp_domain::ids::{CallId, Digest, PrincipalId, TenantId};
-use only1mcp_domain::model::{CallPart, SlotPart};
+use only1mcp_domain::model::{CallPart, REST_OF_STREAM, SlotPart};
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_domain::{State, limits};
 use only1mcp_proto::admin as pb;
@@ -98,6 +98,8 @@ impl RecordedCall<'_> {
         let is_empty = digest.and_then(Digest::parse_hex) == Some(Digest::default());
         // A stream can be withheld after its start has left. Only that start is stored.
         let can_stream = self.admission.event.resource.kind == "model";
+        let has_start =
+            digested.is_some_and(|one| one.event.detail(&format!("taken_out {REST_OF_STREAM}")).is_some());
         let found = if part == CallPart::Result && (is_empty || (is_withheld && !can_stream)) {
             Err(Absence::NoResult)
         } else {
@@ -106,7 +108,9 @@ impl RecordedCall<'_> {
         let content = match found {
             Ok(recorded) => self.prove(&recorded, what, digest).describe(recorded.text, recorded.bytes),
             Err(Absence::Missing) if digested.is_none() => Absence::Pending.describe(),
-            Err(Absence::Missing) if part == CallPart::Result && is_withheld => Absence::NoResult.describe(),
+            Err(Absence::Missing) if part == CallPart::Result && is_withheld && !has_start => {
+                Absence::NoResult.describe()
+            }
             Err(absence) => absence.describe(),
         };
         pb::RecordedContent { expires_at_ms, audit_index: digested.map_or(0, |one| one.index), ..content }

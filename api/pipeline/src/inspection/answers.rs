@@ -6,6 +6,7 @@ use only1mcp_domain::inspection::Objection;
 use only1mcp_domain::model::{InspectionRule, Place};
 
 use super::examine::CallInspection;
+use super::repetition::Repetition;
 use crate::Answer;
 
 /// Returns the answer for the client; `None` if it is unchanged.
@@ -35,26 +36,33 @@ impl CallInspection {
         json: &str,
         rebuild: impl FnOnce(String) -> Option<T>,
     ) -> Result<Option<T>, Objection> {
-        self.pass_with(place, json, true, rebuild).await
+        self.pass_with(place, json, true, None, rebuild).await
     }
 
     /// Like [`Self::pass`]. External checkers need not be asked about a message whose texts they get separately.
+    /// `repetition` is set for a message that repeats earlier texts.
     pub async fn pass_with<T>(
         &self,
         place: Place,
         json: &str,
         asks_checkers: bool,
+        repetition: Option<&mut Repetition>,
         rebuild: impl FnOnce(String) -> Option<T>,
     ) -> Result<Option<T>, Objection> {
         if !self.inspects(place) {
             return Ok(None);
         }
-        let examination = self.examine(place, json, asks_checkers).await;
+        let _reserved = self.reserve(place, json).await?;
+        let mut examination = self.examine(place, json, asks_checkers).await;
         let objection = examination.objections(&self.scanners).into_iter().next();
         let changed_by = examination
             .findings
             .iter()
             .find_map(|found| self.rules().find(|rule| rule.id == found.rule && rule.enforces()));
+        if let Some(repetition) = repetition {
+            repetition.retain_new(&mut examination.findings, &self.answer_findings());
+        }
+        self.host.count_findings(&self.tenant, &examination.findings);
         self.keep(examination.findings);
         if let Some(objection) = objection {
             return Err(objection);

@@ -8,7 +8,7 @@ use only1mcp_domain::hash::Sha3;
 use only1mcp_domain::inspection::ArgumentReport;
 use only1mcp_domain::model::{InspectionRule, Place, Upstream};
 use only1mcp_domain::time::TimestampMs;
-use only1mcp_inspection::{Exemptions, FoundPlaceholders};
+use only1mcp_inspection::{Examination, Exemptions, FoundPlaceholders};
 
 use super::checkers::CallCheckers;
 use super::examine::CallInspection;
@@ -48,6 +48,7 @@ pub(crate) async fn inspect_arguments(
         report: Arc::default(),
         changed: None,
         protected: protocol.protected_values(),
+        memory: protocol.protected_values().map(|_| pipeline.memory.of_call()),
         answer_findings: Mutex::default(),
         host: pipeline.host.clone(),
     };
@@ -60,7 +61,15 @@ pub(crate) async fn inspect_arguments(
     }
     let own_uri = protocol.inspected_uri();
     let json: &str = own_uri.as_deref().unwrap_or(call.arguments);
-    let mut examination = inspection.examine(Place::Arguments, json, true).await;
+    let reserved = inspection.reserve(Place::Arguments, json).await;
+    let mut examination = match &reserved {
+        Ok(_) => inspection.examine(Place::Arguments, json, true).await,
+        Err(overloaded) => {
+            objections.push(overloaded.clone());
+            Examination::default()
+        }
+    };
+    pipeline.host.count_findings(&caller.tenant, &examination.findings);
     // The upstream gets the URI of a resource from its name, so changing it here would have no effect.
     if own_uri.is_some() && examination.changed.take().is_some() {
         let masking = inspection.rules().filter(|rule| rule.enforces() && rule.inspects(Place::Arguments));
@@ -74,12 +83,15 @@ pub(crate) async fn inspect_arguments(
         objections.splice(..0, found.objection);
         examination.findings.extend(found.findings);
     }
+    if let Some(json) = examination.changed {
+        let digest = Sha3::digest(&json);
+        match inspection.keep_masked(json).await {
+            Ok(json) => inspection.changed = Some((Mutex::new(json), digest)),
+            Err(overloaded) => objections.push(overloaded),
+        }
+    }
     inspection.report =
         Arc::new(ArgumentReport { rules: revisions, findings: examination.findings, objections });
-    inspection.changed = examination.changed.map(|json| {
-        let digest = Sha3::digest(&json);
-        (Mutex::new(json.into()), digest)
-    });
     Some(Arc::new(inspection))
 }
 

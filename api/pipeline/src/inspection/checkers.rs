@@ -161,6 +161,7 @@ async fn examine_again(
     earlier: Examination,
 ) -> Examination {
     let mut again = inspection.examine_locally(place, &json).await;
+    again.identifiers = earlier.identifiers;
     again.changed.get_or_insert(json);
     for finding in earlier.findings {
         match again.findings.iter_mut().find(|known| known.is_like(&finding)) {

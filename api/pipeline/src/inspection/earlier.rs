@@ -93,6 +93,7 @@ impl CallInspection {
             report: Arc::default(),
             changed: None,
             protected: None,
+            memory: None,
             answer_findings: Mutex::default(),
             host: self.host.clone(),
         }

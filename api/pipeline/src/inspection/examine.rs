@@ -1,5 +1,6 @@
 //! The inspection of one call: its rules, and what they have found so far.
 
+use std::collections::BTreeSet;
 use std::fmt;
 use std::num::NonZeroUsize;
 use std::sync::{Arc, LazyLock, Mutex, PoisonError};
@@ -12,6 +13,7 @@ use only1mcp_inspection::{Cause, Examination, Exemptions, Scanner, Schema};
 use tokio::sync::Semaphore;
 
 use super::checkers::CallCheckers;
+use super::memory::CallMemory;
 use super::protected::FindProtected;
 use crate::ports::Host;
 
@@ -37,6 +39,8 @@ pub struct CallInspection {
     /// The arguments and their digest, if a rule has changed them.
     pub(super) changed: Option<(Mutex<ByteString>, Digest)>,
     pub(super) protected: Option<FindProtected>,
+    /// Set together with `protected`. MCP messages are bounded by their transport.
+    pub(super) memory: Option<CallMemory>,
     pub(super) answer_findings: Mutex<Vec<Finding>>,
     pub(super) host: Arc<dyn Host>,
 }
@@ -85,21 +89,30 @@ impl CallInspection {
         self.rules().any(|rule| rule.inspects(place))
     }
 
+    pub(super) fn scanning_rule(&self, place: Place) -> Option<&InspectionRule> {
+        self.rules().find(|rule| rule.scans_values() && rule.inspects(place))
+    }
+
     /// Inspects one JSON value of the call.
     pub(super) async fn examine(&self, place: Place, json: &str, asks_checkers: bool) -> Examination {
-        let examination = match self.protected {
-            Some(find) if self.rules().any(|rule| rule.scans_values() && rule.inspects(place)) => {
+        match self.protected {
+            Some(find) if self.scanning_rule(place).is_some() => {
                 Box::pin(self.examine_protected(find, place, json, asks_checkers)).await
             }
             Some(_) => Examination::default(),
-            None => self.examine_all(place, json, asks_checkers).await,
-        };
-        self.host.count_findings(&self.tenant, &examination.findings);
-        examination
+            None => self.examine_all(place, json, asks_checkers, BTreeSet::new()).await,
+        }
     }
 
-    pub(super) async fn examine_all(&self, place: Place, json: &str, asks_checkers: bool) -> Examination {
+    pub(super) async fn examine_all(
+        &self,
+        place: Place,
+        json: &str,
+        asks_checkers: bool,
+        identifiers: BTreeSet<String>,
+    ) -> Examination {
         let mut examination = self.examine_locally(place, json).await;
+        examination.identifiers = identifiers;
         if let (Place::Arguments, Err(why)) = (place, &self.schema) {
             for rule in self.rules().filter(|rule| rule.input_schema) {
                 examination.not_checked(rule, place, Cause::ToolNotListed, why);
@@ -134,14 +147,28 @@ impl CallInspection {
             Some(schema) => schema.is_simple() && json.len() <= VALIDATE_IN_PLACE_BYTES_MAX,
             None => json.len() <= SCAN_IN_PLACE_BYTES_MAX || !self.rules().any(InspectionRule::scans_values),
         };
-        let examination = Examination::new(self.exemptions.clone());
+        let mut examination = Examination::new(self.exemptions.clone());
+        examination.reads_nested_json = self.protected.is_some();
         if is_quick {
             return run(examination, &self.scanners, schema.as_deref(), place, json);
         }
         let (scanners, json) = (self.scanners.clone(), json.to_owned());
         let examined =
-            on_other_thread(move || run(examination, &scanners, schema.as_deref(), place, &json)).await;
+            self.offload(move || run(examination, &scanners, schema.as_deref(), place, &json)).await;
         examined.unwrap_or_else(|| self.interrupted(place))
+    }
+
+    /// Runs `work` on another thread, within the call's reserved memory.
+    pub(super) async fn offload<T: Send + 'static>(
+        &self,
+        work: impl FnOnce() -> T + Send + 'static,
+    ) -> Option<T> {
+        let reservation = self.reservation();
+        on_other_thread(move || {
+            let _reservation = reservation;
+            work()
+        })
+        .await
     }
 
     pub(super) fn interrupted(&self, place: Place) -> Examination {

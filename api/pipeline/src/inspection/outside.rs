@@ -37,6 +37,7 @@ impl Pipeline {
             report: Arc::default(),
             changed: None,
             protected: None,
+            memory: None,
             answer_findings: Mutex::default(),
             host: self.host.clone(),
         })

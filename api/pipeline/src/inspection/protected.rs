@@ -1,12 +1,16 @@
 //! Keeps rules from changing the values that a protocol depends on, such as signatures, media and limits.
 
+use std::collections::BTreeSet;
 use std::ops::Range;
 
-use only1mcp_domain::model::{InspectionAction, Place};
+use only1mcp_domain::model::{InspectionAction, InspectionRule, Place};
 use only1mcp_inspection::{Cause, Examination};
 use serde_json::{Value, json};
 
-use super::examine::{CallInspection, SCAN_IN_PLACE_BYTES_MAX, on_other_thread};
+use super::examine::{CallInspection, SCAN_IN_PLACE_BYTES_MAX};
+
+/// A longer protected value is more than a few ids or settings.
+const SETTING_BYTES: usize = 1_024;
 
 /// Returns the protected values of a JSON text, in order and disjoint; `None` if it cannot be read. It must find the
 /// same paths after the values that are not inspected are replaced by `null`.
@@ -25,6 +29,8 @@ pub struct Protected {
 pub enum Protection {
     /// It is inspected, and the content is refused if a rule would change it.
     Fixed,
+    /// Like `Fixed`, but a rule that allows unchecked content lets it pass unmasked.
+    Signed,
     /// It holds no text, and is not inspected.
     Opaque,
     /// It repeats a text in another form. It is not inspected, and is emptied if a rule changes anything.
@@ -46,12 +52,30 @@ impl Protected {
     }
 
     fn inspected<'j>(&self, json: &'j str) -> &'j str {
-        if self.protection == Protection::Fixed { self.source(json) } else { "null" }
+        if matches!(self.protection, Protection::Fixed | Protection::Signed) {
+            self.source(json)
+        } else {
+            "null"
+        }
+    }
+
+    /// Returns its words that are ids, types, settings or the name of a tool.
+    fn identifiers(&self, json: &str) -> Vec<String> {
+        let source = self.source(json);
+        if self.protection != Protection::Fixed || source.len() > SETTING_BYTES || source.contains('\\') {
+            return Vec::new();
+        }
+        let is_identifier = |word: &&str| {
+            word.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"_-./".contains(&byte))
+                && (self.path.ends_with("/name")
+                    || word.chars().find(char::is_ascii_alphabetic).is_some_and(char::is_lowercase))
+        };
+        source.split('"').skip(1).step_by(2).filter(is_identifier).map(str::to_owned).collect()
     }
 
     fn restored<'j>(&self, json: &'j str) -> &'j str {
         match self.protection {
-            Protection::Fixed | Protection::Opaque => self.source(json),
+            Protection::Fixed | Protection::Signed | Protection::Opaque => self.source(json),
             Protection::Derived if self.source(json).starts_with('[') => "[]",
             Protection::Derived => "null",
         }
@@ -66,12 +90,12 @@ impl CallInspection {
         json: &str,
         asks_checkers: bool,
     ) -> Examination {
-        let Some(protected) = run(find, place, json).await else {
+        let Some(protected) = self.find_protected(find, place, json).await else {
             if place == Place::Errors {
                 return Box::pin(self.examine_text(place, json, asks_checkers)).await;
             }
             // What a rule lets pass unchecked still gets the checks that are possible.
-            let mut examination = self.examine_all(place, json, false).await;
+            let mut examination = self.examine_all(place, json, false, BTreeSet::new()).await;
             for rule in self.rules().filter(|rule| rule.scans_values() && rule.inspects(place)) {
                 examination.not_checked(
                     rule,
@@ -86,22 +110,52 @@ impl CallInspection {
             return examination;
         };
         let inspected = replace(json, protected.iter().map(|one| (one.range.clone(), one.inspected(json))));
-        let mut examination = self.examine_all(place, &inspected, asks_checkers).await;
+        let identifiers = if asks_checkers && self.checkers.is_some() {
+            protected.iter().flat_map(|one| one.identifiers(json)).collect()
+        } else {
+            BTreeSet::new()
+        };
+        let mut examination = self.examine_all(place, &inspected, asks_checkers, identifiers).await;
         drop(inspected);
         if let Some(changed) = examination.changed.take() {
-            let moved = run(find, place, &changed).await;
-            examination.changed = moved.and_then(|moved| restore(json, protected, &changed, moved));
-            if examination.changed.is_none() {
-                self.refuse_change(place, &mut examination);
+            let moved = self.find_protected(find, place, &changed).await;
+            match moved.and_then(|moved| restore(json, protected, &changed, moved)) {
+                Some((restored, has_unmasked)) => {
+                    examination.changed = Some(restored);
+                    if has_unmasked {
+                        self.leave_signed(place, &mut examination);
+                    }
+                }
+                None => self.refuse_change(place, &mut examination),
             }
         }
         examination
     }
 
+    async fn find_protected(&self, find: FindProtected, place: Place, json: &str) -> Option<Vec<Protected>> {
+        if json.len() <= SCAN_IN_PLACE_BYTES_MAX {
+            return find(place, json);
+        }
+        let json = json.to_owned();
+        self.offload(move || find(place, &json)).await.flatten()
+    }
+
+    /// A signed block keeps its match only if every rule that has masked something allows that. INVARIANT: P5
+    fn leave_signed(&self, place: Place, examination: &mut Examination) {
+        let masking: Vec<_> = self.rules().filter(|rule| has_masked(rule, examination)).collect();
+        if masking.is_empty() {
+            self.refuse_change(place, examination);
+        }
+        for rule in masking {
+            examination.not_checked(rule, place, Cause::SignedBlock, "masking would change a signed block");
+        }
+    }
+
     /// Inspects a body, such as a proxy's error page, as one text.
     async fn examine_text(&self, place: Place, text: &str, asks_checkers: bool) -> Examination {
         let json = json!({"text": text}).to_string();
-        let mut examination = self.examine_all(place, &json, asks_checkers && !text.is_empty()).await;
+        let mut examination =
+            self.examine_all(place, &json, asks_checkers && !text.is_empty(), BTreeSet::new()).await;
         if let Some(changed) = examination.changed.take() {
             let changed: Value = serde_json::from_str(&changed).unwrap_or_default();
             examination.changed = changed.get("text").and_then(Value::as_str).map(str::to_owned);
@@ -115,48 +169,42 @@ impl CallInspection {
     /// INVARIANT: P5
     fn refuse_change(&self, place: Place, examination: &mut Examination) {
         let enforcing = self.rules().filter(|rule| rule.enforces() && rule.inspects(place));
-        let masking = enforcing.min_by_key(|rule| {
-            !examination
-                .findings
-                .iter()
-                .any(|one| one.rule == rule.id && one.action == InspectionAction::Mask)
-        });
+        let masking = enforcing.min_by_key(|rule| !has_masked(rule, examination));
         if let Some(rule) = masking {
             examination.fail(rule, "masking would change a signed block, a file, an id or a setting");
         }
     }
 }
 
-async fn run(find: FindProtected, place: Place, json: &str) -> Option<Vec<Protected>> {
-    if json.len() <= SCAN_IN_PLACE_BYTES_MAX {
-        return find(place, json);
-    }
-    let json = json.to_owned();
-    on_other_thread(move || find(place, &json)).await.flatten()
+fn has_masked(rule: &InspectionRule, examination: &Examination) -> bool {
+    examination.findings.iter().any(|one| one.rule == rule.id && one.action == InspectionAction::Mask)
 }
 
-/// Returns `changed` with the protected values of `original`; `None` if one was changed, added or removed.
+/// Returns `changed` with the protected values of `original`, and whether that undid a change to a signed one.
+/// `None` if another was changed, added or removed.
 fn restore(
     original: &str,
     mut before: Vec<Protected>,
     changed: &str,
     mut after: Vec<Protected>,
-) -> Option<String> {
+) -> Option<(String, bool)> {
     if before.len() != after.len() {
         return None;
     }
     // A checker may reorder members, and spell values differently.
     before.sort_by(|a, b| a.path.cmp(&b.path));
     after.sort_by(|a, b| a.path.cmp(&b.path));
-    let mut edits = Vec::new();
+    let (mut edits, mut has_unmasked) = (Vec::new(), false);
     for (old, new) in before.iter().zip(after) {
-        if old.path != new.path || !is_same(old.inspected(original), new.source(changed)) {
+        let is_changed = !is_same(old.inspected(original), new.source(changed));
+        has_unmasked |= is_changed;
+        if old.path != new.path || (is_changed && old.protection != Protection::Signed) {
             return None;
         }
         edits.push((new.range, old.restored(original)));
     }
     edits.sort_by_key(|(range, _)| range.start);
-    Some(replace(changed, edits))
+    Some((replace(changed, edits), has_unmasked))
 }
 
 fn is_same(old: &str, new: &str) -> bool {

@@ -56,6 +56,12 @@ pub fn views(text: &str, visit: &mut dyn FnMut(&View<'_>)) -> Result<(), Unread>
     read(text, &|span| span, LEVELS_MAX, visit)
 }
 
+/// Visits the content of a string with one level of escapes decoded.
+pub fn unescaped_view(text: &str, visit: &mut dyn FnMut(&View<'_>)) {
+    let layers = Layers::new(text).with(escapes::decode);
+    visit(&View { text: layers.text(), is_plain: true, layers: &layers, origin: &|span| span });
+}
+
 /// Returns the text with its escapes, entities and typography decoded.
 pub fn plain(text: &str) -> Cow<'_, str> {
     let (layers, _) = decode(text, &mut |_, _| {});

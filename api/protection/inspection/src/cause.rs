@@ -40,6 +40,7 @@ causes! {
     CheckerFailed = "checker_failed", "check that the rule's checker is reachable and answers in time";
     UnsupportedEntity = "unsupported_entity", "remove the entity from the checker, or add its recognizer to Presidio";
     TaskResult = "task_result", "call the tool without a task";
+    SignedBlock = "signed_block", "exempt the value that the model wrote in its reasoning, or start a new conversation";
     ToolNotListed = "tool_not_listed", "check that the upstream lists the tool";
     SchemaPattern = "schema_pattern", "have the tool's schema use a supported pattern";
     SchemaKeyword = "schema_keyword", "have the tool's schema use standard keywords and types";

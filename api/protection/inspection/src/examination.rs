@@ -14,6 +14,7 @@ use only1mcp_domain::model::{InspectionAction, InspectionRule, Place};
 
 use crate::cause::{Cause, refuses};
 use crate::duplicates::has_duplicate_member;
+use crate::partial_json::PartialJson;
 use crate::pointer::{bounded, without_names};
 use crate::scanner::{IsExempt, Scanner};
 use crate::schema::{Schema, Verdict};
@@ -36,6 +37,10 @@ pub struct Examination {
     pub failed: Option<(RecordId, String)>,
     /// Those in force for the call.
     pub exemptions: crate::Exemptions,
+    /// Patterns are also tried on each string of a text that is a JSON object.
+    pub reads_nested_json: bool,
+    /// The protocol's ids, types and tool names. Entity recognition takes some of them for people or URLs.
+    pub identifiers: BTreeSet<String>,
     /// How the arguments must change to fit the input schema.
     advice: Option<String>,
 }
@@ -124,8 +129,11 @@ impl Examination {
                     has_matched.set(true);
                     self.exemptions.covers(&scanner.rule, place, kind, value.pointer, Some(text))
                 };
-                let Found { matches: found, not_checked } =
+                let Found { matches: mut found, not_checked } =
                     scanner.find(value, self.exemptions.has_any(&scanner.rule).then_some(is_exempt));
+                if self.reads_nested_json && value.part == Part::Text {
+                    scanner.find_in_strings(PartialJson::Start, value.text, is_exempt, &mut found);
+                }
                 if let Some(why) = not_checked {
                     self.not_checked(&scanner.rule, place, Cause::PartlyRead, &why);
                 }

@@ -1,5 +1,7 @@
 //! Masks the consecutive parts of a JSON object, such as streamed tool arguments, so that the whole stays valid.
 
+use std::ops::Range;
+
 use only1mcp_detectors::{Match, placeholder};
 
 /// The position after the parts so far.
@@ -18,6 +20,30 @@ pub(crate) enum PartialJson {
 }
 
 impl PartialJson {
+    /// Returns the contents of the strings in the `text` that follows. The first and the last can be incomplete.
+    pub(crate) fn strings(self, text: &str) -> impl Iterator<Item = Range<usize>> {
+        let (mut at, mut is_inside) = match self {
+            Self::Start if text.trim_start().starts_with('{') => (0, false),
+            Self::Start | Self::NotJson => (text.len(), false),
+            Self::Structure => (0, false),
+            Self::Text => (0, true),
+            Self::Escape { characters_left, .. } => (text.ceil_char_boundary(characters_left.into()), true),
+        };
+        let bytes = text.as_bytes();
+        std::iter::from_fn(move || {
+            if !std::mem::take(&mut is_inside) {
+                at += memchr::memchr(b'"', bytes.get(at..)?)? + 1;
+            }
+            let start = at;
+            while let Some(byte) = bytes.get(at).filter(|byte| **byte != b'"') {
+                at += if *byte == b'\\' { 2 } else { 1 };
+            }
+            let end = at.min(bytes.len());
+            at += 1;
+            Some(start..end)
+        })
+    }
+
     /// `matches` are sorted by their start. Returns `None` if the text is not a JSON object.
     pub(crate) fn mask(&mut self, part: &str, matches: &[Match<'_>]) -> Option<String> {
         let (mut masked, mut matches) = (String::new(), matches.iter().peekable());

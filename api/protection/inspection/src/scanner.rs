@@ -3,10 +3,12 @@
 use std::cell::Cell;
 use std::sync::Arc;
 
+use only1mcp_content::unescaped_view;
 use only1mcp_detectors::{BudgetedRegex, DetectorSet, Found, Match, Pattern};
 use only1mcp_domain::model::{Detector, InspectionAction, InspectionRule, Upstream};
 
 use crate::examination::NOT_CHECKED;
+use crate::partial_json::PartialJson;
 use crate::walk::{Part, Value};
 
 /// The memory for the patterns of one rule together.
@@ -59,6 +61,44 @@ impl Scanner {
             regex.find_except(kind, text, is_exempt, &mut found.matches);
         }
         found
+    }
+
+    /// Adds the patterns' matches in each decoded string of a text that is a JSON object, such as a model's tool
+    /// arguments. Detectors decode for themselves. `json` is the position at which `text` begins.
+    pub(crate) fn find_in_strings<'s>(
+        &'s self,
+        json: PartialJson,
+        text: &str,
+        is_exempt: IsExempt<'_>,
+        matches: &mut Vec<Match<'s>>,
+    ) {
+        let Some(compiled) = self.compiled.as_ref().ok().filter(|one| !one.patterns.is_empty()) else {
+            return;
+        };
+        let known = matches.len();
+        for string in json.strings(text) {
+            unescaped_view(text.get(string.clone()).unwrap_or_default(), &mut |view| {
+                let first = matches.len();
+                for (kind, regex) in &compiled.patterns {
+                    regex.find_except(kind, view.text, is_exempt, matches);
+                }
+                for one in matches.iter_mut().skip(first) {
+                    let source = view.to_source(one.range.clone());
+                    one.range = string.start + source.start..string.start + source.end;
+                }
+            });
+        }
+        if matches.len() > known {
+            // What matches both as it is written and decoded counts once.
+            matches.sort_by_key(|one| (one.kind, one.range.start));
+            matches.dedup_by(|next, kept| {
+                let is_same = next.kind == kept.kind && next.range.start < kept.range.end;
+                if is_same {
+                    kept.range.end = kept.range.end.max(next.range.end);
+                }
+                is_same
+            });
+        }
     }
 
     /// Returns the matches in `value`. A pattern has at most one, unless the rule masks.

@@ -29,7 +29,10 @@ pub struct TextWindow {
     context_bytes: usize,
     /// What the last search held back.
     searched_bytes: usize,
+    /// The position after the context.
     json: PartialJson,
+    /// The position before it.
+    context_json: PartialJson,
     has_masked: bool,
 }
 
@@ -94,6 +97,7 @@ impl TextWindow {
         let oldest = self.text.ceil_char_boundary(end.saturating_sub(CONTEXT_BYTES));
         let oldest = (oldest..end).find(|at| is_between_words(&self.text, *at)).unwrap_or(oldest);
         (self.context_bytes, self.searched_bytes) = (end - oldest, self.text.len() - end);
+        self.context_json.mask(self.text.get(..oldest).unwrap_or_default(), &[]);
         self.text.drain(..oldest);
         released
     }
@@ -110,9 +114,11 @@ impl TextWindow {
             if let Some(why) = scanner.error() {
                 found.not_checked(rule, PLACE, Cause::InvalidRule, why);
             }
-            let Found { matches, not_checked } = scanner.find_all(&self.text, &|kind, text| {
+            let is_exempt = |kind: &str, text: &str| {
                 found.exemptions.covers(rule, PLACE, kind, &self.pointer, Some(text))
-            });
+            };
+            let Found { mut matches, not_checked } = scanner.find_all(&self.text, &is_exempt);
+            scanner.find_in_strings(self.context_json, &self.text, &is_exempt, &mut matches);
             if let Some(why) = not_checked {
                 found.not_checked(rule, PLACE, Cause::PartlyRead, &why);
             }
@@ -126,7 +132,7 @@ impl TextWindow {
     /// Splits no match, and no word either, because a token may match only when it is complete. A full window must.
     fn end_of_release(&self, matches: &[(&Scanner, Match<'_>)], found: &mut Examination) -> usize {
         let (text, start) = (self.text.as_str(), self.context_bytes);
-        let latest = text.floor_char_boundary(text.len().saturating_sub(LOOKAHEAD_BYTES));
+        let latest = start_of_lookahead(text);
         let is_full = |end: usize| text.len() - end >= WINDOW_BYTES_MAX - STEP_BYTES;
         let is_split = |one: &Match<'_>, at: usize| {
             one.kind != NOT_CHECKED && one.range.start < at && at < one.range.end
@@ -156,8 +162,23 @@ impl TextWindow {
     }
 }
 
+/// An escape counts as one byte, so that escapes do not shorten what is seen of a match.
+fn start_of_lookahead(text: &str) -> usize {
+    let mut before = text.as_bytes();
+    for _ in 0..LOOKAHEAD_BYTES {
+        before = match before {
+            [rest @ .., b'\\', b'u', _, _, _, _] | [rest @ .., b'\\', _] | [rest @ .., _] => rest,
+            [] => break,
+        };
+    }
+    text.floor_char_boundary(before.len())
+}
+
 fn is_between_words(text: &str, at: usize) -> bool {
     let is_word = |one: char| one.is_ascii_alphanumeric() || "+/=_-.%".contains(one);
-    text.split_at_checked(at)
-        .is_some_and(|(before, after)| !(before.ends_with(is_word) && after.starts_with(is_word)))
+    text.split_at_checked(at).is_some_and(|(before, after)| {
+        // Some encoders escape `/`, `+` and `=`.
+        let continues = after.starts_with(is_word) || after.starts_with("\\/") || after.starts_with("\\u00");
+        !(before.ends_with('\\') || (before.ends_with(is_word) && continues))
+    })
 }

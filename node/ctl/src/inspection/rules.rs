@@ -37,6 +37,9 @@ pub(crate) struct SetArgs {
     /// The tools, prompts and resources to inspect, such as crm__*.
     #[arg(long, value_name = "PATTERN", default_value = "*")]
     tools: String,
+    /// Inspect only MCP calls, or only model calls.
+    #[arg(long, value_parser = ["mcp", "models"])]
+    only: Option<String>,
     /// Where to look; everywhere by default. May be repeated.
     #[arg(long, value_delimiter = ',', value_parser = PLACES)]
     place: Vec<String>,
@@ -74,6 +77,7 @@ pub(super) async fn set(session: &Session, args: SetArgs) -> anyhow::Result<()> 
         tenant: args.tenant,
         id: id.clone(),
         tools: args.tools,
+        only: args.only,
         roles: args.role,
         except_roles: args.except_role,
         priority: args.priority,
@@ -124,6 +128,7 @@ pub(super) async fn list(session: &Session, tenant: &str) -> anyhow::Result<()> 
             "tools": rule.tools.as_str(),
             "roles": rule.roles.iter().map(|role| role.as_str()).collect::<Vec<_>>(),
             "except_roles": rule.except_roles.iter().map(|role| role.as_str()).collect::<Vec<_>>(),
+            "only": rule.only.map(|calls| calls.name()),
             "priority": rule.priority,
             "not_checked": rule.not_checked.map(|choice| choice.name()),
             "allow_placeholders": rule.allow_placeholders,

@@ -8,7 +8,7 @@ use anyhow::{Context as _, anyhow, bail, ensure};
 use clap::Args;
 use only1mcp_client::inspection::{Trial, TrialOutcome, TrialResult, decode_rule, exemption_of};
 use only1mcp_domain::ids::{RecordId, TenantId};
-use only1mcp_domain::model::{Glob, InspectionAction, InspectionRule, Place};
+use only1mcp_domain::model::{Glob, InspectedCalls, InspectionAction, InspectionRule, Place};
 use only1mcp_proto::model as m;
 use only1mcp_tls::host::HostClock;
 use serde_json::value::RawValue;
@@ -50,6 +50,9 @@ pub(crate) struct TryArgs {
     /// The part of a call that the sample stands for.
     #[arg(long, default_value = "arguments", value_parser = PLACES)]
     place: String,
+    /// Try the rules for model calls instead of those for MCP calls.
+    #[arg(long, conflicts_with = "rule")]
+    models: bool,
     /// Also apply the exemptions that are limited to this tool.
     #[arg(long)]
     tool: Option<String>,
@@ -72,7 +75,10 @@ pub(super) async fn run(connection: &Connection, output: Output, args: TryArgs) 
             "there is no inspection rule {id} (NOT_FOUND)\n  hint: `ctl inspection list` shows the stored rules"
         );
     }
-    rules.retain(|rule| args.rule.is_empty() || args.rule.iter().any(|id| id == rule.id.as_str()));
+    let calls = if args.models { InspectedCalls::Models } else { InspectedCalls::Mcp };
+    rules.retain(|rule| {
+        (args.rule.is_empty() && rule.covers(calls)) || args.rule.iter().any(|id| id == rule.id.as_str())
+    });
     let place = Place::parse(&args.place).context("--place is not known")?;
     ensure!(
         rules.iter().any(|rule| rule.inspects(place)),

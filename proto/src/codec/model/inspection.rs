@@ -2,7 +2,8 @@
 
 use only1mcp_domain::inspection::Finding;
 use only1mcp_domain::model::{
-    CustomDetector, InspectionAction, InspectionExemption, InspectionRule, NotChecked, Place, ValueDigest,
+    CustomDetector, InspectedCalls, InspectionAction, InspectionExemption, InspectionRule, NotChecked, Place,
+    ValueDigest,
 };
 use only1mcp_domain::time::TimestampMs;
 
@@ -34,6 +35,16 @@ impl Text for InspectionAction {
 impl Text for NotChecked {
     fn read(text: &str) -> Result<Self, String> {
         Self::parse(text).ok_or_else(|| "is not one of allow, refuse".to_owned())
+    }
+
+    fn to_wire(&self) -> String {
+        self.name().to_owned()
+    }
+}
+
+impl Text for InspectedCalls {
+    fn read(text: &str) -> Result<Self, String> {
+        Self::parse(text).ok_or_else(|| "is not one of mcp, models".to_owned())
     }
 
     fn to_wire(&self) -> String {
@@ -94,6 +105,7 @@ messages! {
         tenant: text, id: text, tools: text, roles: text_list, except_roles: text_list, priority, patterns,
         detectors, custom_detectors: message_list, input_schema, checker, places: text_list, action: text,
         approvers: approvers, approval_ms, description, not_checked: optional_text, allow_placeholders,
+        only: optional_text,
     }
     CustomDetector <=> model::CustomDetector { name, regex, keywords }
     Finding <=> model::Finding { rule: text, action: text, place: text, kind, pointer, count }

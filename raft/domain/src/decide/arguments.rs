@@ -4,6 +4,7 @@
 use std::fmt;
 use std::ops::Range;
 use std::sync::OnceLock;
+use std::sync::atomic::{AtomicUsize, Ordering};
 
 use rust_decimal::Decimal;
 use serde::de::{Deserializer as _, MapAccess, SeqAccess, Visitor};
@@ -13,11 +14,15 @@ use smol_str::SmolStr;
 use crate::decide::call_input::Memo;
 use crate::limits;
 
+/// After this many parsed values, what a `*` leads to is no longer cached. A node is many times larger than its text.
+const CACHED_NODES: usize = 1 << 14;
+
 /// The arguments of one call, as JSON text. Text that is no JSON has no fields.
 #[derive(Debug)]
 pub struct Arguments<'a> {
     text: &'a str,
     root: Node,
+    parsed_nodes: AtomicUsize,
     pub(super) memo: Option<Memo<'a>>,
 }
 
@@ -88,7 +93,7 @@ impl<'a> Arguments<'a> {
 
     pub fn new(text: &'a str) -> Self {
         let text = text.trim_matches([' ', '\t', '\r', '\n']);
-        Self { text, root: Node::at(0..text.len()), memo: None }
+        Self { text, root: Node::at(0..text.len()), parsed_nodes: AtomicUsize::new(0), memo: None }
     }
 
     pub(super) fn with_memo(self, memo: Memo<'a>) -> Self {
@@ -115,11 +120,20 @@ impl<'a> Arguments<'a> {
             (Ok(child), None) => visit(self.field(child).ok_or(NoValue::Unreadable)),
             (Err(why), _) => visit(Err(why)),
         };
+        let enter_each = |child: &Node| {
+            if child.inner.get().is_some() || self.parsed_nodes.load(Ordering::Relaxed) < CACHED_NODES {
+                enter(Ok(child));
+            } else {
+                enter(Ok(&Node::at(child.place.clone())));
+            }
+        };
         match (self.inner(node), step == "*") {
-            (Inner::Members(members), true) => members.all.iter().for_each(|(_, child)| enter(Ok(child))),
+            (Inner::Members(members), true) => {
+                members.all.iter().map(|(_, child)| child).for_each(enter_each)
+            }
             (Inner::Members(members), false) => enter(members.get(step)),
             (Inner::Elements(elements, count), true) if elements.len() == *count => {
-                elements.iter().for_each(|child| enter(Ok(child)));
+                elements.iter().for_each(enter_each);
             }
             (Inner::Elements(elements, count), false) => enter(match position(step) {
                 Some(index) if index >= *count => Err(NoValue::Absent),
@@ -158,7 +172,14 @@ impl<'a> Arguments<'a> {
             let mut parser =
                 serde_json::Deserializer::from_str(self.text.get(node.place.clone()).unwrap_or(""));
             let inner = (&mut parser).deserialize_any(JsonLevel { whole: self.text });
-            inner.ok().filter(|_| parser.end().is_ok()).unwrap_or(Inner::Unreadable)
+            let inner = inner.ok().filter(|_| parser.end().is_ok()).unwrap_or(Inner::Unreadable);
+            let nodes = match &inner {
+                Inner::Members(members) => members.all.capacity(),
+                Inner::Elements(elements, _) => elements.capacity(),
+                Inner::Unescaped(_) | Inner::Unreadable => 0,
+            };
+            self.parsed_nodes.fetch_add(nodes, Ordering::Relaxed);
+            inner
         })
     }
 }
@@ -267,5 +288,21 @@ impl<'a> Visitor<'a> for JsonLevel<'a> {
         }
         let are_ascii = members.iter().all(|(name, _)| is_plain_ascii(name));
         Ok(Inner::Members(Members { all: members, are_ascii }))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_wildcard_reads_every_value_and_caches_only_the_first() {
+        let row = format!("[{}]", ["1"; 1_024].join(","));
+        let text = format!("[{}]", [row.as_str(); 65].join(","));
+        let (arguments, mut values) = (Arguments::new(&text), Vec::new());
+        arguments.select(&Pointer::new("/*/*").unwrap(), &mut |one| values.push(one.is_ok()));
+        assert_eq!(values, vec![true; 65 * 1_024]);
+        let Inner::Elements(rows, _) = arguments.inner(&arguments.root) else { panic!("not a list") };
+        assert_eq!(rows.iter().filter(|row| row.inner.get().is_some()).count(), 16);
     }
 }

@@ -134,7 +134,9 @@ impl CompiledPolicy {
             mfa_waived: chosen.waived || passed.by_waiver,
             masks: item.map(|item| caller.masks(item, &facts)).unwrap_or_default(),
             inspection_rules: item
-                .map(|item| caller.inspection_rules(item, &facts, InspectionRule::enforces))
+                .map(|item| {
+                    caller.inspection_rules(item, named.offered.class, &facts, InspectionRule::enforces)
+                })
                 .unwrap_or_default(),
             conditional: passed.conditional,
             flow: facts.target.as_ref().map(|target| target.flow).unwrap_or_default(),

@@ -9,11 +9,11 @@ use crate::decide::evaluate::IdentifiedCaller;
 use crate::decide::guard::{Facts, sorted};
 use crate::decide::index::Hashed;
 use crate::decide::rules::Rules;
-use crate::decide::{CompiledPolicy, Request, ResolvedRequest};
+use crate::decide::{CompiledPolicy, ItemClass, Request, ResolvedRequest};
 use crate::hash::sha256;
 use crate::ids::{RoleId, RuleId, TenantId};
 use crate::lookup::records_of_tenant;
-use crate::model::{InspectionExemption, InspectionRule};
+use crate::model::{InspectedCalls, InspectionExemption, InspectionRule};
 use crate::state::{State, Versioned};
 
 /// An inspection rule of the compiled policy. It is replaced when its tenant's rules, exemptions or upstreams change.
@@ -90,12 +90,18 @@ impl IdentifiedCaller<'_> {
     pub(super) fn inspection_rules(
         &self,
         item: Hashed<'_>,
+        class: ItemClass,
         facts: &Facts<'_>,
         wanted: fn(&InspectionRule) -> bool,
     ) -> Vec<Arc<ActiveRule>> {
+        let calls = match class {
+            ItemClass::Mcp => InspectedCalls::Mcp,
+            ItemClass::Model | ItemClass::ProviderTool => InspectedCalls::Models,
+        };
         let meant = self.target.inspections.matching(item).map(|(_, rule)| rule).filter(|rule| {
             let roles = &rule.record.roles;
             wanted(&rule.record)
+                && rule.record.covers(calls)
                 && (roles.is_empty() || roles.iter().any(|role| self.is_member(role, facts)))
                 && (rule.except_roles.is_empty() || self.membership(&rule.except_roles, facts).is_none())
         });
@@ -114,7 +120,9 @@ impl CompiledPolicy {
         let named = self.named_in(found, request);
         let facts = named.facts(request);
         match (named.identify(request, &facts), request.action.item()) {
-            (Ok(caller), Some(item)) => caller.inspection_rules(Hashed::new(item), &facts, |_| true),
+            (Ok(caller), Some(item)) => {
+                caller.inspection_rules(Hashed::new(item), named.offered.class, &facts, |_| true)
+            }
             _ => Vec::new(),
         }
     }

@@ -33,6 +33,15 @@ named! {
     }
 }
 
+named! {
+    /// The calls that a rule can be limited to.
+    InspectedCalls {
+        /// Tools, prompts and resources.
+        Mcp = "mcp",
+        Models = "models",
+    }
+}
+
 /// A tenant's own detector.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct CustomDetector {
@@ -74,6 +83,8 @@ pub struct InspectionRule {
     pub not_checked: Option<NotChecked>,
     /// The arguments of its tools may contain placeholders of masked values. Feature level 29.
     pub allow_placeholders: bool,
+    /// `None`: MCP calls and model calls. Feature level 33.
+    pub only: Option<InspectedCalls>,
 }
 
 impl InspectionRule {
@@ -103,6 +114,7 @@ impl InspectionRule {
             description: String::new(),
             not_checked: None,
             allow_placeholders: false,
+            only: None,
         }
     }
 
@@ -112,6 +124,10 @@ impl InspectionRule {
             && self.detectors.is_empty()
             && self.custom_detectors.is_empty()
             && self.checker.is_empty())
+    }
+
+    pub fn covers(&self, calls: InspectedCalls) -> bool {
+        self.only.is_none_or(|only| only == calls)
     }
 
     pub fn inspects(&self, place: Place) -> bool {

@@ -7,6 +7,9 @@ use crate::model::Glob;
 use crate::state::State;
 use crate::time::TimestampMs;
 
+/// What a completion lists as taken out if a stream was withheld after its start had left. That start is recorded.
+pub const REST_OF_STREAM: &str = "rest_of_stream";
+
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct RecordingRule {
     pub tenant: TenantId,

@@ -1,7 +1,9 @@
 //! The validation, lifetime and events of exemptions, and the other settings that feature level 29 adds to rules.
 
 use only1mcp_domain::limits::*;
-use only1mcp_domain::model::{InspectionExemption, InspectionRule, NotChecked, Place, ValueDigest};
+use only1mcp_domain::model::{
+    InspectedCalls, InspectionExemption, InspectionRule, NotChecked, Place, ValueDigest,
+};
 
 use crate::apply_world::*;
 use crate::approvals::{delete, id};
@@ -47,6 +49,9 @@ fn exemptions_and_new_settings_wait_for_their_feature_level() {
         with_rule(FEATURE_LEVEL_CONTENT - 1).refused(command.clone());
         with_rule(FEATURE_LEVEL_CONTENT).must(command);
     }
+    let limited = put(InspectionRule { only: Some(InspectedCalls::Mcp), ..rule(&["hush"]) });
+    with_rule(32).refused(limited.clone());
+    with_rule(33).must(limited);
 }
 
 #[test]

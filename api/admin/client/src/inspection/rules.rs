@@ -26,7 +26,8 @@ pub fn checks_of(rule: &InspectionRule) -> Vec<String> {
     let checks = patterns.into_iter().chain(rule.detectors.iter().cloned()).chain(custom);
     let checks = checks.chain(rule.input_schema.then(|| "input schema".to_owned()));
     let checks = checks.chain(rule.allow_placeholders.then(|| "(allows placeholders)".to_owned()));
-    checks.chain((!rule.checker.is_empty()).then(|| format!("checker {}", rule.checker))).collect()
+    let checks = checks.chain((!rule.checker.is_empty()).then(|| format!("checker {}", rule.checker)));
+    checks.chain(rule.only.map(|calls| format!("({} only)", calls.name()))).collect()
 }
 
 /// Names the places that a rule inspects.

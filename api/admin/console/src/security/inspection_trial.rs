@@ -3,7 +3,7 @@
 use maud::{Markup, html};
 use only1mcp_client::inspection::{EXEMPTION_KIND, Trial, TrialOutcome, TrialResult, exemption_of};
 use only1mcp_design::{Card, Field, Tone, callout, code_block};
-use only1mcp_domain::model::{InspectionRule, Place};
+use only1mcp_domain::model::{InspectedCalls, InspectionRule, Place};
 use only1mcp_text::visible;
 use tokio::sync::Semaphore;
 
@@ -29,7 +29,7 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
     if !is_posted {
         return page.reply();
     }
-    rules.retain(|one| rule.is_empty() || one.id.as_str() == rule);
+    rules.retain(|one| (rule.is_empty() && one.covers(InspectedCalls::Mcp)) || one.id.as_str() == rule);
     let all: Vec<_> = fetch_all(visit, EXEMPTION_KIND).await?.into_iter().filter_map(exemption_of).collect();
     let (tool, now_ms) =
         (Some(visit.form.get("tool").to_owned()).filter(|tool| !tool.is_empty()), visit.now_ms);
@@ -49,7 +49,7 @@ fn form(visit: &Visit, rules: &[InspectionRule], rule: &str, place: Place) -> Ca
     let mut command = vec!["inspection", "try", "--tenant", visit.tenant.as_str(), "--place", place.name()];
     command.extend(["--rule", rule].into_iter().filter(|_| !rule.is_empty()));
     let fields = html! {
-        (Field::select("rule", "Rule", [("", "All rules")].into_iter().chain(ids)).value(rule)
+        (Field::select("rule", "Rule", [("", "All rules for MCP calls")].into_iter().chain(ids)).value(rule)
             .hint("The tools and roles of a rule are ignored."))
         (Field::select("place", "Part of the call", places).value(place.name()))
         (Field::text("tool", "Tool").value(visit.form.get("tool")).hint("Also applies the exemptions that are limited to this tool."))

@@ -8,7 +8,7 @@ use super::openings::{Opening, openings};
 
 /// A piece of a text.
 pub(super) struct Delta {
-    /// The choice, content block or output item of the text.
+    /// The choice, content block or output item of the text; after a `/`, the part of that item.
     pub(super) group: String,
     /// Identifies the text within its group.
     pub(super) key: String,
@@ -49,6 +49,13 @@ impl Stage {
     }
 }
 
+pub(super) fn has_ended(ended: &[String], group: &str) -> bool {
+    ended
+        .iter()
+        .filter_map(|one| group.strip_prefix(one.as_str()))
+        .any(|rest| rest.is_empty() || rest.starts_with('/'))
+}
+
 /// Whether the APIs have generated text under this name.
 pub(super) fn is_text_member(name: &str) -> bool {
     matches!(
@@ -76,12 +83,16 @@ impl Deltas {
             found.of_response(&kind, event);
         } else if kind.starts_with("content_block_") {
             found.of_block(&kind, event);
+        } else if kind == "message_start" {
+            let mut blocks =
+                event.pointer("/message/content").and_then(Value::as_array).into_iter().flatten();
+            found.has_signature = blocks.any(|block| block.get("signature").is_some_and(is_filled));
         } else if let Some(Value::Array(choices)) = event.get_mut("choices") {
             choices.iter_mut().enumerate().for_each(|(at, choice)| found.of_choice(at, choice));
         }
         found.all.extend(openings(&kind, event).into_iter().filter_map(|one| Delta::opening(one, event)));
         for delta in &mut found.all {
-            delta.is_last |= found.ended.contains(&delta.group);
+            delta.is_last |= has_ended(&found.ended, &delta.group);
         }
         found
     }
@@ -89,10 +100,12 @@ impl Deltas {
     fn of_response(&mut self, kind: &str, event: &mut Value) {
         let group =
             ["/output_index", "/item_id", "/item/id"].iter().find_map(|pointer| event.pointer(pointer));
-        let group = group.map(Value::to_string).unwrap_or_default();
-        let key = format!("{kind} {} {}", number(event, "content_index"), number(event, "summary_index"));
+        let item = group.map(Value::to_string).unwrap_or_default();
+        let part = ["summary_index", "content_index"].into_iter().find(|name| event.get(name).is_some());
+        let index = part.unwrap_or("content_index");
+        let (group, key) = (format!("{item}/{index} {}", number(event, index)), kind.to_owned());
         if kind.ends_with(".done") {
-            self.ended.push(group);
+            self.ended.push(if part.is_some() { group } else { item });
         } else if let Some(Value::String(piece)) =
             event.get_mut("delta").filter(|_| !kind.ends_with("audio.delta"))
         {
@@ -239,7 +252,7 @@ fn is_whole_call(call: &Value) -> bool {
         && arguments.is_some_and(|json| serde_json::from_str::<Map<String, Value>>(json).is_ok())
 }
 
-fn kind(event: &Value) -> &str {
+pub(super) fn kind(event: &Value) -> &str {
     event.get("type").and_then(Value::as_str).unwrap_or_default()
 }
 

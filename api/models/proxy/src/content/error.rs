@@ -14,9 +14,12 @@ pub struct ContentError {
 impl ContentError {
     pub(super) fn new(reason: Reason, why: &str) -> Self {
         let code = reason.code();
-        let message = format!(
-            "the model's answer is withheld ({code}): {why}; change the request, or ask an administrator"
-        );
+        let remedy = if reason == Reason::Overloaded {
+            "retry later"
+        } else {
+            "change the request, or ask an administrator"
+        };
+        let message = format!("the model's answer is withheld ({code}): {why}; {remedy}");
         Self { reason, message }
     }
 

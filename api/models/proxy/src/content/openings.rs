@@ -1,6 +1,8 @@
-//! Finds text in the event that opens a block, item or part. Clients append the later deltas to that text.
+//! Finds text in the event that opens an answer, block, item or part. Clients append the later deltas to that text.
 
 use serde_json::{Value, json};
+
+use super::texts::OPEN_TEXTS_MAX;
 
 /// A place where an event can have the start of a text.
 pub(super) struct Opening {
@@ -11,33 +13,56 @@ pub(super) struct Opening {
 
 pub(super) fn openings(kind: &str, event: &Value) -> Vec<Opening> {
     match kind {
-        "content_block_start" => ["text", "thinking"].map(|member| of_block(event, member)).into(),
+        "content_block_start" => of_block("/content_block", &json!(event.get("index"))).into(),
+        "message_start" => {
+            elements(event, "/message/content").flat_map(|(at, block)| of_block(&block, &at.into())).collect()
+        }
         "response.content_part.added" | "response.reasoning_summary_part.added" => {
-            of_response(event, "/part", None).into_iter().collect()
+            of_response(event, "/part", &[]).into_iter().collect()
         }
-        "response.output_item.added" => {
-            let parts = [("/item/content", "content_index"), ("/item/summary", "summary_index")];
-            let parts = parts.into_iter().filter_map(|(list, index)| {
-                // Parts are generated in order, so only the last can be unfinished.
-                let last = event.pointer(list)?.as_array()?.len().checked_sub(1)?;
-                of_response(event, &format!("{list}/{last}"), Some((index, last)))
-            });
-            parts.chain(of_response(event, "/item", None)).collect()
-        }
+        "response.output_item.added" => of_item(event, "/item", None),
+        "response.created" => elements(event, "/response/output")
+            .flat_map(|(at, item)| of_item(event, &item, Some(at)))
+            .take(OPEN_TEXTS_MAX)
+            .collect(),
         _ => Vec::new(),
     }
 }
 
-fn of_block(event: &Value, member: &str) -> Opening {
-    let delta = json!({"type": format!("{member}_delta"), member: ""});
-    Opening {
-        pointer: format!("/content_block/{member}"),
-        continuation: json!({"type": "content_block_delta", "index": event.get("index"), "delta": delta}),
-    }
+/// Returns the index and pointer of as many elements as a stream can follow. Others are inspected with their event.
+fn elements(event: &Value, list: &str) -> impl Iterator<Item = (usize, String)> {
+    let count = event.pointer(list).and_then(Value::as_array).map_or(0, Vec::len);
+    (0..count.min(OPEN_TEXTS_MAX)).map(move |at| (at, format!("{list}/{at}")))
 }
 
-/// `holder` points to an item or part. `index` is that of a part within its item.
-fn of_response(event: &Value, holder: &str, index: Option<(&str, usize)>) -> Option<Opening> {
+fn of_block(block: &str, index: &Value) -> [Opening; 2] {
+    ["text", "thinking"].map(|member| {
+        let delta = json!({"type": format!("{member}_delta"), member: ""});
+        Opening {
+            pointer: format!("{block}/{member}"),
+            continuation: json!({"type": "content_block_delta", "index": index, "delta": delta}),
+        }
+    })
+}
+
+fn of_item(event: &Value, item: &str, output_index: Option<usize>) -> Vec<Opening> {
+    let id = event.pointer(&format!("{item}/id")).map(|id| ("item_id", id.clone()));
+    let position: Vec<_> =
+        id.into_iter().chain(output_index.map(|at| ("output_index", Value::from(at)))).collect();
+    let mut all = Vec::new();
+    for (list, index) in [("content", "content_index"), ("summary", "summary_index")] {
+        for (at, part) in elements(event, &format!("{item}/{list}")) {
+            let mut position = position.clone();
+            position.push((index, at.into()));
+            all.extend(of_response(event, &part, &position));
+        }
+    }
+    all.extend(of_response(event, item, &position));
+    all
+}
+
+/// `holder` points to an item or part. `position` has the ids and indexes that `event` lacks.
+fn of_response(event: &Value, holder: &str, position: &[(&str, Value)]) -> Option<Opening> {
     let (member, stem) = match event.pointer(holder)?.get("type")?.as_str()? {
         "output_text" => ("text", "output_text"),
         "refusal" => ("refusal", "refusal"),
@@ -51,11 +76,10 @@ fn of_response(event: &Value, holder: &str, index: Option<(&str, usize)>) -> Opt
     };
     let mut continuation = json!({"type": format!("response.{stem}.delta"), "delta": ""});
     let members = continuation.as_object_mut()?;
-    members.extend(event.pointer("/item/id").map(|id| ("item_id".to_owned(), id.clone())));
     for name in ["item_id", "output_index", "content_index", "summary_index", "sequence_number"] {
         members.extend(event.get(name).map(|value| (name.to_owned(), value.clone())));
     }
-    members.extend(index.map(|(name, at)| (name.to_owned(), at.into())));
+    members.extend(position.iter().map(|(name, value)| ((*name).to_owned(), value.clone())));
     members.extend((stem == "output_text").then(|| ("logprobs".to_owned(), json!([]))));
     Some(Opening { pointer: format!("{holder}/{member}"), continuation })
 }

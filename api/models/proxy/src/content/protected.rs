@@ -114,6 +114,10 @@ impl<'j> Search<'j> {
             _ if !value.starts_with(['"', '{', '[']) => of_protocol,
             "type" | "role" | "media_type" | "cache_control" => FIXED,
             "name" if parent.name != "messages" => FIXED,
+            "object" | "status" | "finish_reason" | "stop_reason" | "service_tier" if !is_nested(value) => {
+                FIXED
+            }
+            "thinking" | "text" if parent.is_signed && self.is_request => Role::Protected(Protection::Signed),
             "thinking" | "text" if parent.is_signed => FIXED,
             "content" | "source" | "output" | "summary" | "citations" | "citation" | "image_url"
             | "input_audio" | "audio" | "file" | "tool_calls" | "function" | "thinking_blocks"

@@ -6,10 +6,10 @@ use only1mcp_pipeline::{CallHandle, CallInspection, StreamedText};
 use serde_json::Value;
 
 use super::ContentError;
-use super::deltas::{Delta, Deltas};
+use super::deltas::{Delta, Deltas, has_ended};
 
 /// Unfinished texts of one stream. A request can have 128 choices.
-const OPEN_TEXTS_MAX: usize = 512;
+pub(super) const OPEN_TEXTS_MAX: usize = 512;
 /// What one stream keeps of its texts for checkers and data declarations.
 const KEPT_BYTES_MAX: usize = 4 << 20;
 /// The ids and names that identify one text.
@@ -30,6 +30,7 @@ struct Text {
     group: String,
     key: String,
     inspected: StreamedText,
+    has_deltas: bool,
     nesting: Nesting,
     original: String,
     /// The event for what is held back when the text ends, and the pointer into it.
@@ -37,32 +38,41 @@ struct Text {
 }
 
 impl Texts {
-    /// Puts what may leave of each piece back into `event`. Returns the events that must precede it.
-    pub(super) async fn pass(
+    /// Returns events with the rest of the texts that `event` ends. They must precede it.
+    pub(super) async fn end(
         &mut self,
         call: &CallHandle,
-        event: &mut Value,
-        mut deltas: Deltas,
+        event: &Value,
+        deltas: &mut Deltas,
     ) -> Result<Vec<Value>, ContentError> {
         self.is_signed |= deltas.has_signature;
         deltas.all.retain(|delta| !delta.piece.is_empty());
-        let Deltas { all, ended, .. } = deltas;
+        let Deltas { all, ended, .. } = &*deltas;
         // Chat does not mark the end of a text, but clients take the start of the next one for it.
         let is_chat = event.get("choices").is_some();
         let new = all.iter().filter(|delta| is_chat && !self.open.iter().any(|text| text.has(delta)));
         let advanced: Vec<String> = new.map(|delta| delta.group.clone()).collect();
         let is_over = |text: &Text| {
             let is_followed = advanced.contains(&text.group) && text.nesting.depth == 0;
-            (is_followed || ended.contains(&text.group)) && !all.iter().any(|delta| text.has(delta))
+            (is_followed || has_ended(ended, &text.group)) && !all.iter().any(|delta| text.has(delta))
         };
-        let before = self.flush_where(call, &is_over).await?;
+        self.flush_where(call, &is_over).await
+    }
+
+    /// Puts what may leave of each piece back into `event`.
+    pub(super) async fn pass(
+        &mut self,
+        call: &CallHandle,
+        event: &mut Value,
+        Deltas { all, ended, .. }: Deltas,
+    ) -> Result<(), ContentError> {
         for delta in all {
             self.add(call, event, delta).await?;
         }
         self.check_signature()?;
-        let finished = self.open.extract_if(.., |text| ended.contains(&text.group));
+        let finished = self.open.extract_if(.., |text| has_ended(&ended, &text.group));
         self.finished.extend(finished.map(|text| text.original).filter(|text| !text.is_empty()));
-        Ok(before)
+        Ok(())
     }
 
     /// Returns events with all that is held back.
@@ -100,6 +110,10 @@ impl Texts {
         mut delta: Delta,
     ) -> Result<(), ContentError> {
         let mut piece = take(&mut delta.piece);
+        // An opening replaces what an earlier one had of the same text.
+        if delta.continuation.is_some() {
+            self.open.retain(|text| text.has_deltas || !text.has(&delta));
+        }
         if !self.open.iter().any(|text| text.has(&delta)) {
             self.open.push(Text::new(&delta, event).ok_or_else(invalid_event)?);
         }
@@ -110,6 +124,7 @@ impl Texts {
             return Err(ContentError::not_checked("it has more text than a stream can keep for its checks"));
         }
         let text = self.open.iter_mut().find(|text| text.has(&delta)).ok_or_else(invalid_event)?;
+        text.has_deltas |= delta.continuation.is_none();
         if call.records_subjects() {
             text.original += &piece;
         }
@@ -142,6 +157,7 @@ impl Text {
             group: delta.group.clone(),
             key: delta.key.clone(),
             inspected: StreamedText::new(delta.finding_pointer()),
+            has_deltas: false,
             nesting: Nesting::default(),
             original: String::new(),
             template,

@@ -29,6 +29,18 @@ pub struct WholeAnswer {
     is_error: bool,
 }
 
+/// Keeps the original's share of the node's memory until the client has read the copy.
+struct MaskedBody {
+    json: Box<str>,
+    _original: ByteString,
+}
+
+impl AsRef<[u8]> for MaskedBody {
+    fn as_ref(&self) -> &[u8] {
+        self.json.as_bytes()
+    }
+}
+
 impl WholeAnswer {
     pub fn into_bytes(self) -> Bytes {
         self.body.into_bytes()
@@ -82,7 +94,8 @@ impl Answer for WholeAnswer {
     }
 
     fn with_body(&self, json: String) -> Option<Self> {
-        Some(Self { body: json.into(), is_error: self.is_error })
+        let body = Bytes::from_owner(MaskedBody { json: json.into(), _original: self.body.clone() });
+        Some(Self { body: body.try_into().ok()?, is_error: self.is_error })
     }
 
     fn extensions(&self) -> Option<String> {

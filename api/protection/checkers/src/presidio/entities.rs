@@ -53,6 +53,9 @@ pub(crate) fn apply(
     let mut visit = |string: Value<'_>| {
         let indexes = if string.part == Part::Text { strings.next()?.clone() } else { return None };
         hits.range(indexes.clone()).next()?;
+        if examination.identifiers.contains(string.text) {
+            return None;
+        }
         let found = matches_in(string.text, indexes, &hits, |kind, value| {
             examination.exemptions.covers(rule, place, kind, string.pointer, value)
         });

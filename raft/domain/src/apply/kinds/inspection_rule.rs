@@ -11,8 +11,8 @@ use crate::audit::EventKind;
 use crate::ids::{RecordId, TenantId};
 use crate::limits;
 use crate::model::{
-    Approvers, CustomDetector, Detector, Glob, InspectionAction, InspectionRule, KindGroup, KindInfo,
-    NotChecked, Permission, Place, ReplayImpact,
+    Approvers, CustomDetector, Detector, Glob, InspectedCalls, InspectionAction, InspectionRule, KindGroup,
+    KindInfo, NotChecked, Permission, Place, ReplayImpact,
 };
 use crate::state::State;
 
@@ -50,6 +50,9 @@ impl Kind for InspectionRule {
     }
 
     fn since_level(&self) -> u32 {
+        if self.only.is_some() {
+            return limits::FEATURE_LEVEL_AGENT_SESSIONS;
+        }
         let has_newer_fields = self.not_checked.is_some() || self.allow_placeholders;
         if has_newer_fields { limits::FEATURE_LEVEL_CONTENT } else { Self::SINCE_LEVEL }
     }
@@ -64,6 +67,7 @@ impl Kind for InspectionRule {
             texts(self.places.iter().map(|place| place.name())),
             sum(self.custom_detectors.iter().map(custom)),
             texts(self.not_checked.map(NotChecked::name)),
+            texts(self.only.map(InspectedCalls::name)),
             self.approvers.size_bytes(),
         ])
     }
@@ -93,6 +97,7 @@ impl Kind for InspectionRule {
             .text("description", &self.description)
             .optional("not_checked", self.not_checked.map(NotChecked::name))
             .set_flag("allow_placeholders", self.allow_placeholders)
+            .optional("only", self.only.map(InspectedCalls::name))
             .bounded()
     }
 

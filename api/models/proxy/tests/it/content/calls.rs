@@ -18,7 +18,9 @@ use only1mcp_inspection::Schema;
 use only1mcp_models::content::{ContentError, EventFormat, WholeFormat, WholeMessage, protected_values};
 use only1mcp_pipeline::held::Held;
 use only1mcp_pipeline::ports::{Refused, ReportedUsage};
-use only1mcp_pipeline::{Admitted, ArgumentChanges, Call, Failure, FindProtected, OpenStream, Protocol};
+use only1mcp_pipeline::{
+    Admitted, ArgumentChanges, Call, Failure, FindProtected, OpenStream, Pipeline, Protocol,
+};
 use serde_json::{Value, json};
 
 use crate::node::{ITEM, Node, caller, tenant, upstream};
@@ -111,8 +113,16 @@ pub async fn admit<T>(
     body: &str,
     then: impl AsyncFnOnce(&Call<'_, '_>, Admitted<'_>) -> T,
 ) -> T {
-    let (pipeline, caller, upstream, arguments, tags) =
-        (node.pipeline(), caller(), upstream(), body.into(), Tags::default());
+    admit_to(&node.pipeline(), node, body, then).await
+}
+
+pub async fn admit_to<T>(
+    pipeline: &Pipeline,
+    node: &Node,
+    body: &str,
+    then: impl AsyncFnOnce(&Call<'_, '_>, Admitted<'_>) -> T,
+) -> T {
+    let (caller, upstream, arguments, tags) = (caller(), upstream(), body.into(), Tags::default());
     let call = Call {
         caller: &caller,
         // The double has no provider, and the formats do not depend on the kind.
@@ -152,7 +162,7 @@ pub async fn whole(node: &Node, body: &str) -> Result<String, Reason> {
 }
 
 pub async fn open(node: &Node) -> Result<OpenStream<EventFormat>, Refused> {
-    admit(node, "{}", async |_, call| call.open_stream(EventFormat::default(), used()).await).await
+    admit(node, "{}", async |_, call| call.open_stream(EventFormat::default(), async { used() }).await).await
 }
 
 pub async fn pass(stream: &mut OpenStream<EventFormat>, chunk: impl AsRef<[u8]>) -> Result<String, Reason> {

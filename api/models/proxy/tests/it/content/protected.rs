@@ -1,7 +1,7 @@
 //! What rules may and may not change in prompts and whole answers.
 
 use only1mcp_domain::decide::Reason;
-use only1mcp_domain::model::Place;
+use only1mcp_domain::model::{NotChecked, Place};
 use only1mcp_models::content::protected_values;
 use serde_json::{Value, json};
 
@@ -94,4 +94,41 @@ fn extended_the_bounds_on_structure_are_met_on_both_sides() {
     assert_eq!([wide(250_000), wide(250_001)], [Some(0), None]);
     let deep = |levels: usize| found("[".repeat(levels) + &"]".repeat(levels));
     assert_eq!([deep(13), deep(14)], [Some(0), Some(1)]);
+}
+
+#[tokio::test]
+async fn a_rule_can_let_signed_thinking_return_unmasked() {
+    let node = with_rule(|rule| rule.not_checked = Some(NotChecked::Allow));
+    let body = request(json!({"type": "thinking", "thinking": "SECRET", "signature": noise(200)}));
+    assert_eq!(prompt(&node, &body).await, Ok(body.replace("SECRET 1", MASKED)));
+    let report =
+        admit(&node, &body, async |_, call| call.handle().inspection().unwrap().report().clone()).await;
+    assert_eq!(report.findings.iter().find_map(|one| one.cause()), Some("signed_block"));
+    assert_eq!(prompt(&node, r#"{"extra": "SECRET"}"#).await, Err(Reason::InspectionFailed));
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_inspection_waits_for_its_memory() {
+    let (node, body) = (masking(), json!({"input": "a".repeat(40_000)}).to_string());
+    let pipeline = node.pipeline();
+    let call =
+        async |body: &str| admit_to(&pipeline, &node, body, async |_, call| call.handle().clone()).await;
+    let reserve = async |commas: usize| {
+        let (handle, json) = (call("{}").await, ",".repeat(commas));
+        handle
+            .inspection()
+            .unwrap()
+            .reserve(Place::Results, &json)
+            .await
+            .map(Option::unwrap)
+            .map_err(|why| why.reason)
+    };
+    let largest = reserve(3_100_000).await.unwrap();
+    assert_eq!(largest.amount(), 384 << 20);
+    let fitting = (128 << 20) / 134;
+    assert_eq!(reserve(fitting + 1).await.err(), Some(Reason::Overloaded));
+    let rest = reserve(fitting).await.unwrap();
+    assert_eq!(call(&body).await.inspection().unwrap().report().objections[0].reason, Reason::Overloaded);
+    let (waited, ()) = tokio::join!(call(&body), async move { drop(rest) });
+    assert!(waited.inspection().unwrap().report().objections.is_empty());
 }

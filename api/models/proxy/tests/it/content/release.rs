@@ -51,6 +51,7 @@ async fn without_its_seal_or_exposure_a_stream_is_withheld_and_charged() {
     assert_eq!(stream(&nodes[2], DONE, 3).await, (String::new(), Some(Reason::RevokedInFlight)));
     for ending in nodes.iter().map(Node::only_completion) {
         assert_eq!((ending.outcome, ending.used), (CallOutcome::Withheld, used()));
+        assert!(ending.masked.is_empty());
     }
 }
 
@@ -71,7 +72,7 @@ async fn in_completion_mode_the_last_event_waits_for_its_record() {
 async fn a_masked_stream_keeps_no_request_and_is_recorded_as_released() {
     let node = Node { recorded_bytes_max: Some(9_999), ..masking() };
     admit(&node, r#"{"input": "SECRET"}"#, async |call, admitted| {
-        let stream = admitted.open_stream(EventFormat::default(), used()).await.unwrap();
+        let stream = admitted.open_stream(EventFormat::default(), async { used() }).await.unwrap();
         assert!(call.arguments_after(stream.handle().inspection()).0.is_empty());
     })
     .await;

@@ -2,7 +2,7 @@
 
 use only1mcp_domain::activity::CallOutcome;
 use only1mcp_domain::decide::Reason;
-use only1mcp_domain::model::InspectionAction;
+use only1mcp_domain::model::{InspectionAction, Place};
 use proptest::collection::vec;
 use proptest::prelude::*;
 use proptest::sample::select;
@@ -171,6 +171,7 @@ async fn a_refusal_stops_the_stream_before_the_match_and_is_charged() {
     assert_eq!((text_at(&received, CONTENT), stopped), (prose(768), Some(Reason::ContentNotAllowed)));
     let ending = node.only_completion();
     assert_eq!((ending.outcome, ending.used), (CallOutcome::Withheld, used()));
+    assert_eq!(ending.masked, [("rest_of_stream".to_owned(), 1)]);
 }
 
 #[tokio::test]
@@ -215,7 +216,8 @@ async fn a_broken_stream_releases_no_half_of_a_secret() {
     assert!(stream.end(CallOutcome::UpstreamError, used()).await.unwrap().is_empty());
     let mut stream = open(&masking()).await.unwrap();
     assert_eq!(pass(&mut stream, "SECRET\n\n").await.unwrap(), ":\n\n");
-    assert_eq!(pass(&mut stream, "data: SECRET\n\n").await, Err(Reason::InspectionFailed));
+    assert_eq!(pass(&mut stream, "data: SECRET\n\n").await, Ok(format!("data: {MASKED}\n\n")));
+    assert_eq!(pass(&mut stream, "data: more\n\n").await, Err(Reason::InspectionFailed));
 }
 
 #[tokio::test]
@@ -230,9 +232,14 @@ async fn extended_the_bounds_of_a_stream_are_met_on_both_sides() {
             json!({"type": "response.x.delta", "output_index": 0, "item_id": "a".repeat(8_000 + 200 * more), "delta": "a"}),
         );
         let buffered = chat(json!({"content": "a".repeat((4 << 20) + more)}));
-        for (node, sent) in
-            [(masking(), long_match), (masking(), texts), (masking(), long_id), (with_checker(), buffered)]
-        {
+        let wide = sse(json!({"usage": vec![0; 999_999 + more]}));
+        for (node, sent) in [
+            (masking(), long_match),
+            (masking(), texts),
+            (masking(), long_id),
+            (masking(), wide),
+            (with_checker(), buffered),
+        ] {
             assert_eq!(pass(&mut open(&node).await.unwrap(), sent).await.err(), expected);
         }
     }
@@ -240,4 +247,76 @@ async fn extended_the_bounds_of_a_stream_are_met_on_both_sides() {
         .await
         .unwrap();
     assert_eq!(text_at(&received, CONTENT).len(), (16 << 10) - 256);
+}
+
+#[tokio::test]
+async fn an_error_event_passes_in_any_form() {
+    for data in ["busy: SECRET", "\"SECRET\"", r#"{"cut": "SECRET"#, r#"{"message":"SECRET"}"#] {
+        let node = with_rule(|rule| rule.places = vec![Place::Errors]);
+        let sent = format!("data: ping\n\nevent: error\ndata: {data}\n\n");
+        assert_eq!(stream(&node, &sent, 9).await, (sent.replace("SECRET", MASKED), None));
+    }
+}
+
+#[tokio::test]
+async fn text_in_the_first_event_or_an_earlier_part_is_masked_with_its_deltas() {
+    let part = |text: &str| json!({"type": "output_text", "text": text});
+    let item = json!({"content": [part("a SEC"), part("")]});
+    let created = sse(json!({"type": "response.created", "response": {"output": [{}, item]}}));
+    let added = sse(json!({"type": "response.output_item.added", "output_index": 1, "item": item}));
+    let other_part =
+        sse(json!({"type": "response.content_part.done", "output_index": 1, "content_index": 1}));
+    let delta = sse(
+        json!({"type": "response.output_text.delta", "output_index": 1, "content_index": 0, "delta": "RET"}),
+    );
+    let start =
+        sse(json!({"type": "message_start", "message": {"content": [{"type": "text", "text": "a SEC"}]}}));
+    for (sent, pointer) in [
+        (start + &block(json!({"type": "text_delta", "text": "RET"})), "/delta/text"),
+        (format!("{created}{delta}"), "/delta"),
+        (format!("{added}{other_part}{delta}"), "/delta"),
+        (format!("{created}{added}{delta}"), "/delta"),
+    ] {
+        let (received, _) = stream(&masking(), &(sent + DONE), 99).await;
+        assert_eq!((text_at(&received, pointer), received.contains("SEC")), (format!("a {MASKED}"), false));
+    }
+}
+
+#[tokio::test]
+async fn a_repeated_text_counts_once_and_a_new_one_counts() {
+    for action in [InspectionAction::Observe, InspectionAction::Mask] {
+        let mut stream = open(&with_rule(|rule| rule.action = action)).await.unwrap();
+        let (part, other) = (json!({"text": "SECRET"}), json!({"query": "SECRET 1"}));
+        let item = json!({"content": [part]});
+        let sent = [
+            json!({"type": "response.output_text.delta", "delta": "SECRET"}),
+            json!({"type": "response.output_text.done", "text": "SECRET"}),
+            json!({"type": "response.content_part.done", "part": part}),
+            json!({"type": "response.output_item.done", "item": item}),
+            json!({"type": "response.output_item.done", "item": other}),
+            json!({"type": "response.completed", "response": {"output": [item, other]}}),
+        ];
+        let received = pass(&mut stream, sent.map(sse).concat()).await.unwrap();
+        assert_eq!(received.contains("SECRET"), action == InspectionAction::Observe);
+        let findings = stream.handle().inspection().unwrap().answer_findings();
+        let counts: Vec<_> = findings.iter().map(|one| (one.pointer.as_str(), one.count)).collect();
+        assert_eq!(counts, [("/delta", 1), ("/item/query", 1)]);
+    }
+}
+
+#[tokio::test]
+async fn escapes_in_tool_arguments_hide_no_match() {
+    let patterns = [r"drop\s+table", r"\bMüller", "^/etc/shadow$", "日{150}"];
+    let node = with_rule(|rule| rule.patterns = vec![patterns.join("|")]);
+    let long = r"\u65e5".repeat(150);
+    for value in [r"drop\ntable", r"M\u00fcller", r"\/etc\/shadow", long.as_str()] {
+        for padding in [String::new(), r#"a \"b\" \\"#.repeat(150)] {
+            let arguments = |value: &str| format!(r#"{{"a":"{padding}","b":"{value}","c":"{padding}"}}"#);
+            let (received, _) = stream(&node, &events(ARGUMENTS, &arguments(value), &[101]), 999).await;
+            assert_eq!(text_at(&received, ARGUMENTS), arguments(MASKED));
+            let body = |value: &str| json!({"input": [{"arguments": arguments(value)}]}).to_string();
+            assert_eq!(whole(&node, &body(value)).await, Ok(body(MASKED)));
+            assert_eq!(prompt(&node, &body(value)).await, Ok(body(MASKED)));
+        }
+    }
 }

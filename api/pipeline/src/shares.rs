@@ -8,14 +8,14 @@ use tokio::sync::Notify;
 use tokio::time::timeout;
 
 #[derive(Clone, Copy)]
-pub(crate) enum Bound {
+pub enum Bound {
     /// A total, of which no owner takes more than it leaves free. So one owner gets half at most.
     Fair(usize),
     PerOwner(usize),
 }
 
 #[derive(Default)]
-pub(crate) struct Shares {
+pub struct Shares {
     used: Mutex<Used>,
     released: Notify,
 }
@@ -27,7 +27,7 @@ struct Used {
 }
 
 /// An amount that is returned on drop.
-pub(crate) struct Share {
+pub struct Share {
     shares: Arc<Shares>,
     owner: String,
     bound: Bound,
@@ -36,7 +36,7 @@ pub(crate) struct Share {
 
 impl Shares {
     /// Returns a share of nothing.
-    pub(crate) fn open(self: &Arc<Self>, owner: String, bound: Bound) -> Share {
+    pub fn open(self: &Arc<Self>, owner: String, bound: Bound) -> Share {
         Share { shares: self.clone(), owner, bound, amount: 0 }
     }
 
@@ -46,12 +46,12 @@ impl Shares {
 }
 
 impl Share {
-    pub(crate) fn amount(&self) -> usize {
+    pub fn amount(&self) -> usize {
         self.amount
     }
 
     #[must_use]
-    pub(crate) fn try_grow(&mut self, more: usize) -> bool {
+    pub fn try_grow(&mut self, more: usize) -> bool {
         let mut used = self.shares.lock();
         let own = used.by_owner.get(&self.owner).copied().unwrap_or_default() + more;
         let fits = match self.bound {
@@ -67,7 +67,7 @@ impl Share {
     }
 
     /// Returns false if there was no room within `wait`.
-    pub(crate) async fn grow(&mut self, more: usize, wait: Duration) -> bool {
+    pub async fn grow(&mut self, more: usize, wait: Duration) -> bool {
         let shares = self.shares.clone();
         let grown = async {
             loop {
