@@ -2,9 +2,11 @@
 
 use std::sync::Arc;
 
+use only1mcp_domain::activity::ItemKind;
 use only1mcp_domain::decide::Hints;
 use only1mcp_domain::ids::RuleId;
 
+use crate::excerpt::excerpt;
 use crate::ports::{ApprovalError, ApprovalRequest, Approvals, PendingApproval, Refused};
 use crate::{ArgumentChanges, Call, CallInspection};
 
@@ -22,6 +24,12 @@ impl NeedsApproval {
         self.inspection.as_ref()?.argument_changes()
     }
 
+    /// Whether the caller has requested approval of the same arguments, masked or not, for another item.
+    pub fn is_requested_for(&self, approvals: &dyn Approvals, call: &Call<'_, '_>, item: &str) -> bool {
+        let (_, masked) = call.arguments_after(self.inspection.as_deref());
+        [call.argument_digest, masked].into_iter().any(|digest| approvals.exists(call.caller, item, digest))
+    }
+
     /// Requests approval of the arguments that were decided on. Returns what [`Approvals::park`] returns.
     pub async fn park(
         &self,
@@ -31,6 +39,11 @@ impl NeedsApproval {
         let (caller, item) = (call.caller, call.item);
         let (hints, inspection) = (self.hints, self.inspection.as_deref());
         let (ref arguments, argument_digest) = call.arguments_after(inspection);
-        approvals.park(ApprovalRequest { caller, item, arguments, argument_digest, hints, inspection }).await
+        // A tool acts on all of its arguments, so its approver must see them all.
+        let excerpt = if call.kind == ItemKind::Model { excerpt(arguments) } else { None };
+        let shown = excerpt.as_deref().unwrap_or(arguments);
+        approvals
+            .park(ApprovalRequest { caller, item, arguments, shown, argument_digest, hints, inspection })
+            .await
     }
 }

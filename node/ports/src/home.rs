@@ -129,12 +129,13 @@ impl ForwardHandler for ForwardService {
                 copy: request.copy,
             };
             let source = forwarded.source;
-            let answer: ForwardedAnswer = match forwarded.into_model_request() {
-                Ok(request) => {
+            let answer: ForwardedAnswer = match gateway.handle().model_request(&forwarded) {
+                Some(request) => {
+                    drop(forwarded);
                     let models = self.models.get().ok_or_else(|| Status::unavailable(NOT_STARTED))?;
                     models.answer_forwarded(request, source).await.into()
                 }
-                Err(forwarded) => gateway.handle_forwarded(forwarded).await,
+                None => gateway.handle_forwarded(forwarded).await,
             };
             let header = |(name, value): (String, Bytes)| peer::Header { name, value };
             let head = peer::ForwardMcpHead {

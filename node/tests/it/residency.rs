@@ -37,10 +37,9 @@ async fn upstream(demo: usize) -> (String, Arc<Mutex<Vec<u8>>>) {
     (url, received)
 }
 
-/// Starts nodes 1 and 2 in `eu` and node 3 in `us`. All have the file with the tenants' keys, as if it had been copied
+/// Restarts nodes 1 and 2 in `eu` and node 3 in `us`. All have the file with the tenants' keys, as if it had been copied
 /// to the wrong region by mistake. Returns the cluster, the file and its current key.
-async fn regions(number: u16) -> (Cluster, String, String) {
-    let mut cluster = Cluster::start(number).await;
+pub async fn regions(mut cluster: Cluster) -> (Cluster, String, String) {
     cluster.keep_demo();
     let file = cluster.path("keys/tenants.json").to_str().unwrap().to_owned();
     let (made, output) = run(&["keys", "init", "--file", &file]).await;
@@ -135,7 +134,7 @@ async fn free_text_stays_in_the_region(cluster: &Cluster) {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn resident_data_is_read_only_in_its_region() {
-    let (mut cluster, file, key) = regions(119).await;
+    let (mut cluster, file, key) = regions(Cluster::start(119).await).await;
     let tenant = ["tenant", "create", "resident", "--data-region", "eu"];
     let with_key = [&tenant[..], &["--encryption-key", &key]].concat();
     let output = cluster.try_ctl(3, &cluster.root_key(), &with_key).await.unwrap_err();

@@ -1,6 +1,7 @@
 //! Counters that the node exports. The number of their labels is bounded.
 
 mod by_name;
+mod models;
 
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -12,6 +13,7 @@ use only1mcp_domain::inspection::Finding;
 
 pub(crate) use by_name::Names;
 pub use by_name::{CallsByName, TenantCalls, ToolCalls, UpstreamCalls};
+pub use models::{FIRST_TOKEN_BUCKETS_MS, ModelCalls, ModelUsage, TOKEN_TYPES};
 
 /// Upper bounds of the latency buckets; the last bucket has none.
 /// Units: milliseconds.

@@ -17,7 +17,7 @@ use only1mcp_domain::decide::{CallInput, ModelTarget, Reason};
 use only1mcp_domain::ids::Digest;
 use only1mcp_domain::model::{ModelEndpoint, ModelPreset, Tags, Upstream};
 use only1mcp_domain::secret_reference::HasSecrets as _;
-use only1mcp_gateway::{SentKey, Span, push_receipt};
+use only1mcp_gateway::{SentKey, push_receipt};
 use only1mcp_model_wire::{Endpoint, ModelRequest, Rewrite, TokenUsage, UsageReader, replace_ids_in_body};
 use only1mcp_pipeline::held::Held;
 use only1mcp_pipeline::ports::{HeldLimits, Receipt, ReportedUsage};
@@ -32,6 +32,7 @@ use crate::metering::{demand, input_only, reported};
 use crate::refusal::Refusal;
 use crate::response_ids::Conversation;
 use crate::shares::{Bound, Share};
+use crate::telemetry::Observer;
 use crate::watch::Interruption;
 
 /// How long a call waits at a provider that has reached its `concurrency_max`.
@@ -49,7 +50,7 @@ pub(crate) enum Fallback {
 pub(crate) struct Ended {
     pub(crate) outcome: Result<CallOutcome, Reason>,
     pub(crate) usage: Option<TokenUsage>,
-    /// `None` after a stream.
+    /// `None` after a stream, or if the target was skipped.
     pub(crate) response: Option<Response>,
     pub(crate) fallback: Fallback,
 }
@@ -58,6 +59,7 @@ pub(crate) struct Ended {
 pub(crate) struct Attempt<'a> {
     pub(crate) exchange: &'a Exchange,
     pub(crate) target: &'a ModelTarget,
+    pub(crate) observer: &'a Observer,
     /// With its secrets.
     pub(crate) provider: Arc<Upstream>,
     pub(crate) input: CallInput,
@@ -80,9 +82,10 @@ impl Exchange {
     pub(crate) async fn attempt(
         &self,
         target: &ModelTarget,
+        fallbacks: &[ModelTarget],
         request: ModelRequest,
         digest: Digest,
-        span: Option<&Span>,
+        observer: &Observer,
         pending: &mut Pending,
     ) -> Ended {
         let (gateway, tags) = (&self.service.gateway, Tags::default());
@@ -91,7 +94,11 @@ impl Exchange {
         let arguments = ByteString::try_from(request.body().clone()).unwrap_or_default();
         let previous =
             request.previous_response_id.as_deref().and_then(|id| self.response_ids(target)?.verify(id));
-        let demand = demand(&request, previous.as_ref().and_then(|previous| previous.tokens_max));
+        let stored_tokens = match &previous {
+            Some(previous) => previous.tokens_max(&*self.service.directory).await,
+            None => None,
+        };
+        let demand = demand(&request, stored_tokens);
         let call = Call {
             caller: &self.caller,
             kind: ItemKind::Model,
@@ -107,7 +114,7 @@ impl Exchange {
         let Accepted { admitted, upstream, until, hints, limits, .. } =
             match self.service.admission.admit_call(gateway.pipeline(), self, &call).await {
                 Ok(accepted) => accepted,
-                Err(why) => return Box::pin(self.not_admitted(why, &call)).await,
+                Err(why) => return Box::pin(self.not_admitted(why, &call, fallbacks)).await,
             };
         let output_max = limits.output.or(request.output_limit).unwrap_or(target.model.output_tokens_max);
         let tokens_max = (output_max > 0 && !demand.provider_adds_input)
@@ -115,10 +122,11 @@ impl Exchange {
         let attempt = Attempt {
             exchange: self,
             target,
+            observer,
             provider: upstream,
             input: gateway.pipeline().input_of(&call, admitted.handle(), hints, 0),
             provider_tools: request.provider_tools.clone(),
-            conversation: Conversation { previous, tokens_max },
+            conversation: Conversation::new(&request, admitted.handle().call(), previous, tokens_max),
             is_stream: request.stream,
             is_sent: AtomicBool::new(false),
             limits,
@@ -126,7 +134,7 @@ impl Exchange {
         };
         let reader = UsageReader::new(&request);
         let changes = admitted.handle().inspection().filter(|inspection| inspection.has_changed_arguments());
-        let outgoing = attempt.prepare(request, changes.map(|_| call.arguments_after(changes).0), span);
+        let outgoing = attempt.prepare(request, changes.map(|_| call.arguments_after(changes).0));
         drop(arguments);
         let ended = match outgoing {
             Ok(outgoing) => {
@@ -137,18 +145,38 @@ impl Exchange {
         };
         if let Ok(outcome) = ended.outcome {
             let took = attempt.started.elapsed();
-            gateway.count_call(&self.caller.tenant, &target.upstream, &target.model.name, outcome, took);
+            let usage = observer.metrics(attempt.started, ended.usage.as_ref());
+            gateway.count_call(
+                &self.caller.tenant,
+                &target.upstream,
+                &target.model.name,
+                outcome,
+                took,
+                &usage,
+            );
         }
         ended
     }
 
-    async fn not_admitted(&self, why: NotAdmitted, call: &Call<'_, '_>) -> Ended {
+    async fn not_admitted(&self, why: NotAdmitted, call: &Call<'_, '_>, fallbacks: &[ModelTarget]) -> Ended {
         let gateway = &self.service.gateway;
         let (reason, refusal): (Reason, Refusal) = match why {
+            NotAdmitted::Refused(mut refused) if refused.reason == Reason::NoPermission => {
+                refused.message = format!("{} ModelUse({})", refused.message, call.item);
+                (refused.reason, refused.into())
+            }
             NotAdmitted::Refused(refused) | NotAdmitted::Abandoned(_, refused) => {
                 (refused.reason, refused.into())
             }
             NotAdmitted::NeedsApproval(needed) => {
+                // This target has used its approval and failed, so the repeated request resumes at the fallback.
+                if needed.refused.reason == Reason::ApprovalRequired
+                    && let Some(approvals) = gateway.policy().approvals()
+                    && fallbacks.iter().any(|next| needed.is_requested_for(approvals, call, &next.item))
+                {
+                    let outcome = Err(Reason::ApprovalRequired);
+                    return Ended { outcome, usage: None, response: None, fallback: Fallback::Unsuitable };
+                }
                 (needed.refused.reason, gateway.request_approval(&needed, call).await.into())
             }
         };
@@ -168,7 +196,6 @@ impl Attempt<'_> {
         &self,
         mut request: ModelRequest,
         masked: Option<ByteString>,
-        span: Option<&Span>,
     ) -> Result<(Request, u64), Interruption> {
         let (exchange, model) = (self.exchange, self.target.model.provider_id());
         let previous = self.conversation.previous.as_ref();
@@ -182,7 +209,7 @@ impl Attempt<'_> {
         let pieces = request.rewrite(&Rewrite {
             model,
             output_limit: self.limits.output,
-            search_limit: self.limits.searches,
+            tool_call_limit: self.limits.tool_calls,
             previous_response_id: previous.map(|previous| previous.provider_id.as_str()),
             legacy_max_tokens: !matches!(preset, Some(ModelPreset::OpenAi | ModelPreset::Azure)),
         });
@@ -202,7 +229,7 @@ impl Attempt<'_> {
         let mut outgoing = head.map(|()| body);
         let all = outgoing.headers_mut();
         all.insert(CONTENT_LENGTH, bytes.into());
-        if let Some(span) = span {
+        if let Some(span) = &self.observer.span {
             headers::set(all, "traceparent", &span.as_parent());
         }
         Ok((outgoing, bytes))
@@ -319,6 +346,7 @@ impl Attempt<'_> {
     ) -> Ended {
         let usage = status.is_success().then(|| {
             reader.body(&body);
+            self.observer.read(&body);
             reader.usage()
         });
         let is_error = !status.is_success() || reader.failed();
@@ -326,9 +354,7 @@ impl Attempt<'_> {
             body = SentKey::of_failure(&self.provider).redact_body(body);
         }
         if let Some(ids) = self.exchange.response_ids(self.target).filter(|_| status.is_success()) {
-            // Usage may omit what the provider's tools have added.
-            let counted = usage.as_ref().filter(|_| self.provider_tools.is_empty());
-            body = replace_ids_in_body(body, &mut |id| ids.replace(id, &self.conversation, counted));
+            body = replace_ids_in_body(body, &mut |id| ids.replace(id, &self.conversation, usage.as_ref()));
         }
         let fallback = fallback_after_answer(status, &body);
         let used = usage.as_ref().map_or_else(ReportedUsage::nothing, reported);
@@ -384,6 +410,9 @@ impl Attempt<'_> {
         if let Some(limit) = self.limits.output.filter(|_| self.limits.is_lowered) {
             headers.insert(headers::OUTPUT_LIMIT, limit.into());
         }
+        if let Some(limit) = self.limits.tool_calls {
+            headers.insert(headers::TOOL_CALL_LIMIT, limit.into());
+        }
         let mut response = Response::new(body);
         *response.headers_mut() = headers;
         response
@@ -408,6 +437,8 @@ fn fallback_after_refusal(reason: Reason) -> Fallback {
         | Reason::AgreementRequired
         | Reason::TlsRequired
         | Reason::ProviderToolNotAllowed
+        | Reason::ExplicitDeny
+        | Reason::ToolRestricted
         | Reason::ArgumentNotAllowed
         | Reason::ArgumentMissing
         | Reason::UpstreamUnknown

@@ -9,6 +9,7 @@ use http::request::Parts;
 use only1mcp_domain::decide::{Hints, ModelTarget, Reason, UnresolvedModel};
 use only1mcp_domain::hash::Sha3;
 use only1mcp_domain::ids::Digest;
+use only1mcp_domain::limits::MODEL_ALIAS_TARGETS_MAX;
 use only1mcp_domain::model::{ModelApi, Upstream};
 use only1mcp_inspection::Schema;
 use only1mcp_model_wire::{Endpoint, ErrorKind, ModelRequest, RequestError};
@@ -21,6 +22,7 @@ use crate::attempt::Fallback;
 use crate::proxy::{NO_MODEL, Service};
 use crate::refusal::Refusal;
 use crate::response_ids::ResponseIds;
+use crate::telemetry::Observer;
 
 /// A larger body is parsed and hashed on another thread, so that it delays no other call.
 const INLINE_BYTES_MAX: usize = 512 << 10;
@@ -31,6 +33,7 @@ pub(crate) struct Exchange {
     pub(crate) endpoint: Endpoint,
     /// The query has `beta=true`, the only parameter that is forwarded.
     pub(crate) is_beta: bool,
+    pub(crate) is_codex: bool,
     traceparent: Option<String>,
     pub(crate) client_gone: CancellationToken,
 }
@@ -63,6 +66,7 @@ impl Exchange {
                 .get("traceparent")
                 .and_then(|value| value.to_str().ok())
                 .map(str::to_owned),
+            is_codex: crate::codex::is_client(&head.headers),
             client_gone: CancellationToken::new(),
         }
     }
@@ -125,22 +129,23 @@ impl Exchange {
         if targets.len() > 1 {
             let (usable, others): (Vec<_>, Vec<_>) = targets.into_iter().partition(may_use);
             targets = if usable.is_empty() { others.into_iter().take(1).collect() } else { usable };
+            targets.truncate(MODEL_ALIAS_TARGETS_MAX);
         }
         Ok(targets)
     }
 
     async fn run(self, targets: Vec<ModelTarget>, digest: Digest, mut pending: Pending) {
         let mut answer = None;
-        for (index, target) in targets.iter().enumerate() {
-            let request =
-                if index + 1 == targets.len() { pending.request.take() } else { pending.request.clone() };
+        let mut rest = targets.iter();
+        while let Some(target) = rest.next() {
+            let fallbacks = rest.as_slice();
+            let request = if fallbacks.is_empty() { pending.request.take() } else { pending.request.clone() };
             let Some(request) = request else { break };
             let output_limit = request.output_limit;
-            let span = self.service.gateway.tracer().begin(self.traceparent.as_deref());
-            let ended = Box::pin(self.attempt(target, request, digest, span.as_ref(), &mut pending)).await;
-            if let Some(span) = &span {
-                self.end_span(span, target, output_limit, &ended);
-            }
+            let observer = Observer::new(self.service.gateway.tracer().begin(self.traceparent.as_deref()));
+            let ended =
+                Box::pin(self.attempt(target, fallbacks, request, digest, &observer, &mut pending)).await;
+            self.end_span(observer, target, output_limit, &ended);
             if answer.is_none() || ended.fallback != Fallback::Unsuitable {
                 answer = ended.response;
             }

@@ -13,7 +13,7 @@ use http::header::CONTENT_ENCODING;
 use http::request::Parts;
 use only1mcp_domain::activity::ItemKind;
 use only1mcp_domain::decide::Reason;
-use only1mcp_domain::limits::{FEATURE_LEVEL_MODELS, PEER_MESSAGE_BYTES_MAX};
+use only1mcp_domain::limits::FEATURE_LEVEL_MODELS;
 use only1mcp_gateway::{GatewayHandle, model_path};
 use only1mcp_model_wire::{Dialect, Endpoint, ErrorKind};
 use only1mcp_pipeline::ports::{Admission, CallerInfo};
@@ -26,8 +26,6 @@ use crate::refusal::Refusal;
 use crate::shares::Shares;
 use crate::transport::HttpTransport;
 
-/// Leaves room for the headers.
-const FORWARDED_BYTES_MAX: usize = PEER_MESSAGE_BYTES_MAX - (1 << 20);
 /// The item in the record of a request that is refused before its model is known.
 pub(crate) const NO_MODEL: &str = "request";
 const SERVED: &str = "the gateway serves only POST /v1/chat/completions, /v1/responses, /v1/embeddings, /v1/messages \
@@ -101,13 +99,19 @@ impl ModelProxy {
 impl Service {
     async fn answer(self: Arc<Self>, request: Request, source: Source) -> Response {
         let (head, mut body) = request.into_parts();
-        match self.route(&head, &mut body, source).await {
+        let mut response = match self.route(&head, &mut body, source).await {
             Ok(response) => response,
             Err(refusal) => {
-                discard(body).await;
+                if !source.is_peer {
+                    discard(body).await;
+                }
                 refusal.response(dialect_of(&head), self.gateway.cluster().now_ms())
             }
+        };
+        if crate::codex::is_client(&head.headers) {
+            crate::codex::adapt_status(&mut response);
         }
+        response
     }
 
     async fn route(
@@ -140,14 +144,20 @@ impl Service {
                 SERVED.to_owned(),
             ));
         };
-        let body = self.read(&caller, head, body).await?;
+        let body = self.read(&caller, head, body, source).await?;
         if self.gateway.is_draining() || !self.gateway.runs_here(&caller.tenant) {
             return Box::pin(self.forward(&caller, head, body, source)).await;
         }
         Exchange::new(self.clone(), caller, endpoint, head).start(body).await
     }
 
-    async fn read(&self, caller: &CallerInfo, head: &Parts, body: &mut Body) -> Result<Bytes, Refusal> {
+    async fn read(
+        &self,
+        caller: &CallerInfo,
+        head: &Parts,
+        body: &mut Body,
+        source: Source,
+    ) -> Result<Bytes, Refusal> {
         if head.headers.get(CONTENT_ENCODING).is_some_and(|encoding| encoding != "identity") {
             let why = "send the body without compression";
             return Err(self.refuse_because(caller, NO_MODEL, Reason::UnsupportedRequest, why).await);
@@ -159,6 +169,9 @@ impl Service {
             }
             Err(BodyError::NoMemory) => {
                 (Reason::Overloaded, "too many large requests are in flight; retry later".to_owned())
+            }
+            Err(BodyError::Incomplete) if source.is_peer => {
+                (Reason::Overloaded, "the body was lost between two nodes; retry".to_owned())
             }
             Err(BodyError::Incomplete) => {
                 (Reason::InvalidRequest, "the body did not arrive completely; send it again".to_owned())
@@ -175,7 +188,8 @@ impl Service {
         body: Bytes,
         source: Source,
     ) -> Result<Response, Refusal> {
-        let fits = body.len() <= FORWARDED_BYTES_MAX;
+        let bytes_max = self.gateway.forwarded_bytes_max().unwrap_or(REQUEST_BYTES_MAX);
+        let fits = body.len() <= bytes_max;
         let nodes =
             if fits && !source.is_peer { self.gateway.other_nodes(&caller.tenant) } else { Vec::new() };
         for node in nodes {
@@ -198,7 +212,9 @@ impl Service {
         } else {
             (
                 Reason::RequestTooLarge,
-                format!("send bodies of over {FORWARDED_BYTES_MAX} bytes to one of the tenant's own nodes"),
+                format!(
+                    "until the upgrade is finished, send bodies of over {bytes_max} bytes to one of the tenant's own nodes"
+                ),
             )
         };
         Err(self.refuse_because(caller, NO_MODEL, reason, &why).await)

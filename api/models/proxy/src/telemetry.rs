@@ -1,21 +1,73 @@
-//! The span of an attempt. It holds no content and names no person. Source: OpenTelemetry's semantic conventions for GenAI.
+//! The span and the metrics of an attempt. They hold no content and name no person.
+//! Source: OpenTelemetry's semantic conventions for GenAI.
 
+use std::sync::{Mutex, OnceLock, PoisonError};
+
+use only1mcp_domain::agent_session::is_uuid;
 use only1mcp_domain::decide::ModelTarget;
 use only1mcp_domain::model::ModelPreset;
-use only1mcp_gateway::Span;
-use only1mcp_model_wire::Endpoint;
+use only1mcp_gateway::{ModelUsage, Span};
+use only1mcp_model_wire::{AnswerSummary, Endpoint, SseEvent, TokenUsage, UsageReader};
+use tokio::time::Instant;
 
 use crate::attempt::Ended;
 use crate::exchange::Exchange;
 
+/// Collects what the span and the metrics need of an answer, besides its usage.
+pub(crate) struct Observer {
+    pub(crate) span: Option<Span>,
+    /// Read only for a span.
+    summary: Mutex<AnswerSummary>,
+    first_token_at: OnceLock<Instant>,
+}
+
+impl Observer {
+    pub(crate) fn new(span: Option<Span>) -> Self {
+        Self { span, summary: Mutex::default(), first_token_at: OnceLock::new() }
+    }
+
+    /// Whether further events would change nothing.
+    pub(crate) fn is_idle(&self) -> bool {
+        self.span.is_none() && self.first_token_at.get().is_some()
+    }
+
+    /// `reader` has read the event.
+    pub(crate) fn event(&self, event: &SseEvent, reader: &UsageReader) {
+        if self.is_idle() {
+            return;
+        }
+        if reader.has_output() {
+            self.first_token_at.get_or_init(Instant::now);
+        }
+        self.read(&event.data());
+    }
+
+    pub(crate) fn read(&self, json: &[u8]) {
+        if self.span.is_some() {
+            self.summary.lock().unwrap_or_else(PoisonError::into_inner).read(json);
+        }
+    }
+
+    pub(crate) fn metrics(&self, started: Instant, usage: Option<&TokenUsage>) -> ModelUsage {
+        let tokens = usage.map(|usage| {
+            let cache_write = usage.cache_write.saturating_add(usage.cache_write_1h);
+            [usage.uncached_input, usage.cache_read, cache_write, usage.output, usage.reasoning]
+        });
+        let first_token = self.first_token_at.get().map(|at| at.duration_since(started));
+        ModelUsage { tokens: tokens.unwrap_or_default(), first_token }
+    }
+}
+
 impl Exchange {
     pub(crate) fn end_span(
         &self,
-        span: &Span,
+        observer: Observer,
         target: &ModelTarget,
         output_limit: Option<u64>,
         ended: &Ended,
     ) {
+        let Some(span) = &observer.span else { return };
+        let summary = observer.summary.into_inner().unwrap_or_else(PoisonError::into_inner);
         let operation = match self.endpoint {
             Endpoint::Chat | Endpoint::Responses | Endpoint::Messages => "chat",
             Endpoint::Embeddings => "embeddings",
@@ -23,7 +75,7 @@ impl Exchange {
         };
         let preset = target.upstream.model_provider().map(|provider| provider.preset).unwrap_or_default();
         let model = target.model.provider_id();
-        let texts = [
+        let mut texts = vec![
             ("gen_ai.operation.name", operation),
             (
                 "gen_ai.provider.name",
@@ -34,6 +86,14 @@ impl Exchange {
             ("only1mcp.upstream", target.upstream.id.as_str()),
             ("only1mcp.request_id", self.caller.request_id.as_str()),
         ];
+        let optional = [
+            ("gen_ai.response.model", ended.usage.as_ref().and_then(|usage| usage.model.as_deref())),
+            ("gen_ai.response.id", summary.id.as_deref()),
+            // Any other text of the caller could name a person.
+            ("gen_ai.conversation.id", Some(self.caller.agent_session.as_str()).filter(|id| is_uuid(id))),
+        ];
+        texts.extend(optional.into_iter().filter_map(|(key, text)| Some((key, text?))));
+        let lists = [("gen_ai.response.finish_reasons", summary.finish_reasons.as_slice())];
         let mut numbers = Vec::from_iter(output_limit.map(|limit| ("gen_ai.request.max_tokens", limit)));
         if let Some(usage) = ended.usage.as_ref().filter(|usage| !usage.estimated) {
             numbers.extend([
@@ -48,6 +108,6 @@ impl Exchange {
             ]);
         }
         let name = format!("{operation} {model}");
-        self.service.gateway.tracer().end_client_span(span, &name, &texts, &numbers, ended.outcome);
+        self.service.gateway.tracer().end_client_span(span, &name, &texts, &numbers, &lists, ended.outcome);
     }
 }

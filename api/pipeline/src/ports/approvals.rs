@@ -16,6 +16,8 @@ pub struct ApprovalRequest<'a> {
     pub item: &'a str,
     /// As they would be sent.
     pub arguments: &'a ByteString,
+    /// What approvers see: the arguments, or an excerpt of a large model request.
+    pub shown: &'a str,
     pub argument_digest: Digest,
     pub hints: Option<Hints>,
     pub inspection: Option<&'a CallInspection>,
@@ -70,6 +72,9 @@ pub trait Approvals: Send + Sync {
         &'a self,
         parking: ApprovalRequest<'a>,
     ) -> BoxFuture<'a, Result<Option<PendingApproval>, (RuleId, ApprovalError)>>;
+
+    /// Whether the call with this plain digest has an approval, whatever its verdict.
+    fn exists(&self, caller: &CallerInfo, item: &str, argument_digest: Digest) -> bool;
 
     /// Returns the approvals of the call that `id` is for, one for each rule that has asked. Empty if `id` is used or over.
     fn of_call(&self, caller: &CallerInfo, id: &RecordId) -> Vec<PendingApproval>;

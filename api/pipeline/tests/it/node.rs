@@ -95,6 +95,7 @@ pub fn caller() -> Arc<CallerInfo> {
         user_agent: String::new(),
         request_id: String::new(),
         headers: Vec::new(),
+        agent_session: String::new(),
     })
 }
 
@@ -309,6 +310,10 @@ impl Approvals for Node {
     ) -> BoxFuture<'a, Result<Option<PendingApproval>, (RuleId, ApprovalError)>> {
         self.log(format!("approve {}", request.arguments));
         Box::pin(async { Ok(None) })
+    }
+
+    fn exists(&self, _: &CallerInfo, _: &str, _: only1mcp_domain::ids::Digest) -> bool {
+        false
     }
 
     fn of_call(&self, _: &CallerInfo, _: &RecordId) -> Vec<PendingApproval> {

@@ -2,6 +2,7 @@
 
 use anyhow::Context as _;
 use clap::Args;
+use only1mcp_domain::model::Approval;
 use only1mcp_proofs::hex;
 use only1mcp_proto::admin as pb;
 use only1mcp_text::{Layout, visible, visible_json};
@@ -146,7 +147,9 @@ pub(crate) async fn show(session: &Session, named: &ApprovalRef, ascii: bool) ->
             line(&format!("\narguments: {}", why_closed(&answer.arguments_status)))
         }
         None => Ok(()),
-    }
+    }?;
+    Approval::excerpt_warning(&answer.arguments)
+        .map_or(Ok(()), |warning| line(&format!("\nWarning: {warning}")))
 }
 
 fn why_closed(status: &str) -> String {

@@ -3,7 +3,7 @@
 use futures_util::future::BoxFuture;
 use only1mcp_cluster::Opened;
 use only1mcp_domain::command::{Actor, Command, Entry, Via};
-use only1mcp_domain::ids::{CommandId, RecordId, RuleId};
+use only1mcp_domain::ids::{CommandId, Digest, RecordId, RuleId};
 use only1mcp_domain::limits;
 use only1mcp_domain::model::{
     Approval, ApprovalChange, ApprovalStatus, ApprovalStep, ApprovalSubject, Confidential, SlotPart,
@@ -80,7 +80,7 @@ impl GatewayPort {
     /// Checks what would keep the call from being parked whatever the cluster has decided meanwhile.
     fn check_parking(
         &self,
-        ApprovalRequest { caller, arguments, .. }: &ApprovalRequest<'_>,
+        ApprovalRequest { caller, shown, .. }: &ApprovalRequest<'_>,
     ) -> Result<(), ApprovalError> {
         let state = self.state();
         if state.feature_level() < limits::FEATURE_LEVEL_POLICY {
@@ -93,7 +93,7 @@ impl GatewayPort {
             return Err(ApprovalError::Foreign);
         }
         let bytes_max = limits::APPROVAL_ARGUMENTS_BYTES_MAX;
-        if arguments.len() > bytes_max { Err(ApprovalError::TooLarge { bytes_max }) } else { Ok(()) }
+        if shown.len() > bytes_max { Err(ApprovalError::TooLarge { bytes_max }) } else { Ok(()) }
     }
 
     async fn find_or_ask(
@@ -120,7 +120,7 @@ impl GatewayPort {
         }
         let id = RecordId::new(CommandId(self.enforcer.random()).to_string().get(..20).unwrap_or_default());
         let id = id.map_err(|why| ApprovalError::Rejected(why.to_string()))?;
-        let secrets = Confidential::new(parking.arguments.to_string());
+        let secrets = Confidential::new(parking.shown.to_owned());
         let step = ApprovalStep::Park {
             item: item.to_owned(),
             digest,
@@ -169,6 +169,14 @@ impl Approvals for GatewayPort {
             let Some(rule) = asking() else { return Ok(None) };
             self.find_or_ask(&parking, &rule).await.map_err(|why| (rule.clone(), why))
         })
+    }
+
+    fn exists(&self, caller: &CallerInfo, item: &str, argument_digest: Digest) -> bool {
+        let (view, who) = (self.enforcer.view(), &caller.identity);
+        let digest = self.enforcer.recorded_digest(&facts(caller), item, argument_digest);
+        let mut all =
+            view.state.approvals_of_call((&caller.tenant, &who.principal), who.agent.as_ref(), item, digest);
+        all.any(|one| own(&view, caller, &one.id).is_some())
     }
 
     fn of_call(&self, caller: &CallerInfo, id: &RecordId) -> Vec<PendingApproval> {

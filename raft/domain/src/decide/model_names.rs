@@ -5,7 +5,6 @@ use std::sync::Arc;
 
 use crate::decide::{CompiledPolicy, split_item};
 use crate::ids::{RecordId, TenantId, UpstreamId};
-use crate::limits;
 use crate::lookup::of_tenant;
 use crate::model::{DeclaredModel, ModelAlias, ModelApi, Upstream};
 use crate::state::State;
@@ -76,7 +75,6 @@ impl CompiledPolicy {
             target.upstream.model_provider().is_some_and(|provider| provider.serves(api))
         });
         targets.sort_by_key(ModelTarget::is_disabled);
-        targets.truncate(limits::MODEL_ALIAS_TARGETS_MAX);
         if targets.is_empty() { Err(UnresolvedModel::OtherApi(others)) } else { Ok(targets) }
     }
 

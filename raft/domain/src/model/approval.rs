@@ -119,6 +119,15 @@ pub struct Approval {
 impl Approval {
     /// The id prefix of the roles and grants that approvals create.
     pub const MADE_ID_PREFIX: &str = "approved:";
+    /// Begins the stored arguments of a model call that is too large to store whole.
+    pub const EXCERPT_PREFIX: &str = r#"{"only1mcp_excerpt":"#;
+
+    /// Returns the warning that must accompany stored arguments, if they are an excerpt.
+    pub fn excerpt_warning(arguments: &str) -> Option<&'static str> {
+        arguments.starts_with(Self::EXCERPT_PREFIX).then_some(
+            "This request is too large to show in full. Approving it also approves the parts that you cannot see.",
+        )
+    }
 
     /// Returns the item or the role as events and notifications store it.
     pub fn recorded_name(&self) -> &str {

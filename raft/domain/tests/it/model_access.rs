@@ -303,6 +303,32 @@ fn moving_a_provider_to_another_environment_needs_its_models() {
 }
 
 #[test]
+fn delegate_declares_no_model_that_widens_its_own_access() {
+    let (before, now) = (FEATURE_LEVEL_MODELS, FEATURE_LEVEL_AGENT_SESSIONS);
+    for (level, held, is_denied, name, is_accepted) in [
+        (before, "ModelUse(ai__small)", false, "small", true),
+        (now, "ModelUse(ai__small)", false, "small", false),
+        (now, "ModelUse(ai__small*)", false, "small2", false),
+        (now, "ModelUse(ai__small)", false, "other", true),
+        (now, "ModelUse(*)", false, "other", true),
+        (now, "ModelUse(*)", true, "other", false),
+        (now, "ModelUse(*)", true, "large", true),
+    ] {
+        let mut world = at_level(level);
+        world.must(put_upstream(provider(&["small", "large"])));
+        world.must(put_role("acme", "r", &["ServerModify", held], &[]));
+        world.must(Command::Record(RecordCommand::CreateGrant(grant("acme", "g", "bot", "r"))));
+        if is_denied {
+            world.must(deny("acme", "d", "ai__large", DenySubject::Principal(principal_id("bot"))));
+        }
+        let mut renamed = provider(&[name]);
+        renamed.handling.models.as_mut().unwrap().models[0].id = "large".into();
+        let outcome = world.submit(&by_key("acme", "bot"), put_upstream(renamed)).outcome;
+        assert_eq!(outcome.is_ok(), is_accepted, "{held} {name}: {outcome:?}");
+    }
+}
+
+#[test]
 fn offer_of_tools_includes_no_models() {
     let mut world = world(&[]);
     world.must(put(AccessOffer {

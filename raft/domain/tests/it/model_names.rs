@@ -120,7 +120,7 @@ fn own_alias_without_a_declared_target_does_not_fall_through() {
 }
 
 #[test]
-fn disabled_targets_come_last_and_targets_are_bounded() {
+fn disabled_targets_come_last_and_none_is_dropped() {
     let mut world = with_providers();
     for record in
         [Upstream { enabled: false, ..local() }, Upstream { disabled_tools: vec!["gpt".into()], ..local() }]
@@ -131,6 +131,6 @@ fn disabled_targets_come_last_and_targets_are_bounded() {
     for count in 1..=MODEL_ALIAS_TARGETS_MAX + 1 {
         world.must(put(model_provider("system", &format!("p{count}"), OpenAi, &["many"])));
         let found = resolve(&world, "acme", Chat, "many");
-        assert_eq!(found.matches("__many").count(), count.min(MODEL_ALIAS_TARGETS_MAX));
+        assert_eq!(found.matches("__many").count(), count);
     }
 }

@@ -3,6 +3,7 @@
 use http::StatusCode;
 use maud::{Markup, html};
 use only1mcp_design::{Card, Empty, Tone, callout, code_block, copyable, facts, format, icons};
+use only1mcp_domain::model::Approval;
 use only1mcp_proto::admin as pb;
 use only1mcp_text::{Layout, visible, visible_json};
 use tonic::Code;
@@ -234,6 +235,7 @@ fn shown_arguments(json: &str) -> Markup {
         !letter.is_ascii_whitespace() && visible(letter.encode_utf8(&mut [0; 4])).starts_with("\\u")
     });
     html! {
+        @if let Some(warning) = Approval::excerpt_warning(json) { (callout(Tone::Warning, warning)) }
         @if has_hidden {
             (callout(Tone::Warning, "The arguments contain invisible characters. Each is shown as its Unicode escape."))
         }
@@ -250,6 +252,12 @@ fn shown_arguments(json: &str) -> Markup {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn an_excerpt_has_a_warning() {
+        let warns = |json| shown_arguments(json).into_string().contains("parts that you cannot see");
+        assert_eq!([r#"{"only1mcp_excerpt":"note"}"#, "{}"].map(warns), [true, false]);
+    }
 
     #[test]
     fn misleading_characters_are_pointed_out() {

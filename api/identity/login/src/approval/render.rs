@@ -153,7 +153,12 @@ impl PendingLogin<'_> {
             page = case.with_exposure(page).heading("Arguments");
             page = match case.arguments() {
                 Some(text) if text.is_empty() => page.note("This call has no arguments."),
-                Some(text) => page.block(&visible_json(&text, Layout { indented: true, ascii: false })),
+                Some(text) => {
+                    if let Some(warning) = Approval::excerpt_warning(&text) {
+                        page = page.callout(Tone::Warning, warning);
+                    }
+                    page.block(&visible_json(&text, Layout { indented: true, ascii: false }))
+                }
                 None => {
                     can_approve = false;
                     page.callout(Tone::Warning, "The arguments were erased or are stored in another region, so you can only refuse here.")

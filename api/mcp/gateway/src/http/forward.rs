@@ -18,6 +18,7 @@ use crate::http::Frontend;
 use crate::http::answer::{Answer, empty, error};
 use crate::http::delegated::DELEGATED;
 use crate::http::incoming::{Incoming, IncomingBody};
+use crate::http::offered_body::{FETCH_BODY, OfferedBodies};
 use crate::http::routes::handle;
 use crate::http::stream::Events;
 use crate::json::{Message, RequestId, RpcError};
@@ -39,6 +40,7 @@ pub(crate) struct Forwarder {
     metrics: Arc<Metrics>,
     lifecycle: Arc<Lifecycle>,
     homes: Arc<dyn HomeNodes>,
+    pub(super) bodies: OfferedBodies,
 }
 
 impl Forwarder {
@@ -48,6 +50,7 @@ impl Forwarder {
             metrics: shared.metrics.clone(),
             lifecycle: shared.lifecycle.clone(),
             homes: shared.homes.clone(),
+            bodies: OfferedBodies::default(),
         }
     }
 
@@ -167,6 +170,7 @@ fn ending_with_answer(events: Events, id: RequestId, left: CancellationToken) ->
 
 pub(crate) async fn handle_forwarded(frontend: Arc<Frontend>, request: Forwarded) -> ForwardedAnswer {
     let peer_answer = match request.method.as_str() {
+        FETCH_BODY => return frontend.forwarder.bodies.answer(&request.body).into(),
         RESULTS => frontend.dispatcher.results.answer(&request.body),
         HEALTH => frontend.dispatcher.pool.answer_health(&request.body),
         DELEGATED => match serde_json::from_slice(&request.body) {

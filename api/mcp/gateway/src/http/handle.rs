@@ -14,6 +14,7 @@ use http::{HeaderValue, Method, StatusCode};
 use only1mcp_domain::activity::CallOutcome;
 use only1mcp_domain::decide::Reason;
 use only1mcp_domain::ids::{NodeId, TenantId};
+use only1mcp_domain::limits::{FEATURE_LEVEL_AGENT_SESSIONS, PEER_MESSAGE_BYTES_MAX};
 use only1mcp_domain::model::Upstream;
 use only1mcp_outbound::{Outbound, RequestBody, SettingsError};
 use only1mcp_pipeline::{Call, NeedsApproval, Pipeline};
@@ -22,14 +23,19 @@ use tokio_util::sync::CancellationToken;
 use crate::http::Frontend;
 use crate::http::forward::{ForwardFailed, header_map};
 use crate::http::incoming::{Incoming, IncomingBody};
+use crate::http::offered_body::BodyReference;
 use crate::json::RpcError;
-use crate::metrics::Names;
+use crate::metrics::{ModelUsage, Names};
 use crate::ports::{CallPolicy, CallerInfo, ClusterView, Forwarded};
 use crate::shared::Shared;
 use crate::trace::Tracer;
 
 /// The method of a model request between nodes. MCP forwards no request of a client with it.
 const FORWARDED_METHOD: &str = "MODEL";
+/// The same, with a [`BodyReference`] in place of the body.
+const OFFERED_METHOD: &str = "MODEL-OFFER";
+/// A larger body is offered instead of sent.
+const SENT_BYTES_MAX: usize = 1 << 20;
 /// Carries the path and query of such a request.
 const TARGET: &str = "x-only1mcp-target";
 
@@ -116,6 +122,12 @@ impl GatewayHandle {
         nodes
     }
 
+    /// Limits forwarded bodies to one message, less its headers, as long as some node may be unable to fetch them.
+    pub fn forwarded_bytes_max(&self) -> Option<usize> {
+        (self.shared.cluster.state().feature_level() < FEATURE_LEVEL_AGENT_SESSIONS)
+            .then_some(PEER_MESSAGE_BYTES_MAX - (1 << 20))
+    }
+
     /// Forwards a POST. `None` if the node did not get it.
     /// Errors: the request was lost, and may have run.
     pub async fn forward(
@@ -126,7 +138,13 @@ impl GatewayHandle {
         body: Bytes,
     ) -> Option<Result<Response, Rejection>> {
         let mut incoming = incoming(head, source);
-        incoming.method = Method::from_bytes(FORWARDED_METHOD.as_bytes()).ok()?;
+        let offer = (body.len() > SENT_BYTES_MAX && self.forwarded_bytes_max().is_none())
+            .then(|| self.frontend.forwarder.bodies.offer(self.shared.cluster.node(), body.clone()));
+        let (method, body) = match &offer {
+            Some(offer) => (OFFERED_METHOD, Bytes::from(serde_json::to_vec(&offer.reference).ok()?)),
+            None => (FORWARDED_METHOD, body),
+        };
+        incoming.method = Method::from_bytes(method.as_bytes()).ok()?;
         incoming.headers.insert(TARGET, HeaderValue::from_str(head.uri.path_and_query()?.as_str()).ok()?);
         let answer = self.frontend.forwarder.forward(node, &mut incoming, body, None).await?;
         if answer.extensions().get::<ForwardFailed>().is_none() {
@@ -134,6 +152,24 @@ impl GatewayHandle {
         }
         let message = "a node of the gateway was lost during the request, which may have been charged: retry";
         Some(Err(Rejection::new(answer.status(), RpcError::unknown("node_lost", message))))
+    }
+
+    /// Restores a request of [`Self::forward`]. `None` for any other request.
+    pub fn model_request(&self, forwarded: &Forwarded) -> Option<Request> {
+        let body = match forwarded.method.as_str() {
+            FORWARDED_METHOD => Body::from(forwarded.body.clone()),
+            OFFERED_METHOD => serde_json::from_slice::<BodyReference>(&forwarded.body)
+                .ok()?
+                .into_body(self.shared.homes.clone()),
+            _ => return None,
+        };
+        let mut headers = header_map(forwarded.headers.clone());
+        let uri = headers.remove(TARGET).and_then(|target| target.to_str().ok()?.parse().ok());
+        let mut request = Request::new(body);
+        *request.method_mut() = Method::POST;
+        *request.uri_mut() = uri.unwrap_or_default();
+        *request.headers_mut() = headers;
+        Some(request)
     }
 
     /// Requests the approval that a call lacks, and returns the answer for a client that cannot wait.
@@ -174,7 +210,7 @@ impl GatewayHandle {
         self.shared.metrics.not_admitted(tenant.as_str(), reason);
     }
 
-    /// Counts an admitted call of the upstream's item `name`.
+    /// Counts an admitted call of the provider's model `name`.
     pub fn count_call(
         &self,
         tenant: &TenantId,
@@ -182,26 +218,11 @@ impl GatewayHandle {
         name: &str,
         outcome: CallOutcome,
         took: Duration,
+        usage: &ModelUsage,
     ) {
         let names = Names { tenant: tenant.as_str(), upstream: upstream.id.as_str(), tool: Some(name) };
         self.shared.metrics.ended(names, outcome, took);
-    }
-}
-
-impl Forwarded {
-    /// Restores a request of [`GatewayHandle::forward`].
-    /// Errors: it is any other request.
-    pub fn into_model_request(self) -> Result<Request, Self> {
-        if self.method != FORWARDED_METHOD {
-            return Err(self);
-        }
-        let mut headers = header_map(self.headers);
-        let uri = headers.remove(TARGET).and_then(|target| target.to_str().ok()?.parse().ok());
-        let mut request = Request::new(Body::from(self.body));
-        *request.method_mut() = Method::POST;
-        *request.uri_mut() = uri.unwrap_or_default();
-        *request.headers_mut() = headers;
-        Ok(request)
+        self.shared.metrics.by_name().used_model(names, usage);
     }
 }
 

@@ -10,7 +10,7 @@ use only1mcp_domain::inspection::Finding;
 use only1mcp_inspection::Cause;
 use tokio::time::Instant;
 
-use super::{LATENCY_BUCKETS_MS, OUTCOMES};
+use super::{LATENCY_BUCKETS_MS, ModelCalls, ModelUsage, OUTCOMES};
 
 /// No id and no counted tool has this name.
 const OTHER: &str = "(other)";
@@ -20,6 +20,8 @@ const UPSTREAMS_MAX: usize = 500;
 const UPSTREAMS_PER_TENANT_MAX: usize = 50;
 const TOOLS_MAX: usize = 2_000;
 const TOOLS_PER_TENANT_MAX: usize = 200;
+const MODELS_MAX: usize = 500;
+const MODELS_PER_TENANT_MAX: usize = 50;
 const TOOL_BYTES_MAX: usize = 128;
 
 /// Totals since the node's start.
@@ -27,6 +29,7 @@ const TOOL_BYTES_MAX: usize = 128;
 pub struct CallsByName {
     pub tenants: BTreeMap<String, TenantCalls>,
     upstreams: usize,
+    models: usize,
     tools: usize,
 }
 
@@ -47,6 +50,7 @@ pub struct TenantCalls {
     /// Checks by external checkers, by outcome.
     pub checks: BTreeMap<&'static str, u64>,
     pub upstreams: BTreeMap<String, UpstreamCalls>,
+    models: usize,
     tools: usize,
 }
 
@@ -57,6 +61,7 @@ pub struct UpstreamCalls {
     pub latency_buckets: [u64; LATENCY_BUCKETS_MS.len() + 1],
     pub latency_sum_us: u64,
     pub tools: BTreeMap<String, ToolCalls>,
+    pub models: BTreeMap<String, ModelCalls>,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -202,6 +207,20 @@ impl CallsByName {
         tool.failures += u64::from(!matches!(outcome, CallOutcome::Success | CallOutcome::Cancelled));
         tool.latency_sum_us = tool.latency_sum_us.saturating_add(us);
     }
+
+    /// Follows [`Self::ended`], which has added the tenant and the upstream if there was room.
+    pub(crate) fn used_model(&mut self, names: Names<'_>, usage: &ModelUsage) {
+        let Some((tenant, _)) = slot(&mut self.tenants, names.tenant, || false) else { return };
+        let Some((upstream, _)) = slot(&mut tenant.upstreams, names.upstream, || false) else { return };
+        let name = names.tool.unwrap_or_default();
+        let has_room = self.models < MODELS_MAX && tenant.models < MODELS_PER_TENANT_MAX;
+        let Some((model, is_added)) = slot(&mut upstream.models, name, || has_room && is_plain(name)) else {
+            return;
+        };
+        self.models += usize::from(is_added);
+        tenant.models += usize::from(is_added);
+        model.add(usage);
+    }
 }
 
 #[cfg(test)]
@@ -240,6 +259,23 @@ mod tests {
             (first.upstreams.len(), first.tools),
             (UPSTREAMS_PER_TENANT_MAX + 1, TOOLS_PER_TENANT_MAX)
         );
+    }
+
+    #[test]
+    fn models_are_bounded_and_no_token_is_lost() {
+        let mut counted = CallsByName::default();
+        let usage = ModelUsage { tokens: [2, 0, 0, 0, 0], first_token: Some(Duration::from_millis(100)) };
+        for number in 0..20 * 60 {
+            let [tenant, model] = [number / 60, number].map(|id| id.to_string());
+            let names = Names { tenant: &tenant, upstream: "u", tool: Some(&model) };
+            counted.ended(names, CallOutcome::Success, Duration::ZERO);
+            counted.used_model(names, &usage);
+        }
+        let models = || counted.tenants.values().flat_map(|tenant| &tenant.upstreams["u"].models);
+        assert_eq!(models().filter(|(name, _)| *name != OTHER).count(), MODELS_MAX);
+        assert_eq!(counted.tenants["0"].models, MODELS_PER_TENANT_MAX);
+        assert_eq!(models().map(|(_, model)| model.tokens[0]).sum::<u64>(), 2_400);
+        assert_eq!(models().map(|(_, model)| model.first_token_buckets[1]).sum::<u64>(), 1_200);
     }
 
     #[test]

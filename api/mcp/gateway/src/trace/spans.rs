@@ -125,6 +125,7 @@ impl Tracer {
         name: &str,
         texts: &[(&str, &str)],
         numbers: &[(&str, u64)],
+        lists: &[(&str, &[String])],
         outcome: Result<CallOutcome, Reason>,
     ) {
         let mut all = attributes(texts.iter().map(|(key, text)| (*key, Some(*text))));
@@ -133,6 +134,10 @@ impl Tracer {
                 .iter()
                 .map(|(key, number)| json!({"key": key, "value": {"intValue": number.to_string()}})),
         );
+        for (key, texts) in lists.iter().filter(|(_, texts)| !texts.is_empty()) {
+            let values: Vec<_> = texts.iter().map(|text| json!({"stringValue": text})).collect();
+            all.push(json!({"key": key, "value": {"arrayValue": {"values": values}}}));
+        }
         self.finish(span, name, KIND_CLIENT, all, outcome);
     }
 

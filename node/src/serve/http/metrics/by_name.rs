@@ -8,7 +8,9 @@ use only1mcp_cluster::PersonalPort as _;
 use only1mcp_domain::State;
 use only1mcp_domain::model::{JobId, TenantStatus};
 use only1mcp_domain::placement::TenantPlacement;
-use only1mcp_gateway::{CallsByName, Health, LATENCY_BUCKETS_MS, UpstreamCalls};
+use only1mcp_gateway::{
+    CallsByName, FIRST_TOKEN_BUCKETS_MS, Health, LATENCY_BUCKETS_MS, TOKEN_TYPES, UpstreamCalls,
+};
 use prometheus_client::encoding::EncodeMetric;
 use prometheus_client::metrics::MetricType;
 use prometheus_client::metrics::counter::ConstCounter;
@@ -51,6 +53,7 @@ impl Sources {
         checks(&calls, writer)?;
         upstreams(&calls, writer)?;
         tools(&calls, writer)?;
+        models(&calls, writer)?;
         self.tenants_ready(&state, writer)?;
         self.failing_upstreams(&state, writer)?;
         failing_deliveries(&state, writer)
@@ -233,4 +236,33 @@ fn tools(calls: &CallsByName, writer: &mut Writer<'_>) -> fmt::Result {
     )?;
     let series = each().map(|(labels, tool)| (labels, ConstCounter::new(to_f64(tool.latency_sum_us) / 1e6)));
     writer.series("tool_seconds", "Duration of a tool's calls", MetricType::Counter, series)
+}
+
+fn models(calls: &CallsByName, writer: &mut Writer<'_>) -> fmt::Result {
+    let each = || {
+        each_upstream(calls).flat_map(|([tenant, upstream], counts)| {
+            counts
+                .models
+                .iter()
+                .map(move |(name, model)| ([tenant, upstream, ("model", name.as_str())], model))
+        })
+    };
+    let series = each().flat_map(|([tenant, upstream, model], counts)| {
+        let types = TOKEN_TYPES.into_iter().zip(counts.tokens);
+        types.map(move |(name, count)| ([tenant, upstream, model, ("type", name)], ConstCounter::new(count)))
+    });
+    writer.series("model_tokens", "Tokens of answered model calls", MetricType::Counter, series)?;
+    let help = "Time from the admission of a stream to the provider's first output";
+    writer.family("model_first_token", help, Some(&Unit::Seconds), MetricType::Histogram, |mut encoder| {
+        for (labels, counts) in each() {
+            let bounds = FIRST_TOKEN_BUCKETS_MS.iter().map(|ms| to_f64(*ms) / 1e3).chain([f64::INFINITY]);
+            let buckets: Vec<(f64, u64)> = bounds.zip(counts.first_token_buckets).collect();
+            let (sum, count) =
+                (to_f64(counts.first_token_sum_us) / 1e6, counts.first_token_buckets.iter().sum());
+            encoder
+                .encode_family(&labels)?
+                .encode_histogram::<[(&str, &str); 0]>(sum, count, &buckets, None)?;
+        }
+        Ok(())
+    })
 }

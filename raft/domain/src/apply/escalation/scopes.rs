@@ -16,12 +16,51 @@ use crate::outcome::Rejection;
 type Move = (Environment, Environment);
 
 pub(super) fn check_upstream(change: &Change<'_>, old: &Upstream, new: &Upstream) -> Check {
+    check_models(change, old, new)?;
     let items = format!("{}__*", new.id);
     let calls = match Glob::new(&items) {
         Ok(items) if new.is_model_provider() => provider_calls(items),
         _ => vec![calls_of(&items)],
     };
     check_move(change, &new.tenant, (old.environment, new.environment), &calls)
+}
+
+/// Rules match a model's name. So whoever may use only some of a provider's models must not give another one a name that
+/// they may use.
+fn check_models(change: &Change<'_>, old: &Upstream, new: &Upstream) -> Check {
+    let declared = new.model_provider().into_iter().flat_map(|provider| &provider.models);
+    let added: Vec<String> = declared
+        .filter(|model| {
+            old.declared_model(&model.name).is_none_or(|was| was.provider_id() != model.provider_id())
+        })
+        .map(|model| format!("{}__{}", new.id, model.name))
+        .collect();
+    if added.is_empty() || change.state.feature_level() < crate::limits::FEATURE_LEVEL_AGENT_SESSIONS {
+        return Ok(());
+    }
+    let (entitled, rights) = (change.entitlement(&new.tenant)?, change.rights(&new.tenant));
+    if entitled.is_administrator() {
+        return Ok(());
+    }
+    let all = Glob::new(format!("{}__*", new.id)).map_or(Permission::GlobalAdmin, Permission::ModelUse);
+    for (_, requester) in change.requesters().filter(|(home, _)| **home == new.tenant) {
+        let denies = super::own_rules::denies(rights, requester)?;
+        if entitled.allows(&all) && !denies.iter().any(|rule| rule.tools.can_match_items_of(&new.id)) {
+            continue;
+        }
+        let held = rights.of_principal(requester)?;
+        for permission in held.iter().flat_map(|right| right.permissions.iter()) {
+            let Permission::ModelUse(pattern) = permission else { continue };
+            change.steps.take(1)?;
+            if let Some(item) = added.iter().find(|item| pattern.matches(item)) {
+                let problem = format!(
+                    "{requester} may use only some of the provider's models and would gain {item}, so somebody else must declare it"
+                );
+                return Err(Rejection::BeyondEntitlement { permission: all.text(), problem });
+            }
+        }
+    }
+    Ok(())
 }
 
 pub(super) fn check_project(change: &Change<'_>, tenant: &TenantId, moved: Move) -> Check {

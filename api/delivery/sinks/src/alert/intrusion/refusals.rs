@@ -13,12 +13,13 @@ use super::signal::{Signal, duration, with_key};
 use crate::form::cut;
 
 /// The reasons that concern the tool. Outages, budgets and closed hours refuse every tool, and say nothing about the caller.
-pub(super) const REASONS: [Reason; 11] = [
+pub(super) const REASONS: [Reason; 12] = [
     Reason::NoPermission,
     Reason::ExplicitDeny,
     Reason::ToolRestricted,
     Reason::KeyScope,
     Reason::UpstreamUnknown,
+    Reason::ModelUnknown,
     Reason::UpstreamNotAllowed,
     Reason::AgentNotAllowed,
     Reason::ServerNotAllowed,

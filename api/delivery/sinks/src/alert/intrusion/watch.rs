@@ -97,7 +97,8 @@ impl IntrusionWatch {
     pub(in crate::alert) fn wants(&self, selection: &Selection, event: &AuditEvent) -> bool {
         let is_for = |reason: Reason| event.reason == reason.code();
         let is_refused_key = event.action == KEY_REFUSED_ACTION;
-        let is_refused_tool = event.kind == EventKind::AccessDenied && event.resource.kind == "tool";
+        let is_refused_tool =
+            event.kind == EventKind::AccessDenied && matches!(event.resource.kind.as_str(), "tool" | "model");
         let is_relevant = match self.rule {
             Rule::Decoy => {
                 (is_refused_tool && is_for(Reason::DecoyTool)) || (is_refused_key && is_for(Reason::DecoyKey))

@@ -1,0 +1,39 @@
+//! The controls that were built for tools, applied to models.
+
+use hyper::Method;
+
+use crate::cluster::Cluster;
+use crate::{http, residency, scripts};
+
+const BASE_PORT: u16 = 16_900;
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn extended_controls_apply_to_models() {
+    let cluster = Cluster::start_at(BASE_PORT, &[], &[]).await;
+    let vault = format!(
+        "address: '{}', auth: {{ token_file: token }}, prefix: 'secret/{{tenant}}'",
+        cluster.http_url(6)
+    );
+    let secrets = format!("secrets: {{ refresh_seconds: 1, vault: {{ {vault} }} }}\n");
+    std::fs::write(cluster.path("token"), "sample").unwrap();
+    for node in 1..=3 {
+        let path = cluster.path(&format!("node-{node}.yaml"));
+        std::fs::write(&path, std::fs::read_to_string(&path).unwrap() + &secrets).unwrap();
+    }
+    let (cluster, ..) = residency::regions(cluster).await;
+    std::fs::write(cluster.path("draining.pid"), cluster.pid(2).to_string()).unwrap();
+    // The last one stops a node.
+    let all = ["access", "approvals", "health_data", "credentials", "monitoring", "residency"];
+    scripts::run(&cluster, "model_proxy", &all).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn extended_model_apis_are_refused_below_their_feature_level() {
+    let old = [("ONLY1MCP_TEST_FEATURE_LEVEL_MAX", "31")];
+    let cluster = Cluster::start_at(BASE_PORT + 70, &["--nodes", "1"], &old).await;
+    for (method, path) in [(Method::GET, "models"), (Method::POST, "messages")] {
+        let url = format!("{}/v1/{path}", cluster.http_url(1));
+        let answer = http::send(method, &url, &[("x-api-key", &cluster.key("admin"))], "").await.unwrap();
+        assert!(answer.status == 400 && answer.text().contains("need feature level 32"), "{}", answer.text());
+    }
+}
