@@ -111,6 +111,7 @@ impl AdminCall {
             personal: None,
             request_id: self.request_id.clone(),
             agent: self.identity.agent.clone(),
+            agent_session: String::new(),
         }
     }
 }

@@ -97,6 +97,7 @@ impl Calls {
             inspected: None,
             purpose: String::new(),
             agent: None,
+            agent_session: String::new(),
         };
         enforcer.session_opened(&facts, client, version, "2025-11-25");
         let upstreams = (0..UPSTREAMS_PER_SESSION).filter_map(|_| {

@@ -113,6 +113,7 @@ impl ClientPort {
             inspected: None,
             purpose: String::new(),
             agent: None,
+            agent_session: String::new(),
         })
     }
 

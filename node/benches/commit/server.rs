@@ -86,6 +86,7 @@ impl Append {
             inspected: None,
             purpose: String::new(),
             agent: None,
+            agent_session: String::new(),
         };
         let refused = |refused: Refused| Status::failed_precondition(refused.message);
         let until = Instant::now() + ADMIT_WITHIN;

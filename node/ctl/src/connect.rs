@@ -42,6 +42,24 @@ enum Client {
     Model(ModelClient),
 }
 
+impl Client {
+    /// Returns what continues the client's settings, so that it sends the agent session.
+    fn session_setting(&self) -> anyhow::Result<&'static str> {
+        Ok(match self {
+            Self::Mcp(McpClient::ClaudeCode) => " --header 'X-Only1MCP-Session: ${ONLY1MCP_SESSION:-}'",
+            Self::Model(ModelClient::ClaudeCode) => {
+                "\nexport ANTHROPIC_CUSTOM_HEADERS=\"X-Only1MCP-Session: $ONLY1MCP_SESSION\""
+            }
+            Self::Mcp(McpClient::Codex) | Self::Model(ModelClient::Codex) => {
+                "\nenv_http_headers = { \"X-Only1MCP-Session\" = \"ONLY1MCP_SESSION\" }"
+            }
+            _ => anyhow::bail!(
+                "--agent-session is for claude-code and codex; in other clients, set the header X-Only1MCP-Session"
+            ),
+        })
+    }
+}
+
 #[derive(Args, Debug)]
 #[command(after_help = EXAMPLES)]
 pub(super) struct ConnectArgs {
@@ -67,6 +85,10 @@ pub(super) struct ConnectArgs {
     /// The model or alias that the client uses. Implies --models.
     #[arg(long, value_name = "NAME", value_parser = |name: &str| RecordId::new(name))]
     model: Option<RecordId>,
+    /// Send ONLY1MCP_SESSION as the agent session. Give it for both the MCP and the model settings of claude-code or
+    /// codex, so that reports join their calls.
+    #[arg(long)]
+    agent_session: bool,
 }
 
 impl ConnectArgs {
@@ -87,6 +109,7 @@ pub(super) async fn run(
     mut args: ConnectArgs,
 ) -> anyhow::Result<()> {
     let client = args.client()?;
+    let session_setting = args.agent_session.then(|| client.session_setting()).transpose()?;
     if args.address.is_none() || (args.login && args.tenant.is_none()) {
         let session = Session::open(connection, output).await?;
         if args.tenant.is_none() {
@@ -108,12 +131,16 @@ pub(super) async fn run(
         server: args.server.as_deref(),
     };
     let (name, address) = (endpoint.name(), endpoint.address);
-    let (url, block, advice) = match client {
+    let (url, mut block, mut advice) = match client {
         Client::Mcp(client) => (endpoint.url(), client.block(&endpoint), client.advice(args.login)),
         Client::Model(client) => {
             (client.base_url(address), client.block(address, args.model.as_ref()), client.advice())
         }
     };
+    if let Some(setting) = session_setting {
+        block.push_str(setting);
+        advice.push_str(" Begin each run with: export ONLY1MCP_SESSION=$(uuidgen)");
+    }
     let printer = Printer::new(output);
     if printer.is_table() {
         eprintln!("{advice}\n");

@@ -73,5 +73,6 @@ fn facts(caller: &CallerInfo) -> CallFacts {
         inspected: None,
         purpose: String::new(),
         agent: caller.identity.agent.clone(),
+        agent_session: caller.agent_session.clone(),
     }
 }

@@ -165,6 +165,7 @@ fn to_call(tenant: &TenantId, sample: &SampleCall) -> Call {
             inspected: sample.inspected().map(Arc::new),
             purpose: sample.purpose().to_owned(),
             agent: None,
+            agent_session: String::new(),
         },
         upstream: sample.upstream.clone(),
         item: sample.tool.to_owned(),

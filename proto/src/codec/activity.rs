@@ -178,6 +178,7 @@ messages! {
     Caller <=> log::Caller {
         tenant: text, principal: text, key: optional_text, session: optional_raw, project: optional_text,
         ip: optional_parsed, user_agent, personal: optional_message, request_id, agent: optional_text,
+        agent_session,
     }
     ProviderToolAccess <=> log::ProviderToolAccess { tool, grant: text, role_path: text_list }
     SessionEvent <=> log::SessionEvent {

@@ -149,8 +149,19 @@ fn read_extras<M: Message + Default>(mut bytes: &[u8], last_read: u32) -> Option
 }
 
 fn write_caller(out: &mut Writer<'_>, caller: &Caller) {
-    let Caller { tenant, principal, key, session, project, ip, user_agent, request_id, personal, agent } =
-        caller;
+    let Caller {
+        tenant,
+        principal,
+        key,
+        session,
+        project,
+        ip,
+        user_agent,
+        request_id,
+        personal,
+        agent,
+        agent_session,
+    } = caller;
     out.bytes(1, tenant.as_str());
     out.bytes(2, principal.as_str());
     out.optional(3, key.as_ref().map(|key| key.as_str().as_bytes()));
@@ -167,6 +178,7 @@ fn write_caller(out: &mut Writer<'_>, caller: &Caller) {
         });
     }
     out.optional(191, agent.as_ref().map(|agent| agent.as_str().as_bytes()));
+    out.bytes(192, agent_session);
 }
 
 fn read_caller(bytes: &[u8]) -> Option<Caller> {
@@ -182,6 +194,7 @@ fn read_caller(bytes: &[u8]) -> Option<Caller> {
         request_id: fields.text(8)?.to_owned(),
         personal: fields.optional_with(190, read_slot)?,
         agent: fields.optional_with(191, id)?,
+        agent_session: fields.text(192)?.to_owned(),
     };
     fields.end(caller)
 }

@@ -72,6 +72,11 @@ pub trait PersonalPort: Send + Sync + 'static {
     /// Turns the free text that a caller chose, such as a resource's URI, into erasable text.
     fn encrypt_texts(&self, _record: &mut Record) {}
 
+    /// Returns the [stored form](only1mcp_domain::agent_session) of the id that `caller` sends in `tenant`.
+    fn stored_session(&self, _caller: (&TenantId, &PrincipalId), _tenant: &TenantId, id: &str) -> String {
+        id.to_owned()
+    }
+
     /// Encrypts the personal data in an entry that is to be proposed.
     fn seal_entry<'a>(&'a self, entry: &'a mut Entry) -> Encrypting<'a>;
 

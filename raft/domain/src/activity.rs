@@ -137,6 +137,8 @@ pub struct Caller {
     pub request_id: String,
     /// Feature level 31.
     pub agent: Option<AgentId>,
+    /// In its [stored form](crate::agent_session); empty if there is none. Feature level 33.
+    pub agent_session: String,
 }
 
 /// The admission of one call (P2): who, what, argument digest, decision, policy revision.
@@ -213,7 +215,7 @@ impl Admission {
         self.argument_digest == Self::DELIVERY
     }
 
-    /// Returns what is needed to end the call. It holds no personal data.
+    /// Returns what is needed to end the call. It holds no personal data in plaintext.
     pub fn for_ending(&self) -> Self {
         let Caller { tenant, principal, project, .. } = &self.caller;
         let caller = Caller {
@@ -227,6 +229,7 @@ impl Admission {
             personal: None,
             request_id: String::new(),
             agent: self.caller.agent.clone(),
+            agent_session: self.caller.agent_session.clone(),
         };
         Self {
             caller,

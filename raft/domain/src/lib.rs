@@ -9,6 +9,7 @@
 
 pub mod activity;
 pub mod agent;
+pub mod agent_session;
 pub mod apply;
 pub mod audit;
 pub mod backoff;

@@ -133,6 +133,7 @@ mod tests {
                 personal: None,
                 request_id: String::new(),
                 agent: None,
+                agent_session: String::new(),
             },
             tenant: acme,
             everyone: false,

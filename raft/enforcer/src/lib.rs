@@ -6,6 +6,7 @@
 //! all of them.
 
 mod admitted;
+mod agent_session;
 mod allowance;
 mod approvals;
 mod audit_reads;

@@ -50,6 +50,14 @@ pub(crate) struct RefusalAggregator {
     second: Mutex<Second>,
 }
 
+fn fold(folded: &mut Refusal, refusal: &Refusal) {
+    folded.count = folded.count.saturating_add(1);
+    folded.last_at = refusal.last_at;
+    if folded.caller.agent_session != refusal.caller.agent_session {
+        folded.caller.agent_session.clear();
+    }
+}
+
 impl RefusalAggregator {
     /// Returns the record to write at once; `None` if the refusal is folded. `trail` is the tenant in whose audit trail
     /// it appears. The caller cannot choose it freely, unlike the tenant that it asked for.
@@ -63,8 +71,7 @@ impl RefusalAggregator {
                 Entry::Occupied(mut folded) => {
                     let folded = folded.get_mut();
                     folded.caller.agent.take_if(|first| Some(&*first) != agent.as_ref());
-                    folded.count = folded.count.saturating_add(1);
-                    folded.last_at = refusal.last_at;
+                    fold(folded, &refusal);
                 }
                 // The limit does not apply to all folded refusals.
                 Entry::Vacant(place) => drop(place.insert(Box::new(Refusal { limit: None, ..refusal }))),
@@ -77,10 +84,7 @@ impl RefusalAggregator {
             return Some(Record::Refusal(Box::new(refusal)));
         }
         match folded {
-            Some(folded) => {
-                folded.count = folded.count.saturating_add(1);
-                folded.last_at = refusal.last_at;
-            }
+            Some(folded) => fold(folded, &refusal),
             None => *folded = Some(Box::new(refusal)),
         }
         None
@@ -169,6 +173,7 @@ mod tests {
                 personal: None,
                 request_id: String::new(),
                 agent: None,
+                agent_session: String::new(),
             },
             tenant: acme(),
             kind: ItemKind::Tool,

@@ -125,7 +125,7 @@ impl Enforcer {
         let message = format!("{item} is refused ({}){rule}: {}", shown.code(), remedy(shown, &findings));
         let refusal = Refusal {
             decision,
-            caller: facts.caller(),
+            caller: self.caller_in_session(facts),
             tenant: facts.tenant.clone(),
             kind,
             item,

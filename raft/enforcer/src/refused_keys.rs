@@ -39,6 +39,7 @@ impl Enforcer {
                 personal: None,
                 request_id: String::new(),
                 agent: None,
+                agent_session: String::new(),
             },
             reason,
             limit: None,

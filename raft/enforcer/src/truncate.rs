@@ -108,6 +108,7 @@ mod tests {
                 personal: None,
                 request_id: long.clone(),
                 agent: None,
+                agent_session: String::new(),
             },
             tenant: TenantId::system(),
             everyone: true,

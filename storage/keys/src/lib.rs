@@ -53,8 +53,8 @@ pub use ring::{KeyRing, Owner, RingError};
 pub use service::ServiceKeys;
 pub use source::{Opened, Source, open, source, table_context};
 pub use subject::{
-    Inner, generation_check, new_generation_key, new_subject_key, open_slot, seal_slot, unwrap_subject,
-    wrap_subject,
+    Inner, generation_check, new_generation_key, new_subject_key, open_slot, seal_slot,
+    seal_slot_deterministic, unwrap_subject, wrap_subject,
 };
 pub use tenant::TenantKeys;
 pub use vault::VaultConfig;

@@ -140,12 +140,32 @@ fn push(out: &mut Vec<u8>, text: &str) {
 
 /// Encrypts `fields`, each a name and a value.
 pub fn seal_slot(
+    key: (SubjectKeyId, &Key32),
+    part: SlotPart,
+    fields: &[(&str, &str)],
+) -> Result<EncryptedSlot, KeyError> {
+    let mut salt = [0; SALT_BYTES];
+    rand::fill(&mut salt).map_err(|_| wrong("the system's random source failed"))?;
+    seal_with_salt(salt, key, part, fields)
+}
+
+/// Like [`seal_slot`], but equal fields give equal slots under one key. It reveals only that: the cipher's key is derived
+/// from a MAC of the plaintext, as in SIV modes.
+pub fn seal_slot_deterministic(
+    key: (SubjectKeyId, &Key32),
+    part: SlotPart,
+    fields: &[(&str, &str)],
+) -> Result<EncryptedSlot, KeyError> {
+    seal_with_salt([0; SALT_BYTES], key, part, fields)
+}
+
+fn seal_with_salt(
+    salt: [u8; SALT_BYTES],
     (id, key): (SubjectKeyId, &Key32),
     part: SlotPart,
     fields: &[(&str, &str)],
 ) -> Result<EncryptedSlot, KeyError> {
-    let mut plain = Zeroizing::new(vec![0; SALT_BYTES]);
-    rand::fill(&mut plain).map_err(|_| wrong("the system's random source failed"))?;
+    let mut plain = Zeroizing::new(salt.to_vec());
     for (name, value) in fields {
         push(&mut plain, name);
         push(&mut plain, value);
@@ -192,7 +212,7 @@ fn text(bytes: &[u8]) -> Option<(String, &[u8])> {
     Some((std::str::from_utf8(text).ok()?.to_owned(), rest))
 }
 
-/// Returns a constant nonce, because each derived key encrypts only once.
+/// Returns a constant nonce, because each derived key encrypts only one plaintext.
 fn zero_nonce() -> Nonce {
     Nonce::assume_unique_for_key([0; NONCE_LEN])
 }
@@ -215,6 +235,11 @@ mod tests {
         assert_eq!(opened, fields.map(|(name, value)| (name.to_owned(), value.to_owned())));
         let again = seal_slot((id, &key), SlotPart::Context, &fields).unwrap();
         assert_ne!(again, slot, "equal data must not look equal");
+        let stable =
+            |value| seal_slot_deterministic((id, &key), SlotPart::Secrets, &[("id", value)]).unwrap();
+        assert_eq!(stable("a"), stable("a"));
+        assert_ne!(stable("a").ciphertext[..SALT_BYTES], stable("b").ciphertext[..SALT_BYTES]);
+        assert_eq!(open(&key, SlotPart::Secrets, &stable("a")).unwrap()[0].1, "a");
         assert!(!slot.ciphertext.windows(8).any(|window| window == b"10.1.2.3"));
         let (other_id, other) = new_subject_key().unwrap();
         assert!(open(&other, SlotPart::Context, &slot).is_err());

@@ -5,25 +5,30 @@ use only1mcp_domain::model::Measure;
 use only1mcp_domain::money::{Overflow, PicoUsd};
 use only1mcp_domain::price::CostClass;
 use only1mcp_proto::admin as pb;
-use only1mcp_totals::{Posting, request_type};
+use only1mcp_totals::{Posting, request_type, session_key};
 
-use super::id;
 use super::source::TOO_LARGE;
+use super::{id, session};
+use crate::core::Core;
 use crate::error::AdminError;
 
 /// Converts a record that counts with `amount`, and adds the record that it corrects.
-pub(crate) fn with_corrected(posting: Posting<'_>, amount: PicoUsd) -> Result<pb::CostRecord, AdminError> {
-    let mut message = to_wire(posting.record, amount).map_err(|_| TOO_LARGE)?;
+pub(crate) fn with_corrected(
+    core: &Core,
+    posting: Posting<'_>,
+    amount: PicoUsd,
+) -> Result<pb::CostRecord, AdminError> {
+    let mut message = to_wire(core, posting.record, amount).map_err(|_| TOO_LARGE)?;
     posting.basis().code().clone_into(&mut message.basis);
     if let Some(original) = posting.original {
-        let corrected = original.amount().and_then(|cost| to_wire(original, cost));
+        let corrected = original.amount().and_then(|cost| to_wire(core, original, cost));
         message.corrected = Some(Box::new(corrected.map_err(|_| TOO_LARGE)?));
     }
     Ok(message)
 }
 
 /// `amount` is the record's cost, see `CostRecord::amount`.
-fn to_wire(record: &CostRecord, amount: PicoUsd) -> Result<pb::CostRecord, Overflow> {
+fn to_wire(core: &Core, record: &CostRecord, amount: PicoUsd) -> Result<pb::CostRecord, Overflow> {
     let mut message = pb::CostRecord {
         id: id::of_record(record),
         tenant: record.tenant.to_string(),
@@ -56,6 +61,11 @@ fn to_wire(record: &CostRecord, amount: PicoUsd) -> Result<pb::CostRecord, Overf
     message.cost_center.clone_from(&cost.cost_center);
     message.team.clone_from(&cost.team);
     message.agent = cost.agent.as_ref().map(ToString::to_string).unwrap_or_default();
+    message.agent_session = session_key(&record.tenant, cost);
+    session::reveal(core, &record.tenant, &mut message.agent_session);
+    message.service_tier.clone_from(&cost.service.tier);
+    message.speed.clone_from(&cost.service.speed);
+    message.geography.clone_from(&cost.service.geography);
     message.tool.clone_from(&cost.item);
     message.upstream = cost.upstream.to_string();
     message.provider.clone_from(&cost.provider);

@@ -28,7 +28,7 @@ pub(crate) async fn export(
     call: AdminCall,
     message: pb::ExportCostsRequest,
 ) -> Result<ResponseStream<pb::ExportCostsResponse>, AdminError> {
-    let scope = Scope::new(&call, &message.tenant, message.own, &message.filter)?;
+    let scope = Scope::new(&core, &call, &message.tenant, message.own, &message.filter)?;
     let view = core.view(&call, None).await?;
     scope.authorize(&core, &call, &view)?;
     scope.conditions()?;
@@ -83,7 +83,7 @@ async fn send(
             let original = history.original(record).await?;
             let posting = Posting { record, original: original.as_ref() };
             shares.add(&BasisSums::of(posting, cost, start)).map_err(|_| TOO_LARGE)?;
-            let message = cost_record::with_corrected(posting, cost)?;
+            let message = cost_record::with_corrected(core, posting, cost)?;
             let message = pb::CostRecord { billing_account: billing_account.to_owned(), ..message };
             outlet.send(part(Part::Record(message))).await?;
         }

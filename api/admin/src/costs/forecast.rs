@@ -27,7 +27,7 @@ pub(crate) async fn costs(
     call: &AdminCall,
     message: pb::ForecastCostsRequest,
 ) -> Result<pb::ForecastCostsResponse, AdminError> {
-    let scope = Scope::new(call, &message.tenant, message.own, &message.filter)?;
+    let scope = Scope::new(core, call, &message.tenant, message.own, &message.filter)?;
     let view = core.view(call, message.consistency).await?;
     scope.authorize(core, call, &view)?;
     let (now, filter) = (view.state.log_time, scope.conditions()?);

@@ -20,7 +20,7 @@ pub(crate) async fn list(
     call: &AdminCall,
     message: pb::ListCostRecordsRequest,
 ) -> Result<pb::ListCostRecordsResponse, AdminError> {
-    let scope = Scope::new(call, &message.tenant, message.own, &message.filter)?;
+    let scope = Scope::new(core, call, &message.tenant, message.own, &message.filter)?;
     let view = core.view(call, message.consistency).await?;
     scope.authorize(core, call, &view)?;
     let (start, to) = (first_position(TimestampMs(message.from_ms)), TimestampMs(message.to_ms));
@@ -44,7 +44,11 @@ pub(crate) async fn list(
     let mut records = Vec::with_capacity(page.records.len());
     for (record, amount) in &page.records {
         let original = history.original(record).await?;
-        records.push(cost_record::with_corrected(Posting { record, original: original.as_ref() }, *amount)?);
+        records.push(cost_record::with_corrected(
+            core,
+            Posting { record, original: original.as_ref() },
+            *amount,
+        )?);
     }
     let next_page_token = page.next.and_then(|next| page_token::seal(&view, next)).unwrap_or_default();
     Ok(pb::ListCostRecordsResponse { read: core.read_info(&view), records, next_page_token })

@@ -15,4 +15,5 @@ pub(crate) mod period;
 pub(crate) mod repair;
 pub(crate) mod report;
 mod scope;
+pub(crate) mod session;
 pub(crate) mod source;

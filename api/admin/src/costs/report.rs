@@ -10,9 +10,9 @@ use only1mcp_domain::time::{TimestampMs, Zones};
 use only1mcp_proto::admin as pb;
 use only1mcp_totals::{BasisSums, Breakdown, CostHistory, Dimension, Groups, Listing, Sums, key_values};
 
-use super::period;
 use super::scope::{self, Scope};
 use super::source::PortSource;
+use super::{period, session};
 use crate::audit::read_record::record_cost_read;
 use crate::budgets::accounts::optional_limit;
 use crate::call::AdminCall;
@@ -24,7 +24,7 @@ pub(crate) async fn report(
     call: &AdminCall,
     message: pb::ReportCostsRequest,
 ) -> Result<pb::ReportCostsResponse, AdminError> {
-    let scope = Scope::new(call, &message.tenant, message.own, &message.filter)?;
+    let scope = Scope::new(core, call, &message.tenant, message.own, &message.filter)?;
     let view = core.view(call, message.consistency).await?;
     scope.authorize(core, call, &view)?;
     let message = period::resolved(message.clone(), &view, &scope.tenant)?;
@@ -51,6 +51,12 @@ pub(crate) async fn report(
     let text = parameters_text(&message) + &scope.text();
     record_cost_read(core, call, AuditReadKind::CostReport, &scope.tenant, text, report.records)?;
     let listing = report.groups.list(groups_max, by.first().is_some_and(is_calendar))?;
+    let mut response = to_wire(&listing, by.len(), previous.as_ref())?;
+    for pb::CostGroup { key, then_keys, .. } in &mut response.groups {
+        for (key, _) in [key].into_iter().chain(then_keys).zip(&by).filter(|(_, by)| by.is_session()) {
+            session::reveal(core, &scope.tenant, key);
+        }
+    }
     let earliest = compared.map_or(from, |compared| compared.from.min(from));
     Ok(pb::ReportCostsResponse {
         read: core.read_info(&view),
@@ -61,7 +67,7 @@ pub(crate) async fn report(
         zone: period::zone_or_utc(&message.zone).to_owned(),
         provisional: period::is_provisional(&view, to),
         expired_before_ms: history.expired_since(earliest).unwrap_or_default().0,
-        ..to_wire(&listing, by.len(), previous.as_ref())?
+        ..response
     })
 }
 

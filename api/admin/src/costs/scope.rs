@@ -9,6 +9,7 @@ use only1mcp_proto::admin as pb;
 use only1mcp_totals::{Attribute, Condition, Dimension, principal_key};
 use pb::CostDimension as By;
 
+use super::session;
 use crate::authority::RequiredAuthority;
 use crate::call::AdminCall;
 use crate::core::Core;
@@ -19,11 +20,15 @@ pub(super) struct Scope {
     pub(super) tenant: TenantId,
     /// The caller's key in reports by principal, if only the caller's own calls are selected.
     own: Option<String>,
+    /// With sessions in their stored form.
     filter: Vec<pb::CostCondition>,
+    /// Why a session has none. Only an authorized caller learns it.
+    session_error: Option<&'static str>,
 }
 
 impl Scope {
     pub(super) fn new(
+        core: &Core,
         call: &AdminCall,
         tenant: &str,
         own: bool,
@@ -31,7 +36,19 @@ impl Scope {
     ) -> Result<Self, AdminError> {
         let (tenant, caller) = (call.tenant(tenant)?, &call.identity);
         let own = own.then(|| principal_key(&tenant, &caller.tenant, &caller.principal).into_owned());
-        Ok(Self { tenant, own, filter: filter.to_vec() })
+        let (mut filter, mut session_error) = (filter.to_vec(), None);
+        for pb::CostCondition { dimension, value } in filter.iter_mut().take(REPORT_DIMENSIONS_MAX) {
+            if dimension.as_ref().is_some_and(|of| of.by() == By::Session) && !value.is_empty() {
+                // Among one's own calls, the id is enough.
+                let owner = own.as_ref().filter(|_| !value.contains('/'));
+                let key = owner.map_or_else(|| value.clone(), |owner| format!("{owner}/{value}"));
+                match session::stored(core, &tenant, &key) {
+                    Ok(stored) => *value = stored,
+                    Err(problem) => session_error = Some(problem),
+                }
+            }
+        }
+        Ok(Self { tenant, own, filter, session_error })
     }
 
     /// Authorizes the call. `CostViewOwn` counts only if the scope is the caller's own calls.
@@ -59,6 +76,9 @@ impl Scope {
                 "filter",
                 format!("has more than {REPORT_DIMENSIONS_MAX} conditions"),
             ));
+        }
+        if let Some(problem) = self.session_error {
+            return Err(AdminError::invalid("filter", problem));
         }
         let own = self.own.as_deref();
         let own = own.map(|value| Condition { dimension: Dimension::Attribute(Attribute::Principal), value });
@@ -112,6 +132,7 @@ pub(super) fn dimension(by: i32, tag: &str) -> Result<Option<Dimension<'_>>, Adm
         By::CostCenter => Dimension::Attribute(Attribute::CostCenter),
         By::RequestType => Dimension::Attribute(Attribute::RequestType),
         By::Agent => Dimension::Attribute(Attribute::Agent),
+        By::Session => Dimension::Attribute(Attribute::Session),
         By::Team => Dimension::Attribute(Attribute::Team),
     }))
 }

@@ -228,8 +228,11 @@ impl Export {
                 if history.matches(record, &filter).await? {
                     let original = history.original(record).await?;
                     let posting = Posting { record, original: original.as_ref() };
-                    let message =
-                        cost_record::with_corrected(posting, record.amount().map_err(|_| TOO_LARGE)?)?;
+                    let message = cost_record::with_corrected(
+                        &self.core,
+                        posting,
+                        record.amount().map_err(|_| TOO_LARGE)?,
+                    )?;
                     out.writer.push(&mut list, &json::cost(&message));
                 }
             }

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 
 use only1mcp_domain::agent::AGENT_DETAIL;
+use only1mcp_domain::agent_session::AGENT_SESSION_DETAIL;
 use only1mcp_domain::audit::{AuditEvent, EventKind, EventResource};
 use only1mcp_domain::data_access::omit_patients;
 use only1mcp_domain::ids::{CallId, TenantId};
@@ -20,7 +21,7 @@ use only1mcp_tables::{
 use super::error::SqlError;
 use crate::audit::admission_search::{AdmissionSearch, PausedSearch, SearchResult};
 use crate::audit::scan_matching;
-use crate::audit_event::{decode_in_order, decrypted, read_event};
+use crate::audit_event::{decode_in_order, decrypted};
 use crate::core::Core;
 use crate::error::AdminError;
 use crate::ports::Opened;
@@ -42,6 +43,7 @@ pub(super) struct EventScan {
     admissions: AdmissionSearch,
     reads_personal_data: bool,
     pub(super) omits_patients: bool,
+    pub(super) reveals_sessions: bool,
 }
 
 impl EventScan {
@@ -60,6 +62,7 @@ impl EventScan {
             left: Span { from: 1, to: head },
             admissions: AdmissionSearch::new(None),
             omits_patients: false,
+            reveals_sessions: true,
             reads_personal_data: scan.columns.iter().any(|column| AUDIT_LOG.permission_of(column).is_some()),
         }
     }
@@ -126,7 +129,10 @@ impl EventScan {
                 if self.reads_personal_data {
                     open_context(core, &mut event);
                 }
-                event = decrypted(core, &event).unwrap_or(event);
+                event = match self.reveals_sessions {
+                    true => decrypted(core, &event).unwrap_or(event),
+                    false => decrypted_except_session(core, event),
+                };
                 if self.omits_patients {
                     omit_patients(&mut event);
                 }
@@ -161,6 +167,14 @@ impl EventScan {
             }
         }
     }
+}
+
+fn decrypted_except_session(core: &Core, mut event: AuditEvent) -> AuditEvent {
+    let position = event.details.iter().position(|(name, _)| name == AGENT_SESSION_DETAIL);
+    let session = position.map(|position| event.details.remove(position));
+    let mut event = decrypted(core, &event).unwrap_or(event);
+    event.details.extend(session);
+    event
 }
 
 /// Decrypts the caller's address and user agent with the keys of the newest state, so an erasure takes effect at once.
@@ -235,7 +249,7 @@ impl CallScan {
         for chained in scan_matching(core, &self.probe, &mut self.left, false).await?.events {
             let index = chained.index.0;
             self.left = self.left.after(index, false);
-            let Some(event) = read_event(core, &chained) else { continue };
+            let Some(event) = decode_in_order(core, &chained) else { continue };
             if let Some(later) = &mut self.later {
                 if event.log_time.0 >= self.period_ms.end {
                     self.left = Span::EMPTY;
@@ -245,7 +259,7 @@ impl CallScan {
             }
             let Some(call) = event.call.filter(|_| event.tenant == self.tenant) else { continue };
             if self.is_wanted_admission(&event) {
-                self.running.insert(call, CallRow::admitted(index, &event));
+                self.running.insert(call, CallRow::admitted(index, &decrypted_except_session(core, event)));
             } else if let Some(completion) = Completion::of(&event)
                 && let Some(mut row) = self.running.remove(&call)
             {

@@ -16,6 +16,7 @@ use super::access::Access;
 use super::events::{CallScan, EventScan};
 use super::query::PROTOCOL_ERROR;
 use crate::core::Core;
+use crate::costs::session;
 use crate::costs::source::PortSource;
 use crate::error::AdminError;
 use crate::ports::View;
@@ -43,6 +44,7 @@ pub(super) struct TableScan {
     source: Source,
     /// A batch that was read before the engine asked for it.
     ahead: Option<Batch>,
+    reveals_sessions: bool,
 }
 
 enum Source {
@@ -91,7 +93,16 @@ impl TableScan {
         };
         access.record_scan(core, table)?;
         let positions = scan.columns.iter().filter_map(|column| table.position(column)).collect();
-        Ok(Self { table, columns: scan.columns, positions, source, ahead: None })
+        Ok(Self { table, columns: scan.columns, positions, source, ahead: None, reveals_sessions: true })
+    }
+
+    /// For copies that an erasure cannot reach.
+    pub(super) fn with_encrypted_sessions(mut self) -> Self {
+        self.reveals_sessions = false;
+        if let Source::Events(events) = &mut self.source {
+            events.reveals_sessions = false;
+        }
+        self
     }
 
     /// Returns the next rows, and `None` at the end. The scan stops when the caller loses a permission.
@@ -118,9 +129,19 @@ impl TableScan {
                     waits += 1;
                     tokio::time::sleep(FETCH_WAIT).await;
                 }
-                other => return other,
+                other => return Ok(other?.map(|batch| self.reveal_sessions(core, &access.tenant, batch))),
             }
         }
+    }
+
+    /// Session ids are decrypted last, so that no stored part holds them.
+    fn reveal_sessions(&self, core: &Core, tenant: &TenantId, mut batch: Batch) -> Batch {
+        for (column, vector) in self.columns.iter().zip(&mut batch.vectors) {
+            if self.reveals_sessions && column == "agent_session" {
+                vector.dictionary.iter_mut().for_each(|key| session::reveal(core, tenant, key));
+            }
+        }
+        batch
     }
 
     /// Reads the next part of the cost records while the engine processes the last one. A failure shows when the read is

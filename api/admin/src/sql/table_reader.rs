@@ -28,7 +28,7 @@ impl<'c> TableReader<'c> {
     ) -> Result<Self, AdminError> {
         let view = core.view(&call, None).await?;
         let mut access = Access::new(core, &view, call, tenant, description)?;
-        let scan = TableScan::open(core, &view, &mut access, scan)?;
+        let scan = TableScan::open(core, &view, &mut access, scan)?.with_encrypted_sessions();
         Ok(Self { core, view, access, scan })
     }
 

@@ -92,6 +92,7 @@ pub fn admitted(call: u8, principal: &str, item: &str) -> Record {
         personal: None,
         request_id: String::new(),
         agent: None,
+        agent_session: String::new(),
     };
     Record::Admission(Box::new(Admission {
         call: CallId([call; 16]),

@@ -131,6 +131,7 @@ async fn price_per_call_applies_to_free_calls_and_not_to_delivered_content() {
                 personal: None,
                 request_id: String::new(),
                 agent: None,
+                agent_session: String::new(),
             };
             let items = vec![("llm__ask".to_owned(), 10)];
             books.report(Record::Delivered(Box::new(DeliveredTokens { caller, kind, items, settlement })));

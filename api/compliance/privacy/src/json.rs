@@ -142,6 +142,7 @@ pub fn cost(record: &pb::CostRecord) -> Value {
         "cost_center": record.cost_center,
         "team": record.team,
         "agent": record.agent,
+        "agent_session": record.agent_session,
         "tags": record.tags,
         "usage": usage,
         "cost_usd": record.cost,

@@ -21,6 +21,7 @@ pub(crate) struct PreviewKey {
     tenant: String,
     zone: String,
     shows_basis: bool,
+    counts_estimates: bool,
     period: (TimestampMs, TimestampMs),
     /// The ends of the closed months, to which corrections are attributed.
     earlier_ends_ms: Vec<u64>,
@@ -33,6 +34,7 @@ impl PreviewKey {
             tenant: terms.tenant.clone(),
             zone: terms.zone.clone(),
             shows_basis: terms.shows_basis,
+            counts_estimates: terms.counts_estimates,
             period: terms.period(),
             earlier_ends_ms: earlier.iter().map(|month| month.ends_at_ms).collect(),
             expired_before,
@@ -86,6 +88,7 @@ mod tests {
     fn key(number: usize) -> PreviewKey {
         PreviewKey {
             shows_basis: true,
+            counts_estimates: true,
             tenant: number.to_string(),
             zone: String::new(),
             period: Default::default(),

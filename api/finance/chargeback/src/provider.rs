@@ -40,9 +40,9 @@ pub async fn usage_by_model<S: Source<Error: From<ChargebackError>>>(
         model.cost = model.cost.checked_add(amount)?;
         model.shares.add(&BasisSums::of(posting, amount, period.0))?;
         if record.kind == CostKind::Call {
-            model.usage.add(Usage::with_basis(cost, posting.basis()));
+            model.usage.add(Usage::with_basis(cost, posting.basis(), true));
         } else if record.corrects.is_some_and(|corrected| corrected.at >= period.0) {
-            model.usage.correct(posting);
+            model.usage.correct(posting, true);
         }
         if let Some(answered) = cost.map(|cost| &cost.model_answered).filter(|name| !name.is_empty())
             && model.answered_models.len() < limits::LIST_MAX

@@ -149,9 +149,10 @@ impl Tally {
                 .unwrap_or_default(),
         };
         let (mut item, usage) = match record.kind {
-            CostKind::Call if terms.shows_basis => {
-                (of_call(LineKind::Usage, corrects), Usage::with_basis(cost, posting.basis()))
-            }
+            CostKind::Call if terms.shows_basis => (
+                of_call(LineKind::Usage, corrects),
+                Usage::with_basis(cost, posting.basis(), terms.counts_estimates),
+            ),
             CostKind::Call => (of_call(LineKind::Usage, corrects), Usage::of_call(cost)),
             CostKind::Correction => {
                 // A call that is charged again was counted when it was taken back.
@@ -181,7 +182,7 @@ impl Tally {
         if terms.shows_basis && is_of_this_month {
             let charged = of_call(LineKind::Usage, String::new());
             let charged = if items.contains_key(&charged) { charged } else { Item::rest(LineKind::Usage) };
-            items.entry(charged).and_modify(|sums| sums.usage.correct(posting));
+            items.entry(charged).and_modify(|sums| sums.usage.correct(posting, terms.counts_estimates));
         }
         self.items += items.len() - before;
         self.cost = self.cost.checked_add(amount)?;

@@ -55,6 +55,9 @@ pub struct Terms {
     /// Whether the statements divide their costs by basis. They do once every node can compute and render that.
     #[serde(default, skip_serializing_if = "is_default")]
     pub shows_basis: bool,
+    /// Whether `estimated_calls` includes calls with estimated usage. Below feature level 33 it has only held ones.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub counts_estimates: bool,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -139,6 +142,7 @@ impl Terms {
             waives_recovery: true,
             billing_account: billing_account(state, tenant),
             shows_basis: state.feature_level() >= only1mcp_domain::limits::FEATURE_LEVEL_COST_BASIS,
+            counts_estimates: state.feature_level() >= only1mcp_domain::limits::FEATURE_LEVEL_AGENT_SESSIONS,
         })
     }
 

@@ -24,7 +24,7 @@ pub struct Usage {
     pub calls: u64,
     #[serde(skip_serializing_if = "is_default")]
     pub tokens: u64,
-    /// Calls that were charged their hold, because their usage is unknown.
+    /// Calls whose usage was estimated, or that were charged their hold. See [`crate::Terms::counts_estimates`].
     #[serde(skip_serializing_if = "is_default")]
     pub estimated_calls: u64,
     /// Calls with any usage that had no price.
@@ -63,8 +63,10 @@ impl Usage {
     }
 
     /// Like [`Self::of_call`], but only a call whose basis is `unpriced` counts as such.
-    pub(crate) fn with_basis(cost: Option<&Cost>, basis: CostBasis) -> Self {
-        let usage = Self { estimated_calls: u64::from(basis == CostBasis::Hold), ..Self::of_call(cost) };
+    pub(crate) fn with_basis(cost: Option<&Cost>, basis: CostBasis, counts_estimates: bool) -> Self {
+        let counts_estimates = counts_estimates && cost.is_some_and(Cost::counts_as_call);
+        let is_estimated = basis == CostBasis::Hold || (counts_estimates && basis == CostBasis::Estimated);
+        let usage = Self { estimated_calls: u64::from(is_estimated), ..Self::of_call(cost) };
         match basis {
             CostBasis::Unpriced => usage,
             CostBasis::Reported | CostBasis::Estimated | CostBasis::Hold => {
@@ -74,8 +76,12 @@ impl Usage {
     }
 
     /// Updates which calls count as unpriced or held, after a correction of one of them.
-    pub(crate) fn correct(&mut self, correction: Posting<'_>) {
-        let call = Self { calls: 0, tokens: 0, ..Self::with_basis(correction.call(), correction.basis()) };
+    pub(crate) fn correct(&mut self, correction: Posting<'_>, counts_estimates: bool) {
+        let call = Self {
+            calls: 0,
+            tokens: 0,
+            ..Self::with_basis(correction.call(), correction.basis(), counts_estimates)
+        };
         if correction.calls() > 0 {
             self.add(call);
         } else if correction.calls() < 0 {

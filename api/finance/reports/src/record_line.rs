@@ -50,6 +50,10 @@ struct Record<'a> {
     team: &'a str,
     basis: &'a str,
     agent: &'a str,
+    agent_session: &'a str,
+    service_tier: &'a str,
+    speed: &'a str,
+    geography: &'a str,
 }
 
 #[derive(Serialize)]
@@ -135,11 +139,15 @@ impl<'a> Record<'a> {
             team: &record.team,
             basis: &record.basis,
             agent: &record.agent,
+            agent_session: &record.agent_session,
+            service_tier: &record.service_tier,
+            speed: &record.speed,
+            geography: &record.geography,
         }
     }
 
     /// Returns the name and the value of each CSV column.
-    fn columns(&self) -> [(&'static str, &str); 26] {
+    fn columns(&self) -> [(&'static str, &str); 31] {
         [
             ("id", self.id),
             ("time", &self.time),
@@ -167,6 +175,11 @@ impl<'a> Record<'a> {
             ("team", self.team),
             ("basis", self.basis),
             ("agent", self.agent),
+            ("agent_session", self.agent_session),
+            ("model_answered", self.model_answered),
+            ("service_tier", self.service_tier),
+            ("speed", self.speed),
+            ("geography", self.geography),
         ]
     }
 }
@@ -246,6 +259,10 @@ mod tests {
             request_type: text("tool"),
             team: text("+search"),
             agent: text("bot"),
+            agent_session: text("ann/s1"),
+            service_tier: text("flex"),
+            speed: text("fast"),
+            geography: text("us"),
         }
     }
 
@@ -264,11 +281,13 @@ mod tests {
             r#""cost_usd":"0.02","price":"echo","price_version":42,"exchange_version":3}],"#,
             r#""discounts":[{"id":"d","version":4}],"token_usd":"1","compute_usd":"2","storage_usd":"3","#,
             r#""network_usd":"4","cost_usd":"10","held_usd":"11","at_hold":true,"charges":[{"limit":"budget/b","#,
-            r#""subject":"s","period_start_ms":5,"measure":"cost","amount":"9"}],"corrects":"1-2","team":"+search","basis":"hold","agent":"bot"}"#,
+            r#""subject":"s","period_start_ms":5,"measure":"cost","amount":"9"}],"corrects":"1-2","team":"+search","basis":"hold","agent":"bot","#,
+            r#""agent_session":"ann/s1","service_tier":"flex","speed":"fast","geography":"us"}"#,
             "\nid,time,kind,tenant,caller_tenant,principal,project,cost_center,tags_text,request_type,tool,upstream,",
-            "provider,model,units,token_usd,compute_usd,storage_usd,network_usd,cost_usd,at_hold,corrects,call,team,basis,agent\n",
+            "provider,model,units,token_usd,compute_usd,storage_usd,network_usd,cost_usd,at_hold,corrects,call,team,basis,agent,",
+            "agent_session,model_answered,service_tier,speed,geography\n",
             "1798302561964-51,2026-12-26T16:29:21.964Z,call,acme,other,ann,apollo,'=1,\"team=a,b\",tool,demo__echo,",
-            "demo,maker,big,call 2,1,2,3,4,10,yes,1-2,5161,'+search,hold,bot\n",
+            "demo,maker,big,call 2,1,2,3,4,10,yes,1-2,5161,'+search,hold,bot,ann/s1,big-2,flex,fast,us\n",
         );
         assert_eq!(String::from_utf8(out).unwrap(), expected);
     }

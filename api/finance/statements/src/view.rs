@@ -253,11 +253,14 @@ fn remarks(statement: &Statement, audit_index: Option<u64>) -> Vec<String> {
     if lines.iter().any(|line| line.usage.unpriced_calls > 0 && !line.usage.is_unpriced()) {
         remarks.push("* Part of this usage had no price. It is listed under unpriced usage.".to_owned());
     }
-    let estimated = lines.iter().fold(0_u64, |sum, line| sum.saturating_add(line.usage.estimated_calls));
-    if estimated > 0 {
+    let held = match terms.counts_estimates {
+        true => statement.shares.iter().find(|share| share.basis == "hold").map_or(0, |share| share.calls),
+        false => lines.iter().fold(0_u64, |sum, line| sum.saturating_add(line.usage.estimated_calls)),
+    };
+    if held > 0 {
         remarks.push(format!(
             "For {} the usage is unknown, so the reserved maximum is charged.",
-            counted(estimated, "call")
+            counted(held, "call")
         ));
     }
     if lines.iter().any(|line| line.item.kind == LineKind::Unattributed) {

@@ -34,6 +34,8 @@ pub struct CallerInfo {
     pub tenant: TenantId,
     pub session: Option<McpSessionId>,
     pub project: Option<ProjectId>,
+    /// The id of its agent session, as sent; empty if there is none.
+    pub agent_session: String,
     /// The purpose that its header states; empty if there is none.
     pub purpose: String,
     /// The virtual server that the request came through.

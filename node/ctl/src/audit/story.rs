@@ -2,6 +2,7 @@
 
 use clap::{ArgGroup, Args};
 use only1mcp_client::audit::{Event, Story};
+use only1mcp_domain::agent_session::AGENT_SESSION_DETAIL;
 use only1mcp_proto::admin::AuditFilter;
 use only1mcp_text::period::TimeRange;
 use only1mcp_text::visible;
@@ -69,7 +70,7 @@ pub(crate) async fn run(session: &Session, args: StoryArgs) -> anyhow::Result<()
             "warning: only {EVENTS_MAX} events of the part {part:?} are shown; `ctl audit query` has all"
         );
     }
-    let columns = [
+    let mut columns = vec![
         ("INDEX", "index"),
         ("TIME", "time"),
         ("PART", "part"),
@@ -79,6 +80,9 @@ pub(crate) async fn run(session: &Session, args: StoryArgs) -> anyhow::Result<()
         ("OUTCOME", "outcome"),
         ("REASON", "reason"),
     ];
+    if story.events.values().any(|(_, event)| !event.detail(AGENT_SESSION_DETAIL).is_empty()) {
+        columns.push(("SESSION", AGENT_SESSION_DETAIL));
+    }
     let rows = story.events.values().map(|(part, event)| row(part, event)).collect::<anyhow::Result<_>>()?;
     session.list_with_names(&story.tenant, &columns, rows).await
 }
@@ -90,6 +94,8 @@ fn row(part: &str, event: &Event) -> anyhow::Result<Value> {
         Some(visible(event.detail("why"))).filter(|why| !why.is_empty() && event.content.reason.is_empty());
     if let Some(fields) = row.as_object_mut() {
         fields.insert("part".to_owned(), part.into());
+        let id = event.content.detail(AGENT_SESSION_DETAIL);
+        fields.extend(id.map(|id| (AGENT_SESSION_DETAIL.to_owned(), id.into())));
         fields.extend(why.map(|why| ("reason".to_owned(), why.into())));
     }
     Ok(row)

@@ -29,6 +29,9 @@ pub(crate) const EXAMPLE: &str = "Examples:
   One team's tools, and your own costs:
     only1mcp ctl cost report --by tool --where team=search
     only1mcp ctl cost report --by tool --mine
+  Model and tool costs of each agent session, and one session's details:
+    only1mcp ctl cost report --by session,request-type
+    only1mcp ctl cost report --by tool --where session=alice/nightly-42
   By a tag (`ctl tenant update --cost-tag`, `--tag-from-attribute` and `--tag-from-call` say where tags come from):
     only1mcp ctl cost report --by tag:team
   The costs that a budget counted:
@@ -44,7 +47,7 @@ posted, when its call ended. A period that is not over, or in which a node may s
 #[derive(Args, Debug)]
 pub(crate) struct ReportArgs {
     /// How to group the costs: by principal, project, tool, upstream, model, provider, cost-center, team, kind, day,
-    /// month, request-type, agent, basis, or tag:KEY. Separate several with commas.
+    /// month, request-type, agent, session, basis, or tag:KEY. Separate several with commas.
     #[arg(long, default_value = "principal", value_name = "DIM", value_parser = dimension, value_delimiter = ',')]
     by: Vec<Dim>,
     #[command(flatten)]

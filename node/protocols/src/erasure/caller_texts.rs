@@ -2,16 +2,18 @@
 
 use only1mcp_domain::State;
 use only1mcp_domain::activity::{Caller, ItemKind, Record, Refusal, trail};
+use only1mcp_domain::agent_session::is_uuid;
 use only1mcp_domain::command::{Command, Entry};
 use only1mcp_domain::decide::{Reason, split_item, upstream_in};
 use only1mcp_domain::free_text::{is_free_item, is_free_name};
 use only1mcp_domain::ids::{PrincipalId, SubjectKeyId, TenantId, UpstreamId};
 use only1mcp_domain::limits;
 use only1mcp_domain::model::{ApiKey, ApprovalChange, ApprovalStep, ApprovalSubject, PinKind};
+use only1mcp_keys::KeyError;
 use only1mcp_storage::Key32;
 
 use super::keys::{EncryptError, PersonalKeys};
-use super::reasons::{NOT_STORED, encrypt};
+use super::reasons::{NOT_STORED, encrypt, encrypt_deterministic};
 
 /// Whether an item is more than a name from a catalogue. A name with `[` could pass for erasable text, which readers decrypt.
 fn is_free_text(kind: ItemKind, item: &str) -> bool {
@@ -159,15 +161,33 @@ impl PersonalKeys {
 
     /// Returns what is recorded in place of `text`; `None` if it stays as it is.
     fn caller_text(&self, caller: &Caller, tenant: &TenantId, text: &str) -> Option<String> {
+        self.stored_text((&caller.tenant, &caller.principal), tenant, text, encrypt)
+    }
+
+    pub(super) fn session_text(
+        &self,
+        caller: (&TenantId, &PrincipalId),
+        tenant: &TenantId,
+        id: &str,
+    ) -> Option<String> {
+        if is_uuid(id) { None } else { self.stored_text(caller, tenant, id, encrypt_deterministic) }
+    }
+
+    fn stored_text(
+        &self,
+        (home, principal): (&TenantId, &PrincipalId),
+        tenant: &TenantId,
+        text: &str,
+        encrypt: impl FnOnce((SubjectKeyId, &Key32), &TenantId, &str) -> Result<String, KeyError>,
+    ) -> Option<String> {
         let state = self.handle().state();
-        let subject = state.subjects.get(&(caller.tenant.clone(), caller.principal.clone()))?;
+        let subject = state.subjects.get(&(home.clone(), principal.clone()))?;
         let never_had_key = subject.key.is_none() && subject.erased.is_none();
         if text.is_empty() || never_had_key || state.feature_level() < limits::FEATURE_LEVEL_DELEGATION {
             return None;
         }
-        let key = self.of(&state, &caller.tenant, &caller.principal);
-        let encrypted =
-            key.and_then(|(id, key)| encrypt((id, &key), trail(&state, &caller.tenant, tenant), text).ok());
+        let key = self.of(&state, home, principal);
+        let encrypted = key.and_then(|(id, key)| encrypt((id, &key), trail(&state, home, tenant), text).ok());
         Some(encrypted.unwrap_or_else(|| NOT_STORED.to_owned()))
     }
 }

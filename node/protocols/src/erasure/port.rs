@@ -51,6 +51,10 @@ impl PersonalPort for PersonalKeys {
         self.encrypt_caller_texts(record);
     }
 
+    fn stored_session(&self, caller: (&TenantId, &PrincipalId), tenant: &TenantId, id: &str) -> String {
+        self.session_text(caller, tenant, id).unwrap_or_else(|| id.to_owned())
+    }
+
     fn serves(&self, state: &State, tenant: &TenantId) -> Result<(), Reason> {
         match self.residents().of(state, tenant) {
             Residence::Anywhere | Residence::InRegion(..) => Ok(()),

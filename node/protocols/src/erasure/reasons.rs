@@ -10,7 +10,7 @@ use only1mcp_domain::erasable::Erasable;
 use only1mcp_domain::ids::{Digest, PrincipalId, SubjectKeyId, TenantId};
 use only1mcp_domain::model::{ApprovalStep, EncryptedSlot, Incident, SlotPart};
 use only1mcp_domain::{State, limits};
-use only1mcp_keys::{KeyError, seal_slot};
+use only1mcp_keys::{KeyError, seal_slot, seal_slot_deterministic};
 use only1mcp_storage::Key32;
 
 use super::keys::{EncryptError, PersonalKeys};
@@ -30,9 +30,23 @@ pub(super) fn encrypt(
     text: &str,
 ) -> Result<String, KeyError> {
     let slot = seal_slot((id, key), SlotPart::Secrets, &[(&field_name(tenant), text)])?;
+    Ok(as_text(&slot, text.len()))
+}
+
+/// Like [`encrypt`], for a text by which records are grouped.
+pub(super) fn encrypt_deterministic(
+    key: (SubjectKeyId, &Key32),
+    tenant: &TenantId,
+    text: &str,
+) -> Result<String, KeyError> {
+    let slot = seal_slot_deterministic(key, SlotPart::Secrets, &[(&field_name(tenant), text)])?;
+    Ok(as_text(&slot, text.len()))
+}
+
+fn as_text(slot: &EncryptedSlot, plain_bytes: usize) -> String {
     let data =
-        BASE64_URL_SAFE_NO_PAD.encode([id.0.as_slice(), &slot.commitment.0, &slot.ciphertext].concat());
-    Ok(Erasable { plain_bytes: text.len(), data: &data }.to_string())
+        BASE64_URL_SAFE_NO_PAD.encode([slot.key.0.as_slice(), &slot.commitment.0, &slot.ciphertext].concat());
+    Erasable { plain_bytes, data: &data }.to_string()
 }
 
 pub(super) fn encrypt_texts_of(incident: &mut Incident, key: (SubjectKeyId, &Key32)) -> Result<(), KeyError> {

@@ -176,6 +176,7 @@ fn authorize(
         inspected: None,
         purpose: String::new(),
         agent: None,
+        agent_session: String::new(),
     };
     if enforcer.decide(&facts, Action::Administer(&Permission::GlobalRead)).is_allow() {
         Ok(())

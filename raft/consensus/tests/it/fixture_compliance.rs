@@ -344,6 +344,7 @@ pub fn activity(state: &State) -> Vec<Record> {
         personal: None,
         request_id: String::new(),
         agent: None,
+        agent_session: String::new(),
     };
     let admission = Admission {
         call: RUNNING,

@@ -86,7 +86,7 @@ fn price() -> PriceEntry {
     }
 }
 
-fn call(state: &State) -> Vec<Record> {
+pub fn call(state: &State) -> Vec<Record> {
     let (mut admission, mut completion) = (None, None);
     for record in activity(state) {
         match record {

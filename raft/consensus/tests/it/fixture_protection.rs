@@ -305,6 +305,7 @@ fn activity(state: &State) -> Vec<Record> {
         personal: None,
         request_id: String::new(),
         agent: None,
+        agent_session: String::new(),
     };
     let part = |bytes_max| Some(PartPlan { expires_at: now.plus_ms(HOUR_MS), bytes_max });
     let admission = Admission {

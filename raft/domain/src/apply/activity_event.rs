@@ -8,6 +8,7 @@ use crate::activity::{
     SessionEvent, Unauthenticated, trail,
 };
 use crate::agent::AGENT_DETAIL;
+use crate::agent_session::{AGENT_SESSION_DETAIL, STORED_BYTES_MAX};
 use crate::apply::audit::cut;
 use crate::apply::change::Change;
 use crate::apply::describe::seal_mode;
@@ -68,6 +69,7 @@ pub(super) fn admission<'a>(
         call_detail("upstream", admission.upstream.as_str()),
     ]);
     details.extend(agent_detail(change, &admission.caller).map(owned));
+    details.extend(agent_session_detail(change, &admission.caller).map(owned));
     let RulesMet { approvals, observed, provider_tools, .. } = &admission.rules;
     if !provider_tools.is_empty() {
         // Not truncated, so that long names cannot hide a tool.
@@ -343,6 +345,7 @@ pub(super) fn refusal(change: &Change<'_>, node: NodeId, refusal: &Refusal) -> A
     }
     details.extend(findings(&refusal.findings));
     details.extend(agent_detail(change, &refusal.caller));
+    details.extend(agent_session_detail(change, &refusal.caller));
     if refusal.kind == ItemKind::Administration {
         details.push(detail("permission", rpc(&refusal.item).1));
     }
@@ -475,6 +478,17 @@ pub(super) fn detail(name: &str, value: impl Into<String>) -> (String, String) {
 pub(super) fn agent_detail(change: &Change<'_>, caller: &Caller) -> Option<(String, String)> {
     let agent = caller.agent.as_ref().filter(|_| change.state.records_agents())?;
     Some(detail(AGENT_DETAIL, agent.as_str()))
+}
+
+/// Whether events and cost records keep this session. Older members do not read the field.
+pub(super) fn keeps_agent_session(change: &Change<'_>, session: &str) -> bool {
+    (1..=STORED_BYTES_MAX).contains(&session.len())
+        && change.state.feature_level() >= limits::FEATURE_LEVEL_AGENT_SESSIONS
+}
+
+pub(super) fn agent_session_detail(change: &Change<'_>, caller: &Caller) -> Option<(String, String)> {
+    keeps_agent_session(change, &caller.agent_session)
+        .then(|| (AGENT_SESSION_DETAIL.to_owned(), caller.agent_session.clone()))
 }
 
 /// Like [`detail`], for a caller's text that the node may have encrypted.

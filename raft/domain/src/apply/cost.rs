@@ -120,6 +120,11 @@ pub(super) fn record_call(
     {
         cost.item = resource_group(change.state, &completion.tenant, cost);
     }
+    if let Some(cost) = cost.as_mut()
+        && !super::activity_event::keeps_agent_session(change, &cost.agent_session)
+    {
+        cost.agent_session.clear();
+    }
     change.put_cost(CostRecord {
         tenant: completion.tenant.clone(),
         log_time: change.now(),

@@ -1,7 +1,7 @@
 //! Applies the tokens that a client received outside a call.
 
 use crate::apply::activity::check_item;
-use crate::apply::activity_event::{agent_detail, amount, detail, event_by_caller};
+use crate::apply::activity_event::{agent_detail, agent_session_detail, amount, detail, event_by_caller};
 use crate::apply::audit::cut;
 use crate::apply::change::Change;
 use crate::apply::validate::{Check, ensure, list_of};
@@ -35,7 +35,12 @@ pub(super) fn apply(
     let event = AuditEvent {
         action: DELIVERED_ACTION.to_owned(),
         resource: EventResource { kind: "tokens".to_owned(), id: kind.name().to_owned() },
-        details: charged.chain(project).chain(agent_detail(change, caller)).chain(items).collect(),
+        details: charged
+            .chain(project)
+            .chain(agent_detail(change, caller))
+            .chain(agent_session_detail(change, caller))
+            .chain(items)
+            .collect(),
         ..event_by_caller(change, node, (caller, &settlement.tenant), settlement.observed_at)
     };
     let sealed = change.seal(&event);

@@ -2,6 +2,7 @@
 
 use only1mcp_domain::activity::Record;
 use only1mcp_domain::agent::AgentId;
+use only1mcp_domain::agent_session::{self, AGENT_SESSION_DETAIL, STORED_BYTES_MAX};
 use only1mcp_domain::command::Command;
 use only1mcp_domain::decide::{
     Action, CallContext, CompiledPolicy, Context, Decision, Reason, Request, UnspecifiedContext,
@@ -147,4 +148,33 @@ fn agents_and_scopes_need_their_level_and_are_bounded() {
     assert_maximum(&world, LIST_MAX, scopes);
     assert_maximum(&world, LIST_MAX, agents);
     assert!(world.refused(scopes(0)).to_string().contains("without tools"));
+}
+
+#[test]
+fn session_ids_are_short_and_plain() {
+    let longest = "a".repeat(NAME_BYTES_MAX);
+    assert!(agent_session::is_valid(&longest) && agent_session::is_valid("ci:run_1.2-ann@acme"));
+    for id in [&*format!("{longest}a"), "", "-1", "@a", "=1", "a b", "a,b", "a<b", "ann/a", "a[erased]", "ä"]
+    {
+        assert!(!agent_session::is_valid(id), "{id}");
+    }
+    assert!(agent_session::is_uuid("7F3B2C1A-9d4e-4f60-8a11-0c5e6d7b8a90"));
+    assert!(
+        !agent_session::is_uuid("annsmith-9d4e-4f60-8a11-0c5e6d7b8a90") && !agent_session::is_uuid("ada")
+    );
+}
+
+#[test]
+fn events_name_a_bounded_session_from_its_feature_level() {
+    let (level, max) = (FEATURE_LEVEL_AGENT_SESSIONS, STORED_BYTES_MAX);
+    for (level, bytes, expected) in [(level - 1, 1, None), (level, max, Some(max)), (level, max + 1, None)] {
+        let mut world = at_level(level);
+        let incarnation = world.open(1);
+        let mut admitted = admission(only1mcp_domain::ids::Revision(1));
+        admitted.caller.agent_session = "a".repeat(bytes);
+        assert_eq!(admitted.for_ending().caller.agent_session.len(), bytes);
+        let batch = batch(1, incarnation, 1, vec![Record::Admission(Box::new(admitted))]);
+        world.submit(&node(1), Command::Activity(batch)).outcome.unwrap();
+        assert_eq!(world.last_event().detail(AGENT_SESSION_DETAIL).map(str::len), expected);
+    }
 }

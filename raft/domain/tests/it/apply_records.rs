@@ -291,6 +291,7 @@ pub fn caller(tenant: &str, principal: &str) -> Caller {
         personal: None,
         request_id: "7".to_owned(),
         agent: None,
+        agent_session: String::new(),
     }
 }
 

@@ -22,7 +22,13 @@ pub(crate) fn approximate_bytes(record: &Record) -> usize {
     let caller = |caller: &Caller| {
         let sealed = caller.personal.as_ref().map_or(0, |slot| slot.ciphertext.len() + SLOT_BYTES);
         let agent = caller.agent.as_ref().map_or(0, |agent| agent.as_str().len() + 8);
-        caller.user_agent.len() + agent + caller.request_id.len() + sealed + 3 * limits::NAME_BYTES_MAX
+        let session = if caller.agent_session.is_empty() { 0 } else { caller.agent_session.len() + 8 };
+        caller.user_agent.len()
+            + agent
+            + session
+            + caller.request_id.len()
+            + sealed
+            + 3 * limits::NAME_BYTES_MAX
     };
     FIXED
         + match record {

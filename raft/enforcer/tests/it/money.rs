@@ -529,3 +529,24 @@ async fn low_disk_refuses_calls_and_sessions() {
     end(&world.admit().await.unwrap(), CallOutcome::Success, &output(3)).await;
     wait_until_posted(&world, 3, 3, 1).await;
 }
+
+#[tokio::test]
+async fn call_left_open_by_a_crash_keeps_its_session_from_the_feature_level() {
+    let level = limits::FEATURE_LEVEL_AGENT_SESSIONS;
+    for (level, expected) in [(level - 1, ""), (level, "run-1")] {
+        let mut world = world().await;
+        world.cluster.change(|state| state.cluster.as_mut().unwrap().settings.value.feature_level = level);
+        let admitted = world.admit().await.unwrap();
+        admitted.sealed().await.unwrap();
+        world.cut_off();
+        world.crash().await;
+        let session = || {
+            world.cluster.records.lock().unwrap().iter().find_map(|record| match record {
+                Record::Completion(completion) => Some(completion.cost.as_ref()?.agent_session.clone()),
+                _ => None,
+            })
+        };
+        world.wait_until("it is charged", |_| session().is_some()).await;
+        assert_eq!(session().unwrap(), expected);
+    }
+}

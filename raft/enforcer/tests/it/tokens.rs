@@ -6,7 +6,7 @@ use only1mcp_domain::activity::{CallOutcome, ItemKind, Record};
 use only1mcp_domain::cost::CostBasis;
 use only1mcp_domain::decide::Reason;
 use only1mcp_domain::ids::{Digest, PriceId, UpstreamId};
-use only1mcp_domain::limits::FEATURE_LEVEL_COST_BASIS;
+use only1mcp_domain::limits::{FEATURE_LEVEL_AGENT_SESSIONS, FEATURE_LEVEL_COST_BASIS};
 use only1mcp_domain::model::{Constraints, Glob, Measure, Quota};
 use only1mcp_domain::money::Exact;
 use only1mcp_domain::price::{Amounts, Currency, Meter, PriceEntry, PriceLine, PriceSubject};
@@ -190,4 +190,23 @@ async fn call_without_tokens_costs_only_its_price_per_call() {
     used.amounts.set(Meter::Call, 1);
     end(admit(&world, 4).await.unwrap(), 30, &used).await;
     wait_for(&world, "budget/money", USD).await;
+}
+
+#[tokio::test]
+async fn lists_of_a_bounded_number_of_sessions_are_kept_apart() {
+    let world = world(|state| {
+        state.cluster.as_mut().unwrap().settings.value.feature_level = FEATURE_LEVEL_AGENT_SESSIONS
+    })
+    .await;
+    for number in 0..70 {
+        let facts = CallFacts { agent_session: format!("run-{number}"), ..World::facts() };
+        world.enforcer.count_delivered(facts, DeliveredKind::Definitions, [(TOOL, 1)].into_iter());
+    }
+    wait_for(&world, QUOTA, 70).await;
+    let records = world.cluster.records.lock().unwrap();
+    let count = |is_named| {
+        let matches = |record: &&Record| matches!(record, Record::Delivered(list) if list.caller.agent_session.is_empty() != is_named);
+        records.iter().filter(matches).count()
+    };
+    assert_eq!([true, false].map(count), [64, 1]);
 }

@@ -355,6 +355,7 @@ impl World {
             inspected: None,
             purpose: String::new(),
             agent: None,
+            agent_session: "run-1".to_owned(),
         }
     }
 

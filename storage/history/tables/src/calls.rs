@@ -2,6 +2,7 @@
 
 use std::borrow::Cow;
 
+use only1mcp_domain::agent_session::AGENT_SESSION_DETAIL;
 use only1mcp_domain::audit::{AuditEvent, EventOutcome};
 use only1mcp_domain::model::Permission;
 use only1mcp_domain::time::TimestampMs;
@@ -31,6 +32,7 @@ pub struct CallRow {
     upstream: String,
     session: String,
     agent: String,
+    agent_session: Option<String>,
     pub completion: Option<Completion>,
 }
 
@@ -50,6 +52,7 @@ impl CallRow {
             upstream: detail("upstream").to_owned(),
             session: event.session_id.clone(),
             agent: event.field("agent").into_owned(),
+            agent_session: event.detail(AGENT_SESSION_DETAIL).map(str::to_owned),
             completion: None,
         }
     }
@@ -114,6 +117,8 @@ columns! { row: CallRow;
     result_tokens: Bigint, "The same for the result that the client received."
         => row.completion.as_ref().and_then(|end| end.result_tokens);
     agent_id: Text, "The agent that acted for the caller." => row.agent.as_str();
+    agent_session: Text, "The agent session, as USER_ID/ID."
+        => row.agent_session.as_ref().map(|id| format!("{}/{id}", row.user));
 }
 
 /// Source: specification, the report `access_review`.

@@ -60,7 +60,7 @@ impl<S: Source> CostHistory<'_, S> {
     pub async fn breakdown(&self, query: &Breakdown<'_>) -> Result<Report, S::Error> {
         let grouping = match (query.by, query.filter) {
             ([], []) => Grouping::Single(Dimension::None),
-            ([by], []) => Grouping::Single(*by),
+            ([by], []) => Grouping::by(by),
             (by, filter) => Grouping::Joint { by, filter },
         };
         self.add_up_period(query.from, query.to, grouping, query.limit.as_ref()).await

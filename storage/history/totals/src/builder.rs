@@ -122,8 +122,8 @@ impl Builder {
                 corrected_ms: record.corrects.map(|position| round_down(position.at, QUARTER_HOUR_MS).0),
             });
             let sums = Sums::of(posting, amount)?;
-            if self.layer == Layer::Joint {
-                self.bytes += self.joint.add(class, posting, &sums)?;
+            if self.layer != Layer::Single {
+                self.bytes += self.joint.add(self.layer, class, posting, &sums)?;
                 continue;
             }
             self.add_to_row(KIND_TABLE, class, record.kind.text(), &sums)?;

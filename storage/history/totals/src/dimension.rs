@@ -31,6 +31,10 @@ pub enum Dimension<'a> {
 }
 
 impl Dimension<'_> {
+    pub fn is_session(self) -> bool {
+        matches!(self, Self::Attribute(Attribute::Session))
+    }
+
     /// Returns a text that no other dimension has.
     pub(crate) fn describe(self) -> String {
         match self {
@@ -74,9 +78,11 @@ pub enum Attribute {
     RequestType,
     Team,
     Agent,
+    Session,
 }
 
 impl Attribute {
+    /// Those that all totals have. Sessions are unbounded in number, so they have totals of their own.
     pub const ALL: [Self; 10] = [
         Self::Principal,
         Self::Project,
@@ -103,6 +109,7 @@ impl Attribute {
             Self::RequestType => "request_type",
             Self::Team => "team",
             Self::Agent => "agent",
+            Self::Session => "session",
         }
     }
 
@@ -121,6 +128,7 @@ impl Attribute {
             Self::RequestType => request_type(cost.kind).into(),
             Self::Team => cost.team.as_str().into(),
             Self::Agent => cost.agent.as_ref().map_or("", |agent| agent.as_str()).into(),
+            Self::Session => session_key(payer, cost).into(),
         }
     }
 }
@@ -128,6 +136,14 @@ impl Attribute {
 /// Returns the key of a principal of `tenant` in a report for the tenant `payer`.
 pub fn principal_key<'a>(payer: &TenantId, tenant: &TenantId, principal: &'a PrincipalId) -> Cow<'a, str> {
     if tenant == payer { principal.as_str().into() } else { format!("{tenant}/{principal}").into() }
+}
+
+/// Returns `PRINCIPAL/ID`, so that nobody can add to another's session; empty without a session. The id may be encrypted.
+pub fn session_key(payer: &TenantId, cost: &Cost) -> String {
+    match cost.agent_session.as_str() {
+        "" => String::new(),
+        id => format!("{}/{id}", principal_key(payer, &cost.caller_tenant, &cost.principal)),
+    }
 }
 
 /// Source: specification, `CostRecord::request_type`.

@@ -6,13 +6,14 @@ use only1mcp_domain::time::TimestampMs;
 
 use crate::breakdown::{Condition, write_key};
 use crate::dimension::{Attribute, Calendar, Dimension};
-use crate::part::{Class, EXPIRED_BASIS, Part, Row, Selected, Table};
+use crate::part::{Class, EXPIRED_BASIS, Layer, Part, Row, Selected, Table};
 use crate::posting::Posting;
 use crate::sums::{Sums, TotalsError};
 
 const TABLE: &str = "joint";
 
 /// The index of a class, and the codes of the kind, the basis, [`Attribute::ALL`] and the tags that the class names.
+/// In [`Layer::Sessions`], that of the session follows.
 type RowKey = (usize, Vec<u64>);
 
 /// The joint totals of a part that is being computed.
@@ -28,6 +29,7 @@ impl JointRows {
     /// Adds a record to its row. Returns the bytes of memory that this took.
     pub(crate) fn add(
         &mut self,
+        layer: Layer,
         class: usize,
         posting: Posting<'_>,
         sums: &Sums,
@@ -35,6 +37,7 @@ impl JointRows {
         let (record, cost) = (posting.record, posting.call());
         let attributes = Attribute::ALL.map(|attribute| attribute.key(&record.tenant, cost));
         let tags = cost.into_iter().flat_map(|cost| cost.tags.values()).map(String::as_str);
+        let session = (layer == Layer::Sessions).then(|| Attribute::Session.key(&record.tenant, cost));
         let mut bytes = 0;
         self.probe.0 = class;
         self.probe.1.clear();
@@ -42,6 +45,7 @@ impl JointRows {
             .into_iter()
             .chain(attributes.iter().map(|key| &**key))
             .chain(tags)
+            .chain(session.as_deref())
         {
             let code = self.values.get_index_of(value).unwrap_or_else(|| {
                 bytes += size_of::<String>() + 24 + value.len();
@@ -76,6 +80,7 @@ enum Column<'a> {
     /// A position in [`Attribute::ALL`].
     Attribute(usize),
     Tag(&'a str),
+    Session,
 }
 
 impl<'a> Column<'a> {
@@ -88,6 +93,7 @@ impl<'a> Column<'a> {
             Dimension::Period { zones, zone, kind } => {
                 Self::Fixed(Calendar::default().key(zones, zone, kind, at)?)
             }
+            Dimension::Attribute(Attribute::Session) => Self::Session,
             Dimension::Attribute(attribute) => {
                 let position = Attribute::ALL.iter().position(|known| *known == attribute);
                 Self::Attribute(position.ok_or(TotalsError::Malformed)?)
@@ -109,8 +115,11 @@ impl<'a> Column<'a> {
             Self::Kind => 0,
             Self::Basis if !class.has_basis(expired) => return Some(EXPIRED_BASIS.code()),
             Self::Basis => 1,
-            Self::Attribute(_) | Self::Tag(_) if !class.is_attributed(expired) => return Some(""),
+            Self::Attribute(_) | Self::Tag(_) | Self::Session if !class.is_attributed(expired) => {
+                return Some("");
+            }
             Self::Attribute(position) => 2 + position,
+            Self::Session => 2 + Attribute::ALL.len() + class.tags.len(),
             Self::Tag(tag) => match class.tags.iter().position(|key| key == tag) {
                 Some(position) => 2 + Attribute::ALL.len() + position,
                 None => return Some(""),
@@ -139,16 +148,24 @@ impl<'a> Columns<'a> {
         })
     }
 
+    /// Returns the smallest layer whose joint table has all columns.
+    pub(crate) fn layer(&self) -> Layer {
+        let mut all = self.by.iter().chain(self.filter.iter().map(|(column, _)| column));
+        if all.any(|column| matches!(column, Column::Session)) { Layer::Sessions } else { Layer::Joint }
+    }
+
     /// Returns the only condition and the key of the only group, if the span has no other. The table of the condition's
     /// dimension then has the result, and is much smaller than the joint one.
     pub(crate) fn single_group(&self, filter: &[Condition<'a>]) -> Option<(Condition<'a>, String)> {
         let [condition] = filter else { return None };
-        if matches!(condition.dimension, Dimension::None | Dimension::Period { .. }) {
+        if condition.dimension.is_session()
+            || matches!(condition.dimension, Dimension::None | Dimension::Period { .. })
+        {
             return None;
         }
         let values = self.by.iter().map(|column| match column {
             Column::Fixed(value) => Some(value.as_str()),
-            Column::Kind | Column::Basis | Column::Attribute(_) | Column::Tag(_) => None,
+            Column::Kind | Column::Basis | Column::Attribute(_) | Column::Tag(_) | Column::Session => None,
         });
         let mut key = String::new();
         write_key(&mut key, values.collect::<Option<Vec<_>>>()?.into_iter());

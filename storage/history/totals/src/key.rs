@@ -49,6 +49,7 @@ impl<S> CostHistory<'_, S> {
         let prefix = match layer {
             Layer::Single => "",
             Layer::Joint => "joint ",
+            Layer::Sessions => "sessions ",
         };
         self.key(day, slot, &format!("{prefix}{}-{}-{}", from.at.0, from.index.0, from.part))
     }

@@ -31,7 +31,7 @@ pub use accounts::account_key;
 pub use ahead::Lane;
 pub use breakdown::{Breakdown, Condition, key_values};
 pub use cache::ReportCache;
-pub use dimension::{Attribute, Dimension, principal_key, request_type};
+pub use dimension::{Attribute, Dimension, principal_key, request_type, session_key};
 pub use groups::{Groups, Listing};
 pub use history::{Bounds, CostHistory, Scan, Source};
 pub use key::{FileOwners, Lifetime, TotalsKey, is_obsolete};

@@ -21,7 +21,7 @@ use crate::sums::Sums;
 /// Totals of any other version are computed again, so a change of format or meaning only has to raise it.
 const VERSION: u8 = 5;
 
-/// The two sets of totals of a span. They are stored apart, so that a report by one dimension reads only the small one.
+/// The sets of totals of a span. They are stored apart, so that a report by one dimension reads only the small one.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub(crate) enum Layer {
     /// A table for each dimension and tag key.
@@ -29,6 +29,8 @@ pub(crate) enum Layer {
     Single,
     /// One table for all combinations, see `joint.rs`.
     Joint,
+    /// Like `Joint`, with the agent session. Only a report that names sessions builds or reads it.
+    Sessions,
 }
 
 /// The table whose keys are the kinds of records.

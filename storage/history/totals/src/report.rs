@@ -55,7 +55,7 @@ impl<S: Source> CostHistory<'_, S> {
     /// Computes a report. Totals that are missing are computed and saved, so a report that failed continues when it is
     /// repeated.
     pub async fn report(&self, query: &Query<'_>) -> Result<Report, S::Error> {
-        self.add_up_period(query.from, query.to, Grouping::Single(query.by), query.limit.as_ref()).await
+        self.add_up_period(query.from, query.to, Grouping::by(&query.by), query.limit.as_ref()).await
     }
 
     pub(crate) async fn add_up_period(
@@ -165,7 +165,7 @@ impl<S: Source> CostHistory<'_, S> {
             }
             Grouping::Single(_) | Grouping::Accounts => (None, None),
         };
-        let layer = if columns.is_some() && single_group.is_none() { Layer::Joint } else { Layer::Single };
+        let layer = columns.as_ref().filter(|_| single_group.is_none()).map_or(Layer::Single, Columns::layer);
         let select = |part: Part| {
             let rows = match grouping {
                 Grouping::Single(by) => part.select(by, &limit, self.expired_before),
@@ -201,6 +201,13 @@ impl<S: Source> CostHistory<'_, S> {
 }
 
 impl<'a> Grouping<'a> {
+    pub(crate) fn by(dimension: &'a Dimension<'a>) -> Self {
+        match dimension.is_session() {
+            true => Self::Joint { by: std::slice::from_ref(dimension), filter: &[] },
+            false => Self::Single(*dimension),
+        }
+    }
+
     /// Returns its dimensions and conditions.
     fn parts(&self) -> (&[Dimension<'a>], &[Condition<'a>]) {
         match self {

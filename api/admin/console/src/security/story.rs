@@ -6,6 +6,7 @@ use std::time::Duration;
 use maud::{Markup, html};
 use only1mcp_client::audit::{AuditError, Event, Story};
 use only1mcp_design::{Card, Empty, Stat, Tone, callout, format, icons, stats};
+use only1mcp_domain::agent_session::AGENT_SESSION_DETAIL;
 use only1mcp_domain::audit::{EventKind, EventOutcome};
 use only1mcp_domain::ids::{CallId, PrincipalId};
 use tokio::time::error::Elapsed;
@@ -103,7 +104,13 @@ fn caption(part: &str) -> String {
 /// One step of a timeline. `result` is the event that ended its call.
 fn step(visit: &Visit, narrator: &Narrator, part: &str, event: &Event, result: Option<&Event>) -> Markup {
     let decisive = result.filter(|result| result.content.outcome != EventOutcome::Success).unwrap_or(event);
-    let notes = [caption(part), rows::note(event), result.map(rows::note).unwrap_or_default()];
+    let session = event.content.detail(AGENT_SESSION_DETAIL).map(|id| format!("Session {id}"));
+    let notes = [
+        caption(part),
+        session.unwrap_or_default(),
+        rows::note(event),
+        result.map(rows::note).unwrap_or_default(),
+    ];
     let notes: Vec<_> = notes.into_iter().filter(|note| !note.is_empty()).collect();
     html! {
         li class=(rows::verdict(decisive).0.class()) aria-current=[is_focus(part).then_some("step")] {

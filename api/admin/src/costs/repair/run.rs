@@ -34,7 +34,7 @@ pub(crate) async fn repair(
     call: AdminCall,
     message: pb::RepairCostsRequest,
 ) -> Result<ResponseStream<pb::RepairCostsResponse>, AdminError> {
-    let scope = Scope::new(&call, &message.tenant, false, &message.filter)?;
+    let scope = Scope::new(&core, &call, &message.tenant, false, &message.filter)?;
     let view = core.ports.cluster.consistent(Consistency::Linearizable, call.deadline).await?;
     core.authorize(&call, &view, &scope.tenant)?;
     // A preview shows as much as a report.

@@ -43,6 +43,7 @@ fn caller(person: &str, ip: &str) -> Caller {
         personal: None,
         request_id: String::new(),
         agent: None,
+        agent_session: String::new(),
     }
 }
 

@@ -81,3 +81,14 @@ fn delivered_content_has_a_cost_and_is_not_a_call() {
     assert_eq!(shares(&statement), [("estimated", 1, "4")]);
     assert_eq!(statement.lines.iter().map(|line| line.usage.calls).sum::<u64>(), 1);
 }
+
+#[test]
+fn estimated_calls_include_estimates_only_under_the_new_terms() {
+    for (counts_estimates, expected) in [(false, 1), (true, 2)] {
+        let mut world = one_call_of_each_basis();
+        world.counts_estimates = counts_estimates;
+        let definitions = world.call(NOVEMBER, "a", "", usd("2"));
+        (definitions.estimated, definitions.delivered) = (true, true);
+        assert_eq!(world.close("2026-11").1[0].lines[0].usage.estimated_calls, expected);
+    }
+}

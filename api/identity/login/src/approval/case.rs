@@ -82,6 +82,7 @@ impl<'c> ApprovalCase<'c> {
                 personal: None,
                 request_id: String::new(),
                 agent: None,
+                agent_session: String::new(),
             },
             tenant: self.approval.tenant.clone(),
             kind: ItemKind::Administration,

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use http::StatusCode;
 use http::header::{HeaderName, ORIGIN, USER_AGENT};
+use only1mcp_domain::agent_session::ID_FORM;
 use only1mcp_domain::decide::Reason;
 use only1mcp_domain::ids::{McpSessionId, ProjectId, TenantId};
 use only1mcp_domain::limits;
@@ -12,7 +13,8 @@ use only1mcp_domain::limits;
 use crate::http::Frontend;
 use crate::http::answer::{Answer, error, unauthenticated};
 use crate::http::headers::{
-    PROJECT, PURPOSE, SESSION, VERSION, audit_text, authority, credentials, presented_key, single,
+    PROJECT, PURPOSE, SESSION, VERSION, agent_session_id, audit_text, authority, credentials, presented_key,
+    single,
 };
 use crate::http::incoming::Incoming;
 use crate::http::origin::{Allowed, host_of, is_loopback};
@@ -190,6 +192,9 @@ unauthenticated(&RpcError { message, ..RpcError::reason(Reason::KeyUnknown) })
             Some(named) => Some(ProjectId::new(named).map_err(|_| bad_project())?),
             None => None,
         };
+        let agent_session = agent_session_id(headers).ok_or_else(|| {
+            bad_request(&format!("X-Only1MCP-Session must be one id of {ID_FORM}, and not a key"))
+        })?;
         let find = |name: &String| {
             let unknown =
                 || RpcError::unknown("server_unknown", "there is no such virtual server: check the address");
@@ -211,6 +216,7 @@ unauthenticated(&RpcError { message, ..RpcError::reason(Reason::KeyUnknown) })
             user_agent: audit_text(headers, &USER_AGENT),
             request_id: request_id(&audit_text(headers, &REQUEST_ID)),
             headers: crate::pool::forwardable(headers, &credentials(headers)),
+            agent_session: agent_session.to_owned(),
         })
     }
 

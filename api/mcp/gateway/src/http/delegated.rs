@@ -100,6 +100,7 @@ impl DelegatedRequest {
             user_agent: self.user_agent.clone(),
             request_id: request_id(&self.request_id),
             headers: Vec::new(),
+            agent_session: String::new(),
         })
     }
 }

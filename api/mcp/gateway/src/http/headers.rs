@@ -2,13 +2,16 @@
 
 use http::header::{ACCEPT, AUTHORIZATION, CONTENT_TYPE, HOST, HeaderName};
 use http::{HeaderMap, Uri};
-use only1mcp_domain::{limits, secret};
+use only1mcp_domain::{agent_session, limits, secret};
 
 pub(crate) const SESSION: HeaderName = HeaderName::from_static("mcp-session-id");
 pub(crate) const VERSION: HeaderName = HeaderName::from_static("mcp-protocol-version");
 pub(crate) const LAST_EVENT_ID: HeaderName = HeaderName::from_static("last-event-id");
 pub(crate) const PROJECT: HeaderName = HeaderName::from_static("x-only1mcp-project");
 pub(crate) const PURPOSE: HeaderName = HeaderName::from_static("x-only1mcp-purpose");
+const AGENT_SESSION: HeaderName = HeaderName::from_static("x-only1mcp-session");
+/// Those in which Claude Code and Codex send their own session id.
+const CLIENT_SESSIONS: [&str; 3] = ["x-claude-code-session-id", "session_id", "session-id"];
 const API_KEY: HeaderName = HeaderName::from_static("x-api-key");
 
 /// The header is present more than once, or is not text.
@@ -23,6 +26,18 @@ pub(crate) fn single<'h>(headers: &'h HeaderMap, name: &HeaderName) -> Result<Op
         (Some(value), None) => value.to_str().map(Some).map_err(|_| Ambiguous),
         (Some(_), Some(_)) => Err(Ambiguous),
     }
+}
+
+/// Returns the id of the agent session, which is empty without one. `None` if `X-Only1MCP-Session` is invalid. An
+/// invalid value in a client's own header is ignored, because its user cannot change it.
+pub(crate) fn agent_session_id(headers: &HeaderMap) -> Option<&str> {
+    let is_usable =
+        |id: &&str| agent_session::is_valid(id) && !credentials(headers).iter().any(|key| id.contains(key));
+    if let Some(id) = single(headers, &AGENT_SESSION).ok()?.filter(|id| !id.is_empty()) {
+        return Some(id).filter(is_usable);
+    }
+    let mut ids = CLIENT_SESSIONS.into_iter().filter_map(|name| headers.get(name)?.to_str().ok());
+    Some(ids.find(is_usable).unwrap_or_default())
 }
 
 /// Returns the API key from `Authorization: Bearer …` or `X-API-Key`.

@@ -78,6 +78,10 @@ async fn origins_and_media_types_are_checked() {
     assert_eq!(with("accept", "application/json").get().await.status, 406);
     assert_eq!(with("accept", "*/*").post(&ping).await.status, 200);
     assert_eq!(with("x-only1mcp-project", "no spaces").post(&ping).await.status, 400);
+    for (id, status) in [("run-1", 200), ("", 200), ("no spaces", 400)] {
+        assert_eq!(with("x-only1mcp-session", id).post(&ping).await.status, status, "{id}");
+        assert_eq!(with("session_id", id).post(&ping).await.status, 200, "{id}");
+    }
     let put = client.send(Method::PUT, "").await;
     assert_eq!((put.status, put.headers["allow"].to_str().unwrap()), (405, "POST, GET, DELETE"));
 }

@@ -19,7 +19,7 @@ await apply({
 await ctl('price set finance-echo --tenant globex --tools demo__echo --line call=0.25 --wait');
 await ctl('price metering set finance-big --tenant globex --tools demo__big --model demo/big --usage call --wait');
 const { key } = await ctl('key create --tenant globex --principal finance-fay --wait');
-const call = (name, args) => ask(at(1, '/mcp'), 'tools/call', { name, arguments: args }, { key });
+const call = (name, args) => ask(at(1, '/mcp'), 'tools/call', { name, arguments: args }, { key, headers: { 'x-only1mcp-session': 'run-1' } });
 await Promise.all(Array.from({ length: CALLS }, () => call('demo__echo', { text: 'hello' })));
 await call('demo__big', { bytes: 1 });
 await until(async () => (await ctl('cost report --tenant globex --where principal=finance-fay')).total.records === CALLS + 1);
@@ -49,10 +49,16 @@ await follow('Next');
 await main.getByText('3 records on this page, for $0.75').waitFor();
 amounts.push(...await main.locator('td data').allInnerTexts());
 assert.deepEqual(amounts, Array(CALLS).fill('$0.25'));
-assert.equal((await download(main.getByRole('link', { name: 'Download CSV' }))).match(/,0\.25,no,.*,no,reported,\n/g).length, CALLS);
+assert.equal((await download(main.getByRole('link', { name: 'Download CSV' }))).match(/,0\.25,no,.*,no,reported,,finance-fay\/run-1,,,,\n/g).length, CALLS);
 await main.locator('td a').first().click();
 await page.getByRole('dialog', { name: 'Details' }).getByText('demo__echo').first().waitFor();
 await page.keyboard.press('Escape');
+
+await page.goto(page.url().replace(/\/costs.*/, '/costs?by=session'));
+await follow('=Fay · run-1');
+assert.match(await row('demo__echo').innerText(), /\$13\.25$/);
+await page.goto(page.url().replace(/\/costs.*/, '/audit/people/finance-fay'));
+await main.getByText('Session run-1').first().waitFor();
 
 await openMenu(page, 'Budgets');
 assert.match(await row('finance-fay').innerText(), /\$20\.00.*\$13\.25\s+66%/s);

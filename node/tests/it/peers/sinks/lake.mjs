@@ -32,7 +32,7 @@ await assert.rejects(acme('schedule create other --report tables --frequency dai
 // An amount with all twelve digits, and a refund.
 await acme('price set echo --tools demo__echo --line call=12.345678901234 --wait');
 await apply({ principals: [{ id: 'sample-person', email: 'sample@example.com' }] });
-for (let count = 0; count < 3; count += 1) await call();
+for (let count = 0; count < 3; count += 1) await call('demo__echo', { headers: { 'x-only1mcp-session': 'of-ann' } });
 const ids = await eventually(async () => {
   const found = await ours('SELECT id FROM cost_records');
   assert.equal(found.length, 3);
@@ -67,4 +67,7 @@ for (const [position, [table, query]] of Object.entries(checks).entries()) {
   assert(results[position].length > 0, table);
   assert.deepEqual(results[position], await ours(query.replace('TABLE', table)), table);
 }
+// An erasure could not reach a session's name here.
+const count = (/** @type {string} */ text) => ['cost_records', 'calls', 'audit_log'].map((table) => `SELECT count(*) FROM ${files(table)} t WHERE t::text LIKE '%${text}%'`);
+assert.deepEqual(theirs('duckdb', [...count('of-ann'), ...count('[encrypted:6:')]).flat(2), ['0', '0', '0', '4', '3', '3']);
 process.exit();

@@ -6,7 +6,7 @@ use only1mcp_domain::model::Permission;
 use only1mcp_domain::money::{Overflow, PicoUsd};
 use only1mcp_domain::price::{CostClass, Meter};
 use only1mcp_domain::time::TimestampMs;
-use only1mcp_totals::{DAY_MS, Posting, request_type};
+use only1mcp_totals::{DAY_MS, Posting, request_type, session_key};
 
 use crate::calls::user_id;
 use crate::schema::{Row as _, Table, columns};
@@ -123,4 +123,10 @@ columns! { row: CostRow;
         => Value::Number(row.net_calls);
     agent_id: Text, "The agent that acted for the caller."
         => row.call().and_then(|cost| cost.agent.as_ref()).map(|agent| agent.as_str());
+    agent_session: Text, "The agent session, as USER_ID/ID."
+        => row.call().map(|cost| session_key(&row.record.tenant, cost));
+    service_tier: Text, "The tier in which a model provider served the call."
+        => row.call().map(|cost| cost.service.tier.as_str());
+    speed: Text, "The speed at which it served the call." => row.call().map(|cost| cost.service.speed.as_str());
+    geography: Text, "Where it served the call." => row.call().map(|cost| cost.service.geography.as_str());
 }

@@ -59,6 +59,7 @@ fn dimensions(zone: &str) -> Vec<Dimension<'_>> {
     }));
     all.extend(["team", "ticket", "unused"].map(Dimension::Tag));
     all.extend(Attribute::ALL.map(Dimension::Attribute));
+    all.push(Dimension::Attribute(Attribute::Session));
     all
 }
 
@@ -120,6 +121,12 @@ fn naive_key(kept: &[&CostRecord], record: &CostRecord, by: Dimension<'_>) -> St
             Attribute::Provider => cost.provider.clone(),
             Attribute::CostCenter => cost.cost_center.clone(),
             Attribute::Team => cost.team.clone(),
+            Attribute::Session if cost.agent_session.is_empty() => String::new(),
+            Attribute::Session => format!(
+                "{}/{}",
+                naive_key(kept, record, Dimension::Attribute(Attribute::Principal)),
+                cost.agent_session
+            ),
             Attribute::Agent => cost.agent.as_ref().map(ToString::to_string).unwrap_or_default(),
             Attribute::RequestType => if cost.kind == ItemKind::Tool { "tool" } else { "prompt" }.to_owned(),
         },

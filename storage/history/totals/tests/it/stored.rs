@@ -224,3 +224,21 @@ fn correction_loses_its_group_when_the_corrected_record_expires() {
     world.state.retention.costs_expired_before = TimestampMs(APRIL + DAY_MS);
     assert_eq!(world.report(&query).unwrap().0.groups[0].0, "", "as on a node that builds the totals now");
 }
+
+#[test]
+fn only_a_report_by_session_stores_totals_of_sessions() {
+    let [same, mut world] = [(); 2].map(|()| busy(APRIL, APRIL + DAY_MS, HOUR_MS));
+    for (number, record) in world.records.iter_mut().enumerate() {
+        record.cost.as_mut().unwrap().agent_session = format!("run-{number}");
+    }
+    for world in [&same, &world] {
+        world.build_ahead(Lane::Recent).unwrap();
+        world.take_reads();
+    }
+    assert!(*same.stored.lock().unwrap() == *world.stored.lock().unwrap());
+    let query = Query { by: Dimension::Attribute(Attribute::Session), ..by_principal(APRIL, APRIL + DAY_MS) };
+    for reads in [24, 0] {
+        let (listing, _) = world.report(&query).unwrap();
+        assert_eq!((listing.groups.len() as u64 + listing.rest_groups, world.take_reads()), (24, reads));
+    }
+}

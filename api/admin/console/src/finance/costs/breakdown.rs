@@ -37,8 +37,8 @@ pub(super) fn change_text(group: &pb::CostGroup) -> Option<String> {
 }
 
 pub(super) async fn names(visit: &Visit, by: &Dimension, report: &pb::ReportCostsResponse) -> Names {
-    let people = report.groups.iter().filter(|group| by.by == By::Principal && !group.key.is_empty());
-    Names::load(visit, people.map(|group| group.key.clone()).collect()).await
+    let people = report.groups.iter().filter_map(|group| by.person(&group.key));
+    Names::load(visit, people.map(str::to_owned).collect()).await
 }
 
 /// Returns the scope of one group, and the URL of its breakdown. After the last dimension come the records.
@@ -89,6 +89,11 @@ pub(super) async fn card(
     };
     // A comparison also returns the groups that only the previous period has.
     for group in report.groups.iter().filter(|group| group.records > 0) {
+        // No filter selects an id such as `[erased]`.
+        if by.by == By::Session && group.key.ends_with(']') {
+            push(html! { bdi { (by.value_text(visit, &group.key, &names)) } }, group, None);
+            continue;
+        }
         let (part, url) = open(visit, scope, by, &group.key);
         let id = (by.by == By::Principal).then_some(&group.key);
         push(

@@ -3,7 +3,6 @@
 use http::StatusCode;
 use maud::{Markup, html};
 use only1mcp_design::{Field, format, icon, icons, tabs};
-use only1mcp_proto::admin::CostDimension as By;
 
 use super::period::{CUSTOM, PRESETS, Period, THIS_MONTH, month_of};
 use super::scope::Scope;
@@ -42,9 +41,8 @@ pub(super) fn invalid_period(visit: &Visit, error: &str) -> Outcome {
 
 /// The form with the period and `more` fields, and below it the filters.
 pub(super) async fn controls(visit: &Visit, scope: &Scope, more: Markup) -> Markup {
-    let people =
-        scope.filter.iter().filter(|(dimension, id)| dimension.by == By::Principal && !id.is_empty());
-    let names = Names::load(visit, people.map(|(_, id)| id.clone()).collect()).await;
+    let people = scope.filter.iter().filter_map(|(dimension, key)| dimension.person(key));
+    let names = Names::load(visit, people.map(str::to_owned).collect()).await;
     let chip = |text: String, rest: Scope| {
         let kept = ["by", "tag", "unpriced", "repair"].map(|name| (name, visit.query.get(name)));
         html! {

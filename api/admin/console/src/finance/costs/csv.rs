@@ -23,6 +23,8 @@ use crate::reply::{Outcome, Reply};
 use crate::visit::Visit;
 
 const CHUNK_BYTES: usize = 64 << 10;
+/// The number of columns before `unpriced`. Released columns keep their positions.
+const UNPRICED_POSITION: usize = 24;
 
 fn file_name(visit: &Visit, scope: &Scope, content: &str) -> String {
     format!("{}-{content}-{}.csv", visit.tenant, visit.calendar.days(scope.period.range).join("_"))
@@ -103,16 +105,17 @@ impl Export {
     async fn next_chunk(&mut self) -> Result<Vec<u8>, Status> {
         let mut chunk = Vec::new();
         while chunk.len() < CHUNK_BYTES && !self.has_ended {
+            let start = chunk.len();
             match self.parts.message().await?.and_then(|part| part.part) {
                 Some(Part::Header(_)) => {
                     self.writer.header(&mut chunk)?;
-                    insert_field(&mut chunk, "unpriced", &["basis", "agent"]);
+                    insert_field(&mut chunk, start, "unpriced");
                 }
                 Some(Part::Record(record)) => {
                     let Some(record) = self.select(record) else { continue };
                     self.writer.record(&mut chunk, &record)?;
                     let unpriced = if record.unpriced { "yes" } else { "no" };
-                    insert_field(&mut chunk, unpriced, &[&record.basis, &record.agent]);
+                    insert_field(&mut chunk, start, unpriced);
                 }
                 Some(Part::Footer(_)) => self.has_ended = true,
                 None => return Err(Status::data_loss("the export ended early")),
@@ -133,11 +136,17 @@ impl Export {
     }
 }
 
-/// Adds a field to the last row, before the fields with which that ends.
-fn insert_field(rows: &mut Vec<u8>, value: &str, before: &[&str]) {
-    let fields_bytes: usize = before.iter().map(|field| ",".len() + csv_field(field).len()).sum();
-    let tail = rows.split_off(rows.len().saturating_sub(fields_bytes + "\n".len()));
-    rows.extend(format!(",{value}").bytes().chain(tail));
+/// Inserts a field at [`UNPRICED_POSITION`] of the row that begins at `start`.
+fn insert_field(rows: &mut Vec<u8>, start: usize, value: &str) {
+    let mut is_quoted = false;
+    let mut separators = rows.iter().enumerate().skip(start).filter(|(_, byte)| {
+        is_quoted ^= **byte == b'"';
+        **byte == b',' && !is_quoted
+    });
+    if let Some((at, _)) = separators.nth(UNPRICED_POSITION - 1) {
+        let tail = rows.split_off(at);
+        rows.extend(format!(",{value}").bytes().chain(tail));
+    }
 }
 
 #[cfg(test)]
@@ -146,8 +155,9 @@ mod tests {
 
     #[test]
     fn field_is_not_inserted_into_a_quoted_one() {
-        let mut rows = b"team,hold,\"a,b\"\n".to_vec();
-        insert_field(&mut rows, "no", &["hold", "a,b"]);
-        assert_eq!(rows, b"team,no,hold,\"a,b\"\n");
+        let before = format!("a,b\n{}\"a,\"\"b,\"", ",".repeat(UNPRICED_POSITION - 1));
+        let mut rows = format!("{before},hold,\"c,d\"\n").into_bytes();
+        insert_field(&mut rows, 4, "no");
+        assert_eq!(String::from_utf8(rows).unwrap(), format!("{before},no,hold,\"c,d\"\n"));
     }
 }

@@ -10,11 +10,12 @@ use crate::names::Names;
 use crate::visit::Visit;
 
 /// All but tags, with the name and the label of each.
-pub(super) const NAMED: [(By, &str, &str); 14] = [
+pub(super) const NAMED: [(By, &str, &str); 15] = [
     (By::Upstream, "upstream", "Upstream"),
     (By::Tool, "tool", "Tool"),
     (By::Principal, "principal", "Person"),
     (By::Agent, "agent", "Agent"),
+    (By::Session, "session", "Agent session"),
     (By::Team, "team", "Team"),
     (By::CostCenter, "cost_center", "Cost center"),
     (By::Project, "project", "Project"),
@@ -79,8 +80,18 @@ impl Dimension {
         match self.by {
             By::CostCenter => &[By::Team, By::Principal, By::Tool],
             By::Team | By::Project => &[By::Principal, By::Tool],
+            By::Session => &[By::Tool],
             By::Provider => &[By::Model, By::Tool, By::Principal],
             _ => &[By::Tool, By::Principal],
+        }
+    }
+
+    /// Returns the principal that the key of a group names.
+    pub(super) fn person<'k>(&self, key: &'k str) -> Option<&'k str> {
+        match self.by {
+            By::Principal if !key.is_empty() => Some(key),
+            By::Session => key.rsplit_once('/').map(|(person, _)| person),
+            _ => None,
         }
     }
 
@@ -91,6 +102,10 @@ impl Dimension {
             By::Day => visit.calendar.format(key.parse().unwrap_or_default(), "%a, %b %-d, %Y"),
             By::Month => visit.calendar.format(key.parse().unwrap_or_default(), "%B %Y"),
             By::Principal => visible(names.text(key)),
+            By::Session => {
+                let (person, id) = key.rsplit_once('/').unwrap_or(("", key));
+                visible(&format!("{} · {id}", names.text(person)))
+            }
             By::Kind | By::Basis | By::RequestType => heading(key),
             _ => visible(key),
         }

@@ -104,7 +104,7 @@ async fn table(visit: &Visit, records: &[pb::CostRecord]) -> Table {
     let mut table = Table::new("Cost records")
         .column("Posted (UTC)")
         .column("Person")
-        .column("Tool")
+        .column("Tool or model")
         .column("Project")
         .column("Cost center")
         .number("Tokens")
@@ -124,8 +124,12 @@ async fn table(visit: &Visit, records: &[pb::CostRecord]) -> Table {
         };
         table.push([
             html! { @if let Some(url) = story { a href=(url) data-panel { (time) } } @else { (time) } },
-            html! { (person) @if !call.agent.is_empty() { span.subtext { "Through " bdi { (visible(&call.agent)) } } } },
-            html! { (visible(&call.tool)) " " (remark(record)) span.subtext { (call.model) } },
+            html! {
+                (person)
+                @if !call.agent.is_empty() { span.subtext { "Through " bdi { (visible(&call.agent)) } } }
+                @if let Some((_, id)) = call.agent_session.rsplit_once('/') { span.subtext { "Session " (id) } }
+            },
+            html! { (visible(&call.tool)) " " (remark(record)) span.subtext { (model_text(call)) } },
             html! { (call.project) },
             html! { (visible(&call.cost_center)) },
             html! { @if tokens > 0 { (format::count(tokens)) } },
@@ -133,6 +137,13 @@ async fn table(visit: &Visit, records: &[pb::CostRecord]) -> Table {
         ]);
     }
     table
+}
+
+/// Returns the model that answered, and how it was served.
+fn model_text(call: &pb::CostRecord) -> String {
+    let answered = if call.model_answered == call.model { "" } else { call.model_answered.as_str() };
+    let parts: [&str; 5] = [&call.model, answered, &call.service_tier, &call.speed, &call.geography];
+    visible(&parts.into_iter().filter(|part| !part.is_empty()).collect::<Vec<_>>().join(" · "))
 }
 
 /// Marks a record whose cost is not simply the price of a call.

@@ -174,7 +174,13 @@ fn table(visit: &Visit, month: Month, scope: &Scope, statements: &[Statement], i
         let cost = amount(cost_usd, unpriced, &money_text(cost_usd));
         let documents = DOCUMENTS.iter().filter(|(format, ..)| is_closed || *format != "proof");
         table.push([
-            html! { a href=(part.report_url(visit, None)) { bdi { (name) } } },
+            html! {
+                a href=(part.report_url(visit, None)) { bdi { (name) } }
+                span.subtext {
+                    a href=(part.report_url(visit, Some(By::Principal.into()))) { "By person" } " · "
+                    a href=(part.report_url(visit, Some(By::Session.into()))) { "By session" }
+                }
+            },
             html! { @if is_closed { span.nowrap { (statement.number) } } @else { span.muted { "Draft" } } },
             html! { @if unpriced > 0 { a.figure href=(part.unpriced_url(visit)) { (format::count(unpriced)) } } },
             above_caveat(&html! { a.figure href=(part.records_url(visit)) { (cost) } }, &to_wire(&statement.shares)),
