@@ -1,6 +1,8 @@
 //! Relays a provider's event stream to the client, and reads its usage.
 
 use std::convert::Infallible;
+use std::mem::take;
+use std::pin::{Pin, pin};
 
 use axum::body::Body;
 use bytes::Bytes;
@@ -22,13 +24,18 @@ use crate::content::EventFormat;
 use crate::exchange::Pending;
 use crate::headers::{self, EVENT_STREAM};
 use crate::metering::reported;
+use crate::polling::{ready_after_yield, with_own_waker};
 use crate::response_ids::ResponseIds;
 use crate::watch::Interruption;
 
 /// The chunks that wait for a slow client. Beyond them the provider is not read.
 const QUEUED_CHUNKS_MAX: usize = 4;
+/// A batch of this size is sent even if more chunks are ready.
+const BATCH_BYTES: usize = 16 << 10;
 /// A client that reads nothing for this time counts as gone.
 const STALL_TIMEOUT: Duration = Duration::from_secs(120);
+/// How long a stream that the gateway ends is still read.
+const BACKLOG_TIMEOUT: Duration = Duration::from_millis(250);
 /// How long usage may follow an error event.
 const AFTER_ERROR: Duration = Duration::from_secs(1);
 
@@ -52,8 +59,13 @@ impl Attempt<'_> {
         pending: &mut Pending,
     ) -> Ended {
         let exchange = self.exchange;
-        let estimate = reported(&reader.usage());
-        let mut stream = match admitted.open_stream(EventFormat::default(), estimate).await {
+        let (framer, ids) = (SseFramer::new(UPSTREAM_MESSAGE_BYTES_MAX), exchange.response_ids(self.target));
+        let mut relay = Relay { attempt: self, body, framer, reader, ids, is_over: false };
+        let if_withheld = Box::pin(async {
+            relay.meter_backlog().await;
+            reported(&relay.reader.usage())
+        });
+        let mut stream = match admitted.open_stream(EventFormat::default(), if_withheld).await {
             Ok(stream) => stream,
             Err(refused) => return exchange.refused(Ok(CallOutcome::Withheld), &refused.into()),
         };
@@ -69,13 +81,15 @@ impl Attempt<'_> {
         headers::set(&mut headers, "x-accel-buffering", "no");
         pending.respond(self.response(headers, stream.receipt(), Body::from_stream(chunks)));
 
-        let (framer, ids) = (SseFramer::new(UPSTREAM_MESSAGE_BYTES_MAX), exchange.response_ids(self.target));
-        let mut relay = Relay { attempt: self, body, framer, reader, ids, is_over: false };
         let copied = tokio::select! {
             biased;
-            why = interrupted => Err(why),
+            why = with_own_waker(interrupted) => Err(why),
             copied = relay.copy(&mut stream, client) => copied,
         };
+        if matches!(copied, Err(Interruption { outcome: CallOutcome::Withheld | CallOutcome::TimedOut, .. }))
+        {
+            Box::pin(relay.meter_backlog()).await;
+        }
         let usage = relay.reader.usage();
         let (mut outcome, mut last, mut refusal) = match copied {
             Err(why) => (why.outcome, Vec::new(), Some(why.refusal)),
@@ -102,7 +116,7 @@ impl Attempt<'_> {
             (last, refusal) = (Vec::new(), Some(why.refusal));
         }
         if let Some(refusal) = refusal {
-            last.extend_from_slice(&refusal.event(exchange.endpoint));
+            last.extend_from_slice(&refusal.event(exchange.endpoint, exchange.is_codex));
         }
         if let Some(permit) = last_chunk {
             permit.send(last.into());
@@ -121,28 +135,38 @@ impl Relay<'_> {
         stream: &mut OpenStream<EventFormat>,
         client: mpsc::Sender<Bytes>,
     ) -> Result<Bytes, Interruption> {
-        let client_gone = &self.attempt.exchange.client_gone;
-        while !self.is_over {
-            let events = self.next_events().await?;
-            if events.is_empty() || client_gone.is_cancelled() {
-                continue;
+        let mut batch =
+            Batch { attempt: self.attempt, client: &client, room: None, bytes: Joined::default() };
+        loop {
+            let passed = batch.send_unless_ready(pin!(self.next_passed(stream))).await?;
+            if self.is_over || passed.is_err() {
+                batch.send().await?;
+                return passed;
             }
-            let passed = stream.pass(Held::new(events)).await?;
-            if self.is_over {
-                self.attempt.pause_while_stale().await?;
-                return Ok(passed);
-            }
-            if passed.is_empty() {
-                continue;
-            }
-            if let Ok(Ok(room)) = timeout(STALL_TIMEOUT, client.reserve()).await {
-                self.attempt.pause_while_stale().await?;
-                room.send(passed);
-            } else {
-                client_gone.cancel();
-            }
+            batch.add(passed?).await?;
         }
-        Ok(Bytes::new())
+    }
+
+    /// Reads and checks a chunk, and returns what may leave.
+    async fn next_passed(&mut self, stream: &mut OpenStream<EventFormat>) -> Result<Bytes, Interruption> {
+        let events = self.next_events().await?;
+        if events.is_empty() || self.attempt.exchange.client_gone.is_cancelled() {
+            return Ok(Bytes::new());
+        }
+        let passed = stream.pass(Held::new(events)).await?;
+        if self.is_over {
+            self.attempt.pause_while_stale().await?;
+        }
+        Ok(passed)
+    }
+
+    /// Meters and discards what the provider generated while the stream waited for its seal, a stale node or a slow
+    /// client. The provider bills it. INVARIANT: P1
+    async fn meter_backlog(&mut self) {
+        let read = async { while !self.is_over && self.next_events().await.is_ok() {} };
+        let _ = timeout(BACKLOG_TIMEOUT, read).await;
+        // Stops the provider before the settlement, which can take seconds.
+        self.body = Body::empty();
     }
 
     /// Reads a chunk, and returns the events that it completes.
@@ -161,32 +185,107 @@ impl Relay<'_> {
         };
         self.framer
             .push(frame.map_err(|_| attempt.failed("its stream broke off"))?.into_data().unwrap_or_default());
-        let mut events = Vec::new();
+        let mut events = Joined::default();
         while !self.is_over
             && let Some(event) =
                 self.framer.next_event().map_err(|_| attempt.failed("it sent an event that is too large"))?
         {
-            events.extend(self.read(event));
+            events.push(self.read(event).unwrap_or_default());
         }
-        Ok(if events.len() > 1 { events.concat().into() } else { events.pop().unwrap_or_default() })
+        Ok(events.into_bytes())
     }
 
     /// Meters an event, and returns what the client gets of it.
     fn read(&mut self, mut event: SseEvent) -> Option<Bytes> {
         let kind = self.reader.event(&event);
+        self.attempt.observer.event(&event, &self.reader);
         self.is_over |= kind == EventKind::Last;
         if let Some(ids) = &self.ids {
             event = replace_ids_in_event(event, &mut |id| ids.replace(id, &self.attempt.conversation, None));
         }
         match kind {
             EventKind::Withhold => None,
-            EventKind::Forward | EventKind::Last if event.data().starts_with(b"{") => {
-                Some(event.into_bytes())
-            }
+            EventKind::Forward | EventKind::Last if event.has_object() => Some(event.into_bytes()),
             // Text that is not JSON may be an error too.
             EventKind::Forward | EventKind::Last | EventKind::Error => {
                 Some(SentKey::of_failure(&self.attempt.provider).redact_body(event.into_bytes()))
             }
         }
+    }
+}
+
+/// Checked chunks that leave in one write. hyper yields each HTTP chunk separately, even if one read brought hundreds.
+struct Batch<'a> {
+    attempt: &'a Attempt<'a>,
+    client: &'a mpsc::Sender<Bytes>,
+    /// Reserved with the first chunk, so that a slow client never suspends the check of the next one.
+    room: Option<mpsc::Permit<'a, Bytes>>,
+    bytes: Joined,
+}
+
+impl Batch<'_> {
+    async fn add(&mut self, chunk: Bytes) -> Result<(), Interruption> {
+        // Otherwise a long run of held-back chunks would delay the batch.
+        if chunk.is_empty() {
+            return self.send().await;
+        }
+        if self.room.is_none() {
+            let Ok(Ok(room)) = timeout(STALL_TIMEOUT, self.client.reserve()).await else {
+                self.attempt.exchange.client_gone.cancel();
+                return Ok(());
+            };
+            self.room = Some(room);
+        }
+        self.bytes.push(chunk);
+        if self.bytes.len() >= BATCH_BYTES { self.send().await } else { Ok(()) }
+    }
+
+    /// Returns the output of `next`. If that takes a wait, the batch is sent first.
+    async fn send_unless_ready<F: Future>(
+        &mut self,
+        mut next: Pin<&mut F>,
+    ) -> Result<F::Output, Interruption> {
+        if self.room.is_some()
+            && let Some(output) = ready_after_yield(next.as_mut()).await
+        {
+            return Ok(output);
+        }
+        self.send().await?;
+        Ok(next.await)
+    }
+
+    /// INVARIANT: P4
+    async fn send(&mut self) -> Result<(), Interruption> {
+        if let Some(room) = self.room.take() {
+            self.attempt.pause_while_stale().await?;
+            room.send(take(&mut self.bytes).into_bytes());
+        }
+        Ok(())
+    }
+}
+
+/// Concatenated pieces. A single piece is not copied.
+#[derive(Default)]
+struct Joined {
+    single: Bytes,
+    several: Vec<u8>,
+}
+
+impl Joined {
+    fn len(&self) -> usize {
+        self.single.len() + self.several.len()
+    }
+
+    fn push(&mut self, piece: Bytes) {
+        if self.len() == 0 {
+            self.single = piece;
+        } else {
+            self.several.extend_from_slice(&take(&mut self.single));
+            self.several.extend_from_slice(&piece);
+        }
+    }
+
+    fn into_bytes(self) -> Bytes {
+        if self.several.is_empty() { self.single } else { self.several.into() }
     }
 }

@@ -5,13 +5,17 @@ use std::net::SocketAddr;
 use std::pin::Pin;
 use std::task::{Context, Poll};
 
-use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
+use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWrite, ReadBuf};
 use tokio::net::TcpStream;
 use tokio_rustls::server::TlsStream;
 use tonic::transport::server::Connected;
 
 use super::Screened;
 use crate::pki::{CertIdentity, issued_at_ms};
+
+/// hyper doubles an HTTP/1.1 connection's buffer whenever a read fills it, up to 400 KiB, and keeps it while the response
+/// streams. Reads below 16 KiB stop that growth. Its own `max_buf_size` would also limit headers and writes.
+const READ_BYTES_MAX: u64 = (16 << 10) - 1;
 
 /// The client of a connection. Every request over the connection has it among its extensions.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -94,9 +98,10 @@ impl Connected for Io {
 
 impl AsyncRead for Io {
     fn poll_read(self: Pin<&mut Self>, cx: &mut Context<'_>, buf: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
+        let bytes_max = if self.speaks_http2() { u64::MAX } else { READ_BYTES_MAX };
         match &mut self.get_mut().stream {
-            Stream::Plain(stream) => Pin::new(stream).poll_read(cx, buf),
-            Stream::Tls(stream) => Pin::new(stream).poll_read(cx, buf),
+            Stream::Plain(stream) => Pin::new(&mut stream.take(bytes_max)).poll_read(cx, buf),
+            Stream::Tls(stream) => Pin::new(&mut stream.take(bytes_max)).poll_read(cx, buf),
         }
     }
 }

@@ -14,6 +14,8 @@ static DELTA: LazyLock<Finder<'static>> = LazyLock::new(|| Finder::new("\"delta\
 static USAGE: LazyLock<Finder<'static>> = LazyLock::new(|| Finder::new("\"usage\""));
 static ERROR: LazyLock<Finder<'static>> = LazyLock::new(|| Finder::new("\"error\""));
 
+const MODEL_BYTES_MAX: usize = 128;
+
 /// Events that do not show that the model has read the request.
 const STATUS_EVENTS: &[&[u8]] = &[
     b"",
@@ -48,11 +50,13 @@ pub struct UsageReader {
     output_max: u64,
     searches_seen: u64,
     reported: Counts,
+    iterations: Vec<TokenUsage>,
     /// No output has followed the last report.
     report_is_current: bool,
     /// The provider has stopped generating.
     output_is_complete: bool,
     tier: Tier,
+    model: Option<String>,
     /// The provider has begun an answer or reported usage.
     started: bool,
     ended: bool,
@@ -72,9 +76,11 @@ impl UsageReader {
                 request.endpoint == Endpoint::Chat && request.searches != Searches::None,
             ),
             reported: Counts::default(),
+            iterations: Vec::new(),
             report_is_current: false,
             output_is_complete: false,
             tier: Tier::default(),
+            model: None,
             started: false,
             ended: false,
             failed: false,
@@ -106,7 +112,7 @@ impl UsageReader {
     /// The usage so far. An error in place of an answer uses nothing.
     pub fn usage(&self) -> TokenUsage {
         if self.endpoint == Endpoint::CountTokens || (self.failed && !self.started) {
-            return TokenUsage::default();
+            return TokenUsage { is_rejected: self.failed, ..TokenUsage::default() };
         }
         let mut counts = self.reported;
         let is_final = self.is_final();
@@ -117,12 +123,20 @@ impl UsageReader {
             counts.output = counts.output.max(Some(self.output_estimate.tokens().min(self.output_max)));
             counts.searches = counts.searches.max(Some(self.searches_seen));
         }
-        TokenUsage { tier: self.tier.clone(), estimated, ..counts.disjoint(self.endpoint.dialect()) }
+        let mut usage = counts.disjoint(self.endpoint.dialect());
+        usage.is_rejected = self.failed && usage == TokenUsage::default();
+        usage.iterations.clone_from(&self.iterations);
+        TokenUsage { tier: self.tier.clone(), model: self.model.clone(), estimated, ..usage }
     }
 
     /// Whether the provider has ended the answer, regularly or with an error.
     pub fn ended(&self) -> bool {
         self.ended
+    }
+
+    /// Whether a stream has carried generated output.
+    pub fn has_output(&self) -> bool {
+        self.output_estimate.tokens() > 0
     }
 
     /// Whether an error followed the status 200.
@@ -144,8 +158,9 @@ impl UsageReader {
         if !is_first && Value::search(data, &USAGE).chain(Value::search(data, &ERROR)).next().is_none() {
             return EventKind::Forward;
         }
-        let [usage, tier, error, choices] =
-            Value::root(data).pick(["usage", "service_tier", "error", "choices"]);
+        let [usage, tier, error, choices, model] =
+            Value::root(data).pick(["usage", "service_tier", "error", "choices", "model"]);
+        self.name_model(model);
         self.report(usage, tier);
         let choice = choices.and_then(|choices| choices.items().next());
         self.started |= self.output_estimate.tokens() > 0 || (choice.is_some() && error.is_none());
@@ -167,6 +182,7 @@ impl UsageReader {
         self.started |= !STATUS_EVENTS.contains(&name);
         match name {
             b"message_start" => {
+                self.name_model(data.get("message").and_then(|message| message.get("model")));
                 self.report(data.get("message").and_then(|message| message.get("usage")), None)
             }
             b"message_delta" => {
@@ -179,6 +195,7 @@ impl UsageReader {
                 self.searches_seen += u64::from(block.or(item).is_some_and(is_search));
             }
             b"response.created" => {
+                self.name_model(data.get("response").and_then(|response| response.get("model")));
                 self.report(None, data.get("response").and_then(|response| response.get("service_tier")))
             }
             b"response.completed" | b"response.incomplete" | b"response.failed" => {
@@ -202,8 +219,9 @@ impl UsageReader {
     }
 
     fn answer(&mut self, answer: Value<'_>) {
-        let [usage, tier, error, choices, output, content] =
-            answer.pick(["usage", "service_tier", "error", "choices", "output", "content"]);
+        let [usage, tier, error, choices, output, content, model] =
+            answer.pick(["usage", "service_tier", "error", "choices", "output", "content", "model"]);
+        self.name_model(model);
         self.report(usage, tier);
         self.output_is_complete = true;
         self.failed |= error.is_some();
@@ -216,6 +234,16 @@ impl UsageReader {
         }
     }
 
+    /// Cost records cannot be erased, so anything but a plain name is ignored.
+    fn name_model(&mut self, model: Option<Value<'_>>) {
+        if let Some(name) = model.and_then(|model| model.as_str())
+            && (1..=MODEL_BYTES_MAX).contains(&name.len())
+            && name.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_.:/@".contains(&byte))
+        {
+            self.model = Some(name.into_owned());
+        }
+    }
+
     fn report(&mut self, usage: Option<Value<'_>>, tier: Option<Value<'_>>) {
         if let Some(tier) = tier {
             self.tier.set("service_tier", tier);
@@ -225,6 +253,9 @@ impl UsageReader {
         self.started |= counts.input.or(counts.output).is_some();
         self.report_is_current |= counts.output.is_some();
         self.reported = self.reported.replaced_by(counts);
+        if let Some(iterations) = Counts::iterations(self.endpoint, usage) {
+            self.iterations = iterations;
+        }
         for name in Tier::FIELDS {
             if let Some(value) = usage.get(name) {
                 self.tier.set(name, value);
