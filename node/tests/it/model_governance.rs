@@ -18,12 +18,14 @@ async fn extended_controls_apply_to_models() {
     std::fs::write(cluster.path("token"), "sample").unwrap();
     for node in 1..=3 {
         let path = cluster.path(&format!("node-{node}.yaml"));
-        std::fs::write(&path, std::fs::read_to_string(&path).unwrap() + &secrets).unwrap();
+        let config = std::fs::read_to_string(&path).unwrap() + &secrets;
+        std::fs::write(&path, config.replace("shutdown_ms: 3000", "shutdown_ms: 60000")).unwrap();
     }
     let (cluster, ..) = residency::regions(cluster).await;
     std::fs::write(cluster.path("draining.pid"), cluster.pid(2).to_string()).unwrap();
     // The last one stops a node.
-    let all = ["access", "approvals", "health_data", "credentials", "monitoring", "residency"];
+    let all =
+        ["access", "output_limits", "approvals", "health_data", "credentials", "monitoring", "residency"];
     scripts::run(&cluster, "model_proxy", &all).await;
 }
 
