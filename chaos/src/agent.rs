@@ -7,8 +7,7 @@ use only1mcp_domain::command::{Changes, Command, RecordChange, RecordCommand, Re
 use only1mcp_domain::ids::{RecordId, RoleId, RuleId, TenantId};
 use only1mcp_domain::limits;
 use only1mcp_domain::model::{
-    AnyRecord, CallConditions, DenyRule, DenySubject, FlowLabel, FlowLabels, Glob, Grant, Quota, SealMode,
-    ToolLabel,
+    AnyRecord, CallConditions, DenyRule, DenySubject, FlowLabel, FlowLabels, Glob, Grant, SealMode, ToolLabel,
 };
 use tokio::time::{sleep, timeout};
 
@@ -35,9 +34,9 @@ pub struct AgentProgress {
     pub sent: u64,
 }
 
-type Built<T> = Result<T, Box<dyn std::error::Error>>;
+pub type Built<T> = Result<T, Box<dyn std::error::Error>>;
 
-fn changes(writes: impl IntoIterator<Item = RecordWrite>) -> Command {
+pub fn changes(writes: impl IntoIterator<Item = RecordWrite>) -> Command {
     let list = writes.into_iter().map(|write| RecordChange { write, signature: None }).collect();
     Command::Change(Changes { source: None, take_over: false, list })
 }
@@ -80,10 +79,7 @@ fn policy(tenant: &TenantId) -> Built<Vec<AnyRecord>> {
 /// Returns the commands that create the agent's tenant, and the one that clears its key.
 fn commands(mode: SealMode) -> Built<(Vec<Command>, Command)> {
     let id = TenantId::new(TENANT)?;
-    let mut tenant = fixtures::tenant(&id, mode);
-    tenant.quotas.max_requests_per_minute = Quota::Unlimited;
-    tenant.quotas.max_concurrent_requests = Quota::Unlimited;
-    tenant.quotas.max_tokens_per_day = Quota::Unlimited;
+    let tenant = fixtures::without_quotas(fixtures::tenant(&id, mode));
     let grant = Grant { role: RoleId::new("admin")?, ..fixtures::grant(&id, "always", PRINCIPAL)? };
     let records = [
         RecordCommand::CreateTenant(Box::new(tenant)),

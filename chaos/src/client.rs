@@ -13,6 +13,7 @@ use turmoil::net::TcpStream;
 
 use crate::fixtures;
 use crate::linear::Level;
+use crate::models::Revoked;
 use crate::node::{Answer, CLIENT_PORT, CallRequest, Request};
 use crate::oracle::Granted;
 use crate::prices;
@@ -69,6 +70,11 @@ pub enum Job {
     RaiseLevel {
         after_ms: u64,
     },
+    /// Gives the tight tenant models, and this seal mode.
+    SetUpModels(SealMode),
+    RevokeModels(&'static str, Revoked),
+    /// Calls tools of the tight tenant, without overruns.
+    SpendWithinBounds,
 }
 
 /// A client with its own random numbers.
@@ -223,7 +229,7 @@ impl Client {
         oracle.binding_budget == fixtures::COST_TOTAL && oracle.spent > spent_before
     }
 
-    async fn spend_once(
+    pub(crate) async fn spend_once(
         &self,
         node: u64,
         principal: &str,

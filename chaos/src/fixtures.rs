@@ -43,6 +43,7 @@ pub const CALLERS: [&str; 3] = ["c0", "c1", "c2"];
 /// Principals of `acme` whose grants are created and revoked.
 pub const GUESTS: [&str; 2] = ["g0", "g1"];
 pub const TOOL: &str = "demo__echo";
+pub const KEY_HASH_KEY: Secret32 = Secret32([8; 32]);
 
 const AT: TimestampMs = TimestampMs(BEGIN_MS);
 
@@ -172,6 +173,13 @@ pub fn tenant(id: &TenantId, mode: SealMode) -> Tenant {
     }
 }
 
+pub fn without_quotas(mut tenant: Tenant) -> Tenant {
+    tenant.quotas.max_requests_per_minute = Quota::Unlimited;
+    tenant.quotas.max_concurrent_requests = Quota::Unlimited;
+    tenant.quotas.max_tokens_per_day = Quota::Unlimited;
+    tenant
+}
+
 pub fn upstream(tenant: &TenantId) -> Result<Upstream, IdError> {
     Ok(Upstream {
         tenant: tenant.clone(),
@@ -279,7 +287,7 @@ pub fn form(settings: ClusterSettings) -> Result<Command, IdError> {
         node: register(NodeId(1)),
         administrator: principal(&system, "root")?,
         administrator_key: key(&system, "root")?,
-        key_hash_key: Secret32([8; 32]),
+        key_hash_key: KEY_HASH_KEY,
         session_key: Secret32([9; 32]),
     };
     Ok(Command::FormCluster(first))
@@ -303,9 +311,7 @@ pub fn setup_commands(has_quotas: bool) -> Result<Vec<Command>, IdError> {
         let mode = if id.as_str() == "beta" { SealMode::Completion } else { SealMode::Sealed };
         let mut tenant = tenant(&id, mode);
         if !has_quotas {
-            tenant.quotas.max_requests_per_minute = Quota::Unlimited;
-            tenant.quotas.max_concurrent_requests = Quota::Unlimited;
-            tenant.quotas.max_tokens_per_day = Quota::Unlimited;
+            tenant = without_quotas(tenant);
         }
         commands.push(Command::Record(RecordCommand::CreateTenant(Box::new(tenant))));
         commands.push(Command::Record(RecordCommand::PutUpstream {

@@ -14,6 +14,7 @@ mod fixtures;
 mod history;
 pub mod invariants;
 mod linear;
+mod models;
 mod node;
 mod operator;
 mod oracle;

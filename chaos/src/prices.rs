@@ -89,11 +89,11 @@ pub fn reported_usage(tokens: Option<u64>) -> ReportedUsage {
     ReportedUsage { amounts, ..ReportedUsage::default() }
 }
 
-/// Returns the commands that store the price and the metering.
-pub fn put() -> Result<[Command; 2], String> {
+/// Returns the commands that store the price and the metering of `tools`.
+pub fn put(tools: &str) -> Result<[Command; 2], String> {
     let text = |error: &dyn std::fmt::Display| error.to_string();
     let tenant = TenantId::new(fixtures::TIGHT).map_err(|error| text(&error))?;
-    let tools = Glob::new("*").map_err(|error| text(&error))?;
+    let tools = Glob::new(tools).map_err(|error| text(&error))?;
     let line = |meter, unit, usd: &str| {
         let price = Exact::parse(usd).map_err(|error| text(&error))?;
         Ok::<_, String>(PriceLine { meter, tier_from: 0, unit, price })

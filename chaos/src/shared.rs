@@ -9,6 +9,7 @@ use only1mcp_storage::archive::MemArchive;
 use crate::history::History;
 use crate::invariants::Watch;
 use crate::linear::Histories;
+use crate::models::log::ModelLog;
 use crate::oracle::Oracle;
 use crate::trace::{SimTime, Trace};
 use crate::world::Shape;
@@ -29,6 +30,7 @@ pub struct Shared {
     pub oracle: Mutex<Oracle>,
     pub watch: Mutex<Watch>,
     pub history: Mutex<History>,
+    pub models: Mutex<ModelLog>,
     /// The clients' operations on registers.
     pub registers: Mutex<Histories>,
     /// The budgets of the tight tenant at the beginning.
@@ -50,6 +52,7 @@ impl Shared {
             settings,
             watch: Mutex::default(),
             history: Mutex::default(),
+            models: Mutex::default(),
             registers: Mutex::default(),
             budgets,
             writes: Mutex::default(),

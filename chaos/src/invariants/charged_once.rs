@@ -4,21 +4,24 @@
 //! Source: DESIGN, "Allowances": "An unknown outcome settles at the hold". The expected cost is computed by
 //! `prices.rs`, independently of the product.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use only1mcp_domain::audit::{AuditEvent, EventKind};
 use only1mcp_domain::ids::CallId;
 
+use super::model_calls::is_model;
 use crate::oracle::Oracle;
 use crate::prices;
 
 type Amounts<'a> = BTreeMap<&'a str, i128>;
 
-/// Checks the charges. Whether every call has an end is checked in `calls.rs`.
+/// Checks the charges of tools. Whether every call has an end is checked in `calls.rs`.
 pub fn check(events: &[AuditEvent], oracle: &Oracle) -> Result<(), String> {
     let mut held: BTreeMap<CallId, Amounts<'_>> = BTreeMap::new();
+    let models: BTreeSet<CallId> =
+        events.iter().filter(|event| is_model(event)).filter_map(|event| event.call).collect();
     for event in events {
-        let Some(call) = event.call else { continue };
+        let Some(call) = event.call.filter(|call| !models.contains(call)) else { continue };
         match event.kind {
             EventKind::AccessGranted => drop(held.insert(call, amounts(event, "held "))),
             EventKind::DataAccess => {

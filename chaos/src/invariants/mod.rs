@@ -21,6 +21,7 @@ pub mod log_matching;
 mod log_time;
 pub mod members;
 pub mod migrated;
+pub mod model_calls;
 pub mod monotonic;
 mod node_holds;
 mod periods;

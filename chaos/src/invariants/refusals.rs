@@ -10,6 +10,7 @@ use only1mcp_domain::audit::{AuditEvent, EventKind};
 use only1mcp_domain::ids::{DecisionId, NodeId};
 
 use super::Final;
+use crate::models::records::PRINCIPALS;
 use crate::oracle::{Life, Oracle};
 
 /// Refusals that one event may count together: same node, caller and reason.
@@ -64,7 +65,9 @@ pub fn check(end: &Final, oracle: &Oracle, living: &BTreeSet<Life>) -> Result<u6
     let mut lost: u64 = 0;
     for ((node, tenant, principal, reason), count) in &counts {
         let Count { recorded, folded, given, certain, missing } = count;
-        let invented = recorded > given && living.contains(&Life { node: *node, number: 1 });
+        // The oracle does not see what the model proxy refuses before an admission.
+        let is_observed = !PRINCIPALS.contains(&principal.as_str());
+        let invented = is_observed && recorded > given && living.contains(&Life { node: *node, number: 1 });
         if recorded < certain || invented || missing > folded {
             return Err(format!(
                 "n{} refused {tenant}/{principal} {given} times ({certain} of them in lives that go on) for {reason}; \

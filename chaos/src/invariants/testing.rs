@@ -166,7 +166,14 @@ pub fn give_back(amount: i128) -> Entry {
 
 pub fn ask(need: i128, want: i128) -> Entry {
     let parts = vec![AskPart { account: key(), end: END, need, want }];
-    batch(vec![Record::Ask(Box::new(Ask { call: CALL, direct: false, until: TimestampMs(0), parts }))])
+    batch(vec![Record::Ask(Box::new(Ask {
+        call: CALL,
+        direct: false,
+        until: TimestampMs(0),
+        parts,
+        low_priority: false,
+        replaces: false,
+    }))])
 }
 
 pub fn charge(amount: i128) -> Entry {
@@ -199,6 +206,7 @@ fn caller() -> Caller {
         personal: None,
         request_id: String::new(),
         agent: None,
+        agent_session: String::new(),
     }
 }
 

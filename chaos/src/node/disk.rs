@@ -147,6 +147,7 @@ impl Journal for WatchedJournal {
             | Mutant::LogBeforeSync
             | Mutant::VoteNotSaved
             | Mutant::StallUnnoticed
+            | Mutant::Model(_)
             | Mutant::Inside(_) => self.inner.append(record, flushed),
         }
     }

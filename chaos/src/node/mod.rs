@@ -15,13 +15,6 @@ mod setup;
 mod software;
 mod watched_stores;
 
-/// The enforcer's port to consensus, shared with the binary's source, because the binary cannot be a dependency without
-/// its HTTP, TLS and command line.
-#[path = "../../../node/ports/src/cluster.rs"]
-mod cluster_port;
-#[path = "../../../node/ports/src/journal.rs"]
-mod journal_port;
-
 pub use client_protocol::{Answer, CallRequest, Request};
 pub use encryption::encryptor;
 pub use host::{RunningNode, SimHost};

@@ -11,12 +11,12 @@ use only1mcp_domain::command::{Command, Entry};
 use only1mcp_domain::ids::NodeId;
 use only1mcp_domain::outcome::{Outcome, Rejection};
 use only1mcp_enforcer::ClusterPort;
+use only1mcp_ports::ConsensusPort;
 use only1mcp_proto::codec::decode_records;
 use tokio::sync::{broadcast, watch};
 use tokio::time::{Duration, Instant, sleep};
 
 use super::SimHost;
-use super::cluster_port::ConsensusPort;
 use crate::shared::locked;
 
 const REPEATED_PERCENT: u64 = 4;

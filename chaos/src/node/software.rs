@@ -7,15 +7,14 @@ use std::time::Duration;
 use only1mcp_consensus::{ArchiveOptions, Consensus, Handlers, Options, Seed, StartError, Stores};
 use only1mcp_domain::ids::NodeId;
 use only1mcp_enforcer::{Parts, Service, SystemZones};
+use only1mcp_ports::{ConsensusPort, JournalFile};
 use only1mcp_storage::{
     EncryptedEngine, EncryptedJournal, EncryptedLog, Encryptor, Engine as _, Journal as _, JournalPosition,
     MemEngine, PendingWrites, RaftLog, StorageError, stores,
 };
 use turmoil::net::TcpListener;
 
-use super::cluster_port::ConsensusPort;
 use super::disk::{WatchedJournal, WatchedLog};
-use super::journal_port::JournalFile;
 use super::network::{SimConnector, peers};
 use super::repeats::RepeatingPort;
 use super::watched_stores::{WatchedArchive, WatchedFiles, WatchedRows};
@@ -24,6 +23,7 @@ use super::{
 };
 use crate::faults::{Part, ROW_ROT};
 use crate::fixtures;
+use crate::models::start_agents;
 use crate::oracle::Life;
 use crate::shared::locked;
 use crate::world::Mutant;
@@ -189,6 +189,9 @@ async fn run_node(host: &Arc<SimHost>, life: Life) -> Result<(), String> {
     host.shared.trace.line(&host.name, format_args!("{life} admits calls"));
     host.set_running(Some(RunningNode { life, handle: handle.clone(), enforcer: Some(enforcer.clone()) }));
     let listener = TcpListener::bind(("0.0.0.0", CLIENT_PORT)).await.map_err(|error| text(&error))?;
+    if host.shared.shape.has_models {
+        start_agents(host, &handle, &enforcer);
+    }
     tokio::spawn(client_port::serve(host.clone(), life, listener, handle.clone(), enforcer));
     tokio::select! {
         why = service.failed() => Err(why),

@@ -10,6 +10,7 @@ mod flow;
 mod lease_clocks;
 mod leases;
 mod migration;
+mod models;
 mod regions;
 mod replacement;
 mod rot;
@@ -45,10 +46,11 @@ pub enum Scenario {
     OldDisk,
     Overwritten,
     DiskStall,
+    Models,
 }
 
 impl Scenario {
-    const ALL: [(Self, &'static str); 17] = [
+    const ALL: [(Self, &'static str); 18] = [
         (Self::Storm, "storm"),
         (Self::VoteGate, "vote-gate"),
         (Self::LeaseDrift, "lease-drift"),
@@ -66,6 +68,7 @@ impl Scenario {
         (Self::OldDisk, "old-disk"),
         (Self::Overwritten, "overwritten"),
         (Self::DiskStall, "disk-stall"),
+        (Self::Models, "models"),
     ];
 
     pub fn parse(text: &str) -> Option<Self> {
@@ -112,6 +115,7 @@ impl Scenario {
             "rollback-unnoticed" => Self::OldDisk,
             "overwrite-unnoticed" => Self::Overwritten,
             "stall-unnoticed" => Self::DiskStall,
+            name if name.starts_with("model-") => Self::Models,
             _ => Self::Storm,
         }
     }
@@ -135,6 +139,7 @@ impl Scenario {
             Self::OldDisk => play_to_end(world, |world| damaged_voter::play(world, Damage::OldDisk)),
             Self::Overwritten => play_to_end(world, damaged_voter::undetectable),
             Self::DiskStall => play_to_end(world, disk_stall::play),
+            Self::Models => play_to_end(world, models::play),
         }
     }
 }

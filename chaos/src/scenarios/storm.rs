@@ -135,7 +135,7 @@ pub fn is_in_sync(world: &World) -> bool {
 }
 
 /// Whether the nodes are in sync, and no log has an entry that still waits for its commit.
-fn is_fully_applied(world: &World) -> bool {
+pub fn is_fully_applied(world: &World) -> bool {
     let mut running = world.members().filter_map(|host| host.running());
     is_in_sync(world) && running.all(|node| node.handle.status().last_log == node.handle.status().applied)
 }

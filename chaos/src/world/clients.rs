@@ -52,5 +52,8 @@ async fn run(client: Client, job: Job) {
         Job::Change(new) => client.change(new).await,
         Job::RaiseLevel { after_ms } => client.raise_level(after_ms).await,
         Job::Transfer => client.transfer().await,
+        Job::SetUpModels(mode) => client.set_up_models(mode).await,
+        Job::RevokeModels(principal, what) => client.revoke_models(principal, what).await,
+        Job::SpendWithinBounds => client.spend_within_bounds().await,
     }
 }

@@ -8,8 +8,8 @@ use only1mcp_domain::audit::decode;
 
 use super::{World, read_back};
 use crate::invariants::{
-    Final, admin, calls, chain, charged_once, cost_records, crossing, escrow, linearizable, refusals,
-    sealed_answers, spendable, steps, within_limit,
+    Final, admin, calls, chain, charged_once, cost_records, crossing, escrow, linearizable, model_calls,
+    refusals, sealed_answers, spendable, steps, within_limit,
 };
 use crate::node::SimHost;
 use crate::oracle::{Life, Oracle};
@@ -30,7 +30,9 @@ pub fn judge(world: &World) {
     shared.check("P1 no overspend", escrow::check(&end));
     shared.check("P1 truth", within_limit::check(&end.events));
     shared.check("P1 charged once", charged_once::check(&end.events, &oracle));
-    shared.check("P1 crossing accounts", crossing::check(&end.events));
+    if !shared.budgets.is_empty() {
+        shared.check("P1 crossing accounts", crossing::check(&end.events));
+    }
     shared.check("P1 spendable", spendable::check(end.states.values(), &oracle.binding_budget));
     replay(shared, &end, &members, &mut oracle);
     shared.check("P2 sealed answers", sealed_answers::check(&end, &oracle));
@@ -74,6 +76,9 @@ fn replay(shared: &Shared, end: &Final, members: &[Arc<SimHost>], oracle: &mut O
         let stored = read_back::cost_records(&running.handle);
         let same = stored.and_then(|stored| cost_records::check_stored(&replayed.cost_records, &stored));
         shared.check("P1 stored cost records", same.map_err(|what| format!("{}: {what}", running.life)));
+    }
+    if shared.shape.has_models {
+        model_calls::check(shared, end, &replayed.cost_records, oracle);
     }
     for (name, what) in &replayed.broken {
         shared.violated(name, what);

@@ -1,5 +1,6 @@
 //! The options of a world.
 
+use crate::models::ModelBug;
 use crate::scenarios::Scenario;
 
 /// A deliberate bug that the invariants must detect.
@@ -17,18 +18,26 @@ pub enum Mutant {
     JournalDrops,
     /// The node does not watch its pending writes.
     StallUnnoticed,
+    /// A bug of the model proxy, injected at its port.
+    Model(ModelBug),
     /// A bug in the product itself, in builds with the feature `mutants`.
     Inside(&'static str),
 }
 
 impl Mutant {
-    const ALL: [(Self, &'static str); 6] = [
+    const ALL: [(Self, &'static str); 12] = [
         (Self::None, "none"),
         (Self::LogBeforeSync, "log-before-sync"),
         (Self::VoteNotSaved, "vote-not-saved"),
         (Self::JournalBeforeSync, "journal-before-sync"),
         (Self::JournalDrops, "journal-drops"),
         (Self::StallUnnoticed, "stall-unnoticed"),
+        (Self::Model(ModelBug::SentBeforeCommit), "model-sent-before-commit"),
+        (Self::Model(ModelBug::StreamBeforeSeal), "model-stream-before-seal"),
+        (Self::Model(ModelBug::StreamWhileStale), "model-stream-while-stale"),
+        (Self::Model(ModelBug::OutputLimitNotSent), "model-output-limit-not-sent"),
+        (Self::Model(ModelBug::AbandonedOutputFree), "model-abandoned-output-free"),
+        (Self::Model(ModelBug::WithheldOutputFree), "model-withheld-output-free"),
     ];
 
     pub fn parse(text: &str) -> Option<Self> {

@@ -15,6 +15,7 @@ use super::shape::Shape;
 use crate::client::{Client, Job};
 use crate::faults::{Fault, Faults, Part};
 use crate::fixtures;
+use crate::models::log::Moment;
 use crate::node::{RunningNode, SimHost, observer, software};
 use crate::oracle::Life;
 use crate::report::Report;
@@ -63,8 +64,12 @@ impl World {
             Scenario::Alone => Shape { founders: 1, ..Shape::plain(near) },
             Scenario::CutOff => Shape { has_quotas: false, stale_wait_ms: 300, ..Shape::plain(near) },
             Scenario::Migration => Shape { archives: true, upgrades: true, ..Shape::plain(near) },
+            Scenario::Models => {
+                Shape { has_models: true, has_quotas: false, stale_wait_ms: 500, ..Shape::plain(near) }
+            }
             _ => Shape::plain(near),
         };
+        let budgets = if shape.has_models { Vec::new() } else { budgets };
         let shared =
             Arc::new(Shared::new(shape, fixtures::settings(options.scenario.timing(), &shape), budgets));
         let mut sim = turmoil::Builder::new()
@@ -145,6 +150,10 @@ impl World {
         }
         let leaving_learner = locked(&self.shared.oracle).leaving_learner;
         for host in self.hosts.clone() {
+            if self.shared.shape.has_models {
+                let now = Moment::now(&host);
+                locked(&self.shared.models).committed = now.committed;
+            }
             if Some(host.node.0) == leaving_learner {
                 host.dismiss();
             }

@@ -65,6 +65,8 @@ pub struct Shape {
     pub spends_apart: bool,
     /// Whether calls count against quotas and limits of roles. With them, a node that is cut off soon has no allowance.
     pub has_quotas: bool,
+    /// Whether nodes run the model proxy and its agents.
+    pub has_models: bool,
     /// Whether old segments move to an archive, which is unreachable at times.
     pub archives: bool,
     /// Whether the cluster begins at feature level 18, and migrates its history later.
@@ -88,6 +90,7 @@ impl Shape {
             cut_off_at_ms: rng.percent(30).then(|| hour_ends_ms.saturating_sub(CUT_OFF_BEFORE_MS)),
             spends_apart: rng.percent(30),
             has_quotas: true,
+            has_models: false,
             archives: seed % ARCHIVES_EVERY == ARCHIVES_AT,
             upgrades: UPGRADES_AT.contains(&(seed % UPGRADES_EVERY)),
             stale_wait_ms: STALE_WAIT_MS_MAX,
@@ -107,6 +110,7 @@ impl Shape {
             cut_off_at_ms: None,
             spends_apart: false,
             has_quotas: true,
+            has_models: false,
             archives: false,
             upgrades: false,
             stale_wait_ms: STALE_WAIT_MS_MAX,

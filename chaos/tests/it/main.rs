@@ -8,6 +8,7 @@
     reason = "tests may fail loudly"
 )]
 
+mod models;
 mod mutants;
 mod pinned;
 mod storms;

@@ -19,6 +19,7 @@ mod leader_pause;
 mod leader_transfers;
 mod links;
 mod load;
+mod models;
 mod net;
 mod oracle;
 mod packet_loss;

@@ -381,7 +381,7 @@ impl World {
         made["key"].as_str().unwrap_or_else(|| panic!("no key in {made}")).to_owned()
     }
 
-    fn url(&self, number: usize, path: &str) -> String {
+    pub fn url(&self, number: usize, path: &str) -> String {
         format!("http://{}:{HTTP_PORT}{path}", self.net.address(number))
     }
 
