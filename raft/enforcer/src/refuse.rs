@@ -86,7 +86,14 @@ impl Enforcer {
             let of = if account.subject.is_empty() { "" } else { " of " };
             format!("limit {}{of}{}", account.limit, account.subject)
         });
-        for detail_text in named.into_iter().chain(detail) {
+        // Allowances do not show which calls hold them on other nodes.
+        let may_be_held = reason == Reason::BudgetUnavailable
+            && !self.view().policy.model_providers(&facts.tenant).is_empty();
+        let holds = may_be_held.then(|| {
+            "running model calls hold their maximum cost until they end; lower their output limit, or raise this limit"
+                .to_owned()
+        });
+        for detail_text in named.into_iter().chain(detail).chain(holds) {
             refused.message = format!("{} ({detail_text})", refused.message);
         }
         refused.limit = limit.filter(|_| !never_fits);

@@ -22,7 +22,7 @@ const RECHECK_INTERVAL: Duration = Duration::from_secs(2);
 const FRESHNESS_INTERVAL: Duration = Duration::from_millis(50);
 /// The most calls that a node reads to their end without a client, to learn their usage.
 const ABANDONED_MAX: usize = 128;
-const ABANDONED_STREAM_TIMEOUT: Duration = Duration::from_secs(60);
+const ABANDONED_STREAM_TIMEOUT: Duration = Duration::from_secs(600);
 
 /// Why a call has no complete answer.
 pub(crate) struct Interruption {
@@ -146,7 +146,7 @@ impl Attempt<'_> {
         let mut share =
             exchange.service.abandoned.open(exchange.caller.tenant.to_string(), Bound::Fair(ABANDONED_MAX));
         if self.is_sent.load(Ordering::Relaxed) && share.try_grow(1) {
-            // Only a stream gives a basis for an estimate.
+            // Closing a stream stops the provider, which may finish a whole answer regardless.
             if self.is_stream {
                 sleep(ABANDONED_STREAM_TIMEOUT).await
             } else {

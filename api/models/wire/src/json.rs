@@ -292,7 +292,12 @@ impl<'a> Value<'a> {
 
     /// The number at a path of keys.
     pub fn count(self, path: &[&str]) -> Option<u64> {
-        path.iter().try_fold(self, |value, name| value.get(name))?.as_u64()
+        let value = path.iter().try_fold(self, |value, name| value.get(name))?;
+        // Some servers write counts as floats.
+        value.as_u64().or_else(|| {
+            let number: f64 = std::str::from_utf8(value.raw()).ok()?.parse().ok()?;
+            format!("{:.0}", number.ceil()).parse().ok()
+        })
     }
 
     /// Several members in one pass, unless they are null.

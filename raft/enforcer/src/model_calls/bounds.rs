@@ -33,6 +33,8 @@ pub(super) struct RequestBounds {
     pub(super) tool_calls: Option<u64>,
     /// A generous estimate of the input, if its bound covers several iterations.
     pub(super) input_expected: Option<u64>,
+    /// The bound of the input, if an estimate of what the provider adds can exceed it.
+    pub(super) estimated_input_max: Option<u64>,
 }
 
 impl RequestBounds {
@@ -72,7 +74,10 @@ impl RequestBounds {
         let fills_window =
             demand.provider_adds_input || (iterations > 1 && tools.result_tokens_max.is_none());
         let expected = demand.input_tokens_max.saturating_add(TOOL_RESULT_TOKENS_TYPICAL);
+        let caps_estimate = context.is_some_and(|context| input_tokens >= context)
+            || (demand.tool_loop.is_some() && !fills_window);
         Self {
+            estimated_input_max: caps_estimate.then_some(input_tokens),
             outputs,
             tool_calls,
             input_expected: (demand.compacts || demand.tool_loop.is_some()).then_some(expected),

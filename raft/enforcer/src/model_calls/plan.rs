@@ -277,6 +277,7 @@ fn price(
         service: request.bounds.usage.service,
         held: request.quote.hold_for_any_split()?,
         tokens_expected: request.bounds.input_expected.map(|input| input.saturating_add(answers)),
+        estimated_input_max: request.bounds.estimated_input_max,
         is_composite: !fees.is_empty(),
         marks_composite: state.feature_level() >= FEATURE_LEVEL_AGENT_SESSIONS,
         fees,

@@ -23,6 +23,7 @@ pub(crate) struct ModelPrice {
     pub(super) held: PicoUsd,
     /// What a request with several iterations holds of a limit that accepts estimates.
     pub(super) tokens_expected: Option<u64>,
+    pub(super) estimated_input_max: Option<u64>,
     pub(super) fees: ToolFees,
     pub(super) is_composite: bool,
     /// Whether all nodes know [`Cost::composite`].
@@ -41,6 +42,9 @@ impl ModelPrice {
         let mut used = used.clone();
         if used.estimated && self.limits.output.is_some() {
             cap_output(&mut used.amounts, quote);
+        }
+        if let Some(held) = self.estimated_input_max.filter(|_| used.estimated) {
+            cap_input(&mut used.amounts, held);
         }
         let (provider, model, used_before) = (self.provider.as_str(), self.model.as_str(), quote.used_before);
         let pricing = ModelPricing { tenant, provider, model, used_before: &used_before, at: self.at };
@@ -64,6 +68,15 @@ impl ModelPrice {
         cost.service.clone_from(&self.service);
         cost.held = self.held;
         cost.composite = self.is_composite && self.marks_composite;
+    }
+}
+
+/// Lowers estimated input to the tokens that were held. Cache counts are never estimates. INVARIANT: P1
+fn cap_input(amounts: &mut Amounts, held: u64) {
+    let cached = [Meter::CacheRead, Meter::CacheWrite, Meter::CacheWrite1h];
+    let left = cached.into_iter().filter_map(|meter| amounts.get(meter)).fold(held, u64::saturating_sub);
+    if let Some(units) = amounts.get(Meter::UncachedInput) {
+        amounts.set(Meter::UncachedInput, units.min(left));
     }
 }
 

@@ -18,6 +18,10 @@ const OPENAI_IMAGE_TOKENS_MAX: u64 = 50_000;
 const ANTHROPIC_IMAGE_TOKENS_MAX: u64 = 8_192;
 /// The estimate for an image or a document.
 const MEDIA_TOKENS_TYPICAL: u64 = 1_500;
+/// Charged for a document or an encrypted summary if usage is missing.
+const OPAQUE_ITEM_TOKENS: u64 = 16_384;
+/// The same for a stored response of unknown size.
+const STORED_RESPONSE_TOKENS: u64 = 131_072;
 const RESPONSES_OUTPUT_TOKENS_MIN: u64 = 16;
 const THINKING_TOKENS_MIN: u64 = 1_024;
 
@@ -117,6 +121,13 @@ impl ModelRequest {
     pub fn input_tokens_estimate(&self) -> u64 {
         self.text_bytes().div_ceil(BYTES_PER_TOKEN)
             + (self.size.images + self.size.documents) * MEDIA_TOKENS_TYPICAL
+    }
+
+    /// An estimate of what the provider adds to the first iteration.
+    pub(crate) fn added_tokens_estimate(&self, stored_tokens: Option<u64>) -> u64 {
+        let unknown = if self.previous_response_id.is_some() { STORED_RESPONSE_TOKENS } else { 0 };
+        let items = self.size.documents + u64::from(self.size.has_encrypted_summary);
+        stored_tokens.unwrap_or(unknown).saturating_add(items * OPAQUE_ITEM_TOKENS)
     }
 
     /// The lowest output limit that the provider accepts for this request.

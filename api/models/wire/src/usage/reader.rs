@@ -15,6 +15,8 @@ static USAGE: LazyLock<Finder<'static>> = LazyLock::new(|| Finder::new("\"usage\
 static ERROR: LazyLock<Finder<'static>> = LazyLock::new(|| Finder::new("\"error\""));
 
 const MODEL_BYTES_MAX: usize = 128;
+/// The estimate for the result of a tool that the provider runs.
+const TOOL_RESULT_TOKENS: u64 = 8_192;
 
 /// Events that do not show that the model has read the request.
 const STATUS_EVENTS: &[&[u8]] = &[
@@ -49,6 +51,7 @@ pub struct UsageReader {
     output_estimate: OutputEstimate,
     output_max: u64,
     searches_seen: u64,
+    provider_calls_seen: u64,
     reported: Counts,
     iterations: Vec<TokenUsage>,
     /// No output has followed the last report.
@@ -65,10 +68,17 @@ pub struct UsageReader {
 
 impl UsageReader {
     pub fn new(request: &ModelRequest) -> Self {
+        Self::continuing(request, None)
+    }
+
+    /// `stored_tokens`: the size of the stored response that the request continues, if it is known.
+    pub fn continuing(request: &ModelRequest, stored_tokens: Option<u64>) -> Self {
+        let added = request.added_tokens_estimate(stored_tokens);
         Self {
             endpoint: request.endpoint,
             wants_usage: request.wants_usage,
-            input_estimate: request.input_tokens_estimate(),
+            input_estimate: request.input_tokens_estimate().saturating_add(added),
+            provider_calls_seen: 0,
             output_estimate: OutputEstimate::default(),
             output_max: request.output_limit.map_or(u64::MAX, |limit| limit.saturating_mul(request.choices)),
             // A chat completion does not report its search.
@@ -117,7 +127,9 @@ impl UsageReader {
         let mut counts = self.reported;
         let is_final = self.is_final();
         let estimated = !is_final || counts.input.is_none();
-        counts.input.get_or_insert(self.input_estimate);
+        if estimated {
+            counts.input = Some(self.estimated_input());
+        }
         counts.searches.get_or_insert(self.searches_seen);
         if !is_final {
             counts.output = counts.output.max(Some(self.output_estimate.tokens().min(self.output_max)));
@@ -144,6 +156,14 @@ impl UsageReader {
         self.failed
     }
 
+    fn estimated_input(&self) -> u64 {
+        // Some servers open a stream with zeros as placeholders.
+        let has_input = self.reported.disjoint(self.endpoint.dialect()).input_total() > 0;
+        let results = self.provider_calls_seen.saturating_mul(TOOL_RESULT_TOKENS);
+        let first = self.reported.input.filter(|_| has_input).unwrap_or(self.input_estimate);
+        first.saturating_add(results)
+    }
+
     fn is_final(&self) -> bool {
         self.report_is_current && self.output_is_complete
     }
@@ -154,7 +174,9 @@ impl UsageReader {
         }
         // The first chunks are read for the tier, which a cut stream needs too.
         let is_first = self.output_estimate.tokens() == 0;
-        self.deltas(data);
+        if !self.deltas(data) && is_bare_error(Value::root(data)) {
+            return EventKind::Error;
+        }
         if !is_first && Value::search(data, &USAGE).chain(Value::search(data, &ERROR)).next().is_none() {
             return EventKind::Forward;
         }
@@ -166,7 +188,8 @@ impl UsageReader {
         self.started |= self.output_estimate.tokens() > 0 || (choice.is_some() && error.is_none());
         if usage.is_some() {
             // Some servers report usage in every chunk, or in the last one with content.
-            self.output_is_complete = choice.is_none_or(|choice| choice.get("finish_reason").is_some());
+            let is_opening = !self.has_output() && self.reported.input.max(self.reported.output) == Some(0);
+            self.output_is_complete = choice.map_or(!is_opening, |one| one.get("finish_reason").is_some());
         }
         if error.is_some() {
             EventKind::Error
@@ -179,6 +202,9 @@ impl UsageReader {
 
     /// An event of the Messages or the Responses API.
     fn named_event(&mut self, name: &[u8], data: Value<'_>) -> EventKind {
+        if !name.ends_with(b"delta") && is_bare_error(data) {
+            return EventKind::Error;
+        }
         self.started |= !STATUS_EVENTS.contains(&name);
         match name {
             b"message_start" => {
@@ -193,6 +219,7 @@ impl UsageReader {
             b"content_block_start" | b"response.output_item.done" => {
                 let [block, item] = data.pick(["content_block", "item"]);
                 self.searches_seen += u64::from(block.or(item).is_some_and(is_search));
+                self.provider_calls_seen += u64::from(block.or(item).is_some_and(is_provider_call));
             }
             b"response.created" => {
                 self.name_model(data.get("response").and_then(|response| response.get("model")));
@@ -206,16 +233,22 @@ impl UsageReader {
             }
             b"error" => return EventKind::Error,
             b"" if data.get("error").is_some() => return EventKind::Error,
-            _ if name.ends_with(b"delta") => self.deltas(data.raw()),
+            _ if name.ends_with(b"delta") => {
+                self.deltas(data.raw());
+            }
             _ => {}
         }
         EventKind::Forward
     }
 
-    fn deltas(&mut self, data: &[u8]) {
+    /// Returns whether there are any.
+    fn deltas(&mut self, data: &[u8]) -> bool {
+        let mut has_any = false;
         for delta in Value::search(data, &DELTA) {
             self.report_is_current &= !self.output_estimate.add(delta);
+            has_any = true;
         }
+        has_any
     }
 
     fn answer(&mut self, answer: Value<'_>) {
@@ -225,10 +258,15 @@ impl UsageReader {
         self.report(usage, tier);
         self.output_is_complete = true;
         self.failed |= error.is_some();
-        let Some(output) = choices.or(output).or(content) else { return };
+        let Some(output) = choices.or(output).or(content) else {
+            self.failed |= usage.is_none() && is_bare_error(answer);
+            return;
+        };
         self.started |= output.items().next().is_some();
         self.searches_seen =
             self.searches_seen.max(output.items().filter(|item| is_search(*item)).count() as u64);
+        let calls = output.items().filter(|item| is_provider_call(*item)).count() as u64;
+        self.provider_calls_seen = self.provider_calls_seen.max(calls);
         if !self.is_final() && self.output_estimate.tokens() == 0 {
             self.output_estimate.add(output);
         }
@@ -262,6 +300,23 @@ impl UsageReader {
             }
         }
     }
+}
+
+/// Whether it is an error without an `error` member, as vLLM and FastAPI send them.
+fn is_bare_error(message: Value<'_>) -> bool {
+    let [object, detail, kind, choices, usage] =
+        message.pick(["object", "detail", "type", "choices", "usage"]);
+    choices.or(usage).is_none()
+        && match object {
+            Some(object) => object.as_str().is_some_and(|name| name == "error"),
+            None => detail.is_some() && kind.is_none(),
+        }
+}
+
+/// Whether an output item is a call of a tool that the provider runs, whose result becomes input.
+fn is_provider_call(item: Value<'_>) -> bool {
+    let kinds = ["server_tool_use", "mcp_tool_use", "web_search_call", "code_interpreter_call", "mcp_call"];
+    item.get("type").is_some_and(|kind| kinds.iter().any(|name| kind.is(name)))
 }
 
 /// Whether an output item is a web search. Opening or reading a page that was found is not one.

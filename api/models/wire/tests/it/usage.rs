@@ -278,3 +278,40 @@ fn answers_name_their_model_from_the_first_event() {
         }
     }
 }
+
+#[test]
+fn opening_zeros_are_not_a_report() {
+    let zeros = json!({"prompt_tokens": 0, "completion_tokens": 0});
+    for choices in [json!([]), json!([{"delta": {"content": ""}}])] {
+        let events = [json!({"choices": choices, "usage": zeros}), chunk("a")];
+        assert_eq!(streamed(Chat, &events), estimated(INPUT, 1));
+        assert_eq!(streamed(Chat, &events[..1]), estimated(INPUT, 0));
+    }
+    assert_eq!(streamed(Messages, &[start(json!({"input_tokens": 0}))]), estimated(INPUT, 0));
+    let cached = start(json!({"input_tokens": 0, "cache_read_input_tokens": 9}));
+    assert_eq!(streamed(Messages, &[cached]), TokenUsage { cache_read: 9, ..estimated(0, 0) });
+}
+
+#[test]
+fn counts_may_be_floats() {
+    let read = |input: f64| whole(Chat, json!({"usage": {"prompt_tokens": input, "completion_tokens": 1.5}}));
+    assert_eq!([1000.0, -1.0, 1e30].map(read), [exact(1_000, 2), estimated(INPUT, 2), estimated(INPUT, 2)]);
+}
+
+#[test]
+fn an_estimate_includes_what_the_provider_adds() {
+    for (members, stored, added) in [
+        (r#""previous_response_id":"r""#, Some(50_000), 50_000),
+        (r#""previous_response_id":"r""#, None, 131_072),
+        (r#""input":[{"type":"compaction","encrypted_content":"x"}]"#, None, 16_384),
+        (r#""input":[{"role":"user","content":[{"type":"input_file","file_data":"x"}]}]"#, None, 16_384),
+    ] {
+        let request = request(Responses, members);
+        let expected = estimated(request.input_tokens_estimate() + added, 0);
+        assert_eq!(UsageReader::continuing(&request, stored).usage(), expected);
+    }
+    let item = json!({"type": "web_search_call"});
+    assert_eq!(whole(Responses, json!({"output": [item, item]})).uncached_input, INPUT + 16_384);
+    let block = json!({"type": "content_block_start", "content_block": {"type": "server_tool_use"}});
+    assert_eq!(streamed(Messages, &[start(json!({"input_tokens": 50})), block]), estimated(8_242, 0));
+}

@@ -1,6 +1,6 @@
 // What the continuation of a stored response holds. The budget covers half of the context window.
 import assert from 'node:assert/strict';
-import { answers, begin, data, ok, provider, put, refused, script, send } from './kit.mjs';
+import { answers, begin, costOf, data, ok, provider, put, refused, script, send } from './kit.mjs';
 
 const a = provider('a'), { models } = a.models;
 models.push({ ...models[0], name: 'other', id: 'real:2' });
@@ -24,6 +24,12 @@ const wide = { max_output_tokens: 4_000, input: 'x'.repeat(2_000) };
 const small = [await whole(10, wide), await streamed(10, wide), await streamed(undefined)];
 const large = [await whole(9_000), await streamed(9_000), await streamed(undefined, wide)];
 const image = await whole(10, { input: [{ role: 'user', content: [{ type: 'input_image', image_url: 'data:,' }] }] });
+// Without usage, the stored input is part of the estimate.
+for (const [stream, answer] of [[true, (server) => begin(server).end(data({ type: 'response.output_text.delta', delta: 'a' }))], [false, answers(200, { output: [] })]]) {
+  script.push(answer);
+  const { micros, estimated } = await costOf(await ok(respond({ stream, previous_response_id: large[0] })));
+  assert(estimated && micros > 9_010 && micros < 9_100, `9,010 stored tokens cost ${micros}`);
+}
 await put({ budgets: [{ id: 'all', amount: 0.005, period: 'month', measure: 'cost' }] });
 for (const id of small) await whole(10, { previous_response_id: id });
 for (const id of large) await refused(respond({ previous_response_id: id }), 429, 'budget_exceeded');

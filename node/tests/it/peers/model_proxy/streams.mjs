@@ -39,13 +39,14 @@ for (const [fail, expected] of [
   assert.equal(seen.length, requests, 'a fallback after the first byte');
 }
 
-// A node reads 64 abandoned streams of a tenant to their end, and estimates the next. See LiteLLM #36008.
+// A node reads 64 abandoned streams of a tenant to their end, and charges the next its output limit. See LiteLLM #36008.
 const abandoned = [];
 for (let count = 0; count <= 64; count++) abandoned.push(await open());
 abandoned.forEach((stream) => stream.abort());
 const cut = await Promise.race(abandoned.map((stream) => stream.closed.then(() => stream)));
 abandoned.forEach((stream) => stream.server.end(END));
-await isEstimated(cut);
+const [held] = await charged(cut);
+assert(held > 40_000 && held < 40_100, `4,000 tokens cost ${held}`);
 await until(async () => (await costs()).filter(({ micros, estimated }) => micros === COST && !estimated).length === 3 + 64);
 
 const key = await keyOf('ann'), unaffected = await open();

@@ -53,3 +53,13 @@ async fn token_counting_is_a_request_without_cost() {
     assert_eq!((costs(&world).len(), world.posted()["budget/calls"]), (0, (1, 0)));
     assert_eq!(refused(&world, count()).await.limit.unwrap().0.limit.to_string(), "budget/calls");
 }
+
+#[tokio::test(start_paused = true)]
+async fn estimated_input_stays_within_the_hold() {
+    let world = world(1_000_000, |state| declare_limits(state, 8_000, 100)).await;
+    for (estimated, input, charged) in [(true, 7_999, 7_999), (true, 8_001, 8_000), (false, 8_001, 8_001)] {
+        let call = admitted(&world, ModelDemand { provider_adds_input: true, ..request(1_000, 100) }).await;
+        end(call, ReportedUsage { estimated, ..usage(input, 0) }).await;
+        assert_eq!(costs(&world).pop().unwrap().total().unwrap().0, 3 * charged * MICRO);
+    }
+}
