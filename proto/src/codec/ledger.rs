@@ -9,8 +9,10 @@ use only1mcp_domain::time::TimestampMs;
 
 use super::error::DecodeError;
 use super::messages::messages;
-use super::parts::{Decoded, Raw as _, Text as _, money, parsed, raw, record, text, write_money};
-use crate::log;
+use super::parts::{
+    Decoded, Raw as _, Text as _, enumeration, money, parsed, raw, record, text, write_money,
+};
+use crate::{log, model};
 
 impl From<&AccountKey> for log::AccountKey {
     fn from(key: &AccountKey) -> Self {
@@ -54,7 +56,7 @@ messages! {
         account: message, end as end_ms: number, amount: money, held, beyond: money_or_zero,
     }
     AskPart <=> log::AskPart { account: message, end as end_ms: number, need: money, want: money }
-    Ask <=> log::Ask { call: raw, direct, until as until_ms: number, parts: message_list }
+    Ask <=> log::Ask { call: raw, direct, until as until_ms: number, parts: message_list, low_priority, replaces }
     Return <=> log::ReturnedPart { account: message, amount: money }
 }
 
@@ -80,6 +82,7 @@ pub(super) fn write_account(key: &AccountKey, account: &Account) -> log::Account
         ceiling: write_money(account.ceiling),
         level: account.level.into(),
         lent: account.lent.iter().map(lent).collect(),
+        measure: account.measure.map_or(model::Measure::Unspecified, Into::into).into(),
     }
 }
 
@@ -105,6 +108,9 @@ pub(super) fn read_account(wire: log::AccountRow) -> Decoded<RowValue> {
         ceiling: money("AccountRow.ceiling", &wire.ceiling)?,
         level: u8::try_from(wire.level).map_err(level)?,
         lent: wire.lent.into_iter().map(lent).collect::<Decoded<_>>()?,
+        measure: (wire.measure != i32::from(model::Measure::Unspecified))
+            .then(|| enumeration::<model::Measure, _>("AccountRow.measure", wire.measure))
+            .transpose()?,
     };
     Ok(RowValue::Account { key: record("AccountRow.key", wire.key)?, account })
 }
@@ -121,6 +127,7 @@ pub(super) fn write_waiter((log_index, ordinal): (u64, u32), waiter: &Waiter) ->
         call: waiter.call.to_wire(),
         until_ms: waiter.until.0,
         parts: waiter.parts.iter().map(part).collect(),
+        low_priority: waiter.low_priority,
     }
 }
 
@@ -133,6 +140,7 @@ pub(super) fn read_waiter(wire: log::WaiterRow) -> Decoded<RowValue> {
         call: raw("WaiterRow.call", &wire.call)?,
         until: TimestampMs(wire.until_ms),
         parts: wire.parts.into_iter().map(part).collect::<Decoded<_>>()?,
+        low_priority: wire.low_priority,
     };
     Ok(RowValue::Waiter { place: (wire.log_index, wire.ordinal), waiter })
 }

@@ -24,6 +24,7 @@ impl Gen {
             personal: None,
             request_id: self.text(),
             agent: None,
+            agent_session: String::new(),
         }
     }
 
@@ -201,6 +202,8 @@ impl Gen {
             Record::Ask(Box::new(Ask {
                 call: CallId(self.raw()),
                 direct: self.flag(),
+                low_priority: false,
+                replaces: false,
                 until: self.time(),
                 parts: self.list(|g| AskPart {
                     account: g.account_key(),

@@ -68,6 +68,7 @@ impl Gen {
             overrun: self.money(),
             ceiling: self.money(),
             level: self.number() as u8,
+            measure: None,
             lent: self.list(|g| (g.node_id(), Lent { outstanding: g.money(), forfeited: g.money() })),
         };
         account.lent.sort_by_key(|(node, _)| *node);
@@ -80,6 +81,7 @@ impl Gen {
             node: self.node_id(),
             call: CallId(self.raw()),
             until: self.time(),
+            low_priority: false,
             parts: self.list(|g| (g.account_key(), g.money())),
         }
     }

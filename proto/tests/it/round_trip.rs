@@ -63,6 +63,22 @@ fn rows_survive_a_round_trip() {
 }
 
 #[test]
+fn priorities_and_measures_survive_a_round_trip() {
+    use only1mcp_domain::ledger::{Account, Waiter};
+    use only1mcp_domain::model::Measure;
+    use only1mcp_domain::row::RowValue;
+
+    let mut g = Gen::full();
+    let account = Account { measure: Some(Measure::Tokens), ..g.account() };
+    for row in [
+        RowValue::Account { key: g.account_key(), account },
+        RowValue::Waiter { place: (1, 2), waiter: Waiter { low_priority: true, ..g.waiter() } },
+    ] {
+        assert_eq!(decode_row(row.key().table().unwrap(), &encode_row(&row)).unwrap(), row);
+    }
+}
+
+#[test]
 fn records_survive_a_round_trip() {
     for mut g in generators() {
         let records = g.records();

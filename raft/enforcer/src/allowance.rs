@@ -133,12 +133,12 @@ impl Enforcer {
 
     /// Enters `call`, determines its needs at the time it is given, and waits until it holds them: at most until
     /// `deadline`, and no longer than `WAIT_MAX`. If one of its periods ends meanwhile, it starts over in the next.
-    /// With `can_shrink` it also starts over when other calls have spent too much for its needs.
+    /// A request to a model does not wait here: it fails and stays queued, see `model_calls/queue.rs`.
     async fn wait_in_queue<T>(
         &self,
         call: CallId,
         deadline: Instant,
-        can_shrink: bool,
+        is_request: bool,
         needs: impl Fn(&Terms<'_>) -> Result<(Vec<Need>, T), NotAdmitted>,
     ) -> Result<(Vec<Hold>, T), NotAdmitted> {
         let newest = || self.parts.cluster.state();
@@ -158,6 +158,18 @@ impl Enforcer {
                 entered.disarm();
                 return Ok((Vec::new(), plan));
             }
+            if is_request {
+                let (held, records) = self.local_allowances.hold_request(newest, (call, now), needs);
+                records.into_iter().for_each(|record| self.intake.submit_required(record, true));
+                let is_outdated =
+                    matches!(held, Err(Shortage::Exceeded { .. } | Shortage::PeriodOver { .. }));
+                if is_outdated && newest().last_applied > planned_at {
+                    continue;
+                }
+                let holds = held?;
+                entered.disarm();
+                return Ok((holds, plan));
+            }
             let wait = until.saturating_duration_since(started);
             let until_log = now.plus_ms(u64::try_from(wait.as_millis()).unwrap_or(u64::MAX));
             let (answer, records) = self.local_allowances.hold(newest, call, needs, (until, until_log));
@@ -165,9 +177,6 @@ impl Enforcer {
             entered.disarm();
             match QueueGuard::new(self.local_allowances.clone(), call, answer).wait(until, newest).await {
                 Err(Shortage::PeriodOver { .. }) if Instant::now() < until => started = Instant::now(),
-                Err(Shortage::Exceeded { .. }) if can_shrink && newest().last_applied > planned_at => {
-                    started = Instant::now();
-                }
                 result => return Ok((result?, plan)),
             }
         }

@@ -19,6 +19,7 @@ use only1mcp_domain::time::TimestampMs;
 
 use crate::estimates::Estimated;
 use crate::local_allowances::Shortage;
+use crate::model_calls::Crowding;
 use crate::routes::{CompiledRoute, RouteKey};
 
 /// What the gateway knows about one request.
@@ -30,6 +31,8 @@ pub struct CallFacts {
     pub principal: PrincipalId,
     pub key: Option<ApiKeyId>,
     pub agent: Option<AgentId>,
+    /// The id of its agent session, as sent; empty if there is none.
+    pub agent_session: String,
     pub session: Option<McpSessionId>,
     pub project: Option<ProjectId>,
     /// The virtual server that it came through.
@@ -75,6 +78,7 @@ impl CallFacts {
         findings
     }
 
+    /// Returns the caller without its agent session, which may have to be encrypted first.
     pub(crate) fn caller(&self) -> Caller {
         Caller {
             tenant: self.caller_tenant.clone(),
@@ -87,6 +91,7 @@ impl CallFacts {
             personal: None,
             request_id: self.request_id.clone(),
             agent: self.agent.clone(),
+            agent_session: String::new(),
         }
     }
 }
@@ -103,6 +108,7 @@ pub(crate) struct CallToAdmit<'a> {
     pub(crate) argument_digest: Digest,
     pub(crate) estimated: Option<Estimated>,
     pub(crate) model: Option<&'a ModelDemand>,
+    pub(crate) crowding: Option<&'a Crowding>,
 }
 
 impl CallToAdmit<'_> {

@@ -22,13 +22,17 @@ use crate::expose::empty_completion;
 
 /// A caller's further responses within this time are combined, so that polling does not fill the trail.
 const INTERVAL: Duration = Duration::from_secs(1);
+/// A caller's agent sessions that are kept apart within that time. Further ones count without a session.
+const SESSIONS_MAX: usize = 64;
 /// The largest tools of a response are named. The others are summed up by upstream.
 const NAMED_MAX: usize = 32;
 const NAME_BYTES_MAX: usize = 200;
 /// The tool name under which prices and budgets see an upstream's definitions.
 const DEFINITIONS: &str = "(definitions)";
 
-type Key = (TenantId, Option<ApiKeyId>, Option<ProjectId>, DeliveredKind, Option<AgentId>);
+type Recipient = (TenantId, Option<ApiKeyId>, Option<ProjectId>, DeliveredKind, Option<AgentId>);
+/// With the agent session.
+type Key = (Recipient, String);
 /// Tokens by exposed name.
 type Items = BTreeMap<String, u64>;
 
@@ -53,7 +57,7 @@ async fn record_pending(enforcer: Weak<Enforcer>, facts: CallFacts, key: Key) {
     loop {
         let Some(enforcer) = enforcer.upgrade() else { return };
         let Some(items) = enforcer.pending_tokens.take(&key) else { return };
-        Box::pin(enforcer.record_delivered(&facts, key.3, items)).await;
+        Box::pin(enforcer.record_delivered(&facts, key.0.3, items)).await;
         drop(enforcer);
         sleep(INTERVAL).await;
     }
@@ -103,7 +107,7 @@ impl Enforcer {
     /// Records the tokens of each item in the background. `items` is read only if the tenant counts tokens.
     pub fn count_delivered<'a>(
         self: &Arc<Self>,
-        facts: CallFacts,
+        mut facts: CallFacts,
         kind: DeliveredKind,
         items: impl Iterator<Item = (&'a str, u64)>,
     ) {
@@ -111,8 +115,16 @@ impl Enforcer {
             return;
         }
         let items: Vec<_> = items.filter(|(_, tokens)| *tokens > 0).collect();
-        let key = (facts.tenant.clone(), facts.key.clone(), facts.project.clone(), kind, facts.agent.clone());
+        let recipient =
+            (facts.tenant.clone(), facts.key.clone(), facts.project.clone(), kind, facts.agent.clone());
         let mut pending = self.pending_tokens.lock();
+        let sessions = pending.range((recipient.clone(), String::new())..);
+        let sessions = sessions.take_while(|((of, _), _)| *of == recipient).count();
+        let mut key = (recipient, facts.agent_session.clone());
+        if sessions >= SESSIONS_MAX && !pending.contains_key(&key) {
+            key.1.clear();
+            facts.agent_session.clear();
+        }
         let sums = pending.entry(key).or_insert_with_key(|key| {
             tokio::spawn(record_pending(Arc::downgrade(self), facts, key.clone()));
             Items::new()
@@ -135,7 +147,8 @@ impl Enforcer {
         if self.view().state.feature_level() < limits::FEATURE_LEVEL_COST_BASIS || !self.has_usable_disk() {
             return;
         }
-        let caller = Caller { ip: None, user_agent: String::new(), session: None, ..facts.caller() };
+        let caller =
+            Caller { ip: None, user_agent: String::new(), session: None, ..self.caller_in_session(facts) };
         let mut free: Vec<DeliveredTokens> = Vec::new();
         for (item, group) in groups(kind, items) {
             let Some(settlement) = Box::pin(self.settle_group(facts, kind, &item, &group)).await else {
@@ -186,6 +199,7 @@ impl Enforcer {
                 argument_digest: Digest::default(),
                 estimated: Some(Estimated::Delivered { kind, tokens, is_priced }),
                 model: None,
+                crowding: None,
             };
             let Ok(mut held) = self.hold(&call, &evidence, Instant::now() + WAIT_MAX).await else { continue };
             let admission = self.admission(&call, &held, &evidence, Vec::new(), None);

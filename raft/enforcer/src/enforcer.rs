@@ -282,6 +282,7 @@ impl Enforcer {
             argument_digest,
             estimated: facts.argument_tokens.map(Estimated::Arguments),
             model,
+            crowding: None,
         };
         let allowed = match model {
             Some(_) => Box::pin(self.allow_request(&call, deadline)).await,
@@ -362,7 +363,7 @@ impl Enforcer {
         let recording = view.state.recording_plan(&facts.tenant, caller, call.item, || view.now());
         Admission {
             call: call.id,
-            caller: call.facts.caller(),
+            caller: self.caller_in_session(facts),
             tenant: call.facts.tenant.clone(),
             kind: call.kind,
             item: call.item.to_owned(),

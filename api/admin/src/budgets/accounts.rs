@@ -8,7 +8,7 @@ use only1mcp_domain::ledger::{
     Account, AccountKey, Lent, Limit, LimitId, Period, limit_of_account, principal_of,
 };
 use only1mcp_domain::limits;
-use only1mcp_domain::model::NodeRole;
+use only1mcp_domain::model::{Measure, NodeRole};
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_proto::admin as pb;
 use tokio::time::Instant;
@@ -140,6 +140,22 @@ fn earlier_usage(view: &View, key: &AccountKey, account: &Account) -> Option<&'s
     }
 }
 
+/// Returns the measure of a limit that was deleted.
+fn former_measure(key: &AccountKey, account: &Account) -> Option<Measure> {
+    match key.limit {
+        LimitId::Budget(_) => account.measure,
+        LimitId::TenantCost | LimitId::RoleCost(_) | LimitId::GrantCost(_) => Some(Measure::Cost),
+        LimitId::QuotaTokens => Some(Measure::Tokens),
+        LimitId::QuotaRequests
+        | LimitId::QuotaConcurrency
+        | LimitId::QuotaConnections
+        | LimitId::TenantRequests
+        | LimitId::RoleRequests(_)
+        | LimitId::GrantRequests(_)
+        | LimitId::RuleRate(_) => Some(Measure::Calls),
+    }
+}
+
 fn to_wire(
     view: &View,
     key: &AccountKey,
@@ -149,6 +165,7 @@ fn to_wire(
     let state = &view.state;
     let limit = limit_of_account(state, key);
     let measure = limit.as_ref().map(|limit| limit.measure);
+    let former = former_measure(key, account).filter(|_| limit.is_none());
     let text =
         |value: i128| measure.map_or_else(|| value.to_string(), |measure| amount::text(measure, value));
     let members = state.nodes.iter().filter(|(_, record)| record.value.role != NodeRole::Removed);
@@ -170,6 +187,7 @@ fn to_wire(
         period: limit.as_ref().map(|limit| period_text(key, limit).to_owned()).unwrap_or_default(),
         period_end_ms: (account.end != Period::TOTAL.end).then_some(account.end.0),
         measure: measure.map(|measure| measure.text().to_owned()).unwrap_or_default(),
+        former_measure: former.map(|measure| measure.text().to_owned()).unwrap_or_default(),
         zone: limit.as_ref().map(|limit| limit.zone.to_string()).unwrap_or_default(),
         amount: limit.as_ref().map(|limit| text(limit.amount)),
         posted: text(account.posted),

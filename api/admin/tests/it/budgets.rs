@@ -190,7 +190,14 @@ fn lend(world: &World, limit: &str, subjects: &[&str], need: i128) {
         want: need,
     };
     let parts = subjects.iter().map(part).collect();
-    let ask = Ask { call: CallId([1; 16]), direct: false, until: TimestampMs(u64::MAX), parts };
+    let ask = Ask {
+        call: CallId([1; 16]),
+        direct: false,
+        until: TimestampMs(u64::MAX),
+        parts,
+        low_priority: false,
+        replaces: false,
+    };
     let state = world.memory.state();
     let activity = &state.activity[&NodeId(1)];
     let batch = Batch {
@@ -206,6 +213,7 @@ fn lend(world: &World, limit: &str, subjects: &[&str], need: i128) {
 #[tokio::test]
 async fn accounts_are_listed_as_in_the_ledger() {
     let world = World::new().await;
+    crate::retention::set_level(&world, only1mcp_domain::limits::FEATURE_LEVEL_AGENT_SESSIONS);
     let admin = world.key("acme/admin").to_owned();
     let each = pb::Budget { per: Some(m::Dimension::Principal.into()), ..budget("acme", "each") };
     world.budgets(&admin).put_budget(put(each)).await.unwrap();
@@ -252,7 +260,7 @@ async fn accounts_are_listed_as_in_the_ledger() {
     client.delete_budget(request).await.unwrap();
     let orphans = accounts(&world, pb::ListAccountsRequest::default()).await.accounts;
     assert_eq!((orphans.len(), orphans[0].amount.as_ref(), orphans[0].hard), (3, None, false));
-    assert_eq!(orphans[0].outstanding, "40");
+    assert_eq!((orphans[0].outstanding.as_str(), orphans[0].measure.as_str()), ("40", "calls"));
 }
 
 #[tokio::test]

@@ -28,7 +28,14 @@ async fn count(books: &Books) {
 /// Asks for an allowance, and returns all that is lent.
 fn ask(books: &Books, need: i128) -> i128 {
     let parts = vec![AskPart { account: account("usd", ""), end: FOREVER, need, want: need }];
-    books.report(Record::Ask(Box::new(Ask { call: CallId([2; 16]), direct: false, until: FOREVER, parts })));
+    books.report(Record::Ask(Box::new(Ask {
+        call: CallId([2; 16]),
+        direct: false,
+        until: FOREVER,
+        parts,
+        low_priority: false,
+        replaces: false,
+    })));
     books.0.memory.state().ledger.accounts[&account("usd", "")].outstanding()
 }
 

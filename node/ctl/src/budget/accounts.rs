@@ -7,6 +7,7 @@ use anyhow::{Context as _, bail};
 use clap::Args;
 use jiff::tz::TimeZone;
 use only1mcp_domain::ledger::LimitId;
+use only1mcp_domain::money::PicoUsd;
 use only1mcp_proto::admin as pb;
 use only1mcp_text::time;
 use rust_decimal::Decimal;
@@ -99,22 +100,28 @@ pub(crate) async fn show(session: &Session, args: ShowArgs) -> anyhow::Result<()
         ("EARLIER USAGE", "earlier_usage"),
     ];
     session.list_with_names(&args.tenant, &columns, records).await?;
-    if session.printer.is_table() && accounts.iter().any(|account| account.measure.is_empty()) {
+    if session.printer.is_table()
+        && accounts.iter().any(|account| account.measure.is_empty() && account.former_measure.is_empty())
+    {
         writeln!(
             std::io::stderr(),
-            "note: a deleted limit's unit is not stored; its amounts are calls, tokens or units of 1e-12 USD"
+            "note: budgets last used before version 0.33 stored no unit; their amounts are calls, tokens or units of 1e-12 USD"
         )?;
     }
     Ok(())
 }
 
-/// Marks the amounts of a deleted limit, which would otherwise read as USD.
+/// Adds the unit to the amounts of a deleted limit, which has no allowed amount to show it.
 fn to_row(account: &pb::Account, drawn: bool) -> Value {
     let mut account = account.clone();
     if account.measure.is_empty() {
         let lent = account.lent.iter_mut().map(|lent| &mut lent.outstanding);
         for amount in lent.chain([&mut account.posted, &mut account.outstanding]) {
-            amount.push_str(" (unit unknown)");
+            *amount = match (account.former_measure.as_str(), amount.parse()) {
+                ("", _) | (_, Err(_)) => format!("{amount} (unit unknown)"),
+                ("cost", Ok(pico)) => amount_text("cost", &PicoUsd(pico).to_string()),
+                (measure, _) => amount_text(measure, amount),
+            };
         }
     }
     to_json(&account, drawn)
@@ -153,6 +160,7 @@ fn to_json(account: &pb::Account, drawn: bool) -> Value {
         "period": account.period,
         "period_start_ms": name.period_start_ms,
         "measure": account.measure,
+        "former_measure": account.former_measure,
         "amount": account.amount,
         "allowed": account.amount.as_deref().map(|amount| amount_text(&account.measure, amount)),
         "posted": account.posted,
@@ -353,10 +361,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_tables_mark_an_unknown_unit() {
-        for (measure, shown) in [("", "5000 (unit unknown)"), ("cost", "5000")] {
+    fn only_tables_add_the_unit_of_a_deleted_limit() {
+        for (measure, shown) in [("", "5000 (unit unknown)"), ("cost", "0.000000005 USD")] {
             let account =
-                pb::Account { measure: measure.into(), posted: "5000".into(), ..Default::default() };
+                pb::Account { former_measure: measure.into(), posted: "5000".into(), ..Default::default() };
             assert_eq!(to_row(&account, false)["posted"], shown);
             assert_eq!(to_json(&account, false)["posted"], "5000");
         }

@@ -38,7 +38,7 @@ use crate::spender::read_costs;
 use crate::world::{PlainConnector, START_MS, World, name, soon};
 
 /// Fixtures are numbered from 1. If retention had dropped payloads, the fourth line of `state.txt` is their number.
-const NEWEST_VERSION: u32 = 29;
+const NEWEST_VERSION: u32 = 30;
 
 fn directory_of(version: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/fixtures").join(version)
@@ -167,6 +167,9 @@ async fn open_fixture(version: &str, with_rows: bool) {
     if handle.state().feature_level() >= limits::FEATURE_LEVEL_MODELS {
         crate::fixture_models::assert_present(&handle).await;
     }
+    if handle.state().feature_level() >= limits::FEATURE_LEVEL_AGENT_SESSIONS {
+        crate::fixture_sessions::assert_present(&handle).await;
+    }
     // The node can go on from there.
     let read = handle.read_index(soon()).await.unwrap();
     assert!(read >= index);
@@ -269,6 +272,7 @@ async fn add_spending(world: &mut World) {
             personal: None,
             request_id: "r-1".to_owned(),
             agent: None,
+            agent_session: String::new(),
         },
         tenant: acme,
         kind: ItemKind::Tool,
@@ -283,7 +287,14 @@ async fn add_spending(world: &mut World) {
     };
     let open = admission(refusal.caller.clone());
     let records = [
-        Record::Ask(Box::new(Ask { call, direct: false, until: TimestampMs(0), parts })),
+        Record::Ask(Box::new(Ask {
+            call,
+            direct: false,
+            until: TimestampMs(0),
+            parts,
+            low_priority: false,
+            replaces: false,
+        })),
         Record::Completion(ended),
         Record::Refusal(Box::new(refusal)),
         Record::NodeNotice { kind: NoticeKind::Keys, detail: "data key 2 in place of 1".to_owned() },
@@ -466,6 +477,7 @@ async fn write() {
     crate::fixture_costs::add(&mut world).await;
     crate::fixture_infrastructure::add(&mut world).await;
     crate::fixture_models::add(&mut world).await;
+    crate::fixture_sessions::add(&mut world).await;
     let index = world.tick(1).await;
     let handle = world.handle(1);
     handle.wait_applied(index, soon()).await.unwrap();
@@ -477,6 +489,7 @@ async fn write() {
     crate::fixture_costs::assert_present(&handle).await;
     crate::fixture_infrastructure::assert_present(&handle);
     crate::fixture_models::assert_present(&handle).await;
+    crate::fixture_sessions::assert_present(&handle).await;
     let (digest, chain) = (handle.state_digest().digest, handle.state().chain);
     drop(handle);
     world.kill(1).await;

@@ -165,6 +165,7 @@ impl<'a> Change<'a> {
         for key in std::mem::take(&mut self.accounts) {
             let posted = self.accounts_before.get(&key).map_or(0, |before| before.posted);
             ledger::report_new_levels(self, &key, posted);
+            ledger::keep_measure(self, &key);
             match self.state.ledger.accounts.get(&key).cloned() {
                 Some(account) => {
                     // INVARIANT: P1

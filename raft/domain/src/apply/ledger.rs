@@ -88,13 +88,33 @@ pub(super) fn report_new_levels(change: &mut Change<'_>, key: &AccountKey, poste
     report_levels(change, node, None, key, &reached);
 }
 
+/// Stores a budget's measure in its account, which outlives the budget.
+pub(super) fn keep_measure(change: &mut Change<'_>, key: &AccountKey) {
+    if matches!(key.limit, LimitId::Budget(_))
+        && change.state.feature_level() >= limits::FEATURE_LEVEL_AGENT_SESSIONS
+        && let Some(limit) = crate::ledger::limit_of_account(change.state, key)
+        && let Some(account) = change.state.ledger.accounts.get_mut(key)
+    {
+        account.measure = Some(limit.measure);
+    }
+}
+
 pub(super) fn lend_or_queue(change: &mut Change<'_>, node: NodeId, ask: &Ask, ordinal: u32) {
     let changed = if ask.direct {
-        let place = (change.log_index, ordinal);
+        let place = if ask.replaces && change.state.has_low_priority(ask) {
+            let Some(place) = change.state.ledger.low_priority_place(node, ask.call) else { return };
+            place
+        } else {
+            (change.log_index, ordinal)
+        };
         let changed = change.state.wait_for(node, ask, place);
         change.touch_waiter(place);
         changed
     } else {
+        // A slice must not take what this batch has returned for a waiter.
+        if change.state.ledger.waiters.values().any(|waiter| waiter.low_priority) {
+            serve_waiters(change);
+        }
         change.state.lend(node, ask)
     };
     changed.iter().for_each(|key| change.touch(key));

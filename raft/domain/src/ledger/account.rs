@@ -1,6 +1,7 @@
 //! One account of the ledger, and what each node was lent of it.
 
 use crate::ids::NodeId;
+use crate::model::Measure;
 use crate::time::TimestampMs;
 
 /// What one node was lent of an account.
@@ -25,11 +26,13 @@ pub struct Account {
     pub level: u8,
     /// By node, ascending. Nodes that have nothing are left out.
     pub lent: Vec<(NodeId, Lent)>,
+    /// Set for a budget's account when it changes, from feature level 33 on.
+    pub measure: Option<Measure>,
 }
 
 impl Account {
     pub fn new(end: TimestampMs) -> Self {
-        Self { end, posted: 0, overrun: 0, ceiling: 0, level: 0, lent: Vec::new() }
+        Self { end, posted: 0, overrun: 0, ceiling: 0, level: 0, lent: Vec::new(), measure: None }
     }
 
     pub fn lent_to(&self, node: NodeId) -> Lent {

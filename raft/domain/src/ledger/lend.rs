@@ -9,8 +9,7 @@
 use std::collections::BTreeSet;
 
 use crate::ids::{CallId, NodeId};
-use crate::ledger::{AccountKey, Limit, Period, limit_of_account};
-use crate::limits;
+use crate::ledger::{AccountKey, Limit, Period, headroom, limit_of_account};
 use crate::state::State;
 use crate::time::TimestampMs;
 
@@ -24,6 +23,10 @@ pub struct Ask {
     /// The log time until which to wait.
     pub until: TimestampMs,
     pub parts: Vec<AskPart>,
+    /// Whether it is for a request to a model. See `low_priority.rs`.
+    pub low_priority: bool,
+    /// True to update the call's low-priority waiter in its place, if it still waits. An `until` in the past removes it.
+    pub replaces: bool,
 }
 
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -51,6 +54,7 @@ pub struct Waiter {
     pub until: TimestampMs,
     /// The accounts and the amounts that the call needs of them.
     pub parts: Vec<(AccountKey, i128)>,
+    pub low_priority: bool,
 }
 
 impl State {
@@ -64,8 +68,15 @@ impl State {
             if self.ledger.is_waited_for(&part.account) || self.awaits_opening_balance(&part.account) {
                 continue;
             }
+            let is_contended = self.is_contended(&part.account);
+            if self.has_low_priority(ask) && (is_contended || self.pool_lacks(&part.account, part.need)) {
+                continue;
+            }
             let Some(account) = self.ledger.accounts.get_mut(&part.account) else { continue };
-            let available = account.available(limit.amount);
+            let mut available = account.available(limit.amount);
+            if is_contended {
+                available = available.min(headroom(limit.amount.saturating_sub(account.posted)));
+            }
             let share = available / (2 * i128::try_from(members).unwrap_or(i128::MAX / 2));
             let slice = part.want.min(share).max(part.need);
             // Only whole calls: a remainder would be of no use to this node, and another one might need it.
@@ -91,11 +102,13 @@ impl State {
                 return changed;
             }
         }
-        if self.ledger.waiters.len() >= limits::WAITERS_MAX || ask.until <= self.log_time {
+        let low_priority = self.has_low_priority(ask);
+        let is_new = !self.ledger.waiters.contains_key(&place);
+        if is_new && (self.ledger.is_queue_full(low_priority) || ask.until <= self.log_time) {
             return changed;
         }
         let parts = ask.parts.iter().map(|part| (part.account.clone(), part.need)).collect();
-        let waiter = Waiter { node, call: ask.call, until: ask.until, parts };
+        let waiter = Waiter { node, call: ask.call, until: ask.until, parts, low_priority };
         self.ledger.waiters.insert(place, waiter);
         changed
     }
@@ -107,10 +120,13 @@ impl State {
         let mut changed = BTreeSet::new();
         let mut removed = Vec::new();
         let mut blocked: BTreeSet<AccountKey> = BTreeSet::new();
+        let mut contended: BTreeSet<AccountKey> = BTreeSet::new();
         let waiters: Vec<((u64, u32), Waiter)> =
             self.ledger.waiters.iter().map(|(place, waiter)| (*place, waiter.clone())).collect();
         for (place, waiter) in waiters {
-            if waiter.until <= self.log_time || !self.can_be_served(&waiter) {
+            let is_possible = self.can_be_served(&waiter);
+            // A low-priority waiter keeps its place while its node plans it again.
+            if waiter.until <= self.log_time || !(is_possible || waiter.low_priority) {
                 removed.push(place);
                 continue;
             }
@@ -118,7 +134,9 @@ impl State {
                 .parts
                 .iter()
                 .all(|(key, _)| !blocked.contains(key) && !self.awaits_opening_balance(key));
-            if free && self.can_be_served_now(&waiter) {
+            contended.extend(self.contended_by(&waiter).cloned());
+            let yields = waiter.low_priority && waiter.parts.iter().any(|(key, _)| contended.contains(key));
+            if free && is_possible && !yields && self.can_be_served_now(&waiter) {
                 for (key, amount) in &waiter.parts {
                     let Some(limit) = limit_of_account(self, key) else { continue };
                     if let Some(account) = self.ledger.accounts.get_mut(key)
@@ -128,7 +146,7 @@ impl State {
                     }
                 }
                 removed.push(place);
-            } else {
+            } else if !waiter.low_priority {
                 blocked.extend(waiter.parts.iter().map(|(key, _)| key.clone()));
             }
         }

@@ -7,9 +7,11 @@ use crate::model::PeriodKind;
 use crate::time::TimestampMs;
 
 impl Ledger {
-    /// Whether some call waits for this account.
+    /// Whether some call of normal priority waits for this account.
     pub fn is_waited_for(&self, key: &AccountKey) -> bool {
-        self.waiters.values().any(|waiter| waiter.parts.iter().any(|(wanted, _)| wanted == key))
+        self.waiters
+            .values()
+            .any(|waiter| !waiter.low_priority && waiter.parts.iter().any(|(wanted, _)| wanted == key))
     }
 
     /// Returns the oldest account that may be forgotten: its period ended long before `horizon`, or before `now` in a

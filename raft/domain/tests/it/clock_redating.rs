@@ -108,7 +108,14 @@ fn spends(books: &mut Books, call: u8, amount: i128) -> bool {
 /// A request that waits for five seconds.
 fn waiting(books: &Books, call: u8, part: AskPart) -> Record {
     let until = books.world.state.log_time.plus_ms(5_000);
-    Record::Ask(Box::new(Ask { call: CallId([call; 16]), direct: true, until, parts: vec![part] }))
+    Record::Ask(Box::new(Ask {
+        call: CallId([call; 16]),
+        direct: true,
+        until,
+        parts: vec![part],
+        low_priority: false,
+        replaces: false,
+    }))
 }
 
 // INVARIANT: P1

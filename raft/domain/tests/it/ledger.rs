@@ -52,7 +52,14 @@ pub fn part(account: AccountKey, need: i128, want: i128) -> AskPart {
 
 pub fn ask(direct: bool, call: u8, parts: Vec<AskPart>) -> Record {
     let until = TimestampMs(START_MS + 5_000);
-    Record::Ask(Box::new(Ask { call: CallId([call; 16]), direct, until, parts }))
+    Record::Ask(Box::new(Ask {
+        call: CallId([call; 16]),
+        direct,
+        until,
+        parts,
+        low_priority: false,
+        replaces: false,
+    }))
 }
 
 /// A completion that charges `amount` to the account.

@@ -291,10 +291,12 @@ fn cost(output: u64, pico_usd: i128) -> Cost {
         at_hold: false,
         estimated: false,
         delivered: false,
+        composite: false,
         budget_models: Vec::new(),
         service: Default::default(),
         month: MONTH,
         agent: None,
+        agent_session: String::new(),
     }
 }
 
@@ -349,7 +351,14 @@ impl Journal {
 fn ask(id: &str, need: i128) -> Record {
     let parts = vec![AskPart { account: account(id), end: FOREVER, need, want: need }];
     let until = TimestampMs(START_MS + 5_000);
-    Record::Ask(Box::new(Ask { call: CallId([9; 16]), direct: false, until, parts }))
+    Record::Ask(Box::new(Ask {
+        call: CallId([9; 16]),
+        direct: false,
+        until,
+        parts,
+        low_priority: false,
+        replaces: false,
+    }))
 }
 
 #[test]

@@ -36,8 +36,8 @@ pub(super) struct Slice {
 }
 
 impl AllowanceTable {
-    /// Returns the request for the next slice of an account before the current one is used up. `left` is free after `need`.
-    pub(super) fn refill(&mut self, now: StateAt<'_>, need: &Need, left: i128) -> Option<AskPart> {
+    /// Returns the request for the next slice of an account before the current one is used up.
+    pub(super) fn refill(&mut self, now: StateAt<'_>, need: &Need) -> Option<AskPart> {
         let slice = self.slices.get_mut(&need.account)?;
         if !slice.used {
             // The slice was requested before its period began, so the time of the request does not show how long it
@@ -47,7 +47,10 @@ impl AllowanceTable {
             self.due.insert((renew_at, need.account.clone()));
         }
         let want = slice.want;
-        if left >= want / 4 || self.asked.contains(&need.account) {
+        if self.free(now.state, &need.account) >= want / 4
+            || self.asked.contains(&need.account)
+            || now.state.is_contended(&need.account)
+        {
             return None;
         }
         let limit = limit_of_account(now.state, &need.account)?;
@@ -99,24 +102,18 @@ impl AllowanceTable {
             return None;
         }
         waiting.attempts += 1;
-        let part = |need: &Need| AskPart {
-            account: need.account.clone(),
-            end: need.end,
-            need: need.amount,
-            want: need.amount,
-        };
         self.direct.insert(waiting.call, tenant.clone());
         if is_narrow {
             let asked = most_scarce(state, short);
             waiting.claimed = accounts_of(&asked);
-            return ask(waiting.call, true, waiting.until_log, asked.iter().map(part).collect());
+            return ask(waiting.call, true, waiting.until_log, asked.iter().map(exact_part).collect());
         }
         // If only permits are lacking, only they are requested: the other nodes need not return what they have of the
         // call's other accounts, and the call keeps its own. That cannot make two calls wait for each other, because a
         // call that lacks anything else asks for everything.
         let permits_only = !short.is_empty() && short.iter().all(|need| need.account.limit.counts_permits());
         let asked = if permits_only { &short } else { &waiting.needs };
-        ask(waiting.call, true, waiting.until_log, asked.iter().map(part).collect())
+        ask(waiting.call, true, waiting.until_log, asked.iter().map(exact_part).collect())
     }
 
     /// Whether one more call may enter the cluster's queue, given the calls of this node and of the tenant there.
@@ -124,13 +121,18 @@ impl AllowanceTable {
     fn may_ask_directly(&self, state: &State, tenant: &TenantId) -> bool {
         let is_of_tenant =
             |waiter: &Waiter| waiter.parts.first().is_some_and(|(account, _)| account.tenant == *tenant);
-        let mine = state.ledger.waiters.values().filter(|waiter| waiter.node == self.node);
+        let mine =
+            state.ledger.waiters.values().filter(|waiter| waiter.node == self.node && !waiter.low_priority);
         let (all, of_tenant) = mine.fold((0, 0), |(all, of_tenant), waiter| {
             (all + 1, of_tenant + usize::from(is_of_tenant(waiter)))
         });
         let asked_of_tenant = self.direct.values().filter(|asked| *asked == tenant).count();
         may_ask(self.direct.len() + all, asked_of_tenant + of_tenant)
     }
+}
+
+pub(super) fn exact_part(need: &Need) -> AskPart {
+    AskPart { account: need.account.clone(), end: need.end, need: need.amount, want: need.amount }
 }
 
 fn accounts_of(needs: &[Need]) -> Vec<AccountKey> {
@@ -151,5 +153,7 @@ pub(super) fn may_ask(of_node: usize, of_tenant: usize) -> bool {
 }
 
 pub(super) fn ask(call: CallId, direct: bool, until: TimestampMs, parts: Vec<AskPart>) -> Option<Record> {
-    (!parts.is_empty()).then(|| Record::Ask(Box::new(Ask { call, direct, until, parts })))
+    (!parts.is_empty()).then(|| {
+        Record::Ask(Box::new(Ask { call, direct, until, parts, low_priority: false, replaces: false }))
+    })
 }

@@ -7,13 +7,14 @@ use std::sync::Arc;
 use only1mcp_domain::State;
 use only1mcp_domain::activity::{Hold, Record, Return};
 use only1mcp_domain::ids::{CallId, NodeId, TenantId};
-use only1mcp_domain::ledger::{AccountKey, Limit, Waiter, limit_of_account};
+use only1mcp_domain::ledger::{AccountKey, AskPart, Limit, Waiter, limit_of_account};
 use only1mcp_domain::limits;
 use only1mcp_domain::time::TimestampMs;
 use tokio::sync::oneshot;
 use tokio::time::Instant;
 
 use super::asking::{ATTEMPTS_MAX, Slice, ask};
+use super::requests::RequestQueue;
 use crate::metrics::Metrics;
 
 /// An amount that a call must hold on one account.
@@ -122,6 +123,7 @@ pub(super) struct AllowanceTable {
     /// What each call holds of `committed`. It ends with the call, whatever the call cost in the end.
     pub(super) held: BTreeMap<CallId, Vec<Hold>>,
     pub(super) line: VecDeque<Waiting>,
+    pub(super) requests: RequestQueue,
     /// Accounts for which a requested slice is not applied yet.
     pub(super) asked: BTreeSet<AccountKey>,
     /// Calls for which the cluster was asked directly and the request is not applied yet, with their tenants.
@@ -143,6 +145,7 @@ impl AllowanceTable {
             committed: BTreeMap::new(),
             held: BTreeMap::new(),
             line: VecDeque::new(),
+            requests: RequestQueue::default(),
             asked: BTreeSet::new(),
             direct: BTreeMap::new(),
             slices: BTreeMap::new(),
@@ -193,7 +196,7 @@ impl AllowanceTable {
     }
 
     pub(super) fn release(&mut self, call: CallId, permits: &[Hold]) {
-        permits.iter().for_each(|hold| self.commit(&hold.account, hold.amount.saturating_neg()));
+        self.uncommit(permits);
         self.end(call);
     }
 
@@ -208,7 +211,7 @@ impl AllowanceTable {
             }
         }
         turn.records.extend(returns(&back));
-        if !self.line.is_empty() {
+        if !self.line.is_empty() || !self.requests.is_empty() {
             self.serve_queue(now, turn);
         }
     }
@@ -249,6 +252,7 @@ impl AllowanceTable {
         }
         for call in &posting.direct {
             self.direct.remove(call);
+            self.requests.in_flight.remove(call);
         }
         for call in &posting.over {
             self.end(*call);
@@ -259,7 +263,7 @@ impl AllowanceTable {
 
     pub(super) fn state_changed(&mut self, now: StateAt<'_>, turn: &mut Decisions) {
         self.return_overdrawn(now.state, turn);
-        if !self.line.is_empty() || !now.state.ledger.waiters.is_empty() {
+        if !self.line.is_empty() || !self.requests.is_empty() || !now.state.ledger.waiters.is_empty() {
             self.serve_queue(now, turn);
         }
     }
@@ -319,6 +323,7 @@ impl AllowanceTable {
     /// smaller calls cannot starve it. Calls that share only its other accounts pass.
     pub(super) fn serve_queue(&mut self, now: StateAt<'_>, turn: &mut Decisions) {
         let state = now.state;
+        self.reserve_granted(now, turn);
         let mut blocked: BTreeSet<AccountKey> = BTreeSet::new();
         for _ in 0..self.line.len() {
             let Some(mut waiting) = self.line.pop_front() else { break };
@@ -349,61 +354,52 @@ impl AllowanceTable {
             blocked.extend(waiting.claimed.iter().cloned());
             self.line.push_back(waiting);
         }
+        self.serve_requests(now, &blocked, turn);
         self.return_wanted(state, turn);
     }
 
-    fn serve(&mut self, now: StateAt<'_>, waiting: Waiting, turn: &mut Decisions) {
-        let mut refills = Vec::new();
-        for (at, hold) in waiting.needs.iter().enumerate() {
+    /// Commits all of `needs`, which the caller found to be free, or none.
+    pub(super) fn commit_all(&mut self, state: &State, needs: &[Need]) -> bool {
+        for (at, hold) in needs.iter().enumerate() {
             // INVARIANT: P1 (committed amounts were lent; checked again at the moment of spending)
-            let free = self.free(now.state, &hold.account);
-            if free < hold.amount {
+            if self.free(state, &hold.account) < hold.amount {
                 self.metrics.ledger_broken();
                 tracing::error!(account = %hold.account, "hold exceeds the local allowance; refusing the call");
-                let taken = waiting.needs.iter().take(at);
-                taken.for_each(|held| self.commit(&held.account, held.amount.saturating_neg()));
-                turn.records.extend(ask(waiting.call, false, TimestampMs(0), refills));
-                return self.refuse(waiting, Shortage::Overloaded, turn);
+                self.uncommit(needs.get(..at).unwrap_or_default());
+                return false;
             }
             self.commit(&hold.account, hold.amount);
-            refills.extend(self.refill(now, hold, free.saturating_sub(hold.amount)));
         }
-        let holds = waiting.needs;
+        true
+    }
+
+    pub(super) fn uncommit(&mut self, holds: &[Hold]) {
+        holds.iter().for_each(|hold| self.commit(&hold.account, hold.amount.saturating_neg()));
+    }
+
+    /// Assigns committed amounts to a call. Returns the slices to request for later calls.
+    pub(super) fn assign(&mut self, now: StateAt<'_>, call: CallId, holds: &[Hold]) -> Vec<AskPart> {
         // Permits are returned when the call ends, everything else when its completion is applied.
         let held = holds.iter().filter(|hold| !hold.account.limit.counts_permits()).cloned().collect();
-        self.held.insert(waiting.call, held);
+        self.held.insert(call, held);
+        holds.iter().filter_map(|hold| self.refill(now, hold)).collect()
+    }
+
+    fn serve(&mut self, now: StateAt<'_>, waiting: Waiting, turn: &mut Decisions) {
+        if !self.commit_all(now.state, &waiting.needs) {
+            return self.refuse(waiting, Shortage::Overloaded, turn);
+        }
+        let holds = waiting.needs;
+        let refills = self.assign(now, waiting.call, &holds);
         turn.records.extend(ask(waiting.call, false, TimestampMs(0), refills));
         turn.answers.push((waiting.call, waiting.answer, Ok(holds)));
     }
 
     /// Returns why a call need not wait any longer, if so.
     fn final_shortage(&self, now: StateAt<'_>, waiting: &Waiting) -> Option<Shortage> {
-        // The cluster neither opens an account nor queues a call for a period that is over.
-        if let Some(need) = waiting.needs.iter().find(|need| need.end <= now.state.log_time) {
-            return Some(Shortage::PeriodOver { account: need.account.clone(), end: need.end });
-        }
-        let ledger = &now.state.ledger;
-        for need in &waiting.needs {
-            let limit = limit_of_account(now.state, &need.account).map_or(0, |limit: Limit| limit.amount);
-            let found = ledger.accounts.get(&need.account);
-            let (account, end) = (need.account.clone(), need.end);
-            let used_up = found.map_or(0, |account| account.posted);
-            #[cfg(feature = "mutants")]
-            let used_up = found.map_or(used_up, crate::mutants::used_up);
-            if need.amount > limit.saturating_sub(used_up) {
-                let permits = account.limit.counts_permits();
-                return Some(if permits {
-                    Shortage::Concurrency { account, end }
-                } else {
-                    Shortage::Exceeded { account, end }
-                });
-            }
-            if found.is_none() && !ledger.has_capacity(&account, now.state.feature_level()) {
-                return Some(Shortage::TooManyAccounts { account, end });
-            }
-        }
         let late = now.at >= waiting.until || waiting.attempts >= ATTEMPTS_MAX;
-        late.then(|| self.shortage(now.state, &waiting.needs))
+        permanent_shortage(now.state, &waiting.needs)
+            .or_else(|| late.then(|| self.shortage(now.state, &waiting.needs)))
     }
 
     /// Returns what a call lacked when its time was up.
@@ -431,9 +427,14 @@ impl AllowanceTable {
         if state.ledger.waiters.is_empty() && self.line.is_empty() {
             return;
         }
-        let waiters = state.ledger.waiters.values();
-        let wanted: BTreeSet<&AccountKey> =
-            waiters.flat_map(|waiter| waiter.parts.iter().map(|(account, _)| account)).collect();
+        let mut wanted: BTreeSet<&AccountKey> = BTreeSet::new();
+        for waiter in state.ledger.waiters.values() {
+            if waiter.low_priority {
+                wanted.extend(state.contended_by(waiter));
+            } else {
+                wanted.extend(waiter.parts.iter().map(|(account, _)| account));
+            }
+        }
         let mut parts = Vec::new();
         // An account with a requested slice is checked once the slice has arrived.
         for account in wanted.into_iter().filter(|account| !self.asked.contains(*account)).collect::<Vec<_>>()
@@ -460,6 +461,35 @@ impl AllowanceTable {
     }
 }
 
+/// Returns why no waiting can meet `needs`, if so.
+pub(super) fn permanent_shortage(state: &State, needs: &[Need]) -> Option<Shortage> {
+    // The cluster neither opens an account nor queues a call for a period that is over.
+    if let Some(need) = needs.iter().find(|need| need.end <= state.log_time) {
+        return Some(Shortage::PeriodOver { account: need.account.clone(), end: need.end });
+    }
+    let ledger = &state.ledger;
+    for need in needs {
+        let limit = limit_of_account(state, &need.account).map_or(0, |limit: Limit| limit.amount);
+        let found = ledger.accounts.get(&need.account);
+        let (account, end) = (need.account.clone(), need.end);
+        let used_up = found.map_or(0, |account| account.posted);
+        #[cfg(feature = "mutants")]
+        let used_up = found.map_or(used_up, crate::mutants::used_up);
+        if need.amount > limit.saturating_sub(used_up) {
+            let permits = account.limit.counts_permits();
+            return Some(if permits {
+                Shortage::Concurrency { account, end }
+            } else {
+                Shortage::Exceeded { account, end }
+            });
+        }
+        if found.is_none() && !ledger.has_capacity(&account, state.feature_level()) {
+            return Some(Shortage::TooManyAccounts { account, end });
+        }
+    }
+    None
+}
+
 /// Returns how much of a standing account is lent beyond its limit, over all nodes. For other accounts, see
 /// `overdrawn.rs`.
 fn excess(state: &State, account: &AccountKey) -> i128 {
@@ -472,9 +502,12 @@ fn excess(state: &State, account: &AccountKey) -> i128 {
 
 /// Whether a free permit should go back to the cluster, because others wait for it or because there are too many.
 fn is_wanted_elsewhere(state: &State, node: NodeId, account: &AccountKey) -> bool {
-    let elsewhere =
-        |waiter: &Waiter| waiter.node != node && waiter.parts.iter().any(|(wanted, _)| wanted == account);
-    state.ledger.waiters.values().any(elsewhere) || excess(state, account) > 0
+    let elsewhere = |waiter: &Waiter| {
+        !waiter.low_priority
+            && waiter.node != node
+            && waiter.parts.iter().any(|(wanted, _)| wanted == account)
+    };
+    state.ledger.waiters.values().any(elsewhere) || state.is_contended(account) || excess(state, account) > 0
 }
 
 /// Returns the tenant of a call, by its first account.

@@ -1,19 +1,21 @@
 //! Keeps a request waiting while only the holds of other calls are in its way.
 //!
-//! A stream holds for minutes, so the request waits in short rounds. Each round decides again, which applies a revocation
-//! (P4). And between rounds it blocks no account, so that tool calls on the same budget pass before they time out.
+//! The local allowances keep its position, and wake it when it is its turn. It is decided and planned again at that
+//! moment, and regularly before, so that a revocation ends the wait. INVARIANT: P4
 
 use only1mcp_domain::decide::Reason;
-use tokio::time::{Duration, Instant, sleep_until};
+use only1mcp_domain::ids::CallId;
+use tokio::time::{Duration, Instant, timeout_at};
 
+use super::share::Crowding;
 use crate::call::{CallToAdmit, NotAdmitted};
 use crate::enforcer::{Allowed, Enforcer};
 
 /// Coding agents give up after five silent minutes.
 const QUEUE_WAIT_MAX: Duration = Duration::from_secs(240);
-/// A tool call may wait one round in its node's queue, and one round and a tick in the cluster's.
-const ROUND: Duration = Duration::from_millis(1_500);
-const ROUND_MIN: Duration = Duration::from_millis(100);
+/// From then on, a shorter answer is better than the risk of a timeout.
+const OVERDUE_AFTER: Duration = Duration::from_secs(30);
+const DECISION_INTERVAL: Duration = Duration::from_secs(1);
 
 impl Enforcer {
     pub(crate) async fn allow_request(
@@ -21,18 +23,35 @@ impl Enforcer {
         call: &CallToAdmit<'_>,
         deadline: Instant,
     ) -> Result<Allowed, NotAdmitted> {
-        let until = deadline.min(Instant::now() + QUEUE_WAIT_MAX);
+        let arrived = Instant::now();
+        let until = deadline.min(arrived + QUEUE_WAIT_MAX);
         let is_blocked = |reason| matches!(reason, Reason::BudgetUnavailable | Reason::ConcurrencyExceeded);
+        let _position = Position { enforcer: self, call: call.id };
+        let mut crowding = Crowding::default();
         loop {
-            // An election may outlast a round.
-            self.takes_calls(call.item)?;
-            self.wait_until_fresh(&call.facts.tenant, deadline).await?;
-            let started = Instant::now();
-            match self.allow(call, until.min(started + ROUND)).await {
-                Err(why) if is_blocked(why.reason) && Instant::now() < until => {}
+            let why = match self.allow(&CallToAdmit { crowding: Some(&crowding), ..*call }, deadline).await {
+                Err(why) if is_blocked(why.reason) && Instant::now() < until => why,
                 result => return result,
-            }
-            sleep_until(started + ROUND_MIN).await;
+            };
+            let queued = self.local_allowances.queued(&self.parts.cluster.state(), call.id).ok_or(why)?;
+            let _ = timeout_at(until.min(Instant::now() + DECISION_INTERVAL), queued.wake.notified()).await;
+            crowding.accounts.extend(queued.crowded);
+            crowding.is_overdue = arrived.elapsed() >= OVERDUE_AFTER;
+        }
+    }
+}
+
+/// Removes a request from the queue when it is refused or its client disconnects.
+struct Position<'a> {
+    enforcer: &'a Enforcer,
+    call: CallId,
+}
+
+impl Drop for Position<'_> {
+    fn drop(&mut self) {
+        let Enforcer { local_allowances, parts, intake, .. } = self.enforcer;
+        for record in local_allowances.remove_request(|| parts.cluster.state(), self.call) {
+            intake.submit_required(record, true);
         }
     }
 }

@@ -2,20 +2,202 @@
 
 use std::sync::Arc;
 
+use only1mcp_cluster::{ModelDemand, Refused};
+use only1mcp_domain::activity::Record;
 use only1mcp_domain::decide::Reason;
-use only1mcp_domain::model::Quota;
-use only1mcp_enforcer::Enforcer;
+use only1mcp_domain::limits;
+use only1mcp_domain::model::{Glob, Measure, Quota};
+use only1mcp_enforcer::{Admitted, ClusterPort as _, Enforcer};
+use tokio::task::JoinHandle;
+use tokio::time::{Duration, sleep};
 
 use super::setup::*;
 use crate::money::{metering, price};
-use crate::world::acme;
+use crate::world::{World, acme, budget};
+
+type Pending = JoinHandle<Result<Admitted, Refused>>;
+
+/// Lets the nodes react, in less time than lies between two decisions on a waiting request.
+async fn react() {
+    sleep(Duration::from_millis(50)).await;
+}
+
+async fn arrive(node: &Arc<Enforcer>, demand: ModelDemand) -> Pending {
+    let pending = admit(node, demand);
+    react().await;
+    pending
+}
+
+async fn release(call: Admitted) {
+    tokio::spawn(end(call, usage(0, 0)));
+    react().await;
+}
+
+async fn served(pending: Pending) -> Admitted {
+    assert!(pending.is_finished());
+    pending.await.unwrap().unwrap()
+}
+
+#[tokio::test(start_paused = true)]
+async fn small_requests_on_any_node_stay_behind_a_large_one() {
+    let world = world(35_000, |_| {}).await;
+    let other = world.add_node(2).await;
+    let first = admitted(&world, request(1_000, 100)).await;
+    let large = arrive(&world.enforcer, request(1_000, 2_000)).await;
+    let small =
+        [arrive(&other, request(1_000, 100)).await, arrive(&world.enforcer, request(1_000, 100)).await];
+    pass(20).await;
+    release(first).await;
+    assert!(!small.iter().any(Pending::is_finished));
+    release(served(large).await).await;
+    assert!(small.iter().all(Pending::is_finished));
+}
+
+#[tokio::test(start_paused = true)]
+async fn nodes_take_turns_and_serve_in_order_of_arrival() {
+    for (amount, permits) in [(5_000, 100), (1_000_000, 1)] {
+        let world = world(amount, |state| {
+            state.tenants.get_mut(&acme()).unwrap().value.quotas.max_concurrent_requests =
+                Quota::AtMost(permits);
+        })
+        .await;
+        let nodes = [world.enforcer.clone(), world.add_node(2).await];
+        let mut running = admitted(&world, request(1_000, 100)).await;
+        let mut waiting = Vec::new();
+        for node in [0, 0, 0, 1, 1] {
+            waiting.push(Some(arrive(&nodes[node], request(1_000, 100)).await));
+        }
+        for next in [0, 3, 1, 4, 2] {
+            release(running).await;
+            running = served(waiting[next].take().unwrap()).await;
+        }
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn request_does_not_wait_for_a_budget_that_it_does_not_use() {
+    let world = world(1_000_000, |state| {
+        budget(state, "search", Measure::Cost, 5_000 * MICRO, true);
+        budget_of(state, "search").scope.tools = Glob::new("cloud__tool.*").ok();
+    })
+    .await;
+    let search = || ModelDemand { provider_tools: vec!["web_search".to_owned()], ..request(1_000, 100) };
+    let _first = admitted(&world, search()).await;
+    let blocked = arrive(&world.enforcer, search()).await;
+    pass(10).await;
+    for node in [world.enforcer.clone(), world.add_node(2).await] {
+        release(served(arrive(&node, request(1_000, 60_000)).await).await).await;
+    }
+    assert!(!blocked.is_finished());
+}
+
+#[tokio::test(start_paused = true)]
+async fn abandoned_request_gives_up_its_place_at_once() {
+    let world = world(35_000, |_| {}).await;
+    let _first = admitted(&world, request(1_000, 100)).await;
+    let large = arrive(&world.add_node(2).await, request(1_000, 2_000)).await;
+    let small = arrive(&world.enforcer, request(1_000, 100)).await;
+    assert!(!small.is_finished());
+    large.abort();
+    react().await;
+    let _small = served(small).await;
+    assert_eq!((world.cluster.state().ledger.waiters.len(), costs(&world).len()), (0, 0));
+}
+
+async fn world_with_priced_tool(micro_usd: i128) -> World {
+    world(micro_usd, |state| {
+        price(state, "0.0001");
+        metering(state, Some(10));
+    })
+    .await
+}
+
+#[tokio::test(start_paused = true)]
+async fn refusal_of_a_tool_call_names_model_holds() {
+    let world = world_with_priced_tool(4_500).await;
+    let _running = admitted(&world, request(1_000, 100)).await;
+    let refused = world.admit_within(10).await.err().unwrap();
+    assert_eq!(refused.reason, Reason::BudgetUnavailable);
+    assert!(refused.message.contains("running model calls hold"), "{}", refused.message);
+}
+
+#[tokio::test(start_paused = true)]
+async fn holds_leave_room_for_tool_calls() {
+    for (output, running) in [(100, 9), (64_000, 1)] {
+        let world = world_with_priced_tool(45_000).await;
+        let mut all = Vec::new();
+        for _ in 0..12 {
+            all.push(arrive(&world.enforcer, request(1_000, output)).await);
+        }
+        assert_eq!(all.iter().filter(|one| one.is_finished()).count(), running);
+        assert_eq!(held(&world.admit_within(1).await.unwrap()), 1_000);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn waiting_requests_share_the_remainder_if_lowered_or_overdue() {
+    for (output, seconds, expected) in
+        [(64_000, 2, vec![1_000; 3]), (4_000, 2, vec![4_000]), (4_000, 31, vec![1_000; 3])]
+    {
+        let world = world(63_000, |_| {}).await;
+        let first = admitted(&world, request(1_000, 4_000)).await;
+        let waiting = [(); 3].map(|()| admit(&world.enforcer, request(1_000, output)));
+        pass(seconds).await;
+        release(first).await;
+        let running =
+            futures_util::future::join_all(waiting.into_iter().filter(Pending::is_finished).map(served))
+                .await;
+        assert_eq!(
+            running.iter().map(|call| call.held_limits().output.unwrap()).collect::<Vec<_>>(),
+            expected
+        );
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn extended_full_queue_takes_one_place_in_the_cluster_and_admits_tool_calls() {
+    let world = world_with_priced_tool(39_000).await;
+    let _first = admitted(&world, request(1_000, 2_000)).await;
+    let waiting: Vec<_> =
+        (0..limits::LINE_PER_TENANT_MAX).map(|_| admit(&world.enforcer, request(1_000, 2_000))).collect();
+    pass(10).await;
+    assert!(!waiting.iter().any(Pending::is_finished));
+    assert_eq!(refused(&world, request(1_000, 2_000)).await.reason, Reason::Overloaded);
+    let asks = world
+        .cluster
+        .records
+        .lock()
+        .unwrap()
+        .iter()
+        .filter(|record| matches!(record, Record::Ask(_)))
+        .count();
+    assert!(asks <= 6, "{asks}");
+    assert_eq!(held(&world.admit_within(1).await.unwrap()), 1_000);
+}
+
+#[tokio::test(start_paused = true)]
+async fn request_waits_without_a_priority_during_an_upgrade() {
+    let world = world(39_000, |state| {
+        state.cluster.as_mut().unwrap().settings.value.feature_level =
+            limits::FEATURE_LEVEL_AGENT_SESSIONS - 1;
+    })
+    .await;
+    let first = admitted(&world, request(1_000, 2_000)).await;
+    let second = arrive(&world.add_node(2).await, request(1_000, 2_000)).await;
+    pass(10).await;
+    end(first, usage(0, 0)).await;
+    served(second).await;
+    let is_new = |record: &Record| matches!(record, Record::Ask(ask) if ask.low_priority || ask.replaces);
+    assert!(!world.cluster.records.lock().unwrap().iter().any(is_new));
+    assert!(world.cluster.state().ledger.accounts.values().all(|account| account.measure.is_none()));
+}
 
 /// LiteLLM #34732: concurrent requests passed the same check.
 #[tokio::test(start_paused = true)]
 async fn request_waits_for_a_hold_on_any_node_and_is_planned_again() {
     for is_remote in [false, true] {
         for (used, expected) in
-            [(100, Ok(Some(2_000))), (1_200, Ok(Some(1_000))), (2_000, Err(Reason::BudgetExceeded))]
+            [(100, Ok(Some(2_000))), (1_200, Ok(Some(940))), (2_000, Err(Reason::BudgetExceeded))]
         {
             let world = world(39_000, |_| {}).await;
             let node = if is_remote { world.add_node(2).await } else { world.enforcer.clone() };
@@ -57,17 +239,13 @@ async fn revocation_ends_the_wait_for_a_permit() {
 
 #[tokio::test(start_paused = true)]
 async fn tool_call_passes_waiting_requests_and_abandoned_ones_hold_nothing() {
-    let world = world(39_000, |state| {
-        price(state, "0.0001");
-        metering(state, Some(10));
-    })
-    .await;
+    let world = world_with_priced_tool(39_000).await;
     let nodes = [world.enforcer.clone(), world.add_node(2).await, world.add_node(3).await];
     let first = admitted(&world, request(1_000, 2_000)).await;
     let mut waiting = Vec::new();
     for node in nodes.iter().cycle().take(7) {
         waiting.push(admit(node, request(1_000, 2_000)));
-        tokio::time::sleep(std::time::Duration::from_millis(700)).await;
+        sleep(Duration::from_millis(700)).await;
     }
     for _ in 0..5 {
         assert_eq!(held(&world.admit_within(5).await.unwrap()), 1_000);
@@ -80,16 +258,11 @@ async fn tool_call_passes_waiting_requests_and_abandoned_ones_hold_nothing() {
     assert_eq!(world.posted()["budget/b"], (5_000 * MICRO, 0));
 }
 
-/// Sends requests until one is refused, and returns why. The last of the budget serves one request at a time, so the queue
-/// can time out. Like the SDKs, the agent retries that twice.
+/// Sends requests until one is refused, and returns why.
 async fn agent(node: Arc<Enforcer>, number: u64) -> Reason {
-    let mut retries = 0..2;
     loop {
         let call = match admit(&node, request(100_000 + 1_000 * number, 64_000)).await.unwrap() {
             Ok(call) => call,
-            Err(refused) if refused.reason == Reason::BudgetUnavailable && retries.next().is_some() => {
-                continue;
-            }
             Err(refused) => return refused.reason,
         };
         pass(5 + number).await;
