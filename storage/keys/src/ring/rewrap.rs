@@ -36,7 +36,8 @@ async fn open_generation(
 
 /// Fails if a key service still lists the dedicated key that it refuses to use, as under a wrong policy.
 async fn ensure_lost(entry: &Entry, provider: &dyn KeyProvider) -> Result<(), KeyError> {
-    let is_service = matches!(entry.provider, ProviderKind::Vault | ProviderKind::Pkcs11);
+    let is_service =
+        matches!(entry.provider, ProviderKind::AwsKms | ProviderKind::Vault | ProviderKind::Pkcs11);
     if entry.own
         && is_service
         && entry.provider == provider.kind()

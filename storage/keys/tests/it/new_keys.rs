@@ -203,3 +203,18 @@ async fn rewrap_keeps_generations_while_kms_is_unavailable() {
     assert_eq!(bench.ring().open(&bench.kms).await.unwrap().generations, [(1, key(1))].into());
     assert_eq!(bench.made().await.len(), 1);
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn extended_recovery_keeps_a_generation_whose_key_is_denied() {
+    let bench = Bench::start().await;
+    let recovered = bench.ring().open(&bench.kms).await.unwrap();
+    bench.keep(1, began_ms()).await.unwrap();
+    // The data key and the key for names come first.
+    bench.proxy.set(Fault::After(2, Box::new(Fault::Answers(400, "AccessDeniedException"))).at("Decrypt"));
+    let settled_ms = began_ms() + SETTLES_MS;
+    let error =
+        bench.ring().rewrap(&bench.directory, &recovered, &bench.kms, None, settled_ms).await.unwrap_err();
+    assert!(error.to_string().contains("exists, but does not unwrap"), "{error}");
+    bench.proxy.set(Fault::None);
+    assert_eq!(bench.ring().open(&bench.kms).await.unwrap().generations, [(1, key(1))].into());
+}
