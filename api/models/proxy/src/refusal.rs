@@ -56,7 +56,10 @@ impl Refusal {
     }
 
     /// Returns the event that ends a stream.
-    pub(crate) fn event(&self, endpoint: Endpoint) -> Bytes {
+    pub(crate) fn event(&self, endpoint: Endpoint, is_codex: bool) -> Bytes {
+        if is_codex && endpoint == Endpoint::Responses {
+            return crate::codex::failure_event(&self.message, self.may_retry);
+        }
         self.as_error().event(endpoint).into_bytes()
     }
 
@@ -104,6 +107,19 @@ impl From<Rejection> for Refusal {
 
 impl From<ContentError> for Refusal {
     fn from(error: ContentError) -> Self {
-        Self::new(ErrorKind::Permission, error.reason.code(), error.message)
+        let kind =
+            if error.reason == Reason::Overloaded { ErrorKind::Unavailable } else { ErrorKind::Permission };
+        Self::new(kind, error.reason.code(), error.message)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_withheld_answer_is_retried_only_after_overload() {
+        let may_retry = |reason| Refusal::from(ContentError { reason, message: String::new() }).may_retry;
+        assert_eq!([Reason::Overloaded, Reason::InspectionFailed].map(may_retry), [true, false]);
     }
 }
