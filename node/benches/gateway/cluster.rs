@@ -121,6 +121,10 @@ impl Cluster {
     }
 
     pub fn ctl(&self, args: &[&str]) {
+        self.ctl_output(args);
+    }
+
+    pub fn ctl_output(&self, args: &[&str]) -> String {
         let text = |value: &Value| value.as_str().unwrap().to_owned();
         let output = Command::new(&self.program)
             .arg("ctl")
@@ -132,6 +136,7 @@ impl Cluster {
             .output()
             .unwrap();
         assert!(output.status.success(), "ctl {args:?}: {}", String::from_utf8_lossy(&output.stderr));
+        String::from_utf8_lossy(&output.stdout).into_owned()
     }
 
     /// Runs a command of the product other than `ctl`.

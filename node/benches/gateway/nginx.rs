@@ -14,11 +14,16 @@ pub struct Nginx {
 
 impl Nginx {
     pub async fn start(directory: &Path, upstream: SocketAddr) -> Self {
+        Self::start_with(directory, upstream, "").await
+    }
+
+    /// Starts nginx with more `directives` for its only location.
+    pub async fn start_with(directory: &Path, upstream: SocketAddr, directives: &str) -> Self {
         let dir = directory.join("nginx");
         std::fs::create_dir_all(&dir).unwrap();
         let address = SocketAddr::from(([127, 0, 0, 1], pick_ports(1)));
         let config = dir.join("nginx.conf");
-        std::fs::write(&config, text(&dir, address, upstream)).unwrap();
+        std::fs::write(&config, text(&dir, address, upstream, directives)).unwrap();
         let log = std::fs::File::create(dir.join("stderr.log")).unwrap();
         let process = Guard::start(
             Command::new(program("nginx"))
@@ -50,7 +55,7 @@ impl Nginx {
     }
 }
 
-fn text(dir: &Path, address: SocketAddr, upstream: SocketAddr) -> String {
+fn text(dir: &Path, address: SocketAddr, upstream: SocketAddr, directives: &str) -> String {
     let dir = dir.display();
     format!(
         "daemon off;
@@ -58,7 +63,7 @@ master_process off;
 worker_processes 1;
 pid {dir}/nginx.pid;
 error_log {dir}/error.log;
-events {{ worker_connections 4096; }}
+events {{ worker_connections 8192; }}
 http {{
     access_log off;
     client_body_temp_path {dir}/body;
@@ -81,6 +86,7 @@ http {{
             proxy_pass http://echo;
             proxy_http_version 1.1; proxy_max_temp_file_size 0;
             proxy_set_header Connection \"\";
+            {directives}
         }}
     }}
 }}

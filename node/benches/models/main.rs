@@ -1,0 +1,120 @@
+//! Measures what a node adds to a streamed chat completion, beside nginx and LiteLLM's proxy: time to the first token, CPU
+//! time, and memory per open stream. The node has a price and a hard budget, and seals each call.
+//!
+//! `cargo xtask bench models [-- --programs FILE,FILE | --rows LIST | --peers LIST]`. It needs Linux with user namespaces.
+
+#![allow(
+    clippy::unwrap_used,
+    clippy::panic,
+    clippy::indexing_slicing,
+    clippy::disallowed_types,
+    dead_code,
+    unused_imports,
+    reason = "a benchmark may fail loudly, measures real time, and shares more than it needs"
+)]
+
+mod client;
+#[path = "../gateway/cluster.rs"]
+mod cluster;
+#[path = "../common/mod.rs"]
+mod common;
+#[path = "../gateway/echo.rs"]
+mod echo;
+mod litellm;
+#[path = "../gateway/load.rs"]
+mod load;
+mod measure;
+mod namespace;
+#[path = "../gateway/nginx.rs"]
+mod nginx;
+mod prompt;
+mod provider;
+mod route;
+
+use std::time::Duration;
+
+use common::{Args, temp_dir};
+use namespace::LoopbackOnly;
+use provider::{Pace, Provider, Script};
+use route::Route;
+
+const ABOUT: &str = "bench models: streamed chat completions through a node, nginx and LiteLLM's proxy.\n\
+                     In each row, each of them runs for half of --seconds.";
+const FLAGS: [(&str, &str, &str); 5] = [
+    ("--programs", "LIST", "absolute paths of the builds to measure (this build)"),
+    ("--rows", "LIST", "of paced, burst, delayed, paced-10x, burst-10x and memory (all)"),
+    ("--peers", "LIST", "of nginx and litellm, or none (both)"),
+    ("--prompt-kb", "N", "the size of a prompt (100)"),
+    ("--streams", "N", "the open streams of the row `memory` (2000, or 100 with --quick)"),
+];
+const CHUNKS: usize = 500;
+/// Name, pace, the factor of the prompt's size, and the milliseconds before the provider answers. A node seals a call
+/// during that delay; without one, its fsync is added time.
+const TIMED_ROWS: [(&str, Pace, usize, u64); 5] = [
+    ("paced", Pace::Paced, 1, 0),
+    ("burst", Pace::Burst, 1, 0),
+    ("delayed", Pace::Paced, 1, 20),
+    ("paced-10x", Pace::Paced, 10, 0),
+    ("burst-10x", Pace::Burst, 10, 0),
+];
+
+fn main() {
+    let args = Args::parse(ABOUT, &FLAGS);
+    let confined = namespace::enter();
+    // Client and provider share one thread, which leaves the other cores to the proxy.
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
+    runtime.block_on(Box::pin(run(&args, &confined)));
+}
+
+async fn run(args: &Args, confined: &LoopbackOnly) {
+    let rows = selected(args, "--rows", TIMED_ROWS.iter().map(|row| row.0).chain(["memory"]).collect());
+    let peers = selected(args, "--peers", vec!["nginx", "litellm", "none"]);
+    let prompt_kb = number(args, "--prompt-kb", 100);
+    let streams = number(args, "--streams", if args.measured.as_secs() == 0 { 100 } else { 2_000 });
+    if cfg!(debug_assertions) {
+        println!("note: the benchmark is not optimized, so it overstates the digests' share");
+    }
+
+    let (directory, provider) = (temp_dir(), Provider::start().await);
+    let mut routes = vec![Route::direct(provider.address)];
+    if peers.contains(&"nginx") {
+        routes.push(Route::nginx(directory.path(), provider.address).await);
+    }
+    let programs = args.own.get("--programs");
+    for (index, program) in programs.map_or(cluster::BINARY, String::as_str).split(',').enumerate() {
+        let name = if programs.is_some() { program } else { "only1mcp" };
+        routes.push(
+            Route::node(name, program, &directory.path().join(index.to_string()), provider.address).await,
+        );
+    }
+    if peers.contains(&"litellm") {
+        routes.push(Route::litellm(confined, directory.path(), provider.address).await);
+    }
+
+    for (name, pace, factor, delay_ms) in TIMED_ROWS.into_iter().filter(|row| rows.contains(&row.0)) {
+        let kb = prompt_kb * factor;
+        println!("\n{name}: prompts of {kb} KB, {CHUNKS} chunks after {delay_ms} ms");
+        let script = Script::new(pace, CHUNKS, Duration::from_millis(delay_ms));
+        measure::times(&routes, &provider, script, &prompt::request(kb * 1_000), args.measured / 10).await;
+    }
+    if rows.contains(&"memory") {
+        println!("\nmemory: prompts of {prompt_kb} KB, {streams} open streams");
+        measure::memory(&routes, &provider, &prompt::request(prompt_kb * 1_000), streams).await;
+    }
+    for route in &routes {
+        route.verify_charges().await;
+    }
+    let calls: u64 = routes.iter().map(|route| route.calls.get()).sum();
+    println!("\nverified {calls} answers, and each node's receipts and charges");
+}
+
+fn selected<'a>(args: &'a Args, flag: &str, all: Vec<&'a str>) -> Vec<&'a str> {
+    let Some(list) = args.own.get(flag) else { return all };
+    assert!(list.split(',').all(|name| all.contains(&name)), "{flag} takes some of {}", all.join(","));
+    list.split(',').collect()
+}
+
+fn number(args: &Args, flag: &str, default: usize) -> usize {
+    let number = args.own.get(flag).map_or(Some(default), |text| text.parse().ok());
+    number.filter(|number| *number > 0).unwrap_or_else(|| panic!("{flag} takes a positive whole number"))
+}
