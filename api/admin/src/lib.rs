@@ -33,6 +33,7 @@ mod hex;
 mod incidents;
 mod json_transport;
 mod long_read;
+mod model_aliases;
 mod model_info;
 mod not_enforced;
 mod packs;

@@ -5,8 +5,9 @@ use std::sync::Arc;
 use only1mcp_domain::activity::ItemKind;
 use only1mcp_domain::decide::Hints;
 use only1mcp_domain::ids::RuleId;
+use only1mcp_domain::limits::APPROVAL_ARGUMENTS_BYTES_MAX;
 
-use crate::excerpt::excerpt;
+use crate::excerpt::{Findings, excerpt};
 use crate::ports::{ApprovalError, ApprovalRequest, Approvals, PendingApproval, Refused};
 use crate::{ArgumentChanges, Call, CallInspection};
 
@@ -40,7 +41,15 @@ impl NeedsApproval {
         let (hints, inspection) = (self.hints, self.inspection.as_deref());
         let (ref arguments, argument_digest) = call.arguments_after(inspection);
         // A tool acts on all of its arguments, so its approver must see them all.
-        let excerpt = if call.kind == ItemKind::Model { excerpt(arguments) } else { None };
+        let excerpt = if call.kind == ItemKind::Model {
+            let findings = match inspection.filter(|_| arguments.len() > APPROVAL_ARGUMENTS_BYTES_MAX) {
+                Some(inspection) => Box::pin(inspection.findings_for_approver(arguments.clone())).await,
+                None => Findings::default(),
+            };
+            excerpt(arguments, &findings)
+        } else {
+            None
+        };
         let shown = excerpt.as_deref().unwrap_or(arguments);
         approvals
             .park(ApprovalRequest { caller, item, arguments, shown, argument_digest, hints, inspection })

@@ -6,26 +6,64 @@ use only1mcp_domain::limits::APPROVAL_ARGUMENTS_BYTES_MAX;
 use only1mcp_domain::model::Approval;
 use serde::Deserializer as _;
 use serde::de::{Error as _, MapAccess, Visitor};
-use serde_json::json;
 use serde_json::value::RawValue;
+use serde_json::{Value, json};
 
 /// A request with more fields, or with a longer name, is shortened as one text.
 const FIELDS_MAX: usize = 64;
 const NAME_BYTES_MAX: usize = 64;
 /// The room for values. Quoting can double it, and the rest is for names and notes.
 const SHOWN_BYTES: usize = APPROVAL_ARGUMENTS_BYTES_MAX / 3;
+/// The room for each list of [`Findings`]. It is taken from that for values.
+const LIST_BYTES_MAX: usize = 4 << 10;
+
+/// What the inspection rules that require the approval have found.
+#[derive(Default)]
+pub(crate) struct Findings {
+    pub places: Vec<Value>,
+    /// The text around some of the `matches`.
+    pub passages: Vec<Value>,
+    pub matches: usize,
+}
+
+impl Findings {
+    /// Returns a JSON member and its comma, or nothing.
+    fn member(&self) -> String {
+        if self.places.is_empty() {
+            return String::new();
+        }
+        let (places, passages) = (fitting(&self.places), fitting(&self.passages));
+        let shown = json!({
+            "places": places,
+            "places_not_shown": self.places.len() - places.len(),
+            "matches": passages,
+            "matches_not_shown": self.matches.saturating_sub(passages.len()),
+        });
+        format!(r#""findings":{shown},"#)
+    }
+}
+
+fn fitting(list: &[Value]) -> Vec<&Value> {
+    let mut bytes = 0;
+    let fits = |one: &&Value| {
+        bytes += one.to_string().len() + 1;
+        bytes <= LIST_BYTES_MAX
+    };
+    list.iter().take_while(fits).collect()
+}
 
 /// Returns JSON that has the small fields whole, and both ends of the others. It explains itself, because any client of
 /// the API may display it. `None` if the request can be stored whole.
-pub(crate) fn excerpt(request: &str) -> Option<String> {
+pub(crate) fn excerpt(request: &str, findings: &Findings) -> Option<String> {
     if request.len() <= APPROVAL_ARGUMENTS_BYTES_MAX {
         return None;
     }
-    let mut hidden = 0;
+    let findings = findings.member();
+    let (mut room, mut hidden) = (SHOWN_BYTES - findings.len() / 2, 0);
     let shown = match serde_json::Deserializer::from_str(request).deserialize_map(Fields) {
         Ok(mut fields) => {
             fields.sort_by_key(|(_, value)| value.len());
-            let (mut room, mut members) = (SHOWN_BYTES, Vec::new());
+            let mut members = Vec::new();
             for (name, value) in &fields {
                 let share = value.len().min(room / (fields.len() - members.len()));
                 room -= share;
@@ -33,13 +71,13 @@ pub(crate) fn excerpt(request: &str) -> Option<String> {
             }
             format!("{{{}}}", members.join(","))
         }
-        Err(_) => shorten(request, SHOWN_BYTES, &mut hidden),
+        Err(_) => shorten(request, room, &mut hidden),
     };
     let note = format!(
         "{hidden} of the request's {} bytes are NOT SHOWN. An approval covers them too. Each gap is marked with bytes_not_shown.",
         request.len()
     );
-    Some(format!(r#"{}"{note}","request":{shown}}}"#, Approval::EXCERPT_PREFIX))
+    Some(format!(r#"{}"{note}",{findings}"request":{shown}}}"#, Approval::EXCERPT_PREFIX))
 }
 
 /// Keeps more of the end, where the latest messages are.
@@ -79,12 +117,12 @@ impl<'de> Visitor<'de> for Fields {
 
 #[cfg(test)]
 mod tests {
-    use serde_json::Value;
-
     use super::*;
 
     fn shown(request: &Value) -> Value {
-        let text = excerpt(&request.to_string()).unwrap();
+        let list = vec![json!("x".repeat(61)); 65];
+        let findings = Findings { places: list.clone(), passages: list, matches: 70 };
+        let text = excerpt(&request.to_string(), &findings).unwrap();
         assert!(text.len() <= APPROVAL_ARGUMENTS_BYTES_MAX && Approval::excerpt_warning(&text).is_some());
         serde_json::from_str(&text).unwrap()
     }
@@ -92,8 +130,8 @@ mod tests {
     #[test]
     fn only_a_request_above_the_limit_is_shortened() {
         let request = |bytes: usize| json!({"a": "x".repeat(bytes - 8)}).to_string();
-        assert_eq!(excerpt(&request(APPROVAL_ARGUMENTS_BYTES_MAX)), None);
-        assert!(excerpt(&request(APPROVAL_ARGUMENTS_BYTES_MAX + 1)).is_some());
+        assert_eq!(excerpt(&request(APPROVAL_ARGUMENTS_BYTES_MAX), &Findings::default()), None);
+        assert!(excerpt(&request(APPROVAL_ARGUMENTS_BYTES_MAX + 1), &Findings::default()).is_some());
     }
 
     #[test]
@@ -111,6 +149,8 @@ mod tests {
                 .starts_with(&format!("{gap} of the request's 60033 bytes"))
         );
         assert_eq!(all["request"]["model"], "m");
+        assert_eq!(all["findings"]["places_not_shown"], 1);
+        assert_eq!(all["findings"]["matches_not_shown"], 6);
     }
 
     #[test]

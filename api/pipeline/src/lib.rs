@@ -16,6 +16,7 @@ mod admit;
 mod admitted;
 mod approval;
 mod conclude;
+mod excerpt;
 mod handle;
 pub mod held;
 mod inspection;
@@ -24,6 +25,7 @@ mod origin;
 mod pipeline;
 pub mod ports;
 mod protocol;
+pub mod shares;
 mod stream;
 mod tokens;
 mod usage;
@@ -34,7 +36,8 @@ pub use approval::NeedsApproval;
 pub use conclude::{Failure, Released, Withheld};
 pub use handle::CallHandle;
 pub use inspection::{
-    ArgumentChanges, CallInspection, EarlierRules, FindProtected, Protected, Protection, StreamedText,
+    ArgumentChanges, CallInspection, EarlierRules, FindProtected, Protected, Protection, Repetition,
+    StreamedText,
 };
 pub use later::{Clearance, FollowUpPermit, NotReleased};
 pub use origin::{Checks, Origin, Origins};

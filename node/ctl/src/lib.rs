@@ -48,5 +48,4 @@ pub use audit::verify as audit_verify;
 pub use client::session::{Connection, Session};
 pub use only1mcp_client::Api;
 pub use only1mcp_privacy::json::event as event_json;
-pub use price::map as price_map;
 pub use variable::variable;

@@ -15,6 +15,7 @@ mod sample;
 mod seed;
 mod summary;
 mod tour;
+mod tour_budget;
 mod tour_flow;
 
 use std::path::PathBuf;
@@ -47,7 +48,7 @@ pub struct DevArgs {
     /// Start a new cluster with 90 days of generated calls and costs: a company of 200 people, in the tenant `sample`.
     #[arg(long)]
     sample_data: bool,
-    /// Add a demo model with a made-up price, for the admin and developer keys. It repeats its input.
+    /// Add the demo model to an existing cluster that lacks it. A new cluster always has it.
     #[arg(long)]
     demo_model: bool,
     /// Run the README's tour against the cluster, then exit. Fails if any step has an unexpected result.
@@ -60,7 +61,7 @@ pub async fn run(args: DevArgs) -> anyhow::Result<ExitCode> {
         started = Cluster::start(&args) => started?,
         () = serve::signals::ended() => return Ok(ExitCode::FAILURE),
     };
-    summary::print(&cluster, args.demo_model);
+    summary::print(&cluster);
     if cfg!(debug_assertions) {
         print::progress("note: this is a debug build; for production or benchmarks, use `cargo xtask dist`");
     }

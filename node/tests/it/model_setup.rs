@@ -71,10 +71,12 @@ async fn discovery_finds_prices_and_limits(cluster: &Cluster) {
     cluster.ctl(1, &["price", "import", file.to_str().unwrap(), "--tenant", "system"]).await;
 
     let add = format!("model provider add maker --preset anthropic --url {}", provider().await);
-    let failed = ctl(cluster, &format!("{add} --api-key-env WRONG")).await.unwrap();
-    assert_eq!(failed["error"], "answered HTTP 401 (bad key [redacted])");
+    let failed = ctl(cluster, &format!("{add} --api-key-env WRONG")).await.unwrap_err();
+    assert!(failed.contains("failed its test: answered HTTP 401 (bad key [redacted])"), "{failed}");
     for (line, problem) in [
         (format!("{add} --api-key-env GOOD"), "already exists"),
+        (format!("{add} --replace"), "would remove the stored key"),
+        (format!("{add} --replace --no-api-key --no-test --api-key-env GOOD"), "cannot be used with"),
         (format!("{add} --api-key-env BLANK"), "is empty"),
         (format!("{add} --api-key-env hush-pasted"), "is not set"),
         (format!("{add} --api-key-ref hush-pasted"), "takes a reference"),
@@ -99,6 +101,12 @@ async fn discovery_finds_prices_and_limits(cluster: &Cluster) {
     assert_eq!(ctl(cluster, "model provider sync maker --prune").await.unwrap()["models"], added["models"]);
     let listed = ctl(cluster, "model provider list").await.unwrap();
     assert_eq!(json!([listed[1]["call_timeout"], listed[1]["concurrency_max"]]), json!(["1h", 4096]));
+    for flags in ["--no-api-key --no-test", "--no-test"] {
+        ctl(cluster, &format!("{add} --replace {flags}")).await.unwrap();
+    }
+    ctl(cluster, "model provider delete maker").await.unwrap();
+    let created = ctl(cluster, &format!("{add} --api-key-env GOOD --replace")).await.unwrap();
+    assert_eq!(created["models"], added["models"]);
     ctl(cluster, "model provider delete maker").await.unwrap();
 }
 

@@ -12,6 +12,7 @@
 //! thread. Work that may block on disk runs in [`Options::background`], which in a simulation is the caller's thread.
 
 mod backup;
+mod call_sizes;
 mod clock_guard;
 mod compare_states;
 mod consensus;

@@ -129,7 +129,7 @@ pub const PATHS_TRIED_MAX: usize = 16;
 pub const ASK_PARTS_MAX: usize = 64;
 /// Accounts whose allowances one recall takes back from a node.
 pub const RECALL_PARTS_MAX: usize = 1_024;
-/// Calls that wait for a nearly exhausted account, in the whole cluster.
+/// Calls that wait for a nearly exhausted account, in the whole cluster, for each priority.
 pub const WAITERS_MAX: usize = 1_024;
 /// Calls that one node puts into the cluster's queue at one time. Further ones wait on the node.
 pub const WAITERS_PER_NODE_MAX: usize = 64;
@@ -275,7 +275,7 @@ pub const HEARTBEAT_MS_MIN: u64 = 10;
 pub const ELECTION_MS_MAX: u64 = 60_000;
 pub const STALENESS_MS_MAX: u64 = 60_000;
 /// The newest feature level that this binary supports.
-pub const FEATURE_LEVEL_MAX: u32 = 32;
+pub const FEATURE_LEVEL_MAX: u32 = 33;
 /// The feature level from which nodes have signing keys, and events name the signers.
 pub const FEATURE_LEVEL_SIGNING: u32 = 3;
 /// The feature level from which the number of users is limited, and members report when a destroyed generation key is
@@ -370,6 +370,8 @@ pub const FEATURE_LEVEL_COST_BASIS: u32 = 30;
 pub const FEATURE_LEVEL_INFRASTRUCTURE: u32 = 31;
 /// The level from which upstreams can be model providers, with their permissions, meters and prices.
 pub const FEATURE_LEVEL_MODELS: u32 = 32;
+/// The level from which calls record their agent session.
+pub const FEATURE_LEVEL_AGENT_SESSIONS: u32 = 33;
 /// The feature level from which an adopted key table never returns the key of an erased user.
 pub const FEATURE_LEVEL_FINAL_ERASURES: u32 = 8;
 /// A signed note: a checkpoint with all its signatures.

@@ -15,6 +15,7 @@ pub mod incident;
 pub mod inspection;
 pub mod models;
 mod pager;
+pub mod price_map;
 pub mod provisioning;
 mod query;
 mod review;

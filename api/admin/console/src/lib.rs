@@ -33,6 +33,8 @@ mod finance;
 
 mod me;
 
+mod models;
+
 mod operations;
 
 mod overview;

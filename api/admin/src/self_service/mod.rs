@@ -6,4 +6,5 @@ pub(crate) mod connections;
 pub(crate) mod endpoints;
 pub(crate) mod keys;
 pub(crate) mod limits;
+pub(crate) mod models;
 mod scope;

@@ -44,8 +44,11 @@ pub use call::push_receipt;
 pub use config::{Collector, Config};
 pub use gateway::Gateway;
 pub use json::is_temporary;
-pub use metrics::{CallsByName, LATENCY_BUCKETS_MS, MetricsSnapshot, TenantCalls, ToolCalls, UpstreamCalls};
+pub use metrics::{
+    CallsByName, FIRST_TOKEN_BUCKETS_MS, LATENCY_BUCKETS_MS, MetricsSnapshot, ModelCalls, ModelUsage,
+    TOKEN_TYPES, TenantCalls, ToolCalls, UpstreamCalls,
+};
 pub use only1mcp_inspection::SchemaGap;
 pub use probe::{Probe, ProbeFailure};
 pub use trace::{Span, Tracer};
-pub use upstream::{Health, ReplicaHealth, SentKey, UpstreamHealth};
+pub use upstream::{Health, KeyFinder, ReplicaHealth, SentKey, UpstreamHealth};

@@ -17,7 +17,7 @@ use only1mcp_domain::decide::{CallInput, ModelTarget, Reason};
 use only1mcp_domain::ids::Digest;
 use only1mcp_domain::model::{ModelEndpoint, ModelPreset, Tags, Upstream};
 use only1mcp_domain::secret_reference::HasSecrets as _;
-use only1mcp_gateway::{SentKey, push_receipt};
+use only1mcp_gateway::{KeyFinder, SentKey, push_receipt};
 use only1mcp_model_wire::{Endpoint, ModelRequest, Rewrite, TokenUsage, UsageReader, replace_ids_in_body};
 use only1mcp_pipeline::held::Held;
 use only1mcp_pipeline::ports::{HeldLimits, Receipt, ReportedUsage};
@@ -68,6 +68,8 @@ pub(crate) struct Attempt<'a> {
     pub(crate) is_stream: bool,
     /// Whether the provider may be running the request.
     pub(crate) is_sent: AtomicBool,
+    /// Only the provider knows the size of the input.
+    has_opaque_input: bool,
     limits: HeldLimits,
     started: Instant,
 }
@@ -128,11 +130,12 @@ impl Exchange {
             provider_tools: request.provider_tools.clone(),
             conversation: Conversation::new(&request, admitted.handle().call(), previous, tokens_max),
             is_stream: request.stream,
+            has_opaque_input: demand.provider_adds_input,
             is_sent: AtomicBool::new(false),
             limits,
             started: Instant::now(),
         };
-        let reader = UsageReader::new(&request);
+        let reader = UsageReader::continuing(&request, stored_tokens);
         let changes = admitted.handle().inspection().filter(|inspection| inspection.has_changed_arguments());
         let outgoing = attempt.prepare(request, changes.map(|_| call.arguments_after(changes).0));
         drop(arguments);
@@ -344,6 +347,7 @@ impl Attempt<'_> {
         mut body: Bytes,
         mut reader: UsageReader,
     ) -> Ended {
+        body = KeyFinder::new(&self.provider.headers).redact(body);
         let usage = status.is_success().then(|| {
             reader.body(&body);
             self.observer.read(&body);
@@ -381,10 +385,20 @@ impl Attempt<'_> {
         }
     }
 
+    /// If the client has left and the gateway stops waiting for usage, whatever cannot be seen costs what was held.
+    /// Hidden reasoning would otherwise be free. INVARIANT: P1
+    pub(crate) fn usage_if_abandoned(&self, why: &Interruption, usage: &TokenUsage) -> Option<ReportedUsage> {
+        let gave_up = matches!(why.outcome, CallOutcome::Cancelled | CallOutcome::TimedOut);
+        (gave_up && usage.estimated && self.exchange.client_gone.is_cancelled())
+            .then(|| if self.has_opaque_input { ReportedUsage::default() } else { input_only(usage) })
+    }
+
     /// Ends a call of which no answer was read.
     async fn fail(&self, admitted: Admitted<'_>, why: Interruption, estimate: TokenUsage) -> Ended {
         let used = if !self.is_sent.load(Ordering::Relaxed) {
             ReportedUsage::nothing()
+        } else if let Some(used) = self.usage_if_abandoned(&why, &estimate) {
+            used
         } else if self.is_stream || why.outcome == CallOutcome::UpstreamFailed {
             reported(&estimate)
         } else {

@@ -8,7 +8,7 @@ use http_body_util::Full;
 use only1mcp_domain::limits::{MODEL_TOKENS_MAX, NAME_BYTES_MAX};
 use only1mcp_domain::model::{ModelEndpoint, ModelPreset, Upstream};
 use only1mcp_domain::secret_reference::HasSecrets as _;
-use only1mcp_gateway::{GatewayHandle, ProbeFailure, SentKey};
+use only1mcp_gateway::{GatewayHandle, KeyFinder, ProbeFailure, SentKey};
 use only1mcp_model_wire::{OfferedModel, error_message, parse_model_list};
 use only1mcp_outbound::{Outbound, OutboundError};
 use tokio::time::Instant;
@@ -47,7 +47,7 @@ pub async fn discover(
         let message = message.map(|text| format!(" ({text})")).unwrap_or_default();
         return Err(failure(format!("answered HTTP {}{message}", status.as_u16()), status_advice(status)));
     }
-    parse_model_list(&body)
+    parse_model_list(&KeyFinder::new(&upstream.headers).redact(body))
         .map(declarable)
         .ok_or_else(|| failure("did not answer with a model list".to_owned(), CHECK_URL))
 }

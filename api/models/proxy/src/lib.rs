@@ -6,21 +6,24 @@
 
 mod attempt;
 mod body;
+mod codex;
 pub mod content;
 mod discover;
 mod exchange;
 mod headers;
 mod list;
 mod metering;
+mod polling;
 pub mod ports;
 mod proxy;
 mod refusal;
 mod relay;
 mod response_ids;
-mod shares;
 mod telemetry;
 mod transport;
 mod watch;
+
+use only1mcp_pipeline::shares;
 
 pub use discover::discover;
 pub use proxy::ModelProxy;

@@ -11,7 +11,7 @@ use http::HeaderMap;
 use http_body_util::BodyExt as _;
 use only1mcp_domain::activity::CallOutcome;
 use only1mcp_domain::limits::UPSTREAM_MESSAGE_BYTES_MAX;
-use only1mcp_gateway::SentKey;
+use only1mcp_gateway::{KeyFinder, SentKey};
 use only1mcp_model_wire::{EventKind, SseEvent, SseFramer, UsageReader, replace_ids_in_event};
 use only1mcp_pipeline::held::Held;
 use only1mcp_pipeline::{Admitted, OpenStream};
@@ -45,6 +45,7 @@ struct Relay<'a> {
     framer: SseFramer,
     reader: UsageReader,
     ids: Option<ResponseIds<'a>>,
+    keys: KeyFinder,
     is_over: bool,
 }
 
@@ -60,7 +61,8 @@ impl Attempt<'_> {
     ) -> Ended {
         let exchange = self.exchange;
         let (framer, ids) = (SseFramer::new(UPSTREAM_MESSAGE_BYTES_MAX), exchange.response_ids(self.target));
-        let mut relay = Relay { attempt: self, body, framer, reader, ids, is_over: false };
+        let keys = KeyFinder::new(&self.provider.headers);
+        let mut relay = Relay { attempt: self, body, framer, reader, ids, keys, is_over: false };
         let if_withheld = Box::pin(async {
             relay.meter_backlog().await;
             reported(&relay.reader.usage())
@@ -91,6 +93,8 @@ impl Attempt<'_> {
             Box::pin(relay.meter_backlog()).await;
         }
         let usage = relay.reader.usage();
+        let abandoned = copied.as_ref().err().and_then(|why| self.usage_if_abandoned(why, &usage));
+        let used = abandoned.unwrap_or_else(|| reported(&usage));
         let (mut outcome, mut last, mut refusal) = match copied {
             Err(why) => (why.outcome, Vec::new(), Some(why.refusal)),
             Ok(_) if exchange.client_gone.is_cancelled() => (CallOutcome::Cancelled, Vec::new(), None),
@@ -105,7 +109,7 @@ impl Attempt<'_> {
         };
         // Closing the connection stops the provider. That of a complete answer is used again.
         let rest = (outcome == CallOutcome::Success).then_some(relay.body);
-        match stream.end(outcome, reported(&usage)).await.map_err(Interruption::from) {
+        match stream.end(outcome, used).await.map_err(Interruption::from) {
             Ok(held_back) => last.extend_from_slice(&held_back),
             Err(why) => (outcome, last, refusal) = (why.outcome, Vec::new(), refusal.or(Some(why.refusal))),
         }
@@ -196,7 +200,8 @@ impl Relay<'_> {
     }
 
     /// Meters an event, and returns what the client gets of it.
-    fn read(&mut self, mut event: SseEvent) -> Option<Bytes> {
+    fn read(&mut self, event: SseEvent) -> Option<Bytes> {
+        let mut event = SseEvent::from_bytes(self.keys.redact(event.into_bytes()));
         let kind = self.reader.event(&event);
         self.attempt.observer.event(&event, &self.reader);
         self.is_over |= kind == EventKind::Last;

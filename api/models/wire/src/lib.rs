@@ -11,6 +11,7 @@ mod list;
 mod request;
 mod splice;
 mod sse;
+mod summary;
 mod tier;
 mod usage;
 
@@ -18,7 +19,8 @@ pub use endpoint::{Dialect, Endpoint};
 pub use error::{ApiError, ErrorKind, error_message};
 pub use ids::{replace_ids_in_body, replace_ids_in_event};
 pub use list::{ListedModel, OfferedModel, model_entry, model_list, parse_model_list};
-pub use request::{CacheWrite, ModelRequest, RequestError, Rewrite, Searches};
+pub use request::{CacheWrite, ModelRequest, RequestError, Rewrite, Searches, ToolCalls};
 pub use sse::{EventTooLarge, SseEvent, SseFramer};
+pub use summary::AnswerSummary;
 pub use tier::Tier;
 pub use usage::{EventKind, TokenUsage, UsageReader};

@@ -22,4 +22,4 @@ pub use replace::replace;
 pub use structure::json::documents;
 pub use structure::labels::is_generic_name;
 pub use unread::Unread;
-pub use views::{View, plain, views};
+pub use views::{View, plain, unescaped_view, views};

@@ -1,15 +1,17 @@
 //! One inspection rule, compiled.
 
 use std::cell::Cell;
+use std::ops::Range;
 use std::sync::Arc;
 
 use only1mcp_content::unescaped_view;
 use only1mcp_detectors::{BudgetedRegex, DetectorSet, Found, Match, Pattern};
-use only1mcp_domain::model::{Detector, InspectionAction, InspectionRule, Upstream};
+use only1mcp_domain::model::{Detector, InspectionAction, InspectionRule, Place, Upstream};
 
+use crate::Exemptions;
 use crate::examination::NOT_CHECKED;
 use crate::partial_json::PartialJson;
-use crate::walk::{Part, Value};
+use crate::walk::{Part, Value, rewrite};
 
 /// The memory for the patterns of one rule together.
 const COMPILED_BYTES_MAX: usize = 64 << 20;
@@ -38,6 +40,36 @@ impl Scanner {
     /// Says why the rule does not compile. Such a rule fails every inspection.
     pub fn error(&self) -> Option<&str> {
         self.compiled.as_ref().err().map(String::as_str)
+    }
+
+    /// Passes each match in a model request to `visit`: its kind, the text that has it, and its range in that text.
+    pub fn locate(
+        &self,
+        request: &str,
+        exemptions: &Exemptions,
+        visit: &mut dyn FnMut(&str, &str, Range<usize>),
+    ) {
+        let Ok(Compiled { patterns, detectors }) = &self.compiled else { return };
+        // The inspection has already reported what cannot be read.
+        let _ = rewrite(request, Place::Arguments, &mut |value: Value<'_>| {
+            let is_exempt: IsExempt<'_> = &|kind, text| {
+                exemptions.covers(&self.rule, Place::Arguments, kind, value.pointer, Some(text))
+            };
+            let found = detectors
+                .as_ref()
+                .map(|set| set.search_except(value.field, value.labels, value.text, is_exempt));
+            let mut matches = found.unwrap_or_default().matches;
+            if value.part == Part::Text {
+                for (kind, regex) in patterns {
+                    regex.find_except(kind, value.text, is_exempt, &mut matches);
+                }
+                self.find_in_strings(PartialJson::Start, value.text, is_exempt, &mut matches);
+            }
+            for one in matches.into_iter().filter(|one| one.kind != NOT_CHECKED) {
+                visit(one.kind, value.text, one.range);
+            }
+            None
+        });
     }
 
     /// Whether it has patterns or detectors.

@@ -10,7 +10,7 @@ use only1mcp_domain::model::{ModelApi, ModelPreset};
 use only1mcp_domain::secret_reference::is_reference;
 use only1mcp_proto::{admin as pb, model as m};
 
-use super::provider::ModelArgs;
+use super::provider::{ModelArgs, finish};
 use super::report;
 use crate::client::session::Session;
 use crate::client::write::WriteArgs;
@@ -19,7 +19,7 @@ use crate::parse::duration_or_seconds;
 use crate::upstream::tls::UpstreamTlsArgs;
 
 pub(super) const EXAMPLES: &str = "\
-Without --model, every model that the provider lists is declared. The provider stays stored if its test fails.
+Without --model, every model that the provider lists is declared. If the test fails, the command fails, but the provider stays stored.
 
 Examples:
   only1mcp ctl model provider add openai --preset openai --api-key-env OPENAI_API_KEY
@@ -50,6 +50,9 @@ pub(crate) struct AddArgs {
     /// A secret reference to the provider's API key, such as `vault:secret/acme/openai#key`.
     #[arg(long, value_name = "REFERENCE", group = "api_key")]
     api_key_ref: Option<String>,
+    /// With --replace: remove the stored key.
+    #[arg(long, group = "api_key", requires = "replace")]
+    no_api_key: bool,
     #[command(flatten)]
     models: ModelArgs,
     /// The APIs that it serves, separated by commas; those of the preset by default.
@@ -135,7 +138,7 @@ pub(super) async fn run(session: &Session, args: AddArgs) -> anyhow::Result<()> 
         eprintln!("model provider {id} is stored, but its models are not updated: repeat that with `ctl model provider sync`");
     })?;
     synced.written = synced.written.or(stored);
-    report::outcome(session, "is stored", &synced, &report::next_steps(&synced))
+    finish(session, "is stored", &synced, &report::next_steps(&synced))
 }
 
 async fn store(
@@ -143,9 +146,20 @@ async fn store(
     args: &AddArgs,
     models: Vec<m::DeclaredModel>,
 ) -> anyhow::Result<Option<pb::WriteResult>> {
-    let (upstream, revision) = if args.replace {
-        let old = session.model_provider(&args.tenant, &args.id).await?;
+    let old = if args.replace {
+        match session.model_provider(&args.tenant, &args.id).await {
+            Err(status) if status.code() == tonic::Code::NotFound => None,
+            found => Some(found?),
+        }
+    } else {
+        None
+    };
+    let (upstream, revision) = if let Some(old) = old {
         let new = args.record(if models.is_empty() { old.declared().to_vec() } else { models })?;
+        ensure!(
+            args.no_api_key || old.upstream.headers.is_empty() || !new.headers.is_empty(),
+            "--replace would remove the stored key: give --api-key-file, --api-key-env or --api-key-ref, or confirm with --no-api-key"
+        );
         let m::Upstream { enabled, disabled_tools, environment, .. } = old.upstream;
         (m::Upstream { enabled, disabled_tools, environment, ..new }, old.revision)
     } else {

@@ -1,6 +1,6 @@
 //! `ctl model provider`.
 
-use anyhow::ensure;
+use anyhow::bail;
 use clap::{Args, Subcommand};
 use only1mcp_client::models::{SyncOptions, Synced, parse_model};
 use only1mcp_domain::limits::MODEL_TOKENS_MAX;
@@ -11,6 +11,7 @@ use super::add::{self, AddArgs};
 use super::report;
 use crate::client::session::Session;
 use crate::client::write::WriteArgs;
+use crate::output::printable;
 use crate::record::{DeleteArgs, RecordArgs, TenantArgs};
 
 const SYNC_EXAMPLES: &str = "Examples:
@@ -89,13 +90,18 @@ pub(super) async fn run(session: &Session, command: Command) -> anyhow::Result<(
         Command::Test(RecordArgs { id, tenant }) => {
             let provider = session.model_provider(&tenant, &id).await?;
             let test = Some(session.test_model_provider(&tenant, &id).await?);
-            finish(session, "was tested", &Synced { provider, test, written: None })
+            finish(session, "was tested", &Synced { provider, test, written: None }, &[])
         }
         Command::Sync(SyncArgs { record: RecordArgs { id, tenant }, all, prune, models, write }) => {
             let options = SyncOptions { all, prune, ..models.options() };
             let write = || write.with_new_command_id().options();
             let synced = Box::pin(session.sync_model_provider(&tenant, &id, &options, write)).await?;
-            finish(session, if synced.written.is_some() { "is updated" } else { "is unchanged" }, &synced)
+            finish(
+                session,
+                if synced.written.is_some() { "is updated" } else { "is unchanged" },
+                &synced,
+                &[],
+            )
         }
         Command::Delete(DeleteArgs { record: RecordArgs { id, tenant }, write }) => {
             match session.model_provider(&tenant, &id).await {
@@ -112,8 +118,10 @@ pub(super) async fn run(session: &Session, command: Command) -> anyhow::Result<(
     }
 }
 
-fn finish(session: &Session, done: &str, synced: &Synced) -> anyhow::Result<()> {
-    report::outcome(session, done, synced, &[])?;
-    ensure!(synced.test.as_ref().is_none_or(|test| test.works), "the provider failed its test");
+pub(super) fn finish(session: &Session, done: &str, synced: &Synced, next: &[String]) -> anyhow::Result<()> {
+    report::outcome(session, done, synced, next)?;
+    if let Some(test) = synced.test.as_ref().filter(|test| !test.works) {
+        bail!("the provider failed its test: {}", printable(&test.error));
+    }
     Ok(())
 }

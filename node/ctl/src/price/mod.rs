@@ -3,11 +3,6 @@
 mod command;
 mod discount;
 mod import;
-pub mod map;
-mod map_model;
-#[cfg(test)]
-mod map_tests;
-mod map_variant;
 mod metering;
 mod rate;
 pub(crate) mod text;

@@ -10,6 +10,7 @@
 //!
 //! - `lend.rs`: a node asks for slices. Near exhaustion it asks for one call's amounts, all accounts or none, and waits
 //!   its turn.
+//! - `low_priority.rs`: how requests to models wait without blocking tool calls.
 //! - `post.rs`: a call ends, and its charges are posted.
 //! - `settle.rs`: an allowance ends without a call: returned, given up by a restarted node, or forfeited by a lost one.
 //! - `earlier.rs`: a budget counts the usage from before it was set.
@@ -36,6 +37,7 @@ mod lend;
 mod level;
 mod lifecycle;
 mod limit;
+mod low_priority;
 mod post;
 mod settle;
 mod surplus;
@@ -49,6 +51,7 @@ pub use key::{AccountKey, LimitId, LimitIdError, Period, subject};
 pub use lend::{Ask, AskPart, Waiter};
 pub use level::{Level, ReachedLevel};
 pub use limit::{Limit, limit_of_account};
+pub use low_priority::headroom;
 pub use post::{Charge, Posted};
 pub use settle::{Forfeit, ForfeitReason};
 pub use uses::{CallUse, TouchedLimit, budgets_of_cost, session_limit, uses};

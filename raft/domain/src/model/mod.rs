@@ -119,7 +119,9 @@ pub use grant::Grant;
 pub use grant_activity::{GrantActivities, GrantActivity, GrantActivityRow, GrantUsage};
 pub use incident::{Incident, IncidentStep};
 pub use inspection_exemption::{InspectionExemption, ValueDigest};
-pub use inspection_rule::{CustomDetector, InspectionAction, InspectionRule, NotChecked, Place};
+pub use inspection_rule::{
+    CustomDetector, InspectedCalls, InspectionAction, InspectionRule, NotChecked, Place,
+};
 pub use issuer::{ConditionsMet, Issuer, KeyTerms};
 pub use kind_info::{KindGroup, KindInfo, ReplayImpact};
 pub use link::Link;
@@ -145,7 +147,7 @@ pub use provider::Provider;
 pub use provision::{Provision, Provisioned};
 pub(crate) use record::for_all_kinds;
 pub use record::{AnyRecord, PlainRecords, RecordName};
-pub use recording::{CallPart, PartPlan, RecordingPlan, RecordingRule};
+pub use recording::{CallPart, PartPlan, REST_OF_STREAM, RecordingPlan, RecordingRule};
 pub use retention::{
     AppliedDrop, CostFileRewrite, PayloadDrop, Purge, Retention, RetentionDays, RetentionPolicy,
     TenantRetention,

@@ -16,11 +16,12 @@
 //!
 //! `table.rs` decides who holds what, `asking.rs` what to request from the cluster, and `next_period.rs` does so before
 //! a period starts. They take the state and the time as arguments. This file runs them under one lock and delivers
-//! their results.
+//! their results. Requests to models wait in `requests.rs`.
 
 mod asking;
 mod next_period;
 mod overdrawn;
+mod requests;
 mod table;
 
 use std::collections::BTreeMap;
@@ -35,6 +36,7 @@ use only1mcp_domain::time::TimestampMs;
 use tokio::sync::oneshot;
 use tokio::time::Instant;
 
+pub(crate) use self::requests::Queued;
 use self::table::{AllowanceTable, Decisions, StateAt, Waiting};
 pub(crate) use self::table::{Need, Posting, Shortage, returns};
 use crate::metrics::Metrics;
@@ -110,6 +112,30 @@ impl LocalAllowances {
         };
         let records = self.decide(newest, |table, now, turn| table.hold(now, waiting, turn));
         (receiver, records)
+    }
+
+    /// Holds all of `needs` for a request to a model if it is its turn, and queues it otherwise. Also returns the records
+    /// to send.
+    pub(crate) fn hold_request<S: Deref<Target = State>>(
+        &self,
+        newest: impl FnOnce() -> S,
+        planned: (CallId, TimestampMs),
+        needs: Vec<Need>,
+    ) -> (Result<Vec<Hold>, Shortage>, Vec<Record>) {
+        let mut held = Err(Shortage::Overloaded);
+        let records =
+            self.decide(newest, |table, now, turn| held = table.hold_request(now, planned, needs, turn));
+        (held, records)
+    }
+
+    /// Returns `None` unless the request is queued.
+    pub(crate) fn queued(&self, state: &State, call: CallId) -> Option<Queued> {
+        self.lock().queued(state, call)
+    }
+
+    /// Removes a request from the queue, if it is there. Returns the records to send.
+    pub(crate) fn remove_request(&self, newest: impl FnOnce() -> Arc<State>, call: CallId) -> Vec<Record> {
+        self.decide(newest, |table, now, turn| table.remove_request(now, call, turn))
     }
 
     /// Removes a call that no longer waits. What still arrives for it is free for others.

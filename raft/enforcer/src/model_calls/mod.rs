@@ -7,5 +7,8 @@ mod bounds;
 mod plan;
 mod price;
 mod queue;
+mod share;
+mod stored;
 
 pub(crate) use price::{ModelPrice, price_names};
+pub(crate) use share::Crowding;

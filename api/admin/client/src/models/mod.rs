@@ -1,9 +1,12 @@
 //! Sets up model providers: their records, the discovery of their models, and the settings of clients.
 
 mod connect;
+mod prices;
 mod provider;
+mod setup;
 mod sync;
 
 pub use connect::ModelClient;
-pub use provider::{ModelRow, Provider, new_provider};
+pub use provider::{ModelRow, Provider};
+pub use setup::{SetupError, new_provider, parse_model};
 pub use sync::{Comparison, SyncOptions, Synced};

@@ -1,4 +1,4 @@
-//! The pages that everyone has: one's own tools, keys, logins, calls and spend. They need no permission.
+//! The pages that everyone has: one's own tools, models, keys, logins, calls and spend. They need no permission.
 
 mod calls;
 mod connect;
@@ -7,6 +7,7 @@ mod frame;
 mod keys;
 mod limits;
 mod logins;
+mod models;
 mod new_key;
 mod spend;
 mod tool;
@@ -25,6 +26,11 @@ pub(crate) fn routes() -> Vec<Route> {
         ),
         Route::get("me/tools/{name}", |visit| Box::pin(tool::show(visit))),
         Route::get("me/connect", |visit| Box::pin(connect::show(visit))),
+        Route::get("me/models", |visit| Box::pin(models::show(visit))).menu(
+            Section::Me,
+            "My models",
+            icons::LuSparkles,
+        ),
         Route::get("me/keys", |visit| Box::pin(keys::show(visit))).menu(
             Section::Me,
             "Keys",

@@ -7,7 +7,6 @@ mod changes;
 mod detail;
 mod health;
 mod list;
-mod models;
 mod playground;
 mod sandbox;
 mod settings;

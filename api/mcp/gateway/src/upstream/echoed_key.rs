@@ -6,6 +6,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use bytes::Bytes;
 use bytestring::ByteString;
 use http::{HeaderName, HeaderValue};
+use memchr::memmem::Finder;
 use only1mcp_domain::model::{HeaderSecret, Upstream};
 use only1mcp_domain::redact::REDACTED;
 use serde_json::Value;
@@ -14,6 +15,8 @@ use serde_json::Value;
 const KEY_BYTES_MIN: usize = 8;
 /// Longer words and numbers count as secrets under any header name.
 const ORDINARY_LENGTH: usize = 15;
+/// Up to this length, a key in one case and without digits is a placeholder, such as `sk-no-key-required`.
+const PLACEHOLDER_BYTES_MAX: usize = 23;
 const RECENT_TOKENS_MAX: usize = 4;
 
 /// The last tokens that a connection sent, newest first. An error may arrive on a stream that was opened with another
@@ -85,6 +88,33 @@ impl SentKey {
     }
 }
 
+/// Removes a model provider's keys from any output. It ignores placeholders, which ordinary text can contain.
+pub struct KeyFinder(Vec<Finder<'static>>);
+
+impl KeyFinder {
+    pub fn new(headers: &[HeaderSecret]) -> Self {
+        let mut finders = Vec::new();
+        for header in headers.iter().filter(|header| names_credential(&header.name.to_ascii_lowercase())) {
+            let keys = configured_keys(std::slice::from_ref(header));
+            for key in keys.iter().filter(|key| !key.contains(' ') && !is_placeholder(key)) {
+                finders.extend(encodings(key).iter().map(|form| Finder::new(form).into_owned()));
+            }
+        }
+        Self(finders)
+    }
+
+    /// Copies only output that has a key.
+    pub fn redact(&self, mut output: Bytes) -> Bytes {
+        for finder in &self.0 {
+            if finder.find(&output).is_some() {
+                let key = String::from_utf8_lossy(finder.needle());
+                output = String::from_utf8_lossy(&output).replace(&*key, REDACTED).into();
+            }
+        }
+        output
+    }
+}
+
 /// Looks for `"error"` and `"isError": true` in one pass, because successful responses are scanned too.
 fn mentions_error(text: &str) -> bool {
     const END: &str = "rror\"";
@@ -105,8 +135,7 @@ pub(super) fn configured_keys(headers: &[HeaderSecret]) -> Arc<[String]> {
         if ["accept", "content-type", "host", "user-agent"].contains(&name.as_str()) {
             continue;
         }
-        let is_credential =
-            ["auth", "cookie", "key", "pass", "secret", "token"].iter().any(|word| name.contains(word));
+        let is_credential = names_credential(&name);
         let parts = header.value.split([' ', ',', ';', '=', ':', '"']).chain([header.value.as_str()]);
         let parts = parts.filter(|part| part.len() >= KEY_BYTES_MIN && (is_credential || !is_ordinary(part)));
         keys.extend(parts.map(str::to_owned));
@@ -114,6 +143,16 @@ pub(super) fn configured_keys(headers: &[HeaderSecret]) -> Arc<[String]> {
     keys.sort_by_key(|key| std::cmp::Reverse(key.len()));
     keys.dedup();
     keys.into()
+}
+
+fn names_credential(lowercase: &str) -> bool {
+    ["auth", "cookie", "key", "pass", "secret", "token"].iter().any(|word| lowercase.contains(word))
+}
+
+fn is_placeholder(key: &str) -> bool {
+    let is_mixed = key.contains(char::is_numeric)
+        || (key.contains(char::is_lowercase) && key.contains(char::is_uppercase));
+    key.len() <= if is_mixed { ORDINARY_LENGTH } else { PLACEHOLDER_BYTES_MAX }
 }
 
 fn is_ordinary(text: &str) -> bool {
@@ -163,6 +202,25 @@ fn encodings(key: &str) -> Vec<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_real_keys_are_removed_from_ordinary_output() {
+        for (name, key, is_real) in [
+            ("Authorization", "ollama", false),
+            ("Authorization", "EMPTY", false),
+            ("Authorization", "sample-12345678", false),
+            ("Authorization", "sample-123456789", true),
+            ("x-api-key", "sample-ABCDEFGHI", true),
+            ("x-api-key", "sample-key-not-required", false),
+            ("x-api-key", "sample-key-of-some-words", true),
+            ("anthropic-beta", "sample-123456789", false),
+        ] {
+            let finder =
+                KeyFinder::new(&[HeaderSecret { name: name.to_owned(), value: format!("Bearer {key}") }]);
+            let text = |key: &str| format!("Bearer {key}, {key}");
+            assert_eq!(finder.redact(text(key).into()), text(if is_real { REDACTED } else { key }));
+        }
+    }
 
     #[test]
     fn configured_secrets_are_removed_only_from_errors() {

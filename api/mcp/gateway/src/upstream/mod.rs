@@ -44,7 +44,7 @@ pub use balance::ReplicaHealth;
 pub(crate) use balance::{Replica, ReplicaId};
 pub(crate) use client::HttpClient;
 pub(crate) use connection::{Connection, Connector, SUBSCRIPTIONS_MAX};
-pub use echoed_key::SentKey;
+pub use echoed_key::{KeyFinder, SentKey};
 pub(crate) use error::UpstreamError;
 use exchange::{Exchange, Inbound};
 pub(crate) use handshake::{InitializeParams, UpstreamSession, implementation};

@@ -7,8 +7,10 @@ mod parse;
 mod parsed;
 mod refused;
 mod rewrite;
+mod tool_calls;
 mod tools;
 
 pub use error::RequestError;
 pub use parsed::{CacheWrite, ModelRequest, Searches};
 pub use rewrite::Rewrite;
+pub use tool_calls::ToolCalls;

@@ -37,4 +37,15 @@ assert.deepEqual(seen.splice(0).map(({ body }) => body.messages), [large('A').me
 await put({ inspection_rules: [{ id: 'badges', tools: '*', patterns: ['HUSH-[0-9]+'], action: 'mask' }] });
 await fallBack('see HUSH-1');
 assert.doesNotMatch((await show(await parked(prompt(`${filler} HUSH-2`)))).arguments, /HUSH/);
+
+// The excerpt shows what a rule has found in the part that it leaves out.
+await put({
+  restrictions: [{ id: 'ask', tools: 'b__*', everyone: true, require_approval: true, approvers: { roles: ['second'] } }],
+  inspection_rules: [{ id: 'plans', tools: '*', patterns: ['PLAN-[0-9]', 'RARE'], action: 'require_approval', approvers: { roles: ['second'] } }],
+});
+const { findings } = JSON.parse((await show(await parked(large(`${'PLAN-1 HUSH-3 '.repeat(9)}${filler}RARE`)))).arguments);
+assert.deepEqual(findings.places, [1, 2].map((n) => ({ rule: 'plans', kind: `pattern.${n}`, pointer: '/messages/*/content' })));
+assert.deepEqual([findings.matches.length, findings.matches_not_shown, findings.matches[0].offset], [9, 1, 100_006]);
+assert.equal(findings.matches[1].text, `${'word '.repeat(24)}RARE${'word '.repeat(24)}`);
+assert.doesNotMatch(JSON.stringify(findings), /HUSH/);
 process.exit();

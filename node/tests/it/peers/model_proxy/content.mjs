@@ -1,7 +1,7 @@
 // Recordings of answers that the gateway withholds, and error pages under inspection.
 import assert from 'node:assert/strict';
 import { until } from '../mcp/kit.mjs';
-import { END, answers, begin, chat, delta, keyOf, ok, open, own, put, receipt, refused, script } from './kit.mjs';
+import { END, answers, begin, chat, costOf, data, delta, keyOf, ok, open, own, provider, put, receipt, refused, script, send } from './kit.mjs';
 
 await put({
   roles: [{ id: 'analyst', permissions: ['AuditView', 'RecordingView'] }],
@@ -42,4 +42,27 @@ for (const [status, page] of [[503, '<html>busy</html>'], [429, 'Too Many Reques
 }
 script.push(answers(503, 'HUSH-1'));
 await refused(chat(inspected), 403, 'content_not_allowed');
+
+// A key that is echoed under status 200.
+const keyed = (secret) => put({ upstreams: [provider('a', { headers: { Authorization: `Bearer ${secret}` } })] });
+const streams = (text) => (response) => begin(response).end(text), REAL = 'sample/key+0123456789';
+const generated = (content) => [[answers(200, { choices: [{ message: { content } }] }), false], [streams(delta(content) + END), true]];
+async function echoes([handler, stream], outcome, path = 'chat/completions') {
+  script.push(handler);
+  const answer = await ok(send(`/v1/${path}`, { model: 'a/m', stream }));
+  for (const text of [answer.text, await recorded(answer, 'recorded')]) assert.match(text, /key \[redacted\]/);
+  assert.equal((await costOf(answer)).outcome, outcome);
+}
+await keyed(REAL);
+for (const one of generated(`key ${REAL}`)) await echoes(one, 'success');
+for (const error of [{ object: 'error', message: `key ${REAL}` }, { detail: `key ${REAL}` }]) {
+  await echoes([answers(200, error), false], 'upstream_error');
+  await echoes([streams(delta('some words') + data(error)), true], 'upstream_error');
+  await echoes([streams(data(error)), true], 'upstream_error', 'responses');
+}
+await keyed('sk-no-key-required');
+for (const [handler, stream] of generated('use sk-no-key-required')) {
+  script.push(handler);
+  assert.match((await ok(chat({ stream }))).text, /use sk-no-key-required/);
+}
 process.exit();

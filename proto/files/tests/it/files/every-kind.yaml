@@ -154,6 +154,7 @@ inspection_rules:
     approval: 2h
     not_checked: allow
     allow_placeholders: true
+    only: mcp
 inspection_exemptions:
   - {id: author, rule: staff, tools: crm__note, place: arguments, kind: employee_id, pointer: /author, reason: Required}
 checkers:

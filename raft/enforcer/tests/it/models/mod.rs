@@ -4,3 +4,4 @@ mod holds;
 mod queue;
 mod settlement;
 mod setup;
+mod tool_loops;

@@ -48,6 +48,8 @@ pub async fn world(micro_usd: i128, change: impl FnOnce(&mut State)) -> World {
         state.upstreams.insert((acme(), cloud()), upstream);
         put_price(state, price());
         budget(state, "b", Measure::Cost, micro_usd * MICRO, true);
+        state.cluster.as_mut().unwrap().settings.value.feature_level =
+            only1mcp_domain::limits::FEATURE_LEVEL_AGENT_SESSIONS;
         change(state);
         *state = State::from_rows(state.rows().into_iter().filter_map(|row| row.value)).unwrap();
     })
