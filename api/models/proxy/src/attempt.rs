@@ -18,7 +18,9 @@ use only1mcp_domain::ids::Digest;
 use only1mcp_domain::model::{ModelEndpoint, ModelPreset, Tags, Upstream};
 use only1mcp_domain::secret_reference::HasSecrets as _;
 use only1mcp_gateway::{KeyFinder, SentKey, push_receipt};
-use only1mcp_model_wire::{Endpoint, ModelRequest, Rewrite, TokenUsage, UsageReader, replace_ids_in_body};
+use only1mcp_model_wire::{
+    Endpoint, ModelRequest, Rewrite, TokenUsage, UsageReader, is_json, replace_ids_in_body,
+};
 use only1mcp_pipeline::held::Held;
 use only1mcp_pipeline::ports::{HeldLimits, Receipt, ReportedUsage};
 use only1mcp_pipeline::{Accepted, Admitted, Call, Failure, NotAdmitted};
@@ -78,6 +80,8 @@ pub(crate) struct Attempt<'a> {
 enum Received {
     Whole(StatusCode, HeaderMap, Bytes),
     Stream(HeaderMap, Body),
+    /// The provider has generated a whole answer, but it cannot be read.
+    Lost(Interruption),
 }
 
 impl Exchange {
@@ -144,7 +148,7 @@ impl Exchange {
                 let interrupted = Box::pin(attempt.interrupted(effects, until));
                 attempt.run(admitted, outgoing, reader, interrupted, pending).await
             }
-            Err(why) => attempt.fail(admitted, why, reader.usage()).await,
+            Err(why) => attempt.fail(admitted, why, reader.usage(), false).await,
         };
         if let Ok(outcome) = ended.outcome {
             let took = attempt.started.elapsed();
@@ -277,7 +281,8 @@ impl Attempt<'_> {
                     Err(why) => Ended { usage: ended.usage, ..exchange.refused(ended.outcome, &why.refusal) },
                 }
             }
-            Err(why) => self.fail(admitted, why, reader.usage()).await,
+            Ok(Received::Lost(why)) => self.fail(admitted, why, reader.usage(), true).await,
+            Err(why) => self.fail(admitted, why, reader.usage(), false).await,
         }
     }
 
@@ -322,21 +327,26 @@ impl Attempt<'_> {
         if status.is_success() && is_stream {
             return Ok(Received::Stream(headers, body));
         }
-        match service.answers.read(&self.exchange.caller.tenant, &mut body, ANSWER_BYTES_MAX).await {
+        let why = match service.answers.read(&self.exchange.caller.tenant, &mut body, ANSWER_BYTES_MAX).await
+        {
             Ok(body) if status.is_success() && !body.trim_ascii_start().starts_with(b"{") => {
-                Err(self.failed("its answer is not a JSON object"))
+                return Err(self.failed("its answer is not a JSON object"));
             }
-            Ok(body) => Ok(Received::Whole(status, headers, body)),
-            Err(BodyError::Incomplete) => Err(self.failed("its answer is incomplete")),
-            Err(BodyError::NoMemory) => Err(Interruption::withheld(Refusal::because(
+            Ok(body) if !status.is_success() || is_json(&body) => {
+                return Ok(Received::Whole(status, headers, body));
+            }
+            Ok(_) => self.failed("its answer is truncated or is not valid JSON"),
+            Err(BodyError::Incomplete) => self.failed("its answer is incomplete"),
+            Err(BodyError::NoMemory) => Interruption::withheld(Refusal::because(
                 Reason::Overloaded,
                 "too many large answers are in flight; retry later",
-            ))),
+            )),
             Err(BodyError::TooLarge) => {
                 let why = format!("its answer has over {ANSWER_BYTES_MAX} bytes; ask for less");
-                Err(Interruption::withheld(Refusal::provider_failed(&self.provider, why).without_retry()))
+                Interruption::withheld(Refusal::provider_failed(&self.provider, why).without_retry())
             }
-        }
+        };
+        if status.is_success() { Ok(Received::Lost(why)) } else { Err(why) }
     }
 
     async fn release(
@@ -371,8 +381,8 @@ impl Attempt<'_> {
         match admitted.release_metered(&WholeFormat, held, self.started.elapsed(), used).await {
             Ok(released) => {
                 let body = released.answer.into_bytes();
-                let is_json = body.trim_ascii_start().starts_with(b"{");
-                headers::set(&mut headers, "content-type", if is_json { JSON } else { "text/plain" });
+                let is_object = body.trim_ascii_start().starts_with(b"{");
+                headers::set(&mut headers, "content-type", if is_object { JSON } else { "text/plain" });
                 let mut response = self.response(headers, &released.receipt, body.into());
                 *response.status_mut() = status;
                 let outcome = if is_error { CallOutcome::UpstreamError } else { CallOutcome::Success };
@@ -394,12 +404,18 @@ impl Attempt<'_> {
     }
 
     /// Ends a call of which no answer was read.
-    async fn fail(&self, admitted: Admitted<'_>, why: Interruption, estimate: TokenUsage) -> Ended {
+    async fn fail(
+        &self,
+        admitted: Admitted<'_>,
+        why: Interruption,
+        estimate: TokenUsage,
+        is_generated: bool,
+    ) -> Ended {
         let used = if !self.is_sent.load(Ordering::Relaxed) {
             ReportedUsage::nothing()
         } else if let Some(used) = self.usage_if_abandoned(&why, &estimate) {
             used
-        } else if self.is_stream || why.outcome == CallOutcome::UpstreamFailed {
+        } else if !is_generated && (self.is_stream || why.outcome == CallOutcome::UpstreamFailed) {
             reported(&estimate)
         } else {
             input_only(&estimate)

@@ -312,6 +312,12 @@ impl<'a> Value<'a> {
     }
 }
 
+/// Whether an answer is one complete JSON value.
+pub fn is_json(answer: &[u8]) -> bool {
+    let mut cursor = Value::root(answer).cursor();
+    cursor.skip().is_ok() && cursor.finish().is_ok()
+}
+
 /// Writes a JSON string.
 pub fn quoted(text: &str) -> String {
     serde_json::Value::from(text).to_string()

@@ -18,6 +18,7 @@ mod usage;
 pub use endpoint::{Dialect, Endpoint};
 pub use error::{ApiError, ErrorKind, error_message};
 pub use ids::{replace_ids_in_body, replace_ids_in_event};
+pub use json::is_json;
 pub use list::{ListedModel, OfferedModel, model_entry, model_list, parse_model_list};
 pub use request::{CacheWrite, ModelRequest, RequestError, Rewrite, Searches, ToolCalls};
 pub use sse::{EventTooLarge, SseEvent, SseFramer};

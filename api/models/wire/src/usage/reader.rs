@@ -49,6 +49,8 @@ pub struct UsageReader {
     wants_usage: bool,
     input_estimate: u64,
     output_estimate: OutputEstimate,
+    /// The current output item is already in the estimate.
+    is_item_counted: bool,
     output_max: u64,
     searches_seen: u64,
     provider_calls_seen: u64,
@@ -79,6 +81,7 @@ impl UsageReader {
             wants_usage: request.wants_usage,
             input_estimate: request.input_tokens_estimate().saturating_add(added),
             provider_calls_seen: 0,
+            is_item_counted: false,
             output_estimate: OutputEstimate::default(),
             output_max: request.output_limit.map_or(u64::MAX, |limit| limit.saturating_mul(request.choices)),
             // A chat completion does not report its search.
@@ -220,6 +223,12 @@ impl UsageReader {
                 let [block, item] = data.pick(["content_block", "item"]);
                 self.searches_seen += u64::from(block.or(item).is_some_and(is_search));
                 self.provider_calls_seen += u64::from(block.or(item).is_some_and(is_provider_call));
+                if let Some(block) = block {
+                    self.is_item_counted = false;
+                    self.output_without_deltas(block.pick(["text", "thinking", "input"]));
+                }
+                self.output_without_deltas([item.filter(|item| !is_provider_call(*item))]);
+                self.is_item_counted = false;
             }
             b"response.created" => {
                 self.name_model(data.get("response").and_then(|response| response.get("model")));
@@ -234,11 +243,22 @@ impl UsageReader {
             b"error" => return EventKind::Error,
             b"" if data.get("error").is_some() => return EventKind::Error,
             _ if name.ends_with(b"delta") => {
-                self.deltas(data.raw());
+                self.is_item_counted |= self.deltas(data.raw());
+            }
+            _ if name.ends_with(b".done") => {
+                self.output_without_deltas(data.pick(["text", "arguments", "part"]))
             }
             _ => {}
         }
         EventKind::Forward
+    }
+
+    /// Some servers send an item's content only in the event that opens or ends it.
+    fn output_without_deltas<const N: usize>(&mut self, members: [Option<Value<'_>>; N]) {
+        if let Some(output) = members.into_iter().flatten().next().filter(|_| !self.is_item_counted) {
+            self.is_item_counted = self.output_estimate.add(output);
+            self.report_is_current &= !self.is_item_counted;
+        }
     }
 
     /// Returns whether there are any.

@@ -315,3 +315,18 @@ fn an_estimate_includes_what_the_provider_adds() {
     let block = json!({"type": "content_block_start", "content_block": {"type": "server_tool_use"}});
     assert_eq!(streamed(Messages, &[start(json!({"input_tokens": 50})), block]), estimated(8_242, 0));
 }
+
+#[test]
+fn output_of_a_cut_stream_counts_once_with_or_without_deltas() {
+    let text = "x".repeat(400);
+    let events = [
+        json!({"type": "response.function_call_arguments.delta", "delta": text}),
+        json!({"type": "response.function_call_arguments.done", "arguments": text}),
+        json!({"type": "response.output_item.done", "item": {"type": "function_call", "arguments": text}}),
+    ];
+    for first in 0..events.len() {
+        assert_eq!(streamed(Responses, &[&events[first..], &events[2..]].concat()), estimated(INPUT, 200));
+    }
+    let block = json!({"type": "content_block_start", "content_block": {"type": "text", "text": text}});
+    assert_eq!(streamed(Messages, &[block]).output, 100);
+}

@@ -51,14 +51,16 @@ async function echoes([handler, stream], outcome, path = 'chat/completions') {
   script.push(handler);
   const answer = await ok(send(`/v1/${path}`, { model: 'a/m', stream }));
   for (const text of [answer.text, await recorded(answer, 'recorded')]) assert.match(text, /key \[redacted\]/);
-  assert.equal((await costOf(answer)).outcome, outcome);
+  await costOf(answer);
+  const ended = (await own('audit query --kind DataAccess')).find(({ event }) => event.call === receipt(answer).call);
+  assert.equal(ended.outcome, outcome);
 }
 await keyed(REAL);
 for (const one of generated(`key ${REAL}`)) await echoes(one, 'success');
 for (const error of [{ object: 'error', message: `key ${REAL}` }, { detail: `key ${REAL}` }]) {
-  await echoes([answers(200, error), false], 'upstream_error');
-  await echoes([streams(delta('some words') + data(error)), true], 'upstream_error');
-  await echoes([streams(data(error)), true], 'upstream_error', 'responses');
+  await echoes([answers(200, error), false], 'failure');
+  await echoes([streams(delta('some words') + data(error)), true], 'failure');
+  await echoes([streams(data(error)), true], 'failure', 'responses');
 }
 await keyed('sk-no-key-required');
 for (const [handler, stream] of generated('use sk-no-key-required')) {

@@ -1,6 +1,6 @@
 // Fallbacks, the errors of providers, and the ids of stored responses.
 import assert from 'node:assert/strict';
-import { at } from '../mcp/kit.mjs';
+import { at, until } from '../mcp/kit.mjs';
 import { COST, SECRET, answers, begin, bob, chat, costOf, costs, data, keyOf, ok, provider, put, refused, script, seen, send } from './kit.mjs';
 
 const both = { model: 'both' }, asked = () => seen.splice(0).map(({ url }) => url[1]).join('');
@@ -41,6 +41,18 @@ for (const [type, stream] of [['text/html', false], ['text/html', true], ['text/
 }
 script.push(page('text/plain'));
 assert.match(await (await chat({ stream: true })).text(), /^key \[redacted\]/);
+
+// An answer that was generated but cannot be read costs the output that was held.
+const cut = '{"choices":[{"message":{"content":"The', json = { 'content-type': 'application/json' };
+for (const [max_tokens, stream, answer] of [
+  [1_000, false, (response) => response.writeHead(200, { ...json, 'content-length': 999 }).write(cut, () => response.socket.end())],
+  [2_000, false, (response) => response.writeHead(200, json).end(cut)],
+  [3_000, true, (response) => response.writeHead(200, json).end(cut)],
+]) {
+  script.push(answer);
+  await refused(chat({ max_tokens, stream }), 502, 'upstream_failed', true);
+  await until(async () => (await costs()).some(({ micros }) => micros > 10 * max_tokens && micros < 10 * max_tokens + 100));
+}
 
 // LiteLLM #22651, Higress #3841: a continuation went to another deployment.
 const stored = { id: 'resp_1', object: 'response', usage: { input_tokens: 1, output_tokens: 1 } };

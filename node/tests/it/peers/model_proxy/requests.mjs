@@ -26,7 +26,7 @@ for (const [path, body, answer, cost] of [
 }
 
 const listed = async (key) => (await (await send('/v1/models?limit=1000', undefined, { key })).json()).data.map(({ id }) => id);
-assert.deepEqual(await Promise.all([ann, bob, eve].map(listed)), [['both', 'a__m', 'b__m'], ['both', 'b__m'], []]);
+assert.deepEqual(await Promise.all([ann, bob, eve].map(listed)), [['both', 'a__m', 'b__m', 'demo-model__echo'], ['both', 'b__m'], []]);
 assert.equal(JSON.parse((await ok(send('/v1/models/a__m'))).text).id, 'a__m');
 await refused(send('/v1/models/a__m', undefined, { key: bob }), 404, 'model_unknown');
 
