@@ -260,7 +260,8 @@ async fn accounts_are_listed_as_in_the_ledger() {
     client.delete_budget(request).await.unwrap();
     let orphans = accounts(&world, pb::ListAccountsRequest::default()).await.accounts;
     assert_eq!((orphans.len(), orphans[0].amount.as_ref(), orphans[0].hard), (3, None, false));
-    assert_eq!((orphans[0].outstanding.as_str(), orphans[0].measure.as_str()), ("40", "calls"));
+    assert_eq!((orphans[0].outstanding.as_str(), orphans[0].former_measure.as_str()), ("40", "calls"));
+    assert_eq!(orphans[0].measure, "");
 }
 
 #[tokio::test]

@@ -64,6 +64,7 @@ mod intrusion;
 mod layering;
 mod ledger;
 mod ledger_age;
+mod ledger_permits;
 mod ledger_surplus;
 mod limits;
 mod limits_activity;

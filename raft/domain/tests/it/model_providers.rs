@@ -8,7 +8,7 @@ use only1mcp_domain::model::*;
 use crate::apply_world::*;
 use crate::control_world::{Audited, pinning};
 use crate::limits::assert_maximum;
-use crate::logins::{at_level, put, set_level};
+use crate::logins::{at_level, put};
 use crate::policy_bounds::assert_refused;
 
 /// Each model is `NAME` or `NAME=ID`.
@@ -216,7 +216,6 @@ fn provider_is_not_listed_pinned_or_published_and_has_no_decoys() {
 #[test]
 fn controls_demand_tls_of_a_provider_but_no_pins() {
     let mut audited = Audited::exemplary();
-    set_level(&mut audited.world, FEATURE_LEVEL_MODELS);
     audited.put(Upstream { transport: http("http://llm.test"), ..azure() });
     assert_eq!(audited.result("drift").status, "met");
     assert_eq!(audited.result("transport").status, "not_met");

@@ -2,7 +2,7 @@
 
 use only1mcp_domain::decide::upstream_in;
 use only1mcp_domain::ids::UpstreamId;
-use only1mcp_domain::model::{InspectionAction, InspectionRule, Place};
+use only1mcp_domain::model::{InspectedCalls, InspectionAction, InspectionRule, Place};
 use only1mcp_inspection::{OrdinaryMatch, compile_cost, ordinary_matches};
 
 use super::check::{Code, Lint, LintFinding};
@@ -16,7 +16,8 @@ impl Lint<'_> {
         let mut warnings = self.of_patterns(rule);
         let id = rule.tools.named_upstream().and_then(|id| UpstreamId::new(id).ok());
         let upstream = id.and_then(|id| upstream_in(self.state, self.tenant, &id));
-        let covers_tools = upstream.is_none_or(|upstream| !upstream.is_model_provider());
+        let covers_tools =
+            rule.covers(InspectedCalls::Mcp) && upstream.is_none_or(|upstream| !upstream.is_model_provider());
         if covers_tools && rule.action == InspectionAction::Mask && rule.inspects(Place::Arguments) {
             let text = "the rule rewrites arguments, so a tool that writes would store a placeholder instead of the value: \
                         set `places: [results, errors, progress]`, and add a rule for `arguments` that refuses or requires approval";

@@ -65,6 +65,7 @@ assertRefused(await call('old__write', file, 3));
 assert.deepEqual(reached, []);
 
 const rewriting = { id: 'rewrite', tools: '*', places: ['arguments'], patterns: ['HUSH-[0-9]+'], action: 'mask' };
+assert.doesNotMatch(JSON.stringify(await apply({ inspection_rules: [{ ...rewriting, only: 'models' }] }, tenant)), /rewrites arguments/);
 assert.match(JSON.stringify(await apply({ inspection_rules: [rewriting] }, tenant)), /rewrites arguments/);
 const note = /the gateway changed the arguments.*pattern\.1 at \/content/;
 assert.equal((await call('old__write', 'plain')).content.length, 1);
