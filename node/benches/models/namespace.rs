@@ -15,7 +15,8 @@ pub struct LoopbackOnly(());
 pub fn enter() -> LoopbackOnly {
     if std::env::var_os(ENTERED).is_none() {
         let error = Command::new("unshare")
-            .args(["--map-root-user", "--net", "sh", "-c", SETUP, "sh"])
+            // As root, nginx would switch to a user that the namespace lacks.
+            .args(["--map-user=1000", "--map-group=1000", "--keep-caps", "--net", "sh", "-c", SETUP, "sh"])
             .arg(std::env::current_exe().unwrap())
             .args(std::env::args_os().skip(1))
             .env(ENTERED, "1")
