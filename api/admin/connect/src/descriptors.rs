@@ -3,8 +3,11 @@
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
+use only1mcp_files::is_read_only;
 use only1mcp_proto::DESCRIPTORS;
-use prost_reflect::{DescriptorPool, MessageDescriptor, MethodDescriptor, ServiceDescriptor};
+use prost_reflect::{
+    DescriptorPool, FieldDescriptor, MessageDescriptor, MethodDescriptor, ServiceDescriptor,
+};
 
 const PACKAGE: &str = "only1mcp.admin.v1";
 
@@ -33,11 +36,24 @@ pub(crate) fn short_name(method: &MethodDescriptor) -> String {
 
 /// Returns every message that a request or a response can contain, ordered by name. Entries of maps are among them.
 pub(crate) fn reachable_messages() -> Vec<MessageDescriptor> {
-    let mut left: Vec<_> = methods().iter().flat_map(|method| [method.input(), method.output()]).collect();
+    reachable_from(methods().iter().flat_map(|method| [method.input(), method.output()]).collect(), |_| true)
+}
+
+/// Returns every message that a caller can set in a request.
+pub(crate) fn request_messages() -> Vec<MessageDescriptor> {
+    reachable_from(methods().iter().map(MethodDescriptor::input).collect(), |field| !is_read_only(field))
+}
+
+fn reachable_from(
+    mut left: Vec<MessageDescriptor>,
+    follows: fn(&FieldDescriptor) -> bool,
+) -> Vec<MessageDescriptor> {
     let mut found = BTreeMap::new();
     while let Some(message) = left.pop() {
         if found.insert(message.full_name().to_owned(), message.clone()).is_none() {
-            left.extend(message.fields().filter_map(|field| field.kind().as_message().cloned()));
+            left.extend(
+                message.fields().filter(follows).filter_map(|field| field.kind().as_message().cloned()),
+            );
         }
     }
     found.into_values().collect()

@@ -1,4 +1,4 @@
-//! The admin services as HTTP/JSON: unary calls in the Connect protocol, streams as server-sent events, and the OpenAPI
+//! The admin services over HTTP: the Connect protocol, streams also as server-sent events, and the OpenAPI
 //! document of both. All of it follows from the descriptors, so a new RPC needs nothing here.
 //!
 //! This crate only translates: requests reach the same handlers as over gRPC, which authorize them. Start at `server.rs`
@@ -7,7 +7,9 @@
 //! Source: Connect Protocol Reference, "Unary (Request-Response) RPCs"; Protocol Buffers, "ProtoJSON Format".
 
 mod descriptors;
+mod discard;
 mod entries;
+mod envelopes;
 mod error;
 mod events;
 mod json;

@@ -4,7 +4,7 @@ use std::io::Read as _;
 
 use bytes::Bytes;
 use flate2::read::MultiGzDecoder;
-use http::header::{AUTHORIZATION, CONTENT_ENCODING, CONTENT_TYPE, ORIGIN};
+use http::header::{AUTHORIZATION, CONTENT_TYPE, ORIGIN};
 use http::request::Parts;
 use http::{HeaderMap, HeaderValue};
 use tonic::metadata::MetadataMap;
@@ -33,11 +33,25 @@ impl Encoding {
             _ => Err(RequestError::UnsupportedContent),
         }
     }
+
+    /// Returns the encoding of a request for a Connect stream; `None` for other requests. Its types need a preflight too.
+    pub(crate) fn of_stream(headers: &HeaderMap) -> Option<Self> {
+        let media_type = media_type(headers);
+        [Self::Json, Self::Protobuf].into_iter().find(|encoding| encoding.stream_type() == media_type)
+    }
+
+    pub(crate) fn stream_type(self) -> &'static str {
+        match self {
+            Self::Json => "application/connect+json",
+            Self::Protobuf => "application/connect+proto",
+        }
+    }
 }
 
 /// Connect's Python client compresses every request by default.
-pub(crate) fn is_gzip(headers: &HeaderMap) -> Result<bool, RequestError> {
-    match headers.get(CONTENT_ENCODING).map(|coding| coding.as_bytes().to_ascii_lowercase()).as_deref() {
+pub(crate) fn is_gzip(headers: &HeaderMap, is_enveloped: bool) -> Result<bool, RequestError> {
+    let header = if is_enveloped { "connect-content-encoding" } else { "content-encoding" };
+    match headers.get(header).map(|coding| coding.as_bytes().to_ascii_lowercase()).as_deref() {
         None | Some(b"identity") => Ok(false),
         Some(b"gzip") => Ok(true),
         Some(_) => Err(RequestError::UnsupportedContent),

@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, OnceLock};
-use std::time::Duration;
 
 use axum::body::Body;
 use axum::extract::{Request, State};
@@ -19,18 +18,17 @@ use only1mcp_files::did_you_mean;
 use only1mcp_proto::grpc::{Permit, SMALL_REQUEST_BYTES_MAX, Server};
 use prost_reflect::{DynamicMessage, MethodDescriptor};
 use tokio::sync::Semaphore;
-use tonic::{Code, Status};
+use tonic::Status;
 
+use crate::discard::discard;
 use crate::entries::{EncodedRequest, check_entries, is_large};
 use crate::error::RequestError;
 use crate::request::{self, Encoding, JSON, PROTOBUF};
-use crate::{descriptors, events, json};
+use crate::{descriptors, envelopes, events, json};
 
 const OPENAPI_PATH: &str = "/openapi.json";
 /// Bodies that are parsed at once. It exceeds the number of bulk requests, so that they cannot block others.
 const CONVERSIONS_MAX: usize = 4;
-/// How long the body of a refused request is discarded before the response is sent.
-const DISCARD_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// What this transport needs of administration, apart from the handlers.
 pub trait AdminHost: Send + Sync + 'static {
@@ -55,6 +53,15 @@ struct Transport {
     methods: OnceLock<BTreeMap<String, MethodDescriptor>>,
     openapi: OnceLock<Bytes>,
     conversions: Arc<Semaphore>,
+}
+
+/// What the head of a request asks for, and the form of its body.
+struct Target<'t> {
+    method: MethodDescriptor,
+    server: &'t Server,
+    encoding: Encoding,
+    is_enveloped: bool,
+    is_gzip: bool,
 }
 
 /// Serves `servers` as HTTP/JSON too, beside the routes of `router`. From then on its gRPC services get only requests
@@ -85,11 +92,15 @@ async fn intercept(State(transport): State<Arc<Transport>>, request: Request, ne
         return next.run(request).await;
     }
     let (head, body) = request.into_parts();
+    let stream_encoding = Encoding::of_stream(&head.headers);
     let outcome = match head.uri.path() == OPENAPI_PATH {
         true => Box::pin(transport.openapi(head)).await,
         false => Box::pin(transport.call(head, body)).await,
     };
-    let mut response = outcome.into_response();
+    let mut response = match (outcome, stream_encoding) {
+        (Err(error), Some(encoding)) => envelopes::refuse(encoding, error),
+        (outcome, _) => outcome.into_response(),
+    };
     response.headers_mut().insert(CACHE_CONTROL, HeaderValue::from_static("no-store"));
     response.headers_mut().insert(X_CONTENT_TYPE_OPTIONS, HeaderValue::from_static("nosniff"));
     response
@@ -135,7 +146,22 @@ impl Transport {
         Ok(Some(self.host.admit_large(encoded, request::to_grpc(head, ())).await?))
     }
 
-    async fn decompress(&self, body: Bytes, bytes_max: usize) -> Result<Bytes, RequestError> {
+    /// Returns the request's message without its envelope and compression.
+    async fn read(
+        &self,
+        body: Body,
+        is_enveloped: bool,
+        is_gzip: bool,
+        bytes_max: usize,
+    ) -> Result<Bytes, RequestError> {
+        let limit = if is_enveloped { bytes_max + envelopes::PREFIX_BYTES } else { bytes_max };
+        let body =
+            axum::body::to_bytes(body, limit).await.map_err(|_| RequestError::TooLarge { bytes_max })?;
+        let (body, is_gzip) = if is_enveloped { envelopes::open(&body, is_gzip)? } else { (body, is_gzip) };
+        // In Connect, an empty message is never compressed.
+        if !is_gzip || body.is_empty() {
+            return Ok(body);
+        }
         let slot = self.conversions.clone().acquire_owned().await.map_err(|_| RequestError::Internal)?;
         let work = tokio::task::spawn_blocking(move || {
             let _slot = slot;
@@ -153,28 +179,36 @@ impl Transport {
         Ok(([(CONTENT_TYPE, JSON)], document).into_response())
     }
 
-    async fn call(&self, mut head: Parts, body: Body) -> Result<Response, RequestError> {
-        // Without credentials nothing is read or parsed, and nothing is learned about the API.
-        if let Err(error) = self.enter(&head).await {
-            if matches!(&error, RequestError::Handler(status) if status.code() != Code::Unauthenticated) {
-                discard(body).await;
-            }
-            return Err(error);
-        }
+    async fn check_head(&self, head: &mut Parts) -> Result<Target<'_>, RequestError> {
+        // Without credentials nothing is kept or parsed, and nothing is learned about the API.
+        self.enter(head).await?;
         let (method, server) = self.find(head.uri.path())?;
         if head.method != Method::POST {
             return Err(RequestError::WrongHttpMethod { allowed: "POST" });
         }
-        let encoding = Encoding::of(&head.headers)?;
-        if encoding == Encoding::Protobuf && method.is_server_streaming() {
+        let (encoding, is_enveloped) = match Encoding::of_stream(&head.headers) {
+            Some(encoding) if method.is_server_streaming() => (encoding, true),
+            _ => (Encoding::of(&head.headers)?, false),
+        };
+        if encoding == Encoding::Protobuf && method.is_server_streaming() && !is_enveloped {
             return Err(RequestError::UnsupportedContent);
         }
         request::convert_timeout(&mut head.headers)?;
-        let (is_gzip, bytes_max) = (request::is_gzip(&head.headers)?, server.request_bytes_max());
-        let body =
-            axum::body::to_bytes(body, bytes_max).await.map_err(|_| RequestError::TooLarge { bytes_max })?;
-        // In Connect, an empty body is never compressed.
-        let body = if is_gzip && !body.is_empty() { self.decompress(body, bytes_max).await? } else { body };
+        let is_gzip = request::is_gzip(&head.headers, is_enveloped)?;
+        Ok(Target { method, server, encoding, is_enveloped, is_gzip })
+    }
+
+    async fn call(&self, mut head: Parts, body: Body) -> Result<Response, RequestError> {
+        let Target { method, server, encoding, is_enveloped, is_gzip } =
+            match self.check_head(&mut head).await {
+                Ok(target) => target,
+                Err(error) => {
+                    discard(body, &error).await;
+                    return Err(error);
+                }
+            };
+        let bytes_max = server.request_bytes_max();
+        let body = self.read(body, is_enveloped, is_gzip, bytes_max).await?;
         let permit = self.admit(&head, &body, encoding).await?;
         let slot = self.conversions.clone().acquire_owned().await.map_err(|_| RequestError::Internal)?;
         let converted = method.clone();
@@ -195,6 +229,9 @@ impl Transport {
             if permit.is_some() { permit } else { self.admit(&head, &message, Encoding::Protobuf).await? };
         let pending = server.dispatch(head.uri.path(), request::to_grpc(&head, message));
         let mut responses = pending.ok_or(RequestError::Internal)?.await?.into_inner();
+        if is_enveloped {
+            return Ok(envelopes::respond(encoding, method.output(), responses));
+        }
         if method.is_server_streaming() {
             return Ok(events::respond(method.output(), responses));
         }
@@ -204,13 +241,6 @@ impl Transport {
             Encoding::Protobuf => ([(CONTENT_TYPE, PROTOBUF)], encoded).into_response(),
         })
     }
-}
-
-/// Reads a body without keeping it. An HTTP/1.1 client that is still sending would otherwise get a reset, not the response.
-async fn discard(body: Body) {
-    let mut chunks = body.into_data_stream();
-    let reading = async { while let Some(Ok(_)) = chunks.next().await {} };
-    let _ = tokio::time::timeout(DISCARD_TIMEOUT, reading).await;
 }
 
 /// Checks the request's message, and returns it as protobuf.

@@ -12,8 +12,9 @@ const DESCRIPTION: &str = "The admin API of an Only1MCP cluster, on the admin po
                            method, called with JSON. Requests accept field names in lowerCamelCase and in snake_case, \
                            and 64-bit integers as strings or numbers. The guide `admin-api.md` of the manual describes \
                            consistency, retries, paging and failover.";
-const STREAM: &str = "Server-sent events. The data of each unnamed event is one message of this schema. The last event is \
-                      `end`, or `error` with an `Error`.";
+/// The certificate has no scheme of its own, because openapi-generator does not support the type `mutualTLS`.
+const CREDENTIALS: &str = "An API key, or the token of `ctl login`. A client that presents a certificate from \
+                           `only1mcp pki client` in the TLS handshake needs neither.";
 
 /// Generates the document. `permission` says in a sentence what a caller of `Service/Method` needs.
 pub fn document(permission: &dyn Fn(&str) -> String) -> Value {
@@ -34,7 +35,7 @@ pub fn document(permission: &dyn Fn(&str) -> String) -> Value {
             "license": {"name": "Apache 2.0", "identifier": env!("CARGO_PKG_LICENSE")},
         },
         "servers": [{"url": "https://{node}", "variables": {"node": {"default": "127.0.0.1:7402"}}}],
-        "security": [{"apiKey": []}, {"clientCertificate": []}],
+        "security": [{"apiKey": []}],
         "tags": tags.collect::<Vec<_>>(),
         "paths": paths,
         "components": components(),
@@ -45,10 +46,7 @@ fn components() -> Value {
     let retry_after =
         json!({"description": "Seconds until a retry may succeed.", "schema": {"type": "integer"}});
     json!({
-        "securitySchemes": {
-            "apiKey": {"type": "http", "scheme": "bearer", "description": "An API key, or the token of `ctl login`."},
-            "clientCertificate": {"type": "mutualTLS", "description": "A certificate from `only1mcp pki client`."},
-        },
+        "securitySchemes": {"apiKey": {"type": "http", "scheme": "bearer", "description": CREDENTIALS}},
         "parameters": {"Timeout": {
             "name": TIMEOUT_HEADER,
             "in": "header",
@@ -67,9 +65,19 @@ fn components() -> Value {
 fn operation(method: &MethodDescriptor, permission: &str) -> Value {
     let (input, output) = (reference(method.input().full_name()), reference(method.output().full_name()));
     let success = match method.is_server_streaming() {
-        true => json!({"description": STREAM, "content": {"text/event-stream": {"schema": output}}}),
+        true => {
+            let description = format!(
+                "Server-sent events. The data of each unnamed event is one `{}`. The last event is `end`, or `error` \
+                 with an `Error`.",
+                method.output().name()
+            );
+            let events = json!({"schema": {"type": "string"}, "x-event-schema": output});
+            json!({"description": description, "content": {"text/event-stream": events}})
+        }
         false => json!({"description": "Success.", "content": {"application/json": {"schema": output}}}),
     };
+    // Generated Python clients parse errors by status range, and ignore `default`.
+    let error = json!({"$ref": "#/components/responses/Error"});
     json!({
         "operationId": format!("{}_{}", method.parent_service().name(), method.name()),
         "tags": [method.parent_service().name()],
@@ -77,26 +85,6 @@ fn operation(method: &MethodDescriptor, permission: &str) -> Value {
         "description": paragraphs(&[&comment(&method.parent_file(), method.path()), permission]),
         "parameters": [{"$ref": "#/components/parameters/Timeout"}],
         "requestBody": {"required": true, "content": {"application/json": {"schema": input}}},
-        "responses": {"200": success, "default": {"$ref": "#/components/responses/Error"}},
+        "responses": {"200": success, "4XX": error, "5XX": error},
     })
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn the_document_has_comments_and_no_dangling_reference() {
-        let document = document(&|method| format!("Needs {method}."));
-        let text = document.to_string();
-        for rest in text.split("\"$ref\":\"#").skip(1) {
-            let pointer = rest.split('"').next().unwrap();
-            assert!(document.pointer(pointer).is_some(), "{pointer}");
-        }
-        let promote = &document["paths"]["/only1mcp.admin.v1.Cluster/PromoteNode"]["post"];
-        assert_eq!(promote["description"], "Promotes a learner to voter.\n\nNeeds Cluster/PromoteNode.");
-        let constraints = &document["components"]["schemas"]["only1mcp.model.v1.Constraints"];
-        let limit = constraints["properties"]["costLimitDailyUsd"]["description"].as_str().unwrap();
-        assert!(limit.ends_with("In USD, as decimal text."), "{limit}");
-    }
 }

@@ -2,62 +2,84 @@
 
 use std::collections::BTreeMap;
 
+use only1mcp_files::{is_read_only, is_required};
 use prost_reflect::{EnumDescriptor, FieldDescriptor, Kind, MessageDescriptor};
 use serde_json::{Map, Value, json};
 
 use super::comments::{comment, paragraphs};
-use crate::descriptors::reachable_messages;
+use super::descriptions::description;
+use crate::descriptors::{reachable_messages, request_messages};
 use crate::error::CODES;
-use crate::json::extensions::{FILE_MEMBER, accepts_file, is_amount, is_command_id, member_name};
+use crate::json::extensions::{FILE_MEMBER, accepts_file, is_amount, member_name};
 
 pub(super) const ERROR: &str = "Error";
 
-pub(super) fn reference(name: &str) -> Value {
-    json!({"$ref": format!("#/components/schemas/{name}")})
+/// Drops the package: `only1mcp.model.v1.Dashboard.Widget` is `DashboardWidget`. A test checks that these are unique.
+pub(super) fn schema_name(full_name: &str) -> String {
+    full_name.split('.').filter(|part| part.starts_with(char::is_uppercase)).collect()
+}
+
+pub(super) fn reference(full_name: &str) -> Value {
+    json!({"$ref": format!("#/components/schemas/{}", schema_name(full_name))})
 }
 
 /// Returns all schemas by their names.
 pub(super) fn all() -> BTreeMap<String, Value> {
     let mut schemas = BTreeMap::from([(ERROR.to_owned(), error())]);
+    let in_requests = request_messages();
     for descriptor in reachable_messages() {
         for values in descriptor.fields().filter_map(|field| field.kind().as_enum().cloned()) {
-            schemas.entry(values.full_name().to_owned()).or_insert_with(|| choice(&values));
+            schemas.entry(schema_name(values.full_name())).or_insert_with(|| choice(&values));
         }
         if !descriptor.is_map_entry() {
-            schemas.insert(descriptor.full_name().to_owned(), message(&descriptor));
+            let schema = message(&descriptor, in_requests.contains(&descriptor));
+            schemas.insert(schema_name(descriptor.full_name()), schema);
         }
     }
     schemas
 }
 
-fn described(mut schema: Value, description: &str) -> Value {
-    if let Some(members) = schema.as_object_mut().filter(|_| !description.is_empty()) {
-        members.insert("description".to_owned(), description.into());
+fn with(mut schema: Value, keyword: &str, value: Option<impl Into<Value>>) -> Value {
+    if let (Some(members), Some(value)) = (schema.as_object_mut(), value) {
+        members.insert(keyword.to_owned(), value.into());
     }
     schema
 }
 
-fn message(descriptor: &MessageDescriptor) -> Value {
-    let mut properties: Map<String, Value> =
-        descriptor.fields().map(|field| (member_name(&field), property(&field))).collect();
-    if accepts_file(descriptor) {
-        let description = "More records, as `ctl apply` reads them: YAML or JSON text, or an object. Variables and \
-                           `file:` references are refused. `Records/GetSchema` returns the schema.";
-        properties.insert(
-            FILE_MEMBER.to_owned(),
-            json!({"type": ["string", "object"], "description": description}),
-        );
-    }
-    let mut texts = vec![comment(&descriptor.parent_file(), descriptor.path())];
-    for oneof in descriptor.oneofs().filter(|oneof| !oneof.is_synthetic()) {
-        let names: Vec<String> = oneof.fields().map(|field| format!("`{}`", member_name(&field))).collect();
-        texts.push(format!("At most one of {} is set.", names.join(", ")));
-    }
-    let description = paragraphs(&texts.iter().map(String::as_str).collect::<Vec<_>>());
-    described(json!({"type": "object", "properties": properties}), &description)
+fn described(schema: Value, description: &str) -> Value {
+    with(schema, "description", Some(description).filter(|text| !text.is_empty()))
 }
 
-fn property(field: &FieldDescriptor) -> Value {
+fn message(descriptor: &MessageDescriptor, is_in_requests: bool) -> Value {
+    let mut properties: Map<String, Value> =
+        descriptor.fields().map(|field| (member_name(&field), property(&field, is_in_requests))).collect();
+    if accepts_file(descriptor) {
+        let text = "More records, as `ctl apply` reads them: YAML or JSON text, or an object. Variables and \
+                    `file:` references are refused. `Records/GetSchema` returns the schema.";
+        // Below `then`, generators leave the value untyped. Their classes for a plain `oneOf` silently drop an object,
+        // in Python and in TypeScript, and a request with `prune` would then delete its records.
+        let forms = json!({
+            "if": {"not": {"type": "null"}},
+            "then": {"oneOf": [{"type": "string"}, {"type": "object"}]},
+        });
+        properties.insert(FILE_MEMBER.to_owned(), described(forms, text));
+    }
+    let requires = |name: &str| is_in_requests && is_required(descriptor, name);
+    let mut texts = vec![comment(&descriptor.parent_file(), descriptor.path())];
+    // In words, because generators turn a schema with `oneOf` into a union, and drop its other properties.
+    for oneof in descriptor.oneofs().filter(|oneof| !oneof.is_synthetic()) {
+        let names: Vec<String> = oneof.fields().map(|field| format!("`{}`", member_name(&field))).collect();
+        let count = if requires(oneof.name()) { "Exactly" } else { "At most" };
+        texts.push(format!("{count} one of {} is set.", names.join(", ")));
+    }
+    let required: Vec<String> =
+        descriptor.fields().filter(|field| requires(field.name())).map(|field| member_name(&field)).collect();
+    let schema = json!({"type": "object", "properties": properties});
+    let schema = with(schema, "required", Some(required).filter(|names| !names.is_empty()));
+    described(schema, &paragraphs(&texts.iter().map(String::as_str).collect::<Vec<_>>()))
+}
+
+fn property(field: &FieldDescriptor, is_in_requests: bool) -> Value {
     let schema = match field.kind() {
         Kind::Message(entry) if field.is_map() => {
             json!({"type": "object", "additionalProperties": single(&entry.map_entry_value_field())})
@@ -65,13 +87,10 @@ fn property(field: &FieldDescriptor) -> Value {
         _ if field.is_list() => json!({"type": "array", "items": single(field)}),
         _ => single(field),
     };
-    let comment = comment(&field.parent_file(), field.path());
-    let description = match (is_amount(field), is_command_id(field)) {
-        (true, _) => comment.replace("Pico-USD, 16 bytes.", "In USD, as decimal text."),
-        (_, true) => paragraphs(&[&comment, "A UUID or 32 hexadecimal digits are accepted too."]),
-        _ => comment,
-    };
-    described(schema, &description)
+    let schema = with(schema, "readOnly", (is_in_requests && is_read_only(field)).then_some(true));
+    // Only this default is declared: generated clients send defaults, and an older node refuses fields it does not know.
+    let is_switch = is_in_requests && field.name() == "enabled" && !field.supports_presence();
+    described(with(schema, "default", is_switch.then_some(false)), &description(field, is_in_requests))
 }
 
 fn single(field: &FieldDescriptor) -> Value {

@@ -44,7 +44,7 @@ def main() -> None:
             continue
         field = method.input_type.fields_by_name.get("tenant")
         status, response = request(path, b'{"tenant": "acme"}' if field else b"{}")
-        name = method.output_type.full_name if status == 200 else "Error"
+        name = method.output_type.name if status == 200 else "Error"
         schema = {"$ref": f"#/components/schemas/{name}", "components": document["components"]}
         Draft202012Validator(schema).validate(response)
         if status == 200:

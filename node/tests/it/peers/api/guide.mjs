@@ -14,7 +14,7 @@ const SEPARATOR = '--- next example ---';
 
 export const directory = `${folder}/admin-api`;
 const nodes = dev.nodes.map((node) => `127.0.0.1:${port(node.id) + 2}`);
-const env = {
+export const env = {
   PATH: `${kit}/bin:${dirname(binary)}:${process.env.PATH}`, HOME: directory, NODE: nodes[0], NODES: nodes.join(','),
   ONLY1MCP_CA: `${folder}/pki/ca.pem`, ONLY1MCP_KEY: keys.admin, PROTO: `${root}proto/proto`,
 };
@@ -25,6 +25,18 @@ writeFileSync(`${directory}/client.py`, blocks('python')[0]);
 export async function shell(script) {
   const prelude = 'exec 2>&1; python() { grpc-python "$@"; }\n';
   return (await run('bash', ['-c', `${prelude}${script}\nexit 0`], { cwd: directory, env, maxBuffer: 1 << 26 })).stdout;
+}
+
+/** Returns the guide's block of code that contains `text`. */
+export const blockWith = (language, text) => blocks(language).find((code) => code.includes(text));
+
+/** Runs a script that can use the generators of clients, and returns its output. It throws if a command fails. */
+export function withGenerators(script) {
+  return shell(`set -e
+    export PATH='${kit}/clients-python/bin:${kit}/clients-node/node_modules/.bin':$PATH PYTHONPATH=.:client
+    only1mcp() { '${binary}' "$@"; }
+    protoc() { grpc-python -m grpc_tools.protoc "$@"; }
+    ${script}`).catch((error) => assert.fail(`${script}\n${error.stdout.slice(-4000)}`));
 }
 
 /** Runs the examples for one client (`curl`, `grpcurl` or `python`) in one shell. */

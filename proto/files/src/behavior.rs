@@ -1,0 +1,68 @@
+//! Which fields of the admin API a caller must set, and which only the server sets. The OpenAPI document and the
+//! console's forms both follow this.
+
+use prost_reflect::{FieldDescriptor, MessageDescriptor};
+
+use crate::form::{INTERNAL, STAMPS};
+use crate::kind;
+
+const REQUIRED: &str = include_str!("required.txt");
+
+/// Fields that files omit, but that have an effect in a request.
+const SETTABLE: [(&str, &str); 4] = [
+    ("Tenant", "status"),
+    ("Sink", "personal"),
+    ("InspectionExemption", "value_digest"),
+    ("PlainRecord", "tool_pin"),
+];
+
+/// Whether the server refuses every request in which `message` lacks the field or oneof `name`.
+pub fn is_required(message: &MessageDescriptor, name: &str) -> bool {
+    let names = REQUIRED.lines().find_map(|line| line.strip_prefix(message.name())?.strip_prefix(": "));
+    names.is_some_and(|names| names.split(' ').any(|required| required == name))
+}
+
+/// Whether only the server sets the field: a part of a record such as its creation time, or a whole kind of record.
+pub fn is_read_only(field: &FieldDescriptor) -> bool {
+    let (message, name) = (field.parent_message(), field.name());
+    if SETTABLE.contains(&(message.name(), name)) {
+        return false;
+    }
+    // The descriptor may come from another pool, so names are compared.
+    if matches!(message.name(), "Record" | "PlainRecord") {
+        return kind::all().any(|kind| kind.name == name && !kind.is_in_files());
+    }
+    (STAMPS.contains(&name) || INTERNAL.contains(&name))
+        && (message.name() == "Sandbox"
+            || kind::all().any(|kind| kind.message.full_name() == message.full_name()))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_required_name_exists() {
+        let record = kind::record_message().unwrap();
+        for (message, names) in REQUIRED.lines().filter_map(|line| line.split_once(": ")) {
+            for name in names.split(' ') {
+                let exists = record.parent_pool().all_messages().any(|one| {
+                    one.name() == message
+                        && (one.get_field_by_name(name).is_some()
+                            || one.oneofs().any(|oneof| oneof.name() == name))
+                });
+                assert!(exists, "{message}.{name}");
+            }
+        }
+    }
+
+    #[test]
+    fn a_form_requires_only_fields_without_a_default() {
+        for (name, expected) in
+            [("budget", "id measure period amount"), ("role", "id"), ("price", "id subject")]
+        {
+            let fields = kind::kind_named(name).unwrap().fields().iter().filter(|field| field.is_required);
+            assert_eq!(fields.map(|field| field.name.as_str()).collect::<Vec<_>>().join(" "), expected);
+        }
+    }
+}
