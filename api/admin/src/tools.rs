@@ -43,16 +43,42 @@ struct Response<T> {
 }
 
 #[derive(Deserialize)]
-struct Inventory {
-    tools: Vec<InventoryEntry>,
+pub(crate) struct Inventory {
+    pub(crate) tools: Vec<InventoryEntry>,
     unavailable: Vec<Value>,
 }
 
+impl Inventory {
+    /// Asks the gateway, which does not authorize `include_hidden`.
+    pub(crate) async fn fetch(
+        core: &Core,
+        caller: Caller,
+        tenant: TenantId,
+        upstream: Option<UpstreamId>,
+        include_hidden: bool,
+    ) -> Result<Self, AdminError> {
+        let response = core.ports.gateway.list_tools(caller, tenant, upstream, include_hidden).await;
+        let Response { result, error } = parse::<Self>(&response)?;
+        result.ok_or_else(|| AdminError::ToolsUnavailable {
+            detail: error.as_deref().map(tool_error).unwrap_or_default().message,
+        })
+    }
+
+    pub(crate) fn unavailable(&self) -> Vec<pb::UnavailableUpstream> {
+        let to_wire = |one: &Value| pb::UnavailableUpstream {
+            upstream: text(one, "/upstream"),
+            error: text(one, "/error"),
+            login_required: one.get("login_required") == Some(&Value::Bool(true)),
+        };
+        self.unavailable.iter().map(to_wire).collect()
+    }
+}
+
 #[derive(Deserialize)]
-struct InventoryEntry {
+pub(crate) struct InventoryEntry {
     name: String,
     /// Only the definitions on the requested page are parsed in full.
-    definition: Box<RawValue>,
+    pub(crate) definition: Box<RawValue>,
     callable: bool,
     hidden: bool,
 }
@@ -90,7 +116,7 @@ fn text(value: &Value, pointer: &str) -> String {
 }
 
 /// Checks that the caller may act in `tenant` at all, and returns it as the gateway needs it.
-async fn caller(
+pub(crate) async fn caller(
     core: &Core,
     call: &AdminCall,
     tenant: &TenantId,
@@ -134,12 +160,8 @@ pub(crate) async fn list(
         "" => String::new(),
         token => Cursor::open(token, &view, filter)?.after,
     };
-    let response = core.ports.gateway.list_tools(caller, tenant, upstream, message.include_hidden).await;
-    let Response { result, error } = parse::<Inventory>(&response)?;
-    let refused = || AdminError::ToolsUnavailable {
-        detail: error.as_deref().map(tool_error).unwrap_or_default().message,
-    };
-    let Inventory { tools, unavailable } = result.ok_or_else(refused)?;
+    let inventory = Inventory::fetch(core, caller, tenant, upstream, message.include_hidden).await?;
+    let (unavailable, tools) = (inventory.unavailable(), inventory.tools);
 
     let matches = |tool: &InventoryEntry| {
         (message.name.is_empty() || tool.name == message.name) && tool.matches(&search)
@@ -150,20 +172,17 @@ pub(crate) async fn list(
     let mut rest = by_name.into_values().skip_while(|tool| tool.name <= after);
     let tools: Vec<_> = rest.by_ref().take(size).map(listed_tool).collect();
     let cursor = rest.next().and(tools.last()).map(|last| Cursor { log_index: 0, after: last.name.clone() });
-    let unavailable = unavailable.iter().map(|one| pb::UnavailableUpstream {
-        upstream: text(one, "/upstream"),
-        error: text(one, "/error"),
-        login_required: one.get("login_required") == Some(&Value::Bool(true)),
-    });
     Ok(pb::ListToolsResponse {
         next_page_token: cursor.and_then(|cursor| cursor.seal(&view, filter)).unwrap_or_default(),
         tools,
         total,
-        unavailable: unavailable.collect(),
+        unavailable,
     })
 }
 
-fn listed_tool(InventoryEntry { name, definition, callable, hidden }: InventoryEntry) -> pb::ListedTool {
+pub(crate) fn listed_tool(
+    InventoryEntry { name, definition, callable, hidden }: InventoryEntry,
+) -> pb::ListedTool {
     let definition: Value = serde_json::from_str(definition.get()).unwrap_or_default();
     let hint = |name: &str| definition.get("annotations")?.get(name)?.as_bool();
     let (upstream, own_name) = split_item(&name).unwrap_or_default();

@@ -1,4 +1,4 @@
-//! One role: its permissions, inheritance, conditions and holders.
+//! One role: its tools, groups, permissions, inheritance, conditions and holders.
 
 use maud::{Markup, html};
 use only1mcp_design::{Card, Empty, Table, Tone, badge, copyable, facts, format, icon, icons};
@@ -7,10 +7,11 @@ use only1mcp_proto::model as m;
 use only1mcp_text::visible;
 
 use super::grants::{Grants, Side};
-use super::{conditions, groups, permissions, roles};
+use super::{conditions, groups, permissions, role_groups, role_tools, roles};
 use crate::error::ConsoleError;
 use crate::page::Page;
 use crate::params::segment;
+use crate::rejection::Rejection;
 use crate::reply::Outcome;
 use crate::visit::Visit;
 
@@ -64,7 +65,33 @@ fn conditions_card(role: &m::Role, ancestors: &[m::Role]) -> Card {
     })
 }
 
+/// The tools and groups, or nothing if the caller may not change them.
+async fn form(
+    visit: &Visit,
+    role: &m::Role,
+    is_built_in: bool,
+    rejection: &Rejection,
+) -> Result<Markup, ConsoleError> {
+    let path = roles::path(&role.id);
+    if !visit.may_request(&http::Method::POST, &path) {
+        return Ok(Markup::default());
+    }
+    let tools = if is_built_in { None } else { Some(role_tools::card(visit, role).await) };
+    let groups = role_groups::card(visit, &role.id, rejection).await?;
+    let content = html! {
+        (rejection.callout)
+        @if let Some(tools) = tools { (tools) }
+        (groups)
+        div.actions { button.button.primary { "Save role" } }
+    };
+    Ok(visit.post_form(&path, content))
+}
+
 pub(super) async fn show(visit: &Visit) -> Outcome {
+    Box::pin(page(visit, &Rejection::default())).await
+}
+
+pub(super) async fn page(visit: &Visit, rejection: &Rejection) -> Outcome {
     let id = visit.params.get("id");
     let filter = pb::ListGroupsRequest { role: id.to_owned(), ..Default::default() };
     let (found, grants, groups) = tokio::try_join!(
@@ -74,11 +101,12 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
     )?;
     let record = found.record.as_ref().ok_or(ConsoleError::NotFound)?;
     let role = record.role.as_ref().ok_or(ConsoleError::NotFound)?;
+    let form = Box::pin(form(visit, role, record.built_in, rejection)).await?;
     let details = facts([
         ("ID", copyable(id)),
         ("Inherits from", roles::links(visit, &role.inherits_from)),
         ("Inherited by", roles::links(visit, &found.heirs)),
-        ("Given to groups", groups::links(visit, &groups)),
+        ("Given to groups", html! { @if form.0.is_empty() { (groups::links(visit, &groups)) } }),
         (
             "Created",
             html! { @if !record.built_in { (format::date(role.created_at_ms)) span.subtext { "by " (role.created_by) } } },
@@ -93,7 +121,7 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
     }
     let content = html! {
         div.with-aside {
-            div.stack { (permissions_card(visit, role, &found.ancestors)) (grants.card(visit, holders)) }
+            div.stack { (form) (permissions_card(visit, role, &found.ancestors)) (grants.card(visit, holders)) }
             div.stack { (Card::new("Details").body(details)) (conditions_card(role, &found.ancestors)) }
         }
     };
@@ -103,6 +131,7 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
         html! { (icon(icons::LuPencil)) "Edit" },
     );
     Page::new(&roles::role_name(role))
+        .status(rejection.status)
         .parent("Roles", visit.url("roles"))
         .description(visible(&role.description))
         .badge(html! { @if record.built_in { (badge(Tone::Neutral, "Built-in")) } })

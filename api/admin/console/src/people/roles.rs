@@ -8,11 +8,12 @@ use only1mcp_text::visible;
 
 use super::permissions;
 use crate::error::ConsoleError;
+use crate::list::WINDOW_ROWS;
 use crate::page::Page;
 use crate::params::segment;
 use crate::reply::Outcome;
 use crate::visit::Visit;
-use crate::widgets::{PAGE_PARAM, PAGE_ROWS, panel};
+use crate::widgets::{PAGE_PARAM, panel};
 
 const PERMISSIONS_PER_ROW: usize = 2;
 
@@ -30,7 +31,7 @@ pub(super) fn links<'a>(visit: &Visit, ids: impl IntoIterator<Item = &'a String>
 }
 
 /// Returns one page of the roles that people defined, and the built-in ones.
-pub(super) async fn list(
+pub(crate) async fn list(
     visit: &Visit,
     search: &str,
     page_size: u32,
@@ -70,7 +71,7 @@ fn row(visit: &Visit, record: &pb::RoleRecord, role: &m::Role) -> [Markup; 5] {
 
 pub(super) async fn show(visit: &Visit) -> Outcome {
     let search = visit.query.get("q");
-    let found = list(visit, search, PAGE_ROWS, visit.query.get(PAGE_PARAM)).await?;
+    let found = list(visit, search, WINDOW_ROWS, visit.query.get(PAGE_PARAM)).await?;
     let empty = match found.next_page_token.is_empty() {
         true => Empty::new(icons::LuSearchX, "No role matches", "Check the spelling, or reset the search."),
         false => {
@@ -89,13 +90,17 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
             table.push(row(visit, record, role));
         }
     }
-    let create = visit.link_button("new/role", "primary", html! { (icon(icons::LuPlus)) "Create role" });
+    let create = visit.link_button(
+        super::role_form::NEW_PATH,
+        "primary",
+        html! { (icon(icons::LuPlus)) "Create role" },
+    );
     Page::new("Roles")
         .description("A role is a set of permissions. A grant gives it to a person or a service account.")
         .action(create)
         .add(visit.filters(
             Field::input("search", "q", "Search").value(search).placeholder("Name, ID or description"),
         ))
-        .add(panel(table).flush(visit.pagination("", &found.next_page_token)))
+        .add(panel(visit.list(table).nouns("role", "roles").next(&found.next_page_token)))
         .reply()
 }

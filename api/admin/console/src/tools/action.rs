@@ -1,0 +1,79 @@
+//! The changes of selected tools that have a form, and their wording.
+
+use crate::error::ConsoleError;
+use crate::visit::Visit;
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Action {
+    GiveAccess,
+    RemoveAccess,
+    RequireApproval,
+    DropApproval,
+    SetPrice,
+}
+
+pub(super) fn may_write(visit: &Visit, kind: &str) -> bool {
+    visit.kinds.iter().any(|one| one.name == kind && one.may_read && one.may_create)
+}
+
+impl Action {
+    pub(super) const ALL: [Self; 5] =
+        [Self::GiveAccess, Self::RemoveAccess, Self::RequireApproval, Self::DropApproval, Self::SetPrice];
+
+    pub(super) fn at(path: &str) -> Result<Self, ConsoleError> {
+        Self::ALL.into_iter().find(|action| action.path() == path).ok_or(ConsoleError::NotFound)
+    }
+
+    pub(super) fn path(self) -> &'static str {
+        match self {
+            Self::GiveAccess => "tools/give-access",
+            Self::RemoveAccess => "tools/remove-access",
+            Self::RequireApproval => "tools/require-approval",
+            Self::DropApproval => "tools/drop-approval",
+            Self::SetPrice => "tools/set-price",
+        }
+    }
+
+    pub(super) fn is_allowed(self, visit: &Visit) -> bool {
+        match self {
+            Self::GiveAccess | Self::RemoveAccess => may_write(visit, "role"),
+            Self::RequireApproval | Self::DropApproval => may_write(visit, "restriction"),
+            Self::SetPrice => may_write(visit, "price"),
+        }
+    }
+
+    pub(super) fn label(self) -> &'static str {
+        match self {
+            Self::GiveAccess => "Give access",
+            Self::RemoveAccess => "Remove access",
+            Self::RequireApproval => "Require approval",
+            Self::DropApproval => "Stop requiring approval",
+            Self::SetPrice => "Set price",
+        }
+    }
+
+    pub(super) fn effect(self) -> &'static str {
+        match self {
+            Self::GiveAccess => {
+                "Lets a group, a role or a person call these tools. Nobody else gains access."
+            }
+            Self::RemoveAccess => {
+                "Takes these tools from a group, a role or a person. Members keep what their other groups and roles allow."
+            }
+            Self::RequireApproval => "Each call waits until an approver allows it.",
+            Self::DropApproval => "Everyone who has access can call these tools without asking.",
+            Self::SetPrice => "The price applies from now on. Earlier calls keep theirs.",
+        }
+    }
+
+    /// The number of tools follows it.
+    pub(super) fn result(self) -> &'static str {
+        match self {
+            Self::GiveAccess => "Access was given to",
+            Self::RemoveAccess => "Access was removed for",
+            Self::RequireApproval => "Approval is now required for",
+            Self::DropApproval => "Approval is no longer required for",
+            Self::SetPrice => "The price was set for",
+        }
+    }
+}

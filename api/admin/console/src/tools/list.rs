@@ -1,0 +1,177 @@
+//! The table of tools, on its own page and on that of an upstream.
+
+use futures_util::future::BoxFuture;
+use maud::{Markup, html};
+use only1mcp_design::{Empty, Field, Selection, Table, Tone, callout, icon, icons};
+use only1mcp_proto::admin as pb;
+use only1mcp_text::visible;
+use pb::grantee::Kind;
+
+use super::action::Action;
+use super::{cells, grantee, prices, switch};
+use crate::error::ConsoleError;
+use crate::list::ServerOrder;
+use crate::names::Names;
+use crate::page::Page;
+use crate::reply::Outcome;
+use crate::upstreams;
+use crate::visit::Visit;
+use crate::widgets::{PAGE_PARAM, panel};
+
+const ORDER: ServerOrder = ServerOrder {
+    columns: &[
+        ("Tool", "name"),
+        ("Status", "status"),
+        ("Who can call", "callers"),
+        ("Approval", "approval"),
+        ("Price per call", "price"),
+    ],
+    default: "name",
+};
+const FILTERS: [&str; 6] = ["q", "upstream", "status", "role", "approval", "priced"];
+const UNAVAILABLE_SHOWN: usize = 5;
+
+/// Leaves time for the evaluation after the gateway has waited for an upstream that hangs.
+pub(super) fn patient<T>(message: T) -> tonic::Request<T> {
+    let mut request = tonic::Request::new(message);
+    request.set_timeout(std::time::Duration::from_secs(30));
+    request
+}
+
+pub(crate) fn survey(
+    visit: &Visit,
+    request: pb::SurveyToolsRequest,
+) -> BoxFuture<'_, Result<pb::SurveyToolsResponse, ConsoleError>> {
+    let request = pb::SurveyToolsRequest { tenant: visit.tenant.clone(), ..request };
+    Box::pin(async move {
+        Ok(visit
+            .admin
+            .repeat(|| async { visit.admin.tools().survey_tools(patient(request.clone())).await })
+            .await?)
+    })
+}
+
+/// Returns the request for the rows that the URL asks for.
+pub(crate) fn table_request(visit: &Visit) -> pb::SurveyToolsRequest {
+    let [query, upstream, status, role, approval, priced] =
+        FILTERS.map(|name| visit.query.get(name).to_owned());
+    pb::SurveyToolsRequest {
+        query,
+        upstream,
+        status,
+        role,
+        needs_approval: approval.parse().ok(),
+        has_price: priced.parse().ok(),
+        order_by: ORDER.order_by(visit),
+        page_size: visit.page_rows(),
+        page_token: visit.query.get(PAGE_PARAM).to_owned(),
+        ..Default::default()
+    }
+}
+
+pub(super) async fn show(visit: &Visit) -> Outcome {
+    let found = survey(visit, table_request(visit)).await?;
+    let is_filtered = FILTERS.iter().any(|name| !visit.query.get(name).is_empty());
+    let empty = match (is_filtered, found.upstreams.is_empty()) {
+        (true, _) => {
+            Empty::new(icons::LuSearchX, "No tool matches", "Check the spelling, or reset the filters.")
+        }
+        (false, true) => {
+            Empty::new(icons::LuWrench, "No tools yet", "Add a server, and its tools appear here.")
+        }
+        (false, false) => {
+            Empty::new(icons::LuWrench, "No tools", "No upstream lists a tool that your roles let you see.")
+        }
+    };
+    let roles = if found.shows_access { Box::pin(grantee::roles(visit)).await? } else { Vec::new() };
+    let table = Box::pin(table(visit, &found, empty)).await;
+    Page::new("Tools")
+        .description("Who can call each tool, whether calls need approval, and what they cost.")
+        .action(visit.link_button("add-server", "", html! { (icon(icons::LuPlus)) "Add server" }))
+        .add(unavailable(visit, &found))
+        .add(html! { @if is_filtered || found.total > 0 { div.tool-filters { (filters(visit, &found, roles)) } } })
+        .add(panel(table))
+        .reply()
+}
+
+fn filters(visit: &Visit, found: &pb::SurveyToolsResponse, roles: Vec<(String, String)>) -> Markup {
+    let choice = |name: &str, label: &str, options: Vec<(&str, &str)>| {
+        Field::select(name, label, [("", "Any")].into_iter().chain(options)).value(visit.query.get(name))
+    };
+    visit.filters(html! {
+        (Field::input("search", "q", "Search").value(visit.query.get("q")).placeholder("Name or description"))
+        (choice("upstream", "Upstream", found.upstreams.iter().map(|id| (id.as_str(), id.as_str())).collect()))
+        (choice("status", "Status", cells::STATUSES.iter().map(|(code, label, _)| (*code, *label)).collect()))
+        @if found.shows_access {
+            (choice("role", "Callable by", roles.iter().map(|(id, name)| (id.as_str(), name.as_str())).collect()))
+            (choice("approval", "Approval", vec![("true", "Required"), ("false", "Not required")]))
+        }
+        @if found.shows_prices { (choice("priced", "Price", vec![("true", "Set"), ("false", "Not set")])) }
+    })
+}
+
+/// Names the upstreams that did not list their tools.
+pub(crate) fn unavailable(visit: &Visit, found: &pb::SurveyToolsResponse) -> Markup {
+    let more = found.unavailable.len().saturating_sub(UNAVAILABLE_SHOWN);
+    let content = html! {
+        "Some tools may be missing."
+        ul {
+            @for one in found.unavailable.iter().take(UNAVAILABLE_SHOWN) {
+                li {
+                    (visit.anchor(&upstreams::path(&one.upstream), &one.upstream)) " "
+                    @if one.login_required { "lists its tools after you log in to it from the " (visit.anchor("playground", "playground")) }
+                    @else { (visible(&one.error)) } "."
+                }
+            }
+            @if more > 0 { li { "And " (more) " more." } }
+        }
+    };
+    html! { @if !found.unavailable.is_empty() { (callout(Tone::Warning, content)) } }
+}
+
+pub(crate) async fn table(visit: &Visit, found: &pb::SurveyToolsResponse, empty: Empty) -> Markup {
+    let mut people = std::collections::BTreeSet::new();
+    for caller in found.tools.iter().flat_map(|row| &row.callers) {
+        if let Some(pb::Grantee { kind: Some(Kind::Principal(id)) }) = &caller.grantee {
+            people.insert(id.clone());
+        }
+    }
+    render(visit, found, &Box::pin(Names::load(visit, people)).await, empty)
+}
+
+fn render(visit: &Visit, found: &pb::SurveyToolsResponse, names: &Names, empty: Empty) -> Markup {
+    let mut table = Table::new("Tools").column("Tool").column("Status").empty(empty);
+    if found.shows_access {
+        table = table.column("Who can call").column("Approval");
+    }
+    if found.shows_prices {
+        table = table.column("Price per call");
+    }
+    table = table.actions();
+    for (row, tool) in found.tools.iter().filter_map(|row| Some((row, row.tool.as_ref()?))) {
+        let label = visible(&tool.name);
+        let mut cells = vec![cells::tool(tool), cells::status(visit, row, tool)];
+        if found.shows_access {
+            cells.extend([cells::callers(visit, row, names), cells::approval(visit, row)]);
+        }
+        cells.extend(found.shows_prices.then(|| prices::cell(visit, &tool.name, row.price.as_ref())));
+        cells.push(html! {
+            @if let Some(url) = visit.link("playground", &[("tool", &tool.name)]).filter(|_| tool.callable) {
+                a.button.small href=(url) aria-label={ "Try " (label) } { "Try" }
+            }
+        });
+        table.push_selectable(Selection { value: &tool.name, label: &label, is_checked: false }, cells);
+    }
+    let controls = html! {
+        @for action in Action::ALL.into_iter().filter(|action| action.is_allowed(visit)) {
+            button.button.small name="action" value=(action.path()) { (action.label()) }
+        }
+        @if found.tools.iter().any(|row| row.may_switch) {
+            button.button.small name="action" value=(switch::ENABLE) { "Enable" }
+            button.button.small name="action" value=(switch::DISABLE) { "Disable" }
+        }
+    };
+    let list =
+        visit.list(table).nouns("tool", "tools").total(Some(found.total.into())).next(&found.next_page_token);
+    html! { div.tools { (prices::form(visit)) (list.sorted_by_server(Some(&ORDER)).bulk("tools", controls)) } }
+}

@@ -1,0 +1,203 @@
+//! The price fields of the table. They belong to one form, so that any of its buttons saves all that were changed.
+
+use std::collections::BTreeMap;
+
+use http::StatusCode;
+use maud::{Markup, html};
+use only1mcp_design::{Card, Field, Tone, callout, format};
+use only1mcp_proto::admin as pb;
+use only1mcp_text::visible;
+use pb::plan_tool_change_request::Change;
+
+use super::action::Action;
+use super::{Plan, change, survey};
+use crate::error::ConsoleError;
+use crate::list::WINDOW_ROWS;
+use crate::params::segment;
+use crate::rejection::Rejection;
+use crate::reply::{Outcome, Reply};
+use crate::session::CSRF_FIELD;
+use crate::task::{self, Step};
+use crate::visit::Visit;
+use crate::widgets::{NONCE_FIELD, PAGE_ROWS, random_id};
+
+pub(super) const PATH: &str = "tools/prices";
+pub(super) const HINT: &str = "In US dollars. Enter 0 for a free tool.";
+const FORM_ID: &str = "tool-prices";
+/// These precede a tool's name in the names of fields: what was entered, and what the page showed.
+const ENTERED: &str = "price.";
+const SHOWN: &str = "shown.";
+const FREE: &str = "Free";
+const CALL: &str = "call";
+
+/// Returns a price as a plain decimal. Errors: a sentence for the field.
+pub(super) fn parse(text: &str) -> Result<String, String> {
+    match text {
+        "" => Err("Enter a price, or 0 for a free tool.".to_owned()),
+        _ if text.eq_ignore_ascii_case(FREE) => Ok("0".to_owned()),
+        // Prices per call often have three decimals, so `1,250` could be either amount.
+        _ if text.contains(',') && !text.contains('.') => {
+            Err("Use a period before the decimals, as in 0.05, and no comma.".to_owned())
+        }
+        _ => task::amount(text).map(|amount| amount.normalize().to_string()),
+    }
+}
+
+fn money(currency: &str, amount: &str) -> String {
+    let (whole, fraction) = amount.split_once('.').unwrap_or((amount, ""));
+    if currency == "USD" {
+        format!("${whole}.{fraction:0<2}")
+    } else {
+        format!("{whole}.{fraction:0<2} {currency}")
+    }
+}
+
+/// Returns the price of one call, if there is one, and what else the entry says.
+fn describe(price: &pb::Price) -> (String, Vec<String>) {
+    let (calls, usage): (Vec<_>, Vec<_>) = price.lines.iter().partition(|line| line.meter == CALL);
+    let mut remarks = Vec::new();
+    let amount = match calls.first() {
+        Some(line) if line.unit > 1 => {
+            remarks.push(format!(
+                "{} per {} calls",
+                money(&price.currency, &line.price),
+                format::count(line.unit)
+            ));
+            String::new()
+        }
+        Some(line) => money(&price.currency, &line.price),
+        None if usage.is_empty() => FREE.to_owned(),
+        None => String::new(),
+    };
+    remarks.extend((calls.len() > 1).then(|| "Volume tiers".to_owned()));
+    remarks.extend((!usage.is_empty()).then(|| "Charged for usage".to_owned()));
+    (amount, remarks)
+}
+
+pub(super) fn cell(visit: &Visit, tool: &str, price: Option<&pb::Price>) -> Markup {
+    let ((amount, remarks), name) = (price.map(describe).unwrap_or_default(), visible(tool));
+    let (absent, remarks) = (if price.is_none() { "Not set" } else { "" }, remarks.join(" · "));
+    html! {
+        @if Action::SetPrice.is_allowed(visit) {
+            div.price-field {
+                input type="text" inputmode="decimal" autocomplete="off" form=(FORM_ID) name={ (ENTERED) (tool) } value=(amount)
+                    placeholder=(absent) aria-label={ "Price per call of " (name) };
+                input type="hidden" form=(FORM_ID) name={ (SHOWN) (tool) } value=(amount);
+                button.button.small form=(FORM_ID) aria-label={ "Save price of " (name) } { "Save" }
+            }
+        } @else { (amount) span.muted { (absent) } }
+        @if let Some(price) = price.filter(|_| !remarks.is_empty()) {
+            p.subtext { @if price.tenant == visit.tenant { (visit.anchor(&format!("records/price/{}", segment(&price.id)), &remarks)) } @else { (remarks) } }
+        }
+    }
+}
+
+pub(super) fn form(visit: &Visit) -> Markup {
+    html! {
+        @if Action::SetPrice.is_allowed(visit) {
+            form id=(FORM_ID) method="post" action=(visit.url(PATH)) {
+                input type="hidden" name=(CSRF_FIELD) value=(visit.session.csrf_token());
+                input type="hidden" name=(NONCE_FIELD) value=(random_id());
+                (crate::bulk::return_field(visit))
+            }
+        }
+    }
+}
+
+/// Returns the fields that differ from what the page showed, by tool.
+fn changed(visit: &Visit) -> BTreeMap<&str, &str> {
+    let [mut entered, shown] = [ENTERED, SHOWN].map(|prefix| {
+        visit
+            .form
+            .iter()
+            .filter_map(|(name, text)| Some((name.strip_prefix(prefix)?, text.trim())))
+            .collect::<BTreeMap<_, _>>()
+    });
+    entered.retain(|tool, text| shown.get(tool).copied().unwrap_or_default() != *text);
+    entered
+}
+
+pub(super) async fn save(visit: &Visit) -> Outcome {
+    let (changed, back) = (changed(visit), change::return_url(visit, &visit.form));
+    if changed.is_empty() {
+        return Reply::redirect(back, "No price was changed.");
+    }
+    let mut by_amount: BTreeMap<String, Vec<String>> = BTreeMap::new();
+    for (tool, text) in &changed {
+        let Ok(amount) = parse(text) else {
+            return page(visit, &Rejection::above(StatusCode::BAD_REQUEST, Markup::default()));
+        };
+        by_amount.entry(amount).or_default().push((*tool).to_owned());
+    }
+    if by_amount.len() > PAGE_ROWS as usize {
+        let advice = format!("Nothing changed. Save at most {PAGE_ROWS} different prices at once.");
+        return page(visit, &Rejection::above(StatusCode::BAD_REQUEST, callout(Tone::Danger, advice)));
+    }
+    let mut plan = Plan::default();
+    plan.planned.warnings = conflicts(visit, by_amount.values().flatten().cloned().collect()).await?;
+    for (amount, tools) in by_amount {
+        plan.add(visit, tools, Change::SetPrice(amount)).await?;
+    }
+    match plan.save(visit, "Set price?").await? {
+        Step::Saved(saved) => saved.redirect(
+            back,
+            plan.notice(&format!("{} {}.", Action::SetPrice.result(), plan.affected(changed.len()))),
+        ),
+        Step::Confirm(page) => page.reply(),
+        Step::Rejected(rejection) => page(visit, &rejection),
+    }
+}
+
+/// Names the prices that somebody else has changed since the page showed them.
+async fn conflicts(visit: &Visit, names: Vec<String>) -> Result<Vec<String>, ConsoleError> {
+    let found =
+        survey(visit, pb::SurveyToolsRequest { names, page_size: WINDOW_ROWS, ..Default::default() }).await?;
+    let conflict = |row: &pb::ToolSettings| {
+        let (tool, (amount, _)) = (&row.tool.as_ref()?.name, describe(row.price.as_ref()?));
+        let now = if amount.is_empty() { "a price by usage" } else { &amount };
+        (amount != visit.form.get(&format!("{SHOWN}{tool}"))).then(|| {
+            format!("The price of {} was changed to {now} after you opened the page.", visible(tool))
+        })
+    };
+    Ok(found.tools.iter().filter_map(conflict).collect())
+}
+
+/// Shows the changed fields again, with their errors.
+fn page(visit: &Visit, rejection: &Rejection) -> Outcome {
+    let fields = html! {
+        @for (tool, text) in changed(visit) {
+            @let shown = format!("{SHOWN}{tool}");
+            input type="hidden" name=(shown) value=(visit.form.get(&shown));
+            (Field::text(&format!("{ENTERED}{tool}"), &format!("Price per call of {}", visible(tool)))
+                .value(text).hint(HINT).error(&parse(text).err().unwrap_or_default()))
+        }
+    };
+    let content = html! { (rejection.callout) (Card::new("").body(fields)) (change::buttons(visit, Action::SetPrice, &visit.form)) };
+    change::frame(visit, Action::SetPrice)
+        .status(rejection.status)
+        .add(html! { div.narrow.tool-form { (visit.post_form(PATH, content)) } })
+        .reply()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_unambiguous_prices_are_read() {
+        for (text, amount) in [("$0.05", "0.05"), ("free", "0"), ("0.00", "0"), ("1,250.00 USD", "1250")] {
+            assert_eq!(parse(text).as_deref(), Ok(amount));
+        }
+        for text in ["", "0,05", "1,250", "1.250,5", "5c", "0.05 EUR", "-1"] {
+            assert!(parse(text).is_err(), "{text}");
+        }
+    }
+
+    #[test]
+    fn small_prices_are_not_rounded() {
+        assert_eq!(
+            ["2", "0.5", "0.00001"].map(|amount| money("USD", amount)),
+            ["$2.00", "$0.50", "$0.00001"]
+        );
+    }
+}

@@ -1,0 +1,238 @@
+//! Gives and removes access to tools. Each change is tried on a copy first, and made only for the tools where it works.
+
+use std::collections::BTreeSet;
+
+use only1mcp_domain::decide::{Ability, Decision, Reason};
+use only1mcp_domain::ids::{PrincipalId, RoleId};
+use only1mcp_domain::limits::ROLE_PERMISSIONS_MAX;
+use only1mcp_domain::model::{BUILT_IN_ROLES, Constraints, Permission, Role};
+use only1mcp_proto::admin as pb;
+use pb::grantee::Kind;
+
+use super::catalog::Tool;
+use super::draft::Draft;
+use super::evaluator::{Evaluator, Simulation, grant, lineage};
+use super::groups::{Group, is_shared};
+use super::plan::pattern;
+use super::status::{ENABLED, StatusFinder};
+use crate::error::AdminError;
+use crate::wire;
+
+pub(super) const PERSONAL_ROLE_PREFIX: &str = "tools-of-";
+const AT_ONCE: &str = "It applies at once.";
+
+pub(super) enum Grantee {
+    Group(Group),
+    Role(RoleId),
+    Principal(PrincipalId),
+}
+
+impl Grantee {
+    pub(super) fn find(draft: &mut Draft<'_>, wanted: &pb::Grantee) -> Result<Self, AdminError> {
+        match &wanted.kind {
+            None => Err(AdminError::invalid("group", "choose a group, a role or a person")),
+            Some(Kind::Group(group)) => Group::find(draft, group).map(Self::Group),
+            Some(Kind::Role(id)) => Ok(Self::Role(draft.role(&wire::id("role", id)?)?.id)),
+            Some(Kind::Principal(id)) => {
+                let key = PrincipalId::new(id).ok().map(|id| (draft.scope.tenant.clone(), id));
+                let found = key.filter(|key| draft.state.principals.contains_key(key));
+                found
+                    .map(|(_, id)| Self::Principal(id))
+                    .ok_or_else(|| AdminError::invalid("principal", "nobody has this email address or ID"))
+            }
+        }
+    }
+
+    fn evaluator<'s>(&self, draft: &Draft<'s>) -> Result<(Evaluator<'s>, PrincipalId), AdminError> {
+        let mut simulation = Simulation::of(draft.scope, &draft.state);
+        let principal = match self {
+            Self::Group(group) => simulation.add_holder(&group.roles(draft)?)?,
+            Self::Role(role) => simulation.add_holder(std::slice::from_ref(role))?,
+            Self::Principal(id) => {
+                simulation.add_principals(&draft.state, &BTreeSet::from([id]));
+                id.clone()
+            }
+        };
+        Ok((simulation.compile(), principal))
+    }
+
+    /// Returns the role whose permissions reach these callers and nobody else.
+    fn own_role(&self, draft: &Draft<'_>) -> Result<Option<Role>, AdminError> {
+        let (state, tenant) = (&draft.state, &draft.scope.tenant);
+        match self {
+            Self::Group(group) => group.own_role(draft),
+            Self::Role(id) if BUILT_IN_ROLES.contains(&id.as_str()) => Ok(None),
+            Self::Role(id) => draft.role(id).map(Some),
+            Self::Principal(id) => {
+                let grants = state
+                    .lookup
+                    .grants_of(tenant, id)
+                    .filter_map(|id| state.grants.get(&(tenant.clone(), id.clone())));
+                let own = grants.map(|record| &record.value).find(|grant| {
+                    grant.role.as_str().starts_with(PERSONAL_ROLE_PREFIX)
+                        && grant.expires_at.is_none()
+                        && state.lookup.grant_count(tenant, &grant.role) == 1
+                        && !is_shared(draft, &grant.role, 0)
+                });
+                own.map(|grant| draft.role(&grant.role)).transpose()
+            }
+        }
+    }
+
+    fn new_role(&self, draft: &mut Draft<'_>) -> Result<Role, AdminError> {
+        match self {
+            Self::Group(group) => group.map_to_new_role(draft),
+            Self::Role(_) => Err(AdminError::invalid(
+                "role",
+                "a built-in role cannot be changed: choose another role, or a group",
+            )),
+            Self::Principal(principal) => {
+                let id = draft.free_id("role", PERSONAL_ROLE_PREFIX, principal.as_str());
+                let role = draft.new_role(
+                    &id,
+                    &format!("Tools of {principal}"),
+                    "The tools that were given to one account.",
+                )?;
+                let id = wire::id("grant", &draft.free_id("grant", "", &id))?;
+                draft.put(grant(&draft.scope.tenant, id, principal, &role.id));
+                draft.note(AT_ONCE);
+                Ok(role)
+            }
+        }
+    }
+
+    /// Changes the permissions of their own role, which is created if it is needed.
+    fn write(&self, draft: &mut Draft<'_>, add: &[Tool], remove: &[Tool]) -> Result<(), AdminError> {
+        let mut role = match self.own_role(draft)? {
+            Some(role) => role,
+            None if add.is_empty() => return Ok(()),
+            None => self.new_role(draft)?,
+        };
+        let mut permissions: BTreeSet<Permission> = role.permissions.iter().cloned().collect();
+        for tool in remove {
+            permissions.remove(&Permission::ToolExecute(pattern(tool)?));
+        }
+        for tool in add {
+            permissions.insert(Permission::ToolExecute(pattern(tool)?));
+        }
+        if permissions.len() > ROLE_PERMISSIONS_MAX {
+            let problem = format!(
+                "a role can name at most {ROLE_PERMISSIONS_MAX} tools: allow all tools of an upstream instead, or use a second role"
+            );
+            return Err(AdminError::invalid("tools", problem));
+        }
+        if permissions.iter().eq(&role.permissions) {
+            return Ok(());
+        }
+        role.permissions = permissions.into_iter().collect();
+        if draft.state.roles.contains_key(&(role.tenant.clone(), role.id.clone()))
+            && !matches!(self, Self::Role(_))
+        {
+            draft.note(AT_ONCE);
+        }
+        let parents = role.inherits_from.iter().flat_map(|id| lineage(&draft.state, &role.tenant, id));
+        let limited = parents
+            .filter(|parent| parent.constraints != Constraints::default())
+            .map(|parent| parent.id.clone())
+            .next();
+        if let Some(parent) = limited.filter(|_| !add.is_empty()) {
+            draft.warn(format!(
+                "The conditions and limits of the role {parent} do not apply to the added tools."
+            ));
+        }
+        draft.put(role);
+        Ok(())
+    }
+
+    /// Like [`Grantee::change`], but leaves out the tools that they can call for an unlimited time already.
+    pub(super) fn give(&self, draft: &mut Draft<'_>, mut tools: Vec<Tool>) -> Result<(), AdminError> {
+        let (evaluator, principal) = self.evaluator(draft)?;
+        let lasts = |ability: &Ability| {
+            let grant = draft.state.grants.get(&(draft.scope.tenant.clone(), ability.path.grant.clone()));
+            grant.is_none_or(|grant| grant.value.expires_at.is_none())
+        };
+        let mut sources = BTreeSet::new();
+        tools.retain(|tool| {
+            evaluator
+                .ability(&principal, tool)
+                .filter(lasts)
+                .map(|ability| sources.insert(source(&ability)))
+                .is_none()
+        });
+        if let Some(source) = sources.first().filter(|_| tools.is_empty()) {
+            draft.note(format!("They already have access {source}."));
+        }
+        if matches!(self, Self::Role(_)) && !tools.is_empty() {
+            draft.note(AT_ONCE);
+        }
+        self.change(draft, tools, Vec::new())
+    }
+
+    pub(super) fn remove(&self, draft: &mut Draft<'_>, tools: Vec<Tool>) -> Result<(), AdminError> {
+        if matches!(self, Self::Group(group) if !group.is_known) {
+            return Err(AdminError::invalid(
+                "group",
+                "no group with this name has a role: check the spelling",
+            ));
+        }
+        self.change(draft, Vec::new(), tools)
+    }
+
+    pub(super) fn change(
+        &self,
+        draft: &mut Draft<'_>,
+        mut add: Vec<Tool>,
+        mut remove: Vec<Tool>,
+    ) -> Result<(), AdminError> {
+        let mut trial = draft.clone();
+        self.write(&mut trial, &add, &remove)?;
+        let (evaluator, principal) = self.evaluator(&trial)?;
+        let statuses = StatusFinder::new(draft.scope, &draft.scope.view);
+        for tool in add.iter().filter(|tool| tool.listed.own_name != "*") {
+            if evaluator.ability(&principal, tool).is_none() {
+                draft.obstruct(tool, refusal(evaluator.decide(&principal, tool, true)));
+                continue;
+            }
+            let (status, cause) = statuses.of(tool, false);
+            if status != ENABLED {
+                let cause = if cause.is_empty() { format!("it is {status}") } else { cause };
+                draft.warn(format!("Calls of {} will still fail: {cause}.", tool.name()));
+            }
+        }
+        for tool in &remove {
+            if let Some(ability) = evaluator.ability(&principal, tool) {
+                let source = source(&ability);
+                draft.obstruct(tool, format!("They would still have access {source}. Change that role, take it from them, or add a deny rule."));
+            }
+        }
+        for tools in [&mut add, &mut remove] {
+            tools.retain(|tool| !draft.response.obstacles.contains_key(tool.name()));
+        }
+        self.write(draft, &add, &remove)
+    }
+}
+
+fn source(ability: &Ability) -> String {
+    let role = ability.path.roles.last().map_or("", RoleId::as_str);
+    match ability.conditions.is_empty() {
+        true => format!("through the role {role}"),
+        false => format!("through the role {role} ({})", ability.conditions.join("; ")),
+    }
+}
+
+fn refusal(decision: Decision) -> String {
+    let Decision::Deny(denial) = decision else {
+        return "They are in none of the projects in which it may be called.".to_owned();
+    };
+    match (denial.reason, denial.rule) {
+        (Reason::ExplicitDeny, Some(rule)) => {
+            format!("The deny rule {rule} would still refuse their calls. Change or delete that rule.")
+        }
+        (Reason::ToolRestricted, Some(rule)) => {
+            format!("The restriction {rule} does not admit their roles. Add one of them to that rule.")
+        }
+        (reason, _) => {
+            format!("Their calls would still be refused with {}: {}.", reason.code(), reason.ask())
+        }
+    }
+}

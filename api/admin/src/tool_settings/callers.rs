@@ -1,0 +1,149 @@
+//! Finds the groups, people and roles that can call a tool.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use only1mcp_domain::ids::{PrincipalId, RoleId, TenantId};
+use only1mcp_domain::lookup;
+use only1mcp_domain::model::{Approval, BUILT_IN_ROLES, Grant, Permission, Role};
+use only1mcp_domain::state::State;
+use only1mcp_proto::admin as pb;
+use pb::grantee::Kind;
+
+use super::access::PERSONAL_ROLE_PREFIX;
+use super::catalog::{Scope, Tool};
+use super::evaluator::{Evaluator, Simulation, lineage};
+use super::groups::GROUP_ROLE_PREFIX;
+use super::rules::ToolRules;
+use crate::error::AdminError;
+
+/// Returns the tenant's roles, and then the built-in ones.
+pub(super) fn all_roles<'s>(state: &'s State, tenant: &'s TenantId) -> impl Iterator<Item = &'s Role> {
+    let built_in =
+        BUILT_IN_ROLES.into_iter().filter_map(move |id| lookup::role(state, tenant, &RoleId::new(id).ok()?));
+    lookup::of_tenant(&state.roles, tenant)
+        .filter(|role| !BUILT_IN_ROLES.contains(&role.id.as_str()))
+        .chain(built_in)
+}
+
+pub(super) fn grants_to<'s>(scope: &'s Scope, role: &'s RoleId) -> impl Iterator<Item = &'s Grant> {
+    let (state, tenant) = (&scope.view.state, &scope.tenant);
+    state
+        .lookup
+        .grants_to(tenant, role)
+        .filter_map(move |id| Some(&state.grants.get(&(tenant.clone(), id.clone()))?.value))
+}
+
+struct Candidate<'s> {
+    grantee: Kind,
+    role: &'s Role,
+    principal: PrincipalId,
+}
+
+pub(super) struct CallerFinder<'s> {
+    evaluator: Evaluator<'s>,
+    candidates: Vec<Candidate<'s>>,
+    /// The positions of the candidates whose permissions name a tool.
+    by_tool: BTreeMap<&'s str, Vec<usize>>,
+    /// Those of the candidates with a permission for many tools.
+    with_patterns: BTreeSet<usize>,
+    by_role: BTreeMap<&'s RoleId, Vec<usize>>,
+}
+
+impl<'s> CallerFinder<'s> {
+    pub(super) fn new(scope: &'s Scope) -> Result<Self, AdminError> {
+        let mut simulation = Simulation::of(scope, &scope.view.state);
+        let candidates = candidates(scope, &mut simulation)?;
+        let (mut by_tool, mut by_role) = (BTreeMap::<_, Vec<_>>::new(), BTreeMap::<_, Vec<_>>::new());
+        let mut with_patterns = BTreeSet::new();
+        for (position, candidate) in candidates.iter().enumerate() {
+            for role in lineage(&scope.view.state, &scope.tenant, &candidate.role.id) {
+                by_role.entry(&role.id).or_default().push(position);
+                for permission in &role.permissions {
+                    match permission {
+                        Permission::ToolExecute(glob) if glob.is_exact() => {
+                            by_tool.entry(glob.as_str()).or_default().push(position)
+                        }
+                        other => with_patterns.extend(other.allows_calls().then_some(position)),
+                    }
+                }
+            }
+        }
+        Ok(Self { evaluator: simulation.compile(), candidates, by_tool, with_patterns, by_role })
+    }
+
+    pub(super) fn of(&self, tool: &Tool, rules: &ToolRules<'_>) -> Vec<pb::ToolCaller> {
+        if rules.blocker().is_some() {
+            return Vec::new();
+        }
+        // A restriction may ask for a role that has no permission of its own.
+        let required = rules
+            .on_every_call
+            .iter()
+            .filter_map(|rule| rule.restriction())
+            .flat_map(|rule| &rule.allowed_roles);
+        let members: BTreeSet<usize> =
+            required.filter_map(|role| self.by_role.get(role)).flatten().copied().collect();
+        let named = self.by_tool.get(tool.name()).into_iter().flatten();
+        let positions: BTreeSet<usize> = named.chain(&self.with_patterns).chain(&members).copied().collect();
+        let caller = |position: usize| {
+            let Candidate { grantee, role, principal } = self.candidates.get(position)?;
+            let conditions = match self.evaluator.ability(principal, tool) {
+                Some(ability) => ability.conditions,
+                None if members.contains(&position) && self.evaluator.lacks_a_role(principal, tool) => {
+                    vec!["only together with another role".to_owned()]
+                }
+                None => return None,
+            };
+            let grantee = Some(pb::Grantee { kind: Some(grantee.clone()) });
+            Some(pb::ToolCaller {
+                grantee,
+                role: role.id.to_string(),
+                role_name: role.name.clone(),
+                conditions,
+            })
+        };
+        positions.into_iter().filter_map(caller).collect()
+    }
+}
+
+/// Returns groups, then people, then roles. A role that only stands for a group or a person is not listed itself, nor is
+/// a built-in one that is not granted directly.
+fn candidates<'s>(
+    scope: &'s Scope,
+    simulation: &mut Simulation<'_>,
+) -> Result<Vec<Candidate<'s>>, AdminError> {
+    let (state, tenant) = (&scope.view.state, &scope.tenant);
+    let mut mapped: BTreeMap<&str, Vec<Kind>> = BTreeMap::new();
+    for provider in state.login_providers(tenant) {
+        let names: BTreeMap<_, _> =
+            state.scim_groups(provider).map(|group| (&group.external_id, &group.name)).collect();
+        for (key, role) in &provider.roles {
+            let name = names.get(key).copied().unwrap_or(key).clone();
+            mapped
+                .entry(role)
+                .or_default()
+                .push(Kind::Group(pb::ProviderGroup { provider: provider.id.to_string(), name }));
+        }
+    }
+    let (mut groups, mut people, mut roles) = (Vec::new(), Vec::new(), Vec::new());
+    for role in all_roles(state, tenant) {
+        let (id, principal) = (role.id.as_str(), simulation.add_holder(std::slice::from_ref(&role.id))?);
+        let of_role = mapped.remove(id).into_iter().flatten();
+        groups.extend(of_role.map(|grantee| Candidate { grantee, role, principal: principal.clone() }));
+        let mut direct = grants_to(scope, &role.id)
+            .filter(|grant| !grant.is_from_group() && grant.is_in_force(scope.view.now));
+        if id.starts_with(PERSONAL_ROLE_PREFIX) || id.starts_with(Approval::MADE_ID_PREFIX) {
+            people.extend(direct.map(|grant| Candidate {
+                grantee: Kind::Principal(grant.principal.to_string()),
+                role,
+                principal: grant.principal.clone(),
+            }));
+        } else if !(id.starts_with(GROUP_ROLE_PREFIX) || BUILT_IN_ROLES.contains(&id))
+            || direct.next().is_some()
+        {
+            roles.push(Candidate { grantee: Kind::Role(id.to_owned()), role, principal });
+        }
+    }
+    simulation.add_principals(state, &people.iter().map(|person| &person.principal).collect());
+    Ok([groups, people, roles].into_iter().flatten().collect())
+}

@@ -1,0 +1,113 @@
+//! The tools of a tenant that the caller may know of.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use only1mcp_domain::activity::Caller;
+use only1mcp_domain::decide::{Hints, split_item};
+use only1mcp_domain::ids::{TenantId, UpstreamId};
+use only1mcp_domain::model::Permission;
+use only1mcp_proto::admin as pb;
+
+use crate::authority::RequiredAuthority::InTenant;
+use crate::call::AdminCall;
+use crate::core::Core;
+use crate::error::AdminError;
+use crate::ports::View;
+use crate::tools::{self, Inventory};
+use crate::upstream_record::RecordBuilder;
+
+/// One request, in a form that can move to a blocking thread.
+pub(super) struct Scope {
+    pub(super) core: Arc<Core>,
+    pub(super) call: AdminCall,
+    pub(super) view: View,
+    pub(super) tenant: TenantId,
+    caller: Caller,
+}
+
+#[derive(Clone)]
+pub(super) struct Tool {
+    pub(super) listed: pb::ListedTool,
+    /// `None` if its upstream does not list it now.
+    pub(super) hints: Option<Hints>,
+}
+
+impl Tool {
+    pub(super) fn unlisted(name: &str) -> Self {
+        let (upstream, own_name) = split_item(name).unwrap_or_default();
+        let (name, upstream, own_name) = (name.to_owned(), upstream.to_owned(), own_name.to_owned());
+        Self {
+            listed: pb::ListedTool { name, upstream, own_name, hidden: true, ..Default::default() },
+            hints: None,
+        }
+    }
+
+    pub(super) fn name(&self) -> &str {
+        &self.listed.name
+    }
+}
+
+impl Scope {
+    pub(super) async fn open(
+        core: &Arc<Core>,
+        call: &AdminCall,
+        tenant: &str,
+    ) -> Result<Box<Self>, AdminError> {
+        let tenant = call.tenant(tenant)?;
+        let (caller, view) = tools::caller(core, call, &tenant, "").await?;
+        Ok(Box::new(Self { core: core.clone(), call: call.clone(), view, tenant, caller }))
+    }
+
+    pub(super) fn may(&self, permission: Permission) -> bool {
+        self.core.may(&self.call, &self.view, &self.tenant, &InTenant(permission))
+    }
+
+    pub(super) fn require(&self, permission: Permission) -> Result<(), AdminError> {
+        self.core.authorize_need(&self.call, &self.view, &self.tenant, &InTenant(permission))
+    }
+
+    pub(super) async fn inventory(&self, only: Option<UpstreamId>) -> Result<Inventory, AdminError> {
+        let include_hidden = self.may(Permission::GlobalRead) || self.may(Permission::ServerModify);
+        Inventory::fetch(&self.core, self.caller.clone(), self.tenant.clone(), only, include_hidden).await
+    }
+
+    /// Returns the tools by name. Of those that the gateway hides from the caller, GlobalRead shows the names, and the
+    /// permission to change the upstream shows the definitions.
+    pub(super) fn tools(&self, inventory: Inventory, only: Option<&UpstreamId>) -> BTreeMap<String, Tool> {
+        let builder = RecordBuilder { core: &self.core, call: &self.call, view: &self.view };
+        let (reads_all, unavailable) = (self.may(Permission::GlobalRead), inventory.unavailable());
+        let (mut found, mut changeable) = (BTreeMap::new(), BTreeMap::new());
+        for upstream in self.view.policy.mcp_upstreams(&self.tenant) {
+            if only.is_some_and(|id| *id != upstream.id) {
+                continue;
+            }
+            let (id, may_change) = (upstream.id.as_str(), builder.may_change(upstream));
+            changeable.insert(id, may_change);
+            let mut names: Vec<String> =
+                upstream.disabled_tools.iter().map(|tool| format!("{id}__{tool}")).collect();
+            let has_no_list = !upstream.enabled || unavailable.iter().any(|one| one.upstream == id);
+            if has_no_list && (reads_all || may_change) {
+                names.extend(
+                    crate::outlook::known_items(&self.core, &self.view, upstream).unwrap_or_default(),
+                );
+            }
+            found.extend(names.iter().map(|name| (name.clone(), Tool::unlisted(name))));
+        }
+        for entry in inventory.tools {
+            let hints = Some(Hints::of_definition(entry.definition.get()));
+            let mut listed = pb::ListedTool { input_schema_json: String::new(), ..tools::listed_tool(entry) };
+            if listed.hidden && changeable.get(listed.upstream.as_str()) != Some(&true) {
+                if !reads_all {
+                    continue;
+                }
+                listed = Tool::unlisted(&listed.name).listed;
+            }
+            // The gateway's own stand-in for an upstream that waits for a login has no settings.
+            if !unavailable.iter().any(|one| one.login_required && one.upstream == listed.upstream) {
+                found.insert(listed.name.clone(), Tool { listed, hints });
+            }
+        }
+        found
+    }
+}

@@ -1,0 +1,132 @@
+//! The records of a planned change, and a copy of the state that has them.
+
+use std::collections::BTreeMap;
+
+use only1mcp_domain::ids::RoleId;
+use only1mcp_domain::model::{AnyRecord, BUILT_IN_ROLES, Constraints, RecordName, Role};
+use only1mcp_domain::state::State;
+use only1mcp_domain::time::TimestampMs;
+use only1mcp_proto::admin as pb;
+
+use super::catalog::{Scope, Tool};
+use super::evaluator::unversioned;
+use crate::error::AdminError;
+use crate::{records, wire};
+
+/// How much of a name goes into a derived id.
+const ID_CHARS: usize = 80;
+
+#[derive(Clone)]
+pub(super) struct Draft<'s> {
+    pub(super) scope: &'s Scope,
+    /// Its lookup tables are those of the stored state.
+    pub(super) state: State,
+    writes: BTreeMap<RecordName, Option<AnyRecord>>,
+    pub(super) response: pb::PlanToolChangeResponse,
+}
+
+impl<'s> Draft<'s> {
+    pub(super) fn new(scope: &'s Scope) -> Self {
+        Self {
+            scope,
+            state: State::clone(&scope.view.state),
+            writes: BTreeMap::new(),
+            response: Default::default(),
+        }
+    }
+
+    pub(super) fn put(&mut self, record: impl Into<AnyRecord>) {
+        let (record, tenant, state) = (record.into(), self.scope.tenant.clone(), &mut self.state);
+        match record.clone() {
+            AnyRecord::Role(one) => drop(state.roles.insert((tenant, one.id.clone()), unversioned(one))),
+            AnyRecord::Grant(one) => drop(state.grants.insert((tenant, one.id.clone()), unversioned(one))),
+            AnyRecord::Price(one) => drop(state.prices.insert((tenant, one.id.clone()), unversioned(one))),
+            AnyRecord::Provider(one) => {
+                drop(state.plain.providers.insert((tenant, one.id.clone()), unversioned(one)))
+            }
+            // No plan reads the other kinds back.
+            _ => {}
+        }
+        self.writes.insert(record.name(), Some(record));
+    }
+
+    pub(super) fn delete(&mut self, kind: &str, id: &str) {
+        self.writes.insert(self.name(kind, id), None);
+    }
+
+    fn name(&self, kind: &str, id: &str) -> RecordName {
+        RecordName { kind: kind.to_owned(), tenant: self.scope.tenant.clone(), name: id.to_owned() }
+    }
+
+    /// Derives an unused id from a name in any script.
+    pub(super) fn free_id(&self, kind: &str, prefix: &str, name: &str) -> String {
+        let words =
+            name.split(|letter: char| !letter.is_ascii_alphanumeric()).filter(|word| !word.is_empty());
+        let slug: String =
+            words.collect::<Vec<_>>().join("-").to_ascii_lowercase().chars().take(ID_CHARS).collect();
+        let base = format!("{prefix}{}", if slug.is_empty() { kind } else { &slug });
+        let is_free = |id: &String| {
+            let name = self.name(kind, id);
+            !BUILT_IN_ROLES.contains(&id.as_str())
+                && !self.writes.contains_key(&name)
+                && self.state.record(&name).is_none()
+        };
+        let numbered = (2..u32::MAX).map(|number| format!("{base}-{number}"));
+        std::iter::once(base.clone()).chain(numbered).find(is_free).unwrap_or_default()
+    }
+
+    /// Returns a role without permissions, which is not part of the draft yet.
+    pub(super) fn new_role(&self, id: &str, name: &str, description: &str) -> Result<Role, AdminError> {
+        Ok(Role {
+            tenant: self.scope.tenant.clone(),
+            id: wire::id("role", id)?,
+            name: name.to_owned(),
+            description: description.to_owned(),
+            permissions: Vec::new(),
+            inherits_from: Vec::new(),
+            constraints: Constraints::default(),
+            created_at: TimestampMs(0),
+            created_by: String::new(),
+        })
+    }
+
+    /// Errors: `Invalid` if there is no such role.
+    pub(super) fn role(&self, id: &RoleId) -> Result<Role, AdminError> {
+        let found = only1mcp_domain::lookup::role(&self.state, &self.scope.tenant, id).cloned();
+        found.ok_or_else(|| AdminError::invalid("role", format!("there is no role {id}")))
+    }
+
+    pub(super) fn obstruct(&mut self, tool: &Tool, why: impl Into<String>) {
+        self.response.obstacles.insert(tool.name().to_owned(), why.into());
+    }
+
+    pub(super) fn warn(&mut self, text: impl Into<String>) {
+        self.response.warnings.push(text.into());
+    }
+
+    pub(super) fn note(&mut self, text: impl Into<String>) {
+        let text = text.into();
+        if !self.response.notes.contains(&text) {
+            self.response.notes.push(text);
+        }
+    }
+
+    pub(super) fn finish(self) -> pb::PlanToolChangeResponse {
+        let (Scope { core, call, view, .. }, mut response) = (self.scope, self.response);
+        for (name, record) in self.writes {
+            let stored = view.state.record(&name);
+            if stored.as_ref().map(|stored| &stored.value) == record.as_ref() {
+                continue;
+            }
+            let mut record = record.map(|record| records::redacted(core, call, view, &record));
+            // A price begins when it is written, not when it was planned.
+            if let Some(pb::Record { kind: Some(pb::record::Kind::Price(price)) }) = &mut record {
+                price.valid_from_ms = None;
+            }
+            let (name, if_revision) =
+                (Some(records::name_message(&name)), stored.map_or(0, |stored| stored.revision));
+            response.writes.push(pb::plan_tool_change_response::Write { name, record, if_revision });
+        }
+        response
+    }
+}

@@ -1,0 +1,178 @@
+//! Asks the evaluator about roles and groups. It only decides for principals, so a copy of the state gets stand-ins.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use only1mcp_domain::decide::{
+    self, Ability, Action, CallContext, CompiledPolicy, Context, Decision, Reason, Request,
+    UnspecifiedContext,
+};
+use only1mcp_domain::ids::{GrantId, PrincipalId, RoleId, TenantId};
+use only1mcp_domain::lookup;
+use only1mcp_domain::model::{Constraints, Grant, Principal, PrincipalKind, Role, TenantStatus};
+use only1mcp_domain::state::{State, Versioned};
+use only1mcp_domain::time::TimestampMs;
+
+use super::catalog::{Scope, Tool};
+use crate::error::AdminError;
+use crate::wire;
+
+pub(super) fn unversioned<T>(value: T) -> Versioned<T> {
+    Versioned { revision: 0, value }
+}
+
+/// Returns a role and those that it inherits from.
+pub(super) fn lineage<'s>(state: &'s State, tenant: &TenantId, id: &RoleId) -> Vec<&'s Role> {
+    let (mut found, mut open) = (BTreeMap::new(), Vec::from_iter(lookup::role(state, tenant, id)));
+    while let Some(role) = open.pop() {
+        if found.insert(&role.id, role).is_none() {
+            open.extend(role.inherits_from.iter().filter_map(|id| lookup::role(state, tenant, id)));
+        }
+    }
+    found.into_values().collect()
+}
+
+/// Returns a grant without conditions.
+pub(super) fn grant(tenant: &TenantId, id: GrantId, principal: &PrincipalId, role: &RoleId) -> Grant {
+    Grant {
+        tenant: tenant.clone(),
+        id,
+        principal: principal.clone(),
+        role: role.clone(),
+        projects: Vec::new(),
+        conditions: Constraints::default(),
+        waive_mfa: false,
+        starts_at: None,
+        expires_at: None,
+        approves: None,
+        created_at: TimestampMs(0),
+        created_by: String::new(),
+    }
+}
+
+/// A tenant's policy without its principals. The tenant and all tools are enabled, so that only roles and rules decide.
+pub(super) struct Simulation<'s> {
+    scope: &'s Scope,
+    pub(super) state: State,
+}
+
+impl<'s> Simulation<'s> {
+    pub(super) fn of(scope: &'s Scope, whole: &State) -> Self {
+        let mut state = whole.clone();
+        state.tenants.clear();
+        state.principals.clear();
+        state.grants.clear();
+        state.api_keys.clear();
+        for id in [scope.tenant.clone(), TenantId::system()] {
+            for upstream in lookup::of_tenant(&whole.upstreams, &id) {
+                if !upstream.enabled || !upstream.disabled_tools.is_empty() {
+                    let mut enabled = upstream.clone();
+                    (enabled.enabled, enabled.disabled_tools) = (true, Default::default());
+                    state.upstreams.insert((id.clone(), upstream.id.clone()), unversioned(enabled));
+                }
+            }
+            if let Some(mut tenant) = whole.tenants.get(&id).cloned() {
+                tenant.value.status = TenantStatus::Active;
+                state.tenants.insert(id, tenant);
+            }
+        }
+        Self { scope, state }
+    }
+
+    /// Adds a person who has exactly these roles, and is in every project that they ask for.
+    pub(super) fn add_holder(&mut self, roles: &[RoleId]) -> Result<PrincipalId, AdminError> {
+        let (tenant, state) = (&self.scope.tenant, &mut self.state);
+        let id: PrincipalId =
+            wire::id("principal", &format!("only1mcp:stand-in:{}", state.principals.len()))?;
+        for (position, role) in roles.iter().enumerate() {
+            let grant = grant(tenant, wire::id("grant", &format!("{id}:{position}"))?, &id, role);
+            state.grants.insert((tenant.clone(), grant.id.clone()), unversioned(grant));
+        }
+        let stored: &State = state;
+        let constraints =
+            roles.iter().flat_map(|role| lineage(stored, tenant, role)).map(|role| &role.constraints);
+        let constraints =
+            constraints.chain(stored.tenants.get(tenant).map(|tenant| &tenant.value.constraints));
+        let projects: BTreeSet<_> =
+            constraints.flat_map(|one| one.allowed_projects.iter().flatten().cloned()).collect();
+        let person = Principal {
+            tenant: tenant.clone(),
+            id: id.clone(),
+            kind: PrincipalKind::Person,
+            display_name: String::new(),
+            email: String::new(),
+            personal: None,
+            projects: projects.into_iter().collect(),
+            attributes: BTreeMap::new(),
+            enabled: true,
+            created_at: TimestampMs(0),
+            updated_at: TimestampMs(0),
+        };
+        state.principals.insert((tenant.clone(), id.clone()), unversioned(person));
+        Ok(id)
+    }
+
+    /// Adds principals of `whole`, with their grants.
+    pub(super) fn add_principals(&mut self, whole: &State, ids: &BTreeSet<&PrincipalId>) {
+        let tenant = &self.scope.tenant;
+        for key in ids.iter().map(|id| (tenant.clone(), (*id).clone())) {
+            if let Some(record) = whole.principals.get(&key) {
+                self.state.principals.insert(key, record.clone());
+            }
+        }
+        let grants = lookup::of_tenant(&whole.grants, tenant).take_while(|_| !ids.is_empty());
+        for grant in grants.filter(|grant| ids.contains(&grant.principal)) {
+            self.state.grants.insert((tenant.clone(), grant.id.clone()), unversioned(grant.clone()));
+        }
+    }
+
+    pub(super) fn compile(self) -> Evaluator<'s> {
+        Evaluator { scope: self.scope, policy: CompiledPolicy::build(&self.state), state: self.state }
+    }
+}
+
+pub(super) struct Evaluator<'s> {
+    scope: &'s Scope,
+    state: State,
+    policy: CompiledPolicy,
+}
+
+impl Evaluator<'_> {
+    /// Returns how the principal can call the tool; `None` if under no circumstances.
+    pub(super) fn ability(&self, principal: &PrincipalId, tool: &Tool) -> Option<Ability> {
+        decide::ability(&self.policy, &self.state, &self.request(principal, tool, false))
+    }
+
+    /// Decides a call in the best case for the caller, or in the worst.
+    pub(super) fn decide(&self, principal: &PrincipalId, tool: &Tool, is_best_case: bool) -> Decision {
+        self.policy.decide(&self.request(principal, tool, is_best_case))
+    }
+
+    /// Whether the call is refused for a reason that a further role would remove.
+    pub(super) fn lacks_a_role(&self, principal: &PrincipalId, tool: &Tool) -> bool {
+        matches!(self.decide(principal, tool, true), Decision::Deny(denial) if matches!(denial.reason, Reason::NoPermission | Reason::ToolRestricted))
+    }
+
+    fn request<'r>(&'r self, principal: &'r PrincipalId, tool: &'r Tool, lenient: bool) -> Request<'r> {
+        let Scope { core, view, tenant, .. } = self.scope;
+        let call = CallContext {
+            hints: tool.hints,
+            unknown: UnspecifiedContext::ALL,
+            lenient,
+            ..Default::default()
+        };
+        let context = Context {
+            now: view.now,
+            ip: None,
+            mfa: false,
+            project: None,
+            server: None,
+            zones: &*core.ports.zones,
+            call,
+        };
+        let action = Action::Execute(tool.name());
+        decide::with_pinned_hints(
+            &self.state,
+            &Request { tenant, caller_tenant: tenant, principal, key: None, action, context },
+        )
+    }
+}

@@ -1,0 +1,209 @@
+//! Changes what one group has. A provider maps a group to one role, so a group with tools of its own or several roles
+//! needs a role that nobody else has, which inherits from the others.
+
+use only1mcp_domain::ids::{RecordId, RoleId};
+use only1mcp_domain::lookup::of_tenant;
+use only1mcp_domain::model::{BUILT_IN_ROLES, Protocol, Provider, Role};
+use only1mcp_domain::state::State;
+use only1mcp_proto::admin as pb;
+
+use super::callers::grants_to;
+use super::draft::Draft;
+use super::evaluator::lineage;
+use crate::error::AdminError;
+
+pub(super) const GROUP_ROLE_PREFIX: &str = "group-";
+const EVERYONE: &str = "*";
+
+pub(super) struct Group {
+    provider: RecordId,
+    name: String,
+    /// The keys by which a mapping can name it: its name, and with SCIM its id at the provider.
+    keys: Vec<String>,
+    is_provisioned: bool,
+    pub(super) is_known: bool,
+}
+
+fn known_names<'s>(state: &'s State, provider: &'s Provider) -> impl Iterator<Item = &'s String> {
+    let provisioned = state.scim_groups(provider).flat_map(|group| [&group.name, &group.external_id]);
+    provider.roles.keys().chain(provider.projects.keys()).chain(provisioned)
+}
+
+/// Whether a role is handed out in more ways than by grants and `mappings` groups.
+pub(super) fn is_shared(draft: &Draft<'_>, role: &RoleId, mappings: usize) -> bool {
+    let (state, tenant) = (&draft.state, &draft.scope.tenant);
+    let mapped = of_tenant(&state.plain.providers, tenant).flat_map(|provider| provider.roles.values());
+    BUILT_IN_ROLES.contains(&role.as_str())
+        || mapped.filter(|id| *id == role.as_str()).count() > mappings
+        || state.lookup.heirs(tenant, role).next().is_some()
+        || of_tenant(&state.plain.access_offers, tenant).any(|offer| offer.roles.contains(role))
+}
+
+impl Group {
+    pub(super) fn find(draft: &mut Draft<'_>, wanted: &pb::ProviderGroup) -> Result<Self, AdminError> {
+        let (scope, name) = (draft.scope, &wanted.name);
+        let state = &*scope.view.state;
+        if name.is_empty() {
+            return Err(AdminError::invalid("group", "enter the name of a group"));
+        }
+        let knows = |provider: &&Provider| known_names(state, provider).any(|known| known == name);
+        let mut providers: Vec<_> = of_tenant(&state.plain.providers, &scope.tenant).collect();
+        providers.retain(|provider| wanted.provider.is_empty() || provider.id.as_str() == wanted.provider);
+        let is_known = providers.iter().any(knows);
+        providers.retain(
+            |provider| if is_known { knows(provider) } else { provider.protocol() != Protocol::Password },
+        );
+        let provider = match providers.as_slice() {
+            [provider] => *provider,
+            [] => {
+                return Err(AdminError::invalid(
+                    "group",
+                    "groups come from an identity provider: set up single sign-on first",
+                ));
+            }
+            _ => {
+                return Err(AdminError::invalid(
+                    "provider",
+                    "choose the identity provider that this group belongs to",
+                ));
+            }
+        };
+        if !provider.enabled {
+            draft.warn(format!(
+                "The identity provider {} is disabled, so its groups give nothing until it is enabled.",
+                provider.id
+            ));
+        }
+        if !is_known
+            && let Some(similar) =
+                known_names(state, provider).find(|known| known.to_lowercase() == name.to_lowercase())
+        {
+            draft.warn(format!("Group names are case-sensitive: {name} is not the known group {similar}."));
+        }
+        let provisioned: Vec<_> = state
+            .scim_groups(provider)
+            .filter(|group| [&group.name, &group.external_id].contains(&name))
+            .collect();
+        let mut keys = vec![name.clone()];
+        match provisioned.as_slice() {
+            [] => {}
+            [group] => keys.extend(
+                [&group.name, &group.external_id]
+                    .into_iter()
+                    .filter(|key| !key.is_empty() && *key != name)
+                    .cloned(),
+            ),
+            several => draft.warn(format!(
+                "{} groups are named {name}, and the change applies to all of them.",
+                several.len()
+            )),
+        }
+        Ok(Self {
+            provider: provider.id.clone(),
+            name: name.clone(),
+            keys,
+            is_provisioned: !provisioned.is_empty(),
+            is_known,
+        })
+    }
+
+    fn provider<'d>(&self, draft: &'d Draft<'_>) -> Result<&'d Provider, AdminError> {
+        let found = draft.state.plain.providers.get(&(draft.scope.tenant.clone(), self.provider.clone()));
+        found.map(|record| &record.value).ok_or_else(|| AdminError::not_found("provider", &self.provider))
+    }
+
+    fn mappings(&self, draft: &Draft<'_>) -> Result<Vec<(String, Role)>, AdminError> {
+        let roles = &self.provider(draft)?.roles;
+        let mapping =
+            |key: &String| Some((key.clone(), draft.role(&RoleId::new(roles.get(key)?).ok()?).ok()?));
+        Ok(self.keys.iter().filter_map(mapping).collect())
+    }
+
+    /// Returns the roles that every member gets.
+    pub(super) fn roles(&self, draft: &Draft<'_>) -> Result<Vec<RoleId>, AdminError> {
+        Ok(self.provider(draft)?.roles_of(&draft.state, &self.keys).into_iter().collect())
+    }
+
+    /// Returns the mapped role that only this group's members have.
+    pub(super) fn own_role(&self, draft: &Draft<'_>) -> Result<Option<Role>, AdminError> {
+        let is_own = |role: &Role| {
+            !is_shared(draft, &role.id, 1)
+                && grants_to(draft.scope, &role.id).all(|grant| grant.is_from_group())
+        };
+        Ok(self.mappings(draft)?.into_iter().map(|(_, role)| role).find(is_own))
+    }
+
+    /// Maps the group to a new role, which inherits from its present one. The caller puts the role into the draft.
+    pub(super) fn map_to_new_role(&self, draft: &mut Draft<'_>) -> Result<Role, AdminError> {
+        let name = if self.name == EVERYONE { "Everyone" } else { &self.name };
+        let mut role = draft.new_role(
+            &draft.free_id("role", GROUP_ROLE_PREFIX, name),
+            name,
+            "The roles and tools of one group.",
+        )?;
+        let (key, present) = self.mappings(draft)?.into_iter().next().unzip();
+        if let Some(present) = present {
+            // A changed mapping ends the grants of earlier logins. SCIM replaces them, and nothing else can.
+            if !self.is_provisioned && grants_to(draft.scope, &present.id).any(|grant| grant.is_from_group())
+            {
+                draft.warn(format!(
+                    "The group {name} gets a role of its own, which includes {0}. Members who have already logged in lose {0} until their next login. Later changes apply at once.",
+                    present.id
+                ));
+            }
+            role.inherits_from.push(present.id);
+        }
+        let mut provider = self.provider(draft)?.clone();
+        provider.roles.insert(key.unwrap_or_else(|| self.name.clone()), role.id.to_string());
+        draft.put(provider);
+        draft.note(match self.is_provisioned {
+            true => "It applies to provisioned members at once.",
+            false => "It applies from each member's next login.",
+        });
+        if !self.is_known && self.name != EVERYONE {
+            draft.note("The group is new here, so check that your identity provider spells it the same way.");
+        }
+        Ok(role)
+    }
+
+    fn has(&self, draft: &Draft<'_>, role: &RoleId) -> Result<bool, AdminError> {
+        let mappings = self.mappings(draft)?;
+        let mut reached =
+            mappings.iter().flat_map(|(_, mapped)| lineage(&draft.state, &draft.scope.tenant, &mapped.id));
+        Ok(reached.any(|reached| reached.id == *role))
+    }
+
+    fn group_role(&self, draft: &Draft<'_>) -> Result<Option<Role>, AdminError> {
+        Ok(self.own_role(draft)?.filter(|role| role.id.as_str().starts_with(GROUP_ROLE_PREFIX)))
+    }
+
+    pub(super) fn add_role(&self, draft: &mut Draft<'_>, role: &RoleId) -> Result<(), AdminError> {
+        if self.has(draft, role)? {
+            draft.note(format!("{} already has the role.", self.name));
+            return Ok(());
+        }
+        let mut own = match self.group_role(draft)? {
+            Some(own) => own,
+            None => self.map_to_new_role(draft)?,
+        };
+        own.inherits_from.push(role.clone());
+        draft.put(own);
+        Ok(())
+    }
+
+    pub(super) fn remove_role(&self, draft: &mut Draft<'_>, role: &RoleId) -> Result<(), AdminError> {
+        if let Some(mut own) = self.group_role(draft)? {
+            own.inherits_from.retain(|parent| parent != role);
+            draft.put(own);
+        }
+        let mut provider = self.provider(draft)?.clone();
+        provider.roles.retain(|key, mapped| !(self.keys.contains(key) && mapped == role.as_str()));
+        draft.put(provider);
+        if self.has(draft, role)? {
+            let problem =
+                format!("{} would still have this role through another one that inherits from it", self.name);
+            return Err(AdminError::invalid("group", problem));
+        }
+        Ok(())
+    }
+}

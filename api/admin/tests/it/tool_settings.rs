@@ -1,0 +1,147 @@
+//! Tests of `SurveyTools` and `PlanToolChange`. The gateway lists `files__list`, `files__read` and `files__write`.
+
+use only1mcp_domain::limits::FEATURE_LEVEL_MODELS;
+use only1mcp_proto::admin as pb;
+use pb::grantee::Kind;
+use pb::plan_tool_change_request::Change;
+use pb::tools_client::ToolsClient;
+use tonic::{Code, Status};
+
+use crate::records::Nothing;
+use crate::retention::set_level;
+use crate::world::{Api, World};
+
+const GROUPS: &str = "
+roles: [{id: staff, permissions: ['ToolExecute(files__list)']}]
+providers: [{id: sso, issuer: 'https://idp.example', client_id: c, address: 'https://gw.example', roles: {a: staff, b: staff}}]";
+
+async fn world(records: &str) -> World {
+    let world = World::new().await;
+    set_level(&world, FEATURE_LEVEL_MODELS);
+    let text =
+        format!("upstreams: [{{id: files, transport: {{http: 'https://files.example/mcp'}}}}]\n{records}");
+    let request = only1mcp_files::read("f.yaml", &text, "acme", &Nothing).unwrap().request();
+    world.records(&world.root_key).apply(request).await.unwrap();
+    world
+}
+
+fn tools(world: &World, key: &str) -> ToolsClient<Api> {
+    ToolsClient::new(world.api(Some(world.key(key))))
+}
+
+async fn rows(world: &World, key: &str) -> Vec<pb::ToolSettings> {
+    tools(world, key).survey_tools(pb::SurveyToolsRequest::default()).await.unwrap().into_inner().tools
+}
+
+/// Returns the groups that can call each tool.
+async fn groups(world: &World) -> Vec<String> {
+    let name = |caller: &pb::ToolCaller| match caller.grantee.clone()?.kind? {
+        Kind::Group(group) => Some(group.name),
+        _ => None,
+    };
+    rows(world, "acme/admin").await.iter().map(|row| row.callers.iter().filter_map(name).collect()).collect()
+}
+
+fn group(name: &str) -> pb::Grantee {
+    pb::Grantee { kind: Some(Kind::Group(pb::ProviderGroup { name: name.to_owned(), ..Default::default() })) }
+}
+
+/// Plans a change and applies it.
+async fn change(world: &World, names: &str, change: Change) -> Result<pb::PlanToolChangeResponse, Status> {
+    let names = names.split_whitespace().map(|name| format!("files__{name}")).collect();
+    let request = pb::PlanToolChangeRequest { tools: names, change: Some(change), ..Default::default() };
+    let plan = tools(world, "acme/admin").plan_tool_change(request).await?.into_inner();
+    let mut request = pb::ApplyRequest::default();
+    for write in plan.writes.clone() {
+        match write.record {
+            None => request.delete.extend(write.name),
+            record => request.records.push(pb::WantedRecord { record, ..Default::default() }),
+        }
+    }
+    world.records(world.key("acme/admin")).apply(request).await.unwrap();
+    Ok(plan)
+}
+
+#[tokio::test]
+async fn a_group_gains_and_loses_tools_alone() {
+    let world = world(GROUPS).await;
+    change(&world, "read", Change::GiveAccess(group("a"))).await.unwrap();
+    assert_eq!(groups(&world).await, ["ab", "a", ""]);
+    let again = change(&world, "write", Change::GiveAccess(group("a"))).await.unwrap();
+    assert_eq!((again.writes.len(), again.notes.concat()), (1, "It applies at once.".to_owned()));
+    // Only `b` is mapped to `staff` now, but `a` still inherits from it.
+    let shared = change(&world, "list", Change::RemoveAccess(group("b"))).await.unwrap();
+    assert!(shared.writes.is_empty() && shared.obstacles["files__list"].contains("role staff"), "{shared:?}");
+    change(&world, "read", Change::RemoveAccess(group("a"))).await.unwrap();
+    change(&world, "read", Change::GiveAccess(group("b"))).await.unwrap();
+    assert_eq!(groups(&world).await, ["ab", "b", "a"]);
+}
+
+#[tokio::test]
+async fn rules_decide_the_status_and_obstruct_changes() {
+    let rules = "denies: [{id: no-list, tools: files__list, subject: everyone}]
+restrictions:
+  - {id: admins, tools: files__write, allowed_roles: [admin], require_approval: true}
+  - {id: paths, tools: 'files__r*', everyone: true, require_approval: true, when: {arguments: [{pointer: /p, prefix: /etc}]}}";
+    let world = world(&format!("{GROUPS}\n{rules}")).await;
+    let found = rows(&world, "acme/admin").await;
+    let summary = |row: &pb::ToolSettings| {
+        format!("{} {}/{}", row.status, row.approval_rules.concat(), row.conditional_approval_rules.concat())
+    };
+    assert_eq!(Vec::from_iter(found.iter().map(summary)), ["blocked /", "enabled /paths", "enabled admins/"]);
+
+    let given = change(&world, "list write * gone", Change::GiveAccess(group("a"))).await.unwrap();
+    assert_eq!((given.writes.len(), given.obstacles.len()), (0, 4));
+    let dropped = change(&world, "read write", Change::DropApproval(true)).await.unwrap();
+    assert_eq!(Vec::from_iter(dropped.obstacles.keys()), ["files__read"]);
+    let write = &rows(&world, "acme/admin").await[2];
+    assert_eq!(
+        (write.approval_rules.len(), write.limited_by[0].name.as_str(), write.caller_count),
+        (0, "admins", 1)
+    );
+}
+
+#[tokio::test]
+async fn approvers_must_exist() {
+    let world = world("roles: [{id: nobody}]").await;
+    let refused = change(&world, "read", Change::RequireApproval("nobody".into())).await.unwrap_err();
+    assert_eq!(refused.code(), Code::InvalidArgument);
+    for writes in [1, 0] {
+        assert_eq!(
+            change(&world, "read", Change::RequireApproval(String::new())).await.unwrap().writes.len(),
+            writes
+        );
+    }
+}
+
+#[tokio::test]
+async fn a_price_adds_an_entry_and_keeps_other_meters() {
+    let world = world("prices: [{id: all, tools: 'files__*', lines: [{meter: byte, price: '1'}, {meter: call, price: '2'}]}]").await;
+    change(&world, "read", Change::SetPrice("0.05".into())).await.unwrap();
+    let summary = |row: pb::ToolSettings| {
+        let price = row.price.unwrap();
+        format!("{} {} {}", price.id, price.lines[0].price, price.lines[1].price)
+    };
+    assert_eq!(
+        Vec::from_iter(rows(&world, "acme/admin").await.into_iter().map(summary)),
+        ["all 1 2", "files-read 1 0.05", "all 1 2"]
+    );
+
+    let request = pb::SurveyToolsRequest { order_by: "price".into(), names_only: true, ..Default::default() };
+    let names = tools(&world, "acme/admin").survey_tools(request.clone()).await.unwrap().into_inner().names;
+    assert_eq!(names, ["files__read", "files__list", "files__write"]);
+    // The order would reveal prices too.
+    assert_eq!(
+        tools(&world, "acme/viewer").survey_tools(request).await.unwrap_err().code(),
+        Code::PermissionDenied
+    );
+    assert!(rows(&world, "acme/viewer").await.iter().all(|row| row.price.is_none() && row.caller_count == 0));
+}
+
+#[tokio::test]
+async fn planned_names_max() {
+    let world = world("").await;
+    for (count, fits) in [(1_000, true), (1_001, false)] {
+        assert_eq!(change(&world, &"read ".repeat(count), Change::DropApproval(true)).await.is_ok(), fits);
+    }
+}
