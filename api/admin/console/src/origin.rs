@@ -33,8 +33,21 @@ impl Origins {
 
     /// Returns the request's origin, unless the console is on the admin port, which does not serve MCP.
     pub(crate) fn of_gateway(&self, request: &Parts, is_encrypted: bool) -> Option<String> {
+        self.admin_port.is_none().then(|| self.of_host(request, is_encrypted))
+    }
+
+    /// Returns the origin that the browser shows. A proxy in front of `console.url` may have replaced the host.
+    pub(crate) fn of_request(&self, request: &Parts, is_encrypted: bool) -> String {
+        let public = self
+            .public
+            .clone()
+            .filter(|origin| header(request, "referer").starts_with(&format!("{origin}/")));
+        public.unwrap_or_else(|| self.of_host(request, is_encrypted))
+    }
+
+    fn of_host(&self, request: &Parts, is_encrypted: bool) -> String {
         let scheme = if is_encrypted || self.is_https(request) { "https" } else { "http" };
-        self.admin_port.is_none().then(|| format!("{scheme}://{}", host(request)))
+        format!("{scheme}://{}", host(request))
     }
 
     /// Whether the browser uses TLS, perhaps to a load balancer. A false claim only makes the sender's cookies `Secure`.

@@ -37,6 +37,9 @@ pub(crate) async fn reset(
         if gives_factor && !may_take_factors(call, view, &tenant) {
             core.authorize_need(call, view, &tenant, &RequiredAuthority::InTenant(Permission::GlobalAdmin))?;
         }
+        if !message.invite_to_provider.is_empty() {
+            link = provider_link(view, &tenant, &message)?;
+        }
         let mut invitation = None;
         if let Some(cluster) = view.state.cluster.as_ref().filter(|_| message.invite) {
             let provider =
@@ -67,7 +70,11 @@ pub(crate) async fn reset(
         "{by} invites you to choose a password. This link works once, within three days:\n\n{link}\n"
     );
     let letter = match (factors, message.invite) {
-        (false, false) => None,
+        (false, false) if link.is_empty() => None,
+        (false, false) => Some((
+            "You are invited",
+            format!("{by} invites you to log in with your company account:\n\n{link}\n"),
+        )),
         (false, true) => Some(("Choose your password", invited)),
         (true, false) => Some(("Your second factors were reset", taken)),
         (true, true) => Some(("Your second factors were reset", format!("{taken}\n{invited}"))),
@@ -77,6 +84,23 @@ pub(crate) async fn reset(
         None => String::new(),
     };
     Ok(pb::ResetCredentialResponse { result, invitation: link, not_mailed })
+}
+
+/// Returns where a person who is invited to an identity provider logs in.
+fn provider_link(
+    view: &View,
+    tenant: &TenantId,
+    message: &pb::ResetCredentialRequest,
+) -> Result<String, AdminError> {
+    let invalid = |problem: &'static str| AdminError::invalid("invite_to_provider", problem);
+    if message.invite || message.factors {
+        return Err(invalid("cannot be combined with `invite` or `factors`"));
+    }
+    let mut providers =
+        view.state.browser_providers(tenant).filter(|one| one.protocol() != Protocol::Password);
+    let provider = providers.find(|one| one.id.as_str() == message.invite_to_provider);
+    let provider = provider.ok_or_else(|| invalid("is not an enabled provider for single sign-on"))?;
+    Ok(format!("{}/account", provider.own_issuer()))
 }
 
 /// One factor must not be enough to take a second one away. Operators help a tenant whose only administrator lost it.

@@ -3,11 +3,12 @@
 use std::sync::Arc;
 
 use axum::extract::{Path, State};
+use maud::html;
 use only1mcp_design::Tone;
+use only1mcp_design::format::time;
 use only1mcp_domain::limits;
 use only1mcp_domain::model::ApiKey;
 use only1mcp_identity::Person;
-use only1mcp_text::time::{UTC_MINUTE, utc};
 
 use crate::answer::{Answer, see_other};
 use crate::auth_request::AuthRequest;
@@ -59,22 +60,25 @@ impl PendingLogin<'_> {
     pub(crate) fn account_page(&self, alert: &str) -> Result<Answer, Answer> {
         let Self { site, key, .. } = self;
         let holder = self.holder().map_err(|stop| stop.answer(site))?;
+        let console =
+            self.flow.console_url(site, &self.visit.host, "").filter(|_| self.flow.has_public_console());
         let mut page = site
             .page("Your account")
-            .text(&format!("You are logged in as {}.", holder.name()))
+            .text(&format!("You are logged in as {}.", only1mcp_text::isolated(holder.name())))
             .alert(alert)
+            .markup(html! { @if let Some(url) = console { a.button href=(url) { "Open the console" } } })
             .heading("Gateway address")
             .note("Add this URL to your MCP client.")
             .codes(&[format!("{}/mcp", site.issuer)])
             .heading("Logins")
-            .row("This page", &format!("Since {}", utc(key.created_at.0, UTC_MINUTE)), None);
+            .row("This page", html! { "Since " (time(key.created_at.0)) }, None);
         for other in self.other_logins() {
             let other = other
                 .clone()
                 .with_revealed_client(|client| self.flow.port.reveal(&site.state, &key.tenant, client));
             let name = if other.label.is_empty() { "Unnamed application" } else { &other.label };
             let form = self.form("end", None).hidden("login", other.id.as_str()).row_button("End", name);
-            page = page.row(name, &format!("Since {}", utc(other.created_at.0, UTC_MINUTE)), form);
+            page = page.row(name, html! { "Since " (time(other.created_at.0)) }, form);
         }
         page = self
             .with_factors(page.form(self.form("logout", None).plain_button("Log out everywhere")), &holder);
@@ -86,10 +90,10 @@ impl PendingLogin<'_> {
 
     fn with_impersonators<'s>(&self, page: Page<'s>) -> Page<'s> {
         self.keys().filter_map(|key| Some((key, key.run_as.as_ref()?))).fold(page, |page, (key, by)| {
-            let until = key.revoked_at.or(key.expires_at).map(|at| utc(at.0, UTC_MINUTE)).unwrap_or_default();
+            let until = key.revoked_at.or(key.expires_at).map(|at| time(at.0)).unwrap_or_default();
             let reason = self.flow.port.reveal(&self.site.state, &key.tenant, &by.reason);
-            let detail = format!("{} to {until}. Reason: {reason}", utc(key.created_at.0, UTC_MINUTE));
-            page.row(by.principal.as_str(), &detail, None)
+            let detail = html! { (time(key.created_at.0)) " to " (until) ". Reason: " (reason) };
+            page.row(by.principal.as_str(), detail, None)
         })
     }
 

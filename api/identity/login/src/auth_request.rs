@@ -15,7 +15,7 @@ use url::Url;
 
 use crate::answer::{Answer, see_other};
 use crate::cipher::Purpose;
-use crate::console::ConsoleReturn;
+use crate::console::{ConsoleReturn, TestLogin};
 use crate::cookies::LONG_COOKIE_BYTES_MAX;
 use crate::form::Form;
 use crate::http_request::HttpRequest;
@@ -44,6 +44,9 @@ pub(crate) struct AuthRequest {
     pub(crate) approval: Option<String>,
     /// Set for a login to the console.
     pub(crate) console: Option<ConsoleReturn>,
+    /// Set for an administrator's test, which logs nobody in.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) test: Option<TestLogin>,
     /// Whether the provider has rejected a scope once.
     #[serde(default)]
     pub(crate) without_optional_scopes: bool,
@@ -109,7 +112,9 @@ impl AuthRequest {
 
     /// Stores the request in a cookie.
     pub(crate) fn keep(&self, site: &Site, answer: Answer) -> Answer {
-        match site.cipher.seal(Purpose::Request, self) {
+        // A node that does not know tests must not take one for a real login.
+        let purpose = if self.test.is_some() { Purpose::TestRequest } else { Purpose::Request };
+        match site.cipher.seal(purpose, self) {
             Some(kept) if kept.len() <= LONG_COOKIE_BYTES_MAX => {
                 site.with_long_cookie(answer, (&cookie_name(&self.id), &kept), limits::LOGIN_STEPS_MS / 1_000)
             }
@@ -148,7 +153,10 @@ impl AuthRequest {
 impl Site {
     /// Returns the request that this browser keeps under the id.
     pub(crate) fn kept(&self, visit: &HttpRequest, id: &str) -> Option<AuthRequest> {
-        let kept = self.cipher.open(Purpose::Request, &visit.long_cookie(&cookie_name(id))?);
+        let cookie = visit.long_cookie(&cookie_name(id))?;
+        let kept = [Purpose::Request, Purpose::TestRequest]
+            .into_iter()
+            .find_map(|purpose| self.cipher.open(purpose, &cookie));
         kept.filter(|asked: &AuthRequest| asked.id == id && self.now.0 < asked.until)
     }
 

@@ -155,7 +155,12 @@ impl BrowserFlow {
     ) -> Result<Answer, Answer> {
         let voucher = self.providers.open(provider).await;
         let request = voucher.and_then(|voucher| voucher.login_request(&asked.ties(&site.secret), site.now));
-        Ok(match request.map_err(|error| self.unreachable(site, provider, visit, &error))? {
+        let request = request.map_err(|error| {
+            asked
+                .fail_test(site, error.cause())
+                .unwrap_or_else(|| self.unreachable(site, provider, visit, &error))
+        });
+        Ok(match request? {
             LoginRequest::Redirect(url) => see_other(&url),
             LoginRequest::Post { action, fields } => {
                 let form =

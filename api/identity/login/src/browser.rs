@@ -1,12 +1,13 @@
 //! The state of the pages on which people log in and manage their accounts.
 
-use std::sync::Arc;
 use std::sync::atomic::AtomicU32;
+use std::sync::{Arc, OnceLock};
 
 use only1mcp_factors::Passwords;
 use only1mcp_identity::{Fetch, Providers, RecentCache};
 
 use crate::client_document::ClientDocuments;
+use crate::console::ConsoleSite;
 use crate::port::LoginPort;
 use crate::routes::Shared;
 use crate::store::LoginStore;
@@ -14,6 +15,8 @@ use crate::upstream::UpstreamTokens;
 
 /// Runs the interactive steps of a login.
 pub(crate) struct BrowserFlow {
+    /// Unset on a node without a console.
+    pub(crate) console: OnceLock<ConsoleSite>,
     /// Sends text messages.
     pub(crate) fetch: Arc<dyn Fetch>,
     pub(crate) documents: ClientDocuments,
@@ -33,6 +36,7 @@ impl BrowserFlow {
         upstream_tokens: &Arc<UpstreamTokens>,
     ) -> Arc<Self> {
         Arc::new(Self {
+            console: OnceLock::new(),
             fetch: shared.ways.providers.clone(),
             documents: ClientDocuments::new(shared.ways.untrusted.clone()),
             passwords: Passwords::default(),

@@ -58,11 +58,10 @@ impl BrowserFlow {
         // Another server's answer must not be taken for this one's (RFC 9207).
         let has_issuer = provider.protocol() == Protocol::OpenId && !provider.is_github();
         if has_issuer && !visit.get("iss").is_empty() && !same_issuer(visit.get("iss"), &provider.realm()) {
-            self.port.failed(Some(provider), visit.source, "the response names another issuer");
-            return Err(asked.forget(
-                site,
-                site.refused("The response came from a different provider than the one you chose."),
-            ));
+            let cause = "the response names another issuer";
+            self.port.failed(Some(provider), visit.source, cause);
+            let page = site.refused("The response came from a different provider than the one you chose.");
+            return Err(asked.fail_test(site, cause).unwrap_or_else(|| asked.forget(site, page)));
         }
         if answer.is_empty() {
             return self.handle_provider_error(site, asked, provider, visit).await;
@@ -70,8 +69,10 @@ impl BrowserFlow {
         let person = async {
             self.providers.open(provider).await?.person(answer, &asked.ties(&site.secret), site.now).await
         };
-        let person =
-            person.await.map_err(|error| asked.forget(site, self.reject(site, provider, visit, &error)))?;
+        let person = person.await.map_err(|error| {
+            let page = self.reject(site, provider, visit, &error);
+            asked.fail_test(site, error.cause()).unwrap_or_else(|| asked.forget(site, page))
+        })?;
         self.begin_login(site, asked, (provider, &person), visit).await
     }
 
@@ -95,6 +96,9 @@ impl BrowserFlow {
         tracing::warn!(code = "LOGIN_FAILED", provider = %provider.id, error = reported(error, ""), "login failed");
         self.port.failed(Some(provider), visit.source, &cause);
         let description = format!("the provider denied the login ({cause})");
+        if let Some(report) = asked.fail_test(site, &description) {
+            return Ok(report);
+        }
         Ok(match asked.redirect {
             Some(_) => asked.back(site, &[("error", "access_denied"), ("error_description", &description)]),
             None => asked.forget(site, site.refused(&format!("You cannot log in: {description}."))),

@@ -28,6 +28,10 @@ pub(crate) enum Purpose {
     ConsoleCode,
     ConsoleSession,
     ConsoleActivity,
+    ConsoleForm,
+    TestStart,
+    TestRequest,
+    TestReport,
 }
 
 pub(crate) struct Cipher {
@@ -62,7 +66,12 @@ impl Cipher {
     }
 
     pub(crate) fn open<T: DeserializeOwned>(&self, purpose: Purpose, text: &str) -> Option<T> {
-        let bytes = URL_SAFE_NO_PAD.decode(Some(text).filter(|text| text.len() <= TEXT_BYTES_MAX)?).ok()?;
+        self.open_any_size(purpose, Some(text).filter(|text| text.len() <= TEXT_BYTES_MAX)?)
+    }
+
+    /// The caller limits the size of `text`.
+    pub(crate) fn open_any_size<T: DeserializeOwned>(&self, purpose: Purpose, text: &str) -> Option<T> {
+        let bytes = URL_SAFE_NO_PAD.decode(text).ok()?;
         let (nonce, sealed) = bytes.split_at_checked(NONCE_LEN)?;
         let (nonce, mut sealed) = (Nonce::try_assume_unique_for_key(nonce).ok()?, sealed.to_vec());
         let plain = self.key.open_in_place(nonce, self.associated(purpose), &mut sealed).ok()?;

@@ -131,7 +131,7 @@ impl LoginStore {
     }
 
     /// Returns whose login it is, and the person's record if that is new or has changed.
-    fn owner(
+    pub(crate) fn owner(
         &self,
         state: &State,
         provider: &Provider,

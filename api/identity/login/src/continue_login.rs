@@ -44,6 +44,9 @@ impl BrowserFlow {
         if !self.port.catch_up().await {
             return Err(site.unavailable());
         }
+        if let Some(report) = self.finish_test(site, asked, (provider, person)) {
+            return Ok(report);
+        }
         let id = login_id(&site.state, &format!("request\n{}", asked.id));
         let is_for_client = asked.is_for_client();
         let lasts_ms = if is_for_client { site.state.session_ms(provider) } else { limits::LOGIN_STEPS_MS };

@@ -67,7 +67,7 @@ impl Form {
         Self { action: action.to_owned(), passkey: None, inside: Vec::new() }
     }
 
-    fn add(mut self, markup: Markup) -> Self {
+    pub(crate) fn add(mut self, markup: Markup) -> Self {
         self.inside.push(markup);
         self
     }
@@ -89,17 +89,6 @@ impl Form {
         self.labeled(label, input, input.hint())
     }
 
-    /// A field in which the return key presses no button.
-    pub(crate) fn lines(self, name: &str, label: &str, hint: &str) -> Self {
-        self.labeled(label, html! { textarea name=(name) required {} }, Some(hint))
-    }
-
-    /// Values and their texts. The first is chosen.
-    pub(crate) fn choice(self, name: &str, label: &str, options: &[(String, String)]) -> Self {
-        let options = html! { @for (value, text) in options { option value=(value) { (text) } } };
-        self.labeled(label, html! { select name=(name) { (options) } }, None)
-    }
-
     /// The primary button.
     pub(crate) fn button(self, text: &str) -> Self {
         self.add(html! { button.button.primary { (text) } })
@@ -118,11 +107,6 @@ impl Form {
     /// The button of a row. Screen readers name it by `action` and `object`.
     pub(crate) fn row_button(self, action: &str, object: &str) -> Self {
         self.add(html! { button.button.small aria-label={ (action) " " (object) } { (action) } })
-    }
-
-    /// A button of a form that has several. It sends `name` with its value.
-    pub(crate) fn button_for(self, (name, value): (&str, &str), text: &str, class: &str) -> Self {
-        self.add(html! { button name=(name) value=(value) class={ "button " (class) } { (text) } })
     }
 
     /// Makes the browser `create` or `get` a passkey first, and submit the result as `answer`.

@@ -46,10 +46,11 @@ mod store;
 mod token;
 mod upstream;
 
+pub use self::approval::{ApprovalDecision, ApprovalView, EarlierCall, words as approval_words};
 pub use self::branding::Branding;
 pub use self::console::{
-    Browser, ConsoleLogins, ConsoleReturn, ConsoleSession, LoginOptions, ProviderOption, SessionAccess,
-    SessionError,
+    Browser, ConsoleLogins, ConsoleReturn, ConsoleSession, ConsoleSite, FormCipher, LoginOptions,
+    ProviderOption, SessionAccess, SessionError, TestReport, Tester,
 };
 pub use self::cookies::cookie_values;
 pub use self::port::{LoginPort, PolicyView, ProposalError};

@@ -95,18 +95,13 @@ impl Page<'_> {
         self.markup(html! { div.codes { @for text in texts { code { (text) } } } })
     }
 
-    /// A text whose lines and spaces count.
-    pub(crate) fn block(self, text: &str) -> Self {
-        self.markup(html! { div.code-block { pre { (text) } } })
-    }
-
     /// Names and values. Those without a value are left out.
     pub(crate) fn facts(self, facts: &[(&'static str, String)]) -> Self {
         self.markup(only1mcp_design::facts(facts.iter().map(|(name, value)| (*name, value.render()))))
     }
 
     /// An entry of a list, with a line of detail and an optional action.
-    pub(crate) fn row(self, name: &str, detail: &str, form: impl Into<Option<Form>>) -> Self {
+    pub(crate) fn row(self, name: &str, detail: impl maud::Render, form: impl Into<Option<Form>>) -> Self {
         self.markup(html! {
             div.row {
                 div { strong { bdi { (name) } } span.subtext { (detail) } }
@@ -137,9 +132,11 @@ impl Page<'_> {
 
     pub(crate) fn done(self) -> Answer {
         let Self { site, status, title, outcome, body, script } = self;
+        let has_times = body.iter().any(|part| part.0.contains("<time "));
+        let script = [if has_times { include_str!("local_times.js") } else { "" }, script].concat();
         let mut policy = POLICY.to_owned();
         if !script.is_empty() {
-            let _ = write!(policy, "; script-src 'sha256-{}'", STANDARD.encode(Sha256::digest(script)));
+            let _ = write!(policy, "; script-src 'sha256-{}'", STANDARD.encode(Sha256::digest(&script)));
         }
         let branding = Branding::of(&site.state, &site.tenant.id).unwrap_or_default();
         let asset = |name: &str, version: &str| site.path(&format!("assets/{name}?v={version}"));
@@ -157,7 +154,7 @@ impl Page<'_> {
                 }
                 body {
                     (Standalone { name: &branding.name, logo_url: logo_url.as_deref(), title: &title, outcome, content })
-                    @if !script.is_empty() { script { (PreEscaped(script)) } }
+                    @if !script.is_empty() { script { (PreEscaped(&script)) } }
                 }
             }
         };

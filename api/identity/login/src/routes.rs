@@ -8,7 +8,7 @@ use axum::routing::{any, get, post};
 use only1mcp_identity::{Fetch, OwnTokens, Providers, Tokens};
 
 use crate::browser::BrowserFlow;
-use crate::console::ConsoleLogins;
+use crate::console::{ConsoleLogins, ConsoleSite};
 use crate::foreign::ForeignTokens;
 use crate::own::{invitation, password};
 use crate::port::LoginPort;
@@ -70,6 +70,12 @@ impl Logins {
         Self { store, flow, token_issuer, foreign, upstream_tokens }
     }
 
+    /// Makes the pages link to the console.
+    pub fn with_console(self, site: ConsoleSite) -> Self {
+        self.flow.console.get_or_init(|| site);
+        self
+    }
+
     pub fn console(&self) -> ConsoleLogins {
         ConsoleLogins::new(self.token_issuer.clone())
     }
@@ -105,6 +111,7 @@ fn browser_routes() -> Router<Arc<BrowserFlow>> {
         .route("/t/{tenant}/authorize", get(authorize::ask))
         .route("/t/{tenant}/account", get(account::begin))
         .route("/t/{tenant}/console", get(console::begin))
+        .route("/t/{tenant}/test-login", get(console::begin_test))
         .route("/t/{tenant}/approvals/{id}", get(approval::open).post(approval::take))
         .route("/t/{tenant}/invitation", get(invitation::show).post(invitation::accept))
         .route("/t/{tenant}/login", post(authorize::submit_consent))

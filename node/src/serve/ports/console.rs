@@ -11,7 +11,7 @@ use only1mcp_admin::ports::SourceAddress;
 use only1mcp_consensus::Handle;
 use only1mcp_console::{Appearance, Console, ConsolePort, Origins, ROOT};
 use only1mcp_domain::ids::TenantId;
-use only1mcp_login::{Branding, ConsoleLogins};
+use only1mcp_login::{Branding, ConsoleLogins, ConsoleSite};
 use tonic::service::Routes;
 
 use crate::config::{ConsolePortName, NodeConfig};
@@ -36,12 +36,34 @@ pub fn routes(config: &NodeConfig, handle: Handle, admin: Routes, logins: Consol
         admin_port: (settings.port == ConsolePortName::Admin)
             .then(|| format!("https://{}", config.admin_address())),
     };
-    let console = Console::new(Api::new(admin), Arc::new(NodeConsole { handle }), logins, origins);
+    let console = Console::new(
+        Api::new(admin),
+        Arc::new(NodeConsole { handle, http_origin: http_origin(config) }),
+        logins,
+        origins,
+    );
     match settings.port {
         ConsolePortName::Http => ConsoleRoutes { http: console.router(), admin: elsewhere() },
         ConsolePortName::Admin => ConsoleRoutes { http: elsewhere(), admin: console.router() },
         ConsolePortName::None => ConsoleRoutes { http: elsewhere(), admin: elsewhere() },
     }
+}
+
+/// Where the login pages find the console.
+pub fn site(config: &NodeConfig) -> ConsoleSite {
+    let settings = config.console.clone().unwrap_or_default();
+    ConsoleSite {
+        is_on_http_port: settings.port == ConsolePortName::Http,
+        origin: settings.origin().filter(|_| settings.port != ConsolePortName::None),
+    }
+}
+
+fn http_origin(config: &NodeConfig) -> Option<String> {
+    let (http, ip) = (&config.http, config.http.listen.ip());
+    let address =
+        http.advertise.clone().or_else(|| (!ip.is_unspecified()).then(|| http.listen.to_string()))?;
+    let scheme = if http.tls.is_none() && ip.is_loopback() { "http" } else { "https" };
+    Some(format!("{scheme}://{address}"))
 }
 
 fn elsewhere() -> Router {
@@ -53,11 +75,16 @@ fn elsewhere() -> Router {
 
 struct NodeConsole {
     handle: Handle,
+    http_origin: Option<String>,
 }
 
 impl ConsolePort for NodeConsole {
     fn now_ms(&self) -> u64 {
         HostClock.now_ms()
+    }
+
+    fn http_origin(&self) -> Option<String> {
+        self.http_origin.clone()
     }
 
     fn appearance(&self, tenant: &str) -> Option<Appearance> {

@@ -55,4 +55,9 @@ provider.use(async (context, next) => {
   }
   context.body = 'done';
 });
+// Its pages would load a web font from another host.
+provider.use(async (context, next) => {
+  await next();
+  if (typeof context.body === 'string') context.body = context.body.replace(/@import url\([^)]*\);/g, '');
+});
 provider.listen(Number(port), '127.0.0.1', () => console.log('ready'));

@@ -3,44 +3,16 @@
 use std::collections::BTreeMap;
 
 use maud::{Markup, html};
-use only1mcp_design::{Tone, badge, format};
+use only1mcp_login::approval_words;
+pub(super) use only1mcp_login::approval_words::{lasting, one_line, title};
 use only1mcp_proto::admin as pb;
 use only1mcp_text::visible;
 
 use crate::params::segment;
-use crate::time::{DAY_MS, HOUR_MS, MINUTE_MS};
 use crate::visit::Visit;
 
-/// Returns a duration without rounding it, as `1 hour 30 minutes`: it says how long access lasts.
-pub(super) fn lasting(mut ms: u64) -> String {
-    let mut parts = Vec::new();
-    for (unit_ms, unit) in [(DAY_MS, "day"), (HOUR_MS, "hour"), (MINUTE_MS, "minute"), (1_000, "second")] {
-        if ms >= unit_ms {
-            parts.push(format::quantity(ms / unit_ms, unit, &format!("{unit}s")));
-            ms %= unit_ms;
-        }
-    }
-    if parts.is_empty() { format::duration(ms) } else { parts.join(" ") }
-}
-
-/// Returns what is requested, as `Call db__drop`.
-pub(super) fn title(kind: &str, wanted: &str) -> String {
-    let lead = match kind {
-        "call" => "Call",
-        "tool" => "Access to",
-        "break_glass" => "Break-glass role",
-        _ => "Role",
-    };
-    format!("{lead} {}", visible(wanted))
-}
-
 pub(super) fn status(approval: &pb::ApprovalInfo) -> Markup {
-    match (approval.status.as_str(), approval.kind.as_str()) {
-        ("waiting", _) => badge(Tone::Warning, "Waiting"),
-        ("refused", _) => badge(Tone::Danger, "Rejected"),
-        (_, "break_glass") => badge(Tone::Danger, "In use"),
-        _ => badge(Tone::Success, "Approved"),
-    }
+    approval_words::status(&approval.status, &approval.kind)
 }
 
 pub(super) fn path(approval: &pb::ApprovalInfo) -> String {
@@ -72,14 +44,10 @@ pub(super) fn person(visit: &Visit, approval: &pb::ApprovalInfo, id: &str) -> Ma
     visit.anchor(&format!("people/{}", segment(id)), html! { bdi title=(id) { (name(&approval.names, id)) } })
 }
 
-/// Forms have reasons of several lines, and the audit trail has one.
-pub(super) fn one_line(text: &str) -> String {
-    text.split_whitespace().collect::<Vec<_>>().join(" ")
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::time::{DAY_MS, MINUTE_MS};
 
     #[test]
     fn durations_are_not_rounded() {

@@ -1,7 +1,7 @@
 //! A person's password and second factors: invite, unlock, reset.
 
 use maud::{Markup, html};
-use only1mcp_design::{Card, Tone, badge, callout, code_block, facts, format};
+use only1mcp_design::{Card, Tone, badge, facts, format};
 use only1mcp_domain::model::Method;
 use only1mcp_proto::admin as pb;
 use only1mcp_proto::model as m;
@@ -23,18 +23,7 @@ const FACTORS: [(Method, &str); 4] = [
 
 /// Returns whether an invitation would lead anywhere.
 async fn has_password_provider(visit: &Visit) -> Result<bool, ConsoleError> {
-    let request = pb::ListRecordsRequest {
-        kind: "provider".to_owned(),
-        tenant: visit.tenant.clone(),
-        ..Default::default()
-    };
-    let records = visit.admin.records().list_records(request).await?.into_inner().records;
-    Ok(records.into_iter().filter_map(|known| known.record?.kind).any(|kind| match kind {
-        pb::record::Kind::Plain(m::PlainRecord { kind: Some(m::plain_record::Kind::Provider(provider)) }) => {
-            provider.enabled && provider.r#type == "password"
-        }
-        _ => false,
-    }))
+    Ok(crate::sso::providers(visit).await?.iter().any(|(one, _)| one.enabled && one.r#type == "password"))
 }
 
 /// A button for one of `ctl principal invite`, `unlock` and `reset`.
@@ -125,6 +114,7 @@ pub(super) async fn submit(visit: &Visit) -> Outcome {
         principal: id.to_owned(),
         factors: step == "reset",
         invite: step == "invite",
+        invite_to_provider: String::new(),
     };
     let send = || async { visit.admin.principals().reset_credential(request.clone()).await };
     let done = Box::pin(visit.admin.repeat(send)).await?;
@@ -144,9 +134,7 @@ pub(super) async fn submit(visit: &Visit) -> Outcome {
         _ => {}
     }
     let card = Card::new("").body(html! {
-        (callout(if done.not_mailed.is_empty() { Tone::Success } else { Tone::Warning }, &mail))
-        p { "This link is shown only once. Whoever opens it chooses the password, so give it only to this person." }
-        (code_block("Invitation link", &done.invitation))
+        (super::invite::link(&done, true))
         div.actions { a.button.primary href=(back) { "Done" } }
     });
     let name = visible(Names::load(visit, [id.to_owned()].into()).await.text(id));

@@ -114,8 +114,3 @@ impl<'c> ApprovalCase<'c> {
         self.store.port.propose(entry).await.map(drop)
     }
 }
-
-/// Forms and tickets have reasons of several lines, and the trail has one.
-pub(super) fn one_line(reason: &str) -> String {
-    reason.split_whitespace().collect::<Vec<_>>().join(" ")
-}

@@ -2,8 +2,13 @@
 //! (`relay.rs`). The link itself proves nothing and does nothing, because mail scanners follow links.
 
 mod case;
+mod decision;
 mod pages;
 mod relay;
 mod render;
+mod view;
+pub mod words;
 
+pub use decision::ApprovalDecision;
 pub(crate) use pages::{open, take};
+pub use view::{ApprovalView, EarlierCall};

@@ -1,15 +1,18 @@
-//! A person opens the link of an approval, logs in, and decides. Before the login the page is the same for every id.
+//! A person opens the link of an approval. It leads to the console if this port serves that. Otherwise the person logs in
+//! and decides here, without access to the admin services. Before the login the page is the same for every id.
 
 use std::sync::Arc;
 
 use axum::extract::{Path, State};
 use http::StatusCode;
+use maud::html;
 use only1mcp_design::Tone;
 use only1mcp_domain::decide::Reason;
 use only1mcp_domain::limits;
 use only1mcp_domain::model::ApprovalStep;
 
-use super::case::{ApprovalCase, Candidate, one_line};
+use super::case::{ApprovalCase, Candidate};
+use super::decision::ApprovalDecision;
 use super::relay;
 use crate::answer::{Answer, see_other};
 use crate::auth_request::AuthRequest;
@@ -25,10 +28,12 @@ const LOGIN: &str = "only1mcp-approver";
 
 type ApprovalPath = Path<(String, String)>;
 
-fn log_in_first(site: &Site, id: &str, alert: &str) -> Result<Answer, Answer> {
-    if id.len() > limits::SLUG_BYTES_MAX || !id.bytes().all(|byte| byte.is_ascii_alphanumeric()) {
-        return Err(unknown(site));
-    }
+fn check_id(site: &Site, id: &str) -> Result<(), Answer> {
+    let is_valid = id.len() <= limits::SLUG_BYTES_MAX && id.bytes().all(|byte| byte.is_ascii_alphanumeric());
+    if is_valid { Ok(()) } else { Err(unknown(site)) }
+}
+
+fn log_in_first(site: &Site, id: &str, console_url: Option<&str>, alert: &str) -> Result<Answer, Answer> {
     let asked = AuthRequest {
         client: "Approvals".to_owned(),
         approval: Some(id.to_owned()),
@@ -38,7 +43,8 @@ fn log_in_first(site: &Site, id: &str, alert: &str) -> Result<Answer, Answer> {
         .page("Log in to see an approval")
         .text("You can review the request before you decide.")
         .alert(alert);
-    Ok(asked.keep(site, with_providers(page, site, &asked).done()))
+    let console = html! { @if let Some(url) = console_url { a.button href=(url) { "Open in the console" } } };
+    Ok(asked.keep(site, with_providers(page, site, &asked).markup(console).done()))
 }
 
 /// Unrelated people do not learn that the approval exists.
@@ -72,13 +78,19 @@ pub(crate) async fn open(
     visit: HttpRequest,
 ) -> Result<Answer, Answer> {
     let site = flow.store.site(&tenant, &visit)?;
+    check_id(&site, &id)?;
+    let console_url = flow.console_url(&site, &visit.host, &format!("approvals/{id}"));
+    let console_url = console_url.as_deref().filter(|_| visit.get("console") != "no");
+    if let Some(url) = console_url.filter(|_| flow.has_public_console()) {
+        return Ok(see_other(url));
+    }
     let Some(pending) = flow.approver_login(&site, &visit, visit.cookie(LOGIN).unwrap_or_default()).await?
     else {
-        return log_in_first(&site, &id, "");
+        return log_in_first(&site, &id, console_url, "");
     };
     let case = ApprovalCase::find(&flow.store, &pending.key, &id).ok_or_else(|| unknown(&site))?;
     Ok(match pending.check(&case) {
-        Ok(()) => pending.page_of_approver(&case, ""),
+        Ok(()) => pending.approval_page(&case, ""),
         Err(_) => pending.page_of_others(&case),
     })
 }
@@ -93,10 +105,12 @@ pub(crate) async fn take(
         return relay::relay_decision(&flow.store, (&tenant, &id), &visit).await;
     }
     let site = flow.store.site(&tenant, &visit)?;
+    check_id(&site, &id)?;
     let Some(pending) = flow.approver_login(&site, &visit, visit.get("request")).await? else {
         return log_in_first(
             &site,
             &id,
+            None,
             "Nothing was decided: you are not logged in, or your login has expired.",
         );
     };
@@ -111,7 +125,7 @@ pub(crate) async fn take(
 impl PendingLogin<'_> {
     /// Leads to the approval for which the person has logged in.
     pub(crate) fn to_approval(&self, id: &str) -> Answer {
-        let answer = see_other(&self.site.path(&format!("approvals/{id}")));
+        let answer = see_other(&self.site.path(&format!("approvals/{id}?console=no")));
         self.site.with_cookie(answer, (LOGIN, &self.asked.id), limits::LOGIN_STEPS_MS / 1_000)
     }
 
@@ -134,7 +148,7 @@ impl PendingLogin<'_> {
 
     fn page_of_others(&self, case: &ApprovalCase<'_>) -> Answer {
         if self.key.principal == case.approval.principal {
-            return self.page_of_asker(case);
+            return self.approval_page(case, "");
         }
         if case.could_approve(self.candidate()).is_err() {
             return unknown(&self.site);
@@ -146,24 +160,15 @@ impl PendingLogin<'_> {
 
     async fn decide(&self, case: &ApprovalCase<'_>) -> Result<Answer, Answer> {
         let Self { site, visit, .. } = self;
-        let again = |why: &str| self.page_of_approver(case, &format!("Nothing was decided: {why}."));
-        let (approves, standing_ms) = match (visit.get("decision"), visit.get("standing_ms").parse()) {
-            ("refuse", _) => (false, 0),
-            ("approve", Ok(standing_ms)) => (true, standing_ms),
-            _ => return Err(again("choose Approve or Refuse")),
-        };
-        let reason = one_line(visit.get("reason"));
-        if reason.is_empty() {
-            return Err(again("enter a reason"));
-        }
-        if approves && case.is_unreadable() {
-            return Err(again("a call whose arguments are unavailable can only be refused"));
-        }
+        let again = |why: &str| self.approval_page(case, &format!("Nothing was decided. {why}"));
+        let ApprovalDecision { approves, comment: reason, standing_ms } =
+            ApprovalDecision::read(|name| visit.get(name), case.is_unreadable())
+                .map_err(|(_, why)| again(why))?;
         let step = ApprovalStep::Decide { approves, reason, standing_ms, on_behalf_of: None };
         match case.decide(&self.key, visit, step).await {
             // Not its own page: a call that waits uses its approval up at once.
-            Ok(()) => Ok(self.page_of_decision(case, approves, standing_ms)),
-            Err(ProposalError::Rejected(why)) => Err(again(&why.to_string())),
+            Ok(()) => Ok(self.page_of_decision(case, approves)),
+            Err(ProposalError::Rejected(why)) => Err(again(&format!("The decision was refused ({why})."))),
             Err(ProposalError::Unavailable(_)) => Err(site
                 .page("Your decision may not have been saved")
                 .outcome(Tone::Warning)

@@ -9,7 +9,8 @@ use only1mcp_domain::outcome::Rejection;
 use serde::Deserialize;
 use serde_json::json;
 
-use super::case::{ApprovalCase, Candidate, one_line};
+use super::case::{ApprovalCase, Candidate};
+use super::words::one_line;
 use crate::answer::{Answer, ok};
 use crate::http_request::HttpRequest;
 use crate::port::ProposalError;

@@ -6,7 +6,7 @@ use only1mcp_domain::limits::{APPROVAL_ARGUMENTS_BYTES_MAX, APPROVAL_REASON_BYTE
 use only1mcp_domain::model::{
     ApprovalChange, ApprovalStatus, ApprovalStep, Approvers, Confidential, Constraints, Role, ToolRestriction,
 };
-use only1mcp_login::LoginPort as _;
+use only1mcp_login::{ConsoleSite, LoginPort as _};
 
 use crate::browser::{Browser, PASSWORD};
 use crate::factors::{add_app, next_code};
@@ -14,7 +14,7 @@ use crate::records;
 use crate::world::{ISSUER, World};
 
 const APPROVE: [(&str, &str); 3] =
-    [("decision", "approve"), ("standing_ms", "0"), ("reason", "fine,\r\nthanks")];
+    [("decision", "approve"), ("duration", "0"), ("comment", "fine,\r\nthanks")];
 
 /// Pat may approve, and root's call waits as `one`.
 async fn with_call(arguments: &str) -> World {
@@ -72,7 +72,7 @@ async fn arguments_are_shown_whole_and_as_text() {
     let sent = "{\"a\":1,\"a\":[12345678901234567890123,{}],\"b\":\"</pre>\\\\\",\"c\":\"x\u{202e}\u{e0041}, e\u{301}\"}";
     let world = with_call(sent).await;
     let page = opened(&world).await.page.text;
-    let shown = page.split("pre>").nth(1).unwrap().replace("&quot;", "'");
+    let shown = page.split("code>").nth(1).unwrap().replace("&quot;", "'");
     let wanted = "{\n  'a': 1,\n  'a': [\n    12345678901234567890123,\n    {}\n  ],\n  'b': '&lt;/pre&gt;\\\\',\n  \
                   'c': 'x\\u202e\\udb40\\udc41, e\\u0301'\n}</";
     assert_eq!(shown, wanted);
@@ -87,7 +87,7 @@ async fn decision_takes_a_reason_and_a_login_that_lasts() {
     let (longest, longer) =
         ("r".repeat(APPROVAL_REASON_BYTES_MAX), "r".repeat(APPROVAL_REASON_BYTES_MAX + 1));
     for (name, value) in
-        [("reason", " "), ("reason", &longer), ("decision", ""), ("standing_ms", "9999999999999")]
+        [("comment", " "), ("comment", &longer), ("decision", ""), ("duration", "9999999999999")]
     {
         browser
             .press("Approve", &[&APPROVE[..], &[(name, value)]].concat())
@@ -97,9 +97,9 @@ async fn decision_takes_a_reason_and_a_login_that_lasts() {
     world.pass_ms(LOGIN_STEPS_MS);
     browser.press("Approve", &APPROVE).await.says("your login has expired");
     assert_eq!(status(&world), ApprovalStatus::Waiting);
-    let refusal = [("decision", "refuse"), ("reason", &longest)];
-    browser.log_in(PASSWORD).await.press("Refuse", &refusal).await.says("You have refused");
-    assert!(!browser.open(&link()).await.says("This request was refused").page.text.contains("<form"));
+    let refusal = [("decision", "reject"), ("comment", &longest)];
+    browser.log_in(PASSWORD).await.press("Reject", &refusal).await.says("You rejected");
+    assert!(!browser.open(&link()).await.says("Rejected").page.text.contains("<form"));
 }
 
 #[tokio::test(start_paused = true)]
@@ -125,6 +125,36 @@ async fn second_factor_cannot_be_walked_around() {
     assert_eq!(status(&world), ApprovalStatus::Waiting);
 
     waiting.press("Code from your app", &[("code", &next_code(&world, &secret))]).await.says("hush");
-    waiting.press("Approve", &APPROVE).await.says("You have approved");
+    waiting.press("Approve", &APPROVE).await.says("You approved");
     assert_eq!(status(&world), ApprovalStatus::Approved);
+}
+
+#[tokio::test(start_paused = true)]
+async fn form_of_an_earlier_version_decides() {
+    for (decision, wanted) in [("approve", ApprovalStatus::Approved), ("refuse", ApprovalStatus::Refused)] {
+        let world = with_call("{}").await;
+        opened(&world)
+            .await
+            .press("Approve", &[("decision", decision), ("standing_ms", "0"), ("reason", "ok")])
+            .await;
+        assert_eq!(status(&world), wanted);
+    }
+}
+
+#[tokio::test]
+async fn link_leads_to_the_console_only_where_everyone_reaches_it() {
+    let (path, url) =
+        ("/console/system/approvals/one", "https://console.example/console/system/approvals/one");
+    for (is_on_http_port, has_url, redirect, is_offered) in [
+        (true, false, path, false),
+        (true, true, url, false),
+        (false, true, "", true),
+        (false, false, "", false),
+    ] {
+        let origin = has_url.then(|| "https://console.example".to_owned());
+        let world = World::new().with_console(ConsoleSite { is_on_http_port, origin });
+        let page = world.get(&link(), "").await;
+        assert_eq!((&*page.to, page.text.contains(url)), (redirect, is_offered));
+        assert!(world.get(&format!("{}?console=no", link()), "").await.text.contains("Log in to see"));
+    }
 }

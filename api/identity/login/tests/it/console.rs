@@ -91,6 +91,16 @@ async fn second_factor_comes_before_the_code() {
 }
 
 #[tokio::test]
+async fn an_administrator_by_a_groups_role_has_the_idle_timeout() {
+    let world = World::new();
+    world.cluster.put(crate::records::role("system", "group-engineering", &[], &["admin"]));
+    let mut provider = world.cluster.state().0.plain.providers.values().next().unwrap().value.clone();
+    provider.roles.insert("engineering".to_owned(), "group-engineering".to_owned());
+    world.cluster.put(provider);
+    assert_eq!(Cookies::of_ann(&world).await.request(&world, true).await, Ok(ADMINISTRATOR_IDLE_MS));
+}
+
+#[tokio::test]
 async fn only_the_users_requests_postpone_the_administrators_idle_timeout() {
     let world = World::new();
     let mut cookies = Cookies::of_operator(&world);

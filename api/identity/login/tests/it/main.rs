@@ -28,6 +28,7 @@ mod records;
 mod saml;
 mod scim;
 mod steps;
+mod test_login;
 mod upstream_accounts;
 mod upstream_pkce;
 mod world;

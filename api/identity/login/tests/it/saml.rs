@@ -58,7 +58,10 @@ fn after<'t>(text: &'t str, before: &str) -> &'t str {
 
 /// Begins a client's login at a provider with the POST binding. Returns the request's id and the relay state.
 async fn begin(browser: &mut Browser<'_>) -> (String, String) {
-    let page = &browser.connect().await.press("Continue with sso", &[]).await.page.text;
+    request_of(&browser.connect().await.press("Continue with sso", &[]).await.page.text)
+}
+
+fn request_of(page: &str) -> (String, String) {
     assert_eq!(after(page, "action=\""), "https://idp.example/sso?a=1&amp;b=2");
     let request = STANDARD.decode(after(page, "name=\"SAMLRequest\" value=\"")).unwrap();
     let id = after(&String::from_utf8(request).unwrap(), " ID=\"").to_owned();
@@ -142,4 +145,20 @@ async fn unsolicited_response_does_not_complete_a_clients_login() {
     let (_, state) = begin(&mut browser).await;
     post(&world, &mut browser, &addressed(&response("", &signed("")), ""), &state).await;
     assert!(!browser.says("does not answer this request").is_in());
+}
+
+#[tokio::test]
+async fn response_to_a_test_logs_nobody_in() {
+    let world = world_with(Provider { idp_initiated: true, ..provider("HTTP-POST") });
+    let tester = only1mcp_login::Tester { tenant: "system", provider: "sso", session: "of Ada" };
+    let (mut browser, start) =
+        (world.browser(), world.console.test_url(tester, SITE, SITE.to_owned()).unwrap());
+    let (request, state) = request_of(&browser.open(&start).await.page.text);
+    let xml = addressed(&response("", &signed(&request)), &request);
+    post(&world, &mut browser, &xml, &state).await;
+    let report = world.console.test_report(tester, &browser.page.parameter("test")).unwrap();
+    assert!(report.problem.is_empty() && report.groups.contains(&"engineering".to_owned()));
+    post(&world, &mut browser, &xml, &state).await;
+    assert_eq!(browser.page.status, 403, "it does not count as unsolicited");
+    assert!(only1mcp_login::LoginPort::state(&*world.cluster).0.plain.links.is_empty());
 }

@@ -247,6 +247,15 @@ impl World {
         Self { gateway: logins(&self.cluster, fetch).router(), ..self }
     }
 
+    pub fn with_console(self, site: only1mcp_login::ConsoleSite) -> Self {
+        let company = Company {
+            outside: self.outside.clone(),
+            router: self.company.clone(),
+            mixed_up: self.mixed_up.clone(),
+        };
+        Self { gateway: logins(&self.cluster, Arc::new(company)).with_console(site).router(), ..self }
+    }
+
     /// Takes the causes of failed logins, one per line.
     pub fn take_causes(&self) -> String {
         std::mem::take(&mut *self.cluster.causes.lock().unwrap()).join("\n")

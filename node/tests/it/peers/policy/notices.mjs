@@ -74,8 +74,10 @@ function browser() {
   }
   return go;
 }
-const logIn = async (name, link) => (await (await browser()(link)).send()).send({ name, password });
-const approval = { decision: 'approve', standing_ms: 0, reason: 'agreed' };
+/** The page as a node without a console serves it. */
+const plain = (link) => `${link}?console=no`;
+const logIn = async (name, link) => (await (await browser()(plain(link))).send()).send({ name, password });
+const approval = { decision: 'approve', duration: 0, comment: 'agreed' };
 
 function relay(id, told, bearer = desk, of = tenant) {
   const headers = { 'content-type': 'application/json', ...(bearer && { authorization: `Bearer ${bearer}` }) };
@@ -88,24 +90,24 @@ async function linkInMail() {
   const mail = await mailed(/^ann of notices waits for an approval: call db__drop$/, byMail), [link] = mail.text.match(/^http\S+/m);
   const scanner = browser(), query = `?${new URLSearchParams(approval)}`;
   const seen = await Promise.all([scanner(link), scanner(link + query), scanner(link, approval), scanner(`${link.slice(0, -4)}none`)]);
-  for (const { html } of seen) assert(/Log in to see/.test(html) && !/db__drop|hush|ann/.test(html), html);
+  for (const { html } of seen) assert(/Log in to (see|the console)/.test(html) && !/db__drop|hush|\bann\b/.test(html), html);
   const [boss, ann, eve] = await Promise.all(['boss', 'ann', 'eve'].map((name) => logIn(name, link)));
-  assert.match(boss.html, /ann \(&lt;i&gt;ann.*one call of db__drop.*hush&lt;\/pre&gt;&lt;script.*Approve/s);
+  assert.match(boss.html, /Call db__drop.*&lt;i&gt;ann.*hush&lt;\/pre&gt;&lt;script.*Approve/s);
   assert.match(boss.headers.get('content-security-policy'), /frame-ancestors 'none'/);
-  assert(/somebody else decides/.test(ann.html) && !/<form|<button/.test(ann.html), ann.html);
-  assert.deepEqual([eve.status, eve.html], [404, (await eve.go(`${link.slice(0, -4)}none`)).html]);
+  assert(/waiting for an approver/.test(ann.html) && !/<form|<button/.test(ann.html), ann.html);
+  assert.deepEqual([eve.status, eve.html], [404, (await eve.go(plain(`${link.slice(0, -4)}none`))).html]);
 
   // Another site can make the approver's browser follow a link or send a form, but does not know the login's id.
-  await boss.go(`${link}${query}&request=${boss.hidden.request}`);
+  await boss.go(`${link}${query}&console=no&request=${boss.hidden.request}`);
   assert.match((await boss.go(link, approval)).html, /Nothing was decided/);
   assert.match((await scanner(link, { ...boss.hidden, ...approval })).html, /Nothing was decided/);
   assert.equal(await statusOf(byMail), 'waiting');
 
-  assert.match((await boss.send(approval)).html, /You have approved/);
-  assert.match((await ann.go(link)).html, /This call is approved.*Decided by.*boss@example\.com.*agreed/);
+  assert.match((await boss.send(approval)).html, /You approved/);
+  assert.match((await ann.go(plain(link))).html, /Make the call again.*Decided by.*boss.*agreed/);
   assert.equal(said(await call(table)), `dropped ${table}`);
-  assert.match((await mailed(/^Over: ann/, byMail)).text, /^Approved by notices\/boss\. agreed/);
-  return () => boss.go(at(3, `/t/${tenant}/approvals/${standing}`));
+  assert.match((await mailed(/^Approved: ann, db__drop$/, byMail)).text, /^Approved by notices\/boss\. agreed/);
+  return () => boss.go(plain(at(3, `/t/${tenant}/approvals/${standing}`)));
 }
 
 async function tickets() {
@@ -148,7 +150,7 @@ const [nextLink] = await Promise.all([linkInMail(), tickets(), roleInIncident(),
 
 // The same login serves the next link, on any node.
 const next = await nextLink();
-assert.match((await next.send({ ...approval, standing_ms: 7_200_000 })).html, /all their calls of db__drop, for 2h/);
+assert.match((await next.send({ ...approval, duration: 7_200_000 })).html, /You approved/);
 await eventually(async () => assert.equal(said(await call('any')), 'dropped any'));
 await eventually(() => assert.deepEqual(jira.got.map(({ state }) => state), ['done', 'done', 'done']));
 await found(() => hook.got, ({ type, data }) => type === 'alert.raise' && data.after_state.includes(`/approvals/${standing}`));

@@ -1,0 +1,32 @@
+//! Single sign-on: adding a provider from a preset, a test login, and the roles of its groups.
+
+mod add;
+mod addresses;
+mod detail;
+mod editor;
+mod group_roles;
+mod list;
+mod mapping;
+mod presets;
+mod providers;
+mod test_login;
+
+use only1mcp_proto::admin::records_methods::TRY_PROVIDER;
+
+pub(crate) use self::addresses::{address_field, default_address, read_address};
+pub(crate) use self::editor::{EDITOR, RepeatedGroups, record_card};
+pub(crate) use self::group_roles::{GROUP_ROLE_PREFIX, Roles};
+pub(crate) use self::providers::{is_single_sign_on, may_read, providers, record, title};
+use crate::route::Route;
+
+pub(crate) fn routes() -> Vec<Route> {
+    // Testing a provider needs the same permission as changing one.
+    vec![
+        Route::get("sso", |visit| Box::pin(list::show(visit))).guard(|visit, _| may_read(visit)),
+        Route::get("sso/-/new", |visit| Box::pin(add::show(visit))).needs(&TRY_PROVIDER),
+        Route::post("sso/-/new", |visit| Box::pin(add::submit(visit))).needs(&TRY_PROVIDER),
+        Route::get("sso/{id}", |visit| Box::pin(detail::show(visit))).guard(|visit, _| may_read(visit)),
+        Route::post("sso/{id}", |visit| Box::pin(mapping::submit(visit))).needs(&TRY_PROVIDER),
+        Route::get("sso/{id}/test", |visit| Box::pin(test_login::begin(visit))).needs(&TRY_PROVIDER),
+    ]
+}

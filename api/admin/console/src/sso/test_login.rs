@@ -1,0 +1,163 @@
+//! Checks a provider's settings, sends the administrator through a test login, and shows its report.
+
+use std::collections::BTreeSet;
+
+use maud::{Markup, html};
+use only1mcp_design::{Card, Tone, callout, facts, format};
+use only1mcp_login::{TestReport, Tester};
+use only1mcp_proto::admin as pb;
+use only1mcp_proto::model as m;
+use only1mcp_text::visible;
+
+use super::detail;
+use super::group_roles::{EVERYONE, Roles};
+use super::providers::{is_single_sign_on, load, path, product, title};
+use crate::error::ConsoleError;
+use crate::list::WINDOW_ROWS;
+use crate::page::Page;
+use crate::params::segment;
+use crate::reply::Outcome;
+use crate::task;
+use crate::text::as_sentence;
+use crate::visit::Visit;
+
+/// The parameter that holds an encrypted report.
+pub(super) const REPORT_PARAM: &str = "test";
+
+pub(super) fn button(visit: &Visit, provider: &m::Provider, class: &str) -> Markup {
+    let label = if is_single_sign_on(provider) { "Test login" } else { "Test" };
+    html! { @if provider.r#type != "password" { (visit.link_button(&format!("{}/test", path(&provider.id)), class, label)) } }
+}
+
+fn session(visit: &Visit) -> String {
+    format!("{} {} {}", visit.caller.tenant, visit.caller.principal, visit.session.csrf_token())
+}
+
+pub(super) async fn begin(visit: &Visit) -> Outcome {
+    let (provider, _) = load(visit).await?;
+    // This call also authorizes the test login.
+    let request = pb::TryProviderRequest { tenant: visit.tenant.clone(), provider: provider.id.clone() };
+    let checked = visit.admin.records().try_provider(request).await?.into_inner();
+    let back = visit.url(&path(&provider.id));
+    let tester = Tester { tenant: &visit.tenant, provider: &provider.id, session: &session(visit) };
+    let url = visit.logins.test_url(tester, &provider.address, format!("{}{back}", visit.origin));
+    let url = url.filter(|_| provider.enabled && is_single_sign_on(&provider));
+    let content = html! {
+        @if checked.problems.is_empty() {
+            p { "The provider's settings have passed the checks." }
+            (task::warnings(&checked.warnings))
+            @if let Some(url) = &url {
+                // The content security policy forbids a form's redirect to another site.
+                @if checked.warnings.is_empty() { meta http-equiv="refresh" content={ "0; url=" (url) }; }
+                div.actions { a.button.primary href=(url) { "Continue to the login" } }
+            }
+        } @else {
+            (callout(Tone::Danger, html! {
+                strong { "Logins at this provider would fail" }
+                ul { @for problem in &checked.problems { li { (as_sentence(&visible(problem))) } } }
+            }))
+            (task::warnings(&checked.warnings))
+            div.actions {
+                (detail::edit_button(visit, &provider.id, "primary"))
+                a.button href=(visit.url(&visit.path)) { "Test again" }
+                @if let Some(url) = &url { a.button href=(url) { "Try the login anyway" } }
+            }
+        }
+    };
+    Page::new("Test login")
+        .parent("Single sign-on", visit.url("sso"))
+        .parent(&title(&provider), back)
+        .add(html! { div.with-aside { (Card::new("").body(content)) (detail::settings(visit, &provider)) } })
+        .reply()
+}
+
+pub(super) fn encrypted_report(visit: &Visit) -> &str {
+    Some(visit.form.get(REPORT_PARAM))
+        .filter(|text| !text.is_empty())
+        .unwrap_or(visit.query.get(REPORT_PARAM))
+}
+
+pub(super) fn report(visit: &Visit, provider: &m::Provider) -> Option<TestReport> {
+    let tester = Tester { tenant: &visit.tenant, provider: &provider.id, session: &session(visit) };
+    visit.logins.test_report(tester, encrypted_report(visit))
+}
+
+/// Returns the roles that a person holds apart from logins at this provider.
+async fn other_roles(
+    visit: &Visit,
+    provider: &str,
+    principal: &str,
+) -> Result<BTreeSet<String>, ConsoleError> {
+    let request = pb::ListGrantsRequest {
+        tenant: visit.tenant.clone(),
+        principal: principal.to_owned(),
+        page_size: WINDOW_ROWS,
+        ..Default::default()
+    };
+    let records = visit.admin.roles().list_grants(request).await?.into_inner().records;
+    let grants = records.into_iter().filter_map(|record| record.grant).filter(|grant| {
+        let time = grant.starts_at_ms.unwrap_or(0)..grant.expires_at_ms.unwrap_or(u64::MAX);
+        time.contains(&visit.now_ms) && grant.created_by != format!("provider {provider}")
+    });
+    Ok(grants.map(|grant| grant.role).collect())
+}
+
+/// The roles follow the current mapping, so the effect of a change shows without another test.
+pub(super) async fn result(
+    visit: &Visit,
+    provider: &m::Provider,
+    roles: &Roles,
+    report: &TestReport,
+) -> Result<Markup, ConsoleError> {
+    let held = match &report.principal {
+        Some(principal) => other_roles(visit, &provider.id, principal).await?,
+        None => BTreeSet::new(),
+    };
+    let groups = report.groups.iter().map(String::as_str).chain([EVERYONE]);
+    let given: BTreeSet<String> = groups.flat_map(|group| roles.given_by(provider, group)).collect();
+    let is_admitted = report.problem.is_empty();
+    let found = facts([
+        (
+            "Person",
+            html! { bdi { (visible(&report.name)) } span.subtext { "Subject: " (visible(&report.subject)) } },
+        ),
+        (
+            "Email",
+            html! {
+                (visible(&report.email))
+                @if report.email.is_empty() { "No verified address" span.subtext { "Invitations cannot be matched without one." } }
+            },
+        ),
+        ("Second factor", html! { @if report.second_factor { "Reported" } @else { "Not reported" } }),
+        (
+            "Groups",
+            html! {
+                @for (position, group) in report.groups.iter().enumerate() { @if position > 0 { ", " } bdi { (visible(group)) } }
+                @if report.groups_omitted > 0 {
+                    span.subtext { (format::count(report.groups_omitted)) " more are too many to show. Their roles may be missing below." }
+                } @else if report.groups.is_empty() {
+                    "None" @if provider.r#type != "ldap" { span.subtext { (product(provider).groups) } }
+                }
+            },
+        ),
+        (
+            "Roles",
+            html! { @if given.is_empty() { "None from these groups" span.subtext { "Choose them below." } } @else { (roles.links(visit, &given)) } },
+        ),
+        ("Other roles", roles.links(visit, &held)),
+        (
+            "Account",
+            html! {
+                @if let Some(id) = &report.principal { (visit.anchor(&format!("people/{}", segment(id)), "Exists already")) }
+                @else if is_admitted { "Created at their first real login" }
+            },
+        ),
+    ]);
+    let card = Card::new(if is_admitted { "Test login succeeded" } else { "Test login failed" })
+        .note("A test logs nobody in, and creates no account or grant.")
+        .body(html! {
+            @if !is_admitted { (callout(Tone::Danger, as_sentence(&visible(&report.problem)))) }
+            @if !report.subject.is_empty() { (found) }
+        });
+    Ok(html! { (card) })
+}
