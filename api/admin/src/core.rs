@@ -28,7 +28,8 @@ use crate::ports::{AdminRefusal, Consistency, Ports, SourceAddress, View};
 const LOCAL_STALENESS_MS_MAX: u64 = 600_000;
 /// Concurrent watch streams.
 const WATCHES_MAX: usize = 256;
-/// Concurrent tests and reconciliations of sinks. They wait for external systems, so they have a limit of their own.
+/// Concurrent tests and reconciliations of sinks, and tests of unsaved upstreams. They wait for external systems, so
+/// they have a limit of their own.
 const SINK_CHECKS_MAX: usize = 16;
 
 /// Shared by all services of a node.
@@ -44,6 +45,8 @@ pub struct Core {
     pub(crate) watches: std::sync::Arc<Semaphore>,
     pub(crate) sink_checks: Semaphore,
     pub(crate) mail_index: MailIndex,
+    /// The core itself, for work on other threads. Only that of the services has it.
+    pub(crate) shared: std::sync::Weak<Self>,
     credentials: Credentials,
 }
 
@@ -62,8 +65,13 @@ impl Core {
             statement_previews: PreviewCache::default(),
             watches: std::sync::Arc::new(Semaphore::new(WATCHES_MAX)),
             sink_checks: Semaphore::new(SINK_CHECKS_MAX),
+            shared: std::sync::Weak::new(),
             credentials: Credentials::new(),
         }
+    }
+
+    pub(crate) fn for_services(ports: Ports) -> std::sync::Arc<Self> {
+        std::sync::Arc::new_cyclic(|shared| Self { shared: shared.clone(), ..Self::new(ports) })
     }
 
     /// Returns the caller and the message, in which persons are named by their ids. The caller passes the gate again,
@@ -282,8 +290,7 @@ impl Core {
             reason,
             revision: view.policy.revision(),
             at: TimestampMs(self.ports.host.now_ms()),
-        });
-        decision
+        })
     }
 
     /// Returns the evaluator's decision, without recording a refusal.

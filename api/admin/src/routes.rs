@@ -23,7 +23,7 @@ use crate::rpc::{self, SERVICES};
 /// one. The admin services are also served as HTTP/JSON.
 /// Errors: the service descriptors are inconsistent, which this crate's tests rule out.
 pub fn routes(ports: Ports) -> Result<Routes, tonic_reflection::server::Error> {
-    let core = Arc::new(Core::new(ports));
+    let core = Core::for_services(ports);
     let reflection = || {
         let builder = tonic_reflection::server::Builder::configure()
             .register_encoded_file_descriptor_set(DESCRIPTORS)

@@ -1,18 +1,20 @@
 //! The path of an administrative write from request to result. A write is identified by its `command_id`, takes effect
 //! once, and is never reported as failed if it may have been committed. INVARIANT: P8
 
-use futures_util::future::BoxFuture;
+use futures_util::future::{BoxFuture, join};
 use only1mcp_domain::command::{Command, Entry};
 use only1mcp_domain::hash::Sha3;
 use only1mcp_domain::ids::{ApiKeyId, CommandId, Digest, TenantId};
 use only1mcp_domain::outcome::{Outcome, Rejection};
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_proto::admin as pb;
+use tokio::time::timeout_at;
 
 use crate::authority::RequiredAuthority;
 use crate::call::AdminCall;
 use crate::core::Core;
 use crate::error::{self, AdminError};
+use crate::policy::warnings;
 use crate::ports::{Committed, Consistency, View, WriteFailure};
 
 /// A request that changes something.
@@ -161,6 +163,14 @@ impl Core {
             signature: None,
             origin: None,
         };
+        let is_configuration = matches!(
+            entry.command,
+            Command::Record(_)
+                | Command::Change(_)
+                | Command::SetUpstreamEnabled { enabled: true, .. }
+                | Command::SetToolEnabled { .. }
+        );
+        let copy = if is_configuration { self.sealed_copy(call, &entry).await } else { None };
         let committed = self.submit(route, call, entry).await;
         let committed = committed.map_err(|failure| error::proposal(failure, draft.command_id))?;
         let log_index = match committed.outcome.map_err(|refused| AdminError::refused(refused, &tenant))? {
@@ -170,7 +180,20 @@ impl Core {
             | Outcome::BatchApplied { .. }
             | Outcome::BatchDuplicate { .. } => committed.log_index,
         };
-        self.finish(call, &draft, log_index).await
+        let finished = self.finish(call, &draft, log_index);
+        if !is_configuration {
+            return finished.await;
+        }
+        // After the commit, so that no revocation waits for its warnings.
+        let (result, warnings) = join(finished, Box::pin(warnings::of_entry(self, call, view, copy))).await;
+        Ok(result?.map(|result| pb::WriteResult { warnings, ..result }))
+    }
+
+    /// Encrypts a copy of the entry for a dry run, with the keys that exist before the write.
+    async fn sealed_copy(&self, call: &AdminCall, entry: &Entry) -> Option<Entry> {
+        let mut copy = entry.clone();
+        timeout_at(call.deadline, self.ports.personal.seal_entry(&mut copy)).await.ok()?.ok()?;
+        Some(copy)
     }
 
     async fn submit(
@@ -246,7 +269,7 @@ impl Core {
             Wait::Incomplete
         };
         let command_id = draft.command_id.0.to_vec().into();
-        Ok(Some(pb::WriteResult { log_index, command_id, wait: wait.into() }))
+        Ok(Some(pb::WriteResult { log_index, command_id, wait: wait.into(), warnings: Vec::new() }))
     }
 }
 

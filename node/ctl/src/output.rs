@@ -1,6 +1,7 @@
 //! Output formats: a table, JSON, YAML or CSV. Each record is JSON first; a table and CSV show some of its fields.
 
 use std::io::{IsTerminal as _, Write as _};
+use std::sync::{Mutex, PoisonError};
 
 use clap::ValueEnum;
 use comfy_table::{ContentArrangement, Table, presets};
@@ -13,6 +14,20 @@ pub enum Output {
     Json,
     Yaml,
     Csv,
+}
+
+/// The warnings of this command so far.
+static WARNINGS: Mutex<Vec<String>> = Mutex::new(Vec::new());
+
+/// Prints warnings on standard error, each once per command. [`Printer::done`] adds them to structured output.
+pub(crate) fn warn<'w>(warnings: impl IntoIterator<Item = &'w String>) {
+    let mut printed = WARNINGS.lock().unwrap_or_else(PoisonError::into_inner);
+    for warning in warnings {
+        if !printed.contains(warning) {
+            eprintln!("warning: {}", printable(warning));
+            printed.push(warning.clone());
+        }
+    }
 }
 
 pub(super) struct Printer {
@@ -90,7 +105,15 @@ impl Printer {
 
     /// Prints the result of a write: a sentence in table format, or the record in structured formats.
     pub(super) fn done(&self, sentence: &str, record: &Value) -> anyhow::Result<()> {
-        if self.output == Output::Table { line(sentence) } else { self.structured(record) }
+        if self.output == Output::Table {
+            return line(sentence);
+        }
+        let (mut record, warnings) =
+            (record.clone(), WARNINGS.lock().unwrap_or_else(PoisonError::into_inner).clone());
+        if let Some(fields) = record.as_object_mut().filter(|_| !warnings.is_empty()) {
+            fields.insert("warnings".to_owned(), warnings.into());
+        }
+        self.structured(&record)
     }
 
     fn structured(&self, value: &Value) -> anyhow::Result<()> {

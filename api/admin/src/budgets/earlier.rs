@@ -30,8 +30,8 @@ const TENANTS_AT_ONCE: usize = 8;
 
 /// What to add to a budget.
 #[derive(Default)]
-struct Balances {
-    by_subject: BTreeMap<Arc<str>, i128>,
+pub(crate) struct Balances {
+    pub(crate) by_subject: BTreeMap<Arc<str>, i128>,
     by_basis: BTreeMap<CostBasis, OpeningShare>,
 }
 
@@ -80,7 +80,7 @@ async fn take_turn(ports: Ports, tenant: TenantId) {
 async fn count(ports: &Ports, tenant: &TenantId) -> Result<(), String> {
     let state = ports.cluster.view().state;
     for (id, (mut earlier, Balances { by_subject, by_basis })) in
-        add_up(ports, &state, tenant).await.map_err(|error| error.to_string())?
+        add_up(ports, &state, &state, tenant).await.map_err(|error| error.to_string())?
     {
         let posted = usize::try_from(earlier.balances_posted).unwrap_or(usize::MAX);
         let mut left: Vec<_> =
@@ -148,9 +148,10 @@ pub(crate) fn charged_tokens(record: &CostRecord) -> i128 {
     charges.map(|charge| charge.amount).fold(record.counted_tokens(), i128::max)
 }
 
-/// Reads the tenant's records once for all its budgets that are counting.
-async fn add_up(
+/// Reads the tenant's records in `recorded` once for all its budgets that are counting in `state`, which may be a dry run.
+pub(crate) async fn add_up(
     ports: &Ports,
+    recorded: &State,
     state: &State,
     tenant: &TenantId,
 ) -> Result<BTreeMap<BudgetId, (EarlierUsage, Balances)>, AdminError> {
@@ -161,8 +162,8 @@ async fn add_up(
         .collect();
     let Some(from) = all.values().map(|(earlier, _)| earlier.period.start).min() else { return Ok(all) };
     let source = PortSource { ports, deadline: None };
-    let history = CostHistory::new(&source, state, tenant);
-    let mut scan = history.scan(from, state.log_time.plus_ms(1));
+    let history = CostHistory::new(&source, recorded, tenant);
+    let mut scan = history.scan(from, recorded.log_time.plus_ms(1));
     while let Some(page) = scan.page().await? {
         for record in &page {
             let original = history.original(record).await?;

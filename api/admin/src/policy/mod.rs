@@ -5,6 +5,7 @@ pub(crate) mod cases;
 mod decided;
 mod impact;
 mod inspected;
+mod limited;
 pub(crate) mod lint;
 pub(crate) mod observed;
 mod recorded;
@@ -12,5 +13,6 @@ pub(crate) mod rehearse;
 mod scan;
 mod shared;
 mod tenant_records;
+pub(crate) mod warnings;
 
-pub(crate) use lint::{Lint, checker_warnings, checkers_of_change};
+pub(crate) use lint::{checker_warnings, checkers_of_change};

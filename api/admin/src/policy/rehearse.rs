@@ -15,7 +15,8 @@ use pb::rehearse_policy_response::Part;
 use super::decided::{Outcome, PartialDecision, is_same};
 use super::impact::Impact;
 use super::inspected::inspection_differs;
-use super::recorded::RecordedCall;
+use super::limited::LimitReplay;
+use super::recorded::{RecordedCall, is_admission};
 use super::scan::{AuditScan, EventConsumer};
 use super::shared::{changed_view, off_thread};
 use crate::authority::OTHERS_RIGHTS;
@@ -46,9 +47,11 @@ pub(crate) async fn rehearse(
     let rehearsal = off_thread(move || {
         let impact = Impact::new(&today.state, &changed.state, &tenant);
         let summary = pb::RehearsalSummary { changed_records: impact.changed_records, ..Default::default() };
+        let views = [today, changed];
         Replay {
+            limits: LimitReplay::new(&core, &views),
             core,
-            views: [today, changed],
+            views,
             impact,
             borne: BTreeMap::new(),
             hints: BTreeMap::new(),
@@ -63,6 +66,7 @@ struct Replay {
     /// Today's, and the changed one.
     views: [View; 2],
     impact: Impact,
+    limits: Option<LimitReplay>,
     borne: BTreeMap<((TenantId, PrincipalId), Option<String>), bool>,
     /// By item, in each of the views.
     hints: BTreeMap<String, [Option<Hints>; 2]>,
@@ -167,6 +171,14 @@ impl Replay {
         let [old, new] = self.views.each_ref().map(|view| view.policy.clone());
         let (today, changed) = (PartialDecision::of(&old, &as_today), PartialDecision::of(&new, &as_changed));
         let may_run = *changed.range().end() != Outcome::Deny;
+        let limits = self
+            .limits
+            .as_mut()
+            .filter(|_| may_run && is_admission(event) && *today.range().end() != Outcome::Deny);
+        if let Some(refusal) = limits.and_then(|limits| limits.refusal(&as_today, &as_changed)) {
+            let (item, today, changed) = (call.item.to_owned(), Some(today.to_wire()), Some(refusal));
+            return Some(pb::RehearsedDecision { item, count: 1, today, changed, ..Default::default() });
+        }
         let content = (may_run && inspection_differs(&self.views, &as_changed)).then_some("content");
         let lacking = match compare(call.outcome, &today, &changed, || self.affects_items_of(call)) {
             Finding::Unchanged => BTreeSet::from([content?]),

@@ -1,10 +1,11 @@
 //! Finds the records of one tenant in a state, and the roles behind a role.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::LazyLock;
 
 use imbl::OrdMap;
 use only1mcp_domain::decide::ItemClass;
-use only1mcp_domain::ids::{RoleId, TenantId};
+use only1mcp_domain::ids::{PrincipalId, RoleId, TenantId};
 use only1mcp_domain::model::{BUILT_IN_ROLES, Role};
 use only1mcp_domain::state::{State, Versioned};
 
@@ -46,4 +47,44 @@ pub(super) fn with_inherited<'s>(
 pub(super) fn names_item(state: &State, tenant: &TenantId, role: &Role, item: &str) -> bool {
     let class = ItemClass::of(state, tenant, item);
     role.permissions.iter().any(|permission| class.is_allowed_by(permission, |pattern| pattern.allows(item)))
+}
+
+/// Returns the roles `first`, and all that inherit from them.
+fn with_heirs<'s>(state: &'s State, tenant: &'s TenantId, first: &'s [RoleId]) -> BTreeSet<&'s RoleId> {
+    static SYSTEM: LazyLock<TenantId> = LazyLock::new(TenantId::system);
+    let (mut found, mut open) = (BTreeSet::new(), Vec::from_iter(first));
+    while let Some(id) = open.pop() {
+        if found.insert(id) {
+            let built_in =
+                state.lookup.heirs(&SYSTEM, id).filter(|heir| BUILT_IN_ROLES.contains(&heir.as_str()));
+            open.extend(state.lookup.heirs(tenant, id).chain(built_in));
+        }
+    }
+    found
+}
+
+/// Returns the principal of each grant that leads to one of the roles.
+pub(super) fn holders<'s>(
+    state: &'s State,
+    tenant: &'s TenantId,
+    roles: &'s [RoleId],
+) -> impl Iterator<Item = &'s PrincipalId> {
+    let grants = with_heirs(state, tenant, roles)
+        .into_iter()
+        .flat_map(move |role| state.lookup.grants_to(tenant, role));
+    grants.filter_map(move |id| Some(&state.grants.get(&(tenant.clone(), id.clone()))?.value.principal))
+}
+
+/// Whether a login gives one of the roles to the members of some group.
+pub(super) fn is_mapped(state: &State, tenant: &TenantId, roles: &[RoleId]) -> bool {
+    let ids: BTreeSet<&str> = with_heirs(state, tenant, roles).into_iter().map(RoleId::as_str).collect();
+    let providers = of_tenant(&state.plain.providers, tenant).filter(|provider| provider.enabled);
+    providers.flat_map(|provider| provider.roles.values()).any(|role| ids.contains(role.as_str()))
+}
+
+/// Whether people can get one of the roles by logging in or by requesting it.
+pub(super) fn can_be_obtained(state: &State, tenant: &TenantId, roles: &[RoleId]) -> bool {
+    let ids = with_heirs(state, tenant, roles);
+    let mut offered = of_tenant(&state.plain.access_offers, tenant).flat_map(|offer| &offer.roles);
+    offered.any(|role| ids.contains(role)) || is_mapped(state, tenant, roles)
 }

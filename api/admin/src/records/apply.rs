@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use futures_util::future::join;
 use only1mcp_domain::apply::{Required, required_for_change};
 use only1mcp_domain::command::{Changes, Command, Entry, RecordChange, RecordWrite};
 use only1mcp_domain::ids::{SourceId, TenantId};
@@ -16,7 +17,7 @@ use only1mcp_proto::admin as pb;
 use only1mcp_proto::model::{PlainRecord, plain_record};
 use pb::record_difference::Action;
 use tokio::task::spawn_blocking;
-use tokio::time::{Instant, timeout_at};
+use tokio::time::timeout_at;
 
 use super::access::needed_to_read;
 use super::defaults::RecordContext;
@@ -29,13 +30,11 @@ use crate::background::in_background;
 use crate::call::AdminCall;
 use crate::core::Core;
 use crate::error::{self, AdminError};
-use crate::policy::{Lint, checker_warnings, checkers_of_change};
+use crate::policy::warnings::{self, WARNINGS_MAX};
+use crate::policy::{checker_warnings, checkers_of_change};
 use crate::ports::{Consistency, DryRun, View, WriteFailure};
 use crate::write::Draft;
 use crate::{patterns, wire};
-
-/// The most warnings of one answer.
-const WARNINGS_MAX: usize = 100;
 
 /// One change that is needed.
 struct PlannedChange {
@@ -72,6 +71,12 @@ pub(crate) async fn apply(
         let result = core.finish(&call, &draft, log_index).await?;
         return Ok(pb::ApplyResponse { result, ..Default::default() });
     }
+    // After an earlier attempt, the conditions would fail and hide that it was made.
+    if !message.if_revisions.is_empty()
+        && view.state.commands_seen.get(&draft.command_id).is_some_and(|seen| seen.outcome.is_ok())
+    {
+        return Err(Rejection::CommandIdConflict {}.into());
+    }
     let source = source_of(&call, &message)?;
     let request = Arc::new(Applier { core, call, view, draft, message, source });
     // Thousands of records take a while, in which other requests must go on.
@@ -99,22 +104,33 @@ pub(crate) async fn apply(
             plan.warnings.push(format!("checker {}: {text}", record.name));
         }
     }
-    let warning = request.clone();
-    let warned = spawn_blocking(move || (warning.warnings(&plan, &dry_run.state), plan)).await;
-    let (warnings, plan) = warned.map_err(|_| AdminError::Stopped)?;
     let left = u32::try_from(total - plan.needed.len()).unwrap_or(u32::MAX);
     let (unchanged, shortens_retention) = (plan.unchanged, !plan.shortenings.is_empty());
     let mut answer =
-        pb::ApplyResponse { result: None, differences, unchanged, left, warnings, shortens_retention };
-    if !request.message.dry_run {
+        pb::ApplyResponse { differences, unchanged, left, shortens_retention, ..Default::default() };
+    let review =
+        warnings::of_change(request.core.clone(), request.call.clone(), dry_run.before, dry_run.state);
+    let found = if request.message.dry_run {
+        review.await
+    } else {
         if shortens_retention && !request.message.allow_shorter_retention {
             return Err(AdminError::RetentionShortened { detail: plan.shortenings.join("; ") });
         }
-        answer.result = request.commit(&plan).await?;
+        // No revocation waits for its warnings.
+        let (result, found) = join(Box::pin(request.commit(&plan)), review).await;
+        answer.result = result?;
         let has_reference = |needed: &PlannedChange| matches!(&needed.write, RecordWrite::Put { record, .. } if record.ensure_resolved().is_err());
         if plan.needed.iter().any(has_reference) {
             request.core.ports.secrets.settle().await;
         }
+        found
+    };
+    answer.outages = found.outages;
+    // Half of the room is kept for the effects of the change.
+    plan.warnings.truncate(WARNINGS_MAX - found.texts.len().min(WARNINGS_MAX / 2));
+    answer.warnings = plan.warnings.into_iter().chain(found.texts).take(WARNINGS_MAX).collect();
+    if let Some(result) = &mut answer.result {
+        result.warnings.clone_from(&answer.warnings);
     }
     Ok(answer)
 }
@@ -163,7 +179,16 @@ fn check_size(message: &pb::ApplyRequest) -> Result<(), AdminError> {
     if count > max {
         return Err(AdminError::invalid("records", format!("has more than {max} entries in one request")));
     }
+    if ![0, message.records.len() + message.delete.len()].contains(&message.if_revisions.len())
+        || !(message.if_revisions.is_empty() || message.optional_records.is_empty())
+    {
+        let problem = "needs one revision for each record and deletion, and no optional records";
+        return Err(AdminError::invalid("if_revisions", problem));
+    }
     let is_conditional = message.options.as_ref().is_some_and(|options| options.if_revision.is_some());
+    if is_conditional && !message.if_revisions.is_empty() {
+        return Err(AdminError::invalid("if_revisions", "cannot be combined with options.if_revision"));
+    }
     if is_conditional && (count != 1 || message.prune) {
         return Err(AdminError::invalid("options.if_revision", "needs exactly one record or deletion"));
     }
@@ -218,7 +243,7 @@ impl Applier {
             let known_otherwise = people.known_as(&name.tenant, &name.name).is_some();
             let stays = wanted.only_if_missing && (view.state.record(&name).is_some() || known_otherwise);
             // An edit of a known revision is not stale.
-            let is_edit = self.draft.if_revision.is_some();
+            let is_edit = self.expected_revision(position as usize).is_some();
             let stays = stays || !(is_edit || context.follow_directory(&mut built.0, &mut plan.warnings));
             let person =
                 if let AnyRecord::Principal(person) = &built.0 { Some(person.clone()) } else { None };
@@ -232,6 +257,15 @@ impl Applier {
         for needed in &plan.needed {
             if let RecordWrite::Put { record, .. } = &needed.write {
                 plan.warnings.extend(retention::sink_shortening(&view.state, record));
+                if let AnyRecord::Provider(provider) = &**record
+                    && provider.is_unfinished()
+                {
+                    plan.warnings.push(format!(
+                        "provider {}: {}",
+                        provider.id,
+                        only1mcp_identity::UNFINISHED
+                    ));
+                }
             }
         }
         if named.keys().any(|name| matches!(name.kind.as_str(), "framework" | retention::KIND)) {
@@ -287,6 +321,11 @@ impl Applier {
         Ok(())
     }
 
+    /// `index` counts the request's records, and then its deletions.
+    fn expected_revision(&self, index: usize) -> Option<u64> {
+        self.message.if_revisions.get(index).copied().or(self.draft.if_revision)
+    }
+
     /// Returns the change that makes the stored record as wanted, and whether it changes anything.
     fn compare(
         &self,
@@ -304,7 +343,7 @@ impl Applier {
             && (self.view.state.would_sweep(&record) || retention::is_in_force(&self.view.state, &record));
         let revision = stored.map_or(0, |stored| stored.revision);
         // A failed condition counts as a change, so that `apply` refuses it.
-        let expected = self.draft.if_revision.unwrap_or(revision);
+        let expected = self.expected_revision(position as usize).unwrap_or(revision);
         let write = RecordWrite::Put { record: Box::new(record), if_revision: Some(expected) };
         let needed =
             PlannedChange { name, position: Some(position), write, before, new_secret, forbidden: false };
@@ -350,14 +389,16 @@ impl Applier {
     ) -> Result<(), AdminError> {
         let state = &self.view.state;
         let stored = state.record(&name);
+        let expected =
+            position.and_then(|at| self.expected_revision(self.message.records.len() + at as usize));
         let write = RecordWrite::Delete {
             kind: name.kind.clone(),
             tenant: name.tenant.clone(),
             name: name.name.clone(),
-            if_revision: self.draft.if_revision.or(stored.as_ref().map(|stored| stored.revision)),
+            if_revision: expected.or(stored.as_ref().map(|stored| stored.revision)),
         };
         let before = stored.map(|stored| self.presenter().show(state, &stored.value));
-        let is_expected = before.is_some() || self.draft.if_revision.is_some_and(|revision| revision != 0);
+        let is_expected = before.is_some() || expected.is_some_and(|revision| revision != 0);
         let needed = PlannedChange { name, position, write, before, new_secret: None, forbidden: false };
         self.add(plan, needed, is_expected)
     }
@@ -511,45 +552,6 @@ impl Applier {
             Ok(_) => self.core.finish(&self.call, &self.draft, committed.log_index).await,
             Err(refused) => Err(self.refused(plan, refused)),
         }
-    }
-
-    /// Returns lint warnings for the changed records and for other records that they affect.
-    fn warnings(&self, plan: &Plan, after: &State) -> Vec<String> {
-        let mut warnings = plan.warnings.clone();
-        let mut changed: BTreeMap<&TenantId, Vec<&RecordName>> = BTreeMap::new();
-        for needed in &plan.needed {
-            changed.entry(&needed.name.tenant).or_default().push(&needed.name);
-            if let RecordWrite::Put { record, .. } = &needed.write
-                && let AnyRecord::Provider(provider) = &**record
-                && provider.is_unfinished()
-            {
-                warnings.push(format!("provider {}: {}", provider.id, only1mcp_identity::UNFINISHED));
-            }
-        }
-        for (tenant, changed) in changed {
-            // The work of a lint is bounded for each tenant, but a request can name many.
-            if Instant::now() >= self.call.deadline {
-                // It comes first, so that the bound on warnings cannot drop it.
-                warnings.insert(0, format!("tenant {tenant} and those after it were not checked for warnings before the deadline: \
-                         run `only1mcp ctl policy lint` for each"));
-                break;
-            }
-            // Permission to change records does not imply permission to read the others.
-            let (within, need) = self.reading(&RecordName {
-                kind: "role".to_owned(),
-                tenant: tenant.clone(),
-                name: String::new(),
-            });
-            let reads_all = self.core.may(&self.call, &self.view, &within, &need);
-            let remaining = WARNINGS_MAX.saturating_sub(warnings.len());
-            let found =
-                Lint::new(&self.core, &self.view, after, tenant).of_change(&changed, reads_all, remaining);
-            warnings.extend(
-                found.iter().map(|one| format!("{} {}: {}", one.record.kind, one.record.name, one.text)),
-            );
-        }
-        warnings.truncate(WARNINGS_MAX);
-        warnings
     }
 
     fn differences(&self, plan: &Plan, after: &State) -> Vec<pb::RecordDifference> {

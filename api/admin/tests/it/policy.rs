@@ -187,6 +187,24 @@ async fn rehearse_in(
 }
 
 #[tokio::test]
+async fn rehearsal_covers_prices_and_limits() {
+    let world = world().await;
+    Journal::open(&world).post((0..3).map(|_| call("ann", "files__read", |_| {})).collect());
+    let budget = |more: &str| format!("budgets: [{{id: b, period: total, {more}}}]");
+    let price = "\nprices: [{id: p, tools: files__read, valid_from: 2001-01-01, lines: [{meter: call, price: 2}]}]";
+    for (text, refused) in [
+        (budget("measure: cost, amount: 100"), 3),
+        (budget("measure: cost, amount: 100, soft: true"), 0),
+        (budget("measure: cost, amount: 6") + price, 0),
+        (budget("measure: cost, amount: 5") + price, 1),
+        (budget("measure: calls, amount: 1"), 2),
+    ] {
+        let (lines, _) = rehearse_in(&world, &world.root_key, period(0, 0), &text).await.unwrap();
+        assert_eq!(lines, vec!["ann files__read 1"; refused], "{text}");
+    }
+}
+
+#[tokio::test]
 async fn rehearsal_reports_only_decisions_that_the_change_alters() {
     let world = world().await;
     Journal::open(&world).post(vec![

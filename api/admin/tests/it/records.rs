@@ -257,15 +257,18 @@ async fn patterns_that_match_no_known_tool_are_reported() {
   - {id: files, transport: {http: 'https://example.com'}}
   - {id: new, transport: {http: 'https://example.com'}}
 restrictions:
-  - {id: good, tools: '*__read'}
-  - {id: unseen, tools: 'new__*'}
-  - {id: misspelled, tools: '*__raed'}
+  - {id: good, tools: '*__read', allowed_roles: [admin]}
+  - {id: unseen, tools: 'new__*', allowed_roles: [admin]}
+  - {id: misspelled, tools: '*__raed', allowed_roles: [admin]}
 roles: [{id: r, permissions: [ToolExecute(file__*), ServerView]}]
 ";
     let answer = apply(&world, "acme/admin", request(text)).await.unwrap();
     assert_eq!(
         answer.warnings,
-        ["role r: no known tool matches file__*", "restriction misspelled: no known tool matches *__raed"]
+        [
+            "role r: no known tool matches file__* (did you mean \"files__*\"?)",
+            "restriction misspelled: no known tool matches *__raed"
+        ]
     );
 }
 
@@ -343,6 +346,27 @@ async fn apply_with_a_revision_refuses_to_overwrite_another_change() {
     assert_eq!(code(&write(two).await.unwrap_err()), "INVALID");
     assert_eq!(shown(&write(at(second, deletion())).await.unwrap()), ["-note/n"]);
     assert_eq!(code(&write(at(second, deletion())).await.unwrap_err()), "NOT_FOUND");
+}
+
+#[tokio::test]
+async fn apply_with_several_revisions_changes_all_or_nothing_and_only_once() {
+    let world = world().await;
+    let write = async |request| apply(&world, "acme/admin", request).await;
+    let first = write(request("notes: [{id: a}, {id: b}]")).await.unwrap().result.unwrap().log_index;
+    let change = |revisions: &[u64]| pb::ApplyRequest {
+        options: Some(pb::WriteOptions { command_id: [7; 16].into_iter().collect(), ..Default::default() }),
+        delete: vec![pb::RecordName { kind: "note".into(), name: "b".into(), ..Default::default() }],
+        if_revisions: revisions.to_vec(),
+        ..request("notes: [{id: a, title: t}, {id: c}]")
+    };
+    for stale in [[0, 0, first], [first, first, first], [first, 0, first + 1]] {
+        assert_eq!(code(&write(change(&stale)).await.unwrap_err()), "REVISION_MISMATCH");
+    }
+    assert_eq!(code(&write(change(&[first, 0])).await.unwrap_err()), "INVALID");
+    assert_eq!(write(change(&[first, 0, first])).await.unwrap().differences.len(), 3);
+    assert!(write(change(&[first, 0, first])).await.unwrap().differences.is_empty());
+    let dry_run = pb::ApplyRequest { dry_run: true, ..change(&[first, 0, first]) };
+    assert_eq!(code(&write(dry_run).await.unwrap_err()), "COMMAND_ID_CONFLICT");
 }
 
 #[tokio::test]

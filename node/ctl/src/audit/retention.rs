@@ -112,7 +112,7 @@ pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<(
             let request = pb::SetRetentionRequest { options: write.options(), days: named };
             let send = || async { session.audit().set_retention(request.clone()).await };
             let pb::SetRetentionResponse { result, warnings } = session.send(send).await?;
-            warnings.iter().for_each(|warning| eprintln!("warning: {}", crate::output::printable(warning)));
+            crate::output::warn(&warnings);
             session.report_write("retention is set; `ctl audit retention show` shows it", result, json!({}))
         }
         Command::Run(RunArgs { dry_run: true, .. }) => plan(session).await,

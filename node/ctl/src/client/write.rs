@@ -12,7 +12,7 @@ use tonic::{Code, Response, Status};
 use tonic_types::{ErrorDetails, StatusExt as _};
 
 use super::session::Session;
-use crate::output::line;
+use crate::output::{line, warn};
 use crate::parse;
 use only1mcp_proofs::hex;
 
@@ -105,6 +105,7 @@ impl Session {
         more: Value,
     ) -> anyhow::Result<()> {
         let result = result.context("the server's answer is incomplete")?;
+        warn(&result.warnings);
         let mut record = json!({
             "log_index": result.log_index,
             "command_id": hex(&result.command_id),

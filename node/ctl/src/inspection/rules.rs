@@ -10,7 +10,6 @@ use serde_json::json;
 use super::command::{ACTIONS, PLACES};
 use crate::client::session::Session;
 use crate::client::write::ConditionalArgs;
-use crate::output::printable;
 use crate::record::{DeleteArgs, RecordArgs};
 
 const KIND: &str = "inspection_rule";
@@ -102,7 +101,6 @@ pub(super) async fn set(session: &Session, args: SetArgs) -> anyhow::Result<()> 
     };
     let send = || async { session.records().apply(request.clone()).await };
     let response = session.send(send).await?;
-    response.warnings.iter().for_each(|warning| eprintln!("warning: {}", printable(warning)));
     match response.result {
         None => session.printer.done(&format!("inspection rule {id} is unchanged"), &json!({KIND: id})),
         result => session.report_write(&format!("inspection rule {id} is set"), result, json!({KIND: id})),

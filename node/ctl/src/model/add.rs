@@ -133,6 +133,7 @@ fn with_flag(error: SetupError) -> anyhow::Error {
 pub(super) async fn run(session: &Session, args: AddArgs) -> anyhow::Result<()> {
     let (tenant, id, options) = (&args.tenant, &args.id, args.models.options());
     let stored = Box::pin(store(session, &args, options.declare.clone())).await?;
+    crate::output::warn(stored.iter().flat_map(|result| &result.warnings));
     let write = || args.write.with_new_command_id().options();
     let mut synced = Box::pin(session.sync_model_provider(tenant, id, &options, write)).await.inspect_err(|_| {
         eprintln!("model provider {id} is stored, but its models are not updated: repeat that with `ctl model provider sync`");

@@ -66,7 +66,7 @@ async fn set(session: &Session, args: SetArgs) -> anyhow::Result<()> {
     // The caller may lack the permission to read providers.
     let providers = Box::pin(session.model_providers(&tenant)).await;
     let warnings = providers.map(|all| warnings(&targets, &all)).unwrap_or_default();
-    warnings.iter().for_each(|warning| eprintln!("warning: {warning}"));
+    crate::output::warn(&warnings);
     let record = json!({KIND: id, "targets": targets, "warnings": warnings});
     match result {
         None => session.printer.done(&format!("model alias {id} is unchanged"), &record),
@@ -78,10 +78,7 @@ fn warnings(targets: &[String], providers: &[Provider]) -> Vec<String> {
     let rows: Vec<ModelRow> = providers.iter().flat_map(Provider::rows).collect();
     let (mut warnings, mut earlier) = (Vec::new(), Vec::<&String>::new());
     for target in targets {
-        let Some(row) = rows.iter().find(|row| row.model == *target) else {
-            warnings.push(format!("{target} is not a declared model, and is skipped: see `ctl model list`"));
-            continue;
-        };
+        let Some(row) = rows.iter().find(|row| row.model == *target) else { continue };
         if !earlier.is_empty() && !row.apis.iter().any(|api| earlier.contains(&api)) {
             warnings.push(format!(
                 "{target} shares no API with the targets before it, so it is not their fallback"

@@ -218,7 +218,7 @@ async fn send(session: &Session, puts: Vec<pb::PutPriceRequest>) -> anyhow::Resu
         done += 1;
         progress(done, total)?;
         match result {
-            Ok(_) => {}
+            Ok(answer) => crate::output::warn(answer.result.iter().flat_map(|result| &result.warnings)),
             Err(status) if matches!(error::code(&status).as_str(), "INVALID" | "REVISION_MISMATCH") => {
                 failed.push((id, status));
             }

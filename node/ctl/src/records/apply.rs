@@ -103,8 +103,8 @@ pub(super) async fn apply(session: &Session, args: ApplyArgs) -> anyhow::Result<
         return show(session, &document, &planned);
     }
     let mut allow_shorter_retention = args.allow_shorter_retention;
+    warn(&planned);
     if session.printer.is_table() {
-        warn(&planned);
         line(text(&planned.differences).trim_end())?;
         let asks = !args.yes && std::io::stdin().is_terminal() && std::io::stdout().is_terminal();
         if asks {
@@ -149,6 +149,7 @@ pub(super) async fn make(
         let send = || async { session.records().apply(request.clone()).await };
         match session.send(send).await {
             Ok(part) => {
+                warn(&part);
                 let left = part.left;
                 add_part(&mut all, part);
                 if left == 0 {
@@ -199,7 +200,7 @@ pub(crate) fn with_place(document: &Document, status: Status) -> Status {
 }
 
 pub(super) fn warn(response: &pb::ApplyResponse) {
-    response.warnings.iter().for_each(|warning| eprintln!("warning: {}", crate::output::printable(warning)));
+    crate::output::warn(&response.warnings);
 }
 
 fn record(document: &Document, response: &pb::ApplyResponse) -> Value {

@@ -54,7 +54,9 @@ pub(super) async fn apply(session: &Session, request: pb::ApplyRequest) -> Resul
     crate::integrations::secret::require_support(session, &request.records).await?;
     let request =
         pb::ApplyRequest { options: request.options.clone().or(WriteArgs::default().options()), ..request };
-    session.send(|| async { session.records().apply(request.clone()).await }).await
+    let answer = session.send(|| async { session.records().apply(request.clone()).await }).await?;
+    crate::output::warn(&answer.warnings);
+    Ok(answer)
 }
 
 impl<'s> Journal<'s> {

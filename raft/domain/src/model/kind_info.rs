@@ -78,7 +78,6 @@ macro_rules! text_setters {
 impl KindInfo {
     pub(crate) const NOT_ACCESS: &'static str =
         "Records of this kind do not decide whether a call is allowed, so there is nothing to replay.";
-    pub(crate) const COSTS_ONLY: &'static str = "Only access decisions are replayed. What this change would have done to costs and budgets is not computed.";
 
     pub(crate) const fn new(name: &'static str, noun: &'static str) -> Self {
         Self {

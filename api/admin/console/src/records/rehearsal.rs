@@ -46,7 +46,7 @@ pub(super) fn card(target: &Target<'_>, record: &Value) -> Card {
     let note = match record.get("observe") {
         Some(_) => "A rule that only observes refuses nothing. Turn that off to see what it would refuse.",
         None => {
-            "Each call is decided again, with and without this change. Budgets and rate limits are not replayed."
+            "Each call is decided again, with and without this change. Limits count only the replayed calls, each at the least that it can cost."
         }
     };
     card.note(note).flush(html! {
@@ -116,7 +116,7 @@ fn overview(visit: &Visit, replay: &Replay) -> Markup {
         @if let Some(stopped_at_ms) = summary.stopped_at_ms {
             (callout(Tone::Warning, html! {
                 "The week has too many calls to replay here, so only those since " (format::time(stopped_at_ms))
-                " UTC were checked. " code { "only1mcp ctl policy rehearse" } " replays all of them."
+                " were checked. " code { "only1mcp ctl policy rehearse" } " replays all of them."
             }))
         }
         @if summary.unreadable_events > 0 {

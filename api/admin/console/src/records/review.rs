@@ -12,17 +12,13 @@ use super::save::NAME_FIELD;
 use super::submit::{BACK, OPERATION_FIELD, SAVE};
 use super::target::{SHORTEN_FIELD, Target};
 use super::values::Values;
+use crate::free_prices;
 use crate::reply::Outcome;
 use crate::text::capitalized;
 use crate::widgets::{ctl_command, panel};
 
-/// Reviews writing a record, or without `edit` deleting the target. `is_rebased`: the person has chosen to replace a
-/// version that somebody else saved.
-pub(super) async fn show(
-    target: &Target<'_>,
-    edit: Option<(&DraftState, &pb::Record)>,
-    is_rebased: bool,
-) -> Outcome {
+/// Reviews writing a record, or without `edit` deleting the target.
+pub(super) async fn show(target: &Target<'_>, edit: Option<(&DraftState, &pb::Record)>) -> Outcome {
     let (visit, kind) = (target.visit, target.kind);
     let record = edit.map(|(_, record)| record);
     let request =
@@ -35,6 +31,8 @@ pub(super) async fn show(
     let name = difference.and_then(|difference| difference.name.as_ref()).map(|name| name.name.as_str());
     let name = name.or(target.name).unwrap_or_default();
 
+    let test =
+        Box::pin(crate::upstreams::review_test(visit, record, difference, super::submit::field_link)).await;
     let removal = if kind.name() == "grant" { "Revoke" } else { "Delete" };
     let (verb, consequence) = match (edit, target.name) {
         (None, _) => (removal, "it is created again"),
@@ -44,16 +42,16 @@ pub(super) async fn show(
     let content = html! {
         (target.hidden_fields())
         input type="hidden" name=(NAME_FIELD) value=(name);
-        @if let Some((state, _)) = edit { (state.hidden_fields()) }
+        @if let Some((state, _)) = edit { (state.hidden_fields(visit)) }
+        (target.merge_note)
         @if let Some(difference) = difference {
             @let comparison = Comparison::new(kind.spec, difference, record);
-            @if is_rebased {
-                (callout(Tone::Warning, "This diff starts from the version that somebody else saved. Check that it keeps what they changed."))
-            }
             @if difference.forbidden { (callout(Tone::Danger, "Your roles do not allow you to save this record as it is. Some settings, such as a local process or an unencrypted destination, are for operators only.")) }
             (target.source_warning(consequence))
             @if edit.is_none() && !kind.info.on_delete.is_empty() { (callout(Tone::Warning, kind.info.on_delete)) }
-            (warnings(&dry_run.warnings, &comparison))
+            (with_discarded_secrets(&dry_run.warnings, &comparison))
+            (free_prices::affected(visit, &dry_run))
+            (test)
             div.columns {
                 (Card::new("Diff").body(diff("Diff", &comparison.before, &comparison.after)))
                 (Card::new(if edit.is_some() { "Result" } else { "Current record" }).body(values.facts(kind.spec.fields(), &value)))
@@ -63,12 +61,14 @@ pub(super) async fn show(
                 (Field::checkbox(SHORTEN_FIELD, "Shorten retention, and permanently drop the older audit events", false).required())
             }
         } @else {
-            (warnings_only(&dry_run.warnings))
+            (warnings(&dry_run.warnings))
             (panel(Empty::new(icons::LuCheck, "Nothing would change", "There is nothing to save.")))
         }
         div.actions {
             @if difference.is_some_and(|difference| !difference.forbidden) {
-                button.button.primary.danger[edit.is_none()] name=(OPERATION_FIELD) value=(SAVE) {
+                @let remedy = free_prices::offer(visit, &dry_run, (OPERATION_FIELD, SAVE));
+                (remedy)
+                button.button.primary[remedy.0.is_empty()].danger[edit.is_none()] name=(OPERATION_FIELD) value=(SAVE) {
                     @if edit.is_some() { "Save" } @else { (removal) }
                 }
             }
@@ -85,19 +85,24 @@ pub(super) async fn show(
         .reply()
 }
 
-fn warnings(from_api: &[String], comparison: &Comparison) -> Markup {
+fn with_discarded_secrets(from_api: &[String], comparison: &Comparison) -> Markup {
     let discarded = comparison.discarded_secrets.iter().map(|path| {
         format!("The stored secret {path} is discarded. If its destination has changed, go back and enter it again.")
     });
-    warnings_only(&discarded.chain(from_api.iter().cloned()).collect::<Vec<_>>())
+    warnings(&discarded.chain(from_api.iter().cloned()).collect::<Vec<_>>())
 }
 
-fn warnings_only(all: &[String]) -> Markup {
+/// Returns the callout with the warnings of a change, or nothing if there are none.
+pub(crate) fn warnings(all: &[String]) -> Markup {
     html! {
         @if !all.is_empty() {
             (callout(Tone::Warning, html! {
                 strong { (if all.len() == 1 { "Warning" } else { "Warnings" }) }
-                ul { @for warning in all { li { (capitalized(warning)) } } }
+                ul {
+                    @for text in all.iter().map(|warning| capitalized(&crate::advice::plain(warning))) {
+                        li { (text) @if !text.ends_with(['.', '?']) { "." } }
+                    }
+                }
             }))
         }
     }

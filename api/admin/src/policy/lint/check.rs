@@ -1,7 +1,6 @@
 //! Looks at records one by one, each in the light of the tenant's others, within a bound on the work.
 
 use std::cell::{Cell, OnceCell};
-use std::collections::BTreeSet;
 
 use only1mcp_domain::decide::CompiledPolicy;
 use only1mcp_domain::ids::TenantId;
@@ -17,8 +16,6 @@ use crate::ports::View;
 
 /// Comparisons for one tenant, of which each takes less than a microsecond.
 const STEPS_MAX: usize = 10_000_000;
-/// The kinds that a change of another record can spoil. Grants are too many to look at with each change.
-const DEPENDENT_KINDS: [&str; 3] = ["role", "deny", "restriction"];
 
 #[derive(Clone, Copy)]
 pub(crate) enum Code {
@@ -54,8 +51,21 @@ pub(crate) struct Warning {
     pub(crate) code: Code,
     pub(crate) record: RecordName,
     pub(crate) text: String,
-    because: Vec<RecordName>,
+    pub(super) because: Vec<RecordName>,
 }
+
+impl Warning {
+    /// Returns the text without the suggestion or the list of tools, which other records can change.
+    pub(super) fn problem(&self) -> &str {
+        [" (did you mean ", " nobody can call "]
+            .into_iter()
+            .find_map(|end| self.text.split_once(end))
+            .map_or(&self.text, |(start, _)| start)
+    }
+}
+
+/// Says whether somebody may read the records of a kind.
+type MayRead<'l> = &'l dyn Fn(&str) -> bool;
 
 pub(crate) struct Lint<'l> {
     pub(super) core: &'l Core,
@@ -70,6 +80,7 @@ pub(crate) struct Lint<'l> {
     known: OnceCell<KnownTargets>,
     policy: OnceCell<CompiledPolicy>,
     steps_left: Cell<usize>,
+    writer: Option<MayRead<'l>>,
 }
 
 impl<'l> Lint<'l> {
@@ -85,46 +96,54 @@ impl<'l> Lint<'l> {
             known: OnceCell::new(),
             policy: OnceCell::new(),
             steps_left: Cell::new(STEPS_MAX),
+            writer: None,
         }
     }
 
-    /// Returns the warnings about changed records, then the warnings that they cause in other records. A caller that
-    /// cannot read all records gets only warnings that follow from its own.
-    pub(crate) fn of_change(&self, changed: &[&RecordName], reads_all: bool, max: usize) -> Vec<Warning> {
-        let own: BTreeSet<&RecordName> = changed.iter().copied().collect();
-        let records = changed.iter().filter_map(|name| self.state.record(name));
-        let direct = records.flat_map(|record| self.of_record(&record.value));
-        let direct = direct.filter(|one| reads_all || one.because.iter().all(|name| own.contains(name)));
-        let spoils =
-            |name: &&RecordName| name.kind == "tenant" || DEPENDENT_KINDS.contains(&name.kind.as_str());
-        let kinds: &[&str] = if reads_all && changed.iter().any(spoils) { &DEPENDENT_KINDS } else { &[] };
-        let follows =
-            |one: &Warning| !own.contains(&one.record) && one.because.iter().any(|name| own.contains(name));
-        direct.chain(self.of_kinds(kinds).filter(follows)).take(max).collect()
+    /// Lints for the author of a change, who is also warned of likely oversights.
+    pub(crate) fn for_writer(self, may_read: MayRead<'l>) -> Self {
+        Self { writer: Some(may_read), ..self }
+    }
+
+    pub(super) fn is_for_writer(&self) -> bool {
+        self.writer.is_some()
+    }
+
+    pub(super) fn may_read(&self, kind: &str) -> bool {
+        self.writer.is_none_or(|may_read| may_read(kind))
     }
 
     pub(super) fn of_kinds<'k>(&'k self, kinds: &'k [&str]) -> impl Iterator<Item = Warning> + 'k {
         let records = kinds.iter().filter_map(|kind| self.state.records_of_kind(kind, self.tenant));
-        records.flat_map(|records| records.into_values()).flat_map(|record| self.of_record(&record.value))
+        records
+            .flat_map(|records| records.into_values())
+            .flat_map(|record| self.of_record(&record.value, true))
     }
 
-    fn of_record(&self, record: &AnyRecord) -> Vec<Warning> {
+    /// Without `in_full`, the costly checks of patterns, secrets and schemas are left out.
+    pub(super) fn of_record(&self, record: &AnyRecord, in_full: bool) -> Vec<Warning> {
         let mut found = match record {
             AnyRecord::Tenant(tenant) => self.of_tenant(tenant).into_iter().collect(),
             AnyRecord::Role(role) => self.of_role(role),
             AnyRecord::Grant(grant) => self.of_grant(grant).into_iter().collect(),
             AnyRecord::Deny(rule) => self.of_deny(rule).into_iter().collect(),
             AnyRecord::Restriction(rule) => self.of_restriction(rule).into_iter().collect(),
-            AnyRecord::InspectionRule(rule) => self.of_inspection_rule(rule),
+            AnyRecord::InspectionRule(rule) => self.of_approvers(&rule.approvers).into_iter().collect(),
             AnyRecord::AccessOffer(offer) => self.of_approvers(&offer.approvers).into_iter().collect(),
             AnyRecord::Upstream(upstream) => self.of_upstream(upstream).into_iter().collect(),
             _ => Vec::new(),
         };
-        if let AnyRecord::InspectionRule(rule) = record {
+        if in_full && let AnyRecord::InspectionRule(rule) = record {
+            found.extend(self.of_inspection_rule(rule));
             found.extend(self.unsearched_by(rule));
         }
         found.extend(self.unmatched(record).into_iter().map(|text| (Code::Unmatched, text, Vec::new())));
-        found.extend(self.unchecked_schemas(record));
+        if in_full {
+            found.extend(self.unchecked_schemas(record));
+        }
+        if self.is_for_writer() {
+            found.extend(self.of_oversight(record));
+        }
         let prefixes = super::arguments::unsafe_prefixes(conditions_of(record));
         found.extend(prefixes.map(|text| (Code::UnsafePrefix, text, Vec::new())));
         found
@@ -148,7 +167,7 @@ impl<'l> Lint<'l> {
         !self.is_exhausted()
     }
 
-    pub(super) fn is_exhausted(&self) -> bool {
+    pub(crate) fn is_exhausted(&self) -> bool {
         self.steps_left.get() == 0
     }
 

@@ -4,18 +4,18 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound;
 
 use only1mcp_domain::decide::{split_item, upstream_in};
-use only1mcp_domain::ids::{RecordId, TenantId};
+use only1mcp_domain::ids::TenantId;
 use only1mcp_domain::model::PROVIDER_TOOL_PREFIX;
-use only1mcp_domain::model::{AnyRecord, CallConditions, Constraints, Glob, Permission, PinKind};
-use only1mcp_domain::price::PriceSubject;
+use only1mcp_domain::model::{AnyRecord, Glob, PinKind};
 use only1mcp_domain::state::State;
 
 use super::check::{Lint, beginning};
+use super::references::References;
 use crate::core::Core;
 use crate::policy::tenant_records::of_tenant;
 
 /// The upstreams and tools that a tenant can call.
-pub(super) struct KnownTargets {
+pub(in crate::policy) struct KnownTargets {
     /// Each with whether its tools are known, from their pins or from a list that this node has seen.
     upstreams: BTreeMap<String, bool>,
     tools: BTreeSet<String>,
@@ -24,7 +24,7 @@ pub(super) struct KnownTargets {
 }
 
 impl KnownTargets {
-    pub(super) fn new(core: &Core, state: &State, tenant: &TenantId) -> Self {
+    pub(in crate::policy) fn new(core: &Core, state: &State, tenant: &TenantId) -> Self {
         let mut known =
             Self { upstreams: BTreeMap::new(), tools: BTreeSet::new(), providers: BTreeSet::new() };
         for owner in BTreeSet::from([tenant, &TenantId::system()]) {
@@ -57,7 +57,20 @@ impl KnownTargets {
         self.tools.contains(item) && split_item(item).is_some_and(|(id, _)| self.providers.contains(id))
     }
 
-    pub(super) fn unlisted(&self) -> impl Iterator<Item = &str> {
+    pub(super) fn has_upstream(&self, id: &str) -> bool {
+        self.upstreams.contains_key(id)
+    }
+
+    pub(super) fn upstreams(&self) -> impl Iterator<Item = &str> {
+        self.upstreams.keys().map(String::as_str)
+    }
+
+    /// Returns the tools and models, and `UPSTREAM__*` for each upstream whose tools are unknown.
+    pub(in crate::policy) fn items(&self) -> impl Iterator<Item = String> {
+        self.tools.iter().cloned().chain(self.unlisted().map(|id| format!("{id}__*")))
+    }
+
+    pub(in crate::policy) fn unlisted(&self) -> impl Iterator<Item = &str> {
         self.upstreams.iter().filter(|(_, is_listed)| !**is_listed).map(|(id, _)| id.as_str())
     }
 }
@@ -67,18 +80,43 @@ impl Lint<'_> {
     pub(super) fn unmatched(&self, record: &AnyRecord) -> Vec<String> {
         if let AnyRecord::ModelAlias(alias) = record {
             let missing = alias.targets.iter().filter(|item| !self.known().has_model(item));
-            return missing.map(|item| format!("no provider declares the model {item}")).collect();
+            return missing
+                .map(|item| format!("no provider declares the model {item}{}", self.similar_item(item)))
+                .collect();
         }
-        let Names { tools, upstreams, servers } = Names::of(record);
-        let tools = tools.iter().filter(|pattern| !self.may_match(pattern));
-        let upstreams = upstreams.iter().filter(|id| !self.known().upstreams.contains_key(**id));
-        let servers =
-            servers.iter().filter(|id| self.state.virtual_server(self.tenant, id.as_str()).is_none());
+        let References { tools, names } = References::of(record);
+        // A shared price or metering also applies to the upstreams of other tenants.
+        let is_shared =
+            self.tenant.is_system() && matches!(record, AnyRecord::Price(_) | AnyRecord::Metering(_));
+        let fits_any_upstream = |pattern: &Glob| {
+            self.state
+                .upstreams
+                .keys()
+                .any(|(owner, id)| !owner.is_system() && pattern.can_match_items_of(id))
+        };
         tools
-            .map(|pattern| format!("no known tool matches {pattern}"))
-            .chain(upstreams.map(|id| format!("there is no upstream {id}")))
-            .chain(servers.map(|id| format!("there is no virtual server {id}")))
+            .iter()
+            .filter(|pattern| !(self.may_match(pattern) || (is_shared && fits_any_upstream(pattern))))
+            .map(|pattern| format!("no known tool matches {pattern}{}", self.similar_item(pattern.as_str())))
+            .chain(names.into_iter().filter_map(|(referent, name)| self.missing(record, referent, name)))
             .collect()
+    }
+
+    /// Suggests a correction of the upstream or of the tool, or the upstream that is missing in front of a tool.
+    fn similar_item(&self, typed: &str) -> String {
+        let known = self.known();
+        let is_near =
+            |one: &str, other: &str| strsim::damerau_levenshtein(one, other) <= 2.min(one.len() / 2);
+        let tools = known.tools.iter().take_while(|_| self.spend(1)).filter_map(|tool| tool.split_once("__"));
+        let found = match typed.split_once("__") {
+            _ if !self.may_read("upstream") => None,
+            Some((id, name)) if known.has_upstream(id) => tools
+                .filter(|(of, own)| *of == id && is_near(name, own))
+                .min_by_key(|(_, own)| strsim::damerau_levenshtein(name, own)),
+            Some((id, name)) => known.upstreams().find(|other| is_near(id, other)).map(|id| (id, name)),
+            None => tools.filter(|(_, own)| *own == typed).min(),
+        };
+        found.map(|(id, name)| format!(" (did you mean \"{id}__{name}\"?)")).unwrap_or_default()
     }
 
     fn may_match(&self, pattern: &Glob) -> bool {
@@ -108,66 +146,5 @@ impl Lint<'_> {
         let near = known.tools.range::<str, _>((Bound::Included(start), Bound::Unbounded));
         let mut near = near.take_while(|tool| tool.starts_with(start));
         is_undecidable || near.any(|tool| !self.spend(1) || pattern.matches(tool))
-    }
-}
-
-/// The names that a record refers to.
-#[derive(Default)]
-struct Names<'r> {
-    tools: BTreeSet<Glob>,
-    upstreams: BTreeSet<&'r str>,
-    servers: BTreeSet<&'r RecordId>,
-}
-
-impl<'r> Names<'r> {
-    fn of(record: &'r AnyRecord) -> Self {
-        let mut names = Self::default();
-        match record {
-            AnyRecord::Tenant(tenant) => names.constraints(&tenant.constraints),
-            AnyRecord::Grant(grant) => names.constraints(&grant.conditions),
-            AnyRecord::Role(role) => {
-                names.tools.extend(role.permissions.iter().filter_map(Permission::pattern).cloned());
-                names.constraints(&role.constraints);
-            }
-            AnyRecord::Restriction(rule) => names.rule(&rule.tools, rule.when.as_deref()),
-            AnyRecord::Deny(rule) => names.rule(&rule.tools, rule.when.as_deref()),
-            AnyRecord::Mask(mask) => names.rule(&mask.tools, None),
-            AnyRecord::DataDeclaration(declared) => names.tools.extend(declared.tools.iter().cloned()),
-            AnyRecord::ToolLabel(label) => names.tools.extend(label.tools.iter().cloned()),
-            // A new tenant has a rule for all tools before it has any.
-            AnyRecord::InspectionRule(rule) if rule.tools.as_str() != "*" => names.rule(&rule.tools, None),
-            AnyRecord::RecordingRule(rule) => names.rule(&rule.tools, None),
-            AnyRecord::AccessOffer(offer) => names.tools.extend(offer.tools.iter().cloned()),
-            AnyRecord::VirtualServer(server) => {
-                names.tools.extend(server.items.iter().filter_map(|item| Glob::new(item).ok()));
-                names.upstreams.extend(Some(server.upstream.as_str()).filter(|id| !id.is_empty()));
-            }
-            AnyRecord::Budget(budget) => names.tools.extend(budget.scope.tools.iter().cloned()),
-            AnyRecord::Metering(metering) => names.rule(&metering.tools, None),
-            AnyRecord::Price(price) => {
-                if let PriceSubject::Tool(tools) = &price.subject {
-                    names.rule(tools, None);
-                }
-            }
-            _ => {}
-        }
-        names
-    }
-
-    fn rule(&mut self, tools: &Glob, when: Option<&'r CallConditions>) {
-        self.tools.insert(tools.clone());
-        self.calls(when);
-    }
-
-    fn constraints(&mut self, constraints: &'r Constraints) {
-        self.servers.extend(constraints.allowed_servers.iter().flatten());
-        self.calls(constraints.calls.as_deref());
-    }
-
-    fn calls(&mut self, calls: Option<&'r CallConditions>) {
-        let Some(calls) = calls else { return };
-        self.tools.extend(calls.arguments.iter().filter_map(|one| one.tools.clone()));
-        self.upstreams.extend(calls.upstreams.iter().map(|id| id.as_str()));
-        self.servers.extend(&calls.servers);
     }
 }

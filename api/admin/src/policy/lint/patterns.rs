@@ -43,8 +43,12 @@ impl Lint<'_> {
             let examples: Vec<String> = examples.iter().map(|text| format!("{text:?}")).collect();
             let text = format!(
                 "the pattern `{pattern}` matches ordinary text, such as {}, so harmless calls will {effect}: narrow it, \
-                 limit the rule with `tools`, or start with `action: observe`",
-                examples.join(", ")
+                 limit the rule with `tools`, or start with `action: observe`{}",
+                examples.join(", "),
+                self.matched_items(&rule.tools)
+                    .filter(|_| rule.only.is_none())
+                    .map(|items| format!(". It covers {items}"))
+                    .unwrap_or_default()
             );
             (Code::OrdinaryText, text, Vec::new())
         };

@@ -1,7 +1,7 @@
 //! Warnings about denies and restrictions that never decide anything, and about approvals that nobody can give.
 
 use only1mcp_domain::decide::{Action, CallContext, Context, Request, UnspecifiedContext};
-use only1mcp_domain::ids::RoleId;
+use only1mcp_domain::ids::{PrincipalId, RoleId};
 use only1mcp_domain::model::{
     Approvers, CallConditions, DenyRule, DenySubject, FlowLabels, Glob, Permission, RecordName,
     ToolRestriction,
@@ -9,7 +9,8 @@ use only1mcp_domain::model::{
 
 use super::check::{Code, Lint, LintFinding, covers};
 use super::conditions::{conflict_of_calls, excluded_upstream};
-use crate::policy::tenant_records::{of_tenant, with_inherited};
+use super::item_list::item_list;
+use crate::policy::tenant_records::{can_be_obtained, holders, is_mapped, of_tenant};
 
 /// The steps that one question to the evaluator counts as.
 const STEPS_OF_DECISION: usize = 5;
@@ -93,6 +94,11 @@ impl Lint<'_> {
     }
 
     fn of_members(&self, rule: &ToolRestriction) -> Option<LintFinding> {
+        let is_closed =
+            admits_nobody(rule) && !rule.observe && (rule.when.is_none() || rule.require_approval);
+        if is_closed && self.is_for_writer() {
+            return Some(self.closed_by(rule));
+        }
         if admits_nobody(rule) {
             // By itself that is how a tool is closed.
             let text =
@@ -100,15 +106,9 @@ impl Lint<'_> {
             return rule.require_approval.then(|| (Code::Unreachable, text.to_owned(), Vec::new()));
         }
         let roles = &rule.allowed_roles;
-        let is_offered = || {
-            let offered =
-                of_tenant(&self.state.plain.access_offers, self.tenant).flat_map(|offer| &offer.roles);
-            let offered = with_inherited(self.state, self.tenant, offered);
-            roles.iter().any(|role| offered.contains_key(role))
-        };
         if rule.everyone
-            || self.anybody(|request| self.policy().may_ask(request, roles).is_ok())
-            || is_offered()
+            || self.anybody(roles, &[], |request| self.policy().may_ask(request, roles).is_ok())
+            || can_be_obtained(self.state, self.tenant, roles)
         {
             return None;
         }
@@ -117,13 +117,33 @@ impl Lint<'_> {
         Some((Code::Unreachable, text, self.of_people()))
     }
 
+    /// Names what a pattern matches, for a writer who may know it.
+    pub(super) fn matched_items(&self, tools: &Glob) -> Option<String> {
+        (self.is_for_writer() && self.may_read("upstream")).then_some(())?;
+        let items = self.known().items().take_while(|_| self.spend(1)).filter(|item| tools.restricts(item));
+        Some(item_list(self.state, self.tenant, &items.collect())).filter(|text| !text.is_empty())
+    }
+
+    fn closed_by(&self, rule: &ToolRestriction) -> LintFinding {
+        let named = self.matched_items(&rule.tools).filter(|_| rule.when.is_none());
+        let text = format!(
+            "it allows no role, so nobody can call {}{}. Allow everyone, or name the allowed roles",
+            named.unwrap_or_else(|| "what it matches".to_owned()),
+            if rule.require_approval { ", even with an approval" } else { "" }
+        );
+        (Code::Unreachable, text, Vec::new())
+    }
+
     pub(super) fn of_approvers(&self, approvers: &Approvers) -> Option<LintFinding> {
         if approvers.names_nobody()
-            || self.anybody(|request| self.policy().may_approve(request, approvers).is_ok())
+            || is_mapped(self.state, self.tenant, &approvers.roles)
+            || self.anybody(&approvers.roles, &approvers.principals, |request| {
+                self.policy().may_approve(request, approvers).is_ok()
+            })
         {
             return None;
         }
-        let text = "nobody can approve: no enabled principal is among its approvers";
+        let text = "nobody can approve: no enabled principal is among its approvers. Name other approvers, or grant their role";
         Some((Code::Unreachable, text.to_owned(), self.of_people()))
     }
 
@@ -132,10 +152,10 @@ impl Lint<'_> {
         vec![self.name("principal", &"*")]
     }
 
-    /// Whether the evaluator allows some principal in some context, or the step limit is reached before that is known.
-    fn anybody(&self, may: impl Fn(&Request<'_>) -> bool) -> bool {
+    /// Whether the evaluator allows one of `named` or a holder of `roles` in some context, or the step limit is reached.
+    fn anybody(&self, roles: &[RoleId], named: &[PrincipalId], may: impl Fn(&Request<'_>) -> bool) -> bool {
         self.state.is_active(self.tenant) != Some(true)
-            || self.state.principals_of(self.tenant).any(|principal| {
+            || named.iter().chain(holders(self.state, self.tenant, roles)).any(|principal| {
                 let call =
                     CallContext { unknown: UnspecifiedContext::ALL, lenient: true, ..CallContext::default() };
                 let (now, zones) = (self.base.now, &*self.core.ports.zones);
@@ -143,7 +163,7 @@ impl Lint<'_> {
                     || may(&Request {
                         tenant: self.tenant,
                         caller_tenant: self.tenant,
-                        principal: &principal.id,
+                        principal,
                         key: None,
                         action: Action::Administer(&Permission::RoleAssign),
                         context: Context {

@@ -238,6 +238,7 @@ async fn open(session: &Session, args: OpenArgs) -> anyhow::Result<()> {
         applied.result.is_some(),
         "the incident {id} already exists: see it with `show`, or choose another id"
     );
+    crate::output::warn(&applied.warnings);
     if incident.legal_holds.len() > limits::RETENTION_HOLDS_MAX {
         eprintln!(
             "warning: with this many legal holds, retention drops nothing of the tenant until the incident is closed"

@@ -67,8 +67,7 @@ impl Kind for Attribution {
         .listed(KindGroup::Costs, 60)
         .columns("cost_center team")
         .main("id cost_center team")
-        .impact(ReplayImpact::None)
-        .not_replayed(KindInfo::COSTS_ONLY);
+        .impact(ReplayImpact::None);
     /// An attribution decides which budgets count a call.
     const PERMISSION: Permission = Permission::CostBudgetSet;
     const BOUND: CountBound = (|_| limits::ATTRIBUTIONS_PER_TENANT_MAX, "attributions in one tenant");

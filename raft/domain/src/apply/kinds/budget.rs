@@ -22,8 +22,7 @@ impl Kind for Budget {
         .main("id description measure amount period per soft count_earlier scope")
         .presets("measure=cost period=month")
         .page("budgets")
-        .impact(ReplayImpact::None)
-        .not_replayed(KindInfo::COSTS_ONLY);
+        .impact(ReplayImpact::None);
     const PERMISSION: Permission = Permission::CostBudgetSet;
     const BOUND: CountBound = (limits::budgets_per_tenant_max, "budgets in one tenant");
 

@@ -20,8 +20,7 @@ impl Kind for Arc<Discount> {
         .listed(KindGroup::Costs, 40)
         .columns("kind valid_from")
         .presets("kind=commitment")
-        .impact(ReplayImpact::None)
-        .not_replayed(KindInfo::COSTS_ONLY);
+        .impact(ReplayImpact::None);
     const PERMISSION: Permission = Permission::CostBudgetSet;
     /// The discounts of a tenant are checked together.
     const BOUND: CountBound = (|_| usize::MAX, "discounts in one tenant");

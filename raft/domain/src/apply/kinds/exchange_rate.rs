@@ -49,8 +49,7 @@ impl Kind for ExchangeRate {
         .summary("Converts other currencies to USD. Rates belong to the tenant system.")
         .listed(KindGroup::Costs, 50)
         .columns("usd_per_unit valid_from")
-        .impact(ReplayImpact::None)
-        .not_replayed(KindInfo::COSTS_ONLY);
+        .impact(ReplayImpact::None);
     const TITLE: &'static str = "exchange rate";
     const PERMISSION: Permission = Permission::GlobalAdmin;
     const BOUND: CountBound = (limits::rates_max, "exchange rates");

@@ -21,8 +21,7 @@ impl Kind for Arc<Metering> {
         .listed(KindGroup::Costs, 30)
         .columns("tools provider model")
         .main("id tools provider model usage bounds")
-        .impact(ReplayImpact::None)
-        .not_replayed(KindInfo::COSTS_ONLY);
+        .impact(ReplayImpact::None);
     const PERMISSION: Permission = Permission::CostBudgetSet;
     const BOUND: CountBound = (limits::meterings_per_tenant_max, "meterings in one tenant");
 

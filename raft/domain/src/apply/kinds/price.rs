@@ -48,8 +48,7 @@ impl Kind for Arc<PriceEntry> {
         .listed(KindGroup::Costs, 20)
         .columns("subject lines currency valid_from")
         .presets("subject=tools")
-        .impact(ReplayImpact::None)
-        .not_replayed(KindInfo::COSTS_ONLY);
+        .impact(ReplayImpact::None);
     const PERMISSION: Permission = Permission::CostBudgetSet;
     const BOUND: CountBound = (limits::prices_per_tenant_max, "prices in one tenant");
 

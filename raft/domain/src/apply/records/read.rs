@@ -8,7 +8,7 @@ use imbl::ordmap::DiffItem;
 use crate::apply::authority::Required;
 use crate::apply::change::Change;
 use crate::apply::kinds::{each_kind, visit_kind};
-use crate::apply::records::{EachKind, Key as _, Kind, KindVisitor, RecordVisitor, apply_all};
+use crate::apply::records::{EachKind, Key as _, Kind, KindVisitor, RecordVisitor, apply_all, apply_one};
 use crate::command::{Command, Entry};
 use crate::ids::TenantId;
 use crate::model::{AnyRecord, KindInfo, RecordName};
@@ -167,6 +167,7 @@ impl State {
         change.is_judged = authorize;
         let outcome = match &entry.command {
             Command::Change(changes) => apply_all(&mut change, changes),
+            Command::Record(command) => apply_one(&mut change, command).map(|_| Outcome::Done { log_index }),
             _ => Ok(Outcome::Done { log_index }),
         };
         (copy, outcome)

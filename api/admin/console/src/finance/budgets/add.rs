@@ -1,0 +1,174 @@
+//! Adds a budget, with pickers for its scope. The record editor has the remaining fields.
+
+use futures_util::future::join_all;
+use maud::{Markup, html};
+use only1mcp_design::{Card, Field};
+use only1mcp_proto::admin as pb;
+use only1mcp_proto::model::{BudgetScope, Dimension, Measure, PeriodKind};
+
+use crate::page::Page;
+use crate::records::suggestions;
+use crate::rejection::Rejection;
+use crate::reply::Outcome;
+use crate::task::{self, Step, Task};
+use crate::visit::Visit;
+
+pub(super) const PATH: &str = "add-budget";
+
+/// The value in the form, its label and its meaning. The first is the default.
+type Choices<T> = [(&'static str, &'static str, T)];
+
+const MEASURES: &Choices<Measure> = &[
+    ("cost", "US dollars", Measure::Cost),
+    ("calls", "Calls", Measure::Calls),
+    ("tokens", "Tokens", Measure::Tokens),
+];
+const PERIODS: &Choices<PeriodKind> = &[
+    ("monthly", "Month", PeriodKind::Month),
+    ("daily", "Day", PeriodKind::Day),
+    ("weekly", "Week", PeriodKind::Week),
+    ("quarterly", "Quarter", PeriodKind::Quarter),
+    ("yearly", "Year", PeriodKind::Year),
+];
+const SHARES: &Choices<Option<Dimension>> = &[
+    ("", "Everybody together", None),
+    ("per-person", "Each person or service account", Some(Dimension::Principal)),
+    ("per-project", "Each project", Some(Dimension::Project)),
+    ("per-cost-center", "Each cost center", Some(Dimension::CostCenter)),
+    ("per-server", "Each server", Some(Dimension::Upstream)),
+];
+const IS_SOFT: &Choices<bool> =
+    &[("", "Refuse further calls (hard)", false), ("soft", "Only report it (soft)", true)];
+/// The fields of the scope that have suggestions, with their labels.
+const PICKERS: [(&str, &str); 4] =
+    [("upstream", "Server"), ("tool", "Tool"), ("project", "Project"), ("cost_center", "Cost center")];
+const API_FIELDS: [(&str, &str); 9] = [
+    ("amount", "amount"),
+    ("budget.amount", "amount"),
+    ("description", "name"),
+    ("principal", "person"),
+    ("scope.principal", "person"),
+    ("scope.upstream", "upstream"),
+    ("scope.tools", "tool"),
+    ("scope.project", "project"),
+    ("scope.cost_center", "cost_center"),
+];
+
+fn select<T>(visit: &Visit, name: &str, label: &str, choices: &Choices<T>) -> Field {
+    Field::select(name, label, choices.iter().map(|(value, text, _)| (*value, *text)))
+        .value(visit.form.get(name))
+}
+
+fn chosen<T: Copy>(
+    visit: &Visit,
+    name: &'static str,
+    choices: &Choices<T>,
+) -> Result<(&'static str, T), Rejection> {
+    let typed = visit.form.get(name);
+    let found = choices.iter().find(|(value, ..)| typed.is_empty() || *value == typed);
+    found
+        .map(|(value, _, meaning)| (*value, *meaning))
+        .ok_or_else(|| Rejection::at(name, "Choose one of the options."))
+}
+
+async fn fields(visit: &Visit, rejection: &Rejection) -> Markup {
+    let text = |name: &str, label: &str| {
+        Field::text(name, label).value(visit.form.get(name)).error(rejection.error(name))
+    };
+    let lists = join_all(PICKERS.map(|(kind, _)| suggestions(visit, kind))).await;
+    let is_scoped =
+        PICKERS.iter().map(|(name, _)| *name).chain(["person"]).any(|name| !visit.form.get(name).is_empty());
+    html! {
+        (rejection.callout)
+        div.fields {
+            (text("amount", "Amount").required())
+            (select(visit, "measure", "Unit", MEASURES).error(rejection.error("measure")))
+            (select(visit, "period", "Period", PERIODS).error(rejection.error("period")))
+            (select(visit, "per", "Applies to", SHARES).error(rejection.error("per")))
+            (select(visit, "mode", "When it is used up", IS_SOFT).error(rejection.error("mode")))
+            (text("name", "Name").hint("Optional."))
+        }
+        details open[is_scoped] {
+            summary { "Count only some calls" }
+            div.fields {
+                @for ((name, label), known) in PICKERS.into_iter().zip(lists) { (text(name, label).placeholder("Any").suggestions(known)) }
+                (text("person", "Person").placeholder("Anybody").hint("An email address, or the ID of a service account."))
+            }
+        }
+        p.field-hint {
+            "It counts from now on, in periods of UTC. For earlier usage, time zones and models, use the "
+            (visit.anchor("new/budget", "full editor")) "."
+        }
+        div.actions {
+            button.button.primary { "Create budget" }
+            (visit.link_button("budgets", "", "Cancel"))
+        }
+    }
+}
+
+async fn page(visit: &Visit, rejection: Rejection) -> Outcome {
+    let form = visit.post_form(PATH, Box::pin(fields(visit, &rejection)).await);
+    let mut page = Page::new("Add a budget").status(rejection.status);
+    if let Some(url) = visit.link("budgets", &[]) {
+        page = page.parent("Budgets", url);
+    }
+    page.description("Limit what calls may cost in each period. If the budget would stop a tool right away, you are asked first.")
+        .add(html! { div.narrow { (Card::new("").body(form)) } })
+        .reply()
+}
+
+pub(super) async fn show(visit: &Visit) -> Outcome {
+    page(visit, Rejection::default()).await
+}
+
+/// Returns the budget, with the words for its id as `id`.
+fn read_form(visit: &Visit) -> Result<pb::Budget, Rejection> {
+    let given = |name: &str| Some(visit.form.get(name).to_owned()).filter(|text| !text.is_empty());
+    let amount = task::amount(visit.form.get("amount")).map_err(|why| Rejection::at("amount", why))?;
+    if amount.is_zero() {
+        return Err(Rejection::at("amount", "Enter an amount above zero."));
+    }
+    let ((unit, measure), (every, period)) =
+        (chosen(visit, "measure", MEASURES)?, chosen(visit, "period", PERIODS)?);
+    let ((each, per), (_, soft)) = (chosen(visit, "per", SHARES)?, chosen(visit, "mode", IS_SOFT)?);
+    // An id stays in the audit log, so it never contains the person.
+    let subject = PICKERS.iter().find_map(|(name, _)| given(name)).unwrap_or_default();
+    let scope = BudgetScope {
+        project: given("project"),
+        principal: given("person"),
+        tools: given("tool"),
+        upstream: given("upstream"),
+        model: None,
+        cost_center: given("cost_center"),
+    };
+    Ok(pb::Budget {
+        tenant: visit.tenant.clone(),
+        id: given("name")
+            .filter(|_| scope.principal.is_none())
+            .unwrap_or_else(|| format!("{subject} {every} {unit} {each}").trim().to_owned()),
+        description: given("name").unwrap_or_default(),
+        scope: Some(scope),
+        per: per.map(i32::from),
+        measure: measure.into(),
+        period: period.into(),
+        amount: amount.normalize().to_string(),
+        soft,
+        ..Default::default()
+    })
+}
+
+pub(super) async fn submit(visit: &Visit) -> Outcome {
+    let budget = match read_form(visit) {
+        Ok(budget) => budget,
+        Err(rejection) => return page(visit, rejection).await,
+    };
+    let id = Box::pin(task::free_id(visit, "budget", &budget.id)).await?;
+    let mut task = Task::new(visit, "Create the budget?");
+    task.create(pb::record::Kind::Budget(pb::Budget { id, ..budget }));
+    match task.save(&API_FIELDS).await? {
+        Step::Saved(saved) => saved
+            .redirect(visit.link("budgets", &[]).unwrap_or_else(|| visit.url("")), "The budget was created."),
+        Step::Confirm(page) => page.reply(),
+        Step::Rejected(rejection) => page(visit, rejection).await,
+    }
+}

@@ -1,0 +1,89 @@
+//! "Treat as free": saves a change together with a price of zero for the unpriced tools that it would stop.
+
+use std::collections::BTreeSet;
+
+use maud::{Markup, html};
+use only1mcp_proto::admin as pb;
+use only1mcp_text::visible;
+use sha2::{Digest as _, Sha256};
+
+use crate::task::slug;
+use crate::visit::Visit;
+
+/// In the query of the button's address.
+const CHOSEN: &str = "free";
+/// The patterns that the person was offered, separated by spaces.
+const TOOLS_FIELD: &str = "_unpriced";
+
+/// Returns the button, or nothing if no tool lacks a price. It has the `name` and `value` of the form's own Save button.
+pub(crate) fn offer(visit: &Visit, dry_run: &pb::ApplyResponse, (name, value): (&str, &str)) -> Markup {
+    let own = dry_run.outages.iter().filter(|outage| outage.tenant == visit.tenant);
+    let patterns: BTreeSet<&str> =
+        own.flat_map(|outage| &outage.unpriced_tools).map(String::as_str).collect();
+    let only_deletes =
+        dry_run.differences.iter().all(|one| one.action() == pb::record_difference::Action::Delete);
+    html! {
+        @if !patterns.is_empty() && visit.may(&pb::prices_methods::PUT_PRICE) {
+            input type="hidden" name=(TOOLS_FIELD) value=(Vec::from_iter(patterns).join(" "));
+            button.button.primary name=(name) value=(value) formaction=(visit.url_with(&visit.path, &[(CHOSEN, "1")])) {
+                @if only_deletes { "Treat as free and delete" } @else { "Treat as free and save" }
+            }
+        }
+    }
+}
+
+/// Lists the tools and models that the change stops, and says which of them the button keeps working.
+pub(crate) fn affected(visit: &Visit, dry_run: &pb::ApplyResponse) -> Markup {
+    let own = || dry_run.outages.iter().filter(|outage| outage.tenant == visit.tenant);
+    let items: BTreeSet<&String> = own().flat_map(|outage| &outage.items).collect();
+    let patterns: BTreeSet<&str> =
+        own().flat_map(|outage| &outage.unpriced_tools).map(String::as_str).collect();
+    let is_freed = |item: &str| {
+        patterns.contains(item)
+            || item.split_once("__").is_some_and(|(id, _)| patterns.contains(format!("{id}__*").as_str()))
+    };
+    let is_offered = !patterns.is_empty() && visit.may(&pb::prices_methods::PUT_PRICE);
+    let left = items.iter().filter(|item| !is_freed(item)).count();
+    html! {
+        @if !items.is_empty() {
+            details open[is_offered && left > 0] {
+                summary { "Affected tools and models" }
+                ul { @for item in &items { li {
+                    @if let Some(id) = item.strip_suffix("__*") { "The tools of " code { (id) } ", which it has not listed yet" }
+                    @else { code { (visible(item)) } }
+                    @if is_offered && !is_freed(item) { " (cannot be treated as free)" }
+                } } }
+            }
+        }
+        @if is_offered {
+            p.field-hint {
+                "“Treat as free” gives the unpriced tools a price of zero, so they keep working and do not count toward cost budgets. "
+                @if patterns.iter().any(|tools| tools.ends_with("__*")) { "Where it covers a whole server, that includes future tools. " }
+                "You can set real prices later."
+            }
+        }
+    }
+}
+
+/// Adds the prices to the request if the button was pressed. None of them replaces an existing price.
+pub(crate) fn add(visit: &Visit, request: &mut pb::ApplyRequest) {
+    if visit.query.get(CHOSEN).is_empty() {
+        return;
+    }
+    request.if_revisions.extend(request.options.as_mut().and_then(|options| options.if_revision.take()));
+    for tools in visit.form.get(TOOLS_FIELD).split_whitespace() {
+        let digest: String = Sha256::digest(tools).iter().take(3).map(|byte| format!("{byte:02x}")).collect();
+        let price = pb::Price {
+            tenant: visit.tenant.clone(),
+            id: format!("free-{}-{digest}", slug(tools.trim_end_matches("__*"), "tools")),
+            subject: Some(pb::price::Subject::Tools(tools.to_owned())),
+            free: vec!["call".to_owned()],
+            ..Default::default()
+        };
+        if request.if_revisions.len() == request.records.len() + request.delete.len() {
+            request.if_revisions.insert(request.records.len(), 0);
+        }
+        let record = Some(pb::Record { kind: Some(pb::record::Kind::Price(price)) });
+        request.records.push(pb::WantedRecord { record, only_if_missing: request.if_revisions.is_empty() });
+    }
+}

@@ -1,0 +1,105 @@
+//! Finds the budgets that are used up in ways that a preview does not show: by usage from before they were set, or in the
+//! account of a caller who was not tried.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use only1mcp_domain::decide::Reason;
+use only1mcp_domain::ids::{BudgetId, TenantId};
+use only1mcp_domain::ledger::LimitId;
+use only1mcp_domain::model::{AnyRecord, Budget};
+use only1mcp_domain::state::State;
+use only1mcp_domain::time::TimestampMs;
+use tokio::time::{Instant, timeout_at};
+
+use super::outages::Outage;
+use super::review::Review;
+use super::wording::quantity;
+use crate::budgets::earlier::add_up;
+use crate::policy::lint::RecordEdit;
+use crate::ports::Ports;
+
+/// The opening balances of budgets, by subject.
+pub(super) type EarlierSpend = BTreeMap<(TenantId, BudgetId), BTreeMap<Arc<str>, i128>>;
+
+fn starts_counting(before: &State, budget: &Budget) -> bool {
+    let old = before.budgets.get(&(budget.tenant.clone(), budget.id.clone()));
+    budget.hard && budget.is_counting() && old.is_none_or(|old| old.value.earlier.is_none())
+}
+
+/// Leaves out the budgets whose usage cannot be added up by the deadline.
+pub(super) async fn earlier_spend(
+    ports: &Ports,
+    before: &State,
+    after: &State,
+    deadline: Instant,
+) -> EarlierSpend {
+    let tenants: BTreeSet<TenantId> = after
+        .counting_budgets()
+        .filter(|budget| starts_counting(before, budget))
+        .map(|budget| budget.tenant.clone())
+        .collect();
+    let mut all = EarlierSpend::new();
+    for tenant in tenants {
+        if let Ok(Ok(sums)) = timeout_at(deadline, Box::pin(add_up(ports, before, after, &tenant))).await {
+            for (id, (_, balances)) in sums {
+                all.insert((tenant.clone(), id), balances.by_subject);
+            }
+        }
+    }
+    all
+}
+
+impl Review {
+    pub(super) fn used_up(&self, edit: &RecordEdit, reported: &[Outage]) -> Option<String> {
+        let Some(AnyRecord::Budget(budget)) = &edit.new else { return None };
+        let (id, limit) = (&budget.id, LimitId::Budget(budget.id.clone()));
+        let is_reported = reported.iter().map(|one| &one.obstacle).any(|one| {
+            one.reason == Reason::BudgetExceeded
+                && one.limit.as_ref().is_some_and(|of| of.account.limit == limit)
+        });
+        if !budget.hard || is_reported {
+            return None;
+        }
+        let (mut used, sees_costs) = (BTreeMap::new(), self.may_read(&budget.tenant, "budget"));
+        if starts_counting(&self.before.state, budget) {
+            let Some(earlier) = self.earlier.get(&(budget.tenant.clone(), id.clone())).filter(|_| sees_costs)
+            else {
+                return Some(format!(
+                    "budget {id}: earlier usage could not be checked. If it exceeds the amount, calls will be refused at once"
+                ));
+            };
+            used.clone_from(earlier);
+        }
+        let old_amount = match &edit.old {
+            Some(AnyRecord::Budget(old)) if old.hard => old.amount,
+            _ => i128::MAX,
+        };
+        let accounts = self.after.ledger.accounts.range(budget.account(Arc::from(""), TimestampMs(0))..);
+        for (key, account) in
+            accounts.take_while(|(key, _)| key.tenant == budget.tenant && key.limit == limit)
+        {
+            if (key.start..account.end).contains(&self.before.now) && account.posted < old_amount {
+                let sum: &mut i128 = used.entry(key.subject.clone()).or_default();
+                *sum = sum.saturating_add(account.posted);
+            }
+        }
+        used.retain(|_, sum| *sum >= budget.amount);
+        let [amount, most] =
+            [budget.amount, *used.values().max()?].map(|units| quantity(budget.measure, units));
+        let extent = match budget.per {
+            _ if !sees_costs => String::new(),
+            None => format!(", with {most} in this period"),
+            Some(per) => format!(
+                " for {} {}{}",
+                used.len(),
+                per.text().replace('_', " "),
+                if used.len() == 1 { "" } else { "s" }
+            ),
+        };
+        Some(format!(
+            "budget {id}: the amount of {amount} is already used up{extent}, so calls that count toward it will be refused \
+             with budget_exceeded. Raise it, or make the budget soft"
+        ))
+    }
+}

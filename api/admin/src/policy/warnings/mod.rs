@@ -1,0 +1,15 @@
+//! The warnings of every configuration write: calls that it stops, and records that it leaves without effect. They never
+//! prevent a write, and never repeat what was already wrong before it.
+//!
+//! Start at `review.rs`. `reach.rs` chooses the calls to try, and `outages.rs` tries them before and after the change.
+
+mod budgets;
+mod lost_roles;
+mod outages;
+mod reach;
+mod review;
+mod unpriced;
+mod wording;
+
+pub(super) use outages::follows_access;
+pub(crate) use review::{WARNINGS_MAX, of_change, of_entry};

@@ -1,0 +1,216 @@
+//! Collects the warnings about the difference between two states, as far as the caller may know them.
+
+use std::cell::{Cell, OnceCell};
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use futures_util::future::BoxFuture;
+use only1mcp_domain::command::{Command, Entry};
+use only1mcp_domain::ids::TenantId;
+use only1mcp_domain::model::{AnyRecord, BUILT_IN_ROLES, RecordName};
+use only1mcp_domain::state::State;
+use only1mcp_enforcer::Preview;
+use only1mcp_proto::admin as pb;
+use tokio::task::spawn_blocking;
+use tokio::time::{Duration, Instant, timeout_at};
+
+use super::budgets::{EarlierSpend, earlier_spend};
+use crate::call::AdminCall;
+use crate::core::Core;
+use crate::outlook::preview;
+use crate::policy::lint::{Lint, RecordEdit};
+use crate::policy::shared::view_of;
+use crate::ports::View;
+use crate::records::needed_to_read;
+
+/// The most warnings of one answer.
+pub(crate) const WARNINGS_MAX: usize = 100;
+/// How long calls are tried for one write.
+const TRIAL_TIME_MAX: Duration = Duration::from_secs(3);
+const NOT_CHECKED: &str = "the effects of this change could not be checked in full, so there may be more: lint the policy, \
+                           and check that important tools can still be called";
+
+#[derive(Default)]
+pub(crate) struct ChangeWarnings {
+    pub(crate) texts: Vec<String>,
+    pub(crate) outages: Vec<pb::Outage>,
+}
+
+/// Returns the warnings about a typed write that was built from `before`. `sealed` is `None` if its entry could not be
+/// encrypted.
+pub(crate) async fn of_entry(
+    core: &Core,
+    call: &AdminCall,
+    before: View,
+    sealed: Option<Entry>,
+) -> Vec<String> {
+    let state = before.state.clone();
+    let dry_run = spawn_blocking(move || sealed.and_then(|entry| applied_to(&state, &entry))).await;
+    match (core.shared.upgrade(), dry_run) {
+        (Some(core), Ok(Some(after))) => of_change(core, call.clone(), before, Arc::new(after)).await.texts,
+        _ => vec![NOT_CHECKED.to_owned()],
+    }
+}
+
+fn applied_to(state: &State, entry: &Entry) -> Option<State> {
+    if matches!(entry.command, Command::Record(_) | Command::Change(_)) {
+        let (after, outcome) = state.dry_run(entry, false);
+        return outcome.is_ok().then_some(after);
+    }
+    let mut after = state.clone();
+    after.apply(state.last_applied.saturating_add(1), entry).outcome.is_ok().then_some(after)
+}
+
+/// Returns well before the call's deadline, so that a write is never reported as unknown because of its warnings.
+pub(crate) fn of_change(
+    core: Arc<Core>,
+    call: AdminCall,
+    before: View,
+    after: Arc<State>,
+) -> BoxFuture<'static, ChangeWarnings> {
+    Box::pin(async move {
+        let start = Instant::now();
+        let quarter = call.deadline.saturating_duration_since(start) / 4;
+        let earlier =
+            earlier_spend(&core.ports, &before.state, &after, start + quarter.min(TRIAL_TIME_MAX)).await;
+        let work = spawn_blocking(move || {
+            let (changed_view, previews, is_incomplete) = Default::default();
+            let deadline = Instant::now() + quarter.min(TRIAL_TIME_MAX);
+            Review { core, call, before, after, earlier, deadline, changed_view, previews, is_incomplete }
+                .run(start + quarter * 3)
+        });
+        match timeout_at(start + quarter * 3, work).await {
+            Ok(Ok(found)) => found,
+            Ok(Err(_)) | Err(_) => {
+                ChangeWarnings { texts: vec![NOT_CHECKED.to_owned()], outages: Vec::new() }
+            }
+        }
+    })
+}
+
+pub(super) struct Review {
+    pub(super) core: Arc<Core>,
+    call: AdminCall,
+    pub(super) before: View,
+    pub(super) after: Arc<State>,
+    pub(super) earlier: EarlierSpend,
+    deadline: Instant,
+    changed_view: OnceCell<View>,
+    previews: OnceCell<[Preview; 2]>,
+    is_incomplete: Cell<bool>,
+}
+
+impl Review {
+    fn run(&self, abandoned_at: Instant) -> ChangeWarnings {
+        let mut edits: BTreeMap<TenantId, Vec<RecordEdit>> = BTreeMap::new();
+        for (name, new) in self.after.records_changed_since(&self.before.state) {
+            let (old, new) = (self.before.state.record(&name).map(|old| old.value), new.map(|new| new.value));
+            edits.entry(name.tenant.clone()).or_default().push(RecordEdit { name, old, new });
+        }
+        let shared: Vec<&RecordEdit> =
+            edits.get(&TenantId::system()).into_iter().flatten().filter(|edit| is_shared(edit)).collect();
+        let others = self
+            .after
+            .tenants
+            .keys()
+            .take_while(|_| !shared.is_empty())
+            .filter(|id| !edits.contains_key(*id));
+        let (mut found, mut lints) = (ChangeWarnings::default(), Vec::new());
+        for tenant in edits.keys().chain(others) {
+            let own = edits.get(tenant).map_or(&[][..], Vec::as_slice);
+            let is_full = found.texts.len() + lints.len() > WARNINGS_MAX;
+            if is_full || Instant::now() >= abandoned_at || (own.is_empty() && !self.has_time()) {
+                self.is_incomplete.set(true);
+                break;
+            }
+            // INVARIANT: P7
+            if own.is_empty() && !self.may_read(tenant, "role") {
+                continue;
+            }
+            let all: Vec<&RecordEdit> =
+                own.iter().chain(shared.iter().copied().filter(|_| !tenant.is_system())).collect();
+            let is_obvious = !own.is_empty() && (edits.len() == 1 || *tenant == self.call.identity.tenant);
+            let placed = |text: String| if is_obvious { text } else { format!("in tenant {tenant}, {text}") };
+            let ChangeWarnings { texts, outages } = self.stopped_calls(tenant, &all);
+            found.texts.extend(texts.into_iter().map(placed));
+            found.outages.extend(outages);
+            if self.may_read(tenant, "grant") {
+                found.texts.extend(super::lost_roles::lost_roles(&all).into_iter().map(placed));
+            }
+            lints.extend(self.lint(tenant, &all).into_iter().map(placed));
+        }
+        found.texts.extend(lints);
+        if self.is_incomplete.get() || found.texts.len() > WARNINGS_MAX {
+            found.texts.insert(0, NOT_CHECKED.to_owned());
+        }
+        found.texts.truncate(WARNINGS_MAX);
+        found.outages.truncate(WARNINGS_MAX);
+        found
+    }
+
+    fn stopped_calls(&self, tenant: &TenantId, edits: &[&RecordEdit]) -> ChangeWarnings {
+        let outages = self.outages(tenant, edits);
+        let mut found = ChangeWarnings::default();
+        for outage in &outages {
+            found.texts.push(self.describe(tenant, outage));
+            found.outages.push(self.outage_message(tenant, outage));
+        }
+        found.texts.extend(edits.iter().filter_map(|edit| self.used_up(edit, &outages)));
+        found
+    }
+
+    fn lint(&self, tenant: &TenantId, edits: &[&RecordEdit]) -> Vec<String> {
+        let may_read = |kind: &str| self.may_read(tenant, kind);
+        let [old, new] = [&self.before.state, &self.after]
+            .map(|state| Lint::new(&self.core, &self.before, state, tenant).for_writer(&may_read));
+        let found = new.of_change(&old, edits, WARNINGS_MAX + 1);
+        self.is_incomplete.set(self.is_incomplete.get() || new.is_exhausted());
+        let mut seen = BTreeSet::new();
+        let texts = found.iter().map(|one| format!("{} {}: {}", one.record.kind, one.record.name, one.text));
+        texts.filter(|text| seen.insert(text.clone())).collect()
+    }
+
+    /// Permission to change records does not imply permission to read them, or others.
+    pub(super) fn may_read(&self, tenant: &TenantId, kind: &str) -> bool {
+        // Only operators can read a tenant that the change creates.
+        let within =
+            if self.before.state.tenants.contains_key(tenant) { tenant.clone() } else { TenantId::system() };
+        self.core.may(&self.call, &self.before, &within, &needed_to_read(kind))
+    }
+
+    /// Whether the caller may read the record, or has just written it.
+    pub(super) fn knows(&self, name: &RecordName) -> bool {
+        let [old, new] =
+            [&self.before.state, &self.after].map(|state| state.record(name).map(|one| one.revision));
+        old != new || self.may_read(&name.tenant, &name.kind)
+    }
+
+    /// Whether another call may be tried. If not, the answer says that the check is incomplete.
+    pub(super) fn has_time(&self) -> bool {
+        let has_time = Instant::now() < self.deadline;
+        self.is_incomplete.set(self.is_incomplete.get() || !has_time);
+        has_time
+    }
+
+    pub(super) fn changed_view(&self) -> &View {
+        self.changed_view.get_or_init(|| view_of(&self.before, self.after.clone()))
+    }
+
+    /// Before and after the change.
+    pub(super) fn previews(&self) -> &[Preview; 2] {
+        self.previews
+            .get_or_init(|| [&self.before, self.changed_view()].map(|view| preview(&self.core, view)))
+    }
+}
+
+/// Whether a record of `system` applies to the calls of other tenants.
+fn is_shared(edit: &RecordEdit) -> bool {
+    edit.versions().any(|record| match record {
+        AnyRecord::Role(role) => BUILT_IN_ROLES.contains(&role.id.as_str()),
+        AnyRecord::Upstream(_) | AnyRecord::Price(_) | AnyRecord::Metering(_) | AnyRecord::Discount(_) => {
+            true
+        }
+        AnyRecord::ExchangeRate(_) | AnyRecord::DataDeclaration(_) | AnyRecord::Agreement(_) => true,
+        _ => false,
+    })
+}

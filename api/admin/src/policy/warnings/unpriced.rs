@@ -1,0 +1,67 @@
+//! Finds the patterns under which unpriced tools can be declared free.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use only1mcp_domain::decide::{split_item, upstream_in};
+use only1mcp_domain::ids::{TenantId, UpstreamId};
+use only1mcp_domain::model::Glob;
+use only1mcp_domain::price::{FREE_CALLS, PriceSubject};
+
+use super::review::Review;
+use crate::policy::lint::KnownTargets;
+use crate::policy::tenant_records::of_tenant;
+
+/// Returns one pattern for an upstream of which nothing has a price, and otherwise exact names, because a pattern could
+/// override a broader or shared price. Models and metered tools are never free by omission.
+pub(super) fn unpriced_tools(review: &Review, tenant: &TenantId, items: &BTreeSet<String>) -> Vec<String> {
+    let state = &*review.after;
+    let mut priced: Vec<&Glob> = Vec::new();
+    for owner in BTreeSet::from([tenant, &TenantId::system()]) {
+        priced.extend(of_tenant(&state.meterings, owner).map(|metering| &metering.tools));
+        let prices = of_tenant(&state.prices, owner).filter(|price| {
+            !(owner.is_system() && price.id.as_str() == FREE_CALLS && price.lines.is_empty())
+        });
+        priced.extend(prices.filter_map(|price| match &price.subject {
+            PriceSubject::Tool(tools) => Some(tools),
+            PriceSubject::Model { .. } => None,
+        }));
+    }
+    let own_names: BTreeSet<&Glob> = of_tenant(&state.prices, tenant)
+        .filter_map(|price| match &price.subject {
+            PriceSubject::Tool(tools) if tools.is_exact() && price.valid_from <= review.before.now => {
+                Some(tools)
+            }
+            PriceSubject::Tool(_) | PriceSubject::Model { .. } => None,
+        })
+        .collect();
+    let mut by_upstream: BTreeMap<UpstreamId, Vec<String>> = BTreeMap::new();
+    for item in KnownTargets::new(&review.core, state, tenant).items() {
+        if let Some(id) = split_item(&item).and_then(|(id, _)| UpstreamId::new(id).ok()) {
+            by_upstream.entry(id).or_default().push(item);
+        }
+    }
+    let mut patterns = Vec::new();
+    for (id, tools) in by_upstream {
+        if upstream_in(state, tenant, &id).is_none_or(|upstream| upstream.is_model_provider()) {
+            continue;
+        }
+        let rivals: Vec<&Glob> = priced.iter().copied().filter(|glob| glob.can_match_items_of(&id)).collect();
+        // The tenant's own prices of single tools win over the pattern that stands in for unknown ones.
+        let is_unlisted = tools.contains(&format!("{id}__*"));
+        if rivals.iter().all(|glob| is_unlisted && own_names.contains(glob))
+            && tools.iter().all(|tool| items.contains(tool))
+        {
+            patterns.push(format!("{id}__*"));
+        } else {
+            let is_unpriced =
+                |tool: &String| items.contains(tool) && !rivals.iter().any(|glob| glob.prices(tool));
+            patterns.extend(
+                tools
+                    .into_iter()
+                    .filter(|tool| Glob::new(tool).is_ok_and(|name| name.is_exact()))
+                    .filter(is_unpriced),
+            );
+        }
+    }
+    patterns
+}

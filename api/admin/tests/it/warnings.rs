@@ -1,0 +1,193 @@
+//! Tests of the warnings that writes return.
+
+use only1mcp_domain::limits::FEATURE_LEVEL_MODELS;
+use only1mcp_files::read;
+use only1mcp_proto::{admin as pb, model as m};
+
+use crate::records::Nothing;
+use crate::retention::set_level;
+use crate::world::World;
+
+const BASE: &str = "
+upstreams: [{id: files, transport: {http: 'http://127.0.0.1:1'}}]
+principals: [{id: ann, projects: [web]}, {id: bob}]
+roles: [{id: reader, permissions: [ToolExecute(files__read)]}, {id: lead}]
+grants: [{principal: ann, role: reader}, {id: leading, principal: bob, role: lead}]
+attributions: [{id: principal/ann, cost_center: sales}]
+";
+const BUDGET: &str = "budgets: [{id: b, measure: cost, period: total, amount: 10}]\n";
+const PRICE: &str =
+    "prices: [{id: p, tools: 'files__*', valid_from: 2001-01-01, lines: [{meter: call, price: 2}]}]\n";
+
+fn request(text: &str) -> pb::ApplyRequest {
+    read("f.yaml", text, "acme", &Nothing).unwrap().request()
+}
+
+async fn dry_run(world: &World, key: &str, text: &str) -> pb::ApplyResponse {
+    let answer = world.records(key).apply(pb::ApplyRequest { dry_run: true, ..request(text) }).await;
+    answer.unwrap_or_else(|error| panic!("{text}: {error}")).into_inner()
+}
+
+/// Returns a world with `BASE` and `more`, neither of which may warn.
+async fn world(more: &str) -> World {
+    let world = World::new().await;
+    set_level(&world, FEATURE_LEVEL_MODELS);
+    for text in [BASE, more].into_iter().filter(|text| !text.is_empty()) {
+        let answer = world.records(&world.root_key).apply(request(text)).await.unwrap().into_inner();
+        assert_eq!(answer.warnings, [""; 0], "{text}");
+    }
+    world
+}
+
+/// Each change must get one warning, which contains the text, or none if the text is empty.
+async fn check(world: &World, cases: &[(&str, &str)]) {
+    let mut failed = Vec::new();
+    for (text, expected) in cases {
+        let found = dry_run(world, &world.root_key, text).await.warnings;
+        if found.len() != usize::from(!expected.is_empty()) || !found.concat().contains(expected) {
+            failed.push((text, found));
+        }
+    }
+    assert!(failed.is_empty(), "{failed:#?}");
+}
+
+async fn delete(world: &World, kind: &str, name: &str) -> Vec<String> {
+    let name = Some(pb::RecordName { kind: kind.into(), tenant: "acme".into(), name: name.into() });
+    let answer =
+        world.records(&world.root_key).delete_record(pb::DeleteRecordRequest { options: None, name }).await;
+    answer.unwrap().into_inner().result.unwrap().warnings
+}
+
+#[tokio::test]
+async fn first_budget_names_the_unpriced_tools_on_every_path() {
+    let world = world("").await;
+    let key = world.key("acme/admin");
+    let planned = dry_run(&world, key, BUDGET).await;
+    let expected = "budget b: calls to 2 tools (files__read, files__write) will be refused with no_price. A hard budget \
+                    needs a price for every call. Set the missing prices, which can be free, or make the budget soft";
+    assert_eq!(planned.warnings, [expected]);
+    assert_eq!(planned.outages[0].items, ["files__read", "files__write"]);
+    assert_eq!(planned.outages[0].unpriced_tools, ["files__*"]);
+    let partly = dry_run(&world, key, &(PRICE.replace("files__*", "*__read") + BUDGET)).await;
+    assert_eq!(partly.outages[0].unpriced_tools, ["files__write"], "a pattern would override the price");
+
+    let Some(pb::record::Kind::Budget(budget)) = request(BUDGET).records.remove(0).record.unwrap().kind
+    else {
+        panic!()
+    };
+    let put =
+        world.budgets(key).put_budget(pb::PutBudgetRequest { options: None, budget: Some(budget) }).await;
+    assert_eq!(put.unwrap().into_inner().result.unwrap().warnings, [expected]);
+    assert_eq!(
+        dry_run(&world, key, &BUDGET.replace("10", "20")).await.warnings,
+        [""; 0],
+        "nothing new stops"
+    );
+}
+
+#[tokio::test]
+async fn changes_that_stop_calls_name_them() {
+    let world = world(&[BUDGET, PRICE].concat()).await;
+    check(&world, &[
+        ("budgets: [{id: b, measure: cost, period: total, amount: 2}]", ""),
+        ("budgets: [{id: b, measure: cost, period: total, amount: 1.99}]", "The budget of 1.99 USD has no room"),
+        ("budgets: [{id: c, measure: cost, period: total, amount: 1, soft: true}]", ""),
+        ("budgets: [{id: c, measure: cost, period: total, amount: 1, scope: {project: web}}]", "for some callers"),
+        ("budgets: [{id: c, measure: cost, period: total, amount: 1, scope: {cost_center: sales}}]", "for some callers"),
+        ("prices: [{id: q, tools: files__read, lines: [{meter: call, price: 11}]}]", "1 tool (files__read) will"),
+        ("prices: [{id: p, tools: 'files__*', valid_from: 2099-01-01, free: [call]}]", "with no_price"),
+        ("prices: [{id: q, tools: files__read, lines: [{meter: second, price: 1}]}]", "with no_bound"),
+        ("upstreams: [{id: new, transport: {http: 'http://127.0.0.1:1'}}]", "tools of 1 upstream (new) will"),
+        ("upstreams: [{id: llm, transport: {http: 'http://127.0.0.1:1'}, models: {preset: openai, models: [{name: large}]}}]", "1 model (llm__large)"),
+        ("roles: [{id: reader, permissions: [ToolExecute(files__read)], constraints: {cost_limit_daily: 1}}]", "role reader: calls to 1 tool"),
+        ("restrictions: [{id: r, tools: 'files__*', require_approval: true}]", "nobody can call 2 tools"),
+        ("restrictions: [{id: r, tools: files__read, allowed_roles: [lead]}]", "with tool_restricted"),
+        ("restrictions: [{id: r, tools: files__read, allowed_roles: [reader], rate_limit: 5/hour}]", ""),
+        ("restrictions: [{id: r, tools: files__read, everyone: true, require_approval: true}]", ""),
+        ("denies: [{id: d, tools: files__write, subject: everyone}]", ""),
+        ("{tool_labels: [{id: l, tools: [files__write], labels: [outward]}], denies: [{id: d, tools: '*', subject: everyone, when: {labels: [outward]}}]}", "deny d: calls to 1 tool (files__write)"),
+    ]).await;
+    assert!(
+        delete(&world, "price", "p").await[0].contains("2 tools (files__read, files__write) will be refused")
+    );
+}
+
+#[tokio::test]
+async fn unknown_names_and_oversights_are_reported() {
+    let world = world("").await;
+    for (scope, expected) in [
+        ("upstream: files, project: web, cost_center: sales, principal: ann, tools: files__read", ""),
+        ("upstream: fiels", "there is no upstream fiels (did you mean \"files\"?)"),
+        ("cost_center: Sales", "there is no cost center Sales (did you mean \"sales\"?)"),
+        ("project: wep", "there is no project wep (did you mean \"web\"?)"),
+        ("principal: anne", "account anne (did you mean \"ann\"?)"),
+        ("principal: nina@acme.example", "as a permanent ID"),
+        ("model: large", "there is no model large"),
+        ("tools: read", "(did you mean \"files__read\"?)"),
+        ("tools: files__raed", "(did you mean \"files__read\"?)"),
+    ] {
+        let text =
+            format!("budgets: [{{id: c, measure: calls, period: total, amount: 5, scope: {{{scope}}}}}]");
+        check(&world, &[(text.as_str(), expected)]).await;
+    }
+    check(
+        &world,
+        &[
+            ("alerts: [{id: a}]", "it is enabled, but notifies nobody"),
+            ("alerts: [{id: a, enabled: false}]", ""),
+            ("attributions: [{id: project/app, team: search}]", "there is no project app"),
+            (
+                "tool_labels: [{id: l, tools: ['*'], except_tools: [files__x], labels: [outward]}]",
+                "matches files__x",
+            ),
+        ],
+    )
+    .await;
+}
+
+#[tokio::test]
+async fn deletion_reports_what_it_leaves_behind() {
+    let world = world("restrictions: [{id: r, tools: '*', everyone: true, require_approval: true, approvers: {roles: [lead]}}]").await;
+    assert!(delete(&world, "grant", "leading").await[0].starts_with("restriction r: nobody can approve"));
+    assert_eq!(delete(&world, "upstream", "files").await, ["role reader: no known tool matches files__read"]);
+}
+
+#[tokio::test]
+async fn upstream_without_enabled_is_reported_once() {
+    let world = world("").await;
+    let text = "upstreams: [{id: files, transport: {http: 'http://127.0.0.1:1'}}]";
+    let Some(pb::record::Kind::Upstream(upstream)) = request(text).records.remove(0).record.unwrap().kind
+    else {
+        panic!()
+    };
+    let put =
+        pb::PutUpstreamRequest { options: None, upstream: Some(m::Upstream { enabled: false, ..upstream }) };
+    let expected = "upstream files: it is disabled, so all calls to it will be refused. To use it, set `enabled` to true";
+    for expected in [expected, ""] {
+        let answer = world.upstreams(&world.root_key).put_upstream(put.clone()).await.unwrap();
+        assert_eq!(answer.into_inner().result.unwrap().warnings.concat(), expected);
+    }
+}
+
+#[tokio::test]
+async fn warnings_name_only_what_the_writer_may_read() {
+    let world = world("roles: [{id: lead, permissions: [CostBudgetSet]}]").await;
+    let key = world.make_key("acme", "bob").await;
+    let answer = dry_run(&world, &key, BUDGET).await;
+    assert!(answer.warnings[0].contains("calls to some tools or models will be refused"), "{answer:?}");
+    assert!(!format!("{answer:?}").contains("files"), "{answer:?}");
+    let text = "budgets: [{id: c, measure: calls, period: total, amount: 5, scope: {principal: anne, upstream: file}}]";
+    assert_eq!(dry_run(&world, &key, text).await.warnings, ["budget c: there is no upstream file"]);
+}
+
+#[tokio::test]
+async fn too_many_warnings_are_cut_with_a_notice() {
+    let world = world("").await;
+    for (count, is_cut) in [(100, false), (101, true)] {
+        let tools: Vec<String> =
+            (0..count).map(|n| format!("{{id: r{n}, permissions: [ToolExecute(x__y)]}}")).collect();
+        let found =
+            dry_run(&world, &world.root_key, &format!("roles: [{}]", tools.join(", "))).await.warnings;
+        assert_eq!((found.len(), found[0].contains("could not be checked in full")), (100, is_cut));
+    }
+}
