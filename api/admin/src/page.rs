@@ -14,6 +14,7 @@ use only1mcp_domain::state::State;
 use crate::call::AdminCall;
 use crate::error::AdminError;
 use crate::hex;
+use crate::order_by::{OrderBy, SortValue};
 use crate::ports::View;
 
 /// Rows of a page if the caller names no size.
@@ -204,6 +205,20 @@ impl Listing {
             last = Some(key);
         }
         (rows, String::new())
+    }
+
+    /// Returns this page of all `rows` in `order`, the token of the next, and the number of rows. The token holds a
+    /// position, because a name in it would end up in URLs and logs.
+    pub(crate) fn take_ordered<F: Copy, T>(
+        &self,
+        pins: &Pins,
+        order: OrderBy<F>,
+        rows: Vec<(Option<SortValue>, T)>,
+    ) -> (Vec<T>, String, Option<u64>) {
+        let start: usize = self.after.as_deref().and_then(|after| after.parse().ok()).unwrap_or(0);
+        let (end, total) = (start.saturating_add(self.size), rows.len());
+        let token = if end < total { self.token(pins, end.to_string()) } else { String::new() };
+        (order.first(rows, end).into_iter().skip(start).collect(), token, Some(total as u64))
     }
 
     fn token(&self, pins: &Pins, after: String) -> String {

@@ -66,7 +66,13 @@ fn named(row: &pb::NamedCallCounts) -> Value {
 pub(crate) async fn run(session: &Session, args: TrafficArgs) -> anyhow::Result<()> {
     let TrafficArgs { tenant, days, from, period, by, top: top_max } = args;
     let days = from.or(period).unwrap_or(days);
-    let request = pb::SummarizeCallsRequest { consistency: session.consistency(), tenant, days, top_max };
+    let request = pb::SummarizeCallsRequest {
+        consistency: session.consistency(),
+        tenant,
+        days,
+        top_max,
+        zone: String::new(),
+    };
     let summary =
         session.repeat(|| async { session.traffic().summarize_calls(request.clone()).await }).await?;
     let (name, calls, refusals, errors) =

@@ -24,7 +24,7 @@ fn check_decoding(rng: &mut Rng, text: &str) {
 }
 
 fn check_display(rng: &mut Rng, text: &str) {
-    let is_hidden = |c: char| c.is_control() || matches!(c, '\u{feff}' | '\u{202e}' | '\u{a0}');
+    let is_hidden = |c: char| c.is_control() || matches!(c, '\u{feff}' | '\u{202e}' | '\u{2060}');
     assert!(!visible(text).contains(is_hidden), "{text:?}");
     let layout = Layout { indented: rng.percent(50), ascii: rng.percent(50) };
     let shown = visible_json(text, layout);

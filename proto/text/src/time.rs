@@ -3,7 +3,7 @@
 //! The calendar ends in the year 9999. Each function says what it returns for a time that is out of this range.
 
 use jiff::Timestamp;
-use jiff::tz::TimeZone;
+pub use jiff::tz::TimeZone;
 
 /// The pattern of `2026-10-31 23:00 UTC`.
 pub const UTC_MINUTE: &str = "%F %H:%M UTC";

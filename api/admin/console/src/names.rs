@@ -45,7 +45,10 @@ impl Names {
 
     /// The name, linked to the person's page. People choose their names, so the id is in the tooltip.
     pub(crate) fn link(&self, visit: &Visit, id: &str) -> Markup {
-        visit.anchor(&format!("people/{}", segment(id)), html! { bdi title=(id) { (self.text(id)) } })
+        visit.anchor(
+            &format!("people/{}", segment(id)),
+            html! { bdi title=(id) { (only1mcp_text::visible(self.text(id))) } },
+        )
     }
 }
 

@@ -7,16 +7,19 @@ use axum::body::Body;
 use axum::response::sse::{Event, KeepAlive, Sse};
 use axum::response::{Html, IntoResponse as _, Redirect, Response};
 use futures_util::StreamExt as _;
-use futures_util::stream::BoxStream;
+use futures_util::stream::{BoxStream, poll_fn};
 use http::HeaderValue;
 use http::header::{CONTENT_DISPOSITION, CONTENT_TYPE, SET_COOKIE};
-use maud::Markup;
+use maud::{Markup, html};
+use only1mcp_design::zone;
+use only1mcp_proto::admin::WriteResult;
 
 use crate::dispatch::ROOT;
 use crate::error::ConsoleError;
 use crate::layout;
 use crate::page::Page;
 use crate::params::{decode_segment, segment};
+use crate::records::warnings;
 use crate::visit::Visit;
 
 /// Carries a confirmation from a form's response to the next page.
@@ -50,6 +53,18 @@ impl Reply {
         Ok(Self::Redirect { url, notice: notice.into() })
     }
 
+    /// Like [`Self::redirect`], after a write without a review. Its warnings are shown first.
+    pub(crate) fn written(result: Option<WriteResult>, url: String, notice: impl Into<String>) -> Outcome {
+        let (all, notice): (_, String) = (result.unwrap_or_default().warnings, notice.into());
+        if all.is_empty() {
+            return Self::redirect(url, notice);
+        }
+        let content = html! {
+            div.stack.narrow { (warnings(&all)) div.actions { a.button.primary href=(url) { "Continue" } } }
+        };
+        Page::new("Saved, with warnings").description(notice).add(content).reply()
+    }
+
     pub(crate) fn into_response(self, visit: &Visit) -> Response {
         match self {
             Self::Page(page) => {
@@ -67,7 +82,10 @@ impl Reply {
                     format!("attachment; filename=\"{}\"", file_name.replace(|c| !is_plain(c), "_"));
                 ([(CONTENT_TYPE, content_type), (CONTENT_DISPOSITION, &disposition)], body).into_response()
             }
-            Self::Rows(rows) => {
+            Self::Rows(mut rows) => {
+                // The rows are rendered after the request's scope has ended.
+                let zone = zone::current();
+                let rows = poll_fn(move |context| zone::within(&zone, || rows.poll_next_unpin(context)));
                 let events = rows.map(|(id, row)| {
                     let event = Event::default().id(id.replace(['\r', '\n', '\0'], ""));
                     Ok::<_, Infallible>(event.data(row.into_string().replace('\r', "")))

@@ -40,6 +40,9 @@ impl Visit {
         html! {
             form.filters method="get" action=(self.url(&self.path)) data-filters {
                 (fields)
+                @for (name, value) in self.query.iter().filter(|(name, _)| crate::list::is_arrangement(name)) {
+                    input type="hidden" name=(name) value=(value);
+                }
                 button.button { "Apply" }
                 @if self.query.iter().any(|(_, value)| !value.is_empty()) { a.button href=(self.url(&self.path)) { "Reset" } }
             }
@@ -86,7 +89,7 @@ impl Visit {
         }
     }
 
-    /// The foot of a list: `summary`, and links to the first and the next page where they exist.
+    /// The foot of a log, whose order is fixed: `summary`, and links to the first and the next page where they exist.
     pub(crate) fn pagination(&self, summary: &str, next_page_token: &str) -> Markup {
         let is_first = self.query.get(PAGE_PARAM).is_empty();
         html! {

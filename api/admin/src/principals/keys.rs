@@ -12,11 +12,14 @@ use only1mcp_domain::time::TimestampMs;
 use only1mcp_proto::admin as pb;
 use std::ops::Bound;
 
+use super::key_order::{KeyOrder, is_found};
 use crate::call::AdminCall;
 use crate::core::Core;
 use crate::error::AdminError;
+use crate::order_by::{OrderBy, scan};
 use crate::page::Listing;
 use crate::ports::View;
+use crate::search::Search;
 use crate::wire;
 use crate::write::{Draft, derive_secret_id};
 
@@ -211,11 +214,12 @@ pub(crate) async fn list(
     {
         filters.push(&narrowed);
     }
+    let words = secret::without_secret(&message.search);
+    let (search, order) = (Search::parse(words)?, OrderBy::parse(&message.order_by, &KeyOrder::ALL)?);
+    if order.is_some() || !search.is_empty() {
+        filters.extend([words, message.order_by.as_str()]);
+    }
     let list = Listing::start(&core.pins, call, view, message.page_size, &message.page_token, &filters)?;
-    let start = match &list.after {
-        None => Bound::Unbounded,
-        Some(after) => Bound::Excluded(wire::id("page_token", after)?),
-    };
     let now = list.view.now;
     let matches = |record: &Versioned<ApiKey>| {
         let key = &record.value;
@@ -225,9 +229,24 @@ pub(crate) async fn list(
                 || key.expires_at.is_some_and(|at| at.0 < message.expires_before_ms))
             && message.logins.is_none_or(|logins| logins == key.login.is_some())
             && (message.statuses.is_empty() || message.statuses.iter().any(|name| name == status(key, now)))
+            && is_found(core, &list.view, key, &search)
     };
     let keys = candidates(&list.view.state, &tenant, &message.principal, key_id);
-    let (rows, next_page_token) = list.take(&core.pins, &keys, start, |_| true, matches, ToString::to_string);
+    let (rows, next_page_token, total) = if let Some(order) = order {
+        let all: Vec<&Versioned<ApiKey>> = keys.values().collect();
+        let found = scan(all, |record| {
+            matches(record).then(|| (order.field.value(core, &list.view, &record.value), record))
+        })
+        .await;
+        list.take_ordered(&core.pins, order, found)
+    } else {
+        let start = match &list.after {
+            None => Bound::Unbounded,
+            Some(after) => Bound::Excluded(wire::id("page_token", after)?),
+        };
+        let (rows, token) = list.take(&core.pins, &keys, start, |_| true, matches, ToString::to_string);
+        (rows, token, None)
+    };
     let is_disabled = |key: &ApiKey| {
         let owner = list.view.state.principals.get(&(key.tenant.clone(), key.principal.clone()));
         owner.is_some_and(|owner| !owner.value.enabled)
@@ -238,7 +257,12 @@ pub(crate) async fn list(
         status: status(&record.value, now).to_owned(),
         principal_disabled: is_disabled(&record.value),
     });
-    Ok(pb::ListKeysResponse { records: records.collect(), next_page_token, read: core.read_info(&list.view) })
+    Ok(pb::ListKeysResponse {
+        records: records.collect(),
+        next_page_token,
+        total,
+        read: core.read_info(&list.view),
+    })
 }
 
 /// Returns the keys that a list has to look at: the one that it names, those of its principal, or all.

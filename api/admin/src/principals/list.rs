@@ -16,6 +16,7 @@ use super::definitions::to_wire;
 use crate::call::AdminCall;
 use crate::core::Core;
 use crate::error::AdminError;
+use crate::order_by::{OrderBy, SortValue, scan};
 use crate::page::Listing;
 use crate::ports::View;
 use crate::search::Search;
@@ -23,6 +24,21 @@ use crate::subjects::open_principal;
 use crate::wire;
 
 type Record = Versioned<Principal>;
+
+#[derive(Clone, Copy)]
+enum PrincipalOrder {
+    Name,
+    Kind,
+    Status,
+    Created,
+}
+
+const ORDERS: [(&str, PrincipalOrder); 4] = [
+    ("name", PrincipalOrder::Name),
+    ("kind", PrincipalOrder::Kind),
+    ("status", PrincipalOrder::Status),
+    ("created", PrincipalOrder::Created),
+];
 
 pub(crate) async fn list(
     core: &Core,
@@ -39,6 +55,8 @@ pub(crate) async fn list(
     if texts != [""; 3] || message.kind != 0 || message.enabled.is_some() || message.by_name {
         filters.extend(texts.into_iter().chain([flags.as_str()]));
     }
+    let order = OrderBy::parse(&message.order_by, &ORDERS)?;
+    filters.extend(order.map(|_| message.order_by.as_str()));
     let newest = view.state.clone();
     let list = Listing::start(&core.pins, call, view, message.page_size, &message.page_token, &filters)?;
     let state = &list.view.state;
@@ -60,9 +78,20 @@ pub(crate) async fn list(
     let open = |record: &Record| open_principal(core, state, &record.value);
     let is_found = |one: &m::Principal| search.matches(&[&one.id, &one.display_name, &one.email]);
 
-    let (rows, next_page_token, total): (Vec<&Record>, _, _) = if message.by_name
-        && candidates(None)?.nth(limits::PAGE_LOOKED_AT_MAX).is_none()
-    {
+    let (rows, next_page_token, total): (Vec<&Record>, _, _) = if let Some(order) = order {
+        let all: Vec<&Record> = candidates(None)?.map(|(_, record)| record).collect();
+        let value = |record: &Record| match order.field {
+            PrincipalOrder::Name => SortValue::Text(sort_key(open(record)).0),
+            PrincipalOrder::Kind => SortValue::Number((record.value.kind == PrincipalKind::Service).into()),
+            PrincipalOrder::Status => SortValue::Number((!record.value.enabled).into()),
+            PrincipalOrder::Created => SortValue::Number(record.value.created_at.0),
+        };
+        let found = scan(all, |record| {
+            (search.is_empty() || is_found(&open(record))).then(|| (Some(value(record)), record))
+        })
+        .await;
+        list.take_ordered(&core.pins, order, found)
+    } else if message.by_name && candidates(None)?.nth(limits::PAGE_LOOKED_AT_MAX).is_none() {
         let opened = candidates(None)?.map(|(_, record)| (open(record), record));
         let found = opened.filter(|(one, _)| is_found(one));
         let sorted: OrdMap<(String, String), &Record> =
@@ -79,13 +108,15 @@ pub(crate) async fn list(
         let keep = |_: &PrincipalId, record: &Record| search.is_empty() || is_found(&open(record));
         let (rows, token) =
             list.take_from(&core.pins, candidates(list.after.as_deref())?, keep, ToString::to_string);
-        (rows.into_iter().map(|(_, record)| record).collect(), token, None)
+        let total =
+            if message.by_name && search.is_empty() { Some(candidates(None)?.count() as u64) } else { None };
+        (rows.into_iter().map(|(_, record)| record).collect(), token, total)
     };
     let records = rows.into_iter().map(|record| to_wire(core, &list.view, record)).collect();
     Ok(pb::ListPrincipalsResponse { read: core.read_info(&list.view), records, next_page_token, total })
 }
 
-fn sort_key(principal: m::Principal) -> (String, String) {
+pub(super) fn sort_key(principal: m::Principal) -> (String, String) {
     let shown = [&principal.display_name, &principal.email].into_iter().find(|text| !text.is_empty());
     (shown.unwrap_or(&principal.id).to_lowercase(), principal.id)
 }

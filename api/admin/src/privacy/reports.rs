@@ -37,6 +37,7 @@ pub(crate) async fn impact_input(
         consistency: message.consistency,
         tenant: message.tenant,
         days: IMPACT_DAYS,
+        zone: String::new(),
         top_max: u32::try_from(PAGE_ROWS_MAX).unwrap_or(u32::MAX),
     };
     let calls = Box::pin(traffic::report::summarize(core, call, request)).await?;

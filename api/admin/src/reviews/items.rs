@@ -1,14 +1,18 @@
 //! Lists the grants that wait for a decision, by principal.
 
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
+
 use only1mcp_domain::activity::AuditReadKind;
-use only1mcp_domain::ids::RecordId;
+use only1mcp_domain::ids::{PrincipalId, RecordId};
+use only1mcp_domain::limits::PAGE_ROWS_MAX;
 use only1mcp_domain::lookup::role;
 use only1mcp_domain::model::{Grant, Principal, PrincipalKind, ReviewCampaign};
 use only1mcp_domain::state::State;
 use only1mcp_proto::admin as pb;
 use only1mcp_totals::DAY_MS;
 
-use super::access::{Access, add_names};
+use super::access::{Access, add_names, name_of};
 use super::campaigns::info;
 use crate::audit::read_record::record_read;
 use crate::background::in_background;
@@ -37,9 +41,9 @@ pub(crate) async fn list(
         token => Cursor::open(token, &view, filter)?.after,
     };
     let copy = view.clone();
-    let (campaign, mut items) = in_background(call, move |_| {
+    let (campaign, mut items, mut awaited) = in_background(call, move |_| {
         let items = pending((&copy, &access), &campaign, &message, &after, size + 1);
-        Ok((info(&copy, &access, &campaign), items))
+        Ok((info(&copy, &access, &campaign), items, awaited_reviewers(&copy, &access, &campaign)))
     })
     .await?;
     let has_more = items.len() > size;
@@ -51,12 +55,50 @@ pub(crate) async fn list(
     let asked = format!("access review {id}");
     record_read(core, call, AuditReadKind::Query, (tenant.clone(), false), asked, items.len() as u64)?;
     add_names(core, &view.state, &tenant, &mut items);
+    for reviewer in &mut awaited {
+        reviewer.name = name_of(core, &view.state, &tenant, &reviewer.principal);
+    }
     Ok(pb::ListReviewItemsResponse {
+        awaited,
         read: core.read_info(&view),
         campaign: Some(campaign),
         items,
         next_page_token: next.unwrap_or_default(),
     })
+}
+
+fn awaited_reviewers(view: &View, access: &Access, campaign: &ReviewCampaign) -> Vec<pb::AwaitedReviewer> {
+    let state = &*view.state;
+    let Some(review) = state.review_of(campaign).filter(|_| campaign.is_open(view.now.0)) else {
+        return Vec::new();
+    };
+    let is_enabled = |id: &&str| {
+        let record =
+            PrincipalId::new(*id).ok().and_then(|id| state.principals.get(&(campaign.tenant.clone(), id)));
+        record.is_some_and(|record| record.value.enabled)
+    };
+    let mut counts: BTreeMap<String, u64> = BTreeMap::new();
+    for holder in state.principals_of(&campaign.tenant) {
+        let (pending, team) = (state.pending_grants(campaign, holder).len() as u64, state.team_of(holder));
+        if pending == 0 || !(access.sees_all || access.decides_for(review, holder, &team)) {
+            continue;
+        }
+        let mut reviewers: BTreeSet<&str> =
+            review.reviewers_of(&holder.id, &team).into_iter().filter(is_enabled).collect();
+        if reviewers.is_empty() {
+            reviewers.insert("");
+        }
+        for id in reviewers {
+            *counts.entry(id.to_owned()).or_default() += pending;
+        }
+    }
+    let mut all: Vec<_> = counts
+        .into_iter()
+        .map(|(principal, pending)| pb::AwaitedReviewer { principal, pending, name: String::new() })
+        .collect();
+    all.sort_by_key(|reviewer| Reverse(reviewer.pending));
+    all.truncate(PAGE_ROWS_MAX);
+    all
 }
 
 /// Returns up to `count` items that follow `after`, which is empty or `PRINCIPAL GRANT`.

@@ -8,6 +8,7 @@ use only1mcp_domain::activity::AuditReadKind;
 use only1mcp_domain::ids::TenantId;
 use only1mcp_domain::limits::PAGE_ROWS_MAX;
 use only1mcp_proto::admin as pb;
+use only1mcp_reports::ReportingCalendar;
 use only1mcp_totals::{DAY_MS, HOUR_MS};
 use prost::Message;
 
@@ -33,6 +34,8 @@ pub(crate) async fn summarize(
     if days > DAYS_MAX {
         return Err(AdminError::invalid("days", format!("at most {DAYS_MAX}")));
     }
+    let calendar =
+        ReportingCalendar::new(&message.zone, 0).map_err(|error| AdminError::invalid("zone", error))?;
     let top_max = match message.top_max as usize {
         0 => TOP_DEFAULT,
         top_max @ ..=PAGE_ROWS_MAX => top_max,
@@ -83,7 +86,7 @@ pub(crate) async fn summarize(
     }
     Ok(pb::SummarizeCallsResponse {
         read: core.read_info(&view),
-        steps: steps(&sum.timeline, &period_ms, days),
+        steps: steps(&sum.timeline, &period_ms, days, &calendar),
         period: Some(figures(&sum.timeline, period_ms)),
         previous: has_previous.then(|| figures(&stored.previous, from_ms..to_ms)),
         active_principals: sum.principals.rows.len() as u64,
@@ -149,14 +152,23 @@ fn figures(timeline: &Timeline, period_ms: Range<u64>) -> pb::CallFigures {
     }
 }
 
-fn steps(timeline: &Timeline, period_ms: &Range<u64>, days: u64) -> Vec<pb::CallFigures> {
-    let step_ms = match days {
-        ..=1 => HOUR_MS,
-        2..=7 => 6 * HOUR_MS,
-        _ => DAY_MS,
+fn steps(
+    timeline: &Timeline,
+    period_ms: &Range<u64>,
+    days: u64,
+    calendar: &ReportingCalendar,
+) -> Vec<pb::CallFigures> {
+    // Every zone's offset is a multiple of this.
+    const QUARTER_MS: u64 = 15 * MINUTE_MS;
+    let begins_step = |ms: &u64| match days {
+        ..=1 => ms.is_multiple_of(HOUR_MS),
+        2..=7 if ["06:00", "12:00", "18:00"].contains(&calendar.format(*ms, "%H:%M").as_str()) => true,
+        _ => calendar.is_day_start(*ms),
     };
-    let numbers = period_ms.start / step_ms..period_ms.end.div_ceil(step_ms);
-    numbers.map(|step| figures(timeline, step * step_ms..period_ms.end.min((step + 1) * step_ms))).collect()
+    let quarters = period_ms.start / QUARTER_MS + 1..period_ms.end.div_ceil(QUARTER_MS);
+    let ends = quarters.map(|quarter| quarter * QUARTER_MS).filter(begins_step).chain([period_ms.end]);
+    let mut start = period_ms.start;
+    ends.map(|end| figures(timeline, std::mem::replace(&mut start, end)..end)).collect()
 }
 
 fn ranked(table: Table, rows_max: usize) -> Vec<pb::NamedCallCounts> {
@@ -167,4 +179,21 @@ fn ranked(table: Table, rows_max: usize) -> Vec<pb::NamedCallCounts> {
         .take(rows_max)
         .map(|(name, row)| pb::NamedCallCounts { name, counts: counts(row) })
         .collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn steps_follow_the_days_of_the_zone() {
+        let period = ReportingCalendar::UTC.parse("2026-10-24..=2026-10-26", 0).unwrap();
+        let hours = |zone| {
+            let calendar = ReportingCalendar::new(zone, 0).unwrap();
+            let steps = steps(&Timeline::default(), &(period.from_ms..period.to_ms), 30, &calendar);
+            steps.iter().map(|step| (step.to_ms - step.from_ms) / HOUR_MS).collect::<Vec<_>>()
+        };
+        assert_eq!(hours(""), [24, 24, 24]);
+        assert_eq!(hours("Europe/Berlin"), [22, 25, 24, 1]);
+    }
 }

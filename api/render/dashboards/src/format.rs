@@ -149,7 +149,11 @@ impl Format {
         let formatted = match self {
             Self::Text => None,
             Self::Number(format) => decimal(value).map(|number| format.text(number)),
-            Self::Time(pattern) => timestamp(value).map(|at| time::format(at, pattern)),
+            Self::Time(pattern) => timestamp(value).map(|at| match u64::try_from(at.as_millisecond()) {
+                // A whole day is a group of the query, and not a moment.
+                Ok(ms) if pattern != "%F" => only1mcp_design::format::text(ms, pattern),
+                _ => time::format(at, pattern),
+            }),
         };
         formatted.unwrap_or_else(|| value.to_owned())
     }

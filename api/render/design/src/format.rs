@@ -1,7 +1,9 @@
-//! Numbers, sizes, durations and times as people read them. All times are UTC.
+//! Numbers, sizes, durations and times as people read them. Times are in the viewer's [`zone`].
 
 use maud::{Markup, html};
-pub use only1mcp_text::time::utc as text;
+use only1mcp_text::time::{UTC_SECOND, in_zone, utc};
+
+use crate::zone;
 
 const SECOND: u64 = 1_000;
 const MINUTE: u64 = 60 * SECOND;
@@ -51,9 +53,14 @@ pub fn duration(ms: u64) -> String {
     }
 }
 
-/// Returns `2026-03-01 14:05:09`.
+/// Formats a time with a `strftime` pattern, in which `%Z` names the zone. Empty if the time is out of range.
+pub fn text(ms: u64, pattern: &str) -> String {
+    in_zone(ms, &zone::current(), pattern).unwrap_or_default()
+}
+
+/// Returns `2026-03-01 14:05:09 CET`.
 pub fn time(ms: u64) -> Markup {
-    element(ms, &text(ms, "%Y-%m-%d %H:%M:%S"))
+    element(ms, &text(ms, "%F %T %Z"))
 }
 
 /// Returns `Mar 1, 2026`.
@@ -72,5 +79,7 @@ pub fn relative(ms: u64, now_ms: u64) -> Markup {
 }
 
 fn element(ms: u64, shown: &str) -> Markup {
-    html! { time datetime=(text(ms, "%Y-%m-%dT%H:%M:%SZ")) title=(text(ms, "%Y-%m-%d %H:%M:%S UTC")) { (shown) } }
+    let mut exact = vec![text(ms, "%F %T %Z"), utc(ms, UTC_SECOND)];
+    exact.dedup();
+    html! { time datetime=(utc(ms, "%FT%TZ")) title=(exact.join(" · ")) { (shown) } }
 }

@@ -178,6 +178,9 @@ async fn diff(session: &Session, which: &UpstreamRef) -> anyhow::Result<()> {
 
 /// Spells out the characters that a person would not see.
 fn visible(text: &str) -> String {
+    if only1mcp_text::visible(text) == text {
+        return text.to_owned();
+    }
     text.chars()
         .map(|c| if c.is_ascii_graphic() { c.to_string() } else { c.escape_debug().to_string() })
         .collect()

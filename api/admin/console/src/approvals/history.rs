@@ -119,7 +119,7 @@ async fn list(visit: &Visit) -> Result<Markup, ConsoleError> {
         .column("Requester")
         .column("Decision")
         .column("Approver")
-        .column("Time (UTC)")
+        .column("Time")
         .empty(empty);
     for decision in &decisions {
         table.push([

@@ -1,7 +1,7 @@
 //! The lists of open requests: those to decide, the viewer's own, and those that were decided.
 
 use futures_util::future::try_join_all;
-use maud::{Markup, Render, html};
+use maud::{Render, html};
 use only1mcp_design::{Empty, Table, format, icons, tabs};
 use only1mcp_domain::model::Permission;
 use only1mcp_proto::admin as pb;
@@ -9,10 +9,11 @@ use only1mcp_text::visible;
 
 use super::words;
 use crate::error::ConsoleError;
+use crate::list::{List, WINDOW_ROWS};
 use crate::page::Page;
 use crate::reply::Outcome;
 use crate::visit::Visit;
-use crate::widgets::{PAGE_PARAM, PAGE_ROWS, panel};
+use crate::widgets::{PAGE_PARAM, panel};
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum View {
@@ -124,18 +125,15 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
     let named = counts.iter().find(|(view, _)| view.names().0 == visit.query.get("view"));
     let busy = counts.iter().find(|(view, count)| *count > 0 && *view != View::Decided);
     let view = named.or(busy).map_or(View::ToDecide, |(view, _)| *view);
-    let list = view.list(visit, PAGE_ROWS, visit.query.get(PAGE_PARAM)).await?;
-    let summary = match list.total > u64::from(PAGE_ROWS) {
-        true => format::quantity(list.total, "request", "requests"),
-        false => String::new(),
-    };
-    let card = panel(table(visit, &list.approvals, view.empty(visit)))
-        .flush(visit.pagination(&summary, &list.next_page_token));
+    let list = view.list(visit, WINDOW_ROWS, visit.query.get(PAGE_PARAM)).await?;
+    let rows =
+        table(visit, &list.approvals, view.empty(visit)).total(Some(list.total)).next(&list.next_page_token);
+    let card = panel(html! { div.requests { (rows) } });
     frame(visit, &counts, Some(view)).add(card).reply()
 }
 
-/// A table of requests. On a phone, each row is one large link.
-pub(super) fn table(visit: &Visit, approvals: &[pb::ApprovalInfo], empty: impl Render) -> Markup {
+/// A list of requests. In `.requests` on a phone, each row is one large link.
+pub(super) fn table<'v>(visit: &'v Visit, approvals: &[pb::ApprovalInfo], empty: impl Render) -> List<'v> {
     let mut table = Table::new("Requests")
         .column("Request")
         .column("Requester")
@@ -158,5 +156,5 @@ pub(super) fn table(visit: &Visit, approvals: &[pb::ApprovalInfo], empty: impl R
             words::status(approval),
         ]);
     }
-    html! { div.requests { (table) } }
+    visit.list(table).nouns("request", "requests")
 }

@@ -6,6 +6,7 @@ use maud::{Markup, html};
 use only1mcp_client::PAGE_SIZE;
 use only1mcp_design::{Card, Empty, Field, Table, Tone, callout, format, icons};
 use only1mcp_domain::model::DataClass;
+use only1mcp_files::values::time_ms;
 use only1mcp_proto::admin as pb;
 use only1mcp_proto::admin::data_access_reports_methods::LIST_DATA_ACCESS;
 use only1mcp_text::visible;
@@ -14,10 +15,11 @@ use crate::error::ConsoleError;
 use crate::names::{Names, foreign_actor};
 use crate::page::Page;
 use crate::reply::Outcome;
-use crate::route::{Route, Section};
+use crate::route::Route;
 use crate::security::period;
 use crate::visit::Visit;
 use crate::widgets::{ctl_command, panel};
+use crate::zone::date_input;
 
 const PATH: &str = "compliance/data-access";
 /// The fields of the search, which the form for its next page repeats.
@@ -29,11 +31,7 @@ const UNATTRIBUTED: &str = "The answers of the following calls yielded no subjec
 
 pub(super) fn routes() -> Vec<Route> {
     vec![
-        Route::get(PATH, |visit| Box::pin(show(visit))).needs(&LIST_DATA_ACCESS).menu(
-            Section::Compliance,
-            "Data access",
-            icons::LuUserSearch,
-        ),
+        Route::get(PATH, |visit| Box::pin(show(visit))).needs(&LIST_DATA_ACCESS),
         Route::post(PATH, |visit| Box::pin(show(visit))).needs(&LIST_DATA_ACCESS),
     ]
 }
@@ -65,8 +63,8 @@ fn form(visit: &Visit, class: DataClass) -> Card {
         (Field::select("class", "Data subject", classes).value(class.name()))
         (Field::text("subject", "Id").required().value(visit.form.get("subject"))
             .hint("As it appears in calls. The audit log records this search with a hash of the id."))
-        (Field::input("date", "from", "From (UTC)").value(visit.form.get("from")))
-        (Field::input("date", "to", "Before (UTC)").value(visit.form.get("to")))
+        (date_input("from", "From", time_ms(visit.form.get("from")).ok()))
+        (date_input("to", "Before", time_ms(visit.form.get("to")).ok()))
         (Field::select("unknown", "Calls with unknown subjects", [("show", "Show"), ("hide", "Hide")])
             .value(visit.form.get("unknown")))
         div.actions { button.button.primary { "Search" } }
@@ -133,7 +131,7 @@ async fn results(visit: &Visit, class: DataClass) -> Result<Markup, ConsoleError
 
 fn table(label: &str, visit: &Visit, names: &Names, entries: &[pb::DataAccessEntry]) -> Table {
     let mut table = Table::new(label)
-        .column("Time (UTC)")
+        .column("Time")
         .column("Caller")
         .column("Tool")
         .column("Purpose")

@@ -16,7 +16,7 @@ use crate::finance::{PARAMETER_PREFIX, parameters_in, result_card, result_csv};
 use crate::page::Page;
 use crate::params::{Params, segment};
 use crate::reply::Outcome;
-use crate::route::{Route, Section};
+use crate::route::Route;
 use crate::text::capitalized;
 use crate::visit::Visit;
 use crate::widgets::{ctl_command, panel};
@@ -25,11 +25,7 @@ const PATH: &str = "compliance/reports";
 
 pub(super) fn routes() -> Vec<Route> {
     let routes = [
-        Route::get(PATH, |visit| Box::pin(list(visit))).menu(
-            Section::Compliance,
-            "Reports",
-            icons::LuFileText,
-        ),
+        Route::get(PATH, |visit| Box::pin(list(visit))),
         Route::get("compliance/reports/{id}", |visit| Box::pin(show(visit))),
         Route::post("compliance/reports/{id}", |visit| Box::pin(run(visit))),
         Route::post("compliance/reports/{id}/csv", |visit| Box::pin(download(visit))),
@@ -52,7 +48,7 @@ async fn list(visit: &Visit) -> Outcome {
         "Apply a file such as compliance-reports.yaml, or add schedules and saved queries to a framework.";
     let table = Table::new("Reports").column("Report").column("Framework").column("Frequency");
     let mut table =
-        table.column("Next delivery (UTC)").empty(Empty::new(icons::LuFileText, "No reports yet", text));
+        table.column("Next delivery").empty(Empty::new(icons::LuFileText, "No reports yet", text));
     for report in &reports {
         table.push([
             visit.anchor(&path_of(report), &report.id),
@@ -64,7 +60,7 @@ async fn list(visit: &Visit) -> Outcome {
     let page = Page::new("Reports")
         .description("The SQL reports and the controls of this tenant's compliance frameworks.")
         .action(visit.link_button("new/framework", "", html! { (icon(icons::LuPlus)) "New framework" }))
-        .add(panel(table));
+        .add(panel(visit.list(table).nouns("report", "reports")));
     frameworks.iter().fold(page, |page, framework| page.add(framework_card(visit, framework))).reply()
 }
 

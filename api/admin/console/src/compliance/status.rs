@@ -9,8 +9,7 @@ use only1mcp_proto::admin::controls_methods::GET_CONTROL_STATUS;
 use crate::page::Page;
 use crate::params::segment;
 use crate::reply::Outcome;
-use crate::route::{Route, Section};
-use crate::text::with_code;
+use crate::route::Route;
 use crate::visit::Visit;
 use crate::widgets::ctl_command;
 
@@ -18,8 +17,7 @@ const PATH: &str = "compliance";
 const FRAMEWORK_PARAM: &str = "framework";
 
 pub(super) fn routes() -> Vec<Route> {
-    let status = Route::get(PATH, |visit| Box::pin(show(visit))).needs(&GET_CONTROL_STATUS);
-    vec![status.menu(Section::Compliance, "Controls", icons::LuListChecks)]
+    vec![Route::get(PATH, |visit| Box::pin(show(visit))).needs(&GET_CONTROL_STATUS)]
 }
 
 async fn show(visit: &Visit) -> Outcome {
@@ -92,11 +90,13 @@ fn checks(visit: &Visit, status: &pb::GetControlStatusResponse) -> Card {
         table.push([
             html! { (check.title) },
             status_badge(&check.status),
-            html! { (check.finding) @if !check.remedy.is_empty() { span.subtext { (with_code(&check.remedy)) } } },
+            html! { (check.finding) @if !check.remedy.is_empty() { span.subtext { (crate::advice::render(visit, &check.remedy)) } } },
             html! { @if check.since_ms > 0 { (format::relative(check.since_ms, visit.now_ms)) } @else { span.muted { "Not recorded" } } },
         ]);
     }
-    Card::new("Checks").note("They ran for this page, against the current configuration.").flush(table)
+    Card::new("Checks")
+        .note("They ran for this page, against the current configuration.")
+        .flush(visit.list(table).nouns("check", "checks").unpaged())
 }
 
 /// Returns nothing for a standard that is not shown.
@@ -148,5 +148,5 @@ fn evidence(visit: &Visit, status: &pb::GetControlStatusResponse) -> Card {
             },
         ]);
     }
-    Card::new("Outside evidence").flush(table)
+    Card::new("Outside evidence").flush(visit.list(table).nouns("item", "items").named("evidence"))
 }

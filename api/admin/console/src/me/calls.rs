@@ -17,7 +17,7 @@ use crate::time::DAY_MS;
 use crate::visit::{FRAGMENT_PARAM, Visit};
 use crate::widgets::{PAGE_PARAM, deferred, panel};
 
-pub(super) const DESCRIPTION: &str = "What your clients called, and what it cost. Times are UTC.";
+pub(super) const DESCRIPTION: &str = "What your clients called, and what it cost.";
 const PERIOD_MS: u64 = 30 * DAY_MS;
 /// Fewer than in other lists: each call may lie in another part of the audit trail.
 const ROWS: u32 = 25;

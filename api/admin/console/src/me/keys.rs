@@ -15,7 +15,7 @@ use crate::time::relative_or_never;
 use crate::visit::Visit;
 use crate::widgets::{ctl_command, panel};
 
-pub(super) const DESCRIPTION: &str = "Everything that can act in your name. Times are UTC.";
+pub(super) const DESCRIPTION: &str = "Everything that can act in your name.";
 
 pub(super) async fn own_keys(visit: &Visit) -> Result<pb::ListOwnKeysResponse, ConsoleError> {
     let list = || async { visit.admin.self_service().list_own_keys(pb::ListOwnKeysRequest::default()).await };
@@ -117,7 +117,7 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
     KEYS.page(visit, DESCRIPTION)
         .action(create("primary"))
         .add(html! { @if let Some(text) = obstacle.as_ref().filter(|_| !keys.is_empty()) { (callout(Tone::Neutral, text)) } })
-        .add(panel(table).flush(visit.pagination(&summary, "")))
+        .add(panel(visit.list(table).nouns("key", "keys").note(&summary)))
         .reply()
 }
 

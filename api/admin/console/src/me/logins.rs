@@ -33,8 +33,15 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
     let connected = Card::new("Connected upstreams").note("Services whose tools use your own account there.");
     KEYS.page(visit, DESCRIPTION)
         .action(account)
-        .add(logins.flush(login_table(visit, &own.records)))
-        .add(connected.flush(connection_table(visit, &connections)))
+        .add(logins.flush(visit.list(login_table(visit, &own.records)).nouns("login", "logins")))
+        .add(
+            connected.flush(
+                visit
+                    .list(connection_table(visit, &connections))
+                    .nouns("upstream", "upstreams")
+                    .named("upstreams"),
+            ),
+        )
         .reply()
 }
 

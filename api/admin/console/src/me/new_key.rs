@@ -99,7 +99,7 @@ fn shown_once(visit: &Visit, created: &pb::CreateKeyResponse, configured_address
     let key = Card::new(&visible(visit.form.get("label"))).body(html! {
         (callout(Tone::Warning, "Copy the key now. It is not stored and cannot be shown again."))
         (code_block("Your new key", &created.key))
-        @if let Some(at) = created.expires_at_ms { p.muted { "It expires on " (format::text(at, "%b %-d, %Y at %H:%M UTC")) "." } }
+        @if let Some(at) = created.expires_at_ms { p.muted { "It expires on " (format::text(at, "%b %-d, %Y at %H:%M %Z")) "." } }
     });
     let clients: Markup = html! {
         (warning)

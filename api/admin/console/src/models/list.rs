@@ -75,7 +75,7 @@ fn aliases(visit: &Visit, entries: &[Entry]) -> Card {
     Card::new("Aliases")
         .note("Their models are tried in order.")
         .action(html! { @if let Some(url) = create { a.button.small href=(url) { "Add alias" } } })
-        .flush(table.empty(empty))
+        .flush(visit.list(table.empty(empty)).nouns("alias", "aliases"))
 }
 
 fn alias_row(visit: &Visit, entry: &Entry) -> Option<[Markup; 2]> {

@@ -73,7 +73,7 @@ pub(super) fn page(visit: &Visit, provider: &Provider, notice: Markup, rejection
         .action(buttons)
         .add(notice)
         .add(import::card(visit, provider, rejection))
-        .add(panel(models_table(visit, id, &provider.rows())))
+        .add(panel(visit.list(models_table(visit, id, &provider.rows())).nouns("model", "models")))
         .add(access(visit, id))
         .reply()
 }
@@ -102,7 +102,7 @@ pub(super) async fn discover(visit: &Visit) -> Outcome {
     let synced = sync(visit, visit.params.get("id"), true).await?;
     match failure(&synced) {
         Some(problem) => page(visit, &synced.provider, callout(Tone::Danger, problem), &Rejection::default()),
-        None => report_success(visit, &synced.provider),
+        None => report_success(visit, &synced),
     }
 }
 
@@ -116,15 +116,16 @@ pub(super) async fn sync(visit: &Visit, id: &str, all: bool) -> Result<Box<Synce
 pub(super) fn failure(synced: &Synced) -> Option<Markup> {
     let pb::TryUpstreamResponse { error, advice, .. } = synced.test.as_ref().filter(|test| !test.works)?;
     Some(html! {
-        strong { "The test failed. " } "The provider " (visible(error)) ". " (with_code(&as_sentence(advice)))
+        strong { "The test failed. " } "The provider " (crate::advice::plain(&visible(error))) ". " (with_code(&as_sentence(&crate::advice::plain(advice))))
     })
 }
 
-pub(super) fn report_success(visit: &Visit, provider: &Provider) -> Outcome {
+pub(super) fn report_success(visit: &Visit, Synced { provider, written, .. }: &Synced) -> Outcome {
     let (id, count) = (&provider.upstream.id, provider.declared().len() as u64);
     let (models, priced) =
         (format::quantity(count, "model", "models"), count.saturating_sub(unpriced(provider)));
-    Reply::redirect(
+    Reply::written(
+        written.clone(),
         visit.url(&path(id)),
         format!("The connection works. {id} has {models}, {priced} with a price."),
     )

@@ -79,8 +79,7 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
         let commands = Card::new("Take an extra backup").body(code_block("Backup commands", EXTRA_COMMANDS));
         return frame(visit, status).add(warnings).add(schedule_stats(visit, schedule)).add(commands).reply();
     }
-    let mut table =
-        Table::new("Last backup by node").column("Node").column("Last backup (UTC)").number("Age");
+    let mut table = Table::new("Last backup by node").column("Node").column("Last backup").number("Age");
     for member in &members {
         let last_ms = member.last_backup_ms();
         let time = match last_ms {
@@ -102,7 +101,7 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
     };
     frame(visit, status)
         .add(warnings)
-        .add(Card::new("Last backup by node").note(note).flush(table))
+        .add(Card::new("Last backup by node").note(note).flush(visit.list(table).nouns("node", "nodes")))
         .add(Card::new("Take a backup").body(instructions))
         .reply()
 }

@@ -42,9 +42,13 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
         .add(
             Card::new("Cluster and nodes")
                 .note("Doctor and alerts warn at 80%.")
-                .flush(table("Scope", shared)),
+                .flush(visit.list(table("Scope", shared)).nouns("limit", "limits")),
         )
-        .add(Card::new("Tenants").note(&note).flush(table("Tenant", of_tenants)))
+        .add(
+            Card::new("Tenants")
+                .note(&note)
+                .flush(visit.list(table("Tenant", of_tenants)).nouns("limit", "limits").named("tenants")),
+        )
         .reply()
 }
 

@@ -25,7 +25,7 @@ const TABS: [(&str, &str); 4] = [
 pub(super) fn frame(visit: &Visit, status: &pb::StatusResponse) -> Page {
     let links = TABS.map(|(text, path)| (text, visit.url(path), visit.path == path));
     let description = html! {
-        strong { (status.cluster_name) } ", as reported by " (nodes::name(status, status.node)) ". Times are in UTC."
+        strong { (status.cluster_name) } ", as reported by " (nodes::name(status, status.node)) "."
     };
     Page::new("Cluster").description(description).add(tabs("Cluster", links))
 }
@@ -39,7 +39,7 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
         .add(upgrade(visit, status))
         .add(clock(status))
         .add(findings::card(&found))
-        .add(Card::new("Nodes").flush(nodes::table(visit, &members)))
+        .add(Card::new("Nodes").flush(visit.list(nodes::table(visit, &members)).nouns("node", "nodes")))
         .add(regions(&members))
         .reply()
 }

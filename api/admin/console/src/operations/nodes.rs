@@ -102,7 +102,7 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
             "Version",
             html! { (node.version) @if let Some(level) = node.feature_level_max { ", supports feature level " (level) } },
         ),
-        ("Joined (UTC)", format::time(node.joined_at_ms)),
+        ("Joined", format::time(node.joined_at_ms)),
         ("HTTP address", copyable(&node.http_address)),
         ("Admin address", copyable(&node.admin_address)),
         ("Peer address", copyable(&node.peer_address)),

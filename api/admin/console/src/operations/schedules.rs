@@ -27,7 +27,7 @@ pub(super) async fn list(visit: &Visit) -> Outcome {
         .action(new_button(visit, "schedule", PATH, ""));
     let table =
         Table::new("Schedules").column("Schedule").column("Status").column("Frequency").column("Sinks");
-    let mut table = table.column("Last run").column("Next run (UTC)").actions().empty(empty);
+    let mut table = table.column("Last run").column("Next run").actions().empty(empty);
     for status in statuses {
         let (schedule, progress) = (status.schedule.unwrap_or_default(), status.state.unwrap_or_default());
         let last_run_ms =
@@ -46,7 +46,10 @@ pub(super) async fn list(visit: &Visit) -> Outcome {
             run_button(visit, &schedule.id),
         ]);
     }
-    frame(visit, PATH).action(new_button(visit, "schedule", PATH, "primary")).add(panel(table)).reply()
+    frame(visit, PATH)
+        .action(new_button(visit, "schedule", PATH, "primary"))
+        .add(panel(visit.list(table).nouns("schedule", "schedules")))
+        .reply()
 }
 
 fn report_text(report: &str) -> &str {
@@ -72,7 +75,7 @@ fn state(schedule: &Schedule, progress: &ScheduleState, problem: &str) -> Markup
         None if !problem.is_empty() => (Tone::Warning, "Will fail", problem.to_owned()),
         None => (Tone::Success, "Active", String::new()),
     };
-    html! { (badge(tone, text)) @if !detail.is_empty() { span.subtext { (detail) } } }
+    html! { (badge(tone, text)) @if !detail.is_empty() { span.subtext { (crate::advice::plain(&detail)) } } }
 }
 
 fn run_button(visit: &Visit, id: &str) -> Markup {

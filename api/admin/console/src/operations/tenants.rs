@@ -8,11 +8,12 @@ use only1mcp_proto::model::isolation_mode::Mode;
 use only1mcp_proto::model::{Tenant, TenantStatus, TenantTier};
 
 use crate::dispatch::ROOT;
+use crate::list::WINDOW_ROWS;
 use crate::page::Page;
 use crate::params::segment;
 use crate::reply::Outcome;
 use crate::visit::Visit;
-use crate::widgets::{PAGE_PARAM, PAGE_ROWS, panel};
+use crate::widgets::{PAGE_PARAM, panel};
 
 pub(super) fn status_badge(tenant: &Tenant) -> Markup {
     match tenant.status() {
@@ -52,7 +53,7 @@ pub(super) async fn list(visit: &Visit) -> Outcome {
     let search = visit.query.get("q");
     let request = pb::ListTenantsRequest {
         consistency: visit.admin.consistency(),
-        page_size: PAGE_ROWS,
+        page_size: WINDOW_ROWS,
         page_token: visit.query.get(PAGE_PARAM).to_owned(),
         search: search.to_owned(),
     };
@@ -89,6 +90,6 @@ pub(super) async fn list(visit: &Visit) -> Outcome {
             html! { (icon(icons::LuPlus)) "Provision tenant" },
         ))
         .add(visit.filters(Field::input("search", "q", "Search").value(search).placeholder("Name or ID")))
-        .add(panel(table).flush(visit.pagination("", &page.next_page_token)))
+        .add(panel(visit.list(table).nouns("tenant", "tenants").next(&page.next_page_token)))
         .reply()
 }

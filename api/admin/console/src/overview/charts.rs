@@ -9,7 +9,10 @@ use crate::time::{DAY_MS, HOUR_MS};
 use crate::visit::Visit;
 
 fn step_ms(summary: &pb::SummarizeCallsResponse) -> u64 {
-    summary.steps.first().map_or(HOUR_MS, |step| step.to_ms - step.from_ms)
+    // The first and the last step may be partial, and daylight saving changes the length of one.
+    let mut lengths: Vec<u64> = summary.steps.iter().map(|step| step.to_ms - step.from_ms).collect();
+    lengths.sort_unstable();
+    lengths.get(lengths.len() / 2).copied().unwrap_or(HOUR_MS)
 }
 
 fn step_name(summary: &pb::SummarizeCallsResponse) -> String {
@@ -22,13 +25,15 @@ fn step_name(summary: &pb::SummarizeCallsResponse) -> String {
 
 /// Returns the column of a step, whose tooltip ends with `text`.
 fn stack(step: &pb::CallFigures, step_ms: u64, parts: Vec<u64>, text: &str) -> Stack {
-    let (labeled_every_ms, label, time) = match step_ms {
-        DAY_MS.. => (5 * DAY_MS, "%b %-d", "%a, %b %-d"),
-        ..=HOUR_MS => (4 * HOUR_MS, "%H:%M", "%b %-d, %H:%M"),
-        _ => (DAY_MS, "%b %-d", "%a, %b %-d, %H:%M"),
+    let hour: u64 = format::text(step.from_ms, "%H").parse().unwrap_or_default();
+    let (is_labeled, label, time) = match step_ms {
+        DAY_MS.. if hour > 0 => (false, "", "%a, %b %-d, from %H:%M %Z"),
+        DAY_MS.. => ((step.from_ms / DAY_MS).is_multiple_of(5), "%b %-d", "%a, %b %-d"),
+        ..=HOUR_MS => (hour.is_multiple_of(4), "%H:%M", "%b %-d, %H:%M %Z"),
+        _ => (hour == 0, "%b %-d", "%a, %b %-d, %H:%M %Z"),
     };
     Stack {
-        label: step.from_ms.is_multiple_of(labeled_every_ms).then(|| format::text(step.from_ms, label)),
+        label: is_labeled.then(|| format::text(step.from_ms, label)),
         text: format!("{}: {text}", format::text(step.from_ms, time)),
         parts,
         url: None,

@@ -1,7 +1,8 @@
 //! The periods of the overview, their summaries, and links to the rows behind them.
 
-use only1mcp_design::format;
+use only1mcp_design::zone;
 use only1mcp_proto::admin as pb;
+use only1mcp_text::time::utc;
 
 use crate::error::ConsoleError;
 use crate::visit::Visit;
@@ -32,6 +33,7 @@ pub(crate) async fn summarize(visit: &Visit, days: u32) -> Result<pb::SummarizeC
         tenant: visit.tenant.clone(),
         days,
         top_max: TOP_ROWS,
+        zone: zone::name(),
         ..Default::default()
     };
     Ok(visit.admin.repeat(|| async { visit.admin.traffic().summarize_calls(request.clone()).await }).await?)
@@ -39,7 +41,7 @@ pub(crate) async fn summarize(visit: &Visit, days: u32) -> Result<pb::SummarizeC
 
 /// Formats a time as the pages of the audit log and of costs read it.
 pub(super) fn url_time(ms: u64) -> String {
-    format::text(ms, "%Y-%m-%dT%H:%M")
+    utc(ms, "%Y-%m-%dT%H:%M")
 }
 
 /// Returns the URL of the calls in the time of `figures` that match `filter`. Its `show` can select other events.

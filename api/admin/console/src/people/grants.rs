@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use maud::{Markup, html};
-use only1mcp_design::{Card, Empty, Table, Tone, badge, format, icon, icons};
+use only1mcp_design::{Card, Empty, Selection, Table, Tone, badge, format, icon, icons};
 use only1mcp_domain::model::Approval;
 use only1mcp_proto::admin as pb;
 use only1mcp_proto::model as m;
@@ -12,11 +12,12 @@ use only1mcp_text::visible;
 
 use super::{conditions, person, roles};
 use crate::error::ConsoleError;
+use crate::list::WINDOW_ROWS;
 use crate::names::{Names, foreign_actor};
 use crate::params::segment;
 use crate::time::last_use_of;
 use crate::visit::Visit;
-use crate::widgets::{PAGE_PARAM, PAGE_ROWS};
+use crate::widgets::PAGE_PARAM;
 
 /// Whose grants are listed, by id.
 #[derive(Clone, Copy)]
@@ -35,7 +36,7 @@ impl<'a> Grants<'a> {
     pub(super) async fn load(visit: &Visit, side: Side<'a>) -> Result<Self, ConsoleError> {
         let mut request = pb::ListGrantsRequest {
             tenant: visit.tenant.clone(),
-            page_size: PAGE_ROWS,
+            page_size: WINDOW_ROWS,
             page_token: visit.query.get(PAGE_PARAM).to_owned(),
             ..Default::default()
         };
@@ -84,7 +85,8 @@ impl<'a> Grants<'a> {
             let revoke =
                 visit.link(&format!("records/grant/{}/delete", segment(&grant.id)), &[("return", &here)]);
             let label = format!("Revoke {} from {}", grant.role, self.names.text(&grant.principal));
-            table.push([
+            let name = format!("{}: {}", visible(self.names.text(&grant.principal)), grant.role);
+            table.push_selectable(Selection { value: &grant.id, label: &name, is_checked: false }, [
                 html! { (self.subject(visit, grant)) @for phrase in limits(grant) { span.subtext { (phrase) } } },
                 html! { (self.creator(visit, grant)) span.subtext { (format::date(grant.created_at_ms)) } },
                 usage(visit, &record.usage.clone().unwrap_or_default()),
@@ -92,10 +94,10 @@ impl<'a> Grants<'a> {
                 html! { @if let Some(url) = revoke { a.button.small.danger href=(url) aria-label=(label) { "Revoke" } } },
             ]);
         }
+        let revoke = html! { button.button.small.danger { "Revoke selected" } };
         let create = visit.link("new/grant", &[field, ("return", &here)]);
         card.action(html! { @if let Some(url) = create { a.button.small href=(url) { (icon(icons::LuPlus)) "Grant role" } } })
-            .flush(table)
-            .flush(visit.pagination("", &self.list.next_page_token))
+            .flush(visit.list(table).nouns("grant", "grants").bulk("delete/grant", revoke).next(&self.list.next_page_token))
     }
 
     fn subject(&self, visit: &Visit, grant: &m::Grant) -> Markup {

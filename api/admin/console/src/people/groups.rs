@@ -7,17 +7,18 @@ use only1mcp_text::visible;
 
 use super::{list, roles};
 use crate::error::ConsoleError;
+use crate::list::WINDOW_ROWS;
 use crate::params::segment;
 use crate::reply::Outcome;
 use crate::visit::Visit;
-use crate::widgets::{PAGE_PARAM, PAGE_ROWS, panel};
+use crate::widgets::{PAGE_PARAM, panel};
 
 /// Returns one page of the tenant's groups that match `filter`.
 pub(super) async fn list(
     visit: &Visit,
     filter: pb::ListGroupsRequest,
 ) -> Result<pb::ListGroupsResponse, ConsoleError> {
-    let request = pb::ListGroupsRequest { tenant: visit.tenant.clone(), page_size: PAGE_ROWS, ..filter };
+    let request = pb::ListGroupsRequest { tenant: visit.tenant.clone(), page_size: WINDOW_ROWS, ..filter };
     Ok(visit.admin.principals().list_groups(request).await?.into_inner())
 }
 
@@ -88,7 +89,8 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
             visit.filters(Field::input("search", "q", "Search").value(search).placeholder("Group name")),
         );
     }
-    let summary =
-        if found.total > 0 { format::quantity(found.total, "group", "groups") } else { String::new() };
-    page.add(panel(table).flush(visit.pagination(&summary, &found.next_page_token))).reply()
+    page.add(panel(
+        visit.list(table).nouns("group", "groups").total(Some(found.total)).next(&found.next_page_token),
+    ))
+    .reply()
 }

@@ -1,26 +1,26 @@
 //! The API keys and logins of one account that can still be used.
 
 use maud::{Markup, html};
-use only1mcp_design::{Card, Empty, Table, Tone, badge, icon, icons};
+use only1mcp_design::{Card, Empty, Selection, Table, Tone, badge, icon, icons};
 use only1mcp_proto::admin as pb;
 use only1mcp_proto::model as m;
 use only1mcp_text::visible;
 
 use super::person;
 use crate::error::ConsoleError;
+use crate::list::WINDOW_ROWS;
 use crate::security;
 use crate::time::relative_or_never;
 use crate::visit::Visit;
-
-const ROWS: u32 = 20;
 
 async fn list(visit: &Visit, id: &str, logins: bool) -> Result<pb::ListKeysResponse, ConsoleError> {
     let request = pb::ListKeysRequest {
         tenant: visit.tenant.clone(),
         principal: id.to_owned(),
-        page_size: ROWS,
+        page_size: WINDOW_ROWS,
         statuses: ["active", "rotating", "waiting"].map(str::to_owned).to_vec(),
         logins: Some(logins),
+        order_by: "created desc".to_owned(),
         ..Default::default()
     };
     Ok(visit.admin.principals().list_keys(request).await?.into_inner())
@@ -43,25 +43,32 @@ fn describe(key: &m::ApiKeyInfo) -> Markup {
     }
 }
 
-fn with_table(visit: &Visit, card: Card, mut table: Table, list: &pb::ListKeysResponse) -> Card {
+fn with_table(visit: &Visit, card: Card, mut table: Table, list: &pb::ListKeysResponse, noun: &str) -> Card {
     table = table.column("Created").column("Last used").column("Expires").actions();
     for record in &list.records {
         let Some(key) = &record.key else { continue };
         let time = |at| relative_or_never(at, visit.now_ms);
         let end = key.revoked_at_ms.into_iter().chain(key.expires_at_ms).min();
-        table.push([
-            describe(key),
-            time(Some(key.created_at_ms)),
-            time(key.last_used_at_ms),
-            html! {
-                (time(end))
-                @if record.status == "rotating" { " " (badge(Tone::Warning, "Replaced")) }
-                @if record.status == "waiting" { " " (badge(Tone::Warning, "Awaits second factor")) }
-            },
-            security::revoke_key_button(visit, &key.id, &key.label),
-        ]);
+        table.push_selectable(
+            Selection { value: &key.id, label: &key.id, is_checked: false },
+            [
+                describe(key),
+                time(Some(key.created_at_ms)),
+                time(key.last_used_at_ms),
+                html! {
+                    (time(end))
+                    @if record.status == "rotating" { " " (badge(Tone::Warning, "Replaced")) }
+                    @if record.status == "waiting" { " " (badge(Tone::Warning, "Awaits second factor")) }
+                },
+                security::revoke_key_button(visit, &key.id, &key.label),
+            ],
+        );
     }
-    card.flush(table).flush(html! { @if !list.next_page_token.is_empty() { div.pagination { "These are the first " (ROWS) "." } } })
+    let note = if list.next_page_token.is_empty() { "" } else { "Older ones are under All keys" };
+    let revoke = html! { button.button.small.danger { "Revoke selected" } };
+    card.flush(
+        visit.list(table).named(noun).nouns(noun, &format!("{noun}s")).note(note).bulk("keys/revoke", revoke),
+    )
 }
 
 pub(super) async fn cards(visit: &Visit, principal: &m::Principal) -> Result<Markup, ConsoleError> {
@@ -79,9 +86,9 @@ pub(super) async fn cards(visit: &Visit, principal: &m::Principal) -> Result<Mar
     );
     let no_logins = html! { div.card-body { p.muted { "Not logged in anywhere." } } };
     Ok(html! {
-        (with_table(visit, key_card, Table::new("API keys").column("Key").empty(no_keys), &keys))
+        (with_table(visit, key_card, Table::new("API keys").column("Key").empty(no_keys), &keys, "key"))
         @if !person::is_service(principal) || !logins.records.is_empty() {
-            (with_table(visit, Card::new("Logins"), Table::new("Logins").column("Client").empty(no_logins), &logins))
+            (with_table(visit, Card::new("Logins"), Table::new("Logins").column("Client").empty(no_logins), &logins, "login"))
         }
     })
 }

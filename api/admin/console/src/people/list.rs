@@ -1,21 +1,36 @@
 //! The list of people and service accounts.
 
+use http::Method;
 use maud::{Markup, html};
-use only1mcp_design::{Empty, Field, Table, format, icon, icons, tabs};
+use only1mcp_design::{Empty, Field, Selection, Table, format, icon, icons, tabs};
+use only1mcp_domain::limits::PAGE_LOOKED_AT_MAX;
 use only1mcp_proto::admin as pb;
 use only1mcp_proto::model as m;
 use only1mcp_text::visible;
 
 use super::{groups, person, roles};
 use crate::error::ConsoleError;
+use crate::list::{SORT_PARAM, ServerOrder};
 use crate::page::Page;
 use crate::reply::Outcome;
 use crate::visit::Visit;
-use crate::widgets::{PAGE_PARAM, PAGE_ROWS, panel};
+use crate::widgets::{PAGE_PARAM, panel};
 
 /// The roles in the filter. The page of any role links to its holders.
 const ROLE_CHOICES: u32 = 200;
 const ROLES_PER_ROW: usize = 3;
+const BY_NAME: ServerOrder = ServerOrder {
+    columns: &[("Name", "name"), ("Type", "kind"), ("Status", "status"), ("Added", "created")],
+    default: "name",
+};
+const NEWEST_FIRST: ServerOrder = ServerOrder { default: "-created", ..BY_NAME };
+
+/// To sort by name, the server decrypts every name. In a large tenant it does so only on request.
+fn order(visit: &Visit) -> &'static ServerOrder {
+    let is_large =
+        visit.kinds.iter().any(|kind| kind.name == "principal" && kind.count > PAGE_LOOKED_AT_MAX as u64);
+    if is_large { &NEWEST_FIRST } else { &BY_NAME }
+}
 
 /// Returns the head that people and groups share.
 pub(super) fn frame(visit: &Visit) -> Page {
@@ -23,11 +38,8 @@ pub(super) fn frame(visit: &Visit) -> Page {
     Page::new("People")
         .menu("people")
         .description("People and service accounts, and the groups that give them roles.")
-        .action(visit.link_button(
-            "people/-/new",
-            "primary",
-            html! { (icon(icons::LuPlus)) "Add person or service account" },
-        ))
+        .action(visit.link_button("people/-/new", "", "Add service account"))
+        .action(visit.link_button("invite", "primary", html! { (icon(icons::LuPlus)) "Invite a person" }))
         .add(tabs("People", [("Accounts", "people"), ("Groups", "groups")].into_iter().filter_map(tab)))
 }
 
@@ -40,7 +52,7 @@ async fn search(visit: &Visit) -> Result<pb::ListPrincipalsResponse, ConsoleErro
     };
     let request = pb::ListPrincipalsRequest {
         tenant: visit.tenant.clone(),
-        page_size: PAGE_ROWS,
+        page_size: visit.page_rows(),
         page_token: query.get(PAGE_PARAM).to_owned(),
         search: query.get("q").to_owned(),
         kind: kind.into(),
@@ -49,7 +61,7 @@ async fn search(visit: &Visit) -> Result<pb::ListPrincipalsResponse, ConsoleErro
             .then(|| query.get("status") == "active"),
         role: query.get("role").to_owned(),
         group: query.get("group").to_owned(),
-        by_name: true,
+        order_by: order(visit).order_by(visit),
         ..Default::default()
     };
     Ok(visit.admin.principals().list_principals(request).await?.into_inner())
@@ -110,13 +122,7 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
         Box::pin(roles::list(visit, "", ROLE_CHOICES, "")),
         Box::pin(group_name(visit))
     )?;
-    let empty = if !found.next_page_token.is_empty() {
-        Empty::new(
-            icons::LuSearch,
-            "No match so far",
-            "There are more accounts to search. Select Next, or enter a complete email address.",
-        )
-    } else if visit.query.iter().any(|(_, value)| !value.is_empty()) {
+    let empty = if visit.query.iter().any(|(name, value)| name != SORT_PARAM && !value.is_empty()) {
         Empty::new(icons::LuSearchX, "Nobody matches", "Check the spelling, or reset the filters.")
     } else {
         Empty::new(
@@ -135,13 +141,24 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
         .empty(empty);
     for record in &found.records {
         if let Some(principal) = &record.principal {
-            table.push(row(visit, principal, &record.roles));
+            let selection =
+                Selection { value: &principal.id, label: &person::name(principal), is_checked: false };
+            table.push_selectable(selection, row(visit, principal, &record.roles));
         }
     }
-    let total =
-        found.total.filter(|total| *total > 0).map(|total| format::quantity(total, "account", "accounts"));
-    frame(visit)
-        .add(filters(visit, &roles.records, group))
-        .add(panel(table).flush(visit.pagination(&total.unwrap_or_default(), &found.next_page_token)))
-        .reply()
+    let actions = html! {
+        button.button.small name="action" value="enable" { "Enable selected" }
+        button.button.small.danger name="action" value="disable" { "Disable selected" }
+        @if visit.may_request(&Method::POST, "delete/principal") {
+            button.button.small.danger formaction=(visit.url("delete/principal")) { "Delete selected" }
+        }
+    };
+    let list = visit
+        .list(table)
+        .nouns("account", "accounts")
+        .sorted_by_server(Some(order(visit)))
+        .total(found.total)
+        .next(&found.next_page_token)
+        .bulk("people/-/status", actions);
+    frame(visit).add(filters(visit, &roles.records, group)).add(panel(list)).reply()
 }

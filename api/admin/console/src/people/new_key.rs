@@ -92,7 +92,8 @@ pub(super) async fn submit(visit: &Visit) -> Outcome {
     let card = Card::new("").body(html! {
         (callout(Tone::Warning, "Copy the key now. It is not stored and cannot be shown again."))
         (code_block("The new key", &created.key))
-        @if let Some(at) = created.expires_at_ms { p.muted { "It expires on " (format::text(at, "%b %-d, %Y at %H:%M UTC")) "." } }
+        @if let Some(result) = &created.result { (crate::task::warnings(&result.warnings)) }
+        @if let Some(at) = created.expires_at_ms { p.muted { "It expires on " (format::text(at, "%b %-d, %Y at %H:%M %Z")) "." } }
         div.actions { (visit.link_button(&person::path(id), "primary", "Done")) }
     });
     frame(visit, "API key created").await.add(html! { div.narrow { (card) } }).reply()

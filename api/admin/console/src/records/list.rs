@@ -1,7 +1,7 @@
 //! One page of the records of a kind.
 
 use maud::{Markup, html};
-use only1mcp_design::{Empty, Field as InputField, Table, Tone, badge, callout, format, icon, icons};
+use only1mcp_design::{Empty, Field as InputField, Selection, Table, Tone, badge, callout, icon, icons};
 use only1mcp_files::editor::{Control, Field, Input};
 use only1mcp_files::to_complete_value;
 use only1mcp_proto::admin as pb;
@@ -12,14 +12,15 @@ use super::kind::RecordKind;
 use super::values::Values;
 use super::words::{label, page_link};
 use crate::error::ConsoleError;
+use crate::list::{SORT_PARAM, WINDOW_ROWS};
 use crate::page::Page;
 use crate::reply::Outcome;
 use crate::text::with_code;
 use crate::visit::Visit;
-use crate::widgets::{PAGE_PARAM, PAGE_ROWS, ctl_command, panel};
+use crate::widgets::{PAGE_PARAM, ctl_command, panel};
 
-/// One request examines 10,000 records. A filter that has found nothing yet makes up to this many for a page.
-const SEARCH_REQUESTS_MAX: usize = 3;
+/// One request examines 10,000 records. A sort, or a filter that has found nothing yet, makes up to this many.
+const SEARCH_REQUESTS_MAX: usize = 5;
 /// The columns of a kind for which the catalog names none.
 const DEFAULT_COLUMNS: usize = 3;
 
@@ -37,9 +38,6 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
     let mut table = Table::new(&kind.plural()).column("Name").empty(empty_state(visit, kind, &found));
     for column in &columns {
         table = match &column.control {
-            Control::Scalar(scalar) if scalar.input == Input::Time => {
-                table.column(&format!("{} (UTC)", label(&column.name)))
-            }
             Control::Scalar(scalar) if matches!(scalar.input, Input::Number | Input::Decimal) => {
                 table.number(&label(&column.name))
             }
@@ -61,15 +59,22 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
         };
         let source = html! { @if !known.source.is_empty() { (badge(Tone::Info, &known.source)) } };
         let cells = columns.iter().map(|column| values.field(column, record));
-        table.push([first].into_iter().chain(cells).chain(has_sources.then_some(source)));
+        let selection = Selection { value: name, label: &title, is_checked: false };
+        table.push_selectable(
+            selection,
+            [first].into_iter().chain(cells).chain(has_sources.then_some(source)),
+        );
     }
 
     let query = visit.query.get("q");
     let total = visit.kinds.iter().find(|known| known.name == kind.name()).map_or(0, |known| known.count);
-    let summary = match query.is_empty() && total > 0 {
-        true => format::quantity(total, &kind.noun(), &kind.plural_noun()),
-        false => String::new(),
-    };
+    let delete = html! { button.button.small.danger { (super::delete_selected::verbs(kind).0) " selected" } };
+    let list = visit
+        .list(table)
+        .nouns(&kind.noun(), &kind.plural_noun())
+        .total(query.is_empty().then_some(total))
+        .next(&found.next_page_token)
+        .bulk(&format!("delete/{}", kind.name()), delete);
     let mut page = Page::new(&kind.plural())
         .parent("Configuration", visit.url("records"))
         .description(with_code(&kind.summary()))
@@ -85,7 +90,7 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
         page = page.action(new_button(visit, kind)).add(visit.filters(filter));
     }
     page.add(how_it_changes(kind))
-        .add(panel(table).flush(visit.pagination(&summary, &found.next_page_token)))
+        .add(panel(list))
         .add(ctl_command(&["get", kind.name(), "--tenant", &visit.tenant]))
         .reply()
 }
@@ -95,20 +100,26 @@ async fn fetch(visit: &Visit, kind: RecordKind) -> Result<pb::ListRecordsRespons
         next_page_token: visit.query.get(PAGE_PARAM).to_owned(),
         ..Default::default()
     };
+    let is_sorted = !visit.query.get(SORT_PARAM).is_empty();
+    // The length of an unfiltered list is known without loading it.
+    let page_size =
+        if is_sorted || !visit.query.get("q").is_empty() { WINDOW_ROWS } else { visit.page_rows() };
     for _ in 0..SEARCH_REQUESTS_MAX {
         let request = pb::ListRecordsRequest {
             consistency: visit.admin.consistency(),
             kind: kind.name().to_owned(),
             tenant: visit.tenant.clone(),
-            page_size: PAGE_ROWS,
+            page_size,
             page_token: found.next_page_token,
             search: visit.query.get("q").to_owned(),
         };
-        found = visit
+        let page = visit
             .admin
             .repeat(|| async { visit.admin.records().list_records(request.clone()).await })
             .await?;
-        if !found.records.is_empty() || found.next_page_token.is_empty() {
+        found.records.extend(page.records);
+        found.next_page_token = page.next_page_token;
+        if (!is_sorted && !found.records.is_empty()) || found.next_page_token.is_empty() {
             break;
         }
     }

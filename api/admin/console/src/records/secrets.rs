@@ -48,7 +48,7 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
         ));
     }
     page.description(description)
-        .add(panel(table.empty(empty)))
+        .add(panel(visit.list(table.empty(empty)).nouns("reference", "references")))
         .add(ctl_command(&["secret", "list", "--tenant", &visit.tenant]))
         .reply()
 }

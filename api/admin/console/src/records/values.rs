@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use maud::{Markup, html};
-use only1mcp_design::{Tone, badge, code_block, facts, format};
+use only1mcp_design::{Tone, badge, code_block, facts, format, sort_value};
 use only1mcp_files::editor::{Control, Field, Input, is_displayable_reference};
 use only1mcp_files::values::time_ms;
 use only1mcp_text::visible;
@@ -162,9 +162,10 @@ impl<'v> Values<'v> {
                 Input::Flag | Input::OptionalFlag => (if text == "true" { "Yes" } else { "No" }),
                 Input::Number | Input::Decimal => (format::count(&text)),
                 Input::Usd => { (format::count(&text)) " USD" },
-                Input::Time => @if let Ok(ms) = time_ms(&text) { (format::time(ms)) @if !self.is_compact { " UTC" } },
+                Input::Time => @if let Ok(ms) = time_ms(&text) { (format::time(ms)) },
                 Input::Choice(_) => (choice(&text)),
-                Input::Duration | Input::Window | Input::Rate => (text),
+                Input::Duration => (sort_value(only1mcp_text::duration(&text).unwrap_or_default(), &text)),
+                Input::Window | Input::Rate => (text),
                 Input::Text | Input::Document => (self.text(name, &text)),
             }
         }

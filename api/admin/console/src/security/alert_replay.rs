@@ -40,7 +40,7 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
         }
         (period::recent_presets(&visit.query, PERIOD_DEFAULT))
     });
-    let from = format::text(from_ms, "%Y-%m-%dT%H:%M:%SZ");
+    let from = only1mcp_text::time::rfc3339_seconds(from_ms);
     let mut command = vec!["alert", "replay"];
     let mut page = Page::new(&format!("Replay of {}", if alert.is_empty() { watch.name() } else { alert }))
         .description("When the alert would have fired. A replay notifies nobody and revokes nothing.");
@@ -81,7 +81,7 @@ async fn result(
         Empty::new(icons::LuBell, "No firing found", "Some events of the period were not evaluated.")
     };
     let mut table = Table::new("Firings")
-        .column("Time (UTC)")
+        .column("Time")
         .column("Principal")
         .column("Evidence")
         .number("Count")

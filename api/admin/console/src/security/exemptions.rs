@@ -8,10 +8,11 @@ use only1mcp_proto::model as m;
 use only1mcp_text::visible;
 
 use super::inspection_rules::{fetch_records, page, rule_link};
+use crate::list::WINDOW_ROWS;
 use crate::params::segment;
 use crate::reply::{Outcome, Reply};
 use crate::visit::Visit;
-use crate::widgets::{PAGE_PARAM, PAGE_ROWS, ctl_command, panel};
+use crate::widgets::{PAGE_PARAM, ctl_command, panel};
 
 pub(super) const PATH: &str = "protection/exemptions";
 
@@ -21,20 +22,20 @@ pub(super) fn may_write(visit: &Visit) -> bool {
 
 pub(super) async fn show(visit: &Visit) -> Outcome {
     let (records, next) =
-        fetch_records(visit, EXEMPTION_KIND, PAGE_ROWS, visit.query.get(PAGE_PARAM)).await?;
+        fetch_records(visit, EXEMPTION_KIND, WINDOW_ROWS, visit.query.get(PAGE_PARAM)).await?;
     let text = "To stop a false alarm, choose “Exempt” beside a finding, or exempt one value.";
     let mut table = Table::new("Exemptions")
         .column("Lets through")
         .column("Rule")
         .column("Reason")
-        .column("Expires (UTC)")
+        .column("Expires")
         .actions()
         .empty(Empty::new(icons::LuShieldCheck, "No exemptions", text));
     records.into_iter().filter_map(exemption_of).for_each(|one| table.push(cells(visit, &one)));
     let label = html! { (icon(icons::LuPlus)) "Exempt a value" };
     page(visit)
         .action(visit.link_button(super::exempt::PATH, "primary", label))
-        .add(panel(table).flush(visit.pagination("", &next)))
+        .add(panel(visit.list(table).nouns("exemption", "exemptions").next(&next)))
         .add(ctl_command(&["inspection", "exemption", "list", "--tenant", &visit.tenant]))
         .reply()
 }

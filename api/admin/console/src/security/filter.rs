@@ -174,8 +174,8 @@ pub(super) fn form(visit: &Visit, with_period: bool) -> Markup {
             summary { "More filters" }
             div.filters {
                 @if with_period {
-                    (period::time_field(query, "from", "From (UTC)", visit.now_ms))
-                    (period::time_field(query, "to", "To (UTC)", visit.now_ms))
+                    (period::time_field(query, "from", "From", visit.now_ms))
+                    (period::time_field(query, "to", "To", visit.now_ms))
                 }
                 (Field::text("key", "API key ID").value(without_secret(query.get("key"))))
                 (text("agent", "Agent"))

@@ -90,7 +90,7 @@ async fn results(visit: &Visit, principal: &str) -> Result<Markup, ConsoleError>
         false => ("No findings", "No inspection rule found anything that matches the filter in this period."),
     };
     let mut table = Table::new("Findings")
-        .column("Time (UTC)")
+        .column("Time")
         .column("Action")
         .column("Found")
         .column("Where")
@@ -104,7 +104,7 @@ async fn results(visit: &Visit, principal: &str) -> Result<Markup, ConsoleError>
     let summary = match found.len() {
         0 => String::new(),
         count => format!(
-            "{}, newest first. Values are never recorded.",
+            "{} on this page, newest first. Values are never recorded.",
             format::quantity(count as u64, "finding", "findings")
         ),
     };

@@ -10,11 +10,12 @@ use only1mcp_proto::admin as pb;
 use only1mcp_text::visible;
 
 use crate::error::ConsoleError;
+use crate::list::WINDOW_ROWS;
 use crate::page::Page;
 use crate::params::segment;
 use crate::reply::Outcome;
 use crate::visit::Visit;
-use crate::widgets::{PAGE_PARAM, PAGE_ROWS, ctl_command, panel};
+use crate::widgets::{PAGE_PARAM, ctl_command, panel};
 
 pub(super) const KIND: &str = "inspection_rule";
 /// Other kinds of records that protect calls, and their labels.
@@ -103,7 +104,7 @@ pub(super) async fn fetch_records(
 }
 
 pub(super) async fn show(visit: &Visit) -> Outcome {
-    let (records, next) = fetch_records(visit, KIND, PAGE_ROWS, visit.query.get(PAGE_PARAM)).await?;
+    let (records, next) = fetch_records(visit, KIND, WINDOW_ROWS, visit.query.get(PAGE_PARAM)).await?;
     let new =
         visit.link_button(&format!("new/{KIND}"), "primary", html! { (icon(icons::LuPlus)) "New rule" });
     let text = "No call is inspected. Create a rule, or apply the file that “only1mcp ctl inspection recommended” prints.";
@@ -122,7 +123,7 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
     } } };
     page(visit)
         .action(new)
-        .add(panel(table).flush(visit.pagination("", &next)))
+        .add(panel(visit.list(table).nouns("rule", "rules").next(&next)))
         .add(related)
         .add(ctl_command(&["inspection", "list", "--tenant", &visit.tenant]))
         .reply()

@@ -1,7 +1,7 @@
 //! The tenant's API keys and logins.
 
 use maud::{Markup, html};
-use only1mcp_design::{Empty, Field, Table, Tone, badge, format, icons};
+use only1mcp_design::{Card, Empty, Field, Selection, Table, Tone, badge, format, icon, icons};
 use only1mcp_domain::secret::without_secret;
 use only1mcp_proto::admin as pb;
 use only1mcp_proto::model as m;
@@ -10,18 +10,31 @@ use only1mcp_text::visible;
 use super::person::{self, Person};
 use super::{disable_person_button, revoke_key_button};
 use crate::error::ConsoleError;
+use crate::list::ServerOrder;
 use crate::names::Names;
 use crate::page::Page;
-use crate::reply::Outcome;
+use crate::params::segment;
+use crate::reply::{Outcome, Reply};
 use crate::time::relative_or_never;
 use crate::visit::Visit;
-use crate::widgets::{PAGE_PARAM, PAGE_ROWS, ctl_command, panel};
+use crate::widgets::{PAGE_PARAM, ctl_command, panel};
 
 /// The statuses of keys that can still be used.
-const VALID: [&str; 3] = ["active", "rotating", "waiting"];
+pub(super) const VALID: [&str; 3] = ["active", "rotating", "waiting"];
 const STATUSES: [(&str, &str); 4] =
     [("", "Valid"), ("expired", "Expired"), ("revoked", "Revoked"), ("all", "Any")];
 const TYPES: [(&str, &str); 3] = [("", "Keys and logins"), ("keys", "API keys"), ("logins", "Logins")];
+const ORDER: ServerOrder = ServerOrder {
+    columns: &[
+        ("Key", "name"),
+        ("Owner", "owner"),
+        ("Status", "status"),
+        ("Last used", "last_used"),
+        ("Created", "created"),
+        ("Expires", "expires"),
+    ],
+    default: "-created",
+};
 
 /// Returns a key of this tenant, if it still exists and the caller may read it.
 pub(super) async fn get(visit: &Visit, id: &str) -> Option<pb::KeyRecord> {
@@ -63,13 +76,18 @@ pub(super) fn revoke_button(visit: &Visit, record: &pb::KeyRecord) -> Markup {
 
 pub(super) async fn show(visit: &Visit) -> Outcome {
     let filters = visit.filters(html! {
+        (Field::input("search", "key", "Name or key ID").value(without_secret(visit.query.get("key"))))
         (person::field(visit))
         (Field::select("type", "Type", TYPES).value(visit.query.get("type")))
         (Field::select("status", "Status", STATUSES).value(visit.query.get("status")))
-        (Field::text("key", "Key ID").value(without_secret(visit.query.get("key"))))
     });
     let page = Page::new("API keys")
         .description("Every key and login of this tenant. A revocation is enforced on all nodes before it is confirmed.")
+        .action(html! {
+            @if let Some(url) = visit.link("keys/new", &[("principal", visit.query.get("principal"))]) {
+                a.button.primary href=(url) { (icon(icons::LuPlus)) "Create key" }
+            }
+        })
         .add(filters);
     let person = match Person::of_query(visit).await {
         Ok(person) => person,
@@ -84,8 +102,36 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
     }
 }
 
+/// Asks whom a new key is for, and leads to that account's form.
+pub(super) async fn choose_owner(visit: &Visit) -> Outcome {
+    let form_path = |id: &str| format!("people/{}/new-key", segment(id));
+    let (error, choices) = match Person::of_query(visit).await {
+        Ok(person) if person.exists => return Reply::redirect(visit.url(&form_path(&person.id)), ""),
+        Ok(person) if person.id.is_empty() => ("", Markup::default()),
+        Ok(_) => ("No account matches. Check the spelling, or add the account first.", Markup::default()),
+        Err(choices) => ("", choices),
+    };
+    let form = html! {
+        form.stack method="get" action=(visit.url(&visit.path)) {
+            (Field::text("principal", "Owner").value(visit.query.get("principal")).required().focus(true).error(error)
+                .hint("The name, email address or ID of a person or service account."))
+            div.actions {
+                button.button.primary { "Continue" }
+                @if visit.caller.tenant == visit.tenant { (visit.link_button(&form_path(&visit.caller.principal), "", "For myself")) }
+                (visit.link_button("people/-/new", "", "New service account"))
+            }
+        }
+    };
+    Page::new("Create an API key")
+        .parent("API keys", visit.url("keys"))
+        .description("A key acts as its owner, with the owner's roles.")
+        .add(html! { div.narrow.stack { (Card::new("").body(form)) (choices) } })
+        .reply()
+}
+
 async fn list(visit: &Visit, principal: &str) -> Result<Markup, ConsoleError> {
-    let key_id = without_secret(visit.query.get("key"));
+    let search = without_secret(visit.query.get("key"));
+    let key_id = if get(visit, search).await.is_some() { search } else { "" };
     let statuses = match visit.query.get("status") {
         // A search for one key should find it.
         "" if key_id.is_empty() => VALID.map(str::to_owned).to_vec(),
@@ -96,47 +142,52 @@ async fn list(visit: &Visit, principal: &str) -> Result<Markup, ConsoleError> {
         consistency: visit.admin.consistency(),
         tenant: visit.tenant.clone(),
         principal: principal.to_owned(),
-        page_size: PAGE_ROWS,
+        page_size: visit.page_rows(),
         page_token: visit.query.get(PAGE_PARAM).to_owned(),
         statuses,
         logins: Some(visit.query.get("type")).filter(|kind| !kind.is_empty()).map(|kind| kind == "logins"),
         key_id: key_id.to_owned(),
+        search: search.to_owned(),
+        order_by: ORDER.order_by(visit),
         ..Default::default()
     };
     let page = visit.admin.principals().list_keys(request).await?.into_inner();
     let owners =
         page.records.iter().filter_map(|record| Some(record.key.as_ref()?.principal.clone())).collect();
     let names = Names::load(visit, owners).await;
-    let empty = match (page.next_page_token.is_empty(), visit.query.iter().next()) {
-        (false, _) => Empty::new(
-            icons::LuHourglass,
-            "No matches so far",
-            "Go to the next page to search the remaining keys.",
-        ),
-        (true, Some(_)) => {
+    let empty = match visit.query.iter().next() {
+        Some(_) => {
             Empty::new(icons::LuSearchX, "No keys match", "Choose another status, or remove a filter.")
         }
-        (true, None) => Empty::new(
+        None => Empty::new(
             icons::LuKeyRound,
             "No valid keys",
-            "People get a login when they connect a client. Create a key on a person’s page.",
+            "People get a login when they connect a client. Scripts and agents need a key.",
         ),
     };
     let columns = ["Key", "Owner", "Status", "Scope", "Last used", "Created", "Expires"];
     let mut table =
         columns.into_iter().fold(Table::new("API keys and logins"), Table::column).actions().empty(empty);
     for record in &page.records {
-        if let Some(key) = &record.key {
-            table.push(cells(visit, &names, record, key));
+        let Some(key) = &record.key else { continue };
+        let cells = cells(visit, &names, record, key);
+        if VALID.contains(&record.status.as_str()) {
+            table.push_selectable(
+                Selection { value: &key.id, label: &label(record), is_checked: false },
+                cells,
+            );
+        } else {
+            table.push(cells);
         }
     }
-    let summary = match page.records.len() {
-        0 => String::new(),
-        count => format::quantity(count as u64, "key or login", "keys and logins"),
-    };
-    Ok(
-        html! { div.quiet-actions { (panel(table).flush(visit.pagination(&summary, &page.next_page_token))) } },
-    )
+    let list = visit
+        .list(table)
+        .nouns("key or login", "keys and logins")
+        .sorted_by_server(Some(&ORDER))
+        .total(page.total)
+        .next(&page.next_page_token)
+        .bulk("keys/revoke", html! { button.button.small.danger { "Revoke selected" } });
+    Ok(html! { div.quiet-actions { (panel(list)) } })
 }
 
 fn cells(visit: &Visit, names: &Names, record: &pb::KeyRecord, key: &m::ApiKeyInfo) -> [Markup; 8] {

@@ -1,6 +1,6 @@
 //! The period of a search: `since` (a duration, a time or a period), or `from` and `to`.
 
-use only1mcp_design::{Field, format};
+use only1mcp_design::Field;
 use only1mcp_files::values::{duration, time_ms};
 use only1mcp_text::period::ReportingCalendar;
 
@@ -8,6 +8,7 @@ use crate::error::ConsoleError;
 use crate::params::Params;
 use crate::time::{covered_days, fiscal_periods};
 use crate::visit::Visit;
+use crate::zone::time_input;
 
 const PRESETS: [(&str, &str); 7] = [
     ("15m", "Last 15 minutes"),
@@ -102,8 +103,7 @@ fn select(query: &Params, default: &str, more: &[(&str, &str)], days: &str) -> F
 /// A field for a time, which shows any notation of [`moment`] as a date and time.
 pub(crate) fn time_field(query: &Params, name: &str, label: &str, now_ms: u64) -> Field {
     let ms = moment(query.get(name), now_ms).ok().filter(|ms| *ms != 0);
-    let value = ms.map(|ms| format::text(ms, "%Y-%m-%dT%H:%M:%S")).unwrap_or_default();
-    Field::input("datetime-local", name, label).value(&value).with_seconds()
+    time_input(name, label, ms)
 }
 
 #[cfg(test)]

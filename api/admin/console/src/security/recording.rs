@@ -18,7 +18,7 @@ pub(super) fn card(visit: &Visit, admission: &Event) -> Markup {
     let Some(until_ms) = admission.recorded_until_ms() else { return Markup::default() };
     let (path, index) = (format!("audit/calls/{}/recording", admission.call()), admission.index.to_string());
     let body = html! {
-        (facts([("Retention ends (UTC)", format::time(until_ms))]))
+        (facts([("Retention ends", format::time(until_ms))]))
         @if let Some(url) = visit.link(&path, &[("index", index.as_str())]) {
             div.actions { a.button href=(url) data-panel { "Show the content" } }
             span.subtext { "The audit log records that you read it." }
@@ -39,7 +39,7 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
     };
     let found = visit.admin.recordings().read_recording(request).await?.into_inner();
     let description = html! {
-        "The call to " code { (visible(&found.item)) } " at " (format::time(found.admitted_at_ms)) " UTC."
+        "The call to " code { (visible(&found.item)) } " at " (format::time(found.admitted_at_ms)) "."
     };
     Page::new("Recorded content")
         .parent("Audit log", visit.url("audit"))
@@ -78,7 +78,7 @@ fn part(title: &str, content: &pb::RecordedContent) -> Card {
         (facts([
             ("Proof", html! { (content.explanation) }),
             ("Size", html! { (format::bytes(content.bytes)) }),
-            ("Retention ends (UTC)", format::time(content.expires_at_ms)),
+            ("Retention ends", format::time(content.expires_at_ms)),
         ]))
     })
 }

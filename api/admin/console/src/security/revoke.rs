@@ -7,6 +7,7 @@ use only1mcp_proto::admin as pb;
 use only1mcp_text::visible;
 use pb::write_result::Wait;
 
+use crate::bulk::{return_field, return_url};
 use crate::error::ConsoleError;
 use crate::page::Page;
 use crate::params::segment;
@@ -69,16 +70,6 @@ pub(crate) fn disable_person_button(
     };
     let question = if is_enabled { format!("Disable {name}?") } else { format!("Enable {name}?") };
     visit.confirm(&format!("people/{}/{verb}", segment(principal_id)), class, label, &question, content)
-}
-
-fn return_field(visit: &Visit) -> Markup {
-    let here = visit.here_with(&[]);
-    html! { input type="hidden" name="return" value=(here.strip_prefix(&visit.url("")).unwrap_or_default()); }
-}
-
-/// Returns the page that the form names, if it is one of this tenant's, and otherwise the start page.
-fn return_url(visit: &Visit) -> String {
-    visit.return_url(visit.form.get("return")).unwrap_or_else(|| visit.url(""))
 }
 
 fn waiting(visit: &Visit, if_revision: Option<u64>) -> Option<pb::WriteOptions> {

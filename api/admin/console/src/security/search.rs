@@ -65,7 +65,7 @@ async fn results(visit: &Visit, principal: &str) -> Result<Markup, ConsoleError>
     let summary = match (events.is_empty(), next.is_empty()) {
         (true, _) => String::new(),
         (false, true) => format!("{count}. There are no older matches."),
-        (false, false) => format!("{count}, newest first"),
+        (false, false) => format!("{count} on this page, newest first"),
     };
     let longer =
         (is_unfinished && !visit.is_fragment()).then(|| visit.here_with(&[(FRAGMENT_PARAM, "results")]));
@@ -93,7 +93,7 @@ pub(crate) fn unfinished(
         div.unfinished {
             span {
                 strong { @if is_running { "Still searching…" } @else { "This search is not finished." } } " "
-                @if reached_ms == 0 { "Older events were" } @else { "Events before " (format::time(reached_ms)) " UTC were" }
+                @if reached_ms == 0 { "Older events were" } @else { "Events before " (format::time(reached_ms)) " were" }
                 " not searched yet."
                 @if !is_running { " " (advice) }
             }

@@ -1,16 +1,17 @@
 //! The playground's first page, on which a tool is chosen.
 
 use maud::{Markup, html};
-use only1mcp_design::{Empty, Field, Table, Tone, badge, callout, format, icons};
+use only1mcp_design::{Empty, Field, Table, Tone, badge, callout, icons};
 use only1mcp_proto::admin as pb;
 use only1mcp_text::visible;
 
 use super::tools::annotation_badges;
 use crate::error::ConsoleError;
+use crate::list::WINDOW_ROWS;
 use crate::page::Page;
 use crate::reply::{Outcome, Reply};
 use crate::visit::{FRAGMENT_PARAM, Visit};
-use crate::widgets::{PAGE_PARAM, PAGE_ROWS, deferred, panel};
+use crate::widgets::{PAGE_PARAM, deferred, panel};
 
 /// Returns the tool that stands in for those of an upstream at which the caller has to log in.
 pub(super) fn login_tool(upstream: &pb::UnavailableUpstream) -> Option<pb::ListedTool> {
@@ -41,7 +42,7 @@ async fn list(visit: &Visit) -> Result<Markup, ConsoleError> {
     let request = pb::ListToolsRequest {
         tenant: visit.tenant.clone(),
         query: visit.query.get("q").to_owned(),
-        page_size: PAGE_ROWS,
+        page_size: WINDOW_ROWS,
         page_token: visit.query.get(PAGE_PARAM).to_owned(),
         ..Default::default()
     };
@@ -67,10 +68,8 @@ async fn list(visit: &Visit) -> Result<Markup, ConsoleError> {
     };
     let failed: Vec<&str> =
         list.unavailable.iter().filter(|one| !one.login_required).map(|one| one.upstream.as_str()).collect();
-    let summary =
-        if list.total == 0 { String::new() } else { format::quantity(list.total.into(), "tool", "tools") };
     Ok(html! {
         @if !failed.is_empty() { (callout(Tone::Warning, html! { "Tools are missing from upstreams that did not respond: " (failed.join(", ")) "." })) }
-        (panel(table.empty(empty)).flush(visit.pagination(&summary, &list.next_page_token)))
+        (panel(visit.list(table.empty(empty)).nouns("tool", "tools").total(Some(list.total.into())).next(&list.next_page_token)))
     })
 }

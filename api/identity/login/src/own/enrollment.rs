@@ -38,7 +38,7 @@ impl PendingLogin<'_> {
             if holder.credential.has_second_factor() {
                 let form =
                     self.form("change", Some(Method::BackupCode)).row_button("Replace", "backup codes");
-                page = page.row("Backup codes", &format!("{} left", secrets.backup_codes.left()), form);
+                page = page.row("Backup codes", format!("{} left", secrets.backup_codes.left()), form);
             }
             page = self.with_new_factors(page, holder);
         }

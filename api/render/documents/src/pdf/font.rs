@@ -75,7 +75,11 @@ impl Font {
 
     /// Replaces each character that the font lacks by its code point.
     pub(super) fn printable(&self, text: &str) -> String {
-        let shown = |c| if c == '\n' || self.glyph_of(c).is_some() { c.to_string() } else { code_point(c) };
+        let shown = |c: char| match c {
+            _ if c == '\n' || self.glyph_of(c).is_some() => c.to_string(),
+            _ if c.is_whitespace() => " ".to_owned(),
+            _ => code_point(c),
+        };
         text.chars().map(shown).collect()
     }
 

@@ -46,7 +46,7 @@ await main.getByRole('heading', { name: '$13.25 in 53 records' }).waitFor();
 await check(page, 'cost-records');
 const amounts = await main.locator('td data').allInnerTexts();
 await follow('Next');
-await main.getByText('3 records on this page, for $0.75').waitFor();
+await main.getByText('3 records · $0.75 on this page').waitFor();
 amounts.push(...await main.locator('td data').allInnerTexts());
 assert.deepEqual(amounts, Array(CALLS).fill('$0.25'));
 assert.equal((await download(main.getByRole('link', { name: 'Download CSV' }))).match(/,0\.25,no,.*,no,reported,,finance-fay\/run-1,,,,\n/g).length, CALLS);

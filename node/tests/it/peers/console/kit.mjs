@@ -45,8 +45,8 @@ export const browser = await load('playwright-core').chromium.launch({
 const problems = [];
 
 /** Opens a page in a browser profile of its own. */
-export async function newPage(viewport = DESKTOP) {
-  const page = await (await browser.newContext({ viewport })).newPage();
+export async function newPage(viewport = DESKTOP, timezoneId = 'UTC') {
+  const page = await (await browser.newContext({ viewport, timezoneId })).newPage();
   page.setDefaultTimeout(30_000);
   page.on('pageerror', (error) => problems.push(String(error)));
   page.on('console', (message) => message.text().includes('Content Security Policy') && problems.push(message.text()));
@@ -55,8 +55,8 @@ export async function newPage(viewport = DESKTOP) {
 }
 
 /** Logs in with an API key, and returns the start page. */
-export async function logIn(key, viewport) {
-  const page = await newPage(viewport);
+export async function logIn(key, viewport, timezoneId) {
+  const page = await newPage(viewport, timezoneId);
   await page.goto(`${site}/console/-/login`);
   await page.getByLabel('API key').fill(key);
   await page.getByRole('button', { name: 'Log in', exact: true }).click();
@@ -68,7 +68,10 @@ export async function logIn(key, viewport) {
 export async function openMenu(page, name) {
   const toggle = page.getByRole('button', { name: 'Menu', exact: true });
   if (await toggle.isVisible()) await toggle.click();
-  await page.getByRole('navigation', { name: 'Main' }).getByRole('link', { name, exact: true }).click();
+  const link = page.getByRole('navigation', { name: 'Main' }).getByRole('link', { name, exact: true, includeHidden: true });
+  await link.waitFor({ state: 'attached' });
+  if (!(await link.isVisible())) await link.locator('xpath=ancestor::details/summary').click();
+  await link.click();
   await page.waitForLoadState();
 }
 

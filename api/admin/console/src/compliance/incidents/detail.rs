@@ -39,7 +39,7 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
         .action(html! { a.button href=(visit.url(&format!("{path}/pdf"))) download { "Download PDF" } })
         .action(visit.link_button(&format!("records/incident/{}/edit", segment(id)), "", "Edit"));
     if incident.notified_at_ms == 0 {
-        let time = Field::input("datetime-local", "at", "Notified at (UTC)").hint("Empty: now.");
+        let time = crate::zone::time_input("at", "Notified at", None).hint("Empty: now.");
         let question = "Did you notify the authority?";
         page = page.action(visit.confirm(
             &format!("{path}/notified"),
@@ -80,7 +80,7 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
 }
 
 fn overview(visit: &Visit, incident: &Incident, names: &Names) -> Card {
-    let time = |at_ms: u64| html! { @if at_ms > 0 { (format::time(at_ms)) " UTC" } };
+    let time = |at_ms: u64| html! { @if at_ms > 0 { (format::time(at_ms)) } };
     let deadline = html! {
         (time(model::Incident::deadline_ms(incident.aware_at_ms))) " " (deadline_badge(incident, visit.now_ms))
     };

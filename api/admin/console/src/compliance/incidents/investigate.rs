@@ -38,8 +38,8 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
         (Field::text("key", "Key ID").value(&scope.api_key).code())
         (Field::text("principal", "Person or service").value(&scope.principal).placeholder("ID or email address"))
         (Field::text("upstream", "Upstream").value(&scope.upstream))
-        (time_field(&visit.query, "from", "From (UTC)", visit.now_ms))
-        (time_field(&visit.query, "to", "To (UTC)", visit.now_ms))
+        (time_field(&visit.query, "from", "From", visit.now_ms))
+        (time_field(&visit.query, "to", "To", visit.now_ms))
     });
     let page = Page::new("Investigate")
         .parent("Incidents", visit.url(LIST))
@@ -90,7 +90,7 @@ async fn open_form(visit: &Visit, found: &pb::IncidentReport) -> Markup {
         div.fields {
             (Field::text("id", "ID").placeholder("leaked-key").required().code())
             (Field::text("title", "Title").hint("It stays in the audit log, so name no data subjects."))
-            (Field::input("datetime-local", "aware_at", "Aware since (UTC)").hint("Empty: now."))
+            (crate::zone::time_input("aware_at", "Aware since", None).hint("Empty: now."))
             (Field::select("ticket", "Ticket", sinks).hint("A sink, such as Jira or ServiceNow."))
         }
         (Field::text_area("holds", "Legal hold", 2)

@@ -41,7 +41,7 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
         .column("Incident")
         .column("Scope")
         .column("Status")
-        .column("Deadline (UTC)")
+        .column("Deadline")
         .column("Notification")
         .empty(Empty::new(icons::LuSiren, "No incidents", advice));
     for incident in visit.admin.list_incidents(&visit.tenant).await? {
@@ -57,7 +57,7 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
     Page::new("Incidents")
         .description("Open incidents, and those closed in the last 30 days. Older ones are in the audit log.")
         .action(visit.link_button(INVESTIGATION, "primary", "Investigate"))
-        .add(panel(table))
+        .add(panel(visit.list(table).nouns("incident", "incidents")))
         .add(ctl_command(&["compliance", "incident", "list", "--tenant", &visit.tenant]))
         .reply()
 }

@@ -109,7 +109,7 @@ fn tallies(title: &str, heading: &str, tallies: &[Tally], name: impl Fn(&str) ->
 
 fn timeline(visit: &Visit, report: &pb::IncidentReport, names: &Names) -> Card {
     let mut table = Table::new("Timeline")
-        .column("Time (UTC)")
+        .column("Time")
         .column("Actor")
         .column("Action")
         .column("Outcome")

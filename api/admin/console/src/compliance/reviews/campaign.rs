@@ -1,7 +1,10 @@
 //! One campaign: its progress, and the form with which a reviewer keeps or revokes grants.
 
 use maud::{Markup, html};
-use only1mcp_design::{Card, Empty, Field, Stat, Table, Tone, badge, callout, dialog, format, icons, stats};
+use only1mcp_design::{
+    Card, Empty, Field, SELECTED_FIELD, Selection, Stat, Table, Tone, badge, callout, dialog, format, icons,
+    stats,
+};
 use only1mcp_domain::model::ReviewOutcome;
 use only1mcp_proto::admin as pb;
 use only1mcp_proto::model as m;
@@ -11,20 +14,16 @@ use pb::decide_grants_request::Verdict;
 
 use super::{PATH, TITLE, path_of, status_badge};
 use crate::error::ConsoleError;
+use crate::list::WINDOW_ROWS;
 use crate::names::foreign_actor;
 use crate::page::Page;
-use crate::params::Params;
+use crate::params::{Params, segment};
 use crate::reply::{Outcome, Reply};
 use crate::time::last_use_of;
 use crate::visit::Visit;
 use crate::widgets::{PAGE_PARAM, ctl_command};
 
-/// The grants on one page, which one decision can cover.
-const PAGE_ITEMS: u32 = 100;
 const FILTERS: [&str; 3] = ["role", "unused", "mine"];
-const GRANT_FIELD: &str = "grant";
-/// The query parameter that checks every box.
-const SELECT_PARAM: &str = "select";
 
 pub(super) async fn show(visit: &Visit) -> Outcome {
     page(visit, &visit.query, None).await?.reply()
@@ -39,7 +38,7 @@ async fn page(visit: &Visit, view: &Params, error: Option<&ConsoleError>) -> Res
         only_mine: !view.get("mine").is_empty(),
         role: view.get("role").to_owned(),
         unused_days: view.get("unused").parse().unwrap_or(0),
-        page_size: PAGE_ITEMS,
+        page_size: WINDOW_ROWS,
         page_token: view.get(PAGE_PARAM).to_owned(),
     };
     let found = visit.admin.access_reviews().list_review_items(request).await?.into_inner();
@@ -50,7 +49,7 @@ async fn page(visit: &Visit, view: &Params, error: Option<&ConsoleError>) -> Res
         .parent(TITLE, visit.url(PATH))
         .badge(status_badge(&info))
         .description(html! {
-            "Grants as of " (format::date(campaign.opened_at_ms)) ". Deadline: " (format::time(campaign.deadline_ms)) " UTC."
+            "Grants as of " (format::date(campaign.opened_at_ms)) ". Deadline: " (format::time(campaign.deadline_ms)) "."
         })
         .action(visit.link_button(&format!("{path}/report"), "", "Report"));
     if let Some(error) = error {
@@ -81,7 +80,27 @@ async fn page(visit: &Visit, view: &Params, error: Option<&ConsoleError>) -> Res
         (Field::select("unused", "Used", periods).value(view.get("unused")))
         @if info.pending_for_caller > 0 { (Field::checkbox("mine", "Only for me", !view.get("mine").is_empty())) }
     });
-    Ok(page.add(filters).add(visit.post_form(&path, form(visit, view, &campaign, &found))))
+    Ok(page
+        .add(awaited(visit, &found.awaited))
+        .add(filters)
+        .add(visit.post_form(&path, form(visit, view, &campaign, &found))))
+}
+
+fn awaited(visit: &Visit, reviewers: &[pb::AwaitedReviewer]) -> Markup {
+    let mut table = Table::new("Reviewers").column("Reviewer").number("Undecided grants");
+    for reviewer in reviewers {
+        let name = match reviewer.principal.as_str() {
+            "" => {
+                html! { (badge(Tone::Warning, "Nobody")) span.subtext { "Add a reviewer to the review. People cannot review their own grants." } }
+            }
+            id => {
+                visit.anchor(&format!("people/{}", segment(id)), html! { bdi { (visible(&reviewer.name)) } })
+            }
+        };
+        table.push([name, html! { (format::count(reviewer.pending)) }]);
+    }
+    let card = Card::new("Waiting for").note("Any one of a grant's reviewers can decide on it.");
+    html! { @if !reviewers.is_empty() { (card.flush(visit.list(table).named("reviewers"))) } }
 }
 
 fn progress(info: &pb::CampaignInfo, campaign: &m::ReviewCampaign) -> Markup {
@@ -101,14 +120,12 @@ fn form(
     campaign: &m::ReviewCampaign,
     found: &pb::ListReviewItemsResponse,
 ) -> Markup {
-    let selects_all = !view.get(SELECT_PARAM).is_empty();
     let empty = Empty::new(
         icons::LuCircleCheck,
         "Nothing to review",
         "No matching grant is waiting for your review.",
     );
     let mut table = Table::new("Pending grants")
-        .column("Select")
         .column("Holder")
         .column("Role")
         .column("Granted by")
@@ -116,18 +133,24 @@ fn form(
         .column("Never used")
         .empty(empty);
     for item in &found.items {
-        let is_checked = selects_all || view.iter().any(|field| field == (GRANT_FIELD, item.grant.as_str()));
-        table.push(row(visit, item, is_checked));
+        let is_checked = view.iter().any(|field| field == (SELECTED_FIELD, item.grant.as_str()));
+        let label = format!("{} of {}", item.role, item.principal_name);
+        if item.may_decide {
+            table.push_selectable(
+                Selection { value: &item.grant, label: &label, is_checked },
+                row(visit, item),
+            );
+        } else {
+            table.push(row(visit, item));
+        }
     }
     let decides = found.items.iter().any(|item| item.may_decide);
-    let (label, value) = if selects_all { ("Select none", "") } else { ("Select all on this page", "all") };
     let command =
         ["compliance", "review", "pending", campaign.id.as_str(), "--tenant", visit.tenant.as_str()];
-    let mut card =
-        Card::new("Pending grants").flush(table).flush(visit.pagination("", &found.next_page_token));
+    let mut card = Card::new("Pending grants")
+        .flush(visit.list(table).nouns("grant", "grants").next(&found.next_page_token));
     if decides {
-        let select = html! { a.button.small href=(visit.here_with(&[(SELECT_PARAM, value)])) { (label) } };
-        card = card.action(select).body(decision_controls(view));
+        card = card.body(decision_controls(view));
     }
     html! {
         // The first button is the one that Enter presses. A decision must be chosen.
@@ -159,18 +182,13 @@ fn decision_controls(view: &Params) -> Markup {
     }
 }
 
-fn row(visit: &Visit, item: &pb::ReviewItem, is_checked: bool) -> [Markup; 6] {
+fn row(visit: &Visit, item: &pb::ReviewItem) -> [Markup; 5] {
     let usage = item.usage.clone().unwrap_or_default();
-    let label = format!("{} of {}", item.role, item.principal_name);
     [
-        html! {
-            @if item.may_decide {
-                input type="checkbox" name=(GRANT_FIELD) value=(item.grant) aria-label=(label) checked[is_checked];
-            } @else if !item.has_reviewer { (badge(Tone::Warning, "No reviewer")) }
-        },
         html! {
             bdi { (visible(&item.principal_name)) }
             @if item.principal_kind == "service" { " " (badge(Tone::Neutral, "Service")) }
+            @if !item.has_reviewer { " " (badge(Tone::Warning, "No reviewer")) }
             @if item.principal != item.principal_name { span.subtext { (item.principal) } }
             @if !item.team.is_empty() { span.subtext { "Team " (visible(&item.team)) } }
         },
@@ -199,7 +217,8 @@ pub(super) async fn decide(visit: &Visit) -> Outcome {
 
 /// Returns the confirmation.
 async fn send_decision(visit: &Visit) -> Result<String, ConsoleError> {
-    let selected = visit.form.iter().filter(|(name, _)| *name == GRANT_FIELD);
+    // During a rolling upgrade, the form may come from a node that calls the field `grant`.
+    let selected = visit.form.iter().filter(|(name, _)| [SELECTED_FIELD, "grant"].contains(name));
     let grants: Vec<String> = selected.map(|(_, id)| id.to_owned()).collect();
     let (verdict, verb) = match visit.form.get("decision") {
         "keep" if !grants.is_empty() => (Verdict::Keep, "kept"),

@@ -48,7 +48,7 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
     let page = Page::new(TITLE)
         .description("Reviewers confirm or revoke each grant before a deadline.")
         .action(visit.link_button("new/access_review", "", html! { (icon(icons::LuPlus)) "New review" }))
-        .add(panel(table));
+        .add(panel(visit.list(table).nouns("campaign", "campaigns")));
     if found.reviews.is_empty() {
         page.reply()
     } else {
@@ -72,7 +72,7 @@ fn reviews_card(visit: &Visit, reviews: &[m::AccessReview]) -> Card {
             visit.confirm(PATH, "small", "Start now", &format!("Start a campaign of {name}?"), effect),
         ]);
     }
-    Card::new("Reviews").flush(table)
+    Card::new("Reviews").flush(visit.list(table).nouns("review", "reviews").named("reviews"))
 }
 
 pub(super) async fn start(visit: &Visit) -> Outcome {

@@ -63,7 +63,7 @@ fn revoked_card(visit: &Visit, report: &pb::CampaignReport) -> Card {
     let mut table = Table::new("Revoked grants")
         .column("Holder")
         .column("Role")
-        .column("Revoked (UTC)")
+        .column("Revoked")
         .number("Calls afterward")
         .column("Follow-up")
         .empty(Empty::new(icons::LuUserCheck, "No revocations", "This campaign has revoked no grant."));

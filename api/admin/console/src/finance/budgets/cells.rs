@@ -2,7 +2,7 @@
 
 use maud::{Markup, html};
 use only1mcp_dashboards::money_text;
-use only1mcp_design::{Tone, badge, format, meter};
+use only1mcp_design::{Tone, badge, format, meter, sort_value};
 use only1mcp_proto::admin as pb;
 use only1mcp_proto::model::{Dimension, Measure, PeriodKind};
 use only1mcp_text::visible;
@@ -160,5 +160,6 @@ pub(super) fn runs_out(forecast: &pb::BudgetForecast, now_ms: u64) -> (Tone, Str
 
 pub(super) fn runs_out_cell(forecast: &pb::BudgetForecast, now_ms: u64) -> Markup {
     let (tone, text, note) = runs_out(forecast, now_ms);
-    html! { (badge(tone, &text)) span.subtext { (note) } }
+    let at_ms = if forecast.exhausted { Some(0) } else { forecast.runs_out_at_ms };
+    html! { (sort_value(at_ms.map(|ms| ms.to_string()).unwrap_or_default(), badge(tone, &text))) span.subtext { (note) } }
 }

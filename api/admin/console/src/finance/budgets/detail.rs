@@ -2,22 +2,24 @@
 
 use futures_util::future::try_join;
 use maud::{Markup, html};
-use only1mcp_design::{Card, Empty, Field, Stat, Table, Tone, format, icons, stats};
+use only1mcp_design::{Card, Empty, Field, Stat, Table, Tone, format, icons, sort_value, stats};
 use only1mcp_domain::ledger::principal_of;
 use only1mcp_proto::admin as pb;
 use only1mcp_proto::model::{Dimension, Measure};
+use only1mcp_text::period::ReportingCalendar;
 use pb::CostDimension as By;
 
 use super::cells::{self, amount_text};
 use crate::error::ConsoleError;
 use crate::finance::costs::{Period, Scope};
 use crate::finance::money::share;
+use crate::list::WINDOW_ROWS;
 use crate::names::Names;
 use crate::page::Page;
 use crate::params::segment;
 use crate::reply::Outcome;
 use crate::visit::Visit;
-use crate::widgets::{PAGE_PARAM, PAGE_ROWS};
+use crate::widgets::PAGE_PARAM;
 
 async fn budget(visit: &Visit) -> Result<pb::Budget, ConsoleError> {
     let (tenant, budget) = (visit.tenant.clone(), visit.params.raw("id").to_owned());
@@ -32,7 +34,7 @@ async fn accounts(visit: &Visit) -> Result<pb::ListAccountsResponse, ConsoleErro
         limit: format!("budget/{}", visit.params.raw("id")),
         subject: visit.query.get("subject").to_owned(),
         include_closed: !visit.query.get("past").is_empty(),
-        page_size: PAGE_ROWS,
+        page_size: WINDOW_ROWS,
         page_token: visit.query.get(PAGE_PARAM).to_owned(),
         ..Default::default()
     };
@@ -87,7 +89,10 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
     });
     let table = table(visit, &budget, &listed.accounts, &forecasts, &names);
     page.add(filters)
-        .add(Card::new("Accounts").flush(table).flush(visit.pagination("", &listed.next_page_token)))
+        .add(
+            Card::new("Accounts")
+                .flush(visit.list(table).nouns("account", "accounts").next(&listed.next_page_token)),
+        )
         .reply()
 }
 
@@ -125,13 +130,17 @@ fn figures(
     let (expected, range) = cells::projection(budget, forecast);
     let (tone, date, note) = cells::runs_out(forecast, visit.now_ms);
     let renewal = forecast.period_end_ms.map(|end_ms| {
-        let left = format!("In {}", format::duration(end_ms.saturating_sub(visit.now_ms)));
-        Stat::new("Starts again (UTC)", format::text(end_ms, "%b %-d, %Y")).note(Tone::Neutral, left)
+        let left = format!(
+            "In {}, at {}",
+            format::duration(end_ms.saturating_sub(visit.now_ms)),
+            format::text(end_ms, "%H:%M %Z")
+        );
+        Stat::new("Starts again", format::text(end_ms, "%b %-d, %Y")).note(Tone::Neutral, left)
     });
     let figures = [
         used,
         Stat::new("Forecast for the period", expected).note(Tone::Neutral, range),
-        Stat::new("Runs out (UTC)", date).note(tone, note),
+        Stat::new("Runs out", date).note(tone, note),
     ];
     stats(figures.into_iter().chain(renewal))
 }
@@ -143,26 +152,26 @@ fn table(
     forecasts: &[pb::BudgetForecast],
     names: &Names,
 ) -> Table {
+    let calendar = ReportingCalendar::new(&budget.zone, 0).unwrap_or(ReportingCalendar::UTC);
     let label = cells::subject_label(budget);
     let text = "The first call that the budget counts in a period opens an account.";
     let mut table = label
         .into_iter()
         .fold(Table::new("Accounts"), Table::column)
-        .column("Period (UTC)")
+        .column(&format!("Period ({})", calendar.zone_name()))
         .number("Used")
         .column("Share used")
         .number("Forecast")
-        .column("Runs out (UTC)")
+        .column("Runs out")
         .empty(Empty::new(icons::LuWallet, "No accounts", text));
     for account in accounts {
         let name = label.map(|_| html! { bdi title=(subject(account)) { (cells::subject_text(budget, subject(account), names)) } });
-        let period = account.period_end_ms.map(|end_ms| {
-            Period::between(&only1mcp_text::period::ReportingCalendar::UTC, start_ms(account), end_ms).label()
-        });
+        let period =
+            account.period_end_ms.map(|end_ms| Period::between(&calendar, start_ms(account), end_ms).label());
         let used = amount_text(budget, &account.posted);
         let forecast = forecasts.iter().find(|forecast| is_current(account, forecast));
         table.push(name.into_iter().chain([
-            html! { (period.as_deref().unwrap_or("All time")) },
+            sort_value(start_ms(account), period.as_deref().unwrap_or("All time")),
             html! { @if let Some(url) = costs_url(visit, budget, account) { a href=(url) { (used) } } @else { (used) } },
             cells::use_meter(&account.posted, &budget.amount),
             forecast.map(|forecast| cells::projection_cell(budget, forecast)).unwrap_or_default(),

@@ -8,16 +8,17 @@ use only1mcp_proto::model::Dimension;
 
 use super::cells::{self, amount_text};
 use crate::error::ConsoleError;
+use crate::list::WINDOW_ROWS;
 use crate::names::Names;
 use crate::page::Page;
 use crate::params::segment;
 use crate::reply::Outcome;
 use crate::visit::Visit;
-use crate::widgets::{PAGE_PARAM, PAGE_ROWS, panel};
+use crate::widgets::{PAGE_PARAM, panel};
 
 async fn list(visit: &Visit) -> Result<pb::ListBudgetsResponse, ConsoleError> {
     let (tenant, page_token) = (visit.tenant.clone(), visit.query.get(PAGE_PARAM).to_owned());
-    let request = pb::ListBudgetsRequest { consistency: None, tenant, page_size: PAGE_ROWS, page_token };
+    let request = pb::ListBudgetsRequest { consistency: None, tenant, page_size: WINDOW_ROWS, page_token };
     Ok(visit.admin.budgets().list_budgets(request).await?.into_inner())
 }
 
@@ -41,7 +42,7 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
         .number("Used")
         .column("Share used")
         .number("Forecast")
-        .column("Runs out (UTC)")
+        .column("Runs out")
         .column("At the limit")
         .empty(Empty::new(icons::LuWallet, "No budgets yet", text).action(new_button(visit, "")));
     for (budget, forecast) in &rows {
@@ -52,15 +53,15 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
             "How much of each budget is used in its current period, and when it is expected to run out.",
         )
         .action(html! { @if !rows.is_empty() { (new_button(visit, "primary")) } })
-        .add(panel(table).flush(visit.pagination("", &listed.next_page_token)))
+        .add(panel(visit.list(table).nouns("budget", "budgets").next(&listed.next_page_token)))
         .reply()
 }
 
 fn new_button(visit: &Visit, class: &str) -> Markup {
     let url = visit
-        .link("new/budget", &[("return", "budgets")])
+        .link(super::add::PATH, &[])
         .filter(|_| visit.may(&pb::budgets_methods::PUT_BUDGET));
-    html! { @if let Some(url) = url { a class={ "button " (class) } href=(url) { (icon(icons::LuPlus)) "New budget" } } }
+    html! { @if let Some(url) = url { a class={ "button " (class) } href=(url) { (icon(icons::LuPlus)) "Add budget" } } }
 }
 
 fn row(

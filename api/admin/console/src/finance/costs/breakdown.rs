@@ -3,7 +3,7 @@
 use maud::{Markup, html};
 use only1mcp_client::comparison;
 use only1mcp_dashboards::MoneyColumn;
-use only1mcp_design::{Card, Table, format, icon, icons};
+use only1mcp_design::{Card, Table, format, icon, icons, sort_value};
 use only1mcp_domain::money::PicoUsd;
 use only1mcp_proto::admin as pb;
 use only1mcp_proto::shares::Shares;
@@ -85,6 +85,7 @@ pub(super) async fn card(
             is_compared.then(|| html! { span.muted { (change_text(group).as_deref().unwrap_or("–")) } });
         let cost = link(records, amount(&group.cost, group.unpriced_calls, &money.text(&group.cost)));
         let cost = above_caveat(&cost, &group.shares);
+        let name = if by.is_calendar() { sort_value(&group.key, name) } else { name };
         table.push([name, share_bar(group, &total), count].into_iter().chain(change).chain([cost]));
     };
     // A comparison also returns the groups that only the previous period has.
@@ -112,10 +113,11 @@ pub(super) async fn card(
         };
         push(name, rest, None);
     }
+    let note = if report.rest_groups > 0 { "All others are sorted as one row" } else { "" };
     let url = scope.url(visit, "costs/breakdown.csv", &[("by", &by.name())]);
     Card::new(&format!("By {}", by.noun()))
         .action(html! { a.button.small href=(url) { (icon(icons::LuDownload)) "Download CSV" } })
-        .flush(html! { div.cost-breakdown { (table) } })
+        .flush(html! { div.cost-breakdown { (visit.list(table).unpaged().note(note)) } })
 }
 
 fn share_bar(group: &pb::CostGroup, total: &pb::CostGroup) -> Markup {

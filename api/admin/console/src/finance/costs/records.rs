@@ -3,7 +3,7 @@
 use futures_util::future::try_join;
 use maud::{Markup, html};
 use only1mcp_dashboards::{MoneyColumn, heading};
-use only1mcp_design::{Card, Empty, Field, Table, Tone, badge, format, icon, icons};
+use only1mcp_design::{Card, Empty, Field, Table, Tone, badge, format, icon, icons, zone};
 use only1mcp_domain::money::PicoUsd;
 use only1mcp_domain::price::Meter;
 use only1mcp_proto::admin as pb;
@@ -15,11 +15,12 @@ use super::period::Period;
 use super::scope::{Scope, report};
 use crate::error::ConsoleError;
 use crate::finance::money::{amount, is_unknown, pico, with_caveat};
+use crate::list::{SORT_PARAM, WINDOW_ROWS};
 use crate::names::Names;
 use crate::params::segment;
 use crate::reply::{Outcome, Reply};
 use crate::visit::{FRAGMENT_PARAM, Visit};
-use crate::widgets::{PAGE_PARAM, PAGE_ROWS, deferred, panel};
+use crate::widgets::{PAGE_PARAM, deferred, panel};
 
 pub(super) fn is_unpriced_only(visit: &Visit) -> bool {
     !visit.query.get("unpriced").is_empty()
@@ -51,7 +52,7 @@ async fn list(visit: &Visit, scope: &Scope) -> Result<pb::ListCostRecordsRespons
         filter: scope.conditions(),
         limit: scope.limit(),
         unpriced_only: is_unpriced_only(visit),
-        page_size: PAGE_ROWS,
+        page_size: if visit.query.get(SORT_PARAM).is_empty() { visit.page_rows() } else { WINDOW_ROWS },
         page_token: visit.query.get(PAGE_PARAM).to_owned(),
         ..Default::default()
     };
@@ -77,17 +78,25 @@ async fn content(visit: &Visit, scope: &Scope) -> Result<Markup, ConsoleError> {
     };
     let on_page =
         PicoUsd(listed.records.iter().fold(0_i128, |sum, one| sum.saturating_add(pico(&one.cost).0)));
-    let mut summary = format::quantity(listed.records.len() as u64, "record", "records") + " on this page";
-    if on_page != PicoUsd::ZERO {
-        summary += &format!(", for {}", exact(&on_page.to_string()));
-    }
+    let has_sum = on_page != PicoUsd::ZERO && listed.records.len() <= visit.page_rows() as usize;
+    let note = if has_sum { format!("{} on this page", exact(&on_page.to_string())) } else { String::new() };
+    let count_of_list = if visit.query.get("unpriced").is_empty() { total.records } else { unpriced };
     let url = scope.url(visit, "costs/records.csv", &[("unpriced", visit.query.get("unpriced"))]);
     let table = table(visit, &listed.records).await;
     let card = Card::new(&title)
-        .note(&with_caveat(&format!("{}, oldest first", scope.period.label()), &total.shares))
+        .note(&with_caveat(
+            &format!("{} ({})", scope.period.label(), visit.calendar.zone_name()),
+            &total.shares,
+        ))
         .action(html! { a.button.small href=(url) { (icon(icons::LuDownload)) "Download CSV" } })
-        .flush(table)
-        .flush(visit.pagination(&summary, &listed.next_page_token));
+        .flush(
+            visit
+                .list(table)
+                .nouns("record", "records")
+                .total(Some(count_of_list))
+                .note(&note)
+                .next(&listed.next_page_token),
+        );
     Ok(html! { (card) (expiry_note(sums.expired_before_ms)) })
 }
 
@@ -102,7 +111,7 @@ async fn table(visit: &Visit, records: &[pb::CostRecord]) -> Table {
     let money = MoneyColumn::exact(records.iter().map(|record| record.cost.as_str()));
     let searching = "The search of this period is not finished. The next page continues it.";
     let mut table = Table::new("Cost records")
-        .column("Posted (UTC)")
+        .column("Posted")
         .column("Person")
         .column("Tool or model")
         .column("Project")
@@ -113,7 +122,7 @@ async fn table(visit: &Visit, records: &[pb::CostRecord]) -> Table {
     for record in records {
         let call = call_of(record);
         let story = visit.link(&format!("audit/calls/{}", segment(&call.call)), &[]);
-        let time = format::time(record.at_ms);
+        let time = zone::within(visit.calendar.zone(), || format::time(record.at_ms));
         let is_tokens = |line: &&pb::CostLine| Meter::parse(&line.meter).is_some_and(Meter::is_token);
         let tokens =
             record.lines.iter().filter(is_tokens).fold(0_u64, |sum, line| sum.saturating_add(line.units));

@@ -48,6 +48,6 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
     }
     costs::page(visit, None)
         .action(html! { @if let Some(url) = new { a.button.primary href=(url) { (icon(icons::LuPlus)) "New dashboard" } } })
-        .add(panel(table))
+        .add(panel(visit.list(table).nouns("dashboard", "dashboards")))
         .reply()
 }

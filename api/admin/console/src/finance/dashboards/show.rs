@@ -98,7 +98,7 @@ pub(super) async fn page(visit: &Visit) -> Outcome {
     Page::new(&view.title)
         .menu("costs")
         .parent("Dashboards", visit.url("dashboards"))
-        .description("Select a value to see what it consists of. Times are in UTC.")
+        .description("Select a value to see what it consists of. Queries count days and months in UTC.")
         .action(edit)
         .add(html! { @if !names.is_empty() { (visit.filters(fields)) } })
         .add(html! { @if has_period && !bounds.is_empty() { p.muted { (covered_days(visit, period)) } } })

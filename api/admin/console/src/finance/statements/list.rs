@@ -3,7 +3,7 @@
 use maud::html;
 use only1mcp_chargeback::Month;
 use only1mcp_dashboards::money_text;
-use only1mcp_design::{Table, Tone, badge, format};
+use only1mcp_design::{Table, Tone, badge, format, sort_value};
 use only1mcp_domain::model::Permission;
 use only1mcp_proto::admin::{CostDimension, CostGroup};
 
@@ -36,7 +36,7 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
     for open in open.iter().rev() {
         let has_ended = open.range.to_ms <= visit.now_ms;
         table.push([
-            name(open.month),
+            sort_value(open.range.from_ms, name(open.month)),
             if has_ended {
                 badge(Tone::Warning, "Ended, not closed")
             } else {
@@ -59,7 +59,7 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
         };
         let costs = recent.iter().find(is_same).cloned().unwrap_or_default();
         table.push([
-            name(month),
+sort_value(closed.starts_at_ms, name(month)),
             match is_complete(closed) {
                 true => html! { (badge(Tone::Success, "Closed")) " " span.muted { (format::date(closed.closed_at_ms)) } },
                 false => badge(Tone::Danger, "Closing is unfinished"),
@@ -83,6 +83,6 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
     Page::new("Statements")
         .description(description)
         .action(html! { @if let Some(url) = terms { a.button href=(url) { "Currency and markup" } } })
-        .add(panel(table))
+        .add(panel(visit.list(table).nouns("month", "months")))
         .reply()
 }

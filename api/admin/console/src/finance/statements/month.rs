@@ -121,7 +121,9 @@ async fn content(visit: &Visit, ledger: &Ledger, month: Month) -> Result<Markup,
     let shares = to_wire(&sum_shares(all).map_err(|error| Status::internal(error.to_string()))?);
     let figures = figures(visit, &scope, &summary, is_unpriced, &shares);
     let table = table(visit, month, &scope, &statements, ledger.find(month).is_some());
-    Ok(html! { p.muted { (days) } (figures) (panel(table).flush(visit.pagination("", &next))) })
+    Ok(
+        html! { p.muted { (days) } (figures) (panel(visit.list(table).nouns("statement", "statements").total(Some(summary.statements.into())).next(&next))) },
+    )
 }
 
 fn to_wire(shares: &[StatementShare]) -> Vec<pb::CostShare> {

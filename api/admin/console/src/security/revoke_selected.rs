@@ -1,0 +1,193 @@
+//! Revokes the selected keys, and disables or enables the selected accounts. One refusal does not stop the others.
+
+use futures_util::future::{BoxFuture, join_all};
+use maud::{Markup, html};
+use only1mcp_domain::secret::without_secret;
+use only1mcp_proto::admin as pb;
+use tonic::Code;
+
+use super::keys::{VALID, label};
+use crate::bulk::{self, BATCH, BulkAction, Item, Progress};
+use crate::error::ConsoleError;
+use crate::names::Names;
+use crate::people;
+use crate::reply::Outcome;
+use crate::visit::Visit;
+
+const REVOKE: BulkAction<'static> = BulkAction {
+    verb: "Revoke",
+    participle: "revoked",
+    nouns: ("key", "keys"),
+    effect: "They stop working on every node, and their open sessions are closed. This cannot be undone.",
+    is_destructive: true,
+};
+const DISABLE: BulkAction<'static> = BulkAction {
+    verb: "Disable",
+    participle: "disabled",
+    nouns: ("account", "accounts"),
+    effect: "They are refused on every node, with every key and login. Their roles are kept.",
+    is_destructive: true,
+};
+const ENABLE: BulkAction<'static> = BulkAction {
+    verb: "Enable",
+    participle: "enabled",
+    nouns: ("account", "accounts"),
+    effect: "They regain all roles, and keys that are still valid work again.",
+    is_destructive: false,
+};
+
+/// The write for an item. Nothing is sent until it is awaited.
+struct PendingWrite<'v> {
+    position: usize,
+    /// It may end the caller's own session, so it comes last.
+    is_own: bool,
+    send: BoxFuture<'v, Progress>,
+}
+
+async fn send_all(items: &mut [Item<'_>], mut writes: Vec<PendingWrite<'_>>) {
+    writes.sort_by_key(|write| write.is_own);
+    let mut is_responding = true;
+    while !writes.is_empty() {
+        let count = writes.iter().take(BATCH).filter(|write| !write.is_own).count().max(1);
+        let (positions, sends): (Vec<_>, Vec<_>) =
+            writes.drain(..count).map(|write| (write.position, write.send)).unzip();
+        let results = match is_responding {
+            true => join_all(sends).await,
+            false => vec![
+                Progress::Unchanged("Not tried, because the cluster stopped responding.".to_owned());
+                count
+            ],
+        };
+        for (position, progress) in positions.into_iter().zip(results) {
+            is_responding &= !matches!(progress, Progress::Unknown);
+            if let Some(item) = items.get_mut(position) {
+                item.progress = progress;
+            }
+        }
+    }
+}
+
+fn is_caller(visit: &Visit, principal: &str) -> bool {
+    visit.caller.tenant == visit.tenant && visit.caller.principal == principal
+}
+
+pub(super) async fn keys(visit: &Visit) -> Outcome {
+    let mut ids: Vec<&str> =
+        bulk::selected(visit)?.into_iter().map(without_secret).filter(|id| !id.is_empty()).collect();
+    ids.sort_by_key(|id| *id == visit.caller.key_id);
+    let mut found = Vec::new();
+    for id in &ids {
+        let request = pb::ListKeysRequest {
+            tenant: visit.tenant.clone(),
+            key_id: (*id).to_owned(),
+            ..Default::default()
+        };
+        found.push(visit.admin.principals().list_keys(request).await?.into_inner().records.pop());
+    }
+    let owners =
+        found.iter().filter_map(|record| Some(record.as_ref()?.key.as_ref()?.principal.clone())).collect();
+    let names = Names::load(visit, owners).await;
+    let (mut items, mut writes, mut warnings) = (Vec::new(), Vec::new(), Vec::new());
+    for (id, record) in ids.into_iter().zip(found) {
+        // Skipped keys take a command id too, so that a resubmitted form gives each key the same one.
+        let options = Some(pb::WriteOptions { wait: true, ..visit.write_options() });
+        let Some(record) = record else {
+            items.push(Item::missing(id));
+            continue;
+        };
+        let owner = record.key.as_ref().map_or("", |key| key.principal.as_str());
+        let name = format!("{} ({})", label(&record), names.text(owner));
+        if !VALID.contains(&record.status.as_str()) {
+            items.push(Item {
+                id,
+                name,
+                progress: Progress::Unchanged(format!("It is already {}.", record.status)),
+            });
+            continue;
+        }
+        if id == visit.caller.key_id {
+            warnings.push("You are logged in with one of these keys, so you will be logged out.".to_owned());
+        }
+        let request = pb::RevokeKeyRequest { options, tenant: visit.tenant.clone(), key_id: id.to_owned() };
+        let send = Box::pin(async move {
+            let send = || async { visit.admin.principals().revoke_key(request.clone()).await };
+            Progress::after_write(visit.admin.repeat(send).await.map(|response| response.result))
+        });
+        writes.push(PendingWrite { position: items.len(), is_own: is_caller(visit, owner), send });
+        items.push(Item { id, name, progress: Progress::Ready });
+    }
+    if !bulk::is_confirmed(visit) {
+        return REVOKE.confirmation(visit, &items, &warnings, &Markup::default());
+    }
+    send_all(&mut items, writes).await;
+    REVOKE.report(visit, &items)
+}
+
+pub(super) async fn accounts(visit: &Visit) -> Outcome {
+    let (action, is_enabled) = match visit.form.get("action") {
+        "enable" => (ENABLE, true),
+        "disable" => (DISABLE, false),
+        _ => {
+            return Err(ConsoleError::Invalid("Choose whether to enable or disable the accounts.".to_owned()));
+        }
+    };
+    let (mut items, mut writes, mut records) = (Vec::new(), Vec::new(), Vec::new());
+    for id in bulk::selected(visit)? {
+        let options = visit.write_options();
+        let request = pb::GetPrincipalRequest {
+            consistency: None,
+            tenant: visit.tenant.clone(),
+            principal: id.to_owned(),
+        };
+        let record = match visit.admin.principals().get_principal(request).await {
+            Err(status) if status.code() == Code::NotFound => None,
+            response => response?.into_inner().record,
+        };
+        let Some(pb::PrincipalRecord { principal: Some(mut principal), revision, .. }) = record else {
+            items.push(Item::missing(id));
+            continue;
+        };
+        let name = people::name(&principal);
+        if principal.enabled == is_enabled {
+            items.push(Item {
+                id,
+                name,
+                progress: Progress::Unchanged(format!("It is already {}.", action.participle)),
+            });
+            continue;
+        }
+        principal.enabled = is_enabled;
+        let record = Some(pb::Record { kind: Some(pb::record::Kind::Principal(principal.clone())) });
+        records.push(pb::WantedRecord { record, ..Default::default() });
+        let options = Some(pb::WriteOptions { wait: true, if_revision: Some(revision), ..options });
+        let request = pb::UpdatePrincipalRequest { options, principal: Some(principal) };
+        let send = Box::pin(async move {
+            let send = || async { visit.admin.principals().update_principal(request.clone()).await };
+            Progress::after_write(visit.admin.repeat(send).await.map(|response| response.result))
+        });
+        writes.push(PendingWrite { position: items.len(), is_own: is_caller(visit, id), send });
+        items.push(Item { id, name, progress: Progress::Ready });
+    }
+    if bulk::is_confirmed(visit) {
+        send_all(&mut items, writes).await;
+        return action.report(visit, &items);
+    }
+    let dry_run = pb::ApplyRequest { records, dry_run: true, ..Default::default() };
+    let mut warnings = match visit.admin.records().apply(dry_run).await {
+        Ok(response) => response.into_inner().warnings,
+        Err(status) => {
+            vec![format!("Some of these changes may be refused. {}", ConsoleError::from(status).sentence())]
+        }
+    };
+    if writes.iter().any(|write| write.is_own) {
+        warnings.push(
+            "Your own account is among them. Another administrator would have to enable it.".to_owned(),
+        );
+    }
+    action.confirmation(
+        visit,
+        &items,
+        &warnings,
+        &html! { input type="hidden" name="action" value=(visit.form.get("action")); },
+    )
+}
