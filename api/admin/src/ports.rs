@@ -131,6 +131,8 @@ impl From<MembershipError> for WriteFailure {
 /// The result of a dry run of record changes.
 #[derive(Clone, Debug)]
 pub struct DryRun {
+    /// What the changes were applied to.
+    pub before: View,
     /// The state after the changes.
     pub state: Arc<State>,
     pub outcome: Result<Outcome, Rejection>,
@@ -366,11 +368,12 @@ pub trait HostPort: Send + Sync + 'static {
     /// Fills `bytes` from the system's secure random generator. It must not return before all are filled.
     fn random(&self, bytes: &mut [u8]);
 
-    /// Adds a refusal to this node's activity (P3). Does not wait.
-    fn record_refusal(&self, refusal: AdminRefusal);
+    /// Adds a refusal to this node's activity (P3). Does not wait. Returns the id of the event that counts it,
+    /// which is that of an earlier refusal if they are folded.
+    fn record_refusal(&self, refusal: AdminRefusal) -> DecisionId;
 
     /// As `record_refusal`, for a call that a proxy has asked about.
-    fn record_refused_call(&self, refusal: only1mcp_domain::activity::Refusal);
+    fn record_refused_call(&self, refusal: only1mcp_domain::activity::Refusal) -> DecisionId;
 
     /// Adds a reading of the audit trail to this node's activity. Several by one reader may be summed up. Does not
     /// wait. Returns false if the node can take no more records. Then nothing may be read.
@@ -399,6 +402,9 @@ pub trait HostPort: Send + Sync + 'static {
 
     /// Connects once to `upstream`, whose secrets are readable, and lists its tools.
     fn try_upstream(&self, upstream: Upstream, deadline: Instant) -> BoxFuture<'_, UpstreamTest>;
+
+    /// The same for a definition that is not stored. It leaves no connection, health or pins behind.
+    fn try_unsaved_upstream(&self, upstream: Upstream, deadline: Instant) -> BoxFuture<'_, UpstreamTest>;
 
     /// Asks an identity provider whether people could log in there. Returns what is wrong.
     fn try_provider(&self, provider: Provider) -> BoxFuture<'_, only1mcp_identity::Diagnosis>;

@@ -44,7 +44,7 @@ impl<'a> Evaluator<'a> {
         self.declared(route).is_none_or(|data| self.check_checkers(&data, rules).is_ok())
     }
 
-    fn declared(&self, route: &CompiledRoute) -> Option<DeclaredData<'a>> {
+    pub(crate) fn declared(&self, route: &CompiledRoute) -> Option<DeclaredData<'a>> {
         // INVARIANT: P4 (a route that is outdated may not know of a declaration)
         if !route.is_declared && self.view.routes.have(route) {
             return None;
@@ -53,7 +53,7 @@ impl<'a> Evaluator<'a> {
         DeclaredData::of(&view.state, &facts.tenant, route.key().item)
     }
 
-    fn check_declared(
+    pub(crate) fn check_declared(
         &self,
         data: &DeclaredData<'_>,
         route: &'a CompiledRoute,

@@ -13,7 +13,7 @@ use crate::judge::Evaluator;
 
 impl NotAdmitted {
     /// Whether the exhausted limit belongs to the role path, so that another path would count elsewhere.
-    fn depends_on_path(&self) -> bool {
+    pub(crate) fn depends_on_path(&self) -> bool {
         let belongs_to_path = |limit: &LimitId| match limit {
             LimitId::RoleRequests(_)
             | LimitId::RoleCost(_)

@@ -58,7 +58,7 @@ impl<'a> Evaluator<'a> {
 
     /// Checks the input against the tenant's bound on tokens. They are estimated without a tokenizer: the input's bytes
     /// divided by `CONTEXT_BYTES_PER_TOKEN`.
-    fn check_context_size(&self) -> Result<(), NotAdmitted> {
+    pub(crate) fn check_context_size(&self) -> Result<(), NotAdmitted> {
         let tenant = self.view.state.tenants.get(&self.facts.tenant);
         let Some(Quota::AtMost(max)) = tenant.map(|tenant| tenant.value.quotas.max_context_size) else {
             return Ok(());

@@ -48,9 +48,17 @@ pub(crate) struct Plan {
 impl Terms<'_> {
     /// Returns what `call` needs if it is allowed by the path of `evidence`.
     pub(crate) fn plan(&self, call: &CallToAdmit<'_>, evidence: &Evidence) -> Result<Plan, NotAdmitted> {
+        self.plan_for(call, &evidence.path, self.owner(call))
+    }
+
+    pub(crate) fn plan_for(
+        &self,
+        call: &CallToAdmit<'_>,
+        path: &Arc<RolePath>,
+        owner: CostOwner,
+    ) -> Result<Plan, NotAdmitted> {
         let (state, facts) = (self.state, call.facts);
-        let owner = self.owner(call);
-        let find = || self.accounts(call, evidence, &owner.cost_center);
+        let find = || self.accounts(call, path, &owner.cost_center);
         // The account of a URI depends on the ledger, which routes do not follow. Definitions must not share the
         // accounts of a tool that has their name.
         let is_current = !is_free_item(call.item)
@@ -60,7 +68,7 @@ impl Terms<'_> {
             && self.view.routes.fit(state);
         let Accounts { metering, limits: found, models, .. } =
             match is_current.then(|| call.route.accounts.get_or_init(find)) {
-                Some(compiled) if compiled.are_for(&evidence.path, &owner.cost_center) => compiled,
+                Some(compiled) if compiled.are_for(path, &owner.cost_center) => compiled,
                 _ => &find(),
             };
         let month = self.zones.period(UTC, PeriodKind::Month, self.now).ok_or(Reason::BrokenRule)?;
@@ -88,7 +96,7 @@ impl Terms<'_> {
         };
         if let Some(demand) = call.model {
             let (priced, touched) = self.plan_request(call, demand, priced_call, found)?;
-            return self.finish(priced, touched, None, evidence, owner);
+            return self.finish(priced, touched, None, path, owner);
         }
         let priced = Priced::of(priced_call, metering.clone(), found)?;
         let mut counting = call.estimated.map(|estimated| Counting::new(estimated, metering.as_deref()));
@@ -124,7 +132,7 @@ impl Terms<'_> {
                 hard: limit.hard,
             });
         }
-        self.finish(priced, touched, counting, evidence, owner)
+        self.finish(priced, touched, counting, path, owner)
     }
 
     fn finish(
@@ -132,7 +140,7 @@ impl Terms<'_> {
         priced: Priced,
         touched: Vec<Touched>,
         counting: Option<Counting>,
-        evidence: &Evidence,
+        path: &Arc<RolePath>,
         owner: CostOwner,
     ) -> Result<Plan, NotAdmitted> {
         if touched.len() + counting.as_ref().map_or(0, |counting| counting.accounts.len())
@@ -145,13 +153,18 @@ impl Terms<'_> {
         Ok(Plan {
             priced,
             touched,
-            path: evidence.path.clone(),
+            path: path.clone(),
             counting,
             owner: is_recorded.then(|| Arc::new(owner)),
         })
     }
 
-    fn accounts(&self, call: &CallToAdmit<'_>, evidence: &Evidence, cost_center: &str) -> Accounts {
+    pub(crate) fn accounts(
+        &self,
+        call: &CallToAdmit<'_>,
+        path: &Arc<RolePath>,
+        cost_center: &str,
+    ) -> Accounts {
         let (state, facts) = (self.state, call.facts);
         let metering =
             self.view.prices.metering(&facts.tenant, call.item).filter(|_| call.model.is_none()).cloned();
@@ -167,7 +180,7 @@ impl Terms<'_> {
                     upstream: call.upstream,
                     model,
                     cost_center,
-                    path: &evidence.path,
+                    path: path.as_ref(),
                 },
             )
         };
@@ -202,16 +215,10 @@ impl Terms<'_> {
                 }
             }
         }
-        Accounts {
-            path: evidence.path.clone(),
-            cost_center: cost_center.to_owned(),
-            metering,
-            limits,
-            models,
-        }
+        Accounts { path: path.clone(), cost_center: cost_center.to_owned(), metering, limits, models }
     }
 
-    fn owner(&self, call: &CallToAdmit<'_>) -> CostOwner {
+    pub(crate) fn owner(&self, call: &CallToAdmit<'_>) -> CostOwner {
         let RouteKey { key, caller_tenant: tenant, principal, project, tenant: payer, .. } = call.route.key();
         CostOwner::of(self.state, payer, Spender { tenant, principal, project, key }, || {
             // Attributes are encrypted only in a tenant with its own key.

@@ -8,7 +8,7 @@ use std::sync::{Mutex, PoisonError};
 use only1mcp_domain::activity::{Caller, Record, Refusal, Unauthenticated};
 use only1mcp_domain::agent::AgentId;
 use only1mcp_domain::decide::Reason;
-use only1mcp_domain::ids::{PrincipalId, RecordId, TenantId};
+use only1mcp_domain::ids::{DecisionId, PrincipalId, RecordId, TenantId};
 use only1mcp_domain::ledger::AccountKey;
 use only1mcp_domain::limits;
 use only1mcp_domain::time::TimestampMs;
@@ -50,18 +50,21 @@ pub(crate) struct RefusalAggregator {
     second: Mutex<Second>,
 }
 
-fn fold(folded: &mut Refusal, refusal: &Refusal) {
+fn fold(folded: &mut Refusal, refusal: &Refusal) -> DecisionId {
     folded.count = folded.count.saturating_add(1);
     folded.last_at = refusal.last_at;
     if folded.caller.agent_session != refusal.caller.agent_session {
         folded.caller.agent_session.clear();
     }
+    folded.decision
 }
 
 impl RefusalAggregator {
-    /// Returns the record to write at once; `None` if the refusal is folded. `trail` is the tenant in whose audit trail
-    /// it appears. The caller cannot choose it freely, unlike the tenant that it asked for.
-    pub(crate) fn refused(&self, refusal: Refusal, trail: TenantId) -> Option<Record> {
+    /// Returns the id of the event that counts the refusal, and the record to write at once unless it is folded. `trail`
+    /// is the tenant in whose audit trail it appears. The caller cannot choose it freely, unlike the tenant that it
+    /// asked for.
+    pub(crate) fn refused(&self, refusal: Refusal, trail: TenantId) -> (DecisionId, Option<Record>) {
+        let mut decision = refusal.decision;
         let mut second = self.second.lock().unwrap_or_else(PoisonError::into_inner);
         let Caller { tenant, principal, agent, .. } = &refusal.caller;
         let account = refusal.limit.as_ref().map(|(account, _)| account.clone());
@@ -71,23 +74,23 @@ impl RefusalAggregator {
                 Entry::Occupied(mut folded) => {
                     let folded = folded.get_mut();
                     folded.caller.agent.take_if(|first| Some(&*first) != agent.as_ref());
-                    fold(folded, &refusal);
+                    decision = fold(folded, &refusal);
                 }
                 // The limit does not apply to all folded refusals.
                 Entry::Vacant(place) => drop(place.insert(Box::new(Refusal { limit: None, ..refusal }))),
             }
-            return None;
+            return (decision, None);
         }
         let (seen, folded) = second.kinds.entry(kind).or_insert((0, None));
         *seen = seen.saturating_add(1);
         if *seen <= limits::REFUSALS_PER_SECOND_MAX {
-            return Some(Record::Refusal(Box::new(refusal)));
+            return (decision, Some(Record::Refusal(Box::new(refusal))));
         }
         match folded {
-            Some(folded) => fold(folded, &refusal),
+            Some(folded) => decision = fold(folded, &refusal),
             None => *folded = Some(Box::new(refusal)),
         }
-        None
+        (decision, None)
     }
 
     /// Counts a failed authentication, which never becomes an event of its own.
@@ -150,7 +153,7 @@ impl RefusalAggregator {
 #[cfg(test)]
 mod tests {
     use only1mcp_domain::activity::ItemKind;
-    use only1mcp_domain::ids::{BudgetId, DecisionId, Revision};
+    use only1mcp_domain::ids::{BudgetId, Revision};
     use only1mcp_domain::ledger::LimitId;
 
     use super::*;
@@ -191,20 +194,34 @@ mod tests {
     #[test]
     fn flood_is_folded_and_hides_no_other_caller() {
         let fold = RefusalAggregator::default();
-        let single = (0..1_000).filter_map(|_| fold.refused(refusal("mallory"), acme())).count();
+        let single = (0..1_000).filter_map(|_| fold.refused(refusal("mallory"), acme()).1).count();
         assert_eq!(single, limits::REFUSALS_PER_SECOND_MAX as usize);
-        assert!(fold.refused(refusal("alice"), acme()).is_some());
+        assert!(fold.refused(refusal("alice"), acme()).1.is_some());
         let mut by_agent = refusal("mallory");
         by_agent.caller.agent = Some(AgentId::named("travel-agent"));
-        assert!(fold.refused(by_agent, acme()).is_some(), "each agent has its own record");
+        assert!(fold.refused(by_agent, acme()).1.is_some(), "each agent has its own record");
         let elsewhere = fold.refused(refusal("mallory"), TenantId::system());
-        assert!(elsewhere.is_some(), "each trail has its own record");
+        assert!(elsewhere.1.is_some(), "each trail has its own record");
         let folded = fold.flush();
         assert_eq!(folded.len(), 1);
         let Record::Refusal(folded) = &folded[0] else { panic!("not a refusal") };
         assert_eq!(folded.count, 1_000 - limits::REFUSALS_PER_SECOND_MAX);
         assert!(fold.flush().is_empty());
-        assert!(fold.refused(refusal("mallory"), acme()).is_some(), "a new second counts anew");
+        assert!(fold.refused(refusal("mallory"), acme()).1.is_some(), "a new second counts anew");
+    }
+
+    #[test]
+    fn folded_refusals_get_the_id_of_their_event() {
+        let fold = RefusalAggregator::default();
+        let refuse =
+            |id| fold.refused(Refusal { decision: DecisionId([id; 16]), ..refusal("ann") }, acme()).0;
+        for _ in 0..limits::REFUSALS_PER_SECOND_MAX {
+            assert_eq!(refuse(1), DecisionId([1; 16]));
+        }
+        assert_eq!([2, 3, 4].map(refuse), [DecisionId([2; 16]); 3]);
+        let records = fold.flush();
+        let [Record::Refusal(folded)] = &records[..] else { panic!("one event") };
+        assert_eq!((folded.decision, folded.count), (DecisionId([2; 16]), 3));
     }
 
     /// INVARIANT: P7
@@ -212,11 +229,11 @@ mod tests {
     fn refusals_beyond_kinds_max_stay_in_their_own_trail() {
         let fold = RefusalAggregator::default();
         for number in 0..KINDS_MAX {
-            assert!(fold.refused(refusal(&format!("p{number}")), acme()).is_some());
+            assert!(fold.refused(refusal(&format!("p{number}")), acme()).1.is_some());
         }
         for _ in 0..3 {
-            assert!(fold.refused(refusal("one-more"), acme()).is_none());
-            assert!(fold.refused(refusal("one-more"), TenantId::system()).is_none());
+            assert!(fold.refused(refusal("one-more"), acme()).1.is_none());
+            assert!(fold.refused(refusal("one-more"), TenantId::system()).1.is_none());
         }
         let counts: Vec<u32> = fold
             .flush()

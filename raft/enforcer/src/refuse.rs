@@ -47,8 +47,7 @@ impl Enforcer {
         denial: Option<&Denial>,
     ) -> Refused {
         let (refused, refusal) = self.describe_refusal(facts, kind, item, reason, denial);
-        self.write_refusal(refusal);
-        refused
+        Refused { decision: self.write_refusal(refusal), ..refused }
     }
 
     /// Refuses as [`Enforcer::refuse`] does, and waits until the record is on this node's disk, but no longer than two
@@ -62,8 +61,7 @@ impl Enforcer {
         denial: Option<&Denial>,
     ) -> Refused {
         let (refused, refusal) = self.describe_refusal(facts, kind, item, reason, denial);
-        self.write_durably(refusal).await;
-        refused
+        Refused { decision: self.write_durably(refusal).await, ..refused }
     }
 
     /// Refuses a call or session that is not admitted. See [`Enforcer::refuse_durably`].
@@ -77,7 +75,7 @@ impl Enforcer {
         let NotAdmitted { reason, denial, limit, never_fits, detail } = why;
         let (mut refused, mut refusal) = self.describe_refusal(facts, kind, item, reason, denial.as_ref());
         refusal.limit.clone_from(&limit);
-        self.write_durably(refusal).await;
+        refused.decision = self.write_durably(refusal).await;
         if never_fits {
             refused.message =
                 refused.message.replace(reason.ask(), "send a smaller request, or ask for a higher limit");
@@ -100,14 +98,16 @@ impl Enforcer {
         refused
     }
 
-    async fn write_durably(&self, refusal: Refusal) {
+    async fn write_durably(&self, refusal: Refusal) -> DecisionId {
         let tenant = trail(&self.view().state, &refusal.caller.tenant, &refusal.tenant).clone();
-        if let Some(record) = self.fold.refused(refusal, tenant)
+        let (decision, record) = self.fold.refused(refusal, tenant);
+        if let Some(record) = record
             && let Ok(progress) = self.intake.submit_and_follow(record, true)
             && !self.parts.cluster.is_disk_stalled()
         {
             let _ = tokio::time::timeout(REFUSAL_WAIT, progress.synced()).await;
         }
+        decision
     }
 
     fn describe_refusal(
@@ -147,10 +147,10 @@ impl Enforcer {
         (Refused { reason: shown, decision, revision, message, limit: None }, self.at_feature_level(refusal))
     }
 
-    /// Records a refusal that administration decided.
-    pub fn record_refusal(&self, refusal: Refusal) {
+    /// Records a refusal that administration decided. Returns the id of the event that counts it.
+    pub fn record_refusal(&self, refusal: Refusal) -> DecisionId {
         self.metrics.denied(refusal.reason);
-        self.write_refusal(self.at_feature_level(refusal));
+        self.write_refusal(self.at_feature_level(refusal))
     }
 
     /// Placeholders are refused at every feature level, but older nodes must be able to read the record.
@@ -167,13 +167,15 @@ impl Enforcer {
         }
     }
 
-    fn write_refusal(&self, refusal: Refusal) {
+    fn write_refusal(&self, refusal: Refusal) -> DecisionId {
         let tenant = trail(&self.view().state, &refusal.caller.tenant, &refusal.tenant).clone();
-        if let Some(record) = self.fold.refused(refusal, tenant) {
+        let (decision, record) = self.fold.refused(refusal, tenant);
+        if let Some(record) = record {
             // If the queue is full this record is dropped, but the metrics count the refusal. The caller is refused
             // either way.
             let _ = self.intake.submit(record);
         }
+        decision
     }
 
     /// Counts a request without valid credentials.

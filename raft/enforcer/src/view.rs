@@ -65,6 +65,23 @@ impl LogClock {
 }
 
 impl View {
+    pub(crate) fn new(
+        state: Arc<State>,
+        policy: Arc<CompiledPolicy>,
+        applied: u64,
+        now: TimestampMs,
+    ) -> Self {
+        Self {
+            policy,
+            prices: Arc::new(PriceBook::of(&state)),
+            routes: Routes::of(state.clone()),
+            applied,
+            clock: LogClock::new(now),
+            fence: Fence::new(bound_ms_of(&state)),
+            state,
+        }
+    }
+
     /// Returns log time as this node estimates it at this moment.
     pub fn now(&self) -> TimestampMs {
         self.clock.now()
@@ -86,15 +103,8 @@ impl ViewCell {
     pub(crate) fn new(cluster: &dyn ClusterPort) -> Self {
         let applied = *cluster.applied().borrow();
         let state = cluster.state();
-        let view = View {
-            policy: Arc::new(CompiledPolicy::build(&state)),
-            prices: Arc::new(PriceBook::of(&state)),
-            routes: Routes::of(state.clone()),
-            applied,
-            clock: LogClock::new(state.log_time),
-            fence: Fence::new(bound_ms_of(&state)),
-            state,
-        };
+        let (policy, now) = (Arc::new(CompiledPolicy::build(&state)), state.log_time);
+        let view = View::new(state, policy, applied, now);
         let moved = watch::Sender::new(view.applied);
         Self { current: ArcSwap::from_pointee(view), moved }
     }

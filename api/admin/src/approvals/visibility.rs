@@ -142,7 +142,6 @@ impl<'a> Visibility<'a> {
             reason,
             revision: self.view.state.policy_revision,
             at: TimestampMs(self.core.ports.host.now_ms()),
-        });
-        decision
+        })
     }
 }

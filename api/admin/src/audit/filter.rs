@@ -18,6 +18,22 @@ use crate::error::AdminError;
 use crate::ports::View;
 use crate::subjects::{Context, open_event, open_principal};
 
+/// The fields in which words are searched, beside the details.
+const SEARCHED_FIELDS: [&str; 12] = [
+    "action",
+    "item",
+    "reason",
+    "before_state",
+    "after_state",
+    "call",
+    "decision",
+    "request_id",
+    "session_id",
+    "actor",
+    "impersonator",
+    "via",
+];
+
 #[derive(PartialEq, Debug)]
 pub(super) enum Match {
     /// With the origin of its call, if the filter asks for that.
@@ -192,9 +208,7 @@ impl Filter {
             if name == "email" { value.to_lowercase().into() } else { value }
         };
         let has_words = || {
-            let named = ["action", "item", "reason", "before_state", "after_state"]
-                .map(|name| event.field(name))
-                .join(" ");
+            let named = SEARCHED_FIELDS.map(|name| event.field(name)).join(" ");
             let text = event.details.iter().fold(named, |text, (_, value)| text + " " + value).to_lowercase();
             self.words.iter().all(|word| text.contains(word))
         };

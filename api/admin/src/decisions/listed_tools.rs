@@ -11,7 +11,7 @@ use crate::core::Core;
 use crate::ports::View;
 
 const TIMEOUT: Duration = Duration::from_secs(5);
-const CONCURRENCY: usize = 32;
+pub(super) const CONCURRENCY: usize = 32;
 
 #[derive(Default)]
 pub(super) struct ToolListing {
@@ -56,7 +56,7 @@ pub(super) async fn of_unpinned_upstreams(
 }
 
 /// Returns the exposed names of the upstream's tools. With `reuses_list`, the last list that this node saw is enough.
-async fn list(
+pub(super) async fn list(
     core: &Core,
     view: &View,
     upstream: &Upstream,

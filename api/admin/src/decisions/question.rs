@@ -40,7 +40,7 @@ pub(super) struct AccessQuery {
     mfa: bool,
     at: Option<TimestampMs>,
     pub(super) as_of: Option<TimestampMs>,
-    arguments: Option<String>,
+    pub(super) arguments: Option<String>,
     hints: Option<Hints>,
     exposed_to: FlowLabels,
     /// The conditions that a survey does not evaluate, because the query omits them.

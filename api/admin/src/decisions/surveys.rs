@@ -10,6 +10,7 @@ use only1mcp_proto::admin as pb;
 use pb::who_can_response::Entry;
 use prost::Message;
 
+use super::admission::Admission;
 use super::listed_tools::{ToolListing, of_unpinned_upstreams};
 use super::question::{AccessQuery, check_past};
 use super::verdicts::{annotations_from, path_to_wire};
@@ -49,6 +50,7 @@ pub(crate) async fn who_can(
     let span = span(&question, from_ms, to_ms, &present)?;
     let asked = AccessQuery::parse(core, call, question)?.with_action()?;
     asked.authorize_for_others(core, call, &present)?;
+    let admission = Admission::of(core, call, &present, &asked);
     let page = SurveyPage::start(core, call, present, page_size, &page_token, &filter)?;
     let work = move |is_wanted: &dyn Fn() -> bool| {
         let view = page.view(&asked);
@@ -68,7 +70,7 @@ pub(crate) async fn who_can(
                     page.fill(ids, SPAN_LOOKED_AT_MAX, |id| Some(entry(id, &found.remove(id)?)));
                 (entries, last, "")
             }
-            None => at_one_moment(&page, &asked.moment(&view)?, &asked, after.as_ref()),
+            None => at_one_moment(&page, &asked.moment(&view)?, &asked, &admission, after.as_ref()),
         };
         Ok((page, entries, last, annotations))
     };
@@ -107,6 +109,7 @@ fn at_one_moment(
     page: &SurveyPage,
     view: &View,
     asked: &AccessQuery,
+    admission: &Admission,
     after: Option<&PrincipalId>,
 ) -> (Vec<Entry>, Option<String>, &'static str) {
     asked.put(view, |request| {
@@ -115,8 +118,11 @@ fn at_one_moment(
         let ids = view.state.principals_of(&asked.principal_tenant).map(|principal| &principal.id);
         let ids = ids.skip_while(|id| Some(*id) <= after);
         let (entries, last) = page.fill(ids, limits::PAGE_LOOKED_AT_MAX, |principal| {
-            let ability = decide::ability(&view.policy, &view.state, &Request { principal, ..request })?;
-            Some(entry(principal, &[AccessPeriod { from: TimestampMs(0), to: TimestampMs(0), ability }]))
+            let request = Request { principal, ..request };
+            let ability = decide::ability(&view.policy, &view.state, &request)?;
+            let ability = Some(ability_to_wire(&ability, admission.of_row(asked, &request)));
+            let periods = vec![pb::who_can_response::Period { from_ms: 0, to_ms: 0, ability }];
+            Some(Entry { principal: principal.to_string(), periods })
         });
         (entries, last, annotations)
     })
@@ -138,6 +144,7 @@ pub(crate) async fn what_can(
     let asked = AccessQuery::parse(core, call, question)?;
     let present = core.read(call, consistency, &asked.tenant).await?;
     asked.authorize(core, call, &present)?;
+    let admission = Admission::of(core, call, &present, &asked);
     let ToolListing { tools, failed } = of_unpinned_upstreams(core, call, &present, &asked).await;
     let page = SurveyPage::start(core, call, present, page_size, &page_token, &filter)?;
     let work = move |_: &dyn Fn() -> bool| {
@@ -145,8 +152,9 @@ pub(crate) async fn what_can(
         if !view.state.principals.contains_key(&(asked.principal_tenant.clone(), asked.principal.clone())) {
             return Err(AdminError::not_found_in("principal", (&asked.principal_tenant, &asked.principal)));
         }
-        let (answer, last) =
-            asked.put(&view, |request| tools_of(&page, &view, &opened(&asked, request), tools));
+        let (answer, last) = asked.put(&view, |request| {
+            tools_of(&page, &view, &asked, &admission, &opened(&asked, request), tools)
+        });
         Ok((page, answer, last))
     };
     let (page, answer, last) = in_background(call, work).await?;
@@ -161,6 +169,8 @@ pub(crate) async fn what_can(
 fn tools_of(
     page: &SurveyPage,
     view: &View,
+    asked: &AccessQuery,
+    admission: &Admission,
     request: &Request<'_>,
     listed: Vec<String>,
 ) -> (pb::WhatCanResponse, Option<String>) {
@@ -172,7 +182,10 @@ fn tools_of(
         let request = Request { action: Action::Execute(name), ..*request };
         let request = decide::with_pinned_hints(&view.state, &request);
         let ability = decide::ability(&view.policy, &view.state, &request)?;
-        Some(pb::what_can_response::Tool { name: (*name).clone(), ability: Some(ability_to_wire(&ability)) })
+        Some(pb::what_can_response::Tool {
+            name: (*name).clone(),
+            ability: Some(ability_to_wire(&ability, admission.of_row(asked, &request))),
+        })
     });
     let mut answer = pb::WhatCanResponse { tools, ..Default::default() };
     let mut bytes = 0;
@@ -201,12 +214,12 @@ fn entry(principal: &PrincipalId, periods: &[AccessPeriod]) -> Entry {
     let period = |period: &AccessPeriod| pb::who_can_response::Period {
         from_ms: period.from.0,
         to_ms: period.to.0,
-        ability: Some(ability_to_wire(&period.ability)),
+        ability: Some(ability_to_wire(&period.ability, None)),
     };
     Entry { principal: principal.to_string(), periods: periods.iter().map(period).collect() }
 }
 
-fn ability_to_wire(ability: &Ability) -> pb::Ability {
+fn ability_to_wire(ability: &Ability, outlook: Option<pb::Outlook>) -> pb::Ability {
     let answer = match ability.answer {
         Answer::Yes => pb::ability::Answer::Yes,
         Answer::Conditional => pb::ability::Answer::Conditional,
@@ -214,6 +227,7 @@ fn ability_to_wire(ability: &Ability) -> pb::Ability {
     };
     pb::Ability {
         answer: answer.into(),
+        outlook,
         path: Some(path_to_wire(&ability.path)),
         conditions: ability.conditions.clone(),
         approval_rules: ability.approvals.iter().map(ToString::to_string).collect(),

@@ -3,23 +3,28 @@
 use only1mcp_domain::decide::{self, Decision, Request, SmallestGrant};
 use only1mcp_domain::state::State;
 use only1mcp_proto::admin as pb;
+use pb::outlook::Status;
 
+use super::admission::Admission;
 use super::question::AccessQuery;
 use crate::error::AdminError;
 use crate::ports::View;
 use crate::wire;
 
-pub(super) fn check(view: &View, asked: &AccessQuery) -> pb::Verdict {
-    asked.put(view, |request| verdict(view, &request))
+pub(super) fn check(view: &View, asked: &AccessQuery, admission: Option<&Admission>) -> pb::Verdict {
+    let outlook = admission.and_then(|admission| admission.of_question(view, asked, false));
+    pb::Verdict { outlook, ..asked.put(view, |request| verdict(view, &request)) }
 }
 
 /// The policy of each moment is compiled once.
 pub(super) fn check_all(
     present: &View,
-    all: &[AccessQuery],
+    all: &[(AccessQuery, Option<Admission>)],
     is_wanted: &dyn Fn() -> bool,
 ) -> Result<Vec<pb::Verdict>, AdminError> {
-    let moment = |asked: &AccessQuery| (asked.as_of, asked.tenant.clone(), asked.principal_tenant.clone());
+    let moment = |(asked, _): &(AccessQuery, Option<Admission>)| {
+        (asked.as_of, asked.tenant.clone(), asked.principal_tenant.clone())
+    };
     let mut verdicts = vec![pb::Verdict::default(); all.len()];
     let mut places: Vec<_> = all.iter().zip(&mut verdicts).collect();
     places.sort_by_cached_key(|(asked, _)| moment(asked));
@@ -31,15 +36,15 @@ pub(super) fn check_all(
             ));
         }
         let Some((first, _)) = alike.first() else { continue };
-        let view = first.moment(present)?;
+        let view = first.0.moment(present)?;
         for (asked, verdict) in alike {
-            **verdict = check(&view, asked);
+            **verdict = check(&view, &asked.0, asked.1.as_ref());
         }
     }
     Ok(verdicts)
 }
 
-pub(super) fn explain(view: &View, asked: &AccessQuery) -> pb::ExplainResponse {
+pub(super) fn explain(view: &View, asked: &AccessQuery, admission: &Admission) -> pb::ExplainResponse {
     asked.put(view, |given| {
         let request = decide::with_pinned_hints(&view.state, &given);
         let explanation = decide::explain(&view.policy, &view.state, &request);
@@ -48,16 +53,29 @@ pub(super) fn explain(view: &View, asked: &AccessQuery) -> pb::ExplainResponse {
             permission: report.permission.clone().unwrap_or_default(),
             failed: report.failed.iter().map(|reason| reason.code().to_owned()).collect(),
         });
-        let verdict = verdict(view, &given);
+        let verdict =
+            pb::Verdict { outlook: admission.of_question(view, asked, true), ..verdict(view, &given) };
+        let mut remedies = explanation.remedies;
+        let summary = match verdict.outlook.as_ref().map(|outlook| (outlook.status(), outlook)) {
+            Some((Status::Refused, outlook)) if outlook.reason != verdict.reason => {
+                remedies.insert(0, outlook.ask.clone());
+                format!(
+                    "the call would be refused: {}. By access policy alone, {}",
+                    outlook.reason, explanation.summary
+                )
+            }
+            _ => explanation.summary,
+        };
         // Nothing can be granted in the past, and nothing should be for want of knowing the arguments.
         let is_settled = asked.as_of.is_none() && verdict.depends_on.is_empty();
         let grant = is_settled.then(|| decide::smallest_grant(&view.policy, &view.state, &request)).flatten();
         pb::ExplainResponse {
             read: None,
             verdict: Some(verdict),
-            summary: explanation.summary.clone(),
+            summary,
+            question: None,
             paths: paths.collect(),
-            remedies: explanation.remedies,
+            remedies,
             smallest_grant: grant.map(|grant| grant_to_wire(&request, &grant)),
         }
     })

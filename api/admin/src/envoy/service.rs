@@ -146,10 +146,10 @@ fn check(
     };
     let Err(no) = shown.decide(core, view) else { return Ok(answer::pass(&shown.caller.principal)) };
     let refusal = shown.refusal(core, call, view, &request, &no);
-    let response = answer::refused(message.id, &refusal.item, &no, refusal.decision, refusal.revision);
+    let (item, revision) = (refusal.item.clone(), refusal.revision);
     // INVARIANT: P3
-    core.ports.host.record_refused_call(refusal);
-    Ok(response)
+    let decision = core.ports.host.record_refused_call(refusal);
+    Ok(answer::refused(message.id, &item, &no, decision, revision))
 }
 
 /// The request that Envoy shows, with its caller.

@@ -55,9 +55,8 @@ fn check_is_owner(core: &Core, call: &AdminCall, view: &View) -> Result<(), Admi
     if view.state.api_keys.get(id).is_some_and(|key| !key.value.is_scoped() && key.value.run_as.is_none()) {
         return Ok(());
     }
-    let decision = DecisionId(core.random_id().0);
-    core.ports.host.record_refusal(AdminRefusal {
-        decision,
+    let decision = core.ports.host.record_refusal(AdminRefusal {
+        decision: DecisionId(core.random_id().0),
         caller: call.caller(),
         tenant: call.identity.tenant.clone(),
         method: call.method,

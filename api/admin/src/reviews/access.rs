@@ -66,9 +66,8 @@ impl Access {
             None if self.sees_all => return Err(AdminError::not_found_in("review campaign", (tenant, id))),
             _ => {}
         }
-        let decision = DecisionId(core.random_id().0);
-        core.ports.host.record_refusal(AdminRefusal {
-            decision,
+        let decision = core.ports.host.record_refusal(AdminRefusal {
+            decision: DecisionId(core.random_id().0),
             caller: call.caller(),
             tenant: tenant.clone(),
             method: call.method,
@@ -84,17 +83,21 @@ impl Access {
     }
 }
 
+/// Returns a principal's name, or else its id.
+pub(super) fn name_of(core: &Core, state: &State, tenant: &TenantId, id: &str) -> String {
+    let record = PrincipalId::new(id).ok().and_then(|id| state.principals.get(&(tenant.clone(), id)));
+    let opened = record.map(|record| open_principal(core, state, &record.value)).unwrap_or_default();
+    [opened.display_name, opened.email]
+        .into_iter()
+        .find(|name| !name.is_empty())
+        .unwrap_or_else(|| id.to_owned())
+}
+
 /// Fills in the names of the items' holders, granters and reviewers.
 pub(super) fn add_names(core: &Core, state: &State, tenant: &TenantId, items: &mut [pb::ReviewItem]) {
-    let look_up = |id: &str| {
-        let record = state.principals.get(&(tenant.clone(), PrincipalId::new(id).ok()?))?;
-        let opened = open_principal(core, state, &record.value);
-        [opened.display_name, opened.email].into_iter().find(|name| !name.is_empty())
-    };
     let mut known: BTreeMap<String, String> = BTreeMap::new();
-    let mut name = |id: &str| {
-        known.entry(id.to_owned()).or_insert_with(|| look_up(id).unwrap_or_else(|| id.to_owned())).clone()
-    };
+    let mut name =
+        |id: &str| known.entry(id.to_owned()).or_insert_with(|| name_of(core, state, tenant, id)).clone();
     let prefix = format!("{tenant}/");
     for item in items {
         item.principal_name = name(&item.principal);

@@ -138,6 +138,7 @@ services! {
         unary EXPLAIN: Authenticated => decisions::explain;
         unary CHECK_MANY: Authenticated => decisions::check_many;
         unary WHAT_CAN: Authenticated => decisions::surveys::what_can;
+        unary LIST_UNPRICED_ITEMS: InTenant(CostView) => decisions::unpriced::list;
         unary WHO_CAN: InTenant(GlobalRead) => decisions::surveys::who_can;
     }
 
@@ -182,6 +183,8 @@ services! {
     Tools in tools_methods {
         unary LIST_TOOLS: Authenticated => crate::tools::list;
         unary CALL_TOOL: OfGateway => crate::tools::call;
+        unary SURVEY_TOOLS: InTenant(ServerView) => crate::tool_settings::survey;
+        unary PLAN_TOOL_CHANGE: InTenant(ServerView) => crate::tool_settings::plan;
     }
 
     Traffic in traffic_methods {

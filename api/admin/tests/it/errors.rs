@@ -67,7 +67,7 @@ async fn explaining_others_rights_needs_permission() {
     let ask = |principal: &str| {
         let action = Some(pb::question::Action::Execute("files__read".into()));
         let question = pb::Question { principal: principal.into(), action, ..Default::default() };
-        pb::ExplainRequest { consistency: None, question: Some(question) }
+        pb::ExplainRequest { question: Some(question), ..Default::default() }
     };
     let viewer = world.key("acme/viewer").to_owned();
     let own = world.decisions(&viewer).explain(ask("")).await.unwrap().into_inner();

@@ -19,7 +19,7 @@ use only1mcp_domain::audit::ChainedEvent;
 use only1mcp_domain::command::Entry;
 use only1mcp_domain::cost::CostRecord;
 use only1mcp_domain::decide::CompiledPolicy;
-use only1mcp_domain::ids::{ApiKeyId, AuditIndex, Digest, NodeId, TenantId, UpstreamId};
+use only1mcp_domain::ids::{ApiKeyId, AuditIndex, DecisionId, Digest, NodeId, TenantId, UpstreamId};
 use only1mcp_domain::ledger::{LimitId, Period};
 use only1mcp_domain::model::{PeriodKind, Upstream};
 use only1mcp_domain::row::RowValue;
@@ -180,9 +180,10 @@ impl ClusterPort for Memory {
         authorize: bool,
         _: Instant,
     ) -> BoxFuture<'_, Result<DryRun, WriteFailure>> {
-        let (state, outcome) = self.state().dry_run(&entry, authorize);
+        let before = self.view();
+        let (state, outcome) = before.state.dry_run(&entry, authorize);
         let bytes = only1mcp_proto::codec::encode_entry(&entry).len();
-        async move { Ok(DryRun { state: Arc::new(state), outcome, bytes }) }.boxed()
+        async move { Ok(DryRun { before, state: Arc::new(state), outcome, bytes }) }.boxed()
     }
 
     fn wait_until_applied_by_all(&self, _: u64, _: Instant) -> BoxFuture<'_, bool> {
@@ -314,11 +315,15 @@ impl HostPort for Memory {
         }
     }
 
-    fn record_refusal(&self, refusal: AdminRefusal) {
+    fn record_refusal(&self, refusal: AdminRefusal) -> DecisionId {
+        let decision = refusal.decision;
         self.refusals.lock().unwrap().push(refusal);
+        decision
     }
 
-    fn record_refused_call(&self, _: only1mcp_domain::activity::Refusal) {}
+    fn record_refused_call(&self, refusal: only1mcp_domain::activity::Refusal) -> DecisionId {
+        refusal.decision
+    }
 
     fn record_audit_read(&self, read: AuditRead) -> bool {
         if self.records_full.load(Ordering::SeqCst) {
@@ -364,6 +369,10 @@ impl HostPort for Memory {
     ) -> Option<Vec<only1mcp_admin::ports::SchemaGap>> {
         let tools = [("files__read", r#"{"outputSchema": {"$ref": "other.json"}}"#)];
         (upstream.as_str() == "files").then(|| only1mcp_admin::ports::SchemaGap::find(tools))
+    }
+
+    fn try_unsaved_upstream(&self, upstream: Upstream, deadline: Instant) -> BoxFuture<'_, UpstreamTest> {
+        self.try_upstream(upstream, deadline)
     }
 
     /// Succeeds only for an upstream with the id `files`.

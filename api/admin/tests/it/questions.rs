@@ -42,7 +42,8 @@ async fn pages_of_who_can_come_from_one_state() {
 async fn others_and_operators_are_not_everybodys_to_ask_about() {
     let world = World::new().await;
     let mut viewer = world.decisions(world.key("acme/viewer"));
-    let many = pb::CheckManyRequest { consistency: None, questions: vec![question(""), question("admin")] };
+    let many =
+        pb::CheckManyRequest { questions: vec![question(""), question("admin")], ..Default::default() };
     assert_eq!(viewer.check_many(many).await.unwrap_err().code(), Code::PermissionDenied);
     let what = |principal: &str, tenant: &str| {
         let question = pb::Question { action: None, tenant: tenant.into(), ..question(principal) };
@@ -65,7 +66,7 @@ async fn questions_are_bounded() {
     let world = World::new().await;
     let mut client = world.decisions(world.key("acme/developer"));
     let mut ask = async |questions: Vec<pb::Question>| {
-        let answer = client.check_many(pb::CheckManyRequest { consistency: None, questions }).await;
+        let answer = client.check_many(pb::CheckManyRequest { questions, ..Default::default() }).await;
         answer.map(|answer| answer.into_inner().verdicts.len()).map_err(|refused| code(&refused))
     };
     let invalid = Err("INVALID".to_owned());

@@ -210,7 +210,8 @@ pub fn sample(method: &str, tenant: &str) -> Vec<u8> {
         "Records/TryProvider" => pb::TryProviderRequest { tenant: t(), provider: "company".into() },
         "Records/GetSchema" => pb::GetSchemaRequest {},
         "Decisions/Check" => pb::CheckRequest { question: question(), ..Default::default() },
-        "Decisions/CheckMany" => pb::CheckManyRequest { questions: question().into_iter().collect(), consistency: None },
+        "Decisions/CheckMany" => pb::CheckManyRequest { questions: question().into_iter().collect(), ..Default::default() },
+        "Decisions/ListUnpricedItems" => pb::ListUnpricedItemsRequest { tenant: t(), ..Default::default() },
         "Decisions/WhoCan" => pb::WhoCanRequest { question: question(), ..Default::default() },
         "Decisions/WhatCan" => pb::WhatCanRequest::default(),
         "Decisions/Explain" => pb::ExplainRequest { question: question(), ..Default::default() },
@@ -232,6 +233,10 @@ pub fn sample(method: &str, tenant: &str) -> Vec<u8> {
             tenant: t(), upstream: "files".into(), enabled: true, ..Default::default()
         },
         "Tools/ListTools" => pb::ListToolsRequest { tenant: t(), ..Default::default() },
+        "Tools/SurveyTools" => pb::SurveyToolsRequest { tenant: t(), ..Default::default() },
+        "Tools/PlanToolChange" => pb::PlanToolChangeRequest {
+            tenant: t(), tools: vec!["files__read".into()], change: Some(pb::plan_tool_change_request::Change::DropApproval(true)),
+        },
         "Tools/CallTool" => pb::CallToolRequest { tenant: t(), name: "files__read".into(), ..Default::default() },
         "Recordings/ReadRecording" => pb::ReadRecordingRequest { tenant: t(), call: "ab".repeat(16), ..Default::default() },
         "DataAccessReports/ListDataAccess" => pb::ListDataAccessRequest {
@@ -239,7 +244,7 @@ pub fn sample(method: &str, tenant: &str) -> Vec<u8> {
         },
         "Controls/GetControlStatus" => pb::GetControlStatusRequest { tenant: t(), ..Default::default() },
         "Traffic/SummarizeCalls" => pb::SummarizeCallsRequest { tenant: t(), days: 31, ..Default::default() },
-        "Upstreams/TryUpstream" => pb::TryUpstreamRequest { tenant: t(), upstream: "files".into() },
+        "Upstreams/TryUpstream" => pb::TryUpstreamRequest { tenant: t(), upstream: "files".into(), definition: None },
         "Upstreams/SetToolEnabled" => pb::SetToolEnabledRequest {
             tenant: t(), upstream: "files".into(), tool: "read".into(), enabled: true, ..Default::default()
         },
@@ -261,7 +266,7 @@ pub fn sample(method: &str, tenant: &str) -> Vec<u8> {
         "Schedules/ListSchedules" => pb::ListSchedulesRequest { tenant: t(), ..Default::default() },
         "Schedules/RunSchedule" => pb::RunScheduleRequest { tenant: t(), schedule: "s1".into(), ..Default::default() },
         "Sinks/ListSinks" => pb::ListSinksRequest { tenant: t(), ..Default::default() },
-        "Sinks/TestSink" => pb::TestSinkRequest { tenant: t(), sink: "s1".into() },
+        "Sinks/TestSink" => pb::TestSinkRequest { tenant: t(), sink: "s1".into(), definition: None },
         "Sinks/ReconcileSink" => pb::ReconcileSinkRequest { tenant: t(), sink: "s1".into(), ..Default::default() },
         "Sinks/ReplayAlert" => pb::ReplayAlertRequest { tenant: t(), alert: "a1".into(), ..Default::default() },
         "Prices/PutPrice" => pb::PutPriceRequest { price: Some(price(&tenant, "p1")), ..Default::default() },

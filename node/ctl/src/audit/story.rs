@@ -23,7 +23,7 @@ const EVENTS_MAX: usize = 5_000;
 pub(crate) struct StoryArgs {
     #[command(flatten)]
     trail: Trail,
-    /// The id of a call.
+    /// The id of a call, or the `decision` of a refusal.
     #[arg(long, group = "about")]
     call: Option<String>,
     /// The audit index of any event, as a receipt or an alert names it.

@@ -4,12 +4,13 @@ use std::path::PathBuf;
 
 use anyhow::Context as _;
 use clap::{ArgGroup, Args, Subcommand};
+use only1mcp_client::audit::{AuditError, find_call};
 use only1mcp_proto::admin as pb;
 use only1mcp_proto::model as m;
 use serde_json::{Value, json};
 
 use super::question::{ActionArgs, ContextArgs, PrincipalArgs};
-use super::{many, survey};
+use super::{many, outlook, survey};
 use crate::client::session::Session;
 use crate::output::{line, printable};
 use crate::tenant::seal_mode_name;
@@ -18,8 +19,8 @@ use crate::tenant::seal_mode_name;
 pub(crate) enum Command {
     /// Checks whether a request would be allowed, or each of many in a file.
     Check(Box<CheckArgs>),
-    /// Explains why a request would be allowed or refused: the role path, the clause that failed, and the smallest
-    /// grant that would allow it.
+    /// Explains why a request would be allowed or refused: the role path, the clause that failed, limits and
+    /// prices, and the smallest grant that would allow it.
     Explain(Box<ExplainArgs>),
     /// Lists who can call a tool: always, only under conditions, or with an approval. Also works for a past time or
     /// period.
@@ -51,8 +52,11 @@ pub(crate) struct CheckArgs {
 }
 
 #[derive(Args, Debug)]
-#[command(group = ArgGroup::new("asked").args(["tool", "view", "permission"]).required(true))]
+#[command(group = ArgGroup::new("asked").args(["tool", "view", "permission", "call"]).required(true))]
 pub(crate) struct ExplainArgs {
+    /// Explain a past call, by its id or by the `decision` of its refusal. Needs AuditView.
+    #[arg(long, value_name = "ID", conflicts_with_all = ["principal", "as_of", "at", "arguments"])]
+    call: Option<String>,
     #[command(flatten)]
     principal: PrincipalArgs,
     #[command(flatten)]
@@ -68,21 +72,39 @@ pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<(
             if let Some(file) = args.file {
                 return many::check(session, &file, &question).await;
             }
-            let request = pb::CheckRequest { consistency: session.consistency(), question: Some(question) };
+            let request = pb::CheckRequest {
+                consistency: session.consistency(),
+                question: Some(question),
+                with_outlook: true,
+            };
             let answer = session.decisions().check(request).await?.into_inner();
-            session.printer.record(&to_json(&answer.verdict.context("the server's answer is incomplete")?))
+            session
+                .printer
+                .record(&to_json(session, &answer.verdict.context("the server's answer is incomplete")?))
         }
         Command::Explain(args) => {
-            explain(session, args.principal.add_to(args.action.add_to(args.circumstances.question())?)).await
+            let question = args.principal.add_to(args.action.add_to(args.circumstances.question())?);
+            let event_index = match &args.call {
+                Some(id) => {
+                    Box::pin(find_call(session, &question.tenant, id))
+                        .await
+                        .and_then(|found| found.ok_or(AuditError::NotFound("call")))
+                        .map_err(crate::audit::failure)?
+                        .index
+                }
+                None => 0,
+            };
+            explain(session, question, event_index).await
         }
         Command::WhoCan(args) => survey::who_can(session, *args).await,
         Command::WhatCan(args) => survey::what_can(session, *args).await,
     }
 }
 
-async fn explain(session: &Session, question: pb::Question) -> anyhow::Result<()> {
-    let is_present = question.as_of_ms == 0;
-    let request = pb::ExplainRequest { consistency: session.consistency(), question: Some(question) };
+async fn explain(session: &Session, question: pb::Question, event_index: u64) -> anyhow::Result<()> {
+    let is_present = question.as_of_ms == 0 && event_index == 0;
+    let request =
+        pb::ExplainRequest { consistency: session.consistency(), question: Some(question), event_index };
     let answer = session.decisions().explain(request).await?.into_inner();
     let verdict = answer.verdict.context("the server's answer is incomplete")?;
     let paths: Vec<Value> = answer.paths.iter().map(considered).collect();
@@ -94,13 +116,14 @@ async fn explain(session: &Session, question: pb::Question) -> anyhow::Result<()
             })
         });
         return session.printer.record(&json!({
-            "verdict": to_json(&verdict), "summary": answer.summary, "paths": paths, "remedies": answer.remedies,
+            "verdict": to_json(session, &verdict), "summary": answer.summary, "paths": paths, "remedies": answer.remedies,
             "smallest_grant": grant,
         }));
     }
     line(&printable(&answer.summary))?;
     line(&format!("policy revision {}", verdict.policy_revision))?;
     notes(&verdict).iter().try_for_each(|note| line(&printable(note)))?;
+    outlook::print(session, &verdict)?;
     if !paths.is_empty() {
         line("\nrole paths considered:")?;
         let columns =
@@ -169,7 +192,7 @@ pub(super) fn joined(mut first: Value, second: Value) -> Value {
     first
 }
 
-pub(super) fn to_json(verdict: &pb::Verdict) -> Value {
+pub(super) fn to_json(session: &Session, verdict: &pb::Verdict) -> Value {
     let common = json!({
         "allowed": verdict.allowed,
         "policy_revision": verdict.policy_revision,
@@ -191,5 +214,5 @@ pub(super) fn to_json(verdict: &pb::Verdict) -> Value {
             "depends_on": verdict.depends_on,
         })
     };
-    joined(common, more)
+    joined(joined(common, more), outlook::field(session, verdict.outlook.as_ref()))
 }

@@ -111,7 +111,11 @@ pub(super) async fn check(session: &Session, file: &Path, defaults: &pb::Questio
     let (mut rows, mut rest) = (Vec::new(), all.as_slice());
     while !rest.is_empty() {
         let (batch, later) = rest.split_at(batch_length(rest));
-        let request = pb::CheckManyRequest { consistency: session.consistency(), questions: batch.to_vec() };
+        let request = pb::CheckManyRequest {
+            consistency: session.consistency(),
+            questions: batch.to_vec(),
+            with_outlook: true,
+        };
         let answer = session.decisions().check_many(request).await;
         if answer.is_err() && !rows.is_empty() {
             eprintln!("the failing batch starts at question {}, which is its questions[0]", rows.len() + 1);
@@ -119,14 +123,14 @@ pub(super) async fn check(session: &Session, file: &Path, defaults: &pb::Questio
         let verdicts = answer?.into_inner().verdicts;
         ensure!(verdicts.len() == batch.len(), "the server's answer is incomplete");
         for (question, verdict) in batch.iter().zip(&verdicts) {
-            rows.push(joined(asked(rows.len() + 1, question), to_json(verdict)));
+            rows.push(joined(asked(rows.len() + 1, question), to_json(session, verdict)));
         }
         rest = later;
         if !rest.is_empty() && std::io::stderr().is_terminal() {
             eprint!("{} of {} are answered\r", rows.len(), all.len());
         }
     }
-    let columns = [
+    let mut columns = vec![
         ("NO", "number"),
         ("PRINCIPAL", "principal"),
         ("ACTION", "action"),
@@ -136,6 +140,7 @@ pub(super) async fn check(session: &Session, file: &Path, defaults: &pb::Questio
         ("CLAUSE", "clause"),
         ("DEPENDS ON", "depends_on"),
     ];
+    columns.extend(session.printer.is_table().then_some(("OUTLOOK", "outlook")));
     session.list_with_names(&defaults.tenant, &columns, rows).await
 }
 

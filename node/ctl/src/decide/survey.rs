@@ -5,9 +5,11 @@ use std::io::IsTerminal as _;
 use clap::{ArgGroup, Args};
 use only1mcp_proto::admin as pb;
 use pb::ability::Answer;
+use pb::outlook::Status;
 use serde_json::{Value, json};
 
 use super::command::{grant, joined, roles};
+use super::outlook;
 use super::question::{ActionArgs, ContextArgs, PrincipalArgs};
 use crate::client::session::Session;
 use crate::conventions::time::TimeArgs;
@@ -57,7 +59,8 @@ pub(super) async fn who_can(session: &Session, args: WhoArgs) -> anyhow::Result<
         let page = pager.advance(session.decisions().who_can(request.clone()).await?);
         for entry in &page.entries {
             rows.extend(entry.periods.iter().map(|period| {
-                let row = joined(json!({"principal": entry.principal}), ability(period.ability.as_ref()));
+                let row =
+                    joined(json!({"principal": entry.principal}), ability(session, period.ability.as_ref()));
                 match time.start_ms() {
                     Some(_) => {
                         joined(row, json!({"from": time_text(period.from_ms), "to": time_text(period.to_ms)}))
@@ -89,7 +92,9 @@ pub(super) async fn what_can(session: &Session, args: WhatArgs) -> anyhow::Resul
         request.page_token = page_token;
         let page = pager.advance(session.decisions().what_can(request.clone()).await?);
         tools.extend(
-            page.tools.iter().map(|tool| joined(json!({"tool": tool.name}), ability(tool.ability.as_ref()))),
+            page.tools
+                .iter()
+                .map(|tool| joined(json!({"tool": tool.name}), ability(session, tool.ability.as_ref()))),
         );
         permissions.extend(page.permissions.iter().map(|held| {
             let (grant, roles) = (grant(held.path.as_ref()), roles(held.path.as_ref()));
@@ -128,7 +133,7 @@ fn progress(found: usize) {
     }
 }
 
-fn ability(ability: Option<&pb::Ability>) -> Value {
+fn ability(session: &Session, ability: Option<&pb::Ability>) -> Value {
     let Some(ability) = ability else { return Value::Null };
     let can = match ability.answer() {
         Answer::Yes => "yes",
@@ -136,8 +141,17 @@ fn ability(ability: Option<&pb::Ability>) -> Value {
         Answer::WithApproval => "with_approval",
         Answer::Unspecified => "unknown",
     };
-    json!({
+    let by_policy = json!({
         "can": can, "grant": grant(ability.path.as_ref()), "roles": roles(ability.path.as_ref()),
         "conditions": ability.conditions, "approval_rules": ability.approval_rules,
-    })
+    });
+    // Scripts rely on `can` being the answer of access policy. A table shows that of the whole admission.
+    let more = match ability.outlook.as_ref().filter(|_| session.printer.is_table()) {
+        Some(one) if matches!(one.status(), Status::Refused | Status::Conditional) => {
+            json!({"can": outlook::result(one), "conditions": one.conditions})
+        }
+        Some(one) => json!({"conditions": one.conditions}),
+        None => outlook::field(session, ability.outlook.as_ref()),
+    };
+    joined(by_policy, more)
 }

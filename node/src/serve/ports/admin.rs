@@ -16,7 +16,7 @@ use only1mcp_domain::audit::ChainedEvent;
 use only1mcp_domain::backoff::Backoff;
 use only1mcp_domain::command::{Command, Entry};
 use only1mcp_domain::cost::CostRecord;
-use only1mcp_domain::ids::{ApiKeyId, AuditIndex, NodeId, TenantId, UpstreamId};
+use only1mcp_domain::ids::{ApiKeyId, AuditIndex, DecisionId, NodeId, TenantId, UpstreamId};
 use only1mcp_domain::ledger::LimitId;
 use only1mcp_domain::model::{LandlockAbi, NodeRole, Provider, Sender, Upstream};
 use only1mcp_domain::time::TimestampMs;
@@ -174,11 +174,12 @@ impl ClusterPort for AdminCluster {
                 _ => SIGNATURE_BYTES,
             };
             let bytes = codec::encode_entry(&entry).len().saturating_add(signatures);
-            let state = self.enforcer.view().state.clone();
+            let before = admin_view(&self.enforcer.view());
+            let state = before.state.clone();
             let dry_run = tokio::task::spawn_blocking(move || state.dry_run(&entry, authorize)).await;
             let stopped = |error: tokio::task::JoinError| ProposeError::Stopped { detail: error.to_string() };
             let (state, outcome) = dry_run.map_err(stopped)?;
-            Ok(DryRun { state: Arc::new(state), outcome, bytes })
+            Ok(DryRun { before, state: Arc::new(state), outcome, bytes })
         })
     }
 
@@ -393,6 +394,14 @@ async fn mail_token(http: &dyn Fetch, sender: &Sender) -> Result<Option<String>,
     client.access_token(|request| http.send(request)).await.map(Some).map_err(|error| error.to_string())
 }
 
+fn test_failure(ProbeFailure { error, advice }: ProbeFailure) -> UpstreamTestFailure {
+    UpstreamTestFailure { error, advice: advice.to_owned() }
+}
+
+fn upstream_test(probe: only1mcp_gateway::Probe) -> UpstreamTest {
+    UpstreamTest { tools: probe.tools.map_err(test_failure), models: Vec::new(), left_out: probe.left_out }
+}
+
 impl HostPort for AdminHost {
     fn try_provider(&self, provider: Provider) -> BoxFuture<'_, Diagnosis> {
         let now = TimestampMs(HostClock.now_ms());
@@ -425,7 +434,7 @@ impl HostPort for AdminHost {
         self.readiness.why_not().is_none()
     }
 
-    fn record_refusal(&self, refusal: AdminRefusal) {
+    fn record_refusal(&self, refusal: AdminRefusal) -> DecisionId {
         self.enforcer.record_refusal(Refusal {
             decision: refusal.decision,
             caller: refusal.caller,
@@ -439,11 +448,11 @@ impl HostPort for AdminHost {
             first_at: refusal.at,
             last_at: refusal.at,
             findings: Vec::new(),
-        });
+        })
     }
 
-    fn record_refused_call(&self, refusal: Refusal) {
-        self.enforcer.record_refusal(refusal);
+    fn record_refused_call(&self, refusal: Refusal) -> DecisionId {
+        self.enforcer.record_refusal(refusal)
     }
 
     fn record_audit_read(&self, read: AuditRead) -> bool {
@@ -482,14 +491,17 @@ impl HostPort for AdminHost {
         self.gateway.schema_gaps(tenant, upstream)
     }
 
+    fn try_unsaved_upstream(&self, upstream: Upstream, deadline: Instant) -> BoxFuture<'_, UpstreamTest> {
+        if upstream.is_model_provider() {
+            return self.try_upstream(upstream, deadline);
+        }
+        Box::pin(async move { upstream_test(self.gateway.probe_unsaved(upstream, deadline).await) })
+    }
+
     fn try_upstream(&self, upstream: Upstream, deadline: Instant) -> BoxFuture<'_, UpstreamTest> {
         Box::pin(async move {
-            let failure =
-                |ProbeFailure { error, advice }| UpstreamTestFailure { error, advice: advice.to_owned() };
             if !upstream.is_model_provider() {
-                let probe = self.gateway.probe(upstream, deadline).await;
-                let tools = probe.tools.map_err(failure);
-                return UpstreamTest { tools, models: Vec::new(), left_out: probe.left_out };
+                return upstream_test(self.gateway.probe(upstream, deadline).await);
             }
             let listed = discover(&self.gateway.handle(), &upstream, deadline).await;
             let models = listed.iter().flatten().map(|model| ModelInfo {
@@ -500,7 +512,8 @@ impl HostPort for AdminHost {
                 output_tokens_max: model.output_tokens.unwrap_or_default(),
             });
             let models = models.collect();
-            UpstreamTest { tools: listed.map(|_| Vec::new()).map_err(failure), models, left_out: Vec::new() }
+            let tools = listed.map(|_| Vec::new()).map_err(test_failure);
+            UpstreamTest { tools, models, left_out: Vec::new() }
         })
     }
 }

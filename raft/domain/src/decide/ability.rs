@@ -67,9 +67,14 @@ pub(super) fn if_approved(policy: &CompiledPolicy, request: &Request<'_>) -> (De
     }
 }
 
+/// Decides as if all unknown facts passed and every required approval were granted. Also returns those approvals.
+pub fn best_case(policy: &CompiledPolicy, request: &Request<'_>) -> (Decision, Vec<RuleId>) {
+    if_approved(policy, &leaning(request, true))
+}
+
 /// Returns how the caller can do it in some context that the request allows; `None` if in none.
 pub fn ability(policy: &CompiledPolicy, state: &State, request: &Request<'_>) -> Option<Ability> {
-    let (Decision::Allow(hoped), approvals) = if_approved(policy, &leaning(request, true)) else {
+    let (Decision::Allow(hoped), approvals) = best_case(policy, request) else {
         return None;
     };
     let mut strict = leaning(request, false);

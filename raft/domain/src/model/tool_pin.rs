@@ -1,6 +1,8 @@
 //! Pins: the approved definition of a tool, a prompt or a server's instructions, and any different one seen since.
 //! Definitions are JSON that only nodes parse. A pin with an empty name marks the initial listing of its kind as complete.
 
+use serde_json::Value;
+
 use crate::ids::{RecordId, TenantId, UpstreamId};
 use crate::limits;
 use crate::model::{Upstream, named};
@@ -21,6 +23,15 @@ impl PinKind {
         match self {
             Self::Tool => upstream.to_string(),
             Self::Prompt | Self::Instructions => format!("{upstream}+{}", self.name()),
+        }
+    }
+
+    /// With other values than the approved ones in these members, the item is another.
+    pub fn contract(self) -> &'static [&'static str] {
+        match self {
+            Self::Tool => &["inputSchema", "outputSchema", "annotations"],
+            Self::Prompt => &["arguments"],
+            Self::Instructions => &[],
         }
     }
 
@@ -49,6 +60,21 @@ pub struct ToolPin {
     pub marks: Vec<String>,
     /// In a pin with an empty name: the initial listing did not approve definitions with marks.
     pub holds_marked: bool,
+}
+
+impl ToolPin {
+    /// Whether the definition that awaits approval is new, or differs in more than its texts.
+    pub fn changes_contract(&self) -> bool {
+        let parse = |json: &str| serde_json::from_str::<Value>(json).ok();
+        !self.seen.is_empty()
+            && parse(&self.approved).zip(parse(&self.seen)).is_none_or(|(approved, seen)| {
+                self.kind
+                    .contract()
+                    .iter()
+                    .chain(&["digest"])
+                    .any(|name| approved.get(*name) != seen.get(*name))
+            })
+    }
 }
 
 impl State {

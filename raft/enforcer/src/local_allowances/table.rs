@@ -462,7 +462,7 @@ impl AllowanceTable {
 }
 
 /// Returns why no waiting can meet `needs`, if so.
-pub(super) fn permanent_shortage(state: &State, needs: &[Need]) -> Option<Shortage> {
+pub(crate) fn permanent_shortage(state: &State, needs: &[Need]) -> Option<Shortage> {
     // The cluster neither opens an account nor queues a call for a period that is over.
     if let Some(need) = needs.iter().find(|need| need.end <= state.log_time) {
         return Some(Shortage::PeriodOver { account: need.account.clone(), end: need.end });

@@ -64,6 +64,14 @@ impl Event {
         Ok(Self { index, content, record })
     }
 
+    /// Whether it is the admission or the refusal of a call.
+    pub fn decides_call(&self) -> bool {
+        matches!(
+            self.content.action.as_str(),
+            "tools/call" | "models/call" | "prompts/get" | "resources/read"
+        )
+    }
+
     /// Returns a detail, or an empty text.
     pub fn detail(&self, name: &str) -> &str {
         self.content.detail(name).unwrap_or_default()
@@ -124,4 +132,25 @@ pub async fn find(
         }
     }
     Ok(events)
+}
+
+/// Returns the event that admitted or refused the request with this call id or decision id. Decisions have no index, so
+/// the search for an old or unknown one takes long.
+pub async fn find_call(client: &AdminClient, tenant: &str, id: &str) -> Result<Option<Event>, AuditError> {
+    // Refusals come before admissions, because there are far fewer.
+    for (field, kind) in
+        [("call", "AccessGranted"), ("decision", "AccessDenied"), ("decision", "AccessGranted"), ("call", "")]
+    {
+        let fields = [(field.to_owned(), id.to_ascii_lowercase())].into();
+        let filter = pb::AuditFilter {
+            tenant: tenant.to_owned(),
+            kind: kind.to_owned(),
+            fields,
+            ..Default::default()
+        };
+        if let Some(event) = Box::pin(find(client, filter, false, 1)).await?.pop() {
+            return Ok(Some(event));
+        }
+    }
+    Ok(None)
 }

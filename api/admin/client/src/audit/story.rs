@@ -8,7 +8,7 @@ use only1mcp_domain::model::Glob;
 use only1mcp_proto::admin::AuditFilter;
 use serde_json::Value;
 
-use super::{AuditError, Event, find};
+use super::{AuditError, Event, find, find_call};
 use crate::AdminClient;
 
 const HOUR_MS: u64 = 3_600_000;
@@ -62,9 +62,15 @@ impl<'s> Story<'s> {
         Ok(())
     }
 
+    /// `id` is that of a call or of a decision.
     pub async fn of_call(&mut self, id: &str) -> Result<(), AuditError> {
-        let fields = [("call".to_owned(), id.to_owned())].into();
-        self.of_event(AuditFilter { fields, ..self.within() }).await
+        let found =
+            Box::pin(find_call(self.client, &self.tenant, id)).await?.ok_or(AuditError::NotFound("event"))?;
+        if found.content.call.is_none() {
+            return Box::pin(self.of_index(found.index)).await;
+        }
+        let fields = [("call".to_owned(), found.call())].into();
+        Box::pin(self.of_event(AuditFilter { fields, ..self.within() })).await
     }
 
     pub async fn of_index(&mut self, index: u64) -> Result<(), AuditError> {

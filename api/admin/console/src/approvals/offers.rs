@@ -10,12 +10,13 @@ use super::ask::{self, Wanted};
 use super::inbox::{self, View};
 use super::words;
 use crate::error::ConsoleError;
+use crate::list::WINDOW_ROWS;
 use crate::page::Page;
 use crate::reasons;
 use crate::rejection::Rejection;
 use crate::reply::Outcome;
 use crate::visit::Visit;
-use crate::widgets::{PAGE_ROWS, panel};
+use crate::widgets::panel;
 
 /// The rows of a table of offers. The search finds the others.
 const ROWS_MAX: usize = 100;
@@ -93,7 +94,7 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
 }
 
 async fn list(visit: &Visit, offers: &[pb::OfferInfo], note: Markup) -> Outcome {
-    let own = View::Mine.list(visit, PAGE_ROWS, "").await?.approvals;
+    let own = View::Mine.list(visit, WINDOW_ROWS, "").await?.approvals;
     let (mut items, search) = (Item::all(offers), visit.query.get("q"));
     let mut page =
         frame(visit, "Request access").description("Get a role or a tool for a limited time.").add(note);
@@ -120,7 +121,8 @@ async fn list(visit: &Visit, offers: &[pb::OfferInfo], note: Markup) -> Outcome 
         page = page.add(with_table(card, visit, &emergency, Markup::default()));
     }
     if !own.is_empty() {
-        page = page.add(Card::new("My requests").flush(inbox::table(visit, &own, Markup::default())));
+        let list = inbox::table(visit, &own, Markup::default());
+        page = page.add(Card::new("My requests").flush(html! { div.requests { (list) } }));
     }
     page.reply()
 }
@@ -158,7 +160,7 @@ async fn advice(visit: &Visit, tool: &str) -> Markup {
         return Markup::default();
     };
     match verdict.reason.as_str() {
-        _ if verdict.allowed => callout(Tone::Success, "You can already call this tool."),
+        _ if verdict.allowed => callout(Tone::Success, "Your roles already include this tool."),
         "approval_required" => callout(
             Tone::Info,
             "Each call of this tool is approved by itself. Make the call, and its request appears under Approvals.",

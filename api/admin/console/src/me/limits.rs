@@ -1,12 +1,12 @@
 //! The limits on the caller's own calls, and how much of each is used.
 
 use maud::html;
-use only1mcp_dashboards::money_text;
-use only1mcp_design::{Card, Empty, Table, format, icons, meter};
+use only1mcp_design::{Card, Empty, Table, icons, meter};
 use only1mcp_proto::admin as pb;
 
 use crate::error::ConsoleError;
 use crate::finance::money::share;
+use crate::outlook::measured;
 use crate::time::relative_or_never;
 use crate::visit::Visit;
 
@@ -33,14 +33,14 @@ pub(super) fn card(visit: &Visit, limits: &[pb::OwnLimit]) -> Card {
                     @if limit.hard { "Refuses calls when used up" } @else { "Only reports when used up" }
                 }
             },
-            html! { (amount(limit, &limit.used)) },
-            html! { (amount(limit, &limit.amount)) " " span.muted { (period) } },
+            html! { (measured(&limit.measure, &limit.used)) },
+            html! { (measured(&limit.measure, &limit.amount)) " " span.muted { (period) } },
             meter(&name, share_used(limit)),
             relative_or_never(limit.resets_at_ms, visit.now_ms),
         ]);
     }
     let note = "Limits that you share with your team or organization also apply, and are not listed.";
-    Card::new("Limits").note(note).flush(table)
+    Card::new("Limits").note(note).flush(visit.list(table).nouns("limit", "limits"))
 }
 
 fn name(limit: &pb::OwnLimit) -> String {
@@ -49,14 +49,6 @@ fn name(limit: &pb::OwnLimit) -> String {
         Some(_) => limit.description.clone(),
         None if limit.limit.starts_with("grant-") => format!("Your grant of the role {}", limit.description),
         None => format!("Role {}", limit.description),
-    }
-}
-
-fn amount(limit: &pb::OwnLimit, amount: &str) -> String {
-    match limit.measure.as_str() {
-        "cost" => money_text(amount),
-        unit if amount == "1" => format!("1 {}", unit.trim_end_matches('s')),
-        unit => format!("{} {unit}", format::count(amount)),
     }
 }
 

@@ -2,24 +2,26 @@
 
 use maud::{Markup, html};
 use only1mcp_client::models::ModelClient;
-use only1mcp_design::{Card, Empty, Field, Table, code_block, format, icons, tabs};
+use only1mcp_design::{Card, Empty, Field, Table, code_block, icons, tabs};
 use only1mcp_domain::ids::RecordId;
 use only1mcp_proto::admin as pb;
 
 use super::connect::{address, endpoints};
-use super::tools::Access;
 use crate::models::tokens;
+use crate::outlook;
 use crate::page::Page;
 use crate::reply::Outcome;
 use crate::text::capitalized;
 use crate::visit::Visit;
-use crate::widgets::{PAGE_PARAM, PAGE_ROWS, ctl_command, panel};
+use crate::widgets::{ctl_command, panel};
 
 pub(super) async fn show(visit: &Visit) -> Outcome {
     let request = pb::ListOwnModelsRequest::default();
     let models = visit.admin.self_service().list_own_models(request).await?.into_inner().models;
     let page = Page::new("My models")
-        .description("The models that you can call through the gateway, with the same key as your tools.")
+        .description(
+            "The models that your roles give you through the gateway, with the same key as your tools.",
+        )
         .action(visit.link_button("me/access", "", "Request access"));
     let Some(chosen) = models.iter().find(|one| one.name == visit.query.get("model")).or(models.first())
     else {
@@ -38,16 +40,13 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
 fn list(visit: &Visit, models: &[pb::OwnModel]) -> Card {
     let query = visit.query.get("q").to_lowercase();
     let found: Vec<_> = models.iter().filter(|one| one.name.to_lowercase().contains(&query)).collect();
-    let start: usize = visit.query.get(PAGE_PARAM).parse().unwrap_or_default();
-    let end = start.saturating_add(PAGE_ROWS as usize);
     let mut table = Table::new("Models")
         .column("Model")
         .column("APIs")
         .number("Context window")
         .number("Output limit")
         .column("Access");
-    for model in found.iter().take(end).skip(start) {
-        let access = if model.needs_approval { Access::NeedsApproval } else { Access::Allowed };
+    for model in found {
         table.push([
             html! {
                 a href={ (visit.here_with(&[("model", &model.name)])) "#connect" } { (model.name) }
@@ -58,17 +57,15 @@ fn list(visit: &Visit, models: &[pb::OwnModel]) -> Card {
             html! { (model.apis.join(", ")) },
             tokens(model.context_tokens_max),
             tokens(model.output_tokens_max),
-            access.badge(),
+            outlook::cell(&model.outlook.clone().unwrap_or_default()),
         ]);
     }
-    let next = if end < found.len() { end.to_string() } else { String::new() };
     let empty = Empty::new(
         icons::LuSearchX,
         "No model matches",
         "Models that your roles do not allow are not listed.",
     );
-    panel(table.empty(empty))
-        .flush(visit.pagination(&format::quantity(found.len() as u64, "model", "models"), &next))
+    panel(visit.list(table.empty(empty)).nouns("model", "models"))
 }
 
 /// Offers only the clients that speak one of the model's APIs.

@@ -1,15 +1,18 @@
 //! One of the caller's tools: what it does, its parameters, and what a call would meet.
 
 use maud::{Markup, html};
-use only1mcp_design::{Card, Empty, Table, Tone, badge, callout, code_block, copyable, facts, icon, icons};
+use only1mcp_design::{
+    Card, Empty, Table, Tone, badge, callout, code_block, copyable, facts, format, icon, icons,
+};
 use only1mcp_proto::admin as pb;
 use only1mcp_text::{Layout, visible, visible_json};
+use pb::outlook::Status;
 use serde_json::Value;
 
 use super::frame::TOOLS;
-use super::tools::{Access, request_access, verdicts};
+use super::tools::{outlooks, request_access};
 use crate::error::ConsoleError;
-use crate::reasons;
+use crate::outlook;
 use crate::reply::Outcome;
 use crate::visit::Visit;
 
@@ -21,12 +24,12 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
     let request = pb::ListToolsRequest { tenant: visit.tenant.clone(), name, ..Default::default() };
     let listed =
         visit.admin.repeat(|| async { visit.admin.tools().list_tools(request.clone()).await }).await?;
-    let verdicts = verdicts(visit, &listed.tools).await?;
-    let (tool, verdict) = listed.tools.first().zip(verdicts.first()).ok_or(ConsoleError::NotFound)?;
-    let access = Access::of(tool, verdict);
-    let action = match access {
-        Access::ViewOnly => request_access(visit, &tool.name, "primary"),
-        Access::Allowed | Access::NeedsApproval | Access::Conditional => html! {
+    let outlooks = outlooks(visit, &listed.tools).await?;
+    let (tool, outlook) = listed.tools.first().zip(outlooks.first()).ok_or(ConsoleError::NotFound)?;
+    let action = match outlook.status() {
+        Status::Refused if outlook::lacks_role(outlook) => request_access(visit, &tool.name, "primary"),
+        Status::Refused => Markup::default(),
+        _ => html! {
             @if let Some(url) = visit.link("playground", &[("tool", &tool.name)]) {
                 a.button href=(url) { (icon(icons::LuPlay)) "Try it" }
             }
@@ -46,31 +49,33 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
         .body(html! { details { summary { "JSON Schema" } (code_block("JSON Schema", &schema)) } });
     TOOLS
         .child(visit, &visible(if tool.title.is_empty() { &tool.name } else { &tool.title }))
-        .badge(access.badge())
+        .badge(outlook::badge(outlook))
         .action(action)
-        .add(explanation(access, verdict))
+        .add(explanation(visit, outlook))
         .add(Card::new("").body(about))
         .add(parameters)
         .reply()
 }
 
-fn explanation(access: Access, verdict: &pb::Verdict) -> Markup {
-    match access {
-        Access::Allowed => Markup::default(),
-        Access::NeedsApproval => callout(
+fn explanation(visit: &Visit, outlook: &pb::Outlook) -> Markup {
+    let summary = outlook::summary(outlook);
+    match outlook.status() {
+        Status::Allowed | Status::Unknown | Status::Unspecified => Markup::default(),
+        Status::NeedsApproval => callout(
             Tone::Warning,
-            "A call waits for an approver. Your client tells you when it needs to be repeated.",
+            html! { "A call waits for an approver. Your client tells you when it needs to be repeated. " (summary) },
         ),
-        Access::Conditional if !verdict.clause.is_empty() => {
-            callout(Tone::Info, html! { "Calls must meet a condition: " (verdict.clause) })
+        Status::Conditional => callout(Tone::Info, html! { "Calls must meet a condition: " (summary) }),
+        Status::Refused => {
+            let tone = if outlook::lacks_role(outlook) { Tone::Neutral } else { Tone::Warning };
+            let end_ms = outlook
+                .limits
+                .first()
+                .and_then(|limit| limit.period_end_ms)
+                .filter(|_| outlook.reason == "budget_exceeded");
+            let resets = html! { @if let Some(ms) = end_ms { " It resets " (format::relative(ms, visit.now_ms)) "." } };
+            callout(tone, html! { "You cannot call this tool. " (summary) (resets) })
         }
-        Access::Conditional => {
-            callout(Tone::Info, "Whether a call is allowed depends on its arguments or its project.")
-        }
-        Access::ViewOnly => callout(
-            Tone::Neutral,
-            html! { "You cannot call this tool. " (reasons::sentence(&verdict.reason)) },
-        ),
     }
 }
 

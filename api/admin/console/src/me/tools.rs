@@ -1,58 +1,26 @@
 //! The tools that the caller's MCP clients get.
 
 use maud::{Markup, Render as _, html};
-use only1mcp_design::{Empty, Field, Table, Tone, badge, callout, format, icons};
-use only1mcp_domain::decide::Reason;
+use only1mcp_design::{Empty, Field, Table, Tone, callout, icons};
 use only1mcp_proto::admin as pb;
 use only1mcp_text::visible;
 
 use super::frame::TOOLS;
 use crate::error::ConsoleError;
+use crate::list::WINDOW_ROWS;
+use crate::outlook;
 use crate::params::segment;
 use crate::reply::{Outcome, Reply};
 use crate::visit::{FRAGMENT_PARAM, Visit};
-use crate::widgets::{PAGE_PARAM, PAGE_ROWS, deferred, panel};
+use crate::widgets::{PAGE_PARAM, deferred, panel};
 
 pub(super) const DESCRIPTION: &str = "The tools that your MCP clients get through the gateway.";
 
-/// What a call of a listed tool would meet.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum Access {
-    Allowed,
-    NeedsApproval,
-    /// It depends on the arguments, the project or the like.
-    Conditional,
-    ViewOnly,
-}
-
-impl Access {
-    pub(super) fn of(tool: &pb::ListedTool, verdict: &pb::Verdict) -> Self {
-        if verdict.allowed {
-            Self::Allowed
-        } else if verdict.reason == Reason::ApprovalRequired.code() {
-            Self::NeedsApproval
-        } else if tool.callable {
-            Self::Conditional
-        } else {
-            Self::ViewOnly
-        }
-    }
-
-    pub(super) fn badge(self) -> Markup {
-        match self {
-            Self::Allowed => badge(Tone::Success, "Allowed"),
-            Self::NeedsApproval => badge(Tone::Warning, "Needs approval"),
-            Self::Conditional => badge(Tone::Info, "Conditions apply"),
-            Self::ViewOnly => badge(Tone::Neutral, "No access"),
-        }
-    }
-}
-
-/// Asks the evaluator about a call of each tool by the caller.
-pub(super) async fn verdicts(
+/// Asks what the caller's call of each tool would meet.
+pub(super) async fn outlooks(
     visit: &Visit,
     tools: &[pb::ListedTool],
-) -> Result<Vec<pb::Verdict>, ConsoleError> {
+) -> Result<Vec<pb::Outlook>, ConsoleError> {
     let question = |tool: &pb::ListedTool| pb::Question {
         tenant: visit.tenant.clone(),
         action: Some(pb::question::Action::Execute(tool.name.clone())),
@@ -64,9 +32,20 @@ pub(super) async fn verdicts(
         }),
         ..Default::default()
     };
-    let request = pb::CheckManyRequest { consistency: None, questions: tools.iter().map(question).collect() };
+    let request = pb::CheckManyRequest {
+        consistency: None,
+        with_outlook: true,
+        questions: tools.iter().map(question).collect(),
+    };
     let check = || async { visit.admin.decisions().check_many(request.clone()).await };
-    Ok(visit.admin.repeat(check).await?.verdicts)
+    Ok(visit
+        .admin
+        .repeat(check)
+        .await?
+        .verdicts
+        .into_iter()
+        .map(|verdict| verdict.outlook.unwrap_or_default())
+        .collect())
 }
 
 pub(super) fn request_access(visit: &Visit, tool: &str, class: &str) -> Markup {
@@ -94,32 +73,32 @@ async fn list(visit: &Visit) -> Result<Markup, ConsoleError> {
     let request = pb::ListToolsRequest {
         tenant: visit.tenant.clone(),
         query: visit.query.get("q").to_owned(),
-        page_size: PAGE_ROWS,
+        page_size: WINDOW_ROWS,
         page_token: visit.query.get(PAGE_PARAM).to_owned(),
         ..Default::default()
     };
     let listed =
         visit.admin.repeat(|| async { visit.admin.tools().list_tools(request.clone()).await }).await?;
-    let verdicts = verdicts(visit, &listed.tools).await?;
+    let outlooks = outlooks(visit, &listed.tools).await?;
     let mut table = Table::new("Tools").column("Tool").column("Description").column("Access").actions();
-    for (tool, verdict) in listed.tools.iter().zip(&verdicts) {
-        let access = Access::of(tool, verdict);
+    for (tool, outlook) in listed.tools.iter().zip(&outlooks) {
         table.push([
             html! {
                 a href=(visit.url(&format!("me/tools/{}", segment(&tool.name)))) data-panel { (visible(&tool.name)) }
                 @if !tool.title.is_empty() { bdi.subtext { (tool.title) } }
             },
             html! { bdi.clamp.muted { (tool.description) } },
-            access.badge(),
-            html! { @if access == Access::ViewOnly { (request_access(visit, &tool.name, "small")) } },
+            outlook::cell(outlook),
+            html! { @if outlook::lacks_role(outlook) { (request_access(visit, &tool.name, "small")) } },
         ]);
     }
-    let summary = if listed.total == 0 {
-        String::new()
-    } else {
-        format::quantity(listed.total.into(), "tool", "tools")
-    };
-    let card = panel(table.empty(empty(visit))).flush(visit.pagination(&summary, &listed.next_page_token));
+    let card = panel(
+        visit
+            .list(table.empty(empty(visit)))
+            .nouns("tool", "tools")
+            .total(Some(listed.total.into()))
+            .next(&listed.next_page_token),
+    );
     Ok(html! { (unavailable(visit, &listed.unavailable)) (card) })
 }
 

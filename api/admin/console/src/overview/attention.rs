@@ -13,6 +13,7 @@ use only1mcp_text::visible;
 use rust_decimal::Decimal;
 use tonic::Status;
 
+use super::setup_gaps;
 use crate::names::Names;
 use crate::time::DAY_MS;
 use crate::upstreams::{self, Health};
@@ -25,15 +26,15 @@ const NAMED_MAX: usize = 3;
 const BUDGET_PERCENT_MIN: u32 = 80;
 const KEY_EXPIRY_DAYS: u64 = 14;
 
-struct Finding {
-    tone: Tone,
-    icon: Icon,
-    title: String,
-    detail: String,
-    url: Option<String>,
+pub(super) struct Finding {
+    pub(super) tone: Tone,
+    pub(super) icon: Icon,
+    pub(super) title: String,
+    pub(super) detail: String,
+    pub(super) url: Option<String>,
 }
 
-type Findings = Result<Vec<Finding>, Status>;
+pub(super) type Findings = Result<Vec<Finding>, Status>;
 
 pub(super) async fn list(visit: &Visit) -> Markup {
     let checks = tokio::join!(
@@ -42,12 +43,16 @@ pub(super) async fn list(visit: &Visit) -> Markup {
         sinks(visit),
         budgets(visit),
         approvals(visit),
-        keys(visit)
+        keys(visit),
+        Box::pin(setup_gaps::unpriced(visit)),
+        Box::pin(setup_gaps::silent_alerts(visit))
     );
-    let checks: [Findings; 6] = checks.into();
+    let checks: [Findings; 8] = checks.into();
     let mut findings = Vec::new();
     for (subject, check) in
-        ["Upstreams", "Alerts", "Sinks", "Budgets", "Approvals", "Keys"].into_iter().zip(checks)
+        ["Upstreams", "Alerts", "Sinks", "Budgets", "Approvals", "Keys", "Prices", "Notifications"]
+            .into_iter()
+            .zip(checks)
     {
         findings.extend(check.unwrap_or_else(|status| {
             let (title, detail) = (format!("{subject} could not be checked"), status.message().to_owned());
@@ -144,7 +149,10 @@ async fn alerts(visit: &Visit) -> Findings {
     let finding = |known: pb::KnownRecord| {
         let pb::record::Kind::Plain(plain) = known.record?.kind? else { return None };
         let Kind::Matter(instance) = plain.kind? else { return None };
-        let (title, detail) = (format!("Alert {} is firing", instance.alert), visible(&instance.title));
+        let (title, detail) = (
+            format!("Alert {} is firing", instance.alert),
+            visible(&instance.title.replace("{count}", &instance.count.to_string())),
+        );
         Some(Finding { tone: Tone::Danger, icon: icons::LuBell, title, detail, url: url.clone() })
     };
     let findings = page.records.into_iter().filter_map(finding).collect();
@@ -163,7 +171,7 @@ async fn sinks(visit: &Visit) -> Findings {
         tone: Tone::Danger,
         icon: icons::LuSend,
         title: format!("Sink {} cannot deliver", sink.id),
-        detail: sink.last_error,
+        detail: crate::advice::plain(&sink.last_error),
         url: url.clone(),
     });
     Ok(shortened(failing.collect(), false, "failing sinks", url.clone()))

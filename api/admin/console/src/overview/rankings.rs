@@ -81,15 +81,15 @@ pub(super) fn reasons(visit: &Visit, summary: &pb::SummarizeCallsResponse) -> Ca
         } else {
             (Tone::Danger, "Failed", "failed")
         };
+        let filter = [("reason", row.name.as_str()), ("outcome", outcome)];
         table.push([
-            html! { span title=(row.name) { (sentence(&row.name)) } },
+            html! {
+                @if let Some(url) = audit_link(visit, &summary.period.unwrap_or_default(), &filter) {
+                    a href=(url) title=(row.name) { (sentence(&row.name)) }
+                } @else { span title=(row.name) { (sentence(&row.name)) } }
+            },
             badge(tone, label),
-            count(
-                visit,
-                summary,
-                counts.refusals + counts.errors,
-                &[("reason", &row.name), ("outcome", outcome)],
-            ),
+            count(visit, summary, counts.refusals + counts.errors, &filter),
         ]);
     }
     let none =

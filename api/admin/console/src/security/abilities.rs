@@ -10,10 +10,13 @@ use pb::ability::Answer;
 use super::disable_person_button;
 use super::explorer::Inquiry;
 use crate::error::ConsoleError;
+use crate::list::WINDOW_ROWS;
 use crate::names::Names;
+use crate::outlook;
 use crate::params::segment;
+use crate::text::capitalized;
 use crate::visit::Visit;
-use crate::widgets::{PAGE_PARAM, PAGE_ROWS, ctl_command};
+use crate::widgets::{PAGE_PARAM, ctl_command};
 
 /// The granted role, and the roles that it inherits the permission from.
 pub(super) fn role_path(visit: &Visit, path: Option<&pb::RolePath>) -> Markup {
@@ -32,8 +35,8 @@ pub(super) fn role_path(visit: &Visit, path: Option<&pb::RolePath>) -> Markup {
 
 fn conditions(conditions: &[String], approval_rules: &[String]) -> Markup {
     html! {
-        @for condition in conditions { div { (visible(condition)) } }
-        @for rule in approval_rules { div { "an approval under rule " code { (rule) } } }
+        @for condition in conditions { div { (capitalized(&visible(condition))) } }
+        @for rule in approval_rules { div { "An approval under rule " code { (rule) } } }
         @if conditions.is_empty() && approval_rules.is_empty() { span.muted { "None" } }
     }
 }
@@ -41,8 +44,16 @@ fn conditions(conditions: &[String], approval_rules: &[String]) -> Markup {
 /// The cells "Access", "Through role" and "Conditions".
 fn cells(visit: &Visit, ability: Option<&pb::Ability>) -> [Markup; 3] {
     let Some(ability) = ability else { return Default::default() };
+    if let Some(outlook) = &ability.outlook {
+        let details = if outlook.reason.is_empty() {
+            conditions(&outlook.conditions, &outlook.approval_rules)
+        } else {
+            html! { (outlook::summary(outlook)) }
+        };
+        return [outlook::badge(outlook), role_path(visit, ability.path.as_ref()), details];
+    }
     let answer = match ability.answer() {
-        Answer::Yes => badge(Tone::Success, "Allowed"),
+        Answer::Yes => badge(Tone::Neutral, "Had permission"),
         Answer::WithApproval => badge(Tone::Info, "With approval"),
         Answer::Conditional | Answer::Unspecified => badge(Tone::Warning, "Conditional"),
     };
@@ -78,15 +89,6 @@ fn nothing(visit: &Visit, next_page_token: &str, title: &str, text: &str) -> Emp
     }
 }
 
-fn summary(count: usize, singular: &str, plural: &str, next_page_token: &str) -> String {
-    let more = if next_page_token.is_empty() { "" } else { " on this page" };
-    if count == 0 {
-        String::new()
-    } else {
-        format!("{}{more}", format::quantity(count as u64, singular, plural))
-    }
-}
-
 pub(super) fn command(visit: &Visit, inquiry: &Inquiry<'_>, name: &str, more: &[&str]) -> Markup {
     let time = |ms: u64| if ms == 0 { String::new() } else { time_text(ms) };
     let (as_of, until) = (time(inquiry.as_of_ms), time(inquiry.until_ms));
@@ -109,7 +111,7 @@ pub(super) async fn who_can(visit: &Visit, inquiry: &Inquiry<'_>) -> Result<Mark
     let request = pb::WhoCanRequest {
         consistency: visit.admin.consistency(),
         question: Some(pb::Question { as_of_ms, ..inquiry.question(visit) }),
-        page_size: PAGE_ROWS,
+        page_size: WINDOW_ROWS,
         page_token: visit.query.get(PAGE_PARAM).to_owned(),
         from_ms,
         to_ms: inquiry.until_ms,
@@ -121,7 +123,7 @@ pub(super) async fn who_can(visit: &Visit, inquiry: &Inquiry<'_>) -> Result<Mark
     let advice = "Check the name, which has the form upstream__tool. Add a person to see what they lack.";
     let mut table = table("People with access", "Person");
     if is_period {
-        table = table.column("When (UTC)");
+        table = table.column("When");
     }
     table = table.actions().empty(nothing(visit, next, &format!("Nobody {can} call this tool"), advice));
     for entry in &page.entries {
@@ -147,8 +149,7 @@ pub(super) async fn who_can(visit: &Visit, inquiry: &Inquiry<'_>) -> Result<Mark
     let card = Card::new(&format!("Who {can} call {}", visible(inquiry.tool)))
         .note(&inquiry.when())
         .action(html! { @if let Some(url) = calls { a.button.small href=(url) { "Show calls" } } })
-        .flush(table)
-        .flush(visit.pagination(&summary(page.entries.len(), "account", "accounts", next), next));
+        .flush(visit.list(table).nouns("account", "accounts").next(next));
     Ok(html! { div.quiet-actions { (card) } (command(visit, inquiry, "who-can", &[])) })
 }
 
@@ -156,7 +157,7 @@ pub(super) async fn what_can(visit: &Visit, inquiry: &Inquiry<'_>) -> Result<Mar
     let request = pb::WhatCanRequest {
         consistency: visit.admin.consistency(),
         question: Some(inquiry.question(visit)),
-        page_size: PAGE_ROWS,
+        page_size: WINDOW_ROWS,
         page_token: visit.query.get(PAGE_PARAM).to_owned(),
     };
     let page = visit.admin.decisions().what_can(request).await?.into_inner();
@@ -196,12 +197,14 @@ pub(super) async fn what_can(visit: &Visit, inquiry: &Inquiry<'_>) -> Result<Mar
             inquiry.when()
         ),
     };
-    let card = Card::new(&format!("What {} {can} call", person.name)).note(&when).flush(tools);
+    let card = Card::new(&format!("What {} {can} call", person.name))
+        .note(&when)
+        .flush(visit.list(tools).nouns("tool", "tools").next(next));
     Ok(html! {
         @if !page.upstreams_not_listed.is_empty() {
             (callout(Tone::Warning, format!("Tools may be missing. These upstreams did not list their tools: {}.", page.upstreams_not_listed.join(", "))))
         }
-        (card.flush(visit.pagination(&summary(page.tools.len(), "tool", "tools", next), next)))
+        (card)
         @if !page.permissions.is_empty() { (Card::new("Permissions").note(&note).flush(permissions)) }
         (command(visit, inquiry, "what-can", &[]))
     })

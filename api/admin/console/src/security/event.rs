@@ -1,7 +1,5 @@
 //! The page of one audit event: what happened, what changed, who did it, and its place in the chain.
 
-use std::net::IpAddr;
-
 use maud::{Markup, Render as _, html};
 use only1mcp_client::audit::{Event, find};
 use only1mcp_design::{Card, Tone, badge, copyable, diff, facts, format, icon, icons};
@@ -12,7 +10,7 @@ use only1mcp_proto::admin as pb;
 use only1mcp_text::{Layout, visible, visible_json};
 
 use super::person::Person;
-use super::sentence::Narrator;
+use super::sentence::{Narrator, acting_node};
 use super::{chain, disable_person_button, findings, keys, rows};
 use crate::error::ConsoleError;
 use crate::page::Page;
@@ -57,7 +55,7 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
         .action(visit.link_button(&story, "", html! { (icon(icons::LuWaypoints)) "Open the story" }))
         .add(html! {
             div.with-aside[!actor.0.is_empty()] {
-                (summary(visit, &event))
+                (summary(visit, &narrator, &event))
                 (actor)
             }
         })
@@ -88,24 +86,22 @@ pub(super) fn context(event: &Event, name: &str) -> String {
     }
 }
 
-fn summary(visit: &Visit, event: &Event) -> Card {
+/// Returns the page that explains a refused call.
+pub(super) fn explain_url(visit: &Visit, event: &Event) -> Option<String> {
+    let content = &event.content;
+    let is_refusal = content.outcome == EventOutcome::Denied && content.actor.tenant == visit.tenant;
+    visit
+        .link("access", &[("event", &event.index.to_string())])
+        .filter(|_| is_refusal && event.decides_call())
+}
+
+fn summary(visit: &Visit, narrator: &Narrator, event: &Event) -> Card {
     let content = &event.content;
     let (kind, item) = match &event.record.origin {
         Some(origin) => (origin.item_kind.as_str(), origin.item.as_str()),
         None => (content.resource.kind.as_str(), content.resource.id.as_str()),
     };
-    let is_refusal = content.outcome == EventOutcome::Denied && content.actor.tenant == visit.tenant;
-    let moment = content.log_time.0.to_string();
-    let address =
-        Some(context(event, "ip_address")).filter(|text| text.parse::<IpAddr>().is_ok()).unwrap_or_default();
-    let question = [
-        ("principal", content.actor.id.as_str()),
-        ("tool", item),
-        ("as_of", moment.as_str()),
-        ("project", event.detail("project")),
-        ("ip", address.as_str()),
-    ];
-    let why = visit.link("access", &question).filter(|_| matches!(kind, "tool" | "model") && is_refusal);
+    let why = explain_url(visit, event);
     let reason = html! {
         @if content.outcome != EventOutcome::Success {
             (reasons::sentence(&content.reason)) " " code.muted { (content.reason) }
@@ -127,10 +123,11 @@ fn summary(visit: &Visit, event: &Event) -> Card {
     let number =
         |name: &str, show: fn(u64) -> String| text(&event.detail(name).parse().map(show).unwrap_or_default());
     let main = facts([
-        ("Time (UTC)", format::time(content.log_time.0)),
+        ("Time", format::time(content.log_time.0)),
         ("Action", html! { code { (visible(&content.action)) } }),
         ("Resource", resource),
         ("Reason", reason),
+        ("Alert", text(&narrator.alert(event))),
         ("Allowed by", allowed_by),
         ("Stated reason", text(event.detail("why"))),
         ("Project", text(event.detail("project"))),
@@ -181,7 +178,7 @@ pub(super) async fn actor_card(visit: &Visit, event: &Event) -> Markup {
     let actor = &event.content.actor;
     let (tenant, principal) = match &event.record.origin {
         Some(origin) => (origin.principal_tenant.as_str(), origin.principal.as_str()),
-        None if actor.via.starts_with("node:") => return Markup::default(),
+        None if acting_node(actor).is_some() => return Markup::default(),
         None => (actor.tenant.as_str(), actor.id.as_str()),
     };
     // The address says why nothing of the context is shown.
@@ -208,7 +205,7 @@ pub(super) async fn actor_card(visit: &Visit, event: &Event) -> Markup {
         @if let Some(key) = &key {
             a href=(visit.url_with("audit", &[("key", event.key())])) { bdi { (visible(&keys::label(key))) } } " " (keys::status(key))
             span.subtext { (event.key()) }
-        } @else if event.record.origin.is_none() { code { (actor.via) } }
+        } @else if event.record.origin.is_none() && !actor.via.starts_with("node:") { code { (actor.via) } }
     };
     let impersonator =
         html! { @if let Some(by) = &event.content.impersonator { (by.id) " of " (by.tenant) } };

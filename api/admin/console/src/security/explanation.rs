@@ -4,12 +4,18 @@ use maud::{Markup, html};
 use only1mcp_design::{Card, Field, Table, Tone, badge, callout, code_block, facts};
 use only1mcp_proto::admin as pb;
 use only1mcp_text::visible;
+use pb::outlook::Status;
 
 use super::abilities::{command, role_path};
 use super::explorer::Inquiry;
+use super::person::Person;
 use crate::error::ConsoleError;
-use crate::reasons;
-use crate::visit::Visit;
+use crate::page::Page;
+use crate::reply::{Outcome, Reply};
+use crate::text::capitalized;
+use crate::visit::{FRAGMENT_PARAM, Visit};
+use crate::widgets::deferred;
+use crate::{outlook, reasons};
 
 /// The circumstances of the call, which conditions can ask for.
 pub(super) fn fields(visit: &Visit) -> Markup {
@@ -32,28 +38,109 @@ pub(super) async fn explain(visit: &Visit, inquiry: &Inquiry<'_>) -> Result<Mark
         mfa,
         ..inquiry.question(visit)
     };
-    let request = pb::ExplainRequest { consistency: visit.admin.consistency(), question: Some(question) };
-    let mut response = visit.admin.decisions().explain(request).await?.into_inner();
-    let verdict = response.verdict.take().unwrap_or_default();
-    let (tone, can) = match (verdict.allowed, inquiry.as_of_ms) {
-        (true, _) => (Tone::Success, inquiry.can()),
-        (false, 0) => (Tone::Warning, "cannot"),
-        (false, _) => (Tone::Warning, "could not"),
+    let mut options = [["--ip", ip], ["--project", project], ["--agent", agent]]
+        .into_iter()
+        .filter(|[_, value]| !value.is_empty())
+        .flatten()
+        .collect::<Vec<_>>();
+    options.extend(mfa.then_some("--mfa"));
+    let response = Box::pin(ask(visit, question, 0)).await?;
+    let answer = Box::pin(answer(visit, inquiry, response)).await;
+    Ok(html! { (answer) (command(visit, inquiry, "explain", &options)) })
+}
+
+/// Explains the call that an audit event admitted or refused.
+pub(super) async fn of_event(visit: &Visit, index: u64) -> Outcome {
+    if !visit.is_fragment() {
+        return Page::new("Explanation of a call")
+            .parent("Access explorer", visit.url("access"))
+            .description("What the gateway decided, and why.")
+            .action(visit.link_button(&format!("audit/events/{index}"), "", "Open the event"))
+            .add(deferred("the answer", &visit.here_with(&[(FRAGMENT_PARAM, "answer")])))
+            .reply();
+    }
+    let question = pb::Question { tenant: visit.tenant.clone(), ..Default::default() };
+    let mut response = Box::pin(ask(visit, question, index)).await?;
+    let question = response
+        .question
+        .take()
+        .filter(|question| question.principal_tenant == visit.tenant)
+        .unwrap_or_default();
+    let Some(pb::question::Action::Execute(tool)) = &question.action else {
+        return Err(ConsoleError::NotFound);
     };
-    let headline = html! {
-        strong { bdi { (inquiry.person.name) } " " (can) " call " code { (visible(inquiry.tool)) } "." } " "
-        (reasons::sentence(&verdict.reason))
+    let person = Person::get(visit, &question.principal).await;
+    let inquiry = Inquiry { person: &person, tool, as_of_ms: question.as_of_ms, until_ms: 0 };
+    let answer = Box::pin(answer(visit, &inquiry, response)).await;
+    let same = [
+        ("principal", &question.principal),
+        ("tool", tool),
+        ("project", &question.project),
+        ("agent", &question.agent),
+        ("ip", &question.ip),
+    ];
+    let now = visit.url_with("access", &same.map(|(name, value)| (name, value.as_str())));
+    Ok(Reply::Fragment(html! { (answer) div.actions { a.button href=(now) { "Check the same call now" } } }))
+}
+
+async fn ask(
+    visit: &Visit,
+    question: pb::Question,
+    event_index: u64,
+) -> Result<Box<pb::ExplainResponse>, ConsoleError> {
+    let request =
+        pb::ExplainRequest { consistency: visit.admin.consistency(), question: Some(question), event_index };
+    Ok(Box::new(visit.admin.decisions().explain(request).await?.into_inner()))
+}
+
+fn headline(visit: &Visit, inquiry: &Inquiry<'_>, verdict: &pb::Verdict, outlook: &pb::Outlook) -> Markup {
+    // The outlook leaves the project and the agent open, which this form states.
+    let is_denied =
+        !verdict.allowed && verdict.depends_on.is_empty() && verdict.reason != "approval_required";
+    let status = if is_denied { Status::Refused } else { outlook.status() };
+    let (tone, before, after) = match status {
+        Status::Allowed if outlook.recorded => (Tone::Success, "’s call to ", " was admitted."),
+        Status::Refused if outlook.recorded => (Tone::Warning, "’s call to ", " was refused."),
+        Status::Refused if inquiry.as_of_ms != 0 => (Tone::Warning, " could not call ", "."),
+        Status::Refused => (Tone::Warning, " cannot call ", "."),
+        Status::Allowed => (Tone::Success, " can call ", "."),
+        Status::Conditional => (Tone::Info, "’s calls to ", " depend on their content or circumstances."),
+        Status::NeedsApproval => (Tone::Info, " needs an approval to call ", "."),
+        Status::Unknown | Status::Unspecified => (Tone::Info, " had a role for ", "."),
+    };
+    let calls = visit.link("audit", &[("principal", &inquiry.person.id), ("item", inquiry.tool)]);
+    let text = html! {
+        strong { bdi { (inquiry.person.name) } (before) code { (visible(inquiry.tool)) } (after) } " "
+        @if !outlook.reason.is_empty() { (outlook::summary(outlook)) }
+        @else if is_denied { (reasons::sentence(&verdict.reason)) }
+        @else if status == Status::Unknown {
+            "A budget, a limit, a missing price or an inspection rule may still have refused a call. "
+            @if let Some(url) = calls { a href=(url) { "Show the real calls" } }
+        }
+    };
+    callout(tone, text)
+}
+
+async fn answer(visit: &Visit, inquiry: &Inquiry<'_>, mut response: Box<pb::ExplainResponse>) -> Markup {
+    let mut verdict = response.verdict.take().unwrap_or_default();
+    let outlook = verdict.outlook.take().unwrap_or_default();
+    let limits = Box::pin(outlook::limits(visit, &outlook)).await;
+    let (reason, rule) = if outlook.reason.is_empty() {
+        (&verdict.reason, &verdict.rule)
+    } else {
+        (&outlook.reason, &outlook.rule)
     };
     let code = |text: &str| html! { @if !text.is_empty() { code { (visible(text)) } } };
     let decision = facts([
         (
-            if verdict.allowed { "Through role" } else { "Nearest role" },
+            if verdict.permission.is_empty() { "Nearest role" } else { "Through role" },
             role_path(visit, verdict.path.as_ref()),
         ),
         ("Grant", verdict.path.as_ref().map(|path| code(&path.grant)).unwrap_or_default()),
         ("Permission", code(&verdict.permission)),
-        ("Reason code", code(&verdict.reason)),
-        ("Refused by rule", code(&verdict.rule)),
+        ("Reason code", code(reason)),
+        ("Refused by rule", code(rule)),
+        ("Detail", html! { @if verdict.clause.is_empty() { (visible(&outlook.detail)) } }),
         ("Failed condition", html! { (visible(&verdict.clause)) }),
         (
             "Also depends on",
@@ -63,26 +150,21 @@ pub(super) async fn explain(visit: &Visit, inquiry: &Inquiry<'_>) -> Result<Mark
         ("Observing rules that would refuse", code(&verdict.would_refuse.join(", "))),
         ("Policy revision", html! { (verdict.policy_revision) }),
     ]);
-    let mut options = [["--ip", ip], ["--project", project], ["--agent", agent]]
-        .into_iter()
-        .filter(|[_, value]| !value.is_empty())
-        .flatten()
-        .collect::<Vec<_>>();
-    options.extend(mfa.then_some("--mfa"));
-    Ok(html! {
-        (callout(tone, headline))
+    html! {
+        (headline(visit, inquiry, &verdict, &outlook))
+        (limits)
         div.columns {
             (Card::new("Decision").note(&inquiry.when()).body(decision))
-            @if inquiry.as_of_ms == 0 && !response.remedies.is_empty() { (remedies(&response)) }
+            @if inquiry.as_of_ms == 0 && !response.remedies.is_empty() { (remedies(visit, &response)) }
+            (outlook::conditions(&outlook))
         }
         @if !response.paths.is_empty() { (paths(visit, &response.paths)) }
-        (command(visit, inquiry, "explain", &options))
-    })
+    }
 }
 
-fn remedies(response: &pb::ExplainResponse) -> Card {
+fn remedies(visit: &Visit, response: &pb::ExplainResponse) -> Card {
     Card::new("What would allow it").body(html! {
-        ul.remedies { @for remedy in &response.remedies { li { (visible(remedy)) } } }
+        ul.remedies { @for remedy in &response.remedies { li { (crate::advice::render(visit, &capitalized(&visible(remedy)))) } } }
         @if let Some(grant) = &response.smallest_grant {
             p.muted { "The smallest grant" @if grant.needs_approval { ", with which each call still needs an approval" } ":" }
             (code_block("Commands for the smallest grant", &grant.commands.join("\n")))

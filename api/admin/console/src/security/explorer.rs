@@ -40,33 +40,36 @@ impl Inquiry<'_> {
         }
     }
 
-    /// Returns `can` or `could`.
+    /// Limits and prices have no history, so the past is only about permission.
     pub(super) fn can(&self) -> &'static str {
-        if self.as_of_ms == 0 { "can" } else { "could" }
+        if self.as_of_ms == 0 { "can" } else { "had permission to" }
     }
 
     pub(super) fn when(&self) -> String {
-        let time = |ms| format::text(ms, "%Y-%m-%d %H:%M:%S");
+        let time = |ms| format::text(ms, "%F %T %Z");
         match (self.as_of_ms, self.until_ms) {
             (0, _) => "By the current policy".to_owned(),
-            (at, 0) => format!("By the policy of {} UTC", time(at)),
-            (from, to) => format!("At any time from {} to {} UTC", time(from), time(to)),
+            (at, 0) => format!("By the policy of {}", time(at)),
+            (from, to) => format!("At any time from {} to {}", time(from), time(to)),
         }
     }
 }
 
 pub(super) async fn show(visit: &Visit) -> Outcome {
+    if let Some(index) = visit.query.get("event").parse::<u64>().ok().filter(|index| *index > 0) {
+        return Box::pin(explanation::of_event(visit, index)).await;
+    }
     let (query, tool) = (&visit.query, visit.query.get("tool"));
     let is_about_tool = !tool.is_empty() && query.get("principal").is_empty();
     let filters = visit.filters(html! {
         (Field::text("tool", "Tool").placeholder("upstream__tool").value(tool))
         (person::field(visit))
-        (period::time_field(query, "as_of", "As of (UTC)", visit.now_ms))
-        @if is_about_tool { (period::time_field(query, "until", "Or at any time until (UTC)", visit.now_ms)) }
+        (period::time_field(query, "as_of", "As of", visit.now_ms))
+        @if is_about_tool { (period::time_field(query, "until", "Or at any time until", visit.now_ms)) }
         @else if !tool.is_empty() { (explanation::fields(visit)) }
     });
     let page = Page::new("Access explorer")
-        .description("Who can call a tool, what a person can call, and why. Answers come from the evaluator that decides real calls.")
+        .description("Who can call a tool, what a person can call, and why. Decided like a real call.")
         .add(filters);
     let person = match Person::of_query(visit).await {
         Ok(person) => person,
@@ -96,7 +99,7 @@ async fn answer(visit: &Visit, person: &Person) -> Result<Markup, ConsoleError> 
     let inquiry = Inquiry { person, tool: visit.query.get("tool"), as_of_ms: moment("as_of")?, until_ms };
     let invalid = |text: &str| Err(ConsoleError::Invalid(text.to_owned()));
     if inquiry.as_of_ms > visit.now_ms + 1_000 {
-        return invalid("That time is in the future. Times are UTC; leave the field empty to ask about now.");
+        return invalid("That time is in the future. Leave the field empty to ask about now.");
     }
     if until_ms != 0 && !(1..until_ms).contains(&inquiry.as_of_ms) {
         return invalid("To ask about a period, enter its start in “As of” and a later time as its end.");

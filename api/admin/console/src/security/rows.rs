@@ -10,6 +10,7 @@ use only1mcp_text::visible;
 
 use super::sentence::Narrator;
 use crate::reasons;
+use crate::visit::Visit;
 
 pub(super) fn decode(records: Vec<pb::AuditRecord>) -> Result<Vec<Event>, AuditError> {
     records.into_iter().map(Event::decode).collect()
@@ -17,11 +18,21 @@ pub(super) fn decode(records: Vec<pb::AuditRecord>) -> Result<Vec<Event>, AuditE
 
 pub(super) fn table() -> Table {
     Table::new("Audit events")
-        .column("Time (UTC)")
+        .column("Time")
         .column("Outcome")
         .column("Event")
         .column("Details")
         .number("Index")
+}
+
+pub(crate) async fn event_table(visit: &Visit, records: Vec<pb::AuditRecord>) -> Result<Table, AuditError> {
+    let events = decode(records)?;
+    let narrator = Narrator::new(&visit.admin, &visit.tenant, &events).await;
+    let (mut table, events_url) = (table(), visit.url("audit/events/"));
+    for event in &events {
+        table.push(cells(&narrator, &events_url, event));
+    }
+    Ok(table)
 }
 
 /// `events_url` is the URL of the events' pages, without the index.
@@ -30,7 +41,7 @@ pub(super) fn cells(narrator: &Narrator, events_url: &str, event: &Event) -> [Ma
         html! { span.muted { (format::time(event.content.log_time.0)) } },
         outcome(event),
         link(narrator, events_url, event),
-        html! { span.muted { (note(event)) } },
+        html! { span.muted { (note(narrator, event)) } },
         html! { span.muted { (event.index) } },
     ]
 }
@@ -60,7 +71,7 @@ pub(super) fn outcome(event: &Event) -> Markup {
 }
 
 /// Returns the few facts that matter most beside the sentence.
-pub(super) fn note(event: &Event) -> String {
+pub(super) fn note(narrator: &Narrator, event: &Event) -> String {
     let labelled = |label: &str, name: &str| match event.detail(name) {
         "" => String::new(),
         value => format!("{label}{}", value.replace(" > ", " › ")),
@@ -71,9 +82,10 @@ pub(super) fn note(event: &Event) -> String {
         (_, rejection) => rejection.to_owned(),
     };
     let count = event.detail("count").parse::<u64>().ok().filter(|count| *count > 1);
-    let unit = if event.content.resource.kind == "alert" { "matching events" } else { "times" };
+    let count = count.filter(|_| event.content.resource.kind != "alert");
     let parts = [
         reason,
+        narrator.alert(event),
         labelled("Role ", "role_path"),
         Finding::of_details(&event.content.details)
             .next()
@@ -82,7 +94,7 @@ pub(super) fn note(event: &Event) -> String {
         labelled("Reason: ", "why"),
         labelled("Client ", "client"),
         event.detail("duration_ms").parse().map(format::duration).unwrap_or_default(),
-        count.map(|count| format!("{} {unit}", format::count(count))).unwrap_or_default(),
+        count.map(|count| format!("{} times", format::count(count))).unwrap_or_default(),
     ];
     visible(&parts.into_iter().filter(|part| !part.is_empty()).collect::<Vec<_>>().join(" · "))
 }

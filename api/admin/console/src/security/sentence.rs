@@ -7,9 +7,12 @@ use only1mcp_client::AdminClient;
 use only1mcp_client::audit::Event;
 use only1mcp_domain::activity::{KEY_EXPOSED_ACTION, KEY_REFUSED_ACTION, KEY_RESUMED_ACTION};
 use only1mcp_domain::audit::{EventActor, EventOutcome};
+use only1mcp_domain::ids::SYSTEM_TENANT;
+use only1mcp_proto::model::Alert;
 use only1mcp_text::visible;
 use serde_json::Value;
 
+use super::alert_count::{alerts_of, with_unit};
 use crate::names::Names;
 
 /// The last part of an action, in the past tense and as an infinitive.
@@ -60,6 +63,15 @@ const PHRASES: [(&str, &str, &str); 17] = [
 pub(super) struct Narrator {
     tenant: String,
     names: Names,
+    alerts: Vec<Alert>,
+}
+
+/// Returns the node that acted for itself. A node also proposes entries for people, who then are the actors.
+pub(super) fn acting_node(actor: &EventActor) -> Option<&str> {
+    let node = actor.via.strip_prefix("node:")?;
+    let is_person = !actor.id.is_empty()
+        && (actor.tenant != SYSTEM_TENANT || actor.id.strip_prefix("node-") != Some(node));
+    (!is_person).then_some(node)
 }
 
 /// Returns a field of the changed record, as it is after the change, or was before its deletion.
@@ -92,7 +104,29 @@ impl Narrator {
             ids.extend(event.record.origin.as_ref().map(|origin| origin.principal.clone()));
         }
         ids.remove("");
-        Self { tenant: tenant.to_owned(), names: Names::fetch(admin, tenant, ids).await }
+        let has_alerts = events.iter().any(|event| event.content.resource.kind == "alert");
+        let alerts = if has_alerts {
+            Box::pin(alerts_of(admin, tenant)).await.unwrap_or_default()
+        } else {
+            Vec::new()
+        };
+        Self { tenant: tenant.to_owned(), names: Names::fetch(admin, tenant, ids).await, alerts }
+    }
+
+    /// Returns the title of an alert's notification, and its count if the unit is known. Empty for other events.
+    pub(super) fn alert(&self, event: &Event) -> String {
+        let (resource, title) = (&event.content.resource, event.detail("title"));
+        if resource.kind != "alert" {
+            return String::new();
+        }
+        let alert = self
+            .alerts
+            .iter()
+            .find(|alert| alert.id == resource.id && alert.created_at_ms <= event.content.log_time.0);
+        match alert.zip(event.detail("count").parse::<u64>().ok()) {
+            Some((alert, count)) => format!("{title} · {}", with_unit(alert, event.detail("subject"), count)),
+            None => title.to_owned(),
+        }
     }
 
     /// Returns a name. Only people of this tenant have one: another tenant may use the same id.
@@ -108,7 +142,7 @@ impl Narrator {
     }
 
     pub(super) fn actor(&self, actor: &EventActor) -> Markup {
-        match actor.via.strip_prefix("node:") {
+        match acting_node(actor) {
             Some(node) => html! { "Node " (node) },
             None => self.person(&actor.tenant, &actor.id),
         }
@@ -174,6 +208,10 @@ impl Narrator {
         let whom = |preposition: &str| html! { @if !subject.is_empty() { (preposition) (self.person(&self.tenant, &subject)) } };
         let wanted = || html! { (code(event.detail("name"))) };
         let role = state(event, "role");
+        let tested = event.detail("asked").strip_prefix(only1mcp_domain::activity::AuditRead::UNSAVED_TEST);
+        if let Some(tested) = tested.filter(|_| action == "audit.query") {
+            return ("tested the unsaved", "test the unsaved", code(tested));
+        }
         match action {
             KEY_REFUSED_ACTION => return ("used key", "use key", code(&resource.id)),
             "incident.put" if event.detail("step") == "open" => {
@@ -193,6 +231,12 @@ impl Narrator {
             }
             "admin.control.stop" => {
                 return ("stopped checking controls", "stop checking controls", Markup::default());
+            }
+            "upstream_login.create" => {
+                return ("connected an account to", "connect an account to", code(&resource.id));
+            }
+            "upstream_login.end" => {
+                return ("disconnected an account from", "disconnect an account from", code(&resource.id));
             }
             "tools/call" => return ("called", "call", code(&resource.id)),
             "models/call" => return ("called model", "call model", code(&resource.id)),

@@ -108,8 +108,8 @@ fn step(visit: &Visit, narrator: &Narrator, part: &str, event: &Event, result: O
     let notes = [
         caption(part),
         session.unwrap_or_default(),
-        rows::note(event),
-        result.map(rows::note).unwrap_or_default(),
+        rows::note(narrator, event),
+        result.map(|result| rows::note(narrator, result)).unwrap_or_default(),
     ];
     let notes: Vec<_> = notes.into_iter().filter(|note| !note.is_empty()).collect();
     html! {
@@ -128,12 +128,13 @@ async fn around_event(visit: &Visit, story: Story<'_>, ended: Ended) -> Outcome 
     let focus = parts.iter().position(|part| is_focus(part)).and_then(|position| events.get(position));
     let Some(focus) = focus else { return Ok(Reply::Fragment(warning)) };
     let actor = Box::pin(event::actor_card(visit, focus)).await;
+    let explain = html! { @if let Some(url) = event::explain_url(visit, focus) { a.button.small href=(url) { "Explain" } } };
     let steps = html! {
         ol.story { @for (part, event) in parts.iter().zip(&events) { (step(visit, &narrator, part, event, None)) } }
     };
     Ok(Reply::Fragment(html! {
         (warning)
-        div.with-aside { (Card::new("Timeline").note("Oldest first, in UTC").flush(steps)) div.stack { (recording::card(visit, focus)) (actor) } }
+        div.with-aside { (Card::new("Timeline").note("Oldest first").action(explain).flush(steps)) div.stack { (recording::card(visit, focus)) (actor) } }
     }))
 }
 
@@ -151,8 +152,8 @@ pub(super) async fn of_person(visit: &Visit) -> Outcome {
     let person = Person::get(visit, id).await;
     let filters = visit.filters(html! {
         (period::presets(visit, PERIOD_DEFAULT))
-        (period::time_field(&visit.query, "from", "From (UTC)", visit.now_ms))
-        (period::time_field(&visit.query, "to", "To (UTC)", visit.now_ms))
+        (period::time_field(&visit.query, "from", "From", visit.now_ms))
+        (period::time_field(&visit.query, "to", "To", visit.now_ms))
     });
     let bar = person.bar(visit).await;
     Page::new(&format!("Story of {}", person.name))
@@ -208,6 +209,6 @@ async fn around_person(visit: &Visit, story: Story<'_>, ended: Ended) -> Outcome
         }
     };
     Ok(Reply::Fragment(
-        html! { (warning) (figures) (Card::new("Timeline").note("Newest first, in UTC").flush(steps)) },
+        html! { (warning) (figures) (Card::new("Timeline").note("Newest first").flush(steps)) },
     ))
 }

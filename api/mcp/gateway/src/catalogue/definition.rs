@@ -17,15 +17,6 @@ use crate::protocol::Item;
 /// Clients can be given the approved ones.
 const TEXTS: [&str; 2] = ["title", "description"];
 
-/// With other values than the approved ones in these members, the item is another.
-fn contract(kind: PinKind) -> &'static [&'static str] {
-    match kind {
-        PinKind::Tool => &["inputSchema", "outputSchema", "annotations"],
-        PinKind::Prompt => &["arguments"],
-        PinKind::Instructions => &[],
-    }
-}
-
 fn members(tool: &RawObject, names: &[&str]) -> Map<String, Value> {
     names
         .iter()
@@ -48,9 +39,10 @@ fn shortened(mut kept: Map<String, Value>, rest: &Value) -> String {
 pub(super) fn seen(kind: PinKind, item: &Item) -> &ObservedTool {
     item.seen.get_or_init(|| {
         let tool = RawObject::of(&item.raw).unwrap_or_default();
-        let whole = Value::Object(members(&tool, &[&TEXTS[..], contract(kind)].concat()));
+        let whole = Value::Object(members(&tool, &[&TEXTS[..], kind.contract()].concat()));
         // Of what is too long, a digest is kept: of the contract, or else of all.
-        let with_texts = || shortened(members(&tool, &TEXTS), &Value::Object(members(&tool, contract(kind))));
+        let with_texts =
+            || shortened(members(&tool, &TEXTS), &Value::Object(members(&tool, kind.contract())));
         let definition = Some(whole.to_string())
             .filter(|text| fits(text))
             .or_else(|| Some(with_texts()).filter(|text| fits(text)))
@@ -109,7 +101,7 @@ pub(super) fn as_pinned<'i>(
         return Some(Cow::Borrowed(&item.raw));
     }
     let (before, now) = (RawObject::parse(approved).ok()?, RawObject::parse(seen.definition.as_str()).ok()?);
-    contract(kind)
+    kind.contract()
         .iter()
         .chain(&["digest"])
         .all(|name| before.source(name) == now.source(name))

@@ -1,0 +1,89 @@
+//! Findings for "Needs attention" about configuration that is valid but incomplete.
+
+use only1mcp_design::{Tone, format, icons};
+use only1mcp_proto::admin as pb;
+use only1mcp_text::visible;
+
+use super::attention::{Finding, Findings};
+use crate::security::alerts_of;
+use crate::visit::Visit;
+
+/// Returns the first few of `total` names.
+fn some_of<'a>(names: impl Iterator<Item = &'a String>, total: u64) -> String {
+    let named: Vec<String> = names.take(3).map(|name| visible(name)).collect();
+    match total.saturating_sub(named.len() as u64) {
+        0 => named.join(", "),
+        rest => format!("{} and {} more", named.join(", "), format::count(rest)),
+    }
+}
+
+pub(super) async fn unpriced(visit: &Visit) -> Findings {
+    if !visit.may(&pb::decisions_methods::LIST_UNPRICED_ITEMS) {
+        return Ok(Vec::new());
+    }
+    let request = pb::ListUnpricedItemsRequest { tenant: visit.tenant.clone(), ..Default::default() };
+    let found = visit
+        .admin
+        .repeat(|| async { visit.admin.decisions().list_unpriced_items(request.clone()).await })
+        .await?;
+    let mut findings = Vec::new();
+    for (is_model, total, [one, many]) in
+        [(false, found.tools, ["tool is", "tools are"]), (true, found.models, ["model is", "models are"])]
+    {
+        let items = || found.items.iter().filter(move |item| item.model == is_model);
+        let outlooks = || items().filter_map(|item| item.outlook.as_ref());
+        let is_for_all = outlooks().all(|one| one.status() == pb::outlook::Status::Refused);
+        let lacks_price = outlooks().all(|one| one.reason == "no_price");
+        let status = if is_for_all && lacks_price { "no_price" } else { "" };
+        findings.extend((total > 0).then(|| Finding {
+            tone: Tone::Danger,
+            icon: icons::LuWallet,
+            title: format!(
+                "{} stopped{}: no price{}",
+                format::quantity(total, one, many),
+                if is_for_all { "" } else { " for some callers" },
+                if lacks_price { "" } else { " or usage bound" }
+            ),
+            detail: format!("A hard limit refuses {}.", some_of(items().map(|item| &item.name), total)),
+            url: if is_model {
+                visit.link("models", &[])
+            } else {
+                visit.link("tools", &[("status", status)])
+            },
+        }));
+    }
+    let unlisted = &found.upstreams_not_listed;
+    findings.extend((!unlisted.is_empty()).then(|| Finding {
+        tone: Tone::Warning,
+        icon: icons::LuWallet,
+        title: "Some tools may have no price".to_owned(),
+        detail: format!(
+            "A hard limit covers {}, whose tools could not be listed.",
+            some_of(unlisted.iter(), unlisted.len() as u64)
+        ),
+        url: visit.link("tools", &[]),
+    }));
+    Ok(findings)
+}
+
+/// Finds the enabled alerts without an enabled sink.
+pub(super) async fn silent_alerts(visit: &Visit) -> Findings {
+    if !visit.may(&pb::sinks_methods::LIST_SINKS) {
+        return Ok(Vec::new());
+    }
+    let mut alerts = alerts_of(&visit.admin, &visit.tenant).await?;
+    let request = pb::ListSinksRequest { tenant: visit.tenant.clone(), ..Default::default() };
+    let sinks =
+        visit.admin.repeat(|| async { visit.admin.sinks().list_sinks(request.clone()).await }).await?.sinks;
+    alerts.retain(|alert| {
+        alert.enabled && !sinks.iter().any(|sink| sink.enabled && alert.sinks.contains(&sink.id))
+    });
+    let total = alerts.len() as u64;
+    Ok(Vec::from_iter((total > 0).then(|| Finding {
+        tone: Tone::Warning,
+        icon: icons::LuBell,
+        title: format!("{} nobody", format::quantity(total, "alert notifies", "alerts notify")),
+        detail: format!("Choose where to send {}.", some_of(alerts.iter().map(|alert| &alert.id), total)),
+        url: visit.link("notify", &[]).or_else(|| visit.link("alerts", &[])),
+    })))
+}
