@@ -1,19 +1,21 @@
 //! The Sinks service: delivery progress, connection tests and reconciliation.
 
+use std::sync::Arc;
+
 use only1mcp_cluster::Resend;
 use only1mcp_domain::activity::AuditReadKind;
 use only1mcp_domain::command::{Command, JobProgress};
 use only1mcp_domain::ids::{AuditIndex, RecordId};
 use only1mcp_domain::limits::FEATURE_LEVEL_COST_BASIS;
-use only1mcp_domain::model::{SingletonJob, Sink};
-use only1mcp_proto::admin as pb;
+use only1mcp_domain::model::{AnyRecord, RecordName, SingletonJob, Sink, SinkType};
+use only1mcp_proto::{admin as pb, model as m};
 use tokio::time::timeout_at;
 
 use crate::audit::read_record::record_read;
 use crate::call::AdminCall;
 use crate::core::Core;
 use crate::error::AdminError;
-use crate::wire;
+use crate::{unsaved, wire};
 
 const TIMED_OUT: &str = "exceeded the request's deadline";
 
@@ -78,11 +80,51 @@ pub(crate) async fn list_sinks(
     Ok(pb::ListSinksResponse { read: core.read_info(&view), sinks })
 }
 
-pub(crate) async fn test_sink(
-    core: &Core,
+async fn test_unsaved(
+    core: &Arc<Core>,
     call: &AdminCall,
     message: pb::TestSinkRequest,
 ) -> Result<pb::TestSinkResponse, AdminError> {
+    let (tenant, definition) = (call.tenant(&message.tenant)?, message.definition.unwrap_or_default());
+    let view = core.read(call, None, &tenant).await?;
+    if !message.sink.is_empty() || !["", tenant.as_str()].contains(&definition.tenant.as_str()) {
+        return Err(unsaved::mismatch());
+    }
+    // Their tests create tables and change the settings of buckets.
+    if SinkType::parse(&definition.r#type).is_some_and(|kind| kind.takes_trail()) {
+        return Err(AdminError::invalid("type", "receives the audit trail: save the sink before testing it"));
+    }
+    // Only an enabled sink is checked in full.
+    let definition = m::Sink { tenant: tenant.to_string(), enabled: true, ..definition };
+    let name = RecordName { kind: "sink".to_owned(), tenant, name: definition.id.clone() };
+    let kind = pb::record::Kind::Plain(m::PlainRecord {
+        kind: Some(m::plain_record::Kind::Sink(Box::new(definition))),
+    });
+    let (record, _) = Box::pin(unsaved::check(core, call, &view, &name, kind)).await?;
+    let AnyRecord::Sink(sink) = &record else { return Err(unsaved::mismatch()) };
+    let target = match sink.url.as_str() {
+        "" => sink.r#type.clone(),
+        url => only1mcp_domain::redact::address(url),
+    };
+    let _permit = core.sink_checks.try_acquire().map_err(|_| AdminError::Overloaded)?;
+    let AnyRecord::Sink(sink) = Box::pin(unsaved::begin(core, call, record, &target)).await? else {
+        return Err(unsaved::mismatch());
+    };
+    let tried = timeout_at(unsaved::deadline(call), core.ports.sinks.test(&sink)).await;
+    Ok(pb::TestSinkResponse {
+        problem: tried.unwrap_or_else(|_| Err(TIMED_OUT.to_owned())).err().unwrap_or_default(),
+        guarantee: core.ports.sinks.guarantee(&sink).to_owned(),
+    })
+}
+
+pub(crate) async fn test_sink(
+    core: &Arc<Core>,
+    call: &AdminCall,
+    message: pb::TestSinkRequest,
+) -> Result<pb::TestSinkResponse, AdminError> {
+    if message.definition.is_some() {
+        return Box::pin(test_unsaved(core, call, message)).await;
+    }
     let ((sink, _), port) = (find(core, call, &message.tenant, &message.sink).await?, &core.ports.sinks);
     let _permit = core.sink_checks.try_acquire().map_err(|_| AdminError::Overloaded)?;
     let level = core.read(call, None, &sink.tenant).await?.state.feature_level();

@@ -1,11 +1,14 @@
 //! The Upstreams service: registers, lists, enables and tries MCP servers.
 
+use std::sync::Arc;
+
 use only1mcp_domain::command::{Command, RecordCommand};
 use only1mcp_domain::ids::{TenantId, UpstreamId};
-use only1mcp_domain::limits;
-use only1mcp_domain::model::{AnyRecord, ModelPreset, ToolPin, Upstream};
+use only1mcp_domain::model::{AnyRecord, ModelPreset, RecordName, ToolPin, Transport, Upstream};
 use only1mcp_domain::secret_reference::HasSecrets as _;
 use only1mcp_domain::state::{State, Versioned};
+use only1mcp_domain::time::TimestampMs;
+use only1mcp_domain::{limits, redact};
 use only1mcp_proto::admin as pb;
 use only1mcp_proto::codec::write_plain;
 use only1mcp_proto::model as m;
@@ -15,10 +18,10 @@ use crate::core::Core;
 use crate::error::AdminError;
 use crate::model_info::PriceMatcher;
 use crate::page::Listing;
-use crate::ports::{UpstreamTest, UpstreamTestFailure};
+use crate::ports::{UpstreamTest, UpstreamTestFailure, View};
 use crate::records::{RecordContext, delete_handler};
 use crate::upstream_record::{RecordBuilder, unchanged_put};
-use crate::wire;
+use crate::{unsaved, wire};
 
 /// Concurrent calls per node, if the request names no number.
 const CONCURRENCY_DEFAULT: u32 = 64;
@@ -222,18 +225,68 @@ pub(crate) async fn reset_upstream(
     Ok(pb::ResetUpstreamResponse { result: write.await? })
 }
 
-pub(crate) async fn try_upstream(
+/// Returns the upstream that the request names or defines, if the caller may write it, and a state that has it.
+async fn upstream_to_test(
+    core: &Arc<Core>,
+    call: &AdminCall,
+    view: &View,
+    message: pb::TryUpstreamRequest,
+) -> Result<(Upstream, Arc<State>), AdminError> {
+    let tenant = call.tenant(&message.tenant)?;
+    let Some(mut definition) = message.definition else {
+        let key = (tenant, wire::id("upstream", &message.upstream)?);
+        let records = visible_upstreams(&view.state, &key.0)?;
+        let record =
+            records.get(&key).ok_or_else(|| AdminError::not_found_in("upstream", (&key.0, &key.1)))?;
+        core.authorize_command(call, view, &unchanged_put(&record.value))?;
+        return Ok((record.value.clone(), view.state.clone()));
+    };
+    if !message.upstream.is_empty() || !["", tenant.as_str()].contains(&definition.tenant.as_str()) {
+        return Err(unsaved::mismatch());
+    }
+    definition.tenant = tenant.to_string();
+    let name = RecordName { kind: "upstream".to_owned(), tenant, name: definition.id.clone() };
+    match unsaved::check(core, call, view, &name, pb::record::Kind::Upstream(definition)).await? {
+        (AnyRecord::Upstream(upstream), after) => Ok((upstream, after)),
+        _ => Err(unsaved::mismatch()),
+    }
+}
+
+async fn try_unsaved(
     core: &Core,
+    call: &AdminCall,
+    mut upstream: Upstream,
+) -> Result<UpstreamTest, AdminError> {
+    let _permit = core.sink_checks.try_acquire().map_err(|_| AdminError::Overloaded)?;
+    // These select the home directory and cached tokens, which a stored upstream of this id must not share.
+    let unique = TimestampMs(u32::from_be_bytes(core.random()).into());
+    (upstream.created_at, upstream.updated_at) = (unique, unique);
+    let (Transport::Http { url: first } | Transport::Stdio { command: first, .. }) =
+        upstream.transport.redacted();
+    let servers = upstream.handling.oauth.iter().flat_map(|oauth| [&oauth.issuer, &oauth.token_url]);
+    let others = servers.chain(&upstream.handling.replicas).filter(|url| !url.is_empty());
+    let target = others.fold(first, |all, url| format!("{all} {}", redact::address(url)));
+    let AnyRecord::Upstream(upstream) = unsaved::begin(core, call, upstream.into(), &target).await? else {
+        return Err(unsaved::mismatch());
+    };
+    let secrets = redact::Secrets::all(&upstream);
+    let mut test = core.ports.host.try_unsaved_upstream(upstream, unsaved::deadline(call)).await;
+    if let Err(failure) = &mut test.tools {
+        failure.error = secrets.redact(&failure.error);
+    }
+    Ok(test)
+}
+
+pub(crate) async fn try_upstream(
+    core: &Arc<Core>,
     call: &AdminCall,
     message: pb::TryUpstreamRequest,
 ) -> Result<pb::TryUpstreamResponse, AdminError> {
-    let key = (call.tenant(&message.tenant)?, wire::id("upstream", &message.upstream)?);
-    let view = core.read(call, None, &key.0).await?;
-    let records = visible_upstreams(&view.state, &key.0)?;
-    let record = records.get(&key).ok_or_else(|| AdminError::not_found_in("upstream", (&key.0, &key.1)))?;
-    core.authorize_command(call, &view, &unchanged_put(&record.value))?;
+    let (tenant, is_unsaved) = (call.tenant(&message.tenant)?, message.definition.is_some());
+    let view = core.read(call, None, &tenant).await?;
+    let (record, state) = Box::pin(upstream_to_test(core, call, &view, message)).await?;
     // A trial starts the upstream's process. INVARIANT: P7
-    let place = view.state.places().remove(&key.0).filter(|_| !key.0.is_system());
+    let place = view.state.places().remove(&tenant).filter(|_| !tenant.is_system());
     if let Some(place) = place.filter(|place| !place.includes(core.ports.cluster.node())) {
         return Ok(pb::TryUpstreamResponse {
             error: "cannot be tested here: the tenant's calls run elsewhere".to_owned(),
@@ -242,16 +295,22 @@ pub(crate) async fn try_upstream(
         });
     }
     core.ports.secrets.settle().await;
-    let Some(upstream) = core.upstream_with_values(&view.state, &record.value) else {
+    let readable = match is_unsaved {
+        true => core.ports.personal.upstream(&state, &record),
+        false => core.upstream_with_values(&state, &record),
+    };
+    let Some(upstream) = readable else {
         return Ok(pb::TryUpstreamResponse {
             error: "cannot be tested here: its secrets cannot be decrypted on this node".to_owned(),
             advice: "ask a node in the tenant's region".to_owned(),
             ..Default::default()
         });
     };
-    let UpstreamTest { tools, models, left_out } =
-        core.ports.host.try_upstream(upstream, call.deadline).await;
-    let prices = PriceMatcher::new(core, call, &view, &key.0, &record.value);
+    let UpstreamTest { tools, models, left_out } = match is_unsaved {
+        true => Box::pin(try_unsaved(core, call, upstream)).await?,
+        false => core.ports.host.try_upstream(upstream, call.deadline).await,
+    };
+    let prices = PriceMatcher::new(core, call, &view, &tenant, &record);
     Ok(match tools {
         Ok(names) => pb::TryUpstreamResponse {
             works: true,

@@ -10,7 +10,7 @@ use only1mcp_cluster::{Background, NoEncryption, SecretReport, SecretsPort};
 use only1mcp_consensus::Handle;
 use only1mcp_domain::State;
 use only1mcp_domain::ids::{NodeId, PrincipalId, TenantId};
-use only1mcp_domain::model::{EncryptedSlot, Upstream};
+use only1mcp_domain::model::{AnyRecord, EncryptedSlot, Upstream};
 use only1mcp_domain::secret_reference::Reference;
 use only1mcp_enforcer::Enforcer;
 use only1mcp_gateway::{Config, Gateway};
@@ -90,6 +90,10 @@ impl SecretsPort for Absent {
 
     fn settle(&self) -> BoxFuture<'_, ()> {
         Box::pin(async {})
+    }
+
+    fn read_once(&self, record: AnyRecord) -> BoxFuture<'_, AnyRecord> {
+        Box::pin(async { record })
     }
 
     fn report(&self, _: &TenantId) -> SecretReport {

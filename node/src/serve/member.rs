@@ -349,13 +349,11 @@ impl Joined {
             Arc::new(IssuerClient(Outbound::new(OUTBOUND_CONNECT_TIMEOUT, &authorities.upstreams)));
         let ways =
             only1mcp_login::HttpClients { providers: issuers.clone(), upstreams, untrusted: strangers };
-        let logins = only1mcp_login::Logins::new(Arc::new(login), ways, (own.clone(), tokens.clone()));
+        let logins = only1mcp_login::Logins::new(Arc::new(login), ways, (own.clone(), tokens.clone()))
+            .with_console(super::ports::console::site(config));
         let (login, console_logins) = (logins.router(), logins.console());
         let processes = super::ports::processes::start(config)?;
         let sandbox = processes.layout.clone();
-        self.tasks.restarting("sandbox_homes", (self.handle.clone(), sandbox), |(handle, layout)| {
-            super::watch::sandbox_homes::run(handle, layout)
-        });
         let gateway_port = Arc::new(GatewayPort::new(
             enforcer.clone(),
             cluster,
@@ -377,6 +375,10 @@ impl Joined {
         };
         let homes = Arc::new(PeerHomes::new(self.handle.clone()));
         let gateway = Gateway::new(gateway_port.clone(), homes, limits);
+        let home_users = (self.handle.clone(), gateway.clone(), sandbox);
+        self.tasks.restarting("sandbox_homes", home_users, |(handle, gateway, layout)| {
+            super::watch::sandbox_homes::run(handle, gateway, layout)
+        });
         let models = only1mcp_models::ModelProxy::new(gateway.handle(), gateway_port);
         let _ = self.forwarded.models.set(models.clone());
         let _ = self.forwarded.gateway.set(gateway.clone());

@@ -104,6 +104,7 @@ async fn extended_references_follow_vault_and_secrets_manager() {
     cluster.spawn_in(1, &AWS);
     cluster.wait_ready(1).await;
 
+    Box::pin(unsaved_upstream_is_tested_with_its_reference(&cluster, &vault)).await;
     Box::pin(header_follows_vault(&cluster, &vault)).await;
     Box::pin(process_follows_secrets_manager(&cluster, &endpoint)).await;
     Box::pin(deliveries_wait_for_their_secret(&cluster, &vault)).await;
@@ -113,6 +114,22 @@ async fn extended_references_follow_vault_and_secrets_manager() {
     let log = std::fs::read_to_string(cluster.path("node-1.log")).unwrap();
     assert!(log.contains("SECRET_NOT_READ"));
     assert!(!SAMPLES.iter().any(|value| log.contains(value) || trail.contains(value)));
+}
+
+async fn unsaved_upstream_is_tested_with_its_reference(cluster: &Cluster, vault: &Vault) {
+    let (url, seen) = http_server().await;
+    put(vault, "draft", SAMPLES[0]);
+    let mut browser = crate::console::browser::Browser::with_key(cluster, &cluster.key("admin")).await;
+    browser.get("/console/acme/add-server").await;
+    for (path, expected) in
+        [("globex/draft", ", but "), ("acme/absent", "is unavailable"), ("acme/draft", "lists 1 tool")]
+    {
+        assert!(seen.lock().unwrap().is_empty());
+        let form = format!("source={url}&token.0=${{vault:secret/mcp/{path}%23token}}");
+        let answer = browser.post("/console/acme/add-server", &form, &[]).await;
+        assert!(answer.text().contains(expected), "{}", answer.text());
+    }
+    assert_eq!(seen.lock().unwrap()[0], format!("Bearer {}", SAMPLES[0]));
 }
 
 async fn header_follows_vault(cluster: &Cluster, vault: &Vault) {

@@ -5,11 +5,11 @@ use std::sync::Arc;
 
 use only1mcp_domain::State;
 use only1mcp_domain::ids::TenantId;
-use only1mcp_domain::model::{RecordName, Upstream};
+use only1mcp_domain::model::{AnyRecord, RecordName, Upstream};
 use only1mcp_domain::secret_reference::Reference;
 
 /// A field without a usable value keeps its reference, which `HasSecrets::ensure_resolved` detects. Records with values
-/// must never be proposed or shown. Only `settle` waits for a secret manager.
+/// must never be proposed or shown. Only `settle` and `read_once` wait for a secret manager.
 pub trait SecretsPort: Send + Sync + 'static {
     /// Errors: why the tenant may not use the reference.
     fn check(&self, tenant: &TenantId, reference: &Reference) -> Result<(), String>;
@@ -25,6 +25,9 @@ pub trait SecretsPort: Send + Sync + 'static {
 
     /// Waits, for a few seconds at most, until each new reference has been tried once.
     fn settle(&self) -> Pin<Box<dyn Future<Output = ()> + Send + '_>>;
+
+    /// Returns a decrypted record that is not stored, with its values. Nothing is cached.
+    fn read_once(&self, record: AnyRecord) -> Pin<Box<dyn Future<Output = AnyRecord> + Send + '_>>;
 
     fn report(&self, tenant: &TenantId) -> SecretReport;
 }

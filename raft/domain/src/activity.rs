@@ -382,6 +382,11 @@ pub struct AuditRead {
     pub last_at: TimestampMs,
 }
 
+impl AuditRead {
+    /// Begins `asked` of a query that records the test of an unsaved upstream or sink. Those are never combined.
+    pub const UNSAVED_TEST: &'static str = "test of unsaved ";
+}
+
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Unauthenticated {
     /// The provider of the attempted login, if any. Feature level 11.

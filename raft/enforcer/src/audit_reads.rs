@@ -40,6 +40,9 @@ impl AuditReads {
             | AuditReadKind::Recording => {
                 return Some(record(read));
             }
+            AuditReadKind::Query if read.asked.starts_with(AuditRead::UNSAVED_TEST) => {
+                return Some(record(read));
+            }
             AuditReadKind::Query | AuditReadKind::Verify | AuditReadKind::CostReport => {}
         }
         let mut windows = self.windows.lock().unwrap_or_else(PoisonError::into_inner);

@@ -10,17 +10,17 @@ use futures_util::stream::FuturesUnordered;
 use only1mcp_cluster::{SecretReport, SecretState, SecretStatus, SecretsPort};
 use only1mcp_domain::State;
 use only1mcp_domain::ids::TenantId;
-use only1mcp_domain::model::Upstream;
-use only1mcp_domain::secret_reference::{Manager, Reference};
+use only1mcp_domain::model::{AnyRecord, Upstream};
+use only1mcp_domain::secret_reference::{HasSecrets as _, Manager, Reference};
 use tokio::sync::{Notify, watch};
 use tokio::time::{Duration, Instant, sleep_until, timeout};
 
 use crate::config::SecretsConfig;
 use crate::entry::timed_out;
 use crate::snapshot::Snapshot;
-use crate::source::{Failure, SecretSource};
-use crate::tracker::{Evaluation, SecretKey, Tracker};
-use crate::uses::Uses;
+use crate::source::{Failure, Secret, SecretSource};
+use crate::tracker::{Evaluation, SecretKey, Tracker, key_of};
+use crate::uses::{Use, Uses};
 
 /// Reads in flight for each secret manager, so that one that hangs does not delay the other.
 const READS_MAX: usize = 16;
@@ -167,15 +167,16 @@ impl Resolver {
         (started, times.flatten().fold(now + if awaits_key { KEY_POLL } else { IDLE_POLL }, Instant::min))
     }
 
-    async fn read(&self, key: SecretKey) -> SecretKey {
-        let (tenant, manager, path) = &key;
+    async fn fetch(&self, (tenant, manager, path): &SecretKey) -> Result<Secret, Failure> {
         // The record may have been written under another configuration.
-        let read = match self.config.confine(tenant, *manager, path) {
-            Ok(()) => timeout(READ_TIMEOUT, self.source.read(*manager, path))
-                .await
-                .unwrap_or_else(|_| Err(timed_out())),
-            Err(problem) => Err(Failure::new(SecretState::Denied, problem)),
-        };
+        let confined = self.config.confine(tenant, *manager, path);
+        confined.map_err(|problem| Failure::new(SecretState::Denied, problem))?;
+        timeout(READ_TIMEOUT, self.source.read(*manager, path)).await.unwrap_or_else(|_| Err(timed_out()))
+    }
+
+    async fn read(&self, key: SecretKey) -> SecretKey {
+        let (tenant, _, path) = &key;
+        let read = self.fetch(&key).await;
         let tracker = &mut *self.tracker();
         if let Some(entry) = tracker.entries.get_mut(&key)
             && entry.record(read, Instant::now(), &self.config)
@@ -213,6 +214,26 @@ impl SecretsPort for Resolver {
             // References that are still pending afterwards fail closed.
             let _ =
                 timeout(SETTLE_TIMEOUT, self.is_settled.subscribe().wait_for(|is_settled| *is_settled)).await;
+        })
+    }
+
+    fn read_once(&self, mut record: AnyRecord) -> BoxFuture<'_, AnyRecord> {
+        Box::pin(async move {
+            let (tenant, mut tracker) = (record.name().tenant, Tracker::default());
+            for field in record.secret_fields() {
+                let Some(used) = Use::of(&field) else { continue };
+                for reference in &used.references {
+                    let key = key_of(&tenant, reference);
+                    let entry = tracker.entries.entry(key.clone()).or_default();
+                    if entry.due.is_none() {
+                        entry.record(self.fetch(&key).await, Instant::now(), &self.config);
+                    }
+                }
+                if let Ok(value) = tracker.field_value(&tenant, &used) {
+                    value.as_str().clone_into(field.text);
+                }
+            }
+            record
         })
     }
 

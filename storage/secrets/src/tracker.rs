@@ -17,7 +17,7 @@ use crate::uses::{Place, Use, Uses};
 /// The tenant is part of it, so that no tenant gets a value that was read for another.
 pub(crate) type SecretKey = (TenantId, Manager, String);
 
-fn key_of(tenant: &TenantId, reference: &Reference) -> SecretKey {
+pub(crate) fn key_of(tenant: &TenantId, reference: &Reference) -> SecretKey {
     (tenant.clone(), reference.manager, reference.path.clone())
 }
 
@@ -95,7 +95,7 @@ impl Tracker {
         Ok(value)
     }
 
-    fn field_value(&self, tenant: &TenantId, field: &Use) -> Result<Zeroizing<String>, Failure> {
+    pub(crate) fn field_value(&self, tenant: &TenantId, field: &Use) -> Result<Zeroizing<String>, Failure> {
         let invalid = |problem| Failure::new(SecretState::Invalid, problem);
         let template =
             Template::from_stored(&field.stored).ok_or_else(|| invalid("the reference is malformed"))?;

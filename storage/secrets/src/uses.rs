@@ -10,7 +10,7 @@ use only1mcp_domain::model::{
     Webhook,
 };
 use only1mcp_domain::secret_reference::{
-    HasSecrets as _, Reference, SecretFormat, Template, is_stored_reference,
+    HasSecrets as _, Reference, SecretField, SecretFormat, Template, is_stored_reference,
 };
 use only1mcp_domain::state::Versioned;
 
@@ -77,6 +77,16 @@ pub(crate) struct Use {
     pub(crate) references: Vec<Reference>,
 }
 
+impl Use {
+    /// Returns `None` for a literal.
+    pub(crate) fn of(field: &SecretField<'_>) -> Option<Self> {
+        let stored = is_stored_reference(field.text).then(|| field.text.clone())?;
+        let references =
+            Template::from_stored(&stored).iter().flat_map(Template::references).cloned().collect();
+        Some(Self { format: field.format, stored, references })
+    }
+}
+
 #[derive(Default)]
 pub(crate) struct Uses {
     pub(crate) fields: BTreeMap<Place, Use>,
@@ -101,16 +111,8 @@ impl Uses {
         for mut record in upstreams.chain(tables.records()) {
             let name = record.name();
             for field in record.secret_fields() {
-                if is_stored_reference(field.text) && is_open(&name.tenant) {
-                    let references = Template::from_stored(field.text)
-                        .iter()
-                        .flat_map(Template::references)
-                        .cloned()
-                        .collect();
-                    fields.insert(
-                        (name.clone(), field.name),
-                        Use { format: field.format, stored: field.text.clone(), references },
-                    );
+                if let Some(used) = Use::of(&field).filter(|_| is_open(&name.tenant)) {
+                    fields.insert((name.clone(), field.name), used);
                 }
             }
         }

@@ -11,6 +11,7 @@ pub mod connect;
 mod dashboard;
 pub mod doctor;
 mod frameworks;
+pub mod import;
 pub mod incident;
 pub mod inspection;
 pub mod models;

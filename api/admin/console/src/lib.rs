@@ -5,26 +5,38 @@
 //! works with). Each directory holds the pages of one audience.
 
 mod assets;
+mod bulk;
+mod carried;
 mod cookie;
+mod derived_id;
 mod dispatch;
 mod error;
+mod expiry;
+mod free_prices;
 mod layout;
+mod list;
 mod login;
+mod menu;
 mod names;
+mod navigation;
 mod origin;
 mod page;
 mod params;
 mod port;
 mod reasons;
+mod redaction;
 mod rejection;
 mod reply;
 mod route;
 mod session;
+mod task;
 mod text;
 mod time;
 mod visit;
 mod widgets;
+mod zone;
 
+mod advice;
 mod approvals;
 
 mod compliance;
@@ -35,8 +47,10 @@ mod me;
 
 mod models;
 
+mod notify;
 mod operations;
 
+mod outlook;
 mod overview;
 
 mod people;
@@ -46,6 +60,10 @@ mod records;
 mod search;
 
 mod security;
+
+mod sso;
+
+mod tools;
 
 mod upstreams;
 

@@ -16,7 +16,7 @@ pub(crate) fn sentence(code: &str) -> String {
 /// Returns what the caller can do about a refusal. Empty for other codes.
 pub(crate) fn advice(code: &str) -> String {
     let refusal = find(code).filter(|reason| *reason != Reason::Withdrawn);
-    refusal.map(|reason| as_sentence(reason.ask())).unwrap_or_default()
+    refusal.map(|reason| as_sentence(&crate::advice::plain(reason.ask()))).unwrap_or_default()
 }
 
 fn find(code: &str) -> Option<Reason> {

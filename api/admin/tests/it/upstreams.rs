@@ -135,7 +135,7 @@ async fn upstream_trial_needs_permission_to_change_it() {
     }
     world.upstreams(&world.root_key).put_upstream(put(stdio("acme", "program"))).await.unwrap();
     let attempt = async |key: &str, id: &str| {
-        let request = pb::TryUpstreamRequest { tenant: "acme".into(), upstream: id.into() };
+        let request = pb::TryUpstreamRequest { tenant: "acme".into(), upstream: id.into(), definition: None };
         world.upstreams(key).try_upstream(request).await.map(tonic::Response::into_inner)
     };
     let works = attempt(&admin, "files").await.unwrap();
@@ -149,4 +149,43 @@ async fn upstream_trial_needs_permission_to_change_it() {
     assert_eq!(attempt(world.key("acme/viewer"), "files").await.unwrap_err().code(), Code::PermissionDenied);
     assert_eq!(attempt(&admin, "program").await.unwrap_err().code(), Code::PermissionDenied);
     assert!(attempt(&world.root_key, "program").await.is_ok());
+}
+
+#[tokio::test]
+async fn unsaved_trial_needs_what_a_write_needs_and_is_recorded() {
+    let world = World::new().await;
+    crate::retention::set_level(&world, only1mcp_domain::limits::FEATURE_LEVEL_RECORDS);
+    let admin = world.key("acme/admin");
+    let attempt = async |key: &str, definition: m::Upstream| {
+        let request = pb::TryUpstreamRequest {
+            tenant: "acme".into(),
+            upstream: String::new(),
+            definition: Some(definition),
+        };
+        let result = world.upstreams(key).try_upstream(request).await;
+        result.map(|response| response.into_inner().tool_names).map_err(|status| status.code())
+    };
+    let files = || upstream("acme", "files");
+    assert_eq!(attempt(world.key("acme/viewer"), files()).await, Err(Code::PermissionDenied));
+    assert_eq!(attempt(admin, stdio("acme", "files")).await, Err(Code::PermissionDenied));
+    assert_eq!(attempt(admin, upstream("system", "files")).await, Err(Code::InvalidArgument));
+    assert!(world.memory.audit_reads.lock().unwrap().is_empty());
+
+    assert_eq!(attempt(admin, files()).await.unwrap(), ["read"]);
+    assert!(attempt(&world.root_key, stdio("acme", "files")).await.is_ok());
+    assert!(world.memory.state().upstreams.is_empty());
+    let asked = world.memory.audit_reads.lock().unwrap()[0].asked.clone();
+    assert!(asked.starts_with("test of unsaved upstream files: http"), "{asked}");
+
+    // A stored secret goes only to its own URL.
+    world.upstreams(admin).put_upstream(put(files())).await.unwrap();
+    let mut edited = files();
+    edited.headers[0].value = None;
+    assert!(attempt(admin, edited.clone()).await.is_ok());
+    let elsewhere = m::transport::Kind::Http(m::HttpTransport { url: "https://other.test/mcp".into() });
+    edited.transport = Some(m::Transport { kind: Some(elsewhere) });
+    assert_eq!(attempt(admin, edited).await, Err(Code::InvalidArgument));
+
+    world.memory.records_full.store(true, std::sync::atomic::Ordering::SeqCst);
+    assert!(attempt(admin, files()).await.is_err());
 }

@@ -24,7 +24,7 @@ use crate::metrics::{CallsByName, MetricsSnapshot};
 use crate::placement::Placement;
 use crate::pool::UpstreamPool;
 use crate::ports::{Forwarded, ForwardedAnswer, HomeNodes, NodePorts};
-use crate::probe::{Probe, probe};
+use crate::probe::{Probe, probe, probe_unsaved};
 use crate::reconciler::{Reconciler, follow, reap};
 use crate::session::{EndReason, SessionStore};
 use crate::shared::Shared;
@@ -185,6 +185,16 @@ impl Gateway {
     /// towards the upstream's health.
     pub fn probe(&self, upstream: Upstream, until: Instant) -> BoxFuture<'_, Probe> {
         Box::pin(probe(&self.catalogue, upstream, until))
+    }
+
+    /// Like [`Gateway::probe`], for a definition that is not stored. It leaves nothing behind.
+    pub fn probe_unsaved(&self, upstream: Upstream, until: Instant) -> BoxFuture<'_, Probe> {
+        Box::pin(probe_unsaved(&self.catalogue, upstream, until))
+    }
+
+    /// Returns the definitions that [`Gateway::probe_unsaved`] is trying.
+    pub fn unsaved_upstreams(&self) -> Vec<Arc<Upstream>> {
+        self.catalogue.pool.unsaved_upstreams()
     }
 
     /// Asks a checker whether it can find what its record asks for. Returns a warning if not.

@@ -56,6 +56,24 @@ pub(crate) async fn probe(catalogue: &Arc<Catalogue>, upstream: Upstream, until:
     Probe { tools, left_out: slot.state.report(0).left_out }
 }
 
+/// Tries an upstream that has no record. Its connection or process ends with the trial, and nothing is pinned.
+pub(crate) async fn probe_unsaved(catalogue: &Arc<Catalogue>, upstream: Upstream, until: Instant) -> Probe {
+    let slot = catalogue.pool.unsaved_slot(upstream);
+    let listed = timeout_at(until, Box::pin(tools(catalogue, &slot))).await;
+    slot.close();
+    let upstream = &slot.state.upstream;
+    let tools = match listed {
+        Err(_) if matches!(upstream.transport, Transport::Stdio { .. }) => Err(ProbeFailure {
+            error: "has not answered yet".to_owned(),
+            advice: "a program's first start may take minutes, while it is downloaded: save it, and test it then",
+        }),
+        listed => listed
+            .unwrap_or(Err(UpstreamError::TimedOut))
+            .map_err(|error| ProbeFailure { error: error.detailed(), advice: advice(upstream, &error) }),
+    };
+    Probe { tools, left_out: slot.state.report(0).left_out }
+}
+
 async fn tools(catalogue: &Arc<Catalogue>, slot: &Arc<Slot>) -> Result<Vec<String>, UpstreamError> {
     let connection = match catalogue.pool.connect(slot, None).await {
         // An earlier connection attempt has just failed, which says nothing about this one.
@@ -69,7 +87,7 @@ async fn tools(catalogue: &Arc<Catalogue>, slot: &Arc<Slot>) -> Result<Vec<Strin
     let listed =
         timeout(ms(catalogue.config.list_ms_max), fetch(&connection, ListKind::Tools, &catalogue.config));
     let listed = listed.await.map_err(|_| UpstreamError::TimedOut)??;
-    if catalogue.cluster.state().is_pinned(&slot.state.upstream) {
+    if !slot.state.is_unsaved && catalogue.cluster.state().is_pinned(&slot.state.upstream) {
         connection.drop_cached_list(ListKind::Prompts);
         Box::pin(catalogue.review_upstream(&connection)).await;
     }

@@ -4,15 +4,10 @@ use std::path::PathBuf;
 
 use anyhow::{anyhow, bail, ensure};
 use clap::{Args, ValueEnum};
+use only1mcp_client::import::{Format, Import};
 use only1mcp_domain::ids::TenantId;
-use serde_json::Value;
 
-use super::fields::Fields;
-use super::found::ImportedConfig;
-use super::report::Report;
-use super::text::Dialect;
-use super::variables::Variables;
-use super::{agentgateway, clients, contextforge, litellm, parse, records, secrets_file};
+use super::secrets_file;
 use crate::output::{Output, line};
 
 const EXAMPLES: &str = "Example:
@@ -63,16 +58,14 @@ impl Product {
         self.to_possible_value().map(|value| value.get_name().to_owned()).unwrap_or_default()
     }
 
-    fn read(self, document: Value) -> Result<ImportedConfig, String> {
-        let (top, mut found) = (Fields::of(String::new(), document)?, ImportedConfig::default());
+    fn format(self) -> Format {
         match self {
-            Self::Claude | Self::Metamcp => clients::read(top, Dialect::Braces, &mut found),
-            Self::Cursor | Self::Vscode => clients::read(top, Dialect::Editor, &mut found),
-            Self::Litellm => litellm::read(top, &mut found),
-            Self::Agentgateway => agentgateway::read(top, &mut found),
-            Self::Contextforge => contextforge::read(top, &mut found),
-        }?;
-        Ok(found)
+            Self::Claude | Self::Metamcp => Format::Claude,
+            Self::Cursor | Self::Vscode => Format::Editor,
+            Self::Litellm => Format::Litellm,
+            Self::Agentgateway => Format::Agentgateway,
+            Self::Contextforge => Format::Contextforge,
+        }
     }
 }
 
@@ -82,28 +75,24 @@ pub(crate) fn run(output: Output, args: &ImportArgs) -> anyhow::Result<()> {
     let unreadable = |problem: String| anyhow!("{file} cannot be imported: {problem} (IMPORT_UNREADABLE)");
     let text =
         only1mcp_text::read_large_file(&args.file).map_err(|error| anyhow!("{error} (IMPORT_UNREADABLE)"))?;
-    let is_yaml = matches!(args.product, Product::Litellm | Product::Agentgateway);
-    let document = if is_yaml { parse::yaml(&text) } else { parse::json(&text) }.map_err(unreadable)?;
-    let mut found = args.product.read(document).map_err(unreadable)?;
-
-    let mut variables = Variables::beside(&text);
-    let records = records::make(&mut found, &product, args.tenant.as_ref(), &mut variables);
-    if records.upstreams.is_empty() {
-        Report::new(&found, &records, &variables).lines().iter().for_each(|line| eprintln!("{line}"));
+    let mut import =
+        Import::read(args.product.format(), &product, args.tenant.as_ref(), &text).map_err(unreadable)?;
+    if import.is_empty() {
+        import.report().lines().iter().for_each(|line| eprintln!("{line}"));
         bail!(
             "{file} contains no MCP server that can be imported; is it a file of {product}? (IMPORT_EMPTY)"
         );
     }
     let advice = match &args.secrets {
-        Some(path) => secrets_file::write(path, &mut variables)?,
-        None if variables.has_own() => {
+        Some(path) => secrets_file::write(path, &mut import.variables)?,
+        None if import.variables.has_own() => {
             "`--secrets FILE` writes the values that were found into a file, and asks for the others"
                 .to_owned()
         }
         None => "next: review the records, then `only1mcp ctl apply -f FILE`".to_owned(),
     };
-    let report = Report::new(&found, &records, &variables);
-    let mut file = records.file(&product, args.tenant.as_ref());
+    let report = import.report();
+    let mut file = import.file(&product, args.tenant.as_ref());
     if output == Output::Json {
         // `ctl apply` passes over groups that begin with `x-`.
         file.insert("x-import".to_owned(), report.to_json());

@@ -6,10 +6,8 @@ use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::Path;
 
 use anyhow::{Context as _, anyhow, ensure};
+use only1mcp_client::import::{Origin, Variables, printable};
 use rustix::termios::{LocalModes, OptionalActions, tcgetattr, tcsetattr};
-
-use super::report::printable;
-use super::variables::{Origin, Variables};
 
 /// Writes a new file that only its owner can read, and returns what to do next.
 pub(super) fn write(path: &Path, variables: &mut Variables) -> anyhow::Result<String> {

@@ -89,7 +89,7 @@ pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<(
                 .record(&to_json(&found.with_context(|| format!("there is no sink {id} in this tenant"))?))
         }
         Command::Test(SinkRef { id, tenant }) => {
-            let request = patient(pb::TestSinkRequest { tenant, sink: id.clone() });
+            let request = patient(pb::TestSinkRequest { tenant, sink: id.clone(), definition: None });
             let pb::TestSinkResponse { problem, guarantee } =
                 session.sinks().test_sink(request).await?.into_inner();
             if !session.printer.is_table() {

@@ -30,8 +30,11 @@ pub(crate) enum Trial {
 pub(crate) async fn try_upstream(session: &Session, tenant: &str, id: &str) -> Trial {
     let shows = std::io::stderr().is_terminal();
     let patience = if shows { PATIENCE_AT_TERMINAL } else { PATIENCE_OF_SCRIPT };
-    let mut request =
-        Request::new(pb::TryUpstreamRequest { tenant: tenant.to_owned(), upstream: id.to_owned() });
+    let mut request = Request::new(pb::TryUpstreamRequest {
+        tenant: tenant.to_owned(),
+        upstream: id.to_owned(),
+        definition: None,
+    });
     request.set_timeout(patience.max(session.timeout));
     let mut client = session.upstreams();
     let answer = client.try_upstream(request);

@@ -133,8 +133,11 @@ impl AdminClient {
         tenant: &str,
         id: &str,
     ) -> Result<pb::TryUpstreamResponse, Status> {
-        let mut request =
-            Request::new(pb::TryUpstreamRequest { tenant: tenant.to_owned(), upstream: id.to_owned() });
+        let mut request = Request::new(pb::TryUpstreamRequest {
+            tenant: tenant.to_owned(),
+            upstream: id.to_owned(),
+            definition: None,
+        });
         request.set_timeout(TEST_TIMEOUT.max(self.timeout));
         Ok(self.upstreams().try_upstream(request).await?.into_inner())
     }
@@ -156,7 +159,9 @@ impl AdminClient {
         let test = if options.no_test { None } else { Some(client.test_model_provider(tenant, id).await?) };
         let models = provider.synced(test.as_ref(), options);
         let written = Box::pin(client.store_models(tenant, &mut provider, models, write())).await?;
-        Ok(Synced { provider, test, written: written.or(declared) })
+        let warnings = declared.iter().chain(&written).flat_map(|result| result.warnings.clone()).collect();
+        let written = written.or(declared).map(|result| pb::WriteResult { warnings, ..result });
+        Ok(Synced { provider, test, written })
     }
 
     /// Stores `models` if they differ, and reads the provider again.

@@ -49,7 +49,7 @@ fn title(runbook: &str) -> String {
 pub(super) fn sentence(text: &str) -> Markup {
     let is_word = text.split(' ').next().is_some_and(|word| !word.contains(['_', '/']));
     let text = if is_word { capitalized(text) } else { text.to_owned() };
-    with_code(&text)
+    with_code(&crate::advice::plain(&text))
 }
 
 #[cfg(test)]

@@ -40,9 +40,7 @@ pub(super) async fn list(visit: &Visit) -> Outcome {
 }
 
 async fn page(visit: &Visit, notice: Markup) -> Result<Page, ConsoleError> {
-    let request =
-        pb::ListSinksRequest { consistency: visit.admin.consistency(), tenant: visit.tenant.clone() };
-    let sinks = visit.admin.sinks().list_sinks(request).await?.into_inner().sinks;
+    let sinks = crate::notify::sinks(visit).await?;
     let text =
         "Add a sink to stream the audit trail to a SIEM, or to send alerts and reports by email or chat.";
     let empty =
@@ -73,7 +71,7 @@ async fn page(visit: &Visit, notice: Markup) -> Result<Page, ConsoleError> {
     Ok(frame(visit, "sinks")
         .action(new_button(visit, "sink", "sinks", "primary"))
         .add(notice)
-        .add(panel(table)))
+        .add(panel(visit.list(table).nouns("sink", "sinks"))))
 }
 
 fn state(sink: &pb::SinkStatus) -> Markup {
@@ -84,7 +82,7 @@ fn state(sink: &pb::SinkStatus) -> Markup {
         _ if sink.lag_ms > LAG_MS_MAX => (Tone::Warning, "Behind"),
         _ => (Tone::Success, "Healthy"),
     };
-    html! { (badge(tone, text)) @if !sink.last_error.is_empty() { span.subtext { (sink.last_error) } } }
+    html! { (badge(tone, text)) @if !sink.last_error.is_empty() { span.subtext { (crate::advice::plain(&sink.last_error.replace("`ctl sink test`", "Send test"))) } } }
 }
 
 fn test_button(visit: &Visit, sink: &pb::SinkStatus) -> Markup {
@@ -98,13 +96,19 @@ fn test_button(visit: &Visit, sink: &pb::SinkStatus) -> Markup {
 
 pub(super) async fn test(visit: &Visit) -> Outcome {
     let id = visit.params.get("id");
-    let mut request =
-        tonic::Request::new(pb::TestSinkRequest { tenant: visit.tenant.clone(), sink: id.to_owned() });
+    let mut request = tonic::Request::new(pb::TestSinkRequest {
+        tenant: visit.tenant.clone(),
+        sink: id.to_owned(),
+        definition: None,
+    });
     request.set_timeout(TEST_TIMEOUT);
     let problem = visit.admin.sinks().test_sink(request).await?.into_inner().problem;
     if problem.is_empty() {
         return Reply::redirect(visit.url("sinks"), format!("{id} accepted the test."));
     }
-    let notice = callout(Tone::Danger, html! { "The test of " strong { (id) } " failed: " (problem) });
+    let notice = callout(
+        Tone::Danger,
+        html! { "The test of " strong { (id) } " failed: " (crate::advice::render(visit, &problem)) },
+    );
     Box::pin(page(visit, notice)).await?.reply()
 }

@@ -2,7 +2,7 @@
 
 use maud::{Markup, html};
 use only1mcp_client::PAGE_SIZE;
-use only1mcp_design::{Card, Empty, Table, Tone, badge, format, icon, icons};
+use only1mcp_design::{Card, Empty, Table, Tone, badge, callout, format, icon, icons};
 use only1mcp_domain::model::AlertSource;
 use only1mcp_proto::admin as pb;
 use only1mcp_proto::model::plain_record::Kind;
@@ -10,6 +10,7 @@ use only1mcp_proto::model::{Alert, Matter};
 use only1mcp_text::visible;
 
 use crate::error::ConsoleError;
+use crate::notify;
 use crate::page::Page;
 use crate::params::segment;
 use crate::reply::Outcome;
@@ -42,16 +43,26 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
         .filter_map(|kind| if let Kind::Alert(alert) = kind { Some(alert) } else { None })
         .collect();
     let (instances, next_page_token) = Box::pin(firing_instances(visit, &alerts)).await?;
-    let firing = Card::new("Firing")
-        .flush(firing_table(visit, &instances, !next_page_token.is_empty()))
-        .flush(visit.pagination("", &next_page_token));
+    let firing = Card::new("Firing").flush(
+        visit
+            .list(firing_table(visit, &alerts, &instances, !next_page_token.is_empty()))
+            .nouns("firing alert", "firing alerts")
+            .named("firing")
+            .next(&next_page_token),
+    );
+    let sinks = Box::pin(notify::sinks(visit)).await?;
     let mut page = Page::new("Alerts")
         .description(
             "Alerts watch the audit log and notify sinks. Replay one over the past before you enable it.",
         )
+        .action(visit.link_button("notify", "", "Add destination"))
         .action(new_button(visit, &[], "primary", "New alert"))
+        .add(unheard(visit, &alerts, &sinks))
         .add(firing)
-        .add(Card::new("Alerts").flush(alert_table(visit, &alerts)));
+        .add(
+            Card::new("Alerts")
+                .flush(visit.list(alert_table(visit, &alerts, &sinks)).nouns("alert", "alerts")),
+        );
     // The kind exists from the same feature level as the watches.
     if visit.kinds.iter().any(|kind| kind.name == "decoy") {
         let decoys = visit.link_button("records/decoy", "small", "Manage decoys");
@@ -113,7 +124,19 @@ fn alert_link(visit: &Visit, id: &str) -> Markup {
     visit.anchor(&format!("records/alert/{}", segment(id)), id)
 }
 
-fn firing_table(visit: &Visit, instances: &[Matter], has_more: bool) -> Table {
+/// A notification's command becomes a link to the page that does the same.
+fn text_line(visit: &Visit, line: &str) -> Markup {
+    let Some((before, command)) = line.split_once("only1mcp ctl ") else { return html! { (line) } };
+    let story = command.strip_prefix(&format!("audit story --tenant {} --index ", visit.tenant));
+    match story.and_then(|index| index.parse::<u64>().ok()) {
+        Some(index) => {
+            html! { (before) (visit.anchor(&format!("audit/events/{index}/story"), "Show the event")) }
+        }
+        None => html! { (before) (crate::advice::render(visit, &format!("Run `only1mcp ctl {command}`."))) },
+    }
+}
+
+fn firing_table(visit: &Visit, alerts: &[Alert], instances: &[Matter], has_more: bool) -> Table {
     let empty = if has_more {
         Empty::new(icons::LuBell, "None found so far", "Select Next to look at the remaining alerts.")
     } else {
@@ -122,7 +145,7 @@ fn firing_table(visit: &Visit, instances: &[Matter], has_more: bool) -> Table {
     let mut table = Table::new("Firing alerts")
         .column("Alert")
         .column("What happened")
-        .number("Count")
+        .number("Value")
         .column("Since")
         .empty(empty);
     for instance in instances {
@@ -131,16 +154,40 @@ fn firing_table(visit: &Visit, instances: &[Matter], has_more: bool) -> Table {
             alert_link(visit, &instance.alert),
             html! {
                 bdi { (counted(&instance.title)) }
-                @for line in instance.text.lines() { bdi.subtext { (counted(line)) } }
+                @for line in instance.text.lines() { bdi.subtext { (text_line(visit, &counted(line))) } }
             },
-            html! { (format::count(instance.count)) },
+            html! {
+                @if let Some(alert) = alerts.iter().find(|alert| alert.id == instance.alert) {
+                    (super::alert_count::with_unit(alert, &instance.subject, instance.count))
+                }
+            },
             format::relative(instance.opened_at_ms, visit.now_ms),
         ]);
     }
     table
 }
 
-fn alert_table(visit: &Visit, alerts: &[Alert]) -> Table {
+fn unheard(visit: &Visit, alerts: &[Alert], sinks: &[pb::SinkStatus]) -> Markup {
+    let count = alerts.iter().filter(|alert| notify::notifies_nobody(alert, sinks)).count() as u64;
+    let content = html! {
+        strong { (format::quantity(count, "enabled alert notifies", "enabled alerts notify")) " nobody. " }
+        @if let Some(url) = visit.link("notify", &[]) { a href=(url) { "Choose where to send alerts" } "." }
+    };
+    html! { @if count > 0 { (callout(Tone::Warning, content)) } }
+}
+
+fn status(alert: &Alert, sinks: &[pb::SinkStatus]) -> Markup {
+    let is_failing =
+        |sink: &pb::SinkStatus| sink.enabled && sink.attempts > 0 && alert.sinks.contains(&sink.id);
+    match alert.enabled {
+        false => badge(Tone::Neutral, "Disabled"),
+        true if notify::notifies_nobody(alert, sinks) => badge(Tone::Warning, "Notifies nobody"),
+        true if sinks.iter().any(is_failing) => badge(Tone::Danger, "Sink failing"),
+        true => badge(Tone::Success, "Enabled"),
+    }
+}
+
+fn alert_table(visit: &Visit, alerts: &[Alert], sinks: &[pb::SinkStatus]) -> Table {
     let empty =
         Empty::new(icons::LuBell, "No alerts yet", "Create one to be notified by chat, email or pager.");
     let columns = ["Alert", "Watch", "Status", "Sinks"];
@@ -149,7 +196,7 @@ fn alert_table(visit: &Visit, alerts: &[Alert]) -> Table {
         table.push([
             alert_link(visit, &alert.id),
             html! { code { (source(alert).name()) } @if alert.revoke_key { span.subtext { "Revokes the key" } } },
-            if alert.enabled { badge(Tone::Success, "Enabled") } else { badge(Tone::Neutral, "Disabled") },
+            status(alert, sinks),
             html! { @if alert.sinks.is_empty() { span.muted { "None" } } @else { (alert.sinks.join(", ")) } },
             html! { @if source(alert).can_be_replayed() { (replay_button(visit, "alert", &alert.id)) } },
         ]);

@@ -2,14 +2,13 @@
 
 use std::time::Duration;
 
-use maud::html;
 use only1mcp_client::tool_changes::{approval, fingerprint, title};
-use only1mcp_design::{Tone, callout, format};
 use only1mcp_proto::admin as pb;
 use only1mcp_text::visible;
 use tonic::Request;
 
 use super::detail::{self, Subject, path};
+use super::trial;
 use crate::error::ConsoleError;
 use crate::reply::{Outcome, Reply};
 use crate::visit::Visit;
@@ -27,20 +26,17 @@ fn state(enabled: bool) -> &'static str {
 
 pub(super) async fn test(visit: &Visit) -> Outcome {
     let id = visit.params.get("id");
-    let mut request =
-        Request::new(pb::TryUpstreamRequest { tenant: visit.tenant.clone(), upstream: id.to_owned() });
+    let mut request = Request::new(pb::TryUpstreamRequest {
+        tenant: visit.tenant.clone(),
+        upstream: id.to_owned(),
+        definition: None,
+    });
     request.set_timeout(TEST_TIMEOUT);
     let result = visit.admin.upstreams().try_upstream(request).await?.into_inner();
     if result.works {
-        let listed = match result.models.len() {
-            0 if result.tools == 0 => "nothing".to_owned(),
-            0 => format::quantity(result.tools.into(), "tool", "tools"),
-            models => format::quantity(models as u64, "model", "models"),
-        };
-        return back(visit, format!("The connection works. {id} lists {listed}."));
+        return back(visit, format!("The connection works. {id} lists {}.", trial::listed(&result)));
     }
-    let problem = html! { strong { "The test failed. " } (id) " " (result.error) "." p { "What to do: " (result.advice) "." } };
-    detail::page(visit, Some(callout(Tone::Danger, problem))).await?.reply()
+    detail::page(visit, Some(&result)).await?.reply()
 }
 
 pub(super) async fn set_enabled(visit: &Visit) -> Outcome {
@@ -50,11 +46,10 @@ pub(super) async fn set_enabled(visit: &Visit) -> Outcome {
         upstream: visit.params.get("id").to_owned(),
         enabled: visit.form.get("enabled") == "true",
     };
-    visit
-        .admin
-        .repeat(|| async { visit.admin.upstreams().set_upstream_enabled(request.clone()).await })
-        .await?;
-    back(visit, format!("{} is {}.", request.upstream, state(request.enabled)))
+    let send = || async { visit.admin.upstreams().set_upstream_enabled(request.clone()).await };
+    let result = visit.admin.repeat(send).await?.result;
+    let notice = format!("{} is {}.", request.upstream, state(request.enabled));
+    Reply::written(result, visit.url(&path(&request.upstream)), notice)
 }
 
 pub(super) async fn reset(visit: &Visit) -> Outcome {

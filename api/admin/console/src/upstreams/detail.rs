@@ -93,15 +93,24 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
     Ok(Reply::Fragment(tools::table(visit, &*Subject::load(visit, false).await?).await?))
 }
 
-/// `problem` stands in place of the upstream's last failure.
-pub(super) async fn page(visit: &Visit, problem: Option<Markup>) -> Result<Page, ConsoleError> {
+/// `failed_test` stands in place of the upstream's last failure.
+pub(super) async fn page(
+    visit: &Visit,
+    failed_test: Option<&pb::TryUpstreamResponse>,
+) -> Result<Page, ConsoleError> {
     let (subject, recent) =
         tokio::join!(Box::pin(Subject::load(visit, true)), Box::pin(RecentCalls::load(visit)));
     let subject = subject?;
     let Subject { upstream, record, .. } = &*subject;
     let health = Health::of(record);
+    let field = |path: &str, label: &str| {
+        let editor = format!("{ROOT}/{}/records/upstream/{}/edit", upstream.tenant, segment(&upstream.id));
+        html! { @if record.may_change { a href={ (editor) "?focus=" (path) } { (label) } } @else { (label) } }
+    };
+    let problem = failed_test.map(|result| super::trial::report(visit, &upstream.id, result, &field));
     let failure = || {
         health.failure().map(|failure| {
+            let failure = crate::advice::render_with(visit, &failure, &field);
             callout(health.tone(), html! { strong { "The last connection failed. " } (failure) })
         })
     };
@@ -110,21 +119,25 @@ pub(super) async fn page(visit: &Visit, problem: Option<Markup>) -> Result<Page,
             let rows = Box::pin(visit.admin.model_provider(&visit.tenant, &upstream.id)).await?.rows();
             Card::new("Models")
                 .action(visit.link_button(&models::path(&upstream.id), "small", "Prices and access"))
-                .flush(models::models_table(visit, &upstream.id, &rows))
+                .flush(visit.list(models::models_table(visit, &upstream.id, &rows)).nouns("model", "models"))
         }
-        None => Card::new("Tools").flush(deferred("tools", &visit.here_with(&[(FRAGMENT_PARAM, "tools")]))),
+        None => Card::new("Tools")
+            .action(html! { a.button.small href=(visit.url_with("tools", &[("upstream", &upstream.id)])) { "Search and filter" } })
+            .flush(deferred("tools", &visit.here_with(&[(FRAGMENT_PARAM, "tools")]))),
     };
     let traffic = recent.map(|recent| {
         Card::new("Last 24 hours")
             .body(facts(["Calls", "Errors"].into_iter().zip(recent.cells(visit, &upstream.id))))
     });
     let content = html! {
-        div.with-aside {
-            div.stack { (changes::cards(visit, &subject)) (health::replicas(record)) (items) }
+        (changes::cards(visit, &subject))
+        (items)
+        (health::replicas(record))
+        div.columns {
+            (settings::card(visit, &subject))
             div.stack {
                 @if upstream.models.is_none() { (health::by_node(visit, record)) }
                 @if let Some(traffic) = traffic { (traffic) }
-                (settings::card(visit, &subject))
                 (super::sandbox::card(upstream, record.sandbox_support.as_ref()))
             }
         }

@@ -6,10 +6,11 @@ use only1mcp_proto::admin as pb;
 
 use super::detail::{RecentCalls, path};
 use super::health::{Health, tool_count};
+use crate::list::WINDOW_ROWS;
 use crate::page::Page;
 use crate::reply::Outcome;
 use crate::visit::Visit;
-use crate::widgets::{PAGE_PARAM, PAGE_ROWS, panel};
+use crate::widgets::{PAGE_PARAM, panel};
 
 pub(super) async fn show(visit: &Visit) -> Outcome {
     let request = pb::ListUpstreamsRequest {
@@ -17,7 +18,7 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
         all_nodes: true,
         needing_attention: !visit.query.get("attention").is_empty(),
         search: visit.query.get("q").to_owned(),
-        page_size: PAGE_ROWS,
+        page_size: WINDOW_ROWS,
         page_token: visit.query.get(PAGE_PARAM).to_owned(),
         ..Default::default()
     };
@@ -31,8 +32,7 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
     for record in &list.records {
         table.push(row(visit, record, recent.as_ref()));
     }
-    let add =
-        |class| visit.link_button("new/upstream", class, html! { (icon(icons::LuPlus)) "Add upstream" });
+    let add = |class| visit.link_button("add-server", class, html! { (icon(icons::LuPlus)) "Add server" });
     let empty = match (request.search.is_empty(), request.needing_attention) {
         (true, false) => Empty::new(
             icons::LuServer,
@@ -59,7 +59,7 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
         .description("The MCP servers and model providers behind the gateway.")
         .action(add("primary"))
         .add(visit.filters(filters))
-        .add(panel(table.empty(empty)).flush(visit.pagination("", &list.next_page_token)))
+        .add(panel(visit.list(table.empty(empty)).nouns("upstream", "upstreams").next(&list.next_page_token)))
         .reply()
 }
 

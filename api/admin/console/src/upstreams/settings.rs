@@ -1,6 +1,7 @@
 //! An upstream's settings. The API returns no secrets, and shortens the address for those who may not change it.
 
 use maud::{Markup, html};
+use only1mcp_client::import::{masked_address, masked_command};
 use only1mcp_design::{Card, code_block, facts, format};
 use only1mcp_proto::model::{self, SessionMode, transport::Kind};
 use only1mcp_text::visible;
@@ -23,16 +24,14 @@ fn transport(upstream: &model::Upstream) -> (Markup, Vec<(&'static str, Markup)>
             };
             let headers = names(upstream.headers.iter().map(|header| &header.name));
             (
-                code_block("URL", &visible(&http.url)),
+                code_block("URL", &visible(&masked_address(&http.url))),
                 vec![("Type", html! { (kind) }), ("Secret headers", headers)],
             )
         }
         Some(Kind::Stdio(stdio)) => {
-            let words: Vec<String> =
-                std::iter::once(&stdio.command).chain(&stdio.args).map(|word| visible(word)).collect();
             let variables = names(stdio.env.iter().map(|variable| &variable.name));
             (
-                code_block("Command", &words.join(" ")),
+                code_block("Command", &visible(&masked_command(&stdio.command, &stdio.args))),
                 vec![("Type", html! { "Process on each node" }), ("Variables", variables)],
             )
         }

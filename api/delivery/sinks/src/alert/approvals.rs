@@ -5,14 +5,14 @@ use std::borrow::Cow;
 
 use jiff::SignedDuration;
 use only1mcp_cluster::PersonalPort;
-use only1mcp_domain::State;
 use only1mcp_domain::audit::{AuditEvent, EventOutcome};
 use only1mcp_domain::ids::{RecordId, TenantId};
 use only1mcp_domain::model::{Alert, AlertInstance, AlertSource, Approval, ApprovalStatus, ApprovalSubject};
+use only1mcp_domain::{State, erasable, limits};
 
 use super::rule;
 use super::tracker::InstanceTracker;
-use crate::form::{Json as _, parsed, time};
+use crate::form::{Json as _, Notice, parsed, time};
 use crate::selection::Selection;
 
 /// An approval, read from its record or from one of its events.
@@ -159,7 +159,7 @@ pub(super) fn observe(
 ) {
     let asked = ApprovalFields::of_event(state, event);
     let (subject, approver) = (asked.subject(&tracker.alert), event.field("details.approver"));
-    let outcome = match event.action.as_str() {
+    let (outcome, sentence) = match event.action.as_str() {
         "approval.break_glass" => {
             let is_new =
                 tracker.alert.watch() == AlertSource::BreakGlass && !tracker.open.contains_key(&subject);
@@ -168,11 +168,28 @@ pub(super) fn observe(
             }
             return;
         }
-        "approval.approve" => format!("Approved by {approver}. {}", asked.reason),
-        "approval.refuse" => format!("Refused by {approver}. {}", asked.reason),
-        "approval.end" if event.reason.is_empty() => format!("Ended by {}.", event.actor.id),
-        "approval.end" => format!("Ended: {}.", event.reason.replace('_', " ")),
+        "approval.approve" => ("Approved", format!("Approved by {approver}. {}", asked.reason)),
+        "approval.refuse" => ("Denied", format!("Refused by {approver}. {}", asked.reason)),
+        "approval.end" if event.reason.is_empty() => ("Withdrawn", format!("Ended by {}.", event.actor.id)),
+        "approval.end" => {
+            let outcome = if event.reason == "expired" { "Expired" } else { "Ended" };
+            (outcome, format!("Ended: {}.", event.reason.replace('_', " ")))
+        }
         _ => return,
     };
-    tracker.conclude(state.feature_level(), &subject, &outcome);
+    let (level, alert) = (state.feature_level(), &tracker.alert);
+    let standard = rule::with_defaults(Alert { title: String::new(), ..alert.clone() }).title;
+    // A first notification that is still due keeps its title.
+    if let Some(instance) = tracker.open.get_mut(&subject)
+        && instance.notices > 0
+        && Notice::split_outcome(&instance.title).is_none()
+    {
+        let title = match alert.title == standard {
+            true => rule::plain(&format!("{outcome}: {}, {}", asked.asker, asked.item)),
+            false => format!("{outcome}: {}", instance.title),
+        };
+        erasable::cut(level, &title, limits::LABEL_BYTES_MAX).clone_into(&mut instance.title);
+        instance.text = instance.text.replacen(" waits until ", " was due by ", 1);
+    }
+    tracker.conclude(level, &subject, &sentence);
 }

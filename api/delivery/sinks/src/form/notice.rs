@@ -20,6 +20,12 @@ impl Notice {
     /// The actions of the events that can be notifications, as a pattern.
     pub(crate) const ACTIONS: &'static str = "alert.*|incident.put";
 
+    /// Splits the title of a concluded approval into its outcome and the rest.
+    pub(crate) fn split_outcome(title: &str) -> Option<(&str, &str)> {
+        let outcomes = ["Approved", "Denied", "Expired", "Withdrawn", "Ended"];
+        title.split_once(": ").filter(|(outcome, _)| outcomes.contains(outcome))
+    }
+
     pub(crate) fn of(event: &AuditEvent) -> Option<Self> {
         if event.action == Incident::ACTION { Self::of_incident(event) } else { Self::of_alert(event) }
     }
@@ -34,7 +40,8 @@ impl Notice {
         let lead = match step {
             AlertStep::Raise => "",
             AlertStep::Repeat => "Still: ",
-            AlertStep::Resolve => "Over: ",
+            AlertStep::Resolve if Self::split_outcome(&event.field("details.title")).is_some() => "",
+            AlertStep::Resolve => "Resolved: ",
         };
         Some(Self {
             step,

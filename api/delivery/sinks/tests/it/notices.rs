@@ -106,7 +106,7 @@ async fn bad_notice_does_not_block_one_that_was_refused_during_an_outage() {
 async fn trigger_is_not_sent_after_its_resolution() {
     let mut has_recovered = false;
     let pager = Pager::start(move |summary| {
-        has_recovered |= summary == "Over: a";
+        has_recovered |= summary == "Resolved: a";
         if has_recovered { 202 } else { 400 }
     })
     .await;
@@ -114,7 +114,7 @@ async fn trigger_is_not_sent_after_its_resolution() {
     pager.memory.advance_clock(HOUR_MS);
     pager.memory.wait_for_notices(2).await;
     let remark = pager.memory.deliver(&pager.sink).await;
-    assert_eq!(pager.accepted(), ["Over: a"]);
+    assert_eq!(pager.accepted(), ["Resolved: a"]);
     assert!(remark.contains("a later notice of its alert was delivered first"), "{remark}");
 }
 

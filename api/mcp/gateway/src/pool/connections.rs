@@ -32,6 +32,8 @@ pub(super) struct PoolTable {
     draining: Vec<Weak<Slot>>,
     /// Connections left by trials, see `trial.rs`.
     pub(super) trials: HashMap<UpstreamKey, Arc<Slot>>,
+    /// The slots of running trials of unsaved upstreams.
+    pub(super) unsaved: Vec<Weak<Slot>>,
 }
 
 /// Whether `a` and `b` are the same upstream with the same definition.
@@ -246,7 +248,7 @@ impl UpstreamPool {
         let stays = |owner: &TenantId, upstream: &Arc<Upstream>| {
             owner != tenant || current.iter().any(|known| is_same_upstream(known, upstream))
         };
-        let PoolTable { upstream_states, shared, draining, trials } = &mut *self.lock();
+        let PoolTable { upstream_states, shared, draining, trials, .. } = &mut *self.lock();
         upstream_states.retain(|(owner, _), state| stays(owner, &state.upstream));
         draining.retain(|slot| slot.strong_count() > 0);
         for slot in draining.iter().filter_map(Weak::upgrade) {

@@ -10,6 +10,7 @@ use crate::json::RawObject;
 use crate::pool::connections::{is_same_upstream, upstream_key};
 use crate::pool::{Slot, UpstreamPool};
 use crate::session::Session;
+use crate::upstream::UpstreamState;
 
 /// How long a connection is kept for a client after its trial.
 const KEEP_DURATION: Duration = Duration::from_secs(60);
@@ -26,6 +27,20 @@ impl UpstreamPool {
             old.close();
         }
         slot
+    }
+
+    /// Returns a slot that shares neither connections nor health with a stored upstream of the same id.
+    pub(crate) fn unsaved_slot(&self, upstream: Upstream) -> Arc<Slot> {
+        let slot = Slot::new(UpstreamState::unsaved(Arc::new(upstream)), &self.lifecycle.stop);
+        let mut table = self.lock();
+        table.unsaved.retain(|other| other.strong_count() > 0);
+        table.unsaved.push(Arc::downgrade(&slot));
+        slot
+    }
+
+    pub(crate) fn unsaved_upstreams(&self) -> Vec<Arc<Upstream>> {
+        let slots = self.lock().unsaved.clone();
+        slots.iter().filter_map(|slot| Some(slot.upgrade()?.state.upstream.clone())).collect()
     }
 
     /// Ends a trial. A failed connection is closed immediately, a working one if no client takes it over in time.

@@ -107,6 +107,9 @@ impl SoleStart {
     }
 
     async fn record_changed(&self) {
+        if self.state.is_unsaved {
+            return self.closed.cancelled().await;
+        }
         loop {
             sleep(RECORD_CHECK_INTERVAL).await;
             if !self.connector.access.is_current(&self.state.upstream) {

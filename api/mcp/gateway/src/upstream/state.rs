@@ -59,6 +59,8 @@ struct HealthRecord {
 
 pub(crate) struct UpstreamState {
     pub(crate) upstream: Arc<Upstream>,
+    /// It is only being tested, and has no record.
+    pub(crate) is_unsaved: bool,
     pub(crate) known: Audiences,
     pub(super) lists: ListStore,
     pub(super) spare: Spare,
@@ -77,6 +79,14 @@ pub(crate) struct UpstreamState {
 
 impl UpstreamState {
     pub(crate) fn new(upstream: Arc<Upstream>) -> Arc<Self> {
+        Self::build(upstream, false)
+    }
+
+    pub(crate) fn unsaved(upstream: Arc<Upstream>) -> Arc<Self> {
+        Self::build(upstream, true)
+    }
+
+    fn build(upstream: Arc<Upstream>, is_unsaved: bool) -> Arc<Self> {
         let state = Mutex::new(HealthRecord {
             health: Health::Unknown,
             since: Instant::now(),
@@ -88,6 +98,7 @@ impl UpstreamState {
             replicas: Replicas::new(&upstream),
             known: Audiences::new(upstream.is_personal()),
             upstream,
+            is_unsaved,
             document: Default::default(),
             reviewing: Default::default(),
             lists: ListStore::default(),

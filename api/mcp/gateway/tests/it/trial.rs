@@ -95,3 +95,17 @@ async fn first_suitable_client_takes_over_the_trials_connection() {
     assert_eq!(sessions(), 5, "two clients got the trial's connection");
     world.shutdown().await;
 }
+
+#[tokio::test]
+async fn unsaved_trial_leaves_nothing_behind() {
+    let ((addr, _), (_held, nobody)) = (serve().await, hold_port());
+    let world = World::new(Vec::new()).await;
+    probe(&world, http("up", addr)).await.tools.unwrap();
+    let until = Instant::now() + Duration::from_secs(20);
+    assert!(world.gateway.probe_unsaved(http("up", nobody), until).await.tools.is_err());
+    assert_eq!(world.gateway.probe_unsaved(stdio("new"), until).await.tools.unwrap().len(), 6);
+    let health: Vec<Health> =
+        world.gateway.upstream_health().into_iter().map(|upstream| upstream.health).collect();
+    assert_eq!(health, [Health::Ok]);
+    world.shutdown().await;
+}

@@ -25,7 +25,7 @@ const senders = [
 await call();
 await apply({ alerts: [refusals], sinks, senders });
 assert.equal((await apply({ alerts: [refusals], sinks })).changes.length, 0);
-await assert.rejects(acme('delete sink sms'), /is told by the alert refusals/);
+await assert.rejects(acme('delete sink sms'), /is used by the alert refusals/);
 await assert.rejects(apply({ alerts: [{ id: 'quiet', quiet_hours: ['Mars/Base Mon-Fri 22:00-06:00'] }] }), /Mars/);
 await delivered();
 
@@ -44,7 +44,7 @@ await apply({ alerts: [{ ...refusals, window: '1s' }] });
 await told(3);
 await delivered();
 const subjects = smtp.mails().map((mail) => mail.subject);
-assert.match(subjects.join(), /^<!channel> \w+: 3 x \w+,Still: .* 4 x \w+,Over: /);
+assert.match(subjects.join(), /^<!channel> \w+: 3 x \w+,Still: .* 4 x \w+,Resolved: /);
 assert.equal((await ctl(smtp.mails()[0].text.match(/ctl (audit story.*\d)/)[1])).find((one) => one.part === 'the event').kind, 'AccessDenied');
 assert.match((await acme('sink show mail')).last_error, /^recipient 2/);
 assert.deepEqual(twilio.got.map((one) => one.Body), subjects);
@@ -69,6 +69,6 @@ await acme('audit export --file', `${place.dir}/exported`);
 await told(6);
 await apply({ sinks: [{ ...lagging, url: siem.url }] });
 await told(7);
-assert.match(smtp.mails().slice(3).map((mail) => mail.subject).sort().join(), /^Over: The sink siem.*,The sink.*demo__echo for the first time,exports: 1 x/);
+assert.match(smtp.mails().slice(3).map((mail) => mail.subject).sort().join(), /^Resolved: The sink siem.*,The sink.*demo__echo for the first time,exports: 1 x/);
 await eventually(async () => assert.equal((await ctl('alert list'))[0].open, 3));
 process.exit();

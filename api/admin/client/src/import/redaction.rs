@@ -26,6 +26,25 @@ const SETTINGS: [&str; 16] = [
 const SCHEMES: [&str; 3] = ["basic", "bearer", "token"];
 const KEY_BEGINNINGS: [&str; 7] = ["sk-", "sk_", "ghp_", "glpat-", "xoxb-", "xoxp-", "eyJ"];
 
+/// Returns a URL for display, without the parts that may be secrets.
+pub fn masked_address(url: &str) -> String {
+    match url.split('/').nth(2).is_none_or(|host| host.contains('@')) {
+        true => only1mcp_domain::redact::address(url),
+        false => masked(&address(&Text::plain(url))),
+    }
+}
+
+/// Returns a command line for display, without the parts that may be secrets.
+pub fn masked_command(command: &str, args: &[String]) -> String {
+    let words = std::iter::once(command).chain(args.iter().map(String::as_str));
+    let pairs = std::iter::once("").chain(words.clone()).zip(words);
+    pairs.map(|(before, word)| masked(&argument(before, &Text::plain(word)))).collect::<Vec<_>>().join(" ")
+}
+
+pub(super) fn masked(text: &Text) -> String {
+    text.0.iter().map(|piece| if let Piece::Plain(plain) = piece { plain.as_str() } else { "•••" }).collect()
+}
+
 /// The value of a header or an environment variable.
 pub(super) fn value(name: &str, text: &Text) -> Text {
     let (name, shape) = (name.to_lowercase(), text.shape());

@@ -8,7 +8,7 @@ use super::text::{Piece, Text, is_in_name};
 const PREFIX: &str = "MCP_";
 
 #[derive(PartialEq, Eq)]
-pub(super) enum Origin {
+pub enum Origin {
     /// It stood in the file, or was typed.
     Known(String),
     /// The user has to supply it.
@@ -17,14 +17,14 @@ pub(super) enum Origin {
     Environment,
 }
 
-pub(super) struct Variable {
-    pub(super) name: String,
-    pub(super) what: String,
-    pub(super) origin: Origin,
+pub struct Variable {
+    pub name: String,
+    pub what: String,
+    pub origin: Origin,
 }
 
-pub(super) struct Variables {
-    pub(super) all: Vec<Variable>,
+pub struct Variables {
+    pub all: Vec<Variable>,
     taken: BTreeSet<String>,
     /// The names of those that several servers may share, by what they stand for.
     shared: BTreeMap<String, String>,
@@ -37,7 +37,7 @@ impl Variables {
         Self { all: Vec::new(), taken: words.map(str::to_owned).collect(), shared: BTreeMap::new() }
     }
 
-    pub(super) fn has_own(&self) -> bool {
+    pub fn has_own(&self) -> bool {
         self.all.iter().any(|variable| variable.origin != Origin::Environment)
     }
 

@@ -9,6 +9,7 @@ use super::models::Alias;
 use super::text::{Dialect, Piece, Text};
 
 pub(super) const NO_EQUAL: &str = "has no equivalent here";
+pub(super) const SKIPPED: &str = "the whole server is skipped: ";
 pub(super) const NO_SERVER: &str = "is not an MCP server";
 
 #[derive(Default)]
@@ -100,7 +101,7 @@ impl ImportedConfig {
     }
 
     pub(super) fn leave_server(&mut self, place: &str, problem: &str) {
-        self.leave(place, format!("the whole server is skipped: {problem}"));
+        self.leave(place, format!("{SKIPPED}{problem}"));
     }
 }
 
@@ -116,11 +117,16 @@ impl Server {
         command: &str,
         dialect: Dialect,
     ) -> Result<(), String> {
-        let program = from.text(command)?.ok_or("it has neither a URL nor a command")?;
-        let words = std::iter::once(program).chain(from.texts("args")?);
+        let program = match from.peek(command).is_some_and(serde_json::Value::is_array) {
+            true => from.texts(command)?,
+            false => Vec::from_iter(from.text(command)?),
+        };
+        program.first().ok_or("it has neither a URL nor a command")?;
+        let words = program.into_iter().chain(from.texts("args")?);
+        let env = if from.peek("env").is_some() { "env" } else { "environment" };
         self.words = words.map(|word| Text::read(&word, dialect)).collect();
         self.env =
-            from.pairs("env")?.into_iter().map(|(name, text)| (name, Text::read(&text, dialect))).collect();
+            from.pairs(env)?.into_iter().map(|(name, text)| (name, Text::read(&text, dialect))).collect();
         Ok(())
     }
 

@@ -1,4 +1,4 @@
-//! The files of Claude, Cursor, VS Code and MetaMCP, which are one format with small differences.
+//! The files of Claude, Cursor, VS Code and similar clients, which are one format with small differences.
 
 use std::collections::BTreeMap;
 
@@ -10,7 +10,7 @@ use super::found::{ImportedConfig, NO_EQUAL, NO_SERVER, Server};
 use super::text::{Dialect, Piece, Text};
 
 /// Fields of a server that restrict nothing. `env` is unused only with a URL, `headers` only with a command.
-const HARMLESS: [&str; 14] = [
+const HARMLESS: [&str; 16] = [
     "alwaysAllow",
     "alwaysLoad",
     "autoApprove",
@@ -22,11 +22,15 @@ const HARMLESS: [&str; 14] = [
     "icon",
     "name",
     "note",
+    "source",
     "timeout",
     "title",
+    "trust",
     "version",
 ];
-const REMOTE_TYPES: [&str; 3] = ["http", "sse", "streamablehttp"];
+const REMOTE_TYPES: [&str; 4] = ["http", "remote", "sse", "streamablehttp"];
+/// Windsurf and Gemini CLI have names of their own.
+const URL_FIELDS: [&str; 3] = ["httpUrl", "url", "serverUrl"];
 const PROGRAM_TYPES: [&str; 3] = ["stdio", "std", "local"];
 
 struct Reader<'f> {
@@ -36,7 +40,7 @@ struct Reader<'f> {
     seen: BTreeMap<String, String>,
 }
 
-const GROUPS: [&str; 3] = ["mcpServers", "servers", "mcp.servers"];
+const GROUPS: [&str; 4] = ["mcpServers", "servers", "mcp.servers", "context_servers"];
 
 pub(super) fn read(mut top: Fields, dialect: Dialect, found: &mut ImportedConfig) -> Result<(), String> {
     let mut reader = Reader { dialect, found, seen: BTreeMap::new() };
@@ -50,10 +54,11 @@ pub(super) fn read(mut top: Fields, dialect: Dialect, found: &mut ImportedConfig
     reader.section(top)
 }
 
-fn is_server(value: &Value) -> bool {
+pub(super) fn is_server(value: &Value) -> bool {
     let has = |field: &str| value.get(field).is_some_and(Value::is_string);
+    let has_command = has("command") || value.get("command").is_some_and(Value::is_array);
     // Claude Code's settings have a `statusLine` with a command, of the type `command`.
-    (has("url") || has("command")) && value.get("type").is_none_or(|kind| kind != "command")
+    (URL_FIELDS.into_iter().any(has) || has_command) && value.get("type").is_none_or(|kind| kind != "command")
 }
 
 impl Reader<'_> {
@@ -78,7 +83,12 @@ impl Reader<'_> {
         // VS Code's settings and workspace files.
         for nested in ["settings", "mcp"] {
             if section.peek(nested).is_some_and(Value::is_object) {
-                self.section(section.object(nested)?)?;
+                let mut inner = section.object(nested)?;
+                // OpenCode lists its servers right there.
+                for (name, place, value) in inner.take_matching(|value| nested == "mcp" && is_server(value)) {
+                    self.entry(&name, &place, value, false);
+                }
+                self.section(inner)?;
             }
         }
         for (_, place, project) in section.object("projects")?.rest() {
@@ -117,8 +127,13 @@ impl Reader<'_> {
         server.description = fields.text("description")?.unwrap_or_default();
         server.is_off = (fields.flag("disabled")? == Some(true)) | (fields.flag("enabled")? == Some(false));
         server.disabled_tools = fields.texts("disabledTools")?;
+        server.disabled_tools.extend(fields.texts("excludeTools")?);
+        if fields.peek("tools").is_some_and(|tools| *tools == serde_json::json!(["*"])) {
+            fields.take("tools");
+        }
         if is_remote {
-            let url = fields.text("url")?.ok_or("it has neither a URL nor a command")?;
+            let field = URL_FIELDS.into_iter().find(|name| fields.peek(name).is_some());
+            let url = fields.text(field.unwrap_or("url"))?.ok_or("it has neither a URL nor a command")?;
             server.url = Some(Text::read(url.trim(), self.dialect));
             server.take_headers(&mut fields, "headers", self.dialect)?;
             if let Some(token) = fields.text("bearerToken")? {
@@ -143,6 +158,9 @@ impl Reader<'_> {
             return Ok(());
         };
         let mut oauth = fields.object(field)?;
+        if oauth.flag("enabled")? == Some(false) {
+            return Ok(());
+        }
         server.log_in();
         server.scopes = oauth.words("scopes")?;
         let why = "belongs to the client's own registration; the gateway registers itself, or takes oauth.client_id \

@@ -8,7 +8,7 @@ use super::found::ImportedConfig;
 use super::records::Records;
 use super::variables::{Origin, Variable, Variables};
 
-pub(super) struct Report<'r> {
+pub struct Report<'r> {
     found: &'r ImportedConfig,
     records: &'r Records,
     variables: &'r [Variable],
@@ -19,7 +19,7 @@ impl<'r> Report<'r> {
         Self { found, records, variables: &variables.all }
     }
 
-    pub(super) fn lines(&self) -> Vec<String> {
+    pub fn lines(&self) -> Vec<String> {
         let counts =
             self.records.counts().into_iter().filter(|(kind, count)| *count > 0 || *kind == "upstream");
         let counts = counts.map(|(kind, count)| match count {
@@ -61,7 +61,7 @@ impl<'r> Report<'r> {
         lines.collect()
     }
 
-    pub(super) fn to_json(&self) -> Value {
+    pub fn to_json(&self) -> Value {
         let held = self.records.held.iter().map(|(id, fields)| json!({"upstream": id, "fields": fields}));
         let left = self.found.left.iter().map(|(field, why)| json!({"field": field, "why": why}));
         let variables = self
@@ -86,6 +86,6 @@ fn origin_name(variable: &Variable) -> &'static str {
 }
 
 /// Names come from the file. None may end a comment or steer a terminal.
-pub(super) fn printable(text: &str) -> String {
+pub fn printable(text: &str) -> String {
     text.replace(|c: char| c.is_control() || matches!(c, '\u{2028}' | '\u{2029}' | '\u{feff}'), " ")
 }

@@ -1,0 +1,155 @@
+//! Reads the text, tests its servers, and saves the selected ones.
+
+use futures_util::future::join_all;
+use http::StatusCode;
+use maud::html;
+use only1mcp_client::import::Pasted;
+use only1mcp_design::{Tone, callout};
+use only1mcp_proto::admin as pb;
+use tokio::sync::Semaphore;
+use tokio::time::{Duration, Instant};
+
+use super::candidate::{Candidate, Test};
+use super::pages;
+use crate::error::ConsoleError;
+use crate::rejection::Rejection;
+use crate::reply::{Outcome, Reply};
+use crate::task::{self, Step, Task};
+use crate::upstreams::path;
+use crate::visit::Visit;
+
+pub(super) const SOURCE_FIELD: &str = "source";
+/// The name of the buttons that save, and their values.
+pub(super) const ACTION_FIELD: &str = "action";
+pub(super) const ADD: &str = "add";
+pub(super) const ADD_ANYWAY: &str = "add-anyway";
+
+const SOURCE_BYTES_MAX: usize = 1 << 20;
+const SERVERS_MAX: usize = 100;
+const PARALLEL_TESTS: usize = 6;
+/// For all tests together. Load balancers usually wait a minute.
+const TEST_TIMEOUT: Duration = Duration::from_secs(40);
+
+pub(crate) async fn open(visit: &Visit) -> Outcome {
+    pages::source(visit, "").reply()
+}
+
+/// Errors: sentences that quote no value.
+fn read(text: &str) -> Result<Pasted, String> {
+    if text.len() > SOURCE_BYTES_MAX {
+        return Err("The text is larger than 1 MiB. Paste only its servers.".to_owned());
+    }
+    let pasted = Pasted::read(text).map_err(|problem| format!("The text cannot be read: {problem}."))?;
+    match (pasted.servers.len(), pasted.skipped.first()) {
+        (0, Some((_, why))) => Err(format!("The server cannot be added: {why}.")),
+        (0, None) => Err("The text has no server. Each one needs a “url” or a “command”.".to_owned()),
+        (..=SERVERS_MAX, _) => Ok(pasted),
+        _ => Err(format!("The text has more than {SERVERS_MAX} servers. Paste them in parts.")),
+    }
+}
+
+pub(crate) async fn submit(visit: &Visit) -> Outcome {
+    let pasted = match read(visit.form.raw(SOURCE_FIELD)) {
+        // The script asks first, so that a text with an error stays in its field.
+        read if visit.is_fragment() => {
+            return Ok(Reply::Fragment(html! { (read.err().unwrap_or_default()) }));
+        }
+        Err(problem) => return pages::source(visit, &problem).status(StatusCode::BAD_REQUEST).reply(),
+        Ok(pasted) => pasted,
+    };
+    let gateway_url = Box::pin(gateway_url(visit)).await;
+    let mut all = Box::pin(candidates(visit, &pasted, &gateway_url)).await?;
+    let action = visit.form.get(ACTION_FIELD);
+    let is_ready = |all: &[Candidate<'_>]| {
+        let mut selected = all.iter().filter(|one| one.is_selected());
+        let needs_no_test = action == ADD_ANYWAY || task::is_continued(visit);
+        !action.is_empty() && selected.all(|one| one.is_complete() && (needs_no_test || one.has_passed()))
+    };
+    if !is_ready(&all) {
+        Box::pin(test(&mut all)).await;
+    }
+    if !is_ready(&all) {
+        return pages::servers(visit, &pasted, &all, &Rejection::default()).reply();
+    }
+    Box::pin(save(visit, &pasted, &all)).await
+}
+
+/// It only fills a field that the person sees.
+async fn gateway_url(visit: &Visit) -> String {
+    let known = visit.admin.self_service().get_own_endpoints(pb::GetOwnEndpointsRequest::default()).await;
+    let configured = known.ok().map(|known| known.into_inner().address).filter(|url| !url.is_empty());
+    configured.or_else(|| visit.gateway_origin.clone()).unwrap_or_default()
+}
+
+async fn candidates<'a>(
+    visit: &'a Visit,
+    pasted: &'a Pasted,
+    gateway_url: &'a str,
+) -> Result<Vec<Candidate<'a>>, ConsoleError> {
+    let mut all: Vec<Candidate<'a>> = Vec::new();
+    for (position, server) in pasted.servers.iter().enumerate() {
+        let first = if pasted.servers.len() == 1 { visit.form.get("name") } else { "" };
+        let names = [visit.form.get(&format!("name.{position}")), first, server.name()];
+        let name = names.into_iter().find(|name| !name.is_empty()).unwrap_or("server").to_owned();
+        let mut id = Box::pin(task::free_id(visit, "upstream", &name)).await?;
+        if all.iter().any(|other| other.id == id) {
+            let numbered = format!("{id:.24}-{}", position + 1);
+            id = Box::pin(task::free_id(visit, "upstream", &numbered)).await?;
+        }
+        all.push(Candidate { visit, position, server, name, id, gateway_url, test: Test::NotRun });
+    }
+    Ok(all)
+}
+
+async fn test(all: &mut [Candidate<'_>]) {
+    let (deadline, turns) = (Instant::now() + TEST_TIMEOUT, &Semaphore::new(PARALLEL_TESTS));
+    let mut tests = Vec::new();
+    for one in all {
+        if one.is_selected() {
+            tests.push(async move {
+                let _turn = turns.acquire().await;
+                one.run_test(deadline).await;
+            });
+        }
+    }
+    join_all(tests).await;
+}
+
+async fn save(visit: &Visit, pasted: &Pasted, all: &[Candidate<'_>]) -> Outcome {
+    let selected: Vec<&Candidate<'_>> = all.iter().filter(|one| one.is_selected()).collect();
+    let (question, target, notice) = match selected.as_slice() {
+        [] => {
+            let rejection =
+                Rejection::above(StatusCode::BAD_REQUEST, callout(Tone::Danger, "Select a server to add."));
+            return pages::servers(visit, pasted, all, &rejection).reply();
+        }
+        [one] => ("Add the server?", path(&one.id), "The server was added.".to_owned()),
+        several => ("Add the servers?", "tools".to_owned(), format!("{} servers were added.", several.len())),
+    };
+    let mut task = Task::new(visit, question);
+    for one in selected {
+        task.create(pb::record::Kind::Upstream(one.upstream()));
+    }
+    match task.save(&[]).await? {
+        Step::Saved(saved) => {
+            saved.redirect(visit.link(&target, &[]).unwrap_or_else(|| visit.url("")), notice)
+        }
+        Step::Confirm(page) => page.reply(),
+        Step::Rejected(rejection) => pages::servers(visit, pasted, all, &rejection).reply(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn text_and_servers_are_bounded() {
+        let file = |count| {
+            (0..count).map(|number| format!(r#""s{number}": {{"command": "a"}},"#)).collect::<String>()
+        };
+        assert!(read(&file(SERVERS_MAX)).is_ok() && read(&file(SERVERS_MAX + 1)).is_err());
+        let full = file(1) + &" ".repeat(SOURCE_BYTES_MAX - file(1).len());
+        assert!(read(&full).is_ok() && read(&(full + " ")).is_err());
+    }
+}
