@@ -5,15 +5,16 @@ use std::collections::BTreeSet;
 use only1mcp_domain::decide::{Ability, Decision, Reason};
 use only1mcp_domain::ids::{PrincipalId, RoleId};
 use only1mcp_domain::limits::ROLE_PERMISSIONS_MAX;
-use only1mcp_domain::model::{BUILT_IN_ROLES, Constraints, Permission, Role};
+use only1mcp_domain::model::{BUILT_IN_ROLES, Permission, Role};
 use only1mcp_proto::admin as pb;
 use pb::grantee::Kind;
 
 use super::catalog::Tool;
 use super::draft::Draft;
-use super::evaluator::{Evaluator, Simulation, grant, lineage};
+use super::evaluator::{Evaluator, Simulation, grant};
 use super::groups::{Group, is_shared};
 use super::plan::pattern;
+use super::safeguards::PresentAccess;
 use super::status::{ENABLED, StatusFinder};
 use crate::error::AdminError;
 use crate::wire;
@@ -103,6 +104,11 @@ impl Grantee {
 
     /// Changes the permissions of their own role, which is created if it is needed.
     fn write(&self, draft: &mut Draft<'_>, add: &[Tool], remove: &[Tool]) -> Result<(), AdminError> {
+        let present = match self {
+            Self::Group(group) => PresentAccess::of_roles(group.roles(draft)?),
+            Self::Role(id) => PresentAccess::of_roles(vec![id.clone()]),
+            Self::Principal(id) => PresentAccess::of_principal(draft, id),
+        };
         let mut role = match self.own_role(draft)? {
             Some(role) => role,
             None if add.is_empty() => return Ok(()),
@@ -130,15 +136,13 @@ impl Grantee {
         {
             draft.note(AT_ONCE);
         }
-        let parents = role.inherits_from.iter().flat_map(|id| lineage(&draft.state, &role.tenant, id));
-        let limited = parents
-            .filter(|parent| parent.constraints != Constraints::default())
-            .map(|parent| parent.id.clone())
-            .next();
-        if let Some(parent) = limited.filter(|_| !add.is_empty()) {
-            draft.warn(format!(
-                "The conditions and limits of the role {parent} do not apply to the added tools."
-            ));
+        if !add.is_empty() {
+            if !matches!(self, Self::Role(_)) {
+                present.carry_over_mfa(draft, &mut role);
+            }
+            for warning in present.warnings(draft, &role) {
+                draft.warn(warning);
+            }
         }
         draft.put(role);
         Ok(())

@@ -142,17 +142,7 @@ impl Group {
             "The roles and tools of one group.",
         )?;
         let (key, present) = self.mappings(draft)?.into_iter().next().unzip();
-        if let Some(present) = present {
-            // A changed mapping ends the grants of earlier logins. SCIM replaces them, and nothing else can.
-            if !self.is_provisioned && grants_to(draft.scope, &present.id).any(|grant| grant.is_from_group())
-            {
-                draft.warn(format!(
-                    "The group {name} gets a role of its own, which includes {0}. Members who have already logged in lose {0} until their next login. Later changes apply at once.",
-                    present.id
-                ));
-            }
-            role.inherits_from.push(present.id);
-        }
+        role.inherits_from.extend(present.map(|present| present.id));
         let mut provider = self.provider(draft)?.clone();
         provider.roles.insert(key.unwrap_or_else(|| self.name.clone()), role.id.to_string());
         draft.put(provider);

@@ -11,6 +11,7 @@ mod groups;
 mod plan;
 mod price;
 mod rules;
+mod safeguards;
 mod status;
 mod survey;
 

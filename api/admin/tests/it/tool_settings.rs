@@ -145,3 +145,22 @@ async fn planned_names_max() {
         assert_eq!(change(&world, &"read ".repeat(count), Change::DropApproval(true)).await.is_ok(), fits);
     }
 }
+
+#[tokio::test]
+async fn added_tools_keep_the_second_factor_or_warn() {
+    let people = "login_policies: [{mfa_roles: [staff]}]
+principals: [{id: ann}]
+grants: [{principal: ann, role: staff}, {id: g, principal: ann, role: viewer, conditions: {max_requests_per_hour: 5}}]";
+    let world = world(&format!("{GROUPS}\n{people}")).await;
+    let kept = change(&world, "read", Change::GiveAccess(group("a"))).await.unwrap();
+    assert_eq!(kept.warnings, [""; 0]);
+    assert!(rows(&world, "acme/admin").await[1].callers[0].conditions.concat().contains("second factor"));
+    let ann = pb::Grantee { kind: Some(Kind::Principal("ann".into())) };
+    assert_eq!(
+        change(&world, "read", Change::GiveAccess(ann)).await.unwrap().warnings,
+        [
+            "The conditions and limits of the grant g do not apply to the added tools.",
+            "The role staff requires a second factor, but the added tools do not."
+        ]
+    );
+}

@@ -191,3 +191,29 @@ async fn too_many_warnings_are_cut_with_a_notice() {
         assert_eq!((found.len(), found[0].contains("could not be checked in full")), (100, is_cut));
     }
 }
+
+const PROVIDER: &str = "providers: [{id: sso, issuer: 'https://idp.example', client_id: c, address: 'https://gw.example', roles: {a: reader}}]\n";
+
+#[tokio::test]
+async fn a_gained_role_brings_its_deny_rules() {
+    let world = world(PROVIDER).await;
+    let deny = request("denies: [{id: d, tools: files__read, subject: {role: lead}}]");
+    world.records(&world.root_key).apply(deny).await.unwrap();
+    for (text, count) in [
+        ("grants: [{principal: ann, role: lead}]", 1),
+        ("roles: [{id: reader, permissions: [ToolExecute(files__read)], inherits_from: [lead]}]", 1),
+        (PROVIDER.replace("a: reader", "a: reader, '*': lead").as_str(), 1),
+        (PROVIDER.replace("a: reader", "a: reader, b: lead").as_str(), 0),
+        ("grants: [{principal: bob, role: reader}]", 0),
+    ] {
+        let found = dry_run(&world, &world.root_key, text).await.warnings;
+        assert_eq!(found.concat().matches("now get the role lead").count(), count, "{text}: {found:?}");
+    }
+}
+
+#[tokio::test]
+async fn a_required_second_factor_must_be_obtainable() {
+    let grant = "principals: [{id: eve, kind: person}]\ngrants: [{principal: eve, role: auditor}]\n";
+    let with_method = format!("{grant}login_policies: [{{mfa_methods: [totp]}}]");
+    check(&world(PROVIDER).await, &[(grant, "cannot set one up here"), (&with_method, "")]).await;
+}

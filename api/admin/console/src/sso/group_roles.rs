@@ -137,6 +137,12 @@ impl Roles {
                     return Ok(());
                 }
                 inherits_from.retain(|id| *id != role.id);
+                if inherits_from.is_empty() && !role.permissions.is_empty() {
+                    task.warn(format!(
+"The group keeps the tools and permissions that were given to it directly. Remove them on the page of the role {}.",
+role.id
+));
+                }
                 task.put(pb::record::Kind::Role(m::Role { inherits_from, ..role.clone() }), *revision);
             }
             None if inherits_from.is_empty() => drop(provider.roles.remove(group)),

@@ -66,7 +66,7 @@ fn caller(visit: &Visit, caller: &pb::ToolCaller, names: &Names) -> Markup {
     html! {
         li title=(noun) {
             (icon(symbol)) span.visually-hidden { (noun) " " } (name)
-            @if !caller.conditions.is_empty() { span.muted.nowrap title=(caller.conditions.join("; ")) { " (conditional)" } }
+            @if !caller.conditions.is_empty() { span.muted { " (" (visible(&caller.conditions.join("; "))) ")" } }
         }
     }
 }

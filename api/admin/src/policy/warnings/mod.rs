@@ -4,10 +4,12 @@
 //! Start at `review.rs`. `reach.rs` chooses the calls to try, and `outages.rs` tries them before and after the change.
 
 mod budgets;
+mod gained_denies;
 mod lost_roles;
 mod outages;
 mod reach;
 mod review;
+mod second_factors;
 mod unpriced;
 mod wording;
 

@@ -156,6 +156,8 @@ impl Review {
             found.outages.push(self.outage_message(tenant, outage));
         }
         found.texts.extend(edits.iter().filter_map(|edit| self.used_up(edit, &outages)));
+        found.texts.extend(self.gained_denies(tenant, edits));
+        found.texts.extend(edits.iter().filter_map(|edit| self.missing_second_factor(tenant, edit)));
         found
     }
 

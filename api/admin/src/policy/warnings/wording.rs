@@ -56,7 +56,7 @@ fn rule_of(tenant: &TenantId, obstacle: &Obstacle) -> Option<RecordName> {
 
 impl Review {
     /// Costs are reported by item, so whoever sees them knows the names.
-    fn may_name_items(&self, tenant: &TenantId) -> bool {
+    pub(super) fn may_name_items(&self, tenant: &TenantId) -> bool {
         self.may_read(tenant, "upstream") || self.may_read(tenant, "price")
     }
 

@@ -139,7 +139,7 @@ await run('grant create --principal bot --role group-engineering --wait');
 await choose('Give access', LONG);
 await field('Group').fill('engineering');
 await press('Give access');
-await sees('lose group-engineering until their next login');
+await sees('the role group-engineering at once');
 
 await page.goto(`${site}/console/${TENANT}/new/restriction`);
 assert(await field('Everyone').isChecked());
