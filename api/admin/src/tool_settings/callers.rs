@@ -71,7 +71,8 @@ impl<'s> CallerFinder<'s> {
         Ok(Self { evaluator: simulation.compile(), candidates, by_tool, with_patterns, by_role })
     }
 
-    pub(super) fn of(&self, tool: &Tool, rules: &ToolRules<'_>) -> Vec<pb::ToolCaller> {
+    /// The limits of the first `previewed` callers are checked too.
+    pub(super) fn of(&self, tool: &Tool, rules: &ToolRules<'_>, mut previewed: usize) -> Vec<pb::ToolCaller> {
         if rules.blocker().is_some() {
             return Vec::new();
         }
@@ -87,13 +88,18 @@ impl<'s> CallerFinder<'s> {
         let positions: BTreeSet<usize> = named.chain(&self.with_patterns).chain(&members).copied().collect();
         let caller = |position: usize| {
             let Candidate { grantee, role, principal } = self.candidates.get(position)?;
-            let conditions = match self.evaluator.ability(principal, tool) {
+            let mut conditions = match self.evaluator.ability(principal, tool) {
                 Some(ability) => ability.conditions,
                 None if members.contains(&position) && self.evaluator.lacks_a_role(principal, tool) => {
                     vec!["only together with another role".to_owned()]
                 }
                 None => return None,
             };
+            if previewed > 0 {
+                previewed -= 1;
+                conditions =
+                    self.evaluator.impossible_limit(principal, tool).map_or(conditions, |text| vec![text]);
+            }
             let grantee = Some(pb::Grantee { kind: Some(grantee.clone()) });
             Some(pb::ToolCaller {
                 grantee,

@@ -1,20 +1,24 @@
 //! Asks the evaluator about roles and groups. It only decides for principals, so a copy of the state gets stand-ins.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use only1mcp_domain::decide::{
     self, Ability, Action, CallContext, CompiledPolicy, Context, Decision, Reason, Request,
     UnspecifiedContext,
 };
 use only1mcp_domain::ids::{GrantId, PrincipalId, RoleId, TenantId};
+use only1mcp_domain::ledger::LimitId;
 use only1mcp_domain::lookup;
 use only1mcp_domain::model::{Constraints, Grant, Principal, PrincipalKind, Role, TenantStatus};
 use only1mcp_domain::state::{State, Versioned};
 use only1mcp_domain::time::TimestampMs;
+use only1mcp_enforcer::Preview;
 
 use super::catalog::{Scope, Tool};
 use crate::error::AdminError;
-use crate::wire;
+use crate::ports::View;
+use crate::{outlook, wire};
 
 pub(super) fn unversioned<T>(value: T) -> Versioned<T> {
     Versioned { revision: 0, value }
@@ -126,20 +130,38 @@ impl<'s> Simulation<'s> {
     }
 
     pub(super) fn compile(self) -> Evaluator<'s> {
-        Evaluator { scope: self.scope, policy: CompiledPolicy::build(&self.state), state: self.state }
+        let policy = Arc::new(CompiledPolicy::build(&self.state));
+        let view = View { state: Arc::new(self.state), policy, now: self.scope.view.now };
+        let preview = outlook::preview(&self.scope.core, &view);
+        Evaluator { scope: self.scope, state: view.state, policy: view.policy, preview }
     }
 }
 
 pub(super) struct Evaluator<'s> {
     scope: &'s Scope,
-    state: State,
-    policy: CompiledPolicy,
+    state: Arc<State>,
+    policy: Arc<CompiledPolicy>,
+    preview: Preview,
 }
 
 impl Evaluator<'_> {
     /// Returns how the principal can call the tool; `None` if under no circumstances.
     pub(super) fn ability(&self, principal: &PrincipalId, tool: &Tool) -> Option<Ability> {
         decide::ability(&self.policy, &self.state, &self.request(principal, tool, false))
+    }
+
+    /// Describes the limit of the principal's role or grant that is too low for even one call.
+    pub(super) fn impossible_limit(&self, principal: &PrincipalId, tool: &Tool) -> Option<String> {
+        let refusal = self.preview.of_request(&self.request(principal, tool, false)).refusal?;
+        let used = refusal.limit.filter(|one| one.needed > one.limit.amount)?;
+        let limit = match &used.account.limit {
+            LimitId::RoleCost(id) => format!("daily cost limit of role {id}"),
+            LimitId::GrantCost(id) => format!("daily cost limit of grant {id}"),
+            LimitId::RoleRequests(id) => format!("rate limit of role {id}"),
+            LimitId::GrantRequests(id) => format!("rate limit of grant {id}"),
+            _ => return None,
+        };
+        Some(format!("always refused: one call exceeds the {limit}"))
     }
 
     /// Decides a call in the best case for the caller, or in the worst.

@@ -52,7 +52,7 @@ impl<'s> StatusFinder<'s> {
                     (NO_PRICE, "a spending limit refuses some callers until it has a price".to_owned())
                 }
                 Some(_) => (ENABLED, detail()),
-                None => (ENABLED, String::new()),
+                None => (ENABLED, self.reader.quota_condition().unwrap_or_default()),
             },
         }
     }

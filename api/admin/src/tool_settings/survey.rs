@@ -128,7 +128,7 @@ impl<'s> Survey<'s> {
         let rank = |row: &Tool| match key {
             _ if !(self.is_wanted)() => None,
             "status" => STATUSES.binary_search(&self.status(row).0).ok().map(|at| at as i128),
-            "callers" => Some(self.callers_of(row).len() as i128),
+            "callers" => Some(self.callers_of(row, 0).len() as i128),
             "approval" => {
                 let ToolRules { on_every_call, on_some_calls } = self.rules.of(row);
                 let [always, sometimes] =
@@ -146,8 +146,8 @@ impl<'s> Survey<'s> {
         }
     }
 
-    fn callers_of(&self, row: &Tool) -> Vec<pb::ToolCaller> {
-        self.callers.as_ref().map(|finder| finder.of(row, &self.rules.of(row))).unwrap_or_default()
+    fn callers_of(&self, row: &Tool, previewed: usize) -> Vec<pb::ToolCaller> {
+        self.callers.as_ref().map(|finder| finder.of(row, &self.rules.of(row), previewed)).unwrap_or_default()
     }
 
     fn page(&self, rows: Vec<Tool>) -> Result<pb::SurveyToolsResponse, AdminError> {
@@ -193,7 +193,8 @@ impl<'s> Survey<'s> {
     }
 
     fn settings(&self, row: Tool) -> pb::ToolSettings {
-        let callers = self.callers_of(&row);
+        // A limit that refuses reveals something about the price.
+        let callers = self.callers_of(&row, if self.prices.is_some() { CALLERS_SHOWN } else { 0 });
         let (rules, price, (status, status_detail)) =
             (self.rules.of(&row), self.price(&row), self.status(&row));
         let mut listed = row.listed;

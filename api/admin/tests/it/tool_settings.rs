@@ -164,3 +164,27 @@ grants: [{principal: ann, role: staff}, {id: g, principal: ann, role: viewer, co
         ]
     );
 }
+
+#[tokio::test]
+async fn a_limit_below_the_price_is_a_condition() {
+    let world = world("roles: [{id: low, permissions: [ToolAll], constraints: {cost_limit_daily: 100}}, {id: high, permissions: [ToolAll], constraints: {cost_limit_daily: 150}}]
+prices: [{id: p, tools: 'files__*', valid_from: 2001-01-01, lines: [{meter: call, price: 150}]}]").await;
+    let callers = rows(&world, "acme/admin").await.remove(0).callers;
+    let of = |role: &str| callers.iter().find(|one| one.role == role).unwrap().conditions.concat();
+    assert_eq!(of("low"), "always refused: one call exceeds the daily cost limit of role low");
+    assert!(!of("high").contains("refused"));
+}
+
+#[tokio::test]
+async fn a_tiny_quota_is_reported() {
+    let world = world("").await;
+    for (tokens, is_tiny) in [(7, true), (8, false)] {
+        let found = world.tenants(world.key("acme/admin")).get_tenant(pb::GetTenantRequest::default()).await;
+        let mut tenant = found.unwrap().into_inner().record.unwrap().tenant.unwrap();
+        tenant.quotas.as_mut().unwrap().max_context_size = Some(tokens);
+        let update = pb::UpdateTenantRequest { options: None, tenant: Some(tenant) };
+        let answer = world.tenants(&world.root_key).update_tenant(update).await.unwrap();
+        assert_eq!(format!("{answer:?}").contains("refused with context_exceeded"), is_tiny);
+        assert_eq!(rows(&world, "acme/admin").await[0].status_detail.contains("max_context_size"), is_tiny);
+    }
+}

@@ -217,3 +217,28 @@ async fn a_required_second_factor_must_be_obtainable() {
     let with_method = format!("{grant}login_policies: [{{mfa_methods: [totp]}}]");
     check(&world(PROVIDER).await, &[(grant, "cannot set one up here"), (&with_method, "")]).await;
 }
+
+#[tokio::test]
+async fn depending_on_an_unverified_checker_is_reported() {
+    let checker = "checkers: [{id: w, type: webhook, url: 'https://check.example'}]\n";
+    let rule = "inspection_rules: [{id: w, tools: files__read, checker: w, action: refuse}]";
+    let (world, expected) = (world(checker).await, "will be refused with inspection_failed");
+    let (observing, open) =
+        (rule.replace("refuse", "observe"), checker.replace("id: w", "id: w, fail_open: true") + rule);
+    check(&world, &[(rule, expected), (&observing, ""), (&open, "")]).await;
+    world.records(&world.root_key).apply(request(rule)).await.unwrap();
+    check(&world, &[(checker.replace("check.", "other.").as_str(), expected)]).await;
+}
+
+#[tokio::test]
+async fn filters_name_existing_rules() {
+    let world =
+        world("restrictions: [{id: r, tools: files__read, everyone: true, require_approval: true}]").await;
+    for (rule, expected) in
+        [("r", ""), ("nope", "there is no rule nope"), ("inspection:r", "there is no rule")]
+    {
+        let text =
+            format!("alerts: [{{id: a, enabled: false, watch: approval, filter: {{rule: '{rule}'}}}}]");
+        check(&world, &[(text.as_str(), expected)]).await;
+    }
+}

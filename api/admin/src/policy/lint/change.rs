@@ -39,6 +39,7 @@ impl RecordEdit {
             "grant" | "principal" | "role" | "provider" | "access_offer" => kinds.extend(STAFFED_KINDS),
             "tool_label" => kinds.extend(["deny", "restriction"]),
             "sink" => kinds.push("alert"),
+            "restriction" | "deny" if self.new.is_none() => kinds.extend(["alert", "sink"]),
             "attribution" | "tenant" => kinds.extend(["budget", "access_review"]),
             _ => {}
         }
@@ -128,6 +129,14 @@ impl Lint<'_> {
             }
             AnyRecord::Tenant(tenant) if tenant.quotas.max_connections == Quota::AtMost(0) => {
                 "its connection quota is 0, so all new MCP sessions will be refused. Raise it"
+            }
+            AnyRecord::Tenant(tenant) => {
+                let (quota, reason) = crate::outlook::tiny_quota(tenant)?;
+                let text = format!(
+                    "its quota {quota} is so low that nearly all tool calls with arguments will be refused with {}. Raise it",
+                    reason.code()
+                );
+                return Some((Code::Unreachable, text, Vec::new()));
             }
             AnyRecord::Alert(alert) => return self.of_alert(alert),
             _ => return None,

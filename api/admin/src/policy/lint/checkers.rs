@@ -4,41 +4,85 @@ use std::collections::BTreeMap;
 
 use futures_util::future::join_all;
 use only1mcp_domain::limits;
-use only1mcp_domain::model::{AnyRecord, Checker, RecordName};
+use only1mcp_domain::model::{AnyRecord, Checker, CheckerType, NotChecked, RecordName};
 use only1mcp_domain::secret_reference::HasSecrets as _;
 use only1mcp_domain::state::State;
 use tokio::time::{Duration, Instant};
 
 use crate::call::AdminCall;
 use crate::core::Core;
+use crate::policy::tenant_records::of_tenant;
 
 /// A checker that is down must not hold up the change that replaces it.
 const WAIT_MAX: Duration = Duration::from_secs(2);
 
-/// Returns a warning for each checker that lacks something, or does not say.
+const CONSEQUENCE: &str = "While it fails, the calls that it inspects will be refused with inspection_failed";
+const UNVERIFIED: &str = "it has not been verified. Try it first under a rule that observes";
+
+/// A checker, and how calls depend on it.
+pub(crate) struct CheckerUse {
+    checker: Checker,
+    is_required: bool,
+    /// No call depended on it with this address, protocol and secret before.
+    is_new: bool,
+}
+
+impl CheckerUse {
+    pub(super) fn of(checker: &Checker, before: &State, after: &State) -> Self {
+        let was_required = before.checker(&checker.tenant, checker.id.as_str()).is_some_and(|old| {
+            old.url == checker.url
+                && old.r#type == checker.r#type
+                && old.secret == checker.secret
+                && is_required(before, old)
+        });
+        Self { checker: checker.clone(), is_required: is_required(after, checker), is_new: !was_required }
+    }
+}
+
+/// Whether a rule refuses calls when the checker fails.
+fn is_required(state: &State, checker: &Checker) -> bool {
+    of_tenant(&state.plain.inspection_rules, &checker.tenant).any(|rule| {
+        rule.checker == checker.id.as_str()
+            && rule.enforces()
+            && rule.not_checked.map_or(!checker.fail_open, |choice| choice == NotChecked::Refuse)
+    })
+}
+
+/// Returns a warning for each checker that lacks something or does not say, and for each that calls begin to depend on
+/// although it cannot be asked.
 pub(crate) async fn checker_warnings(
     core: &Core,
     call: &AdminCall,
-    checkers: Vec<Checker>,
+    checkers: Vec<CheckerUse>,
 ) -> Vec<(RecordName, String)> {
     let wait = WAIT_MAX.min(call.deadline.saturating_duration_since(Instant::now()) / 4);
     let timeout_ms = u64::try_from(wait.as_millis()).unwrap_or(u64::MAX).max(1);
-    let (mut names, mut questions) = (Vec::new(), Vec::new());
+    let (mut names, mut questions, mut found) = (Vec::new(), Vec::new(), Vec::new());
     let stored = core.ports.cluster.view().state;
     let resolved = core.ports.secrets.with_values(&stored);
-    for checker in checkers.into_iter().take(limits::CHECKERS_PER_TENANT_MAX) {
+    for CheckerUse { checker, is_required, is_new } in
+        checkers.into_iter().take(limits::CHECKERS_PER_TENANT_MAX)
+    {
         // A referenced secret goes only to a checker that is stored as it is.
         let (tenant, id) = (&checker.tenant, checker.id.as_str());
         let same = resolved.checker(tenant, id).filter(|_| stored.checker(tenant, id) == Some(&checker));
         let checker = same.unwrap_or(&checker).clone();
-        if checker.ensure_resolved().is_err() {
+        let name = AnyRecord::from(checker.clone()).name();
+        // The webhook protocol has no request without content.
+        if checker.ensure_resolved().is_err() || checker.r#type == CheckerType::Webhook.name() {
+            if is_required && is_new {
+                found.push((name, format!("{UNVERIFIED}. {CONSEQUENCE}")));
+            }
             continue;
         }
-        names.push(AnyRecord::from(checker.clone()).name());
+        names.push((name, is_required));
         questions.push(core.ports.gateway.checker_gap(Checker { timeout_ms, ..checker }));
     }
     let gaps = join_all(questions).await;
-    names.into_iter().zip(gaps).filter_map(|(name, gap)| Some((name, gap?))).collect()
+    for ((name, is_required), gap) in names.into_iter().zip(gaps) {
+        found.extend(gap.map(|gap| (name, if is_required { format!("{gap}. {CONSEQUENCE}") } else { gap })));
+    }
+    found
 }
 
 /// Returns the checkers among the changed records, and those of changed rules. The caller must be allowed to make all
@@ -47,7 +91,7 @@ pub(crate) fn checkers_of_change<'c>(
     changed: impl Iterator<Item = &'c RecordName>,
     before: &State,
     after: &State,
-) -> Vec<Checker> {
+) -> Vec<CheckerUse> {
     let mut found = BTreeMap::new();
     for name in changed.filter(|name| matches!(name.kind.as_str(), "checker" | "inspection_rule")) {
         let id = match after.record(name).map(|record| record.value) {
@@ -55,15 +99,16 @@ pub(crate) fn checkers_of_change<'c>(
             _ if name.kind == "checker" => name.name.clone(),
             _ => continue,
         };
-        let Some(mut checker) = after.checker(&name.tenant, &id).cloned() else { continue };
+        let Some(checker) = after.checker(&name.tenant, &id) else { continue };
+        let mut used = CheckerUse::of(checker, before, after);
         // A stored secret goes to a new address only once the audit trail has that change.
         if before
             .checker(&name.tenant, &id)
             .is_some_and(|old| old.url != checker.url && old.secret == checker.secret)
         {
-            checker.secret.clear();
+            used.checker.secret.clear();
         }
-        found.insert((&name.tenant, id), checker);
+        found.insert((&name.tenant, id), used);
     }
     found.into_values().collect()
 }

@@ -1,7 +1,7 @@
 //! Looks up the names that a record refers to, and suggests a similar one for each that does not exist.
 
 use only1mcp_domain::ids::{PrincipalId, TenantId};
-use only1mcp_domain::model::{AnyRecord, Attribution, BUILT_IN_ROLES, RecordName};
+use only1mcp_domain::model::{AnyRecord, Attribution, BUILT_IN_ROLES, InspectionRule, RecordName};
 use only1mcp_domain::price::PriceSubject;
 use only1mcp_files::did_you_mean;
 
@@ -14,6 +14,8 @@ use crate::subjects::open_principal;
 const CANDIDATES_MAX: usize = 2_000;
 const STEPS_PER_CANDIDATE: usize = 5;
 const STEPS_PER_DECRYPTION: usize = 200;
+/// The kinds that events and approvals name as their rule.
+const CITED_KINDS: [&str; 5] = ["restriction", "deny", "access_offer", "data_declaration", "inspection_rule"];
 
 type Names<'n> = Box<dyn Iterator<Item = String> + 'n>;
 
@@ -31,6 +33,7 @@ impl Referent<'_> {
             Self::Record(kind) => (kind, kind),
             Self::SharedUpstream => ("shared upstream", "upstream"),
             Self::UpstreamOrServer => ("upstream or virtual server", "upstream"),
+            Self::Rule => ("rule", "restriction"),
             Self::Role => ("role", "role"),
             Self::Principal | Self::Actor => ("person or service account", "principal"),
             Self::Project => ("project", "budget"),
@@ -51,6 +54,7 @@ impl Lint<'_> {
             matches!((record, referent), (AnyRecord::Budget(_), Referent::Principal)) && name.contains('@');
         let is_checked = match referent {
             Referent::Upstream | Referent::Record("virtual_server") => true,
+            Referent::Rule => self.is_for_writer() && CITED_KINDS.into_iter().all(|kind| self.may_read(kind)),
             // INVARIANT: P7
             Referent::Tenant if !self.tenant.is_system() => false,
             _ => self.is_for_writer() && (becomes_id || self.may_read(kind)),
@@ -89,6 +93,10 @@ impl Lint<'_> {
         match referent {
             Referent::Upstream => self.known().has_upstream(name),
             Referent::Record(kind) => has(kind),
+            Referent::Rule => match name.strip_prefix(InspectionRule::RULE_PREFIX) {
+                Some(id) => self.exists(record, Referent::Record("inspection_rule"), id),
+                None => CITED_KINDS.into_iter().any(|kind| kind != "inspection_rule" && has(kind)),
+            },
             Referent::Role => BUILT_IN_ROLES.contains(&name) || has("role"),
             Referent::Principal => has("principal"),
             Referent::Actor => {
@@ -130,6 +138,11 @@ impl Lint<'_> {
         match referent {
             Referent::Upstream => Box::new(upstreams()),
             Referent::Record(kind) => Box::new(ids(kind)),
+            Referent::Rule => {
+                let inspecting =
+                    ids("inspection_rule").map(|id| format!("{}{id}", InspectionRule::RULE_PREFIX));
+                Box::new(ids("restriction").chain(ids("deny")).chain(inspecting))
+            }
             Referent::SharedUpstream => {
                 Box::new(of_tenant(&state.upstreams, &TenantId::system()).map(|one| one.id.to_string()))
             }

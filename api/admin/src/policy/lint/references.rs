@@ -65,6 +65,8 @@ pub(super) enum Referent<'r> {
     Record(&'static str),
     SharedUpstream,
     UpstreamOrServer,
+    /// A rule of any kind, as events and approvals name it.
+    Rule,
     Role,
     Principal,
     /// A principal of the tenant, or an operator.
@@ -268,6 +270,8 @@ impl<'r> References<'r> {
                 "project" => self.add(Referent::Project, names),
                 "cost_center" => self.add(Referent::CostCenter, names),
                 "team" => self.add(Referent::Team, names),
+                "rule" => self.add(Referent::Rule, names),
+                "model" => self.add(Referent::Model, names),
                 "budget" => self.add(Referent::Record("budget"), names),
                 "item" | "tool" => self.texts(names.filter(|name| name.contains("__"))),
                 _ => continue,

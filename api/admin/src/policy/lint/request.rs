@@ -5,7 +5,7 @@ use std::sync::Arc;
 use only1mcp_proto::admin as pb;
 
 use super::check::{Code, Lint};
-use super::checkers::checker_warnings;
+use super::checkers::{CheckerUse, checker_warnings};
 use crate::call::AdminCall;
 use crate::core::Core;
 use crate::error::AdminError;
@@ -47,7 +47,7 @@ pub(crate) async fn lint(
     // The caller may only be allowed to read, so no address in its change is contacted.
     let stored = of_tenant(&view.state.plain.checkers, &tenant)
         .filter(|checker| changed.state.checker(&tenant, checker.id.as_str()) == Some(*checker))
-        .cloned()
+        .map(|checker| CheckerUse::of(checker, &changed.state, &changed.state))
         .collect();
     let gaps = checker_warnings(&core, &call, stored).await;
     off_thread(move || {
