@@ -7,6 +7,7 @@ mod agentgateway;
 mod bridge;
 mod clients;
 mod contextforge;
+mod encoding;
 mod fields;
 mod file;
 mod found;

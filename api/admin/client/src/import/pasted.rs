@@ -7,7 +7,7 @@ use super::fields::Fields;
 use super::found::{ImportedConfig, NO_SERVER, SKIPPED, Server};
 use super::redaction::{self, masked};
 use super::text::{Dialect, Piece, Text};
-use super::{clients, placeholders, snippet, upstream};
+use super::{clients, encoding, placeholders, snippet, upstream};
 
 pub struct Pasted {
     pub servers: Vec<PastedServer>,
@@ -118,7 +118,7 @@ impl PastedServer {
     /// Returns it without tenant, id and `oauth.address`. `answers` are in the order of the questions.
     pub fn upstream(&self, answers: &[&str]) -> m::Upstream {
         let server = &self.server;
-        let fill = |text: &Text| text.0.iter().map(|piece| self.value(piece, answers)).collect::<String>();
+        let fill = |text: &Text| self.fill(text, answers);
         let kind = match &server.url {
             Some(url) => m::transport::Kind::Http(m::HttpTransport { url: fill(url) }),
             None => m::transport::Kind::Stdio(m::StdioTransport {
@@ -152,6 +152,22 @@ impl PastedServer {
             enabled: true,
             ..Default::default()
         }
+    }
+
+    fn fill(&self, text: &Text, answers: &[&str]) -> String {
+        let literal: String = text.0.iter().map(|piece| self.value(piece, &[])).collect();
+        let (mut out, mut after) = (String::new(), literal.as_str());
+        for piece in &text.0 {
+            let value = self.value(piece, answers);
+            if question(piece).is_some() {
+                let encoded = encoding::encode(&out, value, after);
+                out.push_str(&encoded);
+            } else {
+                out.push_str(value);
+                after = after.strip_prefix(value).unwrap_or_default();
+            }
+        }
+        out
     }
 
     fn value<'a>(&self, piece: &'a Piece, answers: &[&'a str]) -> &'a str {
@@ -237,6 +253,20 @@ mod tests {
             only(r#"{"command": "a", "env": {"A": "<key>", "B": "<key>"}}"#).questions,
             ["key in A", "key in B"]
         );
+    }
+
+    #[test]
+    fn answers_are_encoded_for_their_place() {
+        for (text, answer, expected) in [
+            ("https://a.test/?k=${A}", "a+&# %", "https://a.test/?k=a%2B%26%23%20%25"),
+            ("postgresql://u:${A}@a.test/d", "p@s/", "postgresql://u:p%40s%2F@a.test/d"),
+            ("https://${A}/@b", "a.test:1", "https://a.test:1/@b"),
+            ("${A}", "https://a.test/?a=b&c", "https://a.test/?a=b&c"),
+            (r#"{"k":"${A}"}"#, r#"a"b"#, r#"{"k":"a\"b"}"#),
+        ] {
+            let server = only(&serde_json::json!({"command": "a", "env": {"B": text}}).to_string());
+            assert_eq!(server.fill(&server.server.env[0].1, &[answer]), expected);
+        }
     }
 
     #[test]

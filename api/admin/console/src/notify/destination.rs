@@ -8,6 +8,7 @@ use only1mcp_design::{Field, Tone, callout};
 use only1mcp_domain::model::SinkType;
 use only1mcp_proto::{admin as pb, model as m};
 use tonic::{Code, Request};
+use unicode_normalization::UnicodeNormalization as _;
 
 use crate::error::ConsoleError;
 use crate::rejection::Rejection;
@@ -62,7 +63,7 @@ pub(super) fn fields(visit: &Visit, stored: &[pb::SinkStatus], rejection: &Rejec
             div data-for="slack teams" { (secret(WEBHOOK, "Webhook URL").rich_hint(webhook)) }
             div data-for="pagerduty" { (secret(KEY, "Integration key").hint("From the service's Events API v2 integration. The test opens and resolves an incident.")) }
             div data-for="mail sms" { (text(RECIPIENTS, "Recipients").rich_hint(recipients)) }
-            div data-for="slack teams mail sms pagerduty" { (text(NAME, "Name").hint("Optional, such as the name of the channel.")) }
+            div data-for="slack teams mail sms pagerduty" { (text(NAME, "Name").hint("Optional, such as the name of the channel. It becomes the id, which keeps only Latin letters and digits: #Ops Team gives ops-team.")) }
         }
     }
 }
@@ -70,6 +71,11 @@ pub(super) fn fields(visit: &Visit, stored: &[pb::SinkStatus], rejection: &Rejec
 /// Whether the form has the address of a new sink.
 pub(crate) fn has_new_sink(visit: &Visit) -> bool {
     [WEBHOOK, KEY, RECIPIENTS].iter().any(|name| !visit.form.get(name).is_empty())
+}
+
+/// Whether the id would keep nothing of the name.
+fn is_lost(name: &str) -> bool {
+    !name.is_empty() && !name.nfkd().any(|letter| letter.is_ascii_alphanumeric())
 }
 
 fn chosen(visit: &Visit) -> &str {
@@ -123,6 +129,12 @@ impl Destination {
         if self.new.as_ref().is_some_and(|sink| sink.secret.is_empty() && sink.to.is_empty()) {
             return Ok(Some(Rejection::at(self.field, "This field is required.")));
         }
+        if self.new.is_some() && is_lost(visit.form.get(NAME)) {
+            return Ok(Some(Rejection::at(
+                NAME,
+                "Include a Latin letter or a digit, or leave the name empty.",
+            )));
+        }
         let mut request = Request::new(pb::TestSinkRequest {
             tenant: visit.tenant.clone(),
             sink: if self.new.is_some() { String::new() } else { self.id.clone() },
@@ -160,5 +172,10 @@ mod tests {
         assert_eq!(recipients("\"Lee, Ann\" <a@x.test>; b@x.test,", true), ["a@x.test", "b@x.test"]);
         assert_eq!(recipients("a@x.test typo", true), ["a@x.test", "typo"]);
         assert_eq!(recipients("+1 (555) 010-0000, ", false), ["+15550100000"]);
+    }
+
+    #[test]
+    fn a_name_must_leave_something_in_the_id() {
+        assert_eq!(["#運用", "#é", ""].map(is_lost), [true, false, false]);
     }
 }
