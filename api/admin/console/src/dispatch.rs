@@ -24,12 +24,12 @@ use tonic::{Code, Status};
 use crate::error::ConsoleError;
 use crate::login::{self, Notice};
 use crate::origin::Origins;
-use crate::params::Params;
+use crate::params::{Params, with_query};
 use crate::port::ConsolePort;
 use crate::reply::{Outcome, Reply};
 use crate::session::Session;
 use crate::visit::Visit;
-use crate::{assets, layout, route};
+use crate::{assets, carried, expiry, layout, route, zone};
 
 /// The path of the console. Below it, `-/` is for assets and logins, and any other segment is a tenant.
 pub const ROOT: &str = "/console";
@@ -95,12 +95,20 @@ impl Console {
         if request.method == Method::POST && self.origins.is_cross_origin(&request) {
             return Err(ConsoleError::Csrf);
         }
+        if path == "-/session" {
+            return Box::pin(expiry::serve(self, &request)).await;
+        }
         if let Some(step) = path.strip_prefix("-/") {
             return Box::pin(login::serve(self, &request, step, &query, body)).await;
         }
         let (tenant, path) = path.split_once('/').unwrap_or((path, ""));
         if !tenant.is_empty() && TenantId::new(tenant).is_err() {
             return Err(ConsoleError::NotFound);
+        }
+        if request.method == Method::GET
+            && let Some(url) = crate::redaction::replacement(request.uri.path(), &query)
+        {
+            return Ok(Redirect::to(&url).into_response());
         }
         let to_login = |notice| login::redirect_to_login(self, &request, tenant, notice);
         let session = match Box::pin(self.authenticate(&request)).await {
@@ -124,10 +132,15 @@ impl Console {
             }
             self.port.appearance(tenant).ok_or(ConsoleError::NotFound)?;
         }
+        let cipher = self.logins.form_cipher(&format!("{tenant} {}/{}", caller.tenant, caller.principal))?;
         let mut form = Params::default();
         if request.method == Method::POST {
             form = read_form(body, FORM_BYTES_MAX).await?;
             session.check_form(&form)?;
+            form = carried::decrypt(&form, &cipher, session.csrf_token())?;
+            form = zone::resolve(&form).unwrap_or(form);
+        } else if let Some(query) = zone::resolve(&query) {
+            return Ok(Redirect::to(&with_query(request.uri.path(), query.iter())).into_response());
         }
         let calendar = ReportingCalendar::new(&caller.reporting_zone, caller.fiscal_year_start);
         let mut visit = Visit {
@@ -143,8 +156,11 @@ impl Console {
             query,
             form,
             headers: request.headers.clone(),
+            origin: self.origins.of_request(&request, self.port.is_encrypted(&request.extensions)),
+            logins: self.logins.clone(),
             gateway_origin: self.origins.of_gateway(&request, self.port.is_encrypted(&request.extensions)),
             session,
+            cipher,
             port: self.port.clone(),
             writes: 0.into(),
         };
@@ -185,12 +201,14 @@ impl Console {
 
 async fn serve(State(console): State<Arc<Console>>, request: Request) -> Response {
     let (request, body) = request.into_parts();
-    let mut response = match Box::pin(console.respond(request, body)).await {
-        Ok(response) => response,
-        Err(error) => {
-            (error.status(), axum::response::Html(layout::failure(&error).into_string())).into_response()
-        }
-    };
+    let zone = zone::of_viewer(&request.headers);
+    let mut response =
+        match only1mcp_design::zone::scope(zone, Box::pin(console.respond(request, body))).await {
+            Ok(response) => response,
+            Err(error) => {
+                (error.status(), axum::response::Html(layout::failure(&error).into_string())).into_response()
+            }
+        };
     for (name, value) in SECURITY_HEADERS {
         response.headers_mut().entry(name).or_insert(HeaderValue::from_static(value));
     }
@@ -252,7 +270,11 @@ pub(crate) async fn read_form(body: Body, bytes_max: usize) -> Result<Params, Co
             "The form has more than {FORM_FIELDS_MAX} fields. Use ctl for larger records."
         )));
     }
-    Ok(Params::parse(&form))
+    // Browsers submit each line break as CRLF.
+    Ok(Params::parse(&form)
+        .iter()
+        .map(|(name, text)| (name.to_owned(), text.replace("\r\n", "\n")))
+        .collect())
 }
 
 #[cfg(test)]

@@ -6,6 +6,7 @@ use only1mcp_client::audit::AuditError;
 use only1mcp_design::{Card, Empty, Icon, Tone, callout, icons};
 use only1mcp_login::SessionError;
 use tonic::Status;
+use tonic_types::StatusExt as _;
 
 use crate::page::Page;
 use crate::text::as_sentence;
@@ -76,7 +77,11 @@ impl ConsoleError {
 
     /// Returns the message as a sentence.
     pub(crate) fn sentence(&self) -> String {
-        as_sentence(&self.to_string())
+        let message = match self {
+            Self::Api(status) => crate::records::standalone_message(status),
+            _ => self.to_string(),
+        };
+        as_sentence(&crate::advice::plain(&message))
     }
 
     /// Returns the error for a place within a page, such as above the form that caused it.
@@ -115,4 +120,16 @@ impl ConsoleError {
         let state = Empty::new(icon, &self.sentence(), advice).action(next);
         Page::new(title).status(self.status()).add(Card::new("").flush(state))
     }
+}
+
+/// Returns one entry of an error's metadata, or an empty text.
+pub(crate) fn metadata(status: &Status, name: &str) -> String {
+    let details = status.get_error_details();
+    details.error_info().and_then(|info| info.metadata.get(name).cloned()).unwrap_or_default()
+}
+
+/// Returns an error's message without the name of its record.
+pub(crate) fn message(status: &Status) -> &str {
+    let prefix = format!("{} {:?}: ", metadata(status, "kind"), metadata(status, "name"));
+    status.message().strip_prefix(prefix.as_str()).unwrap_or(status.message())
 }

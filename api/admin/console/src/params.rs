@@ -18,9 +18,19 @@ impl Params {
         self.raw(name).trim()
     }
 
-    /// Like [`Params::get`], but as it was sent. Browsers send line breaks as CRLF.
+    /// Like [`Params::get`], but as it was sent.
     pub(crate) fn raw(&self, name: &str) -> &str {
         self.iter().find(|(key, _)| *key == name).map_or("", |(_, value)| value)
+    }
+
+    /// Like [`Params::get`] for one line, and like [`Params::raw`] for several.
+    pub(crate) fn secret(&self, name: &str) -> &str {
+        if self.get(name).contains('\n') { self.raw(name) } else { self.get(name) }
+    }
+
+    /// Returns each value of `name`, as it was sent.
+    pub(crate) fn all<'p>(&'p self, name: &'p str) -> impl Iterator<Item = &'p str> {
+        self.iter().filter(move |(key, _)| *key == name).map(|(_, value)| value)
     }
 
     pub(crate) fn iter(&self) -> impl Iterator<Item = (&str, &str)> {

@@ -3,9 +3,9 @@
 use http::StatusCode;
 use maud::Markup;
 use tonic::Status;
-use tonic_types::StatusExt as _;
 
-use crate::error::ConsoleError;
+use crate::error::{ConsoleError, message, metadata};
+use crate::records::{problem_sentence, split_field};
 
 /// The default is a form that was not rejected.
 #[derive(Default)]
@@ -26,15 +26,17 @@ impl Rejection {
         Self { status, callout, ..Self::default() }
     }
 
-    /// Places an error of the API. `fields` pairs the API's names of fields with the form's.
+    /// Places an error of the API. `fields` pairs the API's names of fields, as `FIELD` or `KIND:FIELD`, with the form's.
     /// Errors: the outcome is unknown. The same form must be sent again, so no new one may be shown. INVARIANT: P8
     pub(crate) fn of(status: Status, fields: &[(&str, &'static str)]) -> Result<Self, ConsoleError> {
-        let details = status.get_error_details();
-        let named = details.error_info().and_then(|info| info.metadata.get("field"));
-        let field = fields.iter().find(|(name, _)| named.is_some_and(|named| named == name));
-        if let Some((name, field)) = field {
-            let problem = status.message().strip_prefix(&format!("{name}: ")).unwrap_or(status.message());
-            return Ok(Self::at(field, ConsoleError::Invalid(problem.to_owned()).sentence()));
+        let (kind, outer) = (metadata(&status, "kind"), metadata(&status, "field"));
+        let (inner, problem) = split_field(message(&status));
+        // The API may put the name of the kind or of its message in front.
+        let short = inner.split_once('.').map_or(inner, |(_, rest)| rest);
+        let names = [outer.as_str(), inner, short].map(|name| [format!("{kind}:{name}"), name.to_owned()]);
+        let field = names.iter().flatten().find_map(|named| fields.iter().find(|(name, _)| name == named));
+        if let Some((_, field)) = field.filter(|_| !outer.is_empty()) {
+            return Ok(Self::at(field, problem_sentence(problem)));
         }
         let error = ConsoleError::from(status);
         if error.status().is_server_error() {
@@ -52,7 +54,7 @@ impl Rejection {
 #[cfg(test)]
 mod tests {
     use tonic::Code;
-    use tonic_types::ErrorDetails;
+    use tonic_types::{ErrorDetails, StatusExt as _};
 
     use super::*;
 
@@ -62,7 +64,7 @@ mod tests {
             ErrorDetails::with_error_info("INVALID", "only1mcp", [("field".to_owned(), "for_ms".to_owned())]);
         let invalid = Status::with_error_details(Code::InvalidArgument, "for_ms: is too long", details);
         let placed = Rejection::of(invalid.clone(), &[("for_ms", "duration")]).unwrap();
-        assert_eq!((placed.error("duration"), placed.error("reason")), ("Is too long.", ""));
+        assert_eq!((placed.error("duration"), placed.error("reason")), ("This field is too long.", ""));
         assert!(Rejection::of(invalid, &[]).unwrap().callout.0.contains("is too long"));
         assert!(Rejection::of(Status::deadline_exceeded("unknown"), &[]).is_err());
     }

@@ -47,6 +47,11 @@ impl Session {
         if self.has_cookie() { check_token(form, self.csrf_token()) } else { Ok(()) }
     }
 
+    /// Returns how long the session lasts without another request of the user.
+    pub(crate) fn remaining(&self) -> Option<Duration> {
+        self.cookie.as_ref().map(|cookie| cookie.remaining)
+    }
+
     /// Returns how long a stream may stay open. It does not outlast the session.
     pub(crate) fn stream_time(&self) -> Option<Duration> {
         self.cookie.as_ref().map(|cookie| cookie.remaining.min(STREAM_TIME_MAX))

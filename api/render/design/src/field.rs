@@ -26,9 +26,13 @@ pub struct Field {
     is_code: bool,
     is_read_only: bool,
     has_focus: bool,
-    is_new_secret: bool,
+    is_marked: bool,
+    is_masked: bool,
+    is_sensitive: bool,
+    kept: Markup,
     is_label_hidden: bool,
     has_seconds: bool,
+    companion: Markup,
 }
 
 impl Field {
@@ -41,9 +45,9 @@ impl Field {
         Self::new(Control::Input(kind), name, label)
     }
 
-    /// A password field that browsers do not fill with a saved login.
+    /// A masked text area, because a password field would replace the line breaks of a pasted key.
     pub fn new_secret(name: &str, label: &str) -> Self {
-        Self { is_new_secret: true, ..Self::input("password", name, label) }
+        Self { is_masked: true, ..Self::text_area(name, label, 1).sensitive() }
     }
 
     pub fn text_area(name: &str, label: &str, rows: usize) -> Self {
@@ -79,9 +83,13 @@ impl Field {
             is_code: false,
             is_read_only: false,
             has_focus: false,
-            is_new_secret: false,
+            is_marked: false,
+            is_masked: false,
+            is_sensitive: false,
+            kept: Markup::default(),
             is_label_hidden: false,
             has_seconds: false,
+            companion: Markup::default(),
         }
     }
 
@@ -113,12 +121,32 @@ impl Field {
     }
 
     pub fn required(self) -> Self {
-        Self { is_required: true, ..self }
+        Self { is_required: true, is_marked: true, ..self }
+    }
+
+    /// Like [`Field::required`], but the browser submits the form without a value.
+    pub fn mark_required(self, is_marked: bool) -> Self {
+        Self { is_marked, ..self }
+    }
+
+    /// For text that may contain secrets. It is in no draft, and no spell checker gets it.
+    pub fn sensitive(self) -> Self {
+        Self { is_sensitive: true, ..self }
+    }
+
+    /// Adds the controls that hold a secret from an earlier submission, unless `kept` is empty.
+    pub fn kept(self, kept: Markup) -> Self {
+        Self { kept, ..self }
     }
 
     /// For YAML, SQL or ids: monospaced, and without a spell check.
     pub fn code(self) -> Self {
         Self { is_code: true, ..self }
+    }
+
+    /// Adds a hidden field that is sent with this one.
+    pub fn with_hidden(self, name: &str, value: &str) -> Self {
+        Self { companion: html! { input type="hidden" name=(name) value=(value); }, ..self }
     }
 
     /// Lets the user enter the seconds of a time.
@@ -141,25 +169,30 @@ impl Field {
     }
 
     fn control(&self) -> Markup {
-        let Self { name, value, placeholder, .. } = self;
+        let Self { name, value, .. } = self;
+        let is_kept = !self.kept.0.is_empty();
+        let placeholder = if is_kept { Some("Entered") } else { self.placeholder.as_deref() };
+        let marked = (self.is_marked && !self.is_required).then_some("true");
         let invalid = (!self.error.is_empty()).then_some("true");
-        let spellcheck = self.is_code.then_some("false");
+        let spellcheck = (self.is_code || self.is_sensitive).then_some("false");
         let list = (!self.suggestions.is_empty()).then(|| format!("{name}-suggestions"));
         html! {
             @match &self.control {
                 Control::Input(kind) => {
                     input.mono[self.is_code] type=(kind) name=(name) value=(value) placeholder=[placeholder]
-                        autocomplete=(if self.is_new_secret { "new-password" } else { "off" })
+                        autocomplete="off" aria-required=[marked] data-sensitive[self.is_sensitive]
                         spellcheck=[spellcheck] list=[&list] aria-invalid=[invalid]
                         step=[self.has_seconds.then_some("1")] required[self.is_required] readonly[self.is_read_only]
                         autofocus[self.has_focus];
                     @if let Some(id) = &list { datalist id=(id) { @for value in &self.suggestions { option value=(value) {} } } }
                 },
                 // HTML drops a line break that follows the start tag, so the value's own first one survives.
-                Control::TextArea(rows) => textarea.mono[self.is_code] name=(name) rows=(rows) placeholder=[placeholder]
-                    spellcheck=[spellcheck] aria-invalid=[invalid] required[self.is_required]
+                Control::TextArea(rows) => textarea.mono[self.is_code].masked[self.is_masked] name=(name) rows=(rows)
+                    placeholder=[placeholder] autocomplete="off" autocapitalize=[spellcheck.map(|_| "off")]
+                    autocorrect=[spellcheck.map(|_| "off")] aria-required=[marked] data-sensitive[self.is_sensitive]
+                    spellcheck=[spellcheck] aria-invalid=[invalid] required[self.is_required && !is_kept]
                     readonly[self.is_read_only] autofocus[self.has_focus] { "\n" (value) },
-                Control::Select(options) => select name=(name) aria-invalid=[invalid] required[self.is_required]
+                Control::Select(options) => select name=(name) aria-required=[marked] aria-invalid=[invalid] required[self.is_required]
                     autofocus[self.has_focus] {
                     @for (option, text) in options { option value=(option) selected[option == value] { (text) } }
                 },
@@ -176,9 +209,16 @@ impl Render for Field {
     fn render(&self) -> Markup {
         html! {
             div.field.checkbox[matches!(self.control, Control::Checkbox)] {
-                label { span.field-label.visually-hidden[self.is_label_hidden] { (self.label) } (self.control()) }
+                label {
+                    span.field-label.visually-hidden[self.is_label_hidden] {
+                        (self.label) @if self.is_marked && !self.is_read_only { span.required-mark aria-hidden="true" {} }
+                    }
+                    (self.control())
+                }
+                (self.kept)
                 @if !self.hint.0.is_empty() { p.field-hint { (self.hint) } }
                 @if !self.error.is_empty() { p.field-error role="alert" { (self.error) } }
+                (self.companion)
             }
         }
     }

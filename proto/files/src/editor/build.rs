@@ -4,10 +4,25 @@ use std::collections::BTreeMap;
 
 use serde_json::{Map, Value, json};
 
+use super::amount::{USE_PERIOD, typed_amount};
 use super::draft::{Draft, EMPTY_GROUP, NO_ITEMS, join};
 use super::field::{Control, Field, Input, Scalar};
 use super::record_file::{Secrets, escape};
 use crate::read::check_value;
+
+/// Fields in which the spaces around a value are part of it. Around names, addresses and numbers they are dropped.
+const LITERAL_FIELDS: [&str; 10] = [
+    "args",
+    "description",
+    "equals",
+    "key_prefix",
+    "one_of",
+    "pattern",
+    "patterns",
+    "prefix",
+    "template",
+    "text",
+];
 
 /// What is wrong with a draft, by path.
 pub type Problems = BTreeMap<String, String>;
@@ -96,8 +111,46 @@ impl Builder<'_> {
         (!object.is_empty()).then_some(Value::Object(object))
     }
 
+    /// Returns what was entered, in the notation of files.
+    fn text(&self, scalar: &Scalar, path: &str) -> Result<String, &'static str> {
+        let (raw, text, name) = (self.draft.raw(path), self.draft.text(path), scalar.descriptor.name());
+        let is_plain = text.is_empty() || (crate::values::decimal(text).is_ok() && !text.starts_with('.'));
+        let is_usd = scalar.input != Input::Number
+            && ["", "USD"].contains(&self.draft.text("currency"))
+            && ["", "cost"].contains(&self.draft.text("measure"));
+        Ok(match scalar.input {
+            Input::Secret if text.is_empty() => String::new(),
+            // A copied line often comes with its line break.
+            Input::Secret if !raw.trim().contains('\n') => raw.replace('\n', ""),
+            Input::Text | Input::Document if LITERAL_FIELDS.contains(&name) => raw.to_owned(),
+            Input::Decimal | Input::Usd | Input::Number if !is_plain => {
+                if !is_usd && (text.contains('$') || text.to_uppercase().contains("USD")) {
+                    return Err("This is not an amount in USD. Enter only the number.");
+                }
+                // In a factor or an exchange rate, 1,085 is more likely to have decimals than thousands.
+                if scalar.input == Input::Decimal
+                    && text.contains(',')
+                    && !["amount", "increase_min", "price"].contains(&name)
+                {
+                    return Err(USE_PERIOD);
+                }
+                match typed_amount(text) {
+                    Err(_) if scalar.input == Input::Number => text.to_owned(),
+                    amount => amount?.to_string(),
+                }
+            }
+            _ => text.to_owned(),
+        })
+    }
+
     fn scalar(&mut self, scalar: &Scalar, path: &str) -> Option<Value> {
-        let text = Some(self.draft.text(path)).filter(|text| !text.is_empty())?.to_owned();
+        let text = match self.text(scalar, path) {
+            Ok(text) => Some(text).filter(|text| !text.is_empty())?,
+            Err(problem) => {
+                self.problems.insert(path.to_owned(), problem.to_owned());
+                return Some(json!(self.draft.text(path)));
+            }
+        };
         if scalar.input != Input::Secret
             && let Err(problem) = check_value(&scalar.descriptor, &escape(&text), &Secrets::default())
         {

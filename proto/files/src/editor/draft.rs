@@ -50,7 +50,7 @@ impl Draft {
     }
 
     /// Like [`Draft::of`], but `None` if a form would alter the record. It cannot hold an empty text in a list, for
-    /// example, or spaces around a value.
+    /// example, or spaces around a name.
     pub fn exactly(kind: &'static Kind, tenant: &str, record: &pb::Record) -> Option<Self> {
         let draft: Self = Self::of(kind, record).iter().collect();
         let again = RecordFile::of_draft(kind, tenant, &draft).0.record().ok()?;
@@ -58,15 +58,20 @@ impl Draft {
         (written(&again) == written(record)).then_some(draft)
     }
 
+    /// Like [`Draft::raw`], but a single line has no white space around it.
     pub fn text(&self, path: &str) -> &str {
+        let text = self.raw(path);
+        if text.contains('\n') { text } else { text.trim() }
+    }
+
+    pub fn raw(&self, path: &str) -> &str {
         self.0.get(path).map_or("", String::as_str)
     }
 
-    /// Line breaks become LF, and a single line loses the white space around it.
+    /// Line breaks become LF.
     pub fn set(&mut self, path: &str, text: &str) {
-        let text = text.replace("\r\n", "\n").replace('\r', "\n");
-        let is_multiline = text.contains('\n') && !text.trim().is_empty();
-        self.0.insert(path.to_owned(), if is_multiline { text } else { text.trim().to_owned() });
+        let text = if text.trim().is_empty() && text.contains(['\r', '\n']) { "" } else { text };
+        self.0.insert(path.to_owned(), text.replace("\r\n", "\n").replace('\r', "\n"));
     }
 
     pub fn iter(&self) -> impl Iterator<Item = (&str, &str)> {

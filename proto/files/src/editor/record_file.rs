@@ -59,7 +59,7 @@ impl RecordFile {
         (Self::new(kind, tenant, value), problems)
     }
 
-    fn new(kind: &'static Kind, tenant: &str, mut value: Value) -> Self {
+    pub(super) fn new(kind: &'static Kind, tenant: &str, mut value: Value) -> Self {
         let mut entered = Vec::new();
         visit_secrets(kind.fields(), "", &mut value, &mut |_, secret| entered.push(secret.clone()));
         escape_all(&mut value);
@@ -152,7 +152,7 @@ pub(super) fn visit_secrets(fields: &[Field], path: &str, object: &mut Value, vi
     }
 }
 
-fn visit_value(control: &Control, path: &str, value: &mut Value, visit: &mut SecretVisitor<'_>) {
+pub(super) fn visit_value(control: &Control, path: &str, value: &mut Value, visit: &mut SecretVisitor<'_>) {
     match (control, value) {
         (Control::Scalar(scalar), Value::String(text)) if scalar.input == Input::Secret => visit(path, text),
         (Control::Group(fields) | Control::OneOf { variants: fields, .. }, object) => {

@@ -2,7 +2,6 @@
 
 use http::StatusCode;
 use maud::{Markup, html};
-use only1mcp_client::error_code;
 use only1mcp_client::models::{SetupError, new_provider, parse_model};
 use only1mcp_design::{Card, Field, Tone, callout};
 use only1mcp_domain::ids::UpstreamId;
@@ -14,6 +13,7 @@ use super::provider;
 use crate::page::Page;
 use crate::rejection::Rejection;
 use crate::reply::Outcome;
+use crate::task::{Step, Task};
 use crate::text::{as_sentence, with_code};
 use crate::visit::Visit;
 use crate::widgets::ctl_command;
@@ -71,10 +71,9 @@ fn fields(visit: &Visit, revision: u64, rejection: &Rejection) -> Markup {
         .hint("As the nodes reach it. Leave it empty for OpenAI's or Anthropic's own service.")
         .value(&without_credentials(visit.form.get("url")))
         .error(rejection.error("url"));
-    let key = Field::new_secret("key", "API key").error(rejection.error("key")).rich_hint(html! {
-        @if !visit.form.get("key").is_empty() { strong { "Enter it again. " } }
-        (with_code("It is never shown. A secret reference such as `${vault:secret/acme/openai#key}` works too."))
-    });
+    let key = visit.secret_field("key", "API key").error(rejection.error("key")).rich_hint(with_code(
+        "It is never shown. A secret reference such as `${vault:secret/acme/openai#key}` works too.",
+    ));
     let mut name = filled(Field::text("id", "ID").code(), "id").rich_hint(with_code(
         "Optional; the preset's name by default. Clients request its models as `ID__MODEL`.",
     ));
@@ -160,32 +159,32 @@ fn read_form(visit: &Visit) -> Result<m::Upstream, Rejection> {
 
 pub(super) async fn submit(visit: &Visit) -> Outcome {
     let revision: u64 = visit.form.get("revision").parse().unwrap_or_default();
-    let options = Some(pb::WriteOptions { if_revision: Some(revision), ..visit.write_options() });
-    let request = match read_form(visit) {
-        Ok(upstream) => pb::PutUpstreamRequest { options, upstream: Some(upstream) },
+    let mut task = Task::new(visit, "Save the provider?");
+    match read_form(visit) {
+        Ok(upstream) => task.put(pb::record::Kind::Upstream(upstream), revision),
         Err(rejection) => return page(visit, revision, &rejection),
-    };
-    // A tenant's own upstream would silently take the place of a shared one.
+    }
     let taken = Rejection::at("id", "A provider or MCP server with this ID exists. Enter another ID.");
     if revision == 0 && Box::pin(is_shared(visit)).await {
         return page(visit, 0, &taken);
     }
-    let send = || async { visit.admin.upstreams().put_upstream(request.clone()).await };
-    match Box::pin(visit.admin.repeat(send)).await {
-        Ok(_) => {}
-        Err(status) if revision == 0 && error_code(&status) == "REVISION_MISMATCH" => {
+    match task.save(&FIELDS).await? {
+        Step::Saved(_) => {}
+        Step::Confirm(page) => return page.reply(),
+        Step::Rejected(rejection) if revision == 0 && rejection.status == StatusCode::CONFLICT => {
             return page(visit, 0, &taken);
         }
-        Err(status) => return page(visit, revision, &Rejection::of(status, &FIELDS)?),
+        Step::Rejected(rejection) => return page(visit, revision, &rejection),
     }
     let synced = provider::sync(visit, &id(visit), false).await?;
     let Some(problem) = provider::failure(&synced) else {
-        return provider::report_success(visit, &synced.provider);
+        return provider::report_success(visit, &synced);
     };
     let problem = html! { (problem) p { "The provider is stored. Correct it here, or keep it and discover its models later." } };
     page(visit, synced.provider.revision, &Rejection::above(StatusCode::OK, callout(Tone::Danger, problem)))
 }
 
+/// A tenant's own upstream would silently take the place of a shared one.
 async fn is_shared(visit: &Visit) -> bool {
     let request =
         pb::GetUpstreamRequest { tenant: visit.tenant.clone(), upstream: id(visit), ..Default::default() };

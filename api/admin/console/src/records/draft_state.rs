@@ -2,7 +2,7 @@
 //!
 //! The console's own fields begin with an underscore; all others are paths of a [`Draft`].
 
-use maud::{Markup, html};
+use maud::Markup;
 use only1mcp_files::FileError;
 use only1mcp_files::editor::{Draft, Problems, RecordFile, Secrets, read_record};
 use only1mcp_proto::admin as pb;
@@ -12,6 +12,7 @@ use super::words::problem_sentence;
 use crate::error::ConsoleError;
 use crate::params::Params;
 use crate::text::capitalized;
+use crate::visit::Visit;
 
 pub(super) const YAML_FIELD: &str = "_yaml";
 const SECRET_PREFIX: &str = "_secret.";
@@ -40,10 +41,11 @@ impl DraftState {
         if !form.iter().any(|(name, _)| name == YAML_FIELD) {
             return Ok(Self::Form(form.iter().filter(|(name, _)| !name.starts_with('_')).collect()));
         }
-        let secret =
-            |(name, text): (&str, &str)| Some((name.strip_prefix(SECRET_PREFIX)?.to_owned(), with_lf(text)));
+        let secret = |(name, text): (&str, &str)| {
+            Some((name.strip_prefix(SECRET_PREFIX)?.to_owned(), text.to_owned()))
+        };
         Ok(Self::Yaml {
-            text: with_lf(form.raw(YAML_FIELD)),
+            text: form.raw(YAML_FIELD).to_owned(),
             secrets: Secrets(form.iter().filter_map(secret).collect()),
         })
     }
@@ -83,24 +85,24 @@ impl DraftState {
         }
     }
 
-    /// Returns the state for a page that has no editor.
-    pub(super) fn hidden_fields(&self) -> Markup {
-        html! {
-            @match self {
-                Self::Form(draft) => { @for (path, text) in draft.iter() { input type="hidden" name=(path) value=(text); } },
-                Self::Yaml { text, secrets } => { input type="hidden" name=(YAML_FIELD) value=(text); (secret_fields(secrets)) },
+    /// Returns the fields from which [`DraftState::from_form`] reads this state.
+    pub(super) fn fields(&self) -> Params {
+        match self {
+            Self::Form(draft) => {
+                draft.iter().map(|(path, text)| (path.to_owned(), text.to_owned())).collect()
+            }
+            Self::Yaml { text, secrets } => {
+                let secrets =
+                    secrets.0.iter().map(|(name, secret)| (format!("{SECRET_PREFIX}{name}"), secret.clone()));
+                secrets.chain([(YAML_FIELD.to_owned(), text.clone())]).collect()
             }
         }
     }
-}
 
-pub(super) fn secret_fields(secrets: &Secrets) -> Markup {
-    html! { @for (name, secret) in &secrets.0 { input type="hidden" name={ (SECRET_PREFIX) (name) } value=(secret); } }
-}
-
-/// Browsers submit each line break as CRLF.
-fn with_lf(text: &str) -> String {
-    text.replace("\r\n", "\n")
+    /// Returns the state for a page that has no editor.
+    pub(super) fn hidden_fields(&self, visit: &Visit) -> Markup {
+        visit.carry_all(self.fields().iter())
+    }
 }
 
 /// A text area has no line numbers, so the line is quoted.

@@ -6,14 +6,16 @@ use only1mcp_design::{Card, Field as InputField, Tone, callout, format, icon, ic
 use only1mcp_files::editor::{Control, Draft, Field, Input, Problems, Secrets};
 use only1mcp_proto::admin::tenants_methods::CREATE_TENANT;
 
-use super::draft_state::{DraftState, YAML_FIELD, secret_fields};
+use super::draft_state::{DraftState, YAML_FIELD};
 use super::form::Form;
-use super::form_layout::TYPE_FIELD;
+use super::form_layout::selector;
 use super::kind::RecordKind;
-use super::references::{PRINCIPAL, Suggestions, referenced_kind};
+use super::pickers::Suggestions;
+use super::references::{PRINCIPAL, referenced_kind};
 use super::submit::{OPERATION_FIELD, REVIEW, SHOWN_TYPE_FIELD, TO_FORM, TO_YAML};
 use super::target::Target;
 use super::words::hint;
+use super::{custom, snapshot};
 use crate::error::ConsoleError;
 use crate::names::Names;
 use crate::params::Params;
@@ -62,13 +64,14 @@ pub(super) async fn open(visit: &Visit) -> Outcome {
             let mut draft = prefilled(target.kind, &visit.query);
             // As part of the name, it has no default.
             if target.kind.spec.key_fields().contains(&"valid_from") && !draft.has_input("valid_from") {
-                draft.set("valid_from", &format::text(visit.now_ms, "%Y-%m-%d"));
+                draft.set("valid_from", &format::text(visit.now_ms, "%FT00:00%:z"));
             }
+            (custom::of(target.kind.name()).defaults)(visit, &mut draft);
             DraftState::Form(draft)
         }
     };
     let notice = html! { @if matches!(state, DraftState::Yaml { .. }) { (callout(Tone::Info, ONLY_YAML)) } };
-    show(&target, &state, Feedback::notice(StatusCode::OK, notice)).await
+    show(&target, &state, Feedback { notice, ..Feedback::focus(visit.query.get("focus")) }).await
 }
 
 /// Returns the draft of a new record. A parameter is the path of a field; one that names a list adds a row to it.
@@ -112,13 +115,18 @@ pub(super) async fn show(target: &Target<'_>, state: &DraftState, feedback: Feed
     let (visit, kind) = (target.visit, target.kind);
     let fields = match state {
         DraftState::Form(draft) => Box::pin(form(target, draft, &feedback)).await,
-        DraftState::Yaml { text, secrets } => yaml(kind, text, secrets, &feedback),
+        DraftState::Yaml { text, secrets } => html! {
+            (visit.carry_all(state.fields().iter().filter(|(name, _)| *name != YAML_FIELD)))
+            (yaml(kind, text, secrets, &feedback))
+        },
     };
     let is_form = matches!(state, DraftState::Form(_));
     let content = html! {
         // Enter submits with a form's first button.
         button.visually-hidden name=(OPERATION_FIELD) value=(REVIEW) tabindex="-1" aria-hidden="true" { "Continue" }
         (target.hidden_fields())
+        (snapshot::field(target, state))
+        (target.merge_note)
         (feedback.notice)
         (target.source_warning("your change is undone"))
         div.tabs role="group" aria-label="Editor" {
@@ -158,9 +166,11 @@ async fn form(target: &Target<'_>, draft: &Draft, feedback: &Feedback) -> Markup
         is_operator: visit.may(&CREATE_TENANT),
         suggestions: &suggestions,
         names: &names,
+        keep_secret: &|path, text| visit.kept_secret(path, text),
     };
     html! {
-        input type="hidden" name=(SHOWN_TYPE_FIELD) value=(draft.text(TYPE_FIELD));
+        input type="hidden" name=(SHOWN_TYPE_FIELD) value=(draft.text(selector(kind)));
+        ((custom::of(kind.name()).above)(visit, draft))
         (Card::new("").flush(form.render()))
     }
 }
@@ -183,7 +193,7 @@ fn yaml(kind: RecordKind, text: &str, secrets: &Secrets, feedback: &Feedback) ->
     let reference = html! {
         details.record-section { summary { "Available fields" } (field_reference(kind.spec.fields())) }
     };
-    html! { (secret_fields(secrets)) (Card::new("").body(area).flush(reference)) }
+    html! { (Card::new("").body(area).flush(reference)) }
 }
 
 fn field_reference(fields: &[Field]) -> Markup {

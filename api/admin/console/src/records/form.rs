@@ -4,9 +4,10 @@ use maud::{Markup, html};
 use only1mcp_design::{icon, icons};
 use only1mcp_files::editor::{Control, Draft, Field, NO_ITEMS, Problems, Scalar, join};
 
-use super::form_layout::{FormLayout, TYPE_FIELD};
+use super::custom::{self, Wording};
+use super::form_layout::{FormLayout, selector};
 use super::kind::RecordKind;
-use super::references::Suggestions;
+use super::pickers::Suggestions;
 use super::submit::{ADD, OPERATION_FIELD, REMOVE};
 use super::words::{hint, label};
 use crate::names::Names;
@@ -26,6 +27,8 @@ pub(super) struct Form<'f> {
     pub(super) is_operator: bool,
     pub(super) suggestions: &'f Suggestions,
     pub(super) names: &'f Names,
+    /// Returns the controls that hold the entered secret at a path.
+    pub(super) keep_secret: &'f (dyn Fn(&str, &str) -> Markup + Sync),
 }
 
 impl Form<'_> {
@@ -47,6 +50,10 @@ impl Form<'_> {
         }
     }
 
+    pub(super) fn wording(&self, path: &str) -> Wording {
+        (custom::of(self.kind.name()).wording)(self.draft, path)
+    }
+
     fn is_offered(&self, field: &Field) -> bool {
         self.is_operator || self.kind.name() != "upstream" || !OPERATOR_FIELDS.contains(&field.name.as_str())
     }
@@ -58,23 +65,31 @@ impl Form<'_> {
     }
 
     fn field(&self, field: &Field, parent: &str, is_unfolded: bool) -> Markup {
-        let (path, title) = (join(parent, &field.name), label(&field.name));
-        let hint = hint(&field.comment);
+        let path = join(parent, &field.name);
+        let wording = self.wording(&path);
+        if wording.is_hidden && !self.is_in_use(field, &path) {
+            return Markup::default();
+        }
+        let title = wording.label.map_or_else(|| label(&field.name), str::to_owned);
+        let is_required = field.is_required || wording.is_required;
+        let legend =
+            html! { legend { (title) @if is_required { span.required-mark aria-hidden="true" {} } } };
+        let hint = hint(wording.hint.unwrap_or(&field.comment));
         let notes = html! {
             @if !hint.0.is_empty() { p.field-hint { (hint) } }
             @if let Some(problem) = self.problems.get(&path) { p.field-error role="alert" { (problem) } }
         };
         html! {
             @match &field.control {
-                Control::Scalar(scalar) => div.wide[self.is_long(field, scalar, &path)] data-submit[path == TYPE_FIELD] {
-                    (self.scalar(field, scalar, &path, &title, true).rich_hint(self.hint(field, scalar, &path)))
+                Control::Scalar(scalar) => div.wide[self.is_long(field, scalar, &path)] data-submit[path == selector(self.kind)] {
+                    (self.scalar(field, scalar, &path, &title, true).mark_required(is_required).rich_hint(self.hint(field, scalar, &path)))
                 },
-                Control::Group(fields) if is_unfolded => fieldset.record-group { legend { (title) } (notes) (self.group(fields, &path)) },
+                Control::Group(fields) if is_unfolded || wording.is_main => fieldset.record-group { (legend) (notes) (self.group(fields, &path)) },
                 Control::Group(fields) => details.record-section open[self.is_in_use(field, &path)] {
                     summary { (title) } (notes) (self.group(fields, &path))
                 },
-                Control::OneOf { variants, .. } => fieldset.record-set { legend { (title) } (notes) (self.one_of(variants, &path)) },
-                Control::List { .. } | Control::Map(_) => fieldset.record-set { legend { (title) } (notes) (self.rows(field, &path, &title)) },
+                Control::OneOf { variants, .. } => fieldset.record-set { (legend) (notes) (self.one_of(variants, &path)) },
+                Control::List { .. } | Control::Map(_) => fieldset.record-set { (legend) (notes) (self.rows(field, &path, &title)) },
             }
         }
     }
@@ -91,6 +106,9 @@ impl Form<'_> {
     fn one_of(&self, variants: &[Field], path: &str) -> Markup {
         let is_shown = |variant: &&Field| self.is_offered(variant) || self.draft.text(path) == variant.name;
         html! {
+            @for variant in variants.iter().filter(|variant| !is_shown(variant)) {
+                p.field-hint { (label(&variant.name)) " needs an operator, because it runs on the gateway's nodes." }
+            }
             @for variant in variants.iter().filter(is_shown) {
                 @let (inner, title) = (join(path, &variant.name), label(&variant.name));
                 div.record-variant {
@@ -151,7 +169,7 @@ impl Form<'_> {
             @match &field.control {
                 Control::Map(scalar) => {
                     @let key = join(row, "key");
-                    (self.key(field, &key, &format!("{name}, name")).focus(self.focus == row || self.focus == key))
+                    (self.key(field, &key, &format!("{name}, name"), has_suggestions).focus(self.focus == row || self.focus == key))
                     (item(scalar, &join(row, "value"), &format!("{name}, value")))
                 },
                 Control::List { item: control, .. } => @match &**control {

@@ -2,30 +2,29 @@
 
 use maud::{Markup, html};
 use only1mcp_design::Field as InputField;
-use only1mcp_files::editor::{Field, Input, Scalar};
+use only1mcp_files::editor::{Field, Input, Scalar, is_displayable_reference};
+use only1mcp_files::values::time_ms;
 
 use super::form::Form;
+use super::pickers::{key_kind, picked_kind};
 use super::references::{PRINCIPAL, referenced_kind};
 use super::words::{choice, hint};
 
-/// Texts and secrets that often have several lines, although they are no documents. An `input` would join them.
-const MULTILINE_FIELDS: [(&str, &str); 9] = [
+/// Texts that often have several lines, although they are no documents. An `input` would join them.
+const MULTILINE_FIELDS: [(&str, &str); 6] = [
     ("note", "description"),
     ("alert", "text"),
     ("statement_policy", "issuer"),
     ("statement_policy", "note"),
     ("schedule", "query"),
     ("dashboard", "query"),
-    ("provider", "service_key"),
-    ("upstream", "client_key"),
-    ("login_policy", "jwt_secret"),
 ];
 
 impl Form<'_> {
     pub(super) fn is_long(&self, field: &Field, scalar: &Scalar, path: &str) -> bool {
         scalar.input == Input::Document
             || MULTILINE_FIELDS.contains(&(self.kind.name(), field.name.as_str()))
-            || self.draft.text(path).contains('\n')
+            || (scalar.input != Input::Secret && self.draft.text(path).contains('\n'))
     }
 
     /// `field` is the list or map, if the value is in one.
@@ -57,9 +56,14 @@ impl Form<'_> {
             _ if self.is_long(field, scalar, path) => {
                 InputField::text_area(path, label, text.lines().count().clamp(3, 16)).code()
             }
-            Input::Secret => InputField::new_secret(path, label),
+            Input::Secret if is_displayable_reference(text) => {
+                InputField::text_area(path, label, 1).code().sensitive()
+            }
+            Input::Secret => {
+                InputField::new_secret(path, label).kept((self.keep_secret)(path, self.draft.raw(path)))
+            }
             Input::Duration => example("30s, 2h30m or 7d"),
-            Input::Time => example("2026-12-31 or 2026-12-31T10:00Z"),
+            Input::Time => example("2026-12-31 or 2026-12-31T10:00"),
             Input::Usd => example("12.50"),
             Input::Window => example("Europe/Berlin Mon-Fri 09:00-17:00"),
             Input::Rate => example("10/minute, 100/hour or 500/day"),
@@ -67,25 +71,39 @@ impl Form<'_> {
         };
         let control =
             if path.ends_with(".value") { control.placeholder(self.map_words(field).1) } else { control };
-        let control = match referenced_kind(self.kind.name(), &field.name) {
-            _ if scalar.input == Input::Secret && !self.is_new => control.placeholder("Unchanged"),
+        let is_new_row = path.strip_suffix(".value").is_some_and(|row| !self.draft.has_input(row));
+        let control = match picked_kind(self.kind.name(), &field.name) {
+            _ if scalar.input == Input::Secret && !self.is_new && !is_new_row => {
+                control.placeholder("Unchanged")
+            }
             _ if field.default == Some("id") => control.placeholder("Same as the ID"),
-            Some(PRINCIPAL) => control.placeholder("Email address or ID"),
+            _ if is_fixed || scalar.input != Input::Text => control,
+            Some(PRINCIPAL) if has_suggestions => {
+                control.placeholder("Email address or ID").suggestions(self.suggestions.of(PRINCIPAL))
+            }
             Some(kind) if has_suggestions => control.suggestions(self.suggestions.of(kind)),
             _ => control,
         };
         let text = match scalar.input {
-            Input::Time => short_time(text),
+            Input::Secret if !is_displayable_reference(text) => String::new(),
+            Input::Secret | Input::Text | Input::Document => self.draft.raw(path).to_owned(),
             // Any value checks a checkbox.
             Input::Flag if text != "true" => String::new(),
             _ => text.to_owned(),
         };
-        control.value(&text).error(self.problem(path)).focus(self.focus == path)
+        let control = control.value(&text).error(self.problem(path)).focus(self.focus == path);
+        if scalar.input == Input::Time {
+            crate::zone::localized(control, path, time_ms(&text).ok())
+        } else {
+            control
+        }
     }
 
     /// The name in a row of a map.
-    pub(super) fn key(&self, field: &Field, path: &str, label: &str) -> InputField {
+    pub(super) fn key(&self, field: &Field, path: &str, label: &str, has_suggestions: bool) -> InputField {
+        let kind = key_kind(self.kind.name(), &field.name).filter(|_| has_suggestions);
         InputField::text(path, label)
+            .suggestions(self.suggestions.of(kind.unwrap_or_default()))
             .hide_label()
             .placeholder(self.map_words(field).0)
             .value(self.draft.text(path))
@@ -107,6 +125,7 @@ impl Form<'_> {
     }
 
     pub(super) fn hint(&self, field: &Field, scalar: &Scalar, path: &str) -> Markup {
+        let in_zone = format!("In {}, unless it names an offset.", only1mcp_design::zone::name());
         let addition = match (&scalar.input, path) {
             (Input::Secret, _) if self.is_new && self.kind.name() != "inspection_exemption" => {
                 "It is never shown again. A reference such as ${vault:PATH#KEY} works too."
@@ -115,7 +134,7 @@ impl Form<'_> {
             (Input::Secret, _) => {
                 "Leave it empty to keep the stored one, unless you change where it is sent."
             }
-            (Input::Time, _) => "In UTC, unless it names an offset.",
+            (Input::Time, _) => in_zone.as_str(),
             (Input::Usd, _) => "In USD.",
             (_, "id") if self.is_new && self.kind.name() == PRINCIPAL => {
                 "A name for a service account, or a person's email address."
@@ -125,7 +144,7 @@ impl Form<'_> {
             }
             _ => "",
         };
-        let mut text = format!("{} {addition}", field.comment);
+        let mut text = format!("{} {addition}", self.wording(path).hint.unwrap_or(&field.comment));
         if matches!(scalar.input, Input::Choice(_) | Input::OptionalFlag) {
             text = text.replace("Empty:", "If not set:").replace("Absent:", "If not set:");
         }
@@ -139,10 +158,4 @@ impl Form<'_> {
         let name = self.names.text(id);
         html! { @if name != id && referenced_kind(self.kind.name(), &field.name) == Some(PRINCIPAL) { bdi { (name) } } }
     }
-}
-
-/// Returns the same time without the zeros at its end.
-fn short_time(text: &str) -> String {
-    let date = text.strip_suffix("T00:00:00.000Z").map(str::to_owned);
-    date.or_else(|| Some(format!("{}Z", text.strip_suffix(":00.000Z")?))).unwrap_or_else(|| text.to_owned())
 }

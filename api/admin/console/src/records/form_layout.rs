@@ -7,7 +7,12 @@ use only1mcp_files::editor::{Control, Draft, Field, Problems};
 use super::kind::RecordKind;
 
 /// The field on which the other fields of a sink, provider or checker depend.
-pub(super) const TYPE_FIELD: &str = "type";
+const TYPE_FIELD: &str = "type";
+
+/// Returns the field whose change redraws the form.
+pub(super) fn selector(kind: RecordKind) -> &'static str {
+    if kind.name() == "alert" { "watch" } else { TYPE_FIELD }
+}
 
 pub(super) struct FormLayout {
     pub(super) main: Vec<&'static Field>,
@@ -20,16 +25,22 @@ pub(super) struct FormLayout {
 impl FormLayout {
     pub(super) fn new(kind: RecordKind, draft: &Draft, problems: &Problems) -> Self {
         let unsupported = unsupported_fields(kind, draft.text(TYPE_FIELD));
+        let wording = |field: &Field| (super::custom::of(kind.name()).wording)(draft, &field.name);
         // A field with input stays, so that changing the type loses nothing.
         let is_shown = |field: &&'static Field| {
-            !unsupported.contains(&field.name.as_str())
+            !(unsupported.contains(&field.name.as_str()) || wording(field).is_hidden)
                 || draft.has_input(&field.name)
                 || problems.contains_key(&field.name)
         };
         let is_group = |field: &&'static Field| matches!(field.control, Control::Group(_));
-        let position = |field: &&'static Field| match kind.info.main {
+        let declared = |field: &&'static Field| match kind.info.main {
             "" => (!is_group(field)).then_some(0),
             main => main.split(' ').position(|name| name == field.name),
+        };
+        let position = |field: &&'static Field| {
+            let wording = wording(field);
+            declared(field)
+                .or((wording.is_main || wording.is_required || field.is_required).then_some(usize::MAX))
         };
         let (mut main, rest): (Vec<_>, Vec<_>) =
             kind.spec.fields().iter().filter(is_shown).partition(|field| position(field).is_some());

@@ -2,32 +2,47 @@
 
 use only1mcp_files::editor::{Control, Draft, Field, join};
 use tonic::Status;
-use tonic_types::StatusExt as _;
 
-use super::words::{label, problem_sentence};
+use super::kind::RecordKind;
+use super::words::{label, lacks_subject, problem_sentence};
+use crate::error::{message, metadata};
 
 const REQUIRED: &str = "This field is required.";
 const SECRET_MISSING: &str = "Enter the value of each row. A stored secret is kept only while its name and its destination stay the same.";
 
-/// Returns one entry of an error's metadata, or an empty text.
-pub(super) fn metadata(status: &Status, name: &str) -> String {
-    let details = status.get_error_details();
-    details.error_info().and_then(|info| info.metadata.get(name).cloned()).unwrap_or_default()
-}
-
-/// Returns the message without the name of the record, which the page already shows.
-pub(super) fn message(status: &Status) -> &str {
-    let prefix = format!("{} {:?}: ", metadata(status, "kind"), metadata(status, "name"));
-    status.message().strip_prefix(prefix.as_str()).unwrap_or(status.message())
-}
-
-/// Returns the path of the field that `message` is about, and the problem as a sentence.
-pub(super) fn locate(fields: &[Field], draft: &Draft, message: &str) -> Option<(String, String)> {
+/// Splits a message into the field that it names, which may be empty, and the problem.
+pub(crate) fn split_field(message: &str) -> (&str, &str) {
     // Each layer that passes an error on puts its own name for the field in front.
     let (mut named, mut problem) = ("", message);
     while let Some((head, rest)) = problem.split_once(": ").filter(|(head, _)| !head.contains(' ')) {
         (named, problem) = (head, rest);
     }
+    (named, problem)
+}
+
+/// Returns an error for a place other than its field: `sink: is used by …` becomes `The sink is used by …`.
+pub(crate) fn standalone_message(status: &Status) -> String {
+    let (kind, name) = (metadata(status, "kind"), metadata(status, "name"));
+    match split_field(message(status)) {
+        ("", problem) if !name.is_empty() && problem.contains(&format!("{name:?}")) => problem.to_owned(),
+        (named, problem) if named.is_empty() || !lacks_subject(problem) => status.message().to_owned(),
+        (named, problem) if named == kind => format!("the {} {name:?} {problem}", kind_noun(&kind)),
+        (named, problem) => {
+            let field = label(&named.rsplit('.').next().unwrap_or_default().replace("_ms", ""));
+            let owner = if name.is_empty() { name } else { format!(" of the {} {name:?}", kind_noun(&kind)) };
+            format!("{field}{owner} {problem}")
+        }
+    }
+}
+
+/// Returns what people call a record of a kind, as `deny rule`.
+pub(crate) fn kind_noun(name: &str) -> String {
+    RecordKind::named(name).map_or_else(|| name.replace('_', " "), RecordKind::noun)
+}
+
+/// Returns the path of the field that `message` is about, and the problem as a sentence.
+pub(super) fn locate(fields: &[Field], draft: &Draft, message: &str) -> Option<(String, String)> {
+    let (named, problem) = split_field(message);
     let (named, sentence) = match named {
         "HeaderSecret.value" if problem == "is missing" => ("headers", SECRET_MISSING.to_owned()),
         "EnvironmentVariable.value" if problem == "is missing" => ("env", SECRET_MISSING.to_owned()),

@@ -1,20 +1,11 @@
-//! Fields that name other records: their links, and the values that a form suggests.
+//! Fields that name other records.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
-use futures_util::future::join_all;
-use only1mcp_domain::model::{BUILT_IN_ROLES, Permission};
-use only1mcp_files::editor::{Control, Field};
-use only1mcp_proto::admin as pb;
 use serde_json::Value;
 
-use super::kind::RecordKind;
-use crate::visit::Visit;
-
-/// Of a kind with more records, only the first are suggested. Any other can still be typed.
-const SUGGESTIONS_MAX: u32 = 200;
 pub(super) const PRINCIPAL: &str = "principal";
-const PERMISSION: &str = "permission";
+pub(super) const PERMISSION: &str = "permission";
 
 /// Returns the kind that a field of a record of `owner` refers to.
 pub(super) fn referenced_kind(owner: &str, field: &str) -> Option<&'static str> {
@@ -75,60 +66,4 @@ pub(super) fn collect_principals(
         }
         _ => {}
     }
-}
-
-/// The ids that a form offers, by kind.
-#[derive(Default)]
-pub(super) struct Suggestions(BTreeMap<&'static str, Vec<String>>);
-
-impl Suggestions {
-    /// Lists the kinds that `kind` refers to. One that cannot be listed has no suggestions.
-    pub(super) async fn load(visit: &Visit, kind: RecordKind) -> Self {
-        let mut wanted = BTreeSet::new();
-        collect_kinds(kind.name(), kind.spec.fields(), &mut wanted);
-        // The id of a person says nothing, and forms accept an email address.
-        wanted.remove(PRINCIPAL);
-        let lists = join_all(wanted.iter().map(|kind| Box::pin(ids_of(visit, kind)))).await;
-        Self(wanted.into_iter().zip(lists).collect())
-    }
-
-    pub(super) fn of(&self, kind: &str) -> Vec<String> {
-        self.0.get(kind).cloned().unwrap_or_default()
-    }
-}
-
-fn collect_kinds(owner: &str, fields: &[Field], kinds: &mut BTreeSet<&'static str>) {
-    for field in fields {
-        kinds.extend(referenced_kind(owner, &field.name));
-        if let Control::Group(inner) | Control::OneOf { variants: inner, .. } = &field.control {
-            collect_kinds(owner, inner, kinds);
-        }
-    }
-}
-
-async fn ids_of(visit: &Visit, kind: &str) -> Vec<String> {
-    let mut ids: Vec<String> = match kind {
-        PERMISSION => {
-            let plain = Permission::PLAIN.map(|permission| permission.name().to_owned());
-            ["ToolExecute(*)", "ToolView(*)", "ModelUse(*)", "ProviderToolUse(*)"]
-                .map(str::to_owned)
-                .into_iter()
-                .chain(plain)
-                .collect()
-        }
-        "role" => BUILT_IN_ROLES.map(str::to_owned).into(),
-        _ => Vec::new(),
-    };
-    if visit.kinds.iter().any(|known| known.name == kind && known.count > 0) {
-        let request = pb::ListRecordsRequest {
-            kind: kind.to_owned(),
-            tenant: visit.tenant.clone(),
-            page_size: SUGGESTIONS_MAX,
-            ..Default::default()
-        };
-        let records =
-            visit.admin.records().list_records(request).await.map(|found| found.into_inner().records);
-        ids.extend(records.into_iter().flatten().filter_map(|record| Some(record.name?.name)));
-    }
-    ids
 }

@@ -17,9 +17,10 @@ pub(super) async fn save(target: &Target<'_>, record: Option<&pb::Record>) -> Ou
     let (visit, kind) = (target.visit, target.kind);
     // Whoever changes access expects the next call to follow it, on any node. INVARIANT: P4
     let wait = kind.info.not_replayed.is_empty();
-    let request = target.request(record, Some(pb::WriteOptions { wait, ..visit.write_options() }));
+    let mut request = target.request(record, Some(pb::WriteOptions { wait, ..visit.write_options() }));
+    crate::free_prices::add(visit, &mut request);
     let applied = visit.admin.repeat(|| async { visit.admin.records().apply(request.clone()).await }).await?;
-    let difference = applied.differences.first();
+    let difference = applied.differences.iter().find(|one| record.is_none() || one.position == Some(0));
     let saved = difference.and_then(|difference| difference.name.as_ref());
     let name = saved.map_or(visit.form.raw(NAME_FIELD), |saved| saved.name.as_str());
 
@@ -28,6 +29,7 @@ pub(super) async fn save(target: &Target<'_>, record: Option<&pb::Record>) -> Ou
         Some(saved) if saved.tenant != visit.tenant => {
             Some(format!("{ROOT}/{}/{}", saved.tenant, kind.record_path(name)))
         }
+        _ if kind.name() == "upstream" => visit.link(&crate::upstreams::path(name), &[]),
         _ => visit.link(&kind.record_path(name), &[]),
     };
     let url =

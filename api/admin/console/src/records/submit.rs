@@ -9,11 +9,12 @@ use tonic::Status;
 
 use super::draft_state::{DraftState, YAML_FIELD};
 use super::editor::{self, Feedback, ONLY_YAML};
-use super::form_layout::TYPE_FIELD;
-use super::problems::{locate, message, metadata};
+use super::form_layout::selector;
+use super::problems::locate;
 use super::target::Target;
-use super::{rehearsal, review, save};
-use crate::error::ConsoleError;
+use super::{conflict, custom, rehearsal, review, save, snapshot};
+use crate::error::{ConsoleError, message, metadata};
+use crate::notify::{ADD_SINK, SinkStep, add_sink, has_new_sink};
 use crate::reply::{Outcome, Reply};
 use crate::visit::Visit;
 
@@ -25,13 +26,22 @@ pub(super) const REMOVE: &str = "remove:";
 pub(super) const TO_FORM: &str = "form";
 pub(super) const TO_YAML: &str = "yaml";
 pub(super) const REVIEW: &str = "review";
-/// Reviews the draft against a version that somebody else has saved.
-const REVIEW_CURRENT: &str = "review-current";
+/// Reviews creating a record that somebody else has deleted.
+const RECREATE: &str = "recreate";
+/// Sent by `drafts.js`.
+const RESTORE: &str = "restore";
 pub(super) const BACK: &str = "back";
+/// Like [`BACK`], and followed by the path of a field.
+const FOCUS: &str = "focus:";
 pub(super) const REHEARSE: &str = "rehearse";
 pub(super) const SAVE: &str = "save";
 /// The type for which the form's fields were chosen.
 pub(super) const SHOWN_TYPE_FIELD: &str = "_type";
+
+/// Leads from a review back to one field.
+pub(super) fn field_link(path: &str, label: &str) -> maud::Markup {
+    html! { button.advice-link name=(OPERATION_FIELD) value={ (FOCUS) (path) } formnovalidate { (label) } }
+}
 
 /// The script submits without a button, so it can only name the harmless `rehearse`, in the URL.
 fn operation(visit: &Visit) -> &str {
@@ -49,36 +59,82 @@ pub(super) async fn edit(visit: &Visit) -> Outcome {
         }
         (TO_FORM, DraftState::Yaml { .. }) => switch_to_form(&target, &mut state),
         (TO_FORM | BACK, _) => Feedback::default(),
-        ("", DraftState::Form(draft)) if draft.text(TYPE_FIELD) != visit.form.get(SHOWN_TYPE_FIELD) => {
-            Feedback::focus(TYPE_FIELD)
+        ("", DraftState::Form(draft))
+            if draft.text(selector(target.kind)) != visit.form.get(SHOWN_TYPE_FIELD) =>
+        {
+            Feedback::focus(selector(target.kind))
         }
         (_, DraftState::Form(draft)) if operation.starts_with(ADD) || operation.starts_with(REMOVE) => {
             change_rows(draft, operation)
         }
-        _ => {
-            let is_rebased = operation == REVIEW_CURRENT;
-            if is_rebased {
-                target.revision = target.current_revision();
-            }
-            match record(&target, &state) {
-                Err(problems) => Feedback::problems(problems),
-                Ok(record) if operation == REHEARSE => {
-                    return Box::pin(rehearsal::run(&target, Some(&record))).await;
-                }
-                Ok(record) => {
-                    let outcome = match operation {
-                        SAVE => Box::pin(save::save(&target, Some(&record))).await,
-                        _ => Box::pin(review::show(&target, Some((&state, &record)), is_rebased)).await,
-                    };
-                    match rejection(outcome) {
-                        Ok(outcome) => return outcome,
-                        Err(status) => explain(&target, &state, status),
-                    }
-                }
-            }
+        _ if operation.starts_with(FOCUS) => Feedback::focus(operation.trim_start_matches(FOCUS)),
+        (REVIEW, _) if has_new_sink(visit) => {
+            let notice = callout(Tone::Warning, "Create the new sink first, or clear its fields.");
+            Feedback::notice(StatusCode::BAD_REQUEST, notice)
         }
+        (ADD_SINK, DraftState::Form(draft)) => match Box::pin(add_sink(visit, draft)).await? {
+            SinkStep::Notice(notice) => Feedback::notice(StatusCode::OK, notice),
+            SinkStep::Confirm(page) => return page.reply(),
+        },
+        (RESTORE, _) => {
+            snapshot::restore(visit, &mut state)?;
+            let text = "This record has changed since you began this draft. The review merges both changes.";
+            Feedback::notice(
+                StatusCode::OK,
+                html! { @if target.is_stale() { (callout(Tone::Warning, text)) } },
+            )
+        }
+        _ => match Box::pin(proceed(&mut target, &mut state, operation)).await {
+            Ok(outcome) => return outcome,
+            Err(feedback) => feedback,
+        },
     };
     Box::pin(editor::show(&target, &state, feedback)).await
+}
+
+/// Reviews, rehearses or saves the draft. Errors: why the editor is shown again.
+async fn proceed(
+    target: &mut Target<'_>,
+    state: &mut DraftState,
+    operation: &str,
+) -> Result<Outcome, Feedback> {
+    if let DraftState::Form(draft) = state
+        && ![SAVE, REHEARSE].contains(&operation)
+    {
+        (custom::of(target.kind.name()).complete)(draft);
+        if let Some(split) =
+            crate::sso::RepeatedGroups::split(draft).filter(|_| target.kind.name() == "provider")
+        {
+            return Box::pin(super::repeated_groups::save(target, state, split)).await;
+        }
+    }
+    let mut record = record(target, state).map_err(Feedback::problems)?;
+    match operation {
+        REHEARSE => return Ok(Box::pin(rehearsal::run(target, Some(&record))).await),
+        // The newer version may be this form's own, so the write is repeated before anything is merged. INVARIANT: P8
+        SAVE => match rejection(Box::pin(save::save(target, Some(&record))).await) {
+            Err(_) if target.revision != target.current_revision() => {}
+            outcome => return outcome.map_err(|status| explain(target, state, status)),
+        },
+        RECREATE if target.stored.is_none() => target.base_on_stored(),
+        _ => {}
+    }
+    if target.is_stale() {
+        let choice = Box::pin(conflict::rebase(target, state, &mut record)).await;
+        if let Some(page) = choice.map_err(|error| Feedback::notice(error.status(), error.callout()))? {
+            return Ok(page.reply());
+        }
+    }
+    if let Some(name) = target.name.filter(|_| target.stored.is_none() && target.revision != 0) {
+        let who = Box::pin(conflict::colleague(target.visit, target.kind.name(), name)).await;
+        let content = html! {
+            p { (who) " deleted this " (target.kind.noun()) " while you were editing it. Your input is still here." }
+            button.button.small name=(OPERATION_FIELD) value=(RECREATE) { "Create it again" }
+        };
+        return Err(Feedback::notice(StatusCode::CONFLICT, callout(Tone::Danger, content)));
+    }
+    let outcome = Box::pin(review::show(target, Some((&*state, &record)))).await;
+    rejection(outcome).map_err(|status| explain(target, state, status))
 }
 
 /// Serves the review of a deletion, and its form.
@@ -92,7 +148,7 @@ pub(super) async fn delete(visit: &Visit) -> Outcome {
     let outcome = match operation {
         Some(REHEARSE) => return Box::pin(rehearsal::run(&target, None)).await,
         Some(SAVE) => Box::pin(save::save(&target, None)).await,
-        _ => Box::pin(review::show(&target, None, false)).await,
+        _ => Box::pin(review::show(&target, None)).await,
     };
     rejection(outcome).unwrap_or_else(|status| {
         let is_conflict = only1mcp_client::error_code(&status) == "REVISION_MISMATCH";
@@ -149,7 +205,7 @@ fn switch_to_form(target: &Target<'_>, state: &mut DraftState) -> Feedback {
 }
 
 /// Returns the record that the draft describes, which must still have the name of the edited one.
-fn record(target: &Target<'_>, state: &DraftState) -> Result<pb::Record, Problems> {
+pub(super) fn record(target: &Target<'_>, state: &DraftState) -> Result<pb::Record, Problems> {
     let spec = target.kind.spec;
     let record = state.record(target.kind, &target.visit.tenant)?;
     let Some(stored) = target.stored_record() else { return Ok(record) };
@@ -172,11 +228,7 @@ fn explain(target: &Target<'_>, state: &DraftState, status: Status) -> Feedback 
                 "Nothing was saved, because the " (kind.noun()) " " (visit.anchor(&kind.record_path(&name), &name))
                 " already exists. Edit that one, or choose another ID."
             } @else {
-                p {
-                    "Somebody else " (if metadata(&status, "found_revision") == "0" { "deleted" } else { "changed" })
-                    " this record while you were editing it. Nothing was saved, and your input is still here."
-                }
-                button.button.small name=(OPERATION_FIELD) value=(REVIEW_CURRENT) { "Compare with the current version" }
+                "Somebody else has just changed this record. Nothing was saved. Review your changes again to merge them."
             }
         };
         return Feedback::notice(StatusCode::CONFLICT, callout(Tone::Danger, content));

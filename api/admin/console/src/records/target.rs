@@ -1,15 +1,19 @@
 //! The record that a change is about, and the revision on which the change is based.
 
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
 use http::StatusCode;
 use maud::{Markup, html};
 use only1mcp_design::{Tone, callout};
 use only1mcp_proto::admin as pb;
+use prost::Message as _;
 
 use super::kind::RecordKind;
 use crate::error::ConsoleError;
 use crate::visit::Visit;
 
 const REVISION_FIELD: &str = "_revision";
+const BASE_FIELD: &str = "_base";
 const RETURN_FIELD: &str = "_return";
 /// The checkbox that confirms a shorter retention.
 pub(super) const SHORTEN_FIELD: &str = "_shorten";
@@ -25,6 +29,10 @@ pub(super) struct Target<'v> {
     pub(super) is_permitted: bool,
     /// The revision that the person saw; 0 for none.
     pub(super) revision: u64,
+    /// The record at that revision, with its secrets hidden. `None` if it is new, or the form does not have it.
+    pub(super) base: Option<Box<pb::Record>>,
+    /// Says that a colleague's change was merged; usually empty.
+    pub(super) merge_note: Markup,
     /// Where to go afterward, below the tenant; empty for the default.
     return_path: &'v str,
 }
@@ -44,6 +52,11 @@ pub(super) async fn fetch(
     Ok(visit.admin.repeat(|| async { visit.admin.records().get_record(request.clone()).await }).await?)
 }
 
+fn submitted_base(visit: &Visit) -> Option<Box<pb::Record>> {
+    let encoded: String = visit.cipher.decrypt(visit.form.get(BASE_FIELD))?;
+    pb::Record::decode(STANDARD.decode(encoded).ok()?.as_slice()).ok().map(Box::new)
+}
+
 impl<'v> Target<'v> {
     /// Reads the target from the URL of a first visit, or from the form that continues it.
     pub(super) async fn load(visit: &'v Visit) -> Result<Self, ConsoleError> {
@@ -61,11 +74,34 @@ impl<'v> Target<'v> {
         let is_permitted =
             found.as_ref().is_none_or(|found| if is_deletion { found.may_delete } else { found.may_change });
         let stored = found.and_then(|found| found.record);
-        let mut target = Self { visit, kind, name, stored, is_permitted, revision: 0, return_path: "" };
-        target.revision = seen.filter(|_| name.is_some()).unwrap_or(target.current_revision());
+        let mut target = Self {
+            visit,
+            kind,
+            name,
+            stored,
+            is_permitted,
+            revision: 0,
+            base: None,
+            merge_note: Markup::default(),
+            return_path: "",
+        };
+        target.base_on_stored();
+        if let Some(seen) = seen.filter(|seen| name.is_some() && *seen != target.revision) {
+            (target.revision, target.base) = (seen, submitted_base(visit));
+        }
         target.return_path =
             if seen.is_some() { visit.form.get(RETURN_FIELD) } else { visit.query.get("return") };
         Ok(target)
+    }
+
+    pub(super) fn base_on_stored(&mut self) {
+        self.revision = self.current_revision();
+        self.base = self.stored_record().cloned().map(Box::new);
+    }
+
+    /// Whether somebody has saved another version than the one that the person saw.
+    pub(super) fn is_stale(&self) -> bool {
+        self.stored.is_some() && self.revision != self.current_revision()
     }
 
     pub(super) fn current_revision(&self) -> u64 {
@@ -77,8 +113,13 @@ impl<'v> Target<'v> {
     }
 
     pub(super) fn hidden_fields(&self) -> Markup {
+        let base = self
+            .base
+            .as_ref()
+            .and_then(|base| self.visit.cipher.encrypt(&STANDARD.encode(base.encode_to_vec())));
         html! {
-            input type="hidden" name=(REVISION_FIELD) value=(self.revision);
+            input type="hidden" name=(REVISION_FIELD) value=(self.revision) data-draft;
+            input type="hidden" name=(BASE_FIELD) value=(base.unwrap_or_default()) data-draft;
             input type="hidden" name=(RETURN_FIELD) value=(self.return_path);
         }
     }
@@ -123,7 +164,7 @@ impl<'v> Target<'v> {
     /// Warns if a file source owns the record. `consequence` says what its next apply does.
     pub(super) fn source_warning(&self, consequence: &str) -> Markup {
         html! {
-            @if let Some(stored) = self.stored.as_ref().filter(|stored| !stored.source.is_empty()) {
+            @if let Some(stored) = self.stored.as_ref().filter(|stored| crate::task::is_of_files(&stored.source)) {
                 (callout(Tone::Warning, html! {
                     "This record is managed by the files of " strong { (stored.source) } ". The next time they are applied, "
                     (consequence) ". To make the change last, make it in those files."

@@ -10,7 +10,7 @@ use only1mcp_proto::admin as pb;
 use super::draft_state::{DraftState, FIELDS_MAX, FORM_VALUES_MAX};
 use super::form::Form;
 use super::kind::RecordKind;
-use super::references::Suggestions;
+use super::pickers::Suggestions;
 use super::{editor, list, problems, submit};
 use crate::names::Names;
 use crate::params::Params;
@@ -45,6 +45,7 @@ fn render_as(kind: RecordKind, draft: &Draft, is_operator: bool) -> String {
         is_operator,
         suggestions: &suggestions,
         names: &names,
+        keep_secret: &|path, text| maud::html! { input type="hidden" name=(path) value=(text); },
     }
     .render()
     .into_string()
@@ -84,7 +85,7 @@ fn through_form(kind: RecordKind, record: &pb::Record) -> DraftState {
 
 /// Passes the state through the hidden fields of a review.
 fn carried(state: &DraftState) -> DraftState {
-    DraftState::from_form(&submitted(&state.hidden_fields().into_string())).unwrap()
+    DraftState::from_form(&state.fields()).unwrap()
 }
 
 #[test]
@@ -104,6 +105,8 @@ fn awkward_values_survive_the_form() {
         "notes: [{id: n, title: '$${HOME} <b> \"q\" & null', description: \"\\n  two\\nlines \\n\"}]",
         "roles: [{id: r, name: \"line\\nbreak\", constraints: {max_requests_per_hour: 0, allowed_projects: []}}]",
         "tenants: [{id: t, quotas: {}}]",
+        "denies: [{id: d, when: {arguments: [{pointer: /a, prefix: 'rm '}]}}]",
+        "senders: [{id: mail, password: ' padded '}]",
         "denies: [{id: d, when: {read_only: false, arguments: [{pointer: /a, one_of: [x, y], not: true}]}}]",
         "upstreams: [{id: u, enabled: false, headers: {Kept: ~}, transport: {stdio: {command: c, args: [a, a]}}}]",
         "upstreams: [{id: u, transport: {stdio: {command: c}}, sandbox: {mode: best_effort, listen_ports: [0, 80]}}]",

@@ -140,17 +140,21 @@ pub(super) fn page_link(path: &str) -> String {
 pub(super) fn hint(comment: &str) -> Markup {
     let sentences =
         comment.split_inclusive(". ").filter(|text| !API_NOTES.iter().any(|note| text.contains(note)));
-    let text = format!(" {}", sentences.collect::<String>());
+    let text = format!(" {}", crate::advice::plain(&sentences.collect::<String>()));
     with_code(&capitalized(UNSET.iter().fold(text, |text, (from, to)| text.replace(from, to)).trim()))
 }
 
-/// Turns a problem, which the API words to follow the field's name, into a sentence.
-pub(super) fn problem_sentence(problem: &str) -> String {
-    let verbs = [
-        "is", "are", "has", "must", "needs", "names", "lacks", "means", "allows", "cannot", "repeats", "does",
-    ];
-    let has_subject = !verbs.contains(&problem.split(' ').next().unwrap_or_default());
-    let sentence = if has_subject { capitalized(problem) } else { format!("This field {problem}") };
+/// Whether a problem is worded to follow the name of its field.
+pub(super) fn lacks_subject(problem: &str) -> bool {
+    let verbs = "allows are belongs cannot contains does ends has is lacks may means must names needs repeats takes would";
+    verbs.split(' ').any(|verb| problem.split(' ').next() == Some(verb))
+}
+
+/// Turns a problem into a sentence that stands at its field.
+pub(crate) fn problem_sentence(problem: &str) -> String {
+    let problem = &crate::advice::plain(problem);
+    let subject = if problem.starts_with("are ") { "These values" } else { "This field" };
+    let sentence = if lacks_subject(problem) { format!("{subject} {problem}") } else { capitalized(problem) };
     if sentence.ends_with(['.', '?']) { sentence } else { sentence + "." }
 }
 

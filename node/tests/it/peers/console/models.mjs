@@ -54,6 +54,7 @@ for (const [name, value, error] of [
   ['id', 'demo', /with this ID exists/],
   ['models', '', /does not list deployments/],
 ]) {
+  if (name === 'key' && !value) await page.getByLabel('Clear what I entered').check();
   await submit({ ...valid, [name]: value });
   assert.match(await errorAt(name), error);
 }

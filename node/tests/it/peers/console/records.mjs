@@ -19,7 +19,7 @@ const stored = async (kind, id) => (await ctl(`get ${kind} ${id} --tenant ${tena
 for (const name of ['erase', 'erase', 'read']) await call(`disk__${name}`);
 
 const page = await logIn(adaKey), main = page.locator('main');
-const field = (name) => main.getByRole('textbox', { name, exact: true }).or(main.getByLabel(name, { exact: true }));
+const field = (name) => main.getByRole('textbox', { name, exact: true }).or(main.getByRole('combobox', { name, exact: true })).or(main.getByLabel(name, { exact: true }));
 const shows = (content) => main.getByText(content).first().waitFor();
 async function press(name, role = 'button') {
   await Promise.all([page.waitForEvent('load'), main.getByRole(role, { name, exact: true }).click()]);
@@ -72,11 +72,10 @@ await field('Record as YAML').fill((await field('Record as YAML').inputValue()).
 await press('Review changes');
 await apply({ denies: [{ ...await stored('deny', 'no-erase'), description: 'Theirs' }] }, tenant);
 await press('Save');
-await shows('Somebody else changed this record');
+await shows('Your changes were merged');
 assert.equal((await stored('deny', 'no-erase')).tools, 'disk__erase');
-await press('Compare with the current version');
-await main.locator('del', { hasText: 'description: Theirs' }).waitFor();
 await press('Save');
+assert.equal((await stored('deny', 'no-erase')).description, 'Theirs');
 await assert.rejects(call('disk__read'));
 
 await press('Delete', 'link');
@@ -99,7 +98,7 @@ assert.doesNotMatch(await field('Record as YAML').inputValue(), /hush/);
 await press('Review changes');
 await main.locator('ins', { hasText: 'X-Second: (new secret)' }).waitFor();
 assert.doesNotMatch(await main.textContent(), /hush/);
-assert.doesNotMatch(await page.content(), /stored-hush/);
+assert.doesNotMatch(await page.content(), /(stored|typed)-hush/);
 await press('Save');
 assert.equal(page.url(), `${root}/records`);
 const headers = { 'X-Token': 'stored-hush', 'X-Second': 'typed-hush' };

@@ -1,0 +1,155 @@
+//! The values that a form offers for a field that names something else.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use futures_util::future::{BoxFuture, join_all};
+use only1mcp_domain::model::{BUILT_IN_ROLES, Permission};
+use only1mcp_files::editor::{Control, Field};
+use only1mcp_files::to_complete_value;
+use only1mcp_proto::admin as pb;
+use tokio::time::timeout;
+
+use super::kind::RecordKind;
+use super::references::{PERMISSION, PRINCIPAL, referenced_kind};
+use crate::visit::Visit;
+
+/// Of a kind with more records, only the first are suggested. Any other can still be typed.
+const SUGGESTIONS_MAX: u32 = 200;
+/// How long a form waits for values that come from upstreams or from cost records.
+const PATIENCE: Duration = Duration::from_secs(1);
+const MONTH_MS: u64 = 31 * 86_400_000;
+
+/// Like [`referenced_kind`], and also for things that are not records.
+pub(super) fn picked_kind(owner: &str, field: &str) -> Option<&'static str> {
+    match (owner, field) {
+        // These name a tool that must not exist, or one without its upstream.
+        ("decoy" | "upstream", _) => referenced_kind(owner, field),
+        (_, "tool" | "tools" | "except_tools" | "items" | "scope_tools") => Some("tool"),
+        (_, "cost_center" | "cost_centers") => Some("cost_center"),
+        (_, "group" | "groups") => Some("group"),
+        (_, "team") => Some("team"),
+        _ => referenced_kind(owner, field),
+    }
+}
+
+/// Returns what the names in a map refer to.
+pub(super) fn key_kind(owner: &str, field: &str) -> Option<&'static str> {
+    matches!((owner, field), ("provider", "roles" | "projects")).then_some("group")
+}
+
+/// The values for one form, by kind.
+#[derive(Default)]
+pub(super) struct Suggestions(BTreeMap<&'static str, Vec<String>>);
+
+impl Suggestions {
+    pub(super) async fn load(visit: &Visit, kind: RecordKind) -> Self {
+        let mut wanted = BTreeSet::new();
+        collect_kinds(kind.name(), kind.spec.fields(), &mut wanted);
+        let lists = join_all(wanted.iter().map(|kind| suggestions(visit, kind))).await;
+        Self(wanted.into_iter().zip(lists).collect())
+    }
+
+    pub(super) fn of(&self, kind: &str) -> Vec<String> {
+        self.0.get(kind).cloned().unwrap_or_default()
+    }
+}
+
+fn collect_kinds(owner: &str, fields: &[Field], kinds: &mut BTreeSet<&'static str>) {
+    for field in fields {
+        kinds.extend(picked_kind(owner, &field.name));
+        kinds.extend(key_kind(owner, &field.name));
+        let control = if let Control::List { item, .. } = &field.control { &**item } else { &field.control };
+        if let Control::Group(inner) | Control::OneOf { variants: inner, .. } = control {
+            collect_kinds(owner, inner, kinds);
+        }
+    }
+}
+
+/// Returns the sorted values of a kind. What the caller cannot list is left out.
+pub(crate) fn suggestions<'a>(visit: &'a Visit, kind: &'a str) -> BoxFuture<'a, Vec<String>> {
+    Box::pin(async move {
+        let mut all = BTreeSet::new();
+        match kind {
+            PERMISSION => {
+                all.extend(Permission::PLAIN.map(|permission| permission.name().to_owned()));
+                all.extend(
+                    ["ToolExecute(*)", "ToolView(*)", "ModelUse(*)", "ProviderToolUse(*)"].map(str::to_owned),
+                );
+                all.extend(
+                    suggestions(visit, "tool").await.iter().map(|tool| format!("ToolExecute({tool})")),
+                );
+            }
+            PRINCIPAL => all.extend(stored(visit, kind, &["email", "id"]).await),
+            "role" => all.extend(
+                stored(visit, kind, &["id"]).await.into_iter().chain(BUILT_IN_ROLES.map(str::to_owned)),
+            ),
+            "tool" => all.extend(suggestions(visit, "upstream").await.iter().map(|id| format!("{id}__*"))),
+            "cost_center" | "team" => {
+                for owner in ["attribution", "tenant"] {
+                    all.extend(stored(visit, owner, &[kind]).await);
+                }
+            }
+            _ => all.extend(stored(visit, kind, &["id"]).await),
+        }
+        all.extend(timeout(PATIENCE, Box::pin(listed(visit, kind))).await.ok().flatten().unwrap_or_default());
+        all.remove("");
+        Vec::from_iter(all)
+    })
+}
+
+/// Returns, of each record of a kind, the first of `fields` that is set.
+async fn stored(visit: &Visit, kind: &str, fields: &[&str]) -> Vec<String> {
+    if !visit.kinds.iter().any(|known| known.name == kind && known.count > 0) {
+        return Vec::new();
+    }
+    let request = pb::ListRecordsRequest {
+        kind: kind.to_owned(),
+        tenant: visit.tenant.clone(),
+        page_size: SUGGESTIONS_MAX,
+        ..Default::default()
+    };
+    let records = visit.admin.records().list_records(request).await.map(|found| found.into_inner().records);
+    let text = |known: pb::KnownRecord| {
+        let value = to_complete_value(&known.record?)?;
+        fields.iter().find_map(|field| Some(value.get(*field)?.as_str()?.to_owned()))
+    };
+    records.into_iter().flatten().filter_map(text).collect()
+}
+
+/// Returns the values that no record of the tenant holds.
+async fn listed(visit: &Visit, kind: &str) -> Option<Vec<String>> {
+    let (admin, tenant, page_size) = (&visit.admin, visit.tenant.clone(), SUGGESTIONS_MAX);
+    Some(match kind {
+        "upstream" if visit.may(&pb::upstreams_methods::LIST_UPSTREAMS) => {
+            let request = pb::ListUpstreamsRequest { tenant, page_size, ..Default::default() };
+            let found = admin.upstreams().list_upstreams(request).await.ok()?.into_inner();
+            found.records.into_iter().filter_map(|record| Some(record.upstream?.id)).collect()
+        }
+        "tool" if visit.may(&pb::tools_methods::LIST_TOOLS) => {
+            let request = pb::ListToolsRequest { tenant, page_size, ..Default::default() };
+            let found = admin.tools().list_tools(request).await.ok()?.into_inner();
+            found.tools.into_iter().map(|tool| tool.name).collect()
+        }
+        "group" if visit.may(&pb::principals_methods::LIST_GROUPS) => {
+            let request = pb::ListGroupsRequest { tenant, page_size, ..Default::default() };
+            let found = admin.principals().list_groups(request).await.ok()?.into_inner();
+            found.groups.into_iter().map(|group| group.name).collect()
+        }
+        "cost_center" if visit.has(&Permission::CostView) => {
+            let (from_ms, to_ms, by) =
+                (visit.now_ms.saturating_sub(MONTH_MS), visit.now_ms, pb::CostDimension::CostCenter.into());
+            let request = pb::ReportCostsRequest {
+                tenant,
+                from_ms,
+                to_ms,
+                by,
+                groups_max: page_size,
+                ..Default::default()
+            };
+            let found = admin.costs().report_costs(request).await.ok()?.into_inner();
+            found.groups.into_iter().map(|group| group.key).collect()
+        }
+        _ => return None,
+    })
+}
